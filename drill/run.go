@@ -78,8 +78,8 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 	if err != nil || !p.Baselines {
 		return r, err
 	}
-	if act.ours != "" {
-		r.Note = "not run on the baselines: " + act.ours
+	if act.skipBaselines != "" {
+		r.Note = "not run on the baselines: " + act.skipBaselines
 		return r, nil
 	}
 	err = runBaselines(ctx, p, act, &r)

@@ -232,7 +232,7 @@ func (b baseline) settled(ctx context.Context, s *Sandbox) error {
 }
 
 // handoff sends one request: the leader pauses its node, waits for its last block, and transfers leadership.
-func (baseline) handoff(ctx context.Context, s *Sandbox, via2 *Member, to string) error {
+func (baseline) handoff(ctx context.Context, s *Sandbox, via *Member, to string) error {
 	var v baselineStatus
-	return s.post(ctx, via2.API+"/handoff", fmt.Sprintf(`{"to":%q}`, to), &v)
+	return s.post(ctx, via.API+"/handoff", fmt.Sprintf(`{"to":%q}`, to), &v)
 }

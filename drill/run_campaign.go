@@ -74,7 +74,7 @@ func (c campaign) limit() *int {
 	if c.scenario.limits == nil || c.baseline != "" {
 		return nil
 	}
-	return new(c.scenario.limits.in(c.Sandbox))
+	return new(c.scenario.limits.limitFor(c.Sandbox))
 }
 
 // setup describes the options that differ from the defaults.

@@ -28,41 +28,41 @@ type scenario struct {
 	fresh           bool   // each run gets a new cluster
 	standIn         bool   // it works only with the stand-in
 	loadsMachine    bool   // it causes stalls itself
-	ours            string // why it is not run on the baselines; "" if it is
+	skipBaselines   string // why it is not run on the baselines; "" if it is
 }
 
 var scenarios = append([]scenario{
 	{name: "handoff", help: "hand production to another member", act: (*drill).handoff, planned: true, mustMissNothing: true},
-	withLimits(holderLost, on("kill-holder", "SIGKILL the holder's manager and node", killBoth, (*drill).holder)),
-	withLimits(holderLost, on("kill-manager", "SIGKILL the holder's manager and keeper", killManager, (*drill).holder)),
+	withLimits(holderLost, faultScenario("kill-holder", "SIGKILL the holder's manager and node", killBoth, (*drill).holder)),
+	withLimits(holderLost, faultScenario("kill-manager", "SIGKILL the holder's manager and keeper", killManager, (*drill).holder)),
 	{name: crashScenario, help: "SIGKILL the holder's manager; its node must keep running", act: (*drill).crash,
-		pickVictim: (*drill).holder, limits: holderLost, ours: reasonNoKeeper},
+		pickVictim: (*drill).holder, limits: holderLost, skipBaselines: reasonNoKeeper},
 	{name: "reload", help: "replace every manager in turn; the nodes must keep running", act: (*drill).reload,
-		planned: true, mustMissNothing: true, ours: reasonNoKeeper},
-	on("kill-node", "SIGKILL the holder's node", killNode, (*drill).holder),
-	missesNothing(harmless(on("kill-leader", "SIGKILL the raft leader, which is not the holder", killBoth, (*drill).leader))),
-	missesNothing(harmless(on("kill-standby", "SIGKILL a standby's manager and node", killBoth, (*drill).standby))),
-	withLimits(holderLost, on("freeze-manager", "SIGSTOP the holder's manager for 0.1 to 60 s", freezeManager, (*drill).holder)),
-	withLimits(holderCannotSign, on("freeze-node", "SIGSTOP the holder's node for 0.1 to 60 s", freezeNode, (*drill).holder)),
-	withLimits(holderLost, on("freeze-holder",
+		planned: true, mustMissNothing: true, skipBaselines: reasonNoKeeper},
+	faultScenario("kill-node", "SIGKILL the holder's node", killNode, (*drill).holder),
+	missesNothing(harmless(faultScenario("kill-leader", "SIGKILL the raft leader, which is not the holder", killBoth, (*drill).leader))),
+	missesNothing(harmless(faultScenario("kill-standby", "SIGKILL a standby's manager and node", killBoth, (*drill).standby))),
+	withLimits(holderLost, faultScenario("freeze-manager", "SIGSTOP the holder's manager for 0.1 to 60 s", freezeManager, (*drill).holder)),
+	withLimits(holderCannotSign, faultScenario("freeze-node", "SIGSTOP the holder's node for 0.1 to 60 s", freezeNode, (*drill).holder)),
+	withLimits(holderLost, faultScenario("freeze-holder",
 		"SIGSTOP the holder's manager and node for 0.1 to 60 s", freezeBoth, (*drill).holder)),
-	missesNothing(harmless(on("freeze-leader", "SIGSTOP the raft leader, which is not the holder, for 0.1 to 60 s", freezeBoth, (*drill).leader))),
-	withLimits(holderLost, on("partition", "cut the holder off: raft, gossip and p2p, both ways", partition, (*drill).holder)),
-	on("partition-oneway", "cut one direction of the holder's links", oneWayPartition, (*drill).holder),
-	on("split-brain", "cut the holder off from the other members, but not from the chain", splitBrain, (*drill).holder),
-	withLimits(holderDiskHung, notForBaselines(on("disk-stall", "the holder's disk stops accepting writes", diskStall, (*drill).holder), reasonRaftLog)),
-	withLimits(leaderDiskHung, notForBaselines(on("disk-stall-leader", "the raft leader's disk stops accepting writes", diskStall, (*drill).leader), reasonRaftLog)),
-	on("clock-step", "the clock of the holder's manager and node jumps by up to 20 s", clockStep, (*drill).holder),
-	notForBaselines(on("signer-slow", "the holder's signer answers late, or not at all", signerSlow, (*drill).holder), reasonSigner),
-	withLimits(holderCannotSign, notForBaselines(on("signer-hangs", "the holder's signer does not answer", signerHangs, (*drill).holder), reasonSigner)),
-	withLimits(holderCannotSign, notForBaselines(on("signer-dead", "the holder's signer refuses at once", signerDead, (*drill).holder), reasonSigner)),
+	missesNothing(harmless(faultScenario("freeze-leader", "SIGSTOP the raft leader, which is not the holder, for 0.1 to 60 s", freezeBoth, (*drill).leader))),
+	withLimits(holderLost, faultScenario("partition", "cut the holder off: raft, gossip and p2p, both ways", partition, (*drill).holder)),
+	faultScenario("partition-oneway", "cut one direction of the holder's links", oneWayPartition, (*drill).holder),
+	faultScenario("split-brain", "cut the holder off from the other members, but not from the chain", splitBrain, (*drill).holder),
+	withLimits(holderDiskHung, notForBaselines(faultScenario("disk-stall", "the holder's disk stops accepting writes", diskStall, (*drill).holder), reasonRaftLog)),
+	withLimits(leaderDiskHung, notForBaselines(faultScenario("disk-stall-leader", "the raft leader's disk stops accepting writes", diskStall, (*drill).leader), reasonRaftLog)),
+	faultScenario("clock-step", "the clock of the holder's manager and node jumps by up to 20 s", clockStep, (*drill).holder),
+	notForBaselines(faultScenario("signer-slow", "the holder's signer answers late, or not at all", signerSlow, (*drill).holder), reasonSigner),
+	withLimits(holderCannotSign, notForBaselines(faultScenario("signer-hangs", "the holder's signer does not answer", signerHangs, (*drill).holder), reasonSigner)),
+	withLimits(holderCannotSign, notForBaselines(faultScenario("signer-dead", "the holder's signer refuses at once", signerDead, (*drill).holder), reasonSigner)),
 	{name: "rolling-restart", help: "restart every member in turn; the holder hands off first", act: (*drill).rolling, planned: true, mustMissNothing: true},
-	{name: "restart", help: "restart every node in one rolling operation", act: (*drill).restart, planned: true, mustMissNothing: true, ours: reasonNoOperations},
-	{name: "upgrade", help: "upgrade every node in one rolling operation, and downgrade in the next run", needs: versions, act: (*drill).upgrade, planned: true, mustMissNothing: true, ours: reasonNoOperations},
-	{name: "backup", help: "make a snapshot backup and a data backup of a standby; the latter stops its node", act: (*drill).backup, harmless: true, planned: true, mustMissNothing: true, ours: reasonNoOperations},
-	{name: "restore", help: "make a backup and restore it to a standby", act: (*drill).restore, harmless: true, planned: true, mustMissNothing: true, ours: reasonNoOperations},
-	{name: "attach", help: "attach a producing node, hand production over, and detach the node again", needs: withOutside, act: (*drill).attach, planned: true, mustMissNothing: true, fresh: true, ours: reasonNoOperations},
-	withMachineLoad(harmless(on("load", "keep every core busy; see --length", cpuLoad, (*drill).holder))),
+	{name: "restart", help: "restart every node in one rolling operation", act: (*drill).restart, planned: true, mustMissNothing: true, skipBaselines: reasonNoOperations},
+	{name: "upgrade", help: "upgrade every node in one rolling operation, and downgrade in the next run", needs: versions, act: (*drill).upgrade, planned: true, mustMissNothing: true, skipBaselines: reasonNoOperations},
+	{name: "backup", help: "make a snapshot backup and a data backup of a standby; the latter stops its node", act: (*drill).backup, harmless: true, planned: true, mustMissNothing: true, skipBaselines: reasonNoOperations},
+	{name: "restore", help: "make a backup and restore it to a standby", act: (*drill).restore, harmless: true, planned: true, mustMissNothing: true, skipBaselines: reasonNoOperations},
+	{name: "attach", help: "attach a producing node, hand production over, and detach the node again", needs: withOutside, act: (*drill).attach, planned: true, mustMissNothing: true, fresh: true, skipBaselines: reasonNoOperations},
+	withMachineLoad(harmless(faultScenario("load", "keep every core busy; see --length", cpuLoad, (*drill).holder))),
 	{name: "mix", help: "any fault on any member, including two at once and faults during a handoff", needs: combinedNeeds(faults), act: (*drill).mix},
 }, slices.Concat(watchdogs, degraded)...)
 
@@ -124,12 +124,12 @@ func withLimits(l *limits, s scenario) scenario {
 }
 
 func notForBaselines(s scenario, why string) scenario {
-	s.ours = why
+	s.skipBaselines = why
 	return s
 }
 
-// on returns the scenario of one fault on one kind of member.
-func on(name, help string, f fault, pickVictim victim) scenario {
+// faultScenario returns the scenario of one fault on one kind of member.
+func faultScenario(name, help string, f fault, pickVictim victim) scenario {
 	return scenario{name: name, help: help, needs: f.needs, pickVictim: pickVictim, act: func(d *drill, ctx context.Context) (Event, error) {
 		m, err := pickVictim(d, ctx)
 		if err != nil {
@@ -187,10 +187,10 @@ func (d *drill) handoff(ctx context.Context) (Event, error) {
 }
 
 // handTo hands production over and then watches a few more slots.
-func (d *drill) handTo(ctx context.Context, via2 *Member, from, to string) (Event, error) {
+func (d *drill) handTo(ctx context.Context, via *Member, from, to string) (Event, error) {
 	e := Event{What: "handoff to " + to, From: from, To: to, At: time.Now()}
 	e.FirstSlot = slotAt(e.At)
-	err := d.Handoff(ctx, via2, to)
+	err := d.Handoff(ctx, via, to)
 	e.Took = time.Since(e.At)
 	if err == nil {
 		err = clock.Sleep(ctx, trailingSlots*500*time.Millisecond)
@@ -200,14 +200,14 @@ func (d *drill) handTo(ctx context.Context, via2 *Member, from, to string) (Even
 }
 
 // Handoff asks a member for a handoff and waits for its outcome.
-func (s *Sandbox) Handoff(ctx context.Context, via2 *Member, to string) error {
+func (s *Sandbox) Handoff(ctx context.Context, via *Member, to string) error {
 	limit := handoffTimeout
 	if s.hasGaps() {
 		limit += time.Duration(12*s.opts.Producers) * 500 * time.Millisecond // it waits for the gap
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return s.system.handoff(ctx, s, via2, to)
+	return s.system.handoff(ctx, s, via, to)
 }
 
 // rolling restarts every member as an operator would: first the standbys, then the holder after a handoff.
@@ -248,12 +248,12 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 		target = m
 	}
 	if d.rand.IntN(4) == 0 { // a request that may be refused or lost
-		via2, to := d.anyMember(), d.other(v.Holder).ID
+		via, to := d.anyMember(), d.other(v.Holder).ID
 		lead := time.Duration(d.rand.IntN(1200)) * time.Millisecond
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			_ = d.Handoff(ctx, via2, to)
+			_ = d.Handoff(ctx, via, to)
 		}()
 		defer func() { <-done }()
 		if err := clock.Sleep(ctx, lead); err != nil {

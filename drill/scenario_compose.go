@@ -119,7 +119,7 @@ func (d *composeDrill) run(ctx context.Context, machine *stall.Monitor) error {
 		d.printf("  %s -> %s, settled after %.1f s", e.From, e.To, e.RecoveredAt.Sub(e.At).Seconds())
 		limit := noLimit
 		if s.limits != nil {
-			limit = s.limits.in(d.opts)
+			limit = s.limits.limitFor(d.opts)
 		}
 		d.report.addEvent(e, limit)
 	}

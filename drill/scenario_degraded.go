@@ -16,15 +16,15 @@ import (
 // Scenarios in which a member is alive but useless, or all members share one fault.
 var degraded = []scenario{
 	{name: "disk-slow", help: "each write of the holder takes 250 ms, and the raft leader is killed",
-		act: (*drill).slowElection, limits: oneWindow, fresh: true, ours: reasonRaftLog},
+		act: (*drill).slowElection, limits: oneWindow, fresh: true, skipBaselines: reasonRaftLog},
 	{name: "log-stuck", help: "a standby cannot write its raft log; every member must say so",
-		act: (*drill).stuckLog, harmless: true, mustMissNothing: true, ours: reasonRaftLog},
+		act: (*drill).stuckLog, harmless: true, mustMissNothing: true, skipBaselines: reasonRaftLog},
 	{name: "chain-lost", help: "cut all members off from the other producers; every member must say so",
-		needs: needOtherProducers, act: (*drill).loseChain, ours: "they have no alerts"},
+		needs: needOtherProducers, act: (*drill).loseChain, skipBaselines: "they have no alerts"},
 	{name: "blocks-late", help: "the holder's blocks arrive 3 s late, for two windows",
-		needs: needOtherProducers, act: (*drill).lateBlocks, limits: oneWindow, fresh: true, ours: reasonNoWatchdogs},
+		needs: needOtherProducers, act: (*drill).lateBlocks, limits: oneWindow, fresh: true, skipBaselines: reasonNoWatchdogs},
 	{name: "blocks-lost", help: "the holder's blocks reach nobody, for two windows",
-		needs: needOtherProducers, act: (*drill).lostBlocks, limits: oneWindow, fresh: true, ours: reasonNoWatchdogs},
+		needs: needOtherProducers, act: (*drill).lostBlocks, limits: oneWindow, fresh: true, skipBaselines: reasonNoWatchdogs},
 }
 
 const (

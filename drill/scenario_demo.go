@@ -142,7 +142,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 		}
 		printf("  %s is dead; %s is the holder now", e.From, e.To)
 		e.unsteady = unsteady
-		r.addEvent(e, holderLost.in(s.opts))
+		r.addEvent(e, holderLost.limitFor(s.opts))
 		killed, err := s.Member(e.From)
 		if err != nil {
 			return err

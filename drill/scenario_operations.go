@@ -20,9 +20,9 @@ const perMemberTimeout = 60 * time.Second
 var errNoOperations = errors.New("drill: it has no such operation")
 
 // Begin starts an operation on a member and returns its ID.
-func (s *Sandbox) Begin(ctx context.Context, via2 *Member, path, body string) (string, error) {
+func (s *Sandbox) Begin(ctx context.Context, via *Member, path, body string) (string, error) {
 	var started apiwire.Started
-	resp, err := via2.APIClient().Do(ctx, http.MethodPost, path, []byte(body))
+	resp, err := via.APIClient().Do(ctx, http.MethodPost, path, []byte(body))
 	if err == nil {
 		err = resp.Decode(&started)
 	}
@@ -30,8 +30,8 @@ func (s *Sandbox) Begin(ctx context.Context, via2 *Member, path, body string) (s
 }
 
 // Operation fetches an operation from a member.
-func (s *Sandbox) Operation(ctx context.Context, via2 *Member, id string) (apiwire.Operation, error) {
-	return via2.APIClient().Operation(ctx, id)
+func (s *Sandbox) Operation(ctx context.Context, via *Member, id string) (apiwire.Operation, error) {
+	return via.APIClient().Operation(ctx, id)
 }
 
 // starter requests an operation.

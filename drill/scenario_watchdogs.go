@@ -30,14 +30,14 @@ const reasonNoWatchdogs = "they have no watchdogs"
 // stallScenario builds a scenario in which the holder keeps producing.
 func stallScenario(name, help string, act func(*drill, context.Context) (Event, error), needs func(*Options)) scenario {
 	return scenario{
-		name: name, help: help, act: act, needs: needs, harmless: true, planned: true, mustMissNothing: true, ours: reasonNoWatchdogs,
+		name: name, help: help, act: act, needs: needs, harmless: true, planned: true, mustMissNothing: true, skipBaselines: reasonNoWatchdogs,
 	}
 }
 
 // fullSpaceScenario builds a scenario in which production must move. Only the stand-in can simulate running out of
 // space.
 func fullSpaceScenario(name, help string, act func(*drill, context.Context) (Event, error)) scenario {
-	return scenario{name: name, help: help, act: act, planned: true, mustMissNothing: true, standIn: true, ours: reasonNoWatchdogs}
+	return scenario{name: name, help: help, act: act, planned: true, mustMissNothing: true, standIn: true, skipBaselines: reasonNoWatchdogs}
 }
 
 // needSilence adds a wire for a real nodeos. The stand-in can ignore its peers without one.
@@ -158,7 +158,7 @@ func (d *drill) stateFull(ctx context.Context) (Event, error) {
 
 // fill reduces the free space of the holder's node by step MiB a second, until the node stops. Production must have
 // moved by then.
-func (d *drill) fill(ctx context.Context, what string, size, mustMissNothing, step int) (Event, error) {
+func (d *drill) fill(ctx context.Context, what string, size, free, step int) (Event, error) {
 	e, err := d.beginEvent(ctx, what+" full")
 	if err != nil {
 		return e, err
@@ -172,9 +172,9 @@ func (d *drill) fill(ctx context.Context, what string, size, mustMissNothing, st
 	if err != nil {
 		return e, err
 	}
-	for stops := false; !stops && mustMissNothing > 0; mustMissNothing -= step {
+	for stops := false; !stops && free > 0; free -= step {
 		fresh := m.spaceFile() + ".new"
-		if err := errors.Join(os.WriteFile(fresh, fmt.Appendf(nil, "%s %d %d\n", what, size, mustMissNothing), 0o600),
+		if err := errors.Join(os.WriteFile(fresh, fmt.Appendf(nil, "%s %d %d\n", what, size, free), 0o600),
 			os.Rename(fresh, m.spaceFile())); err != nil {
 			return e, fmt.Errorf("drill: %w", err)
 		}

@@ -56,8 +56,8 @@ func (s *Sandbox) watchExposure(ctx context.Context) func() *exposure {
 
 // stateFile identifies the file of a node's state. An inode number alone could be reused.
 type stateFile struct {
-	inode    uint64
-	created2 unix.StatxTimestamp
+	inode   uint64
+	created unix.StatxTimestamp
 }
 
 func stateFileOf(m *Member) stateFile {

@@ -23,8 +23,8 @@ var (
 // limits apply.
 const maxAdaptiveLatency = 20 * time.Millisecond
 
-// in returns the limit for a sandbox.
-func (l *limits) in(o Options) int {
+// limitFor returns the limit for a sandbox.
+func (l *limits) limitFor(o Options) int {
 	switch fixed := o.FixedLease || o.Latency > maxAdaptiveLatency; {
 	case fixed && o.FullBlocks:
 		return l.fixedFull
