@@ -56,7 +56,7 @@ const freezeTimeout = 5 * time.Second
 // until its pipes are full.
 func (s *Sandbox) Freeze(m *Member, what What) error {
 	if !m.Running() {
-		return fmt.Errorf("drill: freeze %s: %w: it does not run", m.ID, ErrNoTarget)
+		return fmt.Errorf("drill: freeze %s: %w: it is not running", m.ID, ErrNoTarget)
 	}
 	var pids []int
 	if what&Manager != 0 {

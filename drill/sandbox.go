@@ -395,7 +395,7 @@ func (s *Sandbox) Overview(ctx context.Context) (Overview, error) {
 // overviewOf fetches the cluster's state from one member.
 func (s *Sandbox) overviewOf(ctx context.Context, m *Member) (o Overview, err error) {
 	if !m.Running() {
-		return o, fmt.Errorf("drill: %s does not run", m.ID)
+		return o, fmt.Errorf("drill: %s is not running", m.ID)
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()

@@ -234,7 +234,7 @@ func (s *Sandbox) killOutside() {
 // checkOutsideProduces returns nil if the operator's node is producing, every member is fit, and none holds the lease.
 func (s *Sandbox) checkOutsideProduces(ctx context.Context) error {
 	if s.outside.pid("nodeos") == 0 {
-		return errors.New("the operator's nodeos does not run")
+		return errors.New("the operator's nodeos is not running")
 	}
 	if s.outside.pid("manager") != 0 {
 		return errors.New("the manager of the operator's node is still running")
