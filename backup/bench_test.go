@@ -37,11 +37,11 @@ func benchNode(b *testing.B) string {
 		}
 		appendTo(b, filepath.Join(dir, "blocks/blocks.log"), chunk)
 	}
-	segmentRefs := map[int64][]byte{}
+	pieces := map[int64][]byte{}
 	for i := range scale / 2 / 16 >> 18 {
-		segmentRefs[i<<22] = noise(uint64(i+1e6), 1<<18)
+		pieces[i<<22] = noise(uint64(i+1e6), 1<<18)
 	}
-	sparse(b, filepath.Join(dir, "state/shared_memory.bin"), scale/2, segmentRefs)
+	sparse(b, filepath.Join(dir, "state/shared_memory.bin"), scale/2, pieces)
 	for i := range scale >> 18 {
 		write(b, filepath.Join(dir, fmt.Sprintf("config/%d/%d.json", i%16, i)), noise(uint64(i+2e6), 8<<10))
 	}

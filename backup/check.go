@@ -22,10 +22,11 @@ type segmentRef struct {
 // check is one pass over a backup, pack by pack. It reads each pack once and keeps a bounded number of entries in
 // memory.
 type check struct {
-	r        *Repository
-	m        *manifest
-	want     func(packRef) bool                                   // whether to read this pack
-	need     func(segmentRef) (bool, error)                       // selects the segments to visit, from one goroutine; nil: all
+	r    *Repository
+	m    *manifest
+	want func(packRef) bool // whether to read this pack
+	// selects the segments to visit, from one goroutine; nil: all
+	need     func(segmentRef) (bool, error)
 	visit    func(h *checker, p segmentRef, segment []byte) error // called concurrently; may be nil
 	failFast bool                                                 // stop at the first damage
 	progress *progress
@@ -167,7 +168,8 @@ func (c *check) entries(ctx context.Context, visit func(segmentRef) error) error
 			e := table[(f.First+s)%tableEntries]
 			_, n := f.Shift.span(s, f.Size)
 			if err := e.check(n, c.m.Packs); err != nil {
-				if err := c.damaged(numbered(tablesPrefix, c.m.Tables[at].Of, c.m.Tables[at].Number), err, uint32(i)); err != nil {
+				name := numbered(tablesPrefix, c.m.Tables[at].Of, c.m.Tables[at].Number)
+				if err := c.damaged(name, err, uint32(i)); err != nil {
 					return err
 				}
 				continue
@@ -253,7 +255,9 @@ func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error
 		})
 	}
 	for i := from; i < to && ctx.Err() == nil; i++ {
-		n, _ := slices.BinarySearchFunc(segmentRefs, i+1, func(p segmentRef, i uint32) int { return cmp.Compare(p.pack, i) })
+		n, _ := slices.BinarySearchFunc(segmentRefs, i+1, func(p segmentRef, i uint32) int {
+			return cmp.Compare(p.pack, i)
+		})
 		switch {
 		case c.want != nil && !c.want(c.m.Packs[i]):
 			continue

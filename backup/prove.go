@@ -136,7 +136,8 @@ func (f *fileReader) segmentAt(ctx context.Context, i, size int64) ([]byte, erro
 	}
 	segment, err := f.segment(f.body, e, size)
 	if err != nil {
-		return nil, &Damage{Backup: f.m.ID, Objects: []string{numbered(packsPrefix, ref.Of, ref.Number)}, Files: []string{f.file.Path}, Err: err}
+		return nil, &Damage{Backup: f.m.ID, Objects: []string{numbered(packsPrefix, ref.Of, ref.Number)},
+			Files: []string{f.file.Path}, Err: err}
 	}
 	return segment, nil
 }

@@ -189,12 +189,12 @@ func (s *restorer) createAll(ctx context.Context) error {
 
 func (s *restorer) create(f *file) error {
 	info, err := s.root.Lstat(f.Path)
-	existing := err == nil
+	exists := err == nil
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if f.Dir {
-		if !existing {
+		if !exists {
 			return s.root.Mkdir(f.Path, 0o700)
 		}
 		if !info.IsDir() {
@@ -202,7 +202,7 @@ func (s *restorer) create(f *file) error {
 		}
 		return s.root.Chmod(f.Path, 0o700)
 	}
-	if existing {
+	if exists {
 		if !info.Mode().IsRegular() {
 			return fmt.Errorf("%w: %s is not a file", ErrFolder, f.Path)
 		}
@@ -215,7 +215,7 @@ func (s *restorer) create(f *file) error {
 		return err
 	}
 	defer o.Close()
-	if existing && info.Size() != f.Size {
+	if exists && info.Size() != f.Size {
 		if err := o.Truncate(0); err != nil {
 			return err
 		}

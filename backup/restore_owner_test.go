@@ -12,14 +12,14 @@ import (
 )
 
 func TestARefusedRestoreLeavesNoFolder(t *testing.T) {
-	foreignError := t.TempDir()
-	if os.Geteuid() != 0 || os.Chown(foreignError, 65534, 65534) != nil {
+	foreign := t.TempDir()
+	if os.Geteuid() != 0 || os.Chown(foreign, 65534, 65534) != nil {
 		t.Skip("only root can give a folder to another user")
 	}
 	r := open(t, &backuptest.Memory{}, backup.Options{Create: true})
 	commitBackup(t, r, "one", backup.Source{Dir: tiny(t), Meta: meta("a")})
-	_, err := r.Restore(t.Context(), "one", filepath.Join(foreignError, "data"), nil)
-	if left, _ := os.ReadDir(foreignError); !errors.Is(err, durable.ErrForeign) || len(left) > 0 {
+	_, err := r.Restore(t.Context(), "one", filepath.Join(foreign, "data"), nil)
+	if left, _ := os.ReadDir(foreign); !errors.Is(err, durable.ErrForeign) || len(left) > 0 {
 		t.Errorf("got error %v and the entries %v, want ErrForeign and none", err, left)
 	}
 }

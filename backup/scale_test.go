@@ -20,10 +20,10 @@ import (
 // bubble, an operation's duration shows how many sequential requests it made.
 type slowStore struct {
 	*backuptest.Memory
-	built map[string]func() []byte // large objects, generated when they are read
-	mu    sync.Mutex
-	size  map[string]int64 // their sizes
-	read  atomic.Int64     // bytes
+	made map[string]func() []byte // large objects, generated when they are read
+	mu   sync.Mutex
+	size map[string]int64 // their sizes
+	read atomic.Int64     // bytes
 }
 
 const (
@@ -42,7 +42,7 @@ func (d *slowStore) Get(ctx context.Context, name string) (body []byte, err erro
 	_, large := d.size[name]
 	d.mu.Unlock()
 	if large {
-		body = d.built[name]()
+		body = d.made[name]()
 	} else if body, err = d.Memory.Get(ctx, name); err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func TestManyLargeBackups(t *testing.T) {
 		backups = 20
 	}
 	synctest.Test(t, func(t *testing.T) {
-		s := &slowStore{Memory: &backuptest.Memory{}, built: map[string]func() []byte{}, size: map[string]int64{}}
+		s := &slowStore{Memory: &backuptest.Memory{}, made: map[string]func() []byte{}, size: map[string]int64{}}
 		r := open(t, s, backup.Options{Create: true})
 		many := backup.NewMany(r, "base", shared)
 		for i := range shared {
@@ -117,8 +117,8 @@ func TestManyLargeBackups(t *testing.T) {
 		var keep, drop []string
 		for i := range backups {
 			id := fmt.Sprintf("b%04d", i)
-			s.built["manifests/"+id] = func() []byte { return many.Manifest(id, int64(i+1), own) }
-			object := s.built["manifests/"+id]()
+			s.made["manifests/"+id] = func() []byte { return many.Manifest(id, int64(i+1), own) }
+			object := s.made["manifests/"+id]()
 			s.size["manifests/"+id] = int64(len(object))
 			s.Set("summaries/"+id, many.Summary(id, int64(i+1), own, object))
 			for n := range own {

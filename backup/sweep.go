@@ -153,7 +153,8 @@ func (s *sweep) list(ctx context.Context) error {
 			s.newest[id] = o.Modified
 		}
 	}
-	if err := forEach(ctx, maxRequests, []string{packsPrefix, tablesPrefix}, func(ctx context.Context, at string) error {
+	folders := []string{packsPrefix, tablesPrefix}
+	if err := forEach(ctx, maxRequests, folders, func(ctx context.Context, at string) error {
 		for o, err := range s.r.store.List(ctx, at) {
 			if err != nil {
 				return fmt.Errorf("list %s: %w", at, err)
@@ -290,7 +291,8 @@ func (s *sweep) mark(ctx context.Context) error {
 
 // markRoot marks the objects that a manifest refers to.
 func (s *sweep) markRoot(ctx context.Context, m root) error {
-	of, err := s.r.summarize(ctx, Object{Name: m.at + m.id, Size: s.sizes[m.at+m.id]}, m.at == manifestsPrefix && s.summaries[m.id] && s.sizes[summariesPrefix+m.id] <= maxSummary)
+	of, err := s.r.summarize(ctx, Object{Name: m.at + m.id, Size: s.sizes[m.at+m.id]},
+		m.at == manifestsPrefix && s.summaries[m.id] && s.sizes[summariesPrefix+m.id] <= maxSummary)
 	if err != nil {
 		return err
 	}

@@ -56,7 +56,7 @@ func noise(seed uint64, n int) []byte {
 }
 
 // sparse writes pieces into a file that is otherwise a hole.
-func sparse(t testing.TB, path string, size int64, segmentRefs map[int64][]byte) {
+func sparse(t testing.TB, path string, size int64, pieces map[int64][]byte) {
 	t.Helper()
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		t.Fatal(err)
@@ -69,7 +69,7 @@ func sparse(t testing.TB, path string, size int64, segmentRefs map[int64][]byte)
 	if err := f.Truncate(size); err != nil {
 		t.Fatal(err)
 	}
-	for at, b := range segmentRefs {
+	for at, b := range pieces {
 		if _, err := f.WriteAt(b, at); err != nil {
 			t.Fatal(err)
 		}

@@ -12,8 +12,8 @@ import (
 // of them.
 
 var (
-	// ignorable matches what may appear before or between assignments.
-	ignorable = regexp.MustCompile(`^(?:[ \t;]+|\\\n|#[^\n]*|(?:export|readonly|declare[ \t]+-x)\b|set[ \t]+[-+][aeu]+\b)`)
+	// filler matches what may appear before or between assignments.
+	filler = regexp.MustCompile(`^(?:[ \t;]+|\\\n|#[^\n]*|(?:export|readonly|declare[ \t]+-x)\b|set[ \t]+[-+][aeu]+\b)`)
 	// assignmentStart matches a name and its =, if it has one.
 	assignmentStart = regexp.MustCompile(`^([A-Za-z_]\w*)(?:[ \t]*(=)|[ \t;\n]|$)`)
 	// nextStatement matches what may follow a value.
@@ -67,7 +67,7 @@ func (p *envParser) skipBlanks() { p.rest = strings.TrimLeft(p.rest, " \t") }
 
 // statement reads one assignment, or something that has no effect.
 func (p *envParser) statement() error {
-	if skip := ignorable.FindString(p.rest); p.take("\n") || skip != "" && p.take(skip) {
+	if skip := filler.FindString(p.rest); p.take("\n") || skip != "" && p.take(skip) {
 		return nil
 	}
 	m := assignmentStart.FindStringSubmatch(p.rest)

@@ -373,10 +373,11 @@ func (f *folder) diagnose(err error) diagnosis {
 	}
 	switch {
 	case errors.Is(err, errNoRoot), is(syscall.ENOTDIR):
-		return diagnosis{code: NoBucket, hint: "is the disk mounted? If the folder is new: mkdir -p " + hint.Quote(f.root) +
-			", or create_dir=true in the URL"}
+		return diagnosis{code: NoBucket, hint: "is the disk mounted? If the folder is new: mkdir -p " +
+			hint.Quote(f.root) + ", or create_dir=true in the URL"}
 	case errors.Is(err, durable.ErrForeign):
-		return diagnosis{code: Permission, hint: "root must not write to another user's folder: run the command as the folder's owner"}
+		return diagnosis{code: Permission, hint: "root must not write to another user's folder: " +
+			"run the command as the folder's owner"}
 	case errors.Is(err, errTooBig):
 		return diagnosis{code: TooBig}
 	case errors.Is(err, Unreadable):
@@ -390,7 +391,8 @@ func (f *folder) diagnose(err error) diagnosis {
 	case is(syscall.EROFS):
 		return diagnosis{code: ReadOnly}
 	case errors.Is(err, fs.ErrPermission):
-		return diagnosis{code: Permission, hint: "the user that roundtable runs as must own the folder, or be allowed to write into it"}
+		return diagnosis{code: Permission,
+			hint: "the user that roundtable runs as must own the folder, or be allowed to write into it"}
 	case is(syscall.ESTALE, syscall.ETIMEDOUT, syscall.EAGAIN, syscall.EINTR, syscall.EHOSTDOWN, syscall.ENOTCONN):
 		return diagnosis{code: Lost, temporary: true} // a network file system
 	case errors.Is(err, io.ErrUnexpectedEOF), is(syscall.EIO):

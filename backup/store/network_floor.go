@@ -40,7 +40,9 @@ func (f *floor) minSize(w *window, delivered uint64) int {
 	needed := f.yielding(now) && (f.overriddenBy == nil || !f.overriddenBy.yielding(now))
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	maps.DeleteFunc(f.active, func(_ *window, at time.Time) bool { return now.Sub(at) > max(floorPeriod, 2*w.last.rtt) })
+	maps.DeleteFunc(f.active, func(_ *window, at time.Time) bool {
+		return now.Sub(at) > max(floorPeriod, 2*w.last.rtt)
+	})
 	if len(f.active) == 0 { // after a pause, nothing is known about the link
 		f.active, f.began, f.bytes, f.gain, f.rate = map[*window]time.Time{}, now, 0, 0, 0
 	}

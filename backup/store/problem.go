@@ -77,7 +77,8 @@ var codeDescriptions = map[Code]struct{ text, hint string }{
 }
 
 // archivedHint is the hint for an object that the provider has moved to an archive tier.
-const archivedHint = "a lifecycle rule has moved the object to an archive tier: remove the rule, and restore the objects"
+const archivedHint = "a lifecycle rule has moved the object to an archive tier: " +
+	"remove the rule, and restore the objects"
 
 // Error returns the description.
 func (c Code) Error() string { return codeDescriptions[c].text }

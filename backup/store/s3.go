@@ -184,7 +184,8 @@ func (*s3Bucket) classify(err error) (diagnosis, bool) {
 		return diagnosis{code: Server, temporary: true, hint: "if this persists, " +
 			"delete all but the oldest version of the object"}, true
 	case errors.Is(err, errUnguarded):
-		return diagnosis{code: Replaces, hint: "turn on the bucket's versioning, or use a store with conditional writes (If-None-Match)"}, true
+		return diagnosis{code: Replaces,
+			hint: "turn on the bucket's versioning, or use a store with conditional writes (If-None-Match)"}, true
 	}
 	v, ok := s3Answer(err)
 	answer, answered := errors.AsType[*smithyhttp.ResponseError](err)

@@ -21,7 +21,8 @@ var parameters = map[string][]string{
 }
 
 // boolParameters are the boolean parameters.
-var boolParameters = []string{"create_dir", "s3ForcePathStyle", "use_path_style", "anonymous", "dualstack", "fips", "hostname_immutable", "localemu", "conditional_writes"}
+var boolParameters = []string{"create_dir", "s3ForcePathStyle", "use_path_style", "anonymous", "dualstack", "fips",
+	"hostname_immutable", "localemu", "conditional_writes"}
 
 // CheckURL checks a store's URL as far as possible without the network, a disk or credentials. Open performs the same
 // checks. The error is a *Problem, and does not quote the URL.
