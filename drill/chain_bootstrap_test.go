@@ -215,7 +215,8 @@ func TestBootstrapNodeos(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	act := tx.Action{Account: systemAccount, Name: "actfinkey", Auth: []tx.Permission{{Actor: tx.Name(s.Producer), Name: activationPermission}}, Data: packed}
+	act := tx.Action{Account: systemAccount, Name: "actfinkey",
+		Auth: []tx.Permission{{Actor: tx.Name(s.Producer), Name: activationPermission}}, Data: packed}
 	if err := s.pushWithKey(t.Context(), s.rest.activation, s.rest.Member, act); err != nil {
 		t.Fatal(err)
 	}

@@ -91,7 +91,7 @@ func (s *Sandbox) pushWithKey(ctx context.Context, key *k1.PrivateKey, to *Membe
 	return s.pushWithExpiry(ctx, trafficExpiry, key, to, actions...)
 }
 
-// pushWithExpiry pushes a transaction that expires after life.
+// pushWithExpiry pushes a transaction that expires after the given lifetime.
 func (s *Sandbox) pushWithExpiry(ctx context.Context, lifetime time.Duration, key *k1.PrivateKey, to *Member,
 	actions ...tx.Action) error {
 	var info node.Info

@@ -9,9 +9,10 @@ import (
 
 // The faults of a member's disk, clock, signer and node.
 var (
-	diskStall = fault{name: "disk stall", sandboxOnly: true, minLength: minFaultLength, maxLength: maxFaultLength, randomize: fixedFault(
-		func(d *drill, _ context.Context, m *Member) error { return d.StallDisk(m) },
-		func(d *drill, _ context.Context, m *Member) error { return d.UnstallDisk(m) })}
+	diskStall = fault{name: "disk stall", sandboxOnly: true, minLength: minFaultLength, maxLength: maxFaultLength,
+		randomize: fixedFault(
+			func(d *drill, _ context.Context, m *Member) error { return d.StallDisk(m) },
+			func(d *drill, _ context.Context, m *Member) error { return d.UnstallDisk(m) })}
 	clockStep = fault{name: "clock step", sandboxOnly: true, minLength: minFaultLength, maxLength: maxFaultLength,
 		randomize: randomClockStep}
 	clockSkew = fault{name: "clock skew", sandboxOnly: true, minLength: minFaultLength, maxLength: maxFaultLength,

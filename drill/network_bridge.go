@@ -184,7 +184,8 @@ func nftRules(cuts map[link]bool, loss float64) string {
 		switch {
 		case !cut:
 		case l.p2p: // either node may have dialed
-			list = append(list, fmt.Sprintf("%s tcp dport %d", match, l.to.p2p), fmt.Sprintf("%s tcp sport %d", match, l.from.p2p))
+			list = append(list, fmt.Sprintf("%s tcp dport %d", match, l.to.p2p),
+				fmt.Sprintf("%s tcp sport %d", match, l.from.p2p))
 		default:
 			list = append(list, match)
 		}

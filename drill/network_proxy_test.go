@@ -110,10 +110,10 @@ func expect(t *testing.T, c net.Conn, text string) {
 // transit returns how long a text takes. The clock starts before the write, so a slow machine can only add to it.
 func transit(t *testing.T, from, to net.Conn, text string) time.Duration {
 	t.Helper()
-	startedAt := time.Now()
+	begun := time.Now()
 	send(t, from, text)
 	expect(t, to, text)
-	return time.Since(startedAt)
+	return time.Since(begun)
 }
 
 // expectSilence fails the test if anything arrives within a moment.
@@ -189,12 +189,12 @@ func TestWireRefuses(t *testing.T) {
 
 func TestWireLatency(t *testing.T) {
 	x := newTestWire(t, 80*time.Millisecond, 0)
-	startedAt := time.Now()
+	begun := time.Now()
 	c := x.dial(t)
 	send(t, c, "ping")
 	s := x.accept(t)
 	expect(t, s, "ping")
-	if took := time.Since(startedAt); took < 200*time.Millisecond { // three trips: SYN, its answer, data
+	if took := time.Since(begun); took < 200*time.Millisecond { // three trips: SYN, its answer, data
 		t.Errorf("the first data took %v", took)
 	}
 	fastest := time.Hour // a stall of the machine delays some transits, a wrong latency all of them
@@ -274,10 +274,10 @@ func TestWireDatagrams(t *testing.T) {
 	x.mu.Lock()
 	x.loss, x.latency = 0, 100*time.Millisecond
 	x.mu.Unlock()
-	startedAt := time.Now()
+	begun := time.Now()
 	say("late")
 	expect(t, server, "late")
-	if took := time.Since(startedAt); took < 80*time.Millisecond {
+	if took := time.Since(begun); took < 80*time.Millisecond {
 		t.Errorf("it took %v", took)
 	}
 }

@@ -33,7 +33,8 @@ func TestTimeline(t *testing.T) {
 	if want := []Mark{{"fault", 2.5}, {"healed", 6}}; !slices.Equal(got.Marks, want) { // it recovered beyond the plot
 		t.Errorf("marks %v, want %v", got.Marks, want)
 	}
-	if long := timeline(e, nil, nil, nil, 100, 1<<40); long.Slots != maxTimelineSlots || len(long.Chain) != maxTimelineSlots {
+	if long := timeline(e, nil, nil, nil, 100, 1<<40); long.Slots != maxTimelineSlots ||
+		len(long.Chain) != maxTimelineSlots {
 		t.Errorf("a plot of %d slots", long.Slots)
 	}
 	if back := timeline(e, nil, nil, nil, 100, 50); back.Slots != 1 || strings.Trim(back.Chain, ".") != "" {

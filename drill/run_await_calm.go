@@ -96,7 +96,8 @@ func (d *drill) awaitSteady(ctx context.Context) error {
 		notSteady := d.checkSteadyNow(ctx)
 		waited := excuse.Period{From: began, To: time.Now()}
 		length := waited.To.Sub(began)
-		if notSteady == nil || length >= steadyTimeout || length >= overloadedTimeout && overloaded(d.stalls(), waited) {
+		if notSteady == nil || length >= steadyTimeout ||
+			length >= overloadedTimeout && overloaded(d.stalls(), waited) {
 			return notSteady
 		}
 		if err := clock.Sleep(ctx, settlePollInterval); err != nil {

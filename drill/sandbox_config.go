@@ -76,7 +76,8 @@ func (s *Sandbox) nodeSections(m *Member, keyFile string) (role, sections string
 	}
 	template, activation := "", ""
 	if m.finalizer.Public != "" {
-		activation = fmt.Sprintf("\n[finalizer]\npermission = %q\nkey_file = %q\n", activationPermission, s.activationFile())
+		activation = fmt.Sprintf("\n[finalizer]\npermission = %q\nkey_file = %q\n", activationPermission,
+			s.activationFile())
 		file := filepath.Join(m.Home, "template.ini")
 		template = fmt.Sprintf("config_template = %q\n", file)
 		line := m.finalizer.Provider() + "\n"

@@ -32,38 +32,63 @@ type scenario struct {
 }
 
 var scenarios = append([]scenario{
-	{name: "handoff", help: "hand production to another member", act: (*drill).handoff, planned: true, mustMissNothing: true},
-	withLimits(holderLost, faultScenario("kill-holder", "SIGKILL the holder's manager and node", killBoth, (*drill).holder)),
-	withLimits(holderLost, faultScenario("kill-manager", "SIGKILL the holder's manager and keeper", killManager, (*drill).holder)),
+	{name: "handoff", help: "hand production to another member", act: (*drill).handoff, planned: true,
+		mustMissNothing: true},
+	withLimits(holderLost, faultScenario("kill-holder", "SIGKILL the holder's manager and node", killBoth,
+		(*drill).holder)),
+	withLimits(holderLost, faultScenario("kill-manager", "SIGKILL the holder's manager and keeper", killManager,
+		(*drill).holder)),
 	{name: crashScenario, help: "SIGKILL the holder's manager; its node must keep running", act: (*drill).crash,
 		pickVictim: (*drill).holder, limits: holderLost, skipBaselines: reasonNoKeeper},
 	{name: "reload", help: "replace every manager in turn; the nodes must keep running", act: (*drill).reload,
 		planned: true, mustMissNothing: true, skipBaselines: reasonNoKeeper},
 	faultScenario("kill-node", "SIGKILL the holder's node", killNode, (*drill).holder),
-	missesNothing(harmless(faultScenario("kill-leader", "SIGKILL the raft leader, which is not the holder", killBoth, (*drill).leader))),
-	missesNothing(harmless(faultScenario("kill-standby", "SIGKILL a standby's manager and node", killBoth, (*drill).standby))),
-	withLimits(holderLost, faultScenario("freeze-manager", "SIGSTOP the holder's manager for 0.1 to 60 s", freezeManager, (*drill).holder)),
-	withLimits(holderCannotSign, faultScenario("freeze-node", "SIGSTOP the holder's node for 0.1 to 60 s", freezeNode, (*drill).holder)),
+	missesNothing(harmless(faultScenario("kill-leader", "SIGKILL the raft leader, which is not the holder", killBoth,
+		(*drill).leader))),
+	missesNothing(harmless(faultScenario("kill-standby", "SIGKILL a standby's manager and node", killBoth,
+		(*drill).standby))),
+	withLimits(holderLost, faultScenario("freeze-manager", "SIGSTOP the holder's manager for 0.1 to 60 s",
+		freezeManager, (*drill).holder)),
+	withLimits(holderCannotSign, faultScenario("freeze-node", "SIGSTOP the holder's node for 0.1 to 60 s", freezeNode,
+		(*drill).holder)),
 	withLimits(holderLost, faultScenario("freeze-holder",
 		"SIGSTOP the holder's manager and node for 0.1 to 60 s", freezeBoth, (*drill).holder)),
-	missesNothing(harmless(faultScenario("freeze-leader", "SIGSTOP the raft leader, which is not the holder, for 0.1 to 60 s", freezeBoth, (*drill).leader))),
-	withLimits(holderLost, faultScenario("partition", "cut the holder off: raft, gossip and p2p, both ways", partition, (*drill).holder)),
+	missesNothing(harmless(faultScenario("freeze-leader",
+		"SIGSTOP the raft leader, which is not the holder, for 0.1 to 60 s", freezeBoth, (*drill).leader))),
+	withLimits(holderLost, faultScenario("partition", "cut the holder off: raft, gossip and p2p, both ways", partition,
+		(*drill).holder)),
 	faultScenario("partition-oneway", "cut one direction of the holder's links", oneWayPartition, (*drill).holder),
-	faultScenario("split-brain", "cut the holder off from the other members, but not from the chain", splitBrain, (*drill).holder),
-	withLimits(holderDiskHung, notForBaselines(faultScenario("disk-stall", "the holder's disk stops accepting writes", diskStall, (*drill).holder), reasonRaftLog)),
-	withLimits(leaderDiskHung, notForBaselines(faultScenario("disk-stall-leader", "the raft leader's disk stops accepting writes", diskStall, (*drill).leader), reasonRaftLog)),
-	faultScenario("clock-step", "the clock of the holder's manager and node jumps by up to 20 s", clockStep, (*drill).holder),
-	notForBaselines(faultScenario("signer-slow", "the holder's signer answers late, or not at all", signerSlow, (*drill).holder), reasonSigner),
-	withLimits(holderCannotSign, notForBaselines(faultScenario("signer-hangs", "the holder's signer does not answer", signerHangs, (*drill).holder), reasonSigner)),
-	withLimits(holderCannotSign, notForBaselines(faultScenario("signer-dead", "the holder's signer refuses at once", signerDead, (*drill).holder), reasonSigner)),
-	{name: "rolling-restart", help: "restart every member in turn; the holder hands off first", act: (*drill).rolling, planned: true, mustMissNothing: true},
-	{name: "restart", help: "restart every node in one rolling operation", act: (*drill).restart, planned: true, mustMissNothing: true, skipBaselines: reasonNoOperations},
-	{name: "upgrade", help: "upgrade every node in one rolling operation, and downgrade in the next run", needs: versions, act: (*drill).upgrade, planned: true, mustMissNothing: true, skipBaselines: reasonNoOperations},
-	{name: "backup", help: "make a snapshot backup and a data backup of a standby; the latter stops its node", act: (*drill).backup, harmless: true, planned: true, mustMissNothing: true, skipBaselines: reasonNoOperations},
-	{name: "restore", help: "make a backup and restore it to a standby", act: (*drill).restore, harmless: true, planned: true, mustMissNothing: true, skipBaselines: reasonNoOperations},
-	{name: "attach", help: "attach a producing node, hand production over, and detach the node again", needs: withOutside, act: (*drill).attach, planned: true, mustMissNothing: true, fresh: true, skipBaselines: reasonNoOperations},
+	faultScenario("split-brain", "cut the holder off from the other members, but not from the chain", splitBrain,
+		(*drill).holder),
+	withLimits(holderDiskHung, notForBaselines(faultScenario("disk-stall", "the holder's disk stops accepting writes",
+		diskStall, (*drill).holder), reasonRaftLog)),
+	withLimits(leaderDiskHung, notForBaselines(faultScenario("disk-stall-leader",
+		"the raft leader's disk stops accepting writes", diskStall, (*drill).leader), reasonRaftLog)),
+	faultScenario("clock-step", "the clock of the holder's manager and node jumps by up to 20 s", clockStep,
+		(*drill).holder),
+	notForBaselines(faultScenario("signer-slow", "the holder's signer answers late, or not at all", signerSlow,
+		(*drill).holder), reasonSigner),
+	withLimits(holderCannotSign, notForBaselines(faultScenario("signer-hangs", "the holder's signer does not answer",
+		signerHangs, (*drill).holder), reasonSigner)),
+	withLimits(holderCannotSign, notForBaselines(faultScenario("signer-dead", "the holder's signer refuses at once",
+		signerDead, (*drill).holder), reasonSigner)),
+	{name: "rolling-restart", help: "restart every member in turn; the holder hands off first", act: (*drill).rolling,
+		planned: true, mustMissNothing: true},
+	{name: "restart", help: "restart every node in one rolling operation", act: (*drill).restart, planned: true,
+		mustMissNothing: true, skipBaselines: reasonNoOperations},
+	{name: "upgrade", help: "upgrade every node in one rolling operation, and downgrade in the next run",
+		needs: versions, act: (*drill).upgrade, planned: true, mustMissNothing: true,
+		skipBaselines: reasonNoOperations},
+	{name: "backup", help: "make a snapshot backup and a data backup of a standby; the latter stops its node",
+		act: (*drill).backup, harmless: true, planned: true, mustMissNothing: true, skipBaselines: reasonNoOperations},
+	{name: "restore", help: "make a backup and restore it to a standby", act: (*drill).restore, harmless: true,
+		planned: true, mustMissNothing: true, skipBaselines: reasonNoOperations},
+	{name: "attach", help: "attach a producing node, hand production over, and detach the node again",
+		needs: withOutside, act: (*drill).attach, planned: true, mustMissNothing: true, fresh: true,
+		skipBaselines: reasonNoOperations},
 	withMachineLoad(harmless(faultScenario("load", "keep every core busy; see --length", cpuLoad, (*drill).holder))),
-	{name: "mix", help: "any fault on any member, including two at once and faults during a handoff", needs: combinedNeeds(faults), act: (*drill).mix},
+	{name: "mix", help: "any fault on any member, including two at once and faults during a handoff",
+		needs: combinedNeeds(faults), act: (*drill).mix},
 }, slices.Concat(watchdogs, degraded)...)
 
 // Reasons for not running a scenario on the baselines.
@@ -130,13 +155,14 @@ func notForBaselines(s scenario, why string) scenario {
 
 // faultScenario returns the scenario of one fault on one kind of member.
 func faultScenario(name, help string, f fault, pickVictim victim) scenario {
-	return scenario{name: name, help: help, needs: f.needs, pickVictim: pickVictim, act: func(d *drill, ctx context.Context) (Event, error) {
-		m, err := pickVictim(d, ctx)
-		if err != nil {
-			return Event{What: name}, err
-		}
-		return d.inject(ctx, f, m)
-	}}
+	return scenario{name: name, help: help, needs: f.needs, pickVictim: pickVictim,
+		act: func(d *drill, ctx context.Context) (Event, error) {
+			m, err := pickVictim(d, ctx)
+			if err != nil {
+				return Event{What: name}, err
+			}
+			return d.inject(ctx, f, m)
+		}}
 }
 
 // inject applies a fault to a member, waits for its duration, and undoes it.

@@ -26,7 +26,8 @@ const (
 	composeDownTimeout = time.Minute
 	composeStopTimeout = time.Minute
 	healthyTimeout     = time.Minute
-	disconnectDuration = 8 * time.Second // long enough for the isolated member's lease to expire, and for the others to notice
+	// long enough for the isolated member's lease to expire, and for the others to notice
+	disconnectDuration = 8 * time.Second
 )
 
 // composeDrill is the drill on the containers of docker-compose.yml.
@@ -314,7 +315,8 @@ func (d *composeDrill) finish(ctx context.Context, first uint64) error {
 			return err
 		}
 		if v.RestartCount > 0 {
-			d.report.Failures = append(d.report.Failures, fmt.Sprintf("the manager of %s exited unexpectedly and was restarted %d times", m.ID, v.RestartCount))
+			d.report.Failures = append(d.report.Failures,
+				fmt.Sprintf("the manager of %s exited unexpectedly and was restarted %d times", m.ID, v.RestartCount))
 		}
 	}
 	return d.count(&d.report, e, chainErr)

@@ -22,9 +22,11 @@ var degraded = []scenario{
 	{name: "chain-lost", help: "cut all members off from the other producers; every member must say so",
 		needs: needOtherProducers, act: (*drill).loseChain, skipBaselines: "they have no alerts"},
 	{name: "blocks-late", help: "the holder's blocks arrive 3 s late, for two windows",
-		needs: needOtherProducers, act: (*drill).lateBlocks, limits: oneWindow, fresh: true, skipBaselines: reasonNoWatchdogs},
+		needs: needOtherProducers, act: (*drill).lateBlocks, limits: oneWindow, fresh: true,
+		skipBaselines: reasonNoWatchdogs},
 	{name: "blocks-lost", help: "the holder's blocks reach nobody, for two windows",
-		needs: needOtherProducers, act: (*drill).lostBlocks, limits: oneWindow, fresh: true, skipBaselines: reasonNoWatchdogs},
+		needs: needOtherProducers, act: (*drill).lostBlocks, limits: oneWindow, fresh: true,
+		skipBaselines: reasonNoWatchdogs},
 }
 
 const (
@@ -122,7 +124,9 @@ func (d *drill) stuckLog(ctx context.Context) (Event, error) {
 
 // provokeAlert keeps a fault active until every member shows an alert, and then waits until none does.
 func (d *drill) provokeAlert(ctx context.Context, what, code string, set func(on bool) error) (Event, error) {
-	e, err := d.degrade(ctx, what, set, func() error { return d.awaitAlert(ctx, code, true, d.roundTime()+alertTimeout) })
+	e, err := d.degrade(ctx, what, set, func() error {
+		return d.awaitAlert(ctx, code, true, d.roundTime()+alertTimeout)
+	})
 	if err != nil {
 		return e, err
 	}

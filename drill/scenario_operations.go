@@ -65,15 +65,16 @@ func (d *drill) anyMember() *Member { return d.Members[d.rand.IntN(len(d.Members
 
 // rollingOperation runs an operation on one node after another, and checks that each node was restarted.
 func (d *drill) rollingOperation(ctx context.Context, what string, start starter) (Event, error) {
-	return d.operation(ctx, what, time.Duration(len(d.Members))*perMemberTimeout, func(ctx context.Context, _ View, _ *Event) error {
-		_, err := operate(ctx, d.anyMember(), start)
-		return err
-	}, func(_ View, m *Member, kept bool) error {
-		if kept {
-			return fmt.Errorf("the operation is done, but the node of %s was not restarted", m.ID)
-		}
-		return nil
-	})
+	return d.operation(ctx, what, time.Duration(len(d.Members))*perMemberTimeout,
+		func(ctx context.Context, _ View, _ *Event) error {
+			_, err := operate(ctx, d.anyMember(), start)
+			return err
+		}, func(_ View, m *Member, kept bool) error {
+			if kept {
+				return fmt.Errorf("the operation is done, but the node of %s was not restarted", m.ID)
+			}
+			return nil
+		})
 }
 
 // operation runs do within a time limit, which is extended by the wait for a gap between our windows. No manager may

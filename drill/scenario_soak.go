@@ -54,7 +54,8 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 	if err := both(func(c *soakCluster) error { return c.begin(ctx, began) }); err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(progress, "both clusters are producing; %d processes keep the cores busy for %s\n", len(load.load), p.Length)
+	fmt.Fprintf(progress, "both clusters are producing; %d processes keep the cores busy for %s\n", len(load.load),
+		p.Length)
 	var broken error
 	for end := began.Add(p.Length); time.Now().Before(end); {
 		length := min(time.Until(end), cmp.Or(p.Every, time.Minute))

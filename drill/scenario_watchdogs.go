@@ -30,14 +30,16 @@ const reasonNoWatchdogs = "they have no watchdogs"
 // stallScenario builds a scenario in which the holder keeps producing.
 func stallScenario(name, help string, act func(*drill, context.Context) (Event, error), needs func(*Options)) scenario {
 	return scenario{
-		name: name, help: help, act: act, needs: needs, harmless: true, planned: true, mustMissNothing: true, skipBaselines: reasonNoWatchdogs,
+		name: name, help: help, act: act, needs: needs, harmless: true, planned: true, mustMissNothing: true,
+		skipBaselines: reasonNoWatchdogs,
 	}
 }
 
 // fullSpaceScenario builds a scenario in which production must move. Only the stand-in can simulate running out of
 // space.
 func fullSpaceScenario(name, help string, act func(*drill, context.Context) (Event, error)) scenario {
-	return scenario{name: name, help: help, act: act, planned: true, mustMissNothing: true, standIn: true, skipBaselines: reasonNoWatchdogs}
+	return scenario{name: name, help: help, act: act, planned: true, mustMissNothing: true, standIn: true,
+		skipBaselines: reasonNoWatchdogs}
 }
 
 // needSilence adds a wire for a real nodeos. The stand-in can ignore its peers without one.

@@ -40,7 +40,8 @@ func (l *limits) limitFor(o Options) int {
 
 // needSteady reports whether the limit in a sandbox assumes a short reserve and a holder that is not the raft leader.
 func (l *limits) needSteady(o Options) bool {
-	return l != nil && !l.holderUnaffected && l.adaptive < l.fixed && !o.FixedLease && o.Latency <= maxAdaptiveLatency && !o.tooFewForFastFailover()
+	return l != nil && !l.holderUnaffected && l.adaptive < l.fixed && !o.FixedLease &&
+		o.Latency <= maxAdaptiveLatency && !o.tooFewForFastFailover()
 }
 
 // tooFewForFastFailover reports whether the topology rules out a quick failover. A holder without a standby takes the

@@ -72,7 +72,8 @@ func TestVerdictWithAStall(t *testing.T) {
 			r.Events = []Event{{What: "handoff", FirstSlot: 90, LastSlot: 101}}
 			r.tally(c.missed, nil, nil)
 			if c.moved != 0 {
-				r.FalseFailovers, r.CostlyFailovers, r.falseFailoverEpochs = 1, 1, []replay.Epoch{{At: slotTime(c.moved)}}
+				r.FalseFailovers, r.CostlyFailovers, r.falseFailoverEpochs = 1, 1,
+					[]replay.Epoch{{At: slotTime(c.moved)}}
 			}
 			r.eventLimits, r.SlotsDue, r.due = []int{0}, 41, excuse.Range(80, 120)
 			r.recordStalls(stalls)
