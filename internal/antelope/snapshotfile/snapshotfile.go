@@ -138,7 +138,8 @@ func onlySnapshot(r File, use func(File) error) error {
 		case !Regular(h) || strings.HasPrefix(path.Base(h.Name), "."): // macOS' attributes, unfinished snapshots
 			continue
 		}
-		hasSnapshotName := strings.HasSuffix(h.Name, ".bin") || path.Ext(strings.TrimSuffix(h.Name, path.Ext(h.Name))) == ".bin"
+		hasSnapshotName := strings.HasSuffix(h.Name, ".bin") ||
+			path.Ext(strings.TrimSuffix(h.Name, path.Ext(h.Name))) == ".bin"
 		entry, err := decompress(t, r.innerMemory)
 		if err != nil {
 			return fmt.Errorf("entry %.200q: %w", h.Name, err)
@@ -148,7 +149,8 @@ func onlySnapshot(r File, use func(File) error) error {
 			if withMagic = append(withMagic, h.Name); len(withMagic) == 1 {
 				failed = use(entry)
 			}
-		case hasSnapshotName && (strings.HasSuffix(h.Name, ".bin") || entry.Packed || inflate.Foreign(entry.Head) != ""):
+		case hasSnapshotName && (strings.HasSuffix(h.Name, ".bin") || entry.Packed ||
+			inflate.Foreign(entry.Head) != ""):
 			if named = append(named, h.Name); len(withMagic) == 0 && len(named) == 1 {
 				failed = use(entry)
 			}

@@ -48,7 +48,8 @@ func Make(places ...string) (string, error) {
 	leftovers, _ := filepath.Glob(filepath.Join(parent, prefix+"*")) // a bad pattern only skips the cleanup
 	for _, dir := range leftovers {
 		var s unix.Stat_t
-		if unix.Lstat(dir, &s) == nil && int(s.Uid) == os.Geteuid() && time.Since(time.Unix(s.Mtim.Unix())) > abandonedAfter {
+		if unix.Lstat(dir, &s) == nil && int(s.Uid) == os.Geteuid() &&
+			time.Since(time.Unix(s.Mtim.Unix())) > abandonedAfter {
 			_ = os.RemoveAll(dir)
 		}
 	}

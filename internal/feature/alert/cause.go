@@ -33,15 +33,15 @@ func Covers(cause, effect wire.Alert) bool {
 	return asSevere && Explains(cause, effect) && (!NeedsAction(effect) || effect.Hint == cause.Hint)
 }
 
-// readOnlyCommand matches the commands that are read-only.
-var readOnlyCommand = regexp.MustCompile(`^roundtable (\w+ (show|list)|status|members|operations|history|logs|doctor)\b`)
+// readOnlyCmd matches the commands that are read-only.
+var readOnlyCmd = regexp.MustCompile(`^roundtable (\w+ (show|list)|status|members|operations|history|logs|doctor)\b`)
 
 // NeedsAction reports whether an alert's rule has supplied a specific command that fixes it. A declared hint does not
 // count: it is general advice, superseded by the fix for a declared cause.
 func NeedsAction(a wire.Alert) bool {
 	declared := strings.ReplaceAll(Of(a.Code).Hint, "MEMBER", a.Member)
 	isDeclared := declared != "" && strings.HasPrefix(a.Hint, declared) // a flag may name the cluster
-	return a.Severity != wire.Info && a.Hint != "" && !isDeclared && !readOnlyCommand.MatchString(a.Hint)
+	return a.Severity != wire.Info && a.Hint != "" && !isDeclared && !readOnlyCmd.MatchString(a.Hint)
 }
 
 // Roots returns the index of each alert's root cause, which may be the alert itself.

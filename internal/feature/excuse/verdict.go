@@ -108,7 +108,9 @@ func Slots(missed []uint64, limit int, watched []uint64, stalls []Stall) Result 
 func Event(event, watched Period, stalls []Stall) Result {
 	r := Result{
 		Coverage: TimeCoverage(watched, stalls),
-		Stalls:   slices.DeleteFunc(slices.Clone(stalls), func(s Stall) bool { return !s.withAftermath().overlaps(event) }),
+		Stalls: slices.DeleteFunc(slices.Clone(stalls), func(s Stall) bool {
+			return !s.withAftermath().overlaps(event)
+		}),
 	}
 	r.Verdict = Decide(1, min(1, len(r.Stalls)), 0, r.Coverage)
 	return r

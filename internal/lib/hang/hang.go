@@ -91,7 +91,8 @@ type Detector struct {
 
 // NewDetector starts watching a process group.
 func NewDetector(p Limits, group int, now time.Time) *Detector {
-	return &Detector{Limits: p, group: group, began: now, lastProgress: now, lastActive: now, sampled: now, seen: WorkloadOf(group)}
+	return &Detector{Limits: p, group: group, began: now, lastProgress: now, lastActive: now, sampled: now,
+		seen: WorkloadOf(group)}
 }
 
 // Check returns why the process is considered hung, or "". lastOutput is when it last logged.

@@ -301,7 +301,8 @@ func TestOutputIsBoundedAndGoesWithItsJob(t *testing.T) {
 		}
 		logs := r.cfg.Logs
 		last, err := logs.Read("j", 0, 0)
-		if n := len(last.Text); err != nil || n > maxLogSize || string(last.Text[:len(truncationNotice)]) != truncationNotice ||
+		if n := len(last.Text); err != nil || n > maxLogSize ||
+			string(last.Text[:len(truncationNotice)]) != truncationNotice ||
 			string(last.Text[n-9:]) != "firing 17" {
 			r.t.Errorf("the last output has %d bytes: %v", n, err)
 		}

@@ -80,7 +80,8 @@ const (
 // refused [J2].
 func (l *planner) plan(j fsm.Job) decision {
 	switch {
-	case needsLostLogBound(j) && l.isPastMark(j): // even during a firing, whose wait would otherwise put the next one in doubt
+	case needsLostLogBound(j) && l.isPastMark(j):
+		// even during a firing, whose wait would otherwise put the next one in doubt
 		return l.boundLostLog(j)
 	case j.Firing != nil:
 		return l.proceed(j)
