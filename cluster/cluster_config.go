@@ -32,20 +32,20 @@ type Config struct {
 	Found   bool
 	Founded func() error
 
-	TLS        Credentials // nil: plain, loopback only
-	GossipKeys [][]byte    // 32 bytes each: the first encrypts, all can decrypt; none: plain, loopback only
+	TLS        Credentials // nil means plaintext, on loopback only
+	GossipKeys [][]byte    // 32 bytes each; the first encrypts, all decrypt. Without keys, loopback only
 
 	Heartbeat, Election, LeaderLease time.Duration // 300 ms, 300 ms, 0.8 of the heartbeat
 	SnapshotThreshold, TrailingLogs  uint64        // 8192, 1024: they bound the size of Dir
 	DeadAfter                        time.Duration // a voter unseen for this long is removed if that is safe; 24 h
 	LeftAfter                        time.Duration // the same for one that announced its departure; 1 h
-	StallAfter                       time.Duration // a write that takes longer means a stalled disk; 1 s
+	StallAfter                       time.Duration // a write that takes longer counts as a disk stall; 1 s
 
 	// Admit checks each command on the leader just before it is appended, and may change or refuse it. It is called
-	// concurrently. nil: all commands pass.
+	// concurrently. If nil, all commands are admitted.
 	Admit func(fsm.Command) (fsm.Command, error)
-	// OnFatal is called at most once, when this process must leave the group: the caller must exit with an error. nil:
-	// panic.
+	// OnFatal is called at most once, when this process must leave the group: the caller must exit with an error. The
+	// default panics.
 	OnFatal func(error)
 
 	Network Network // nil: real TCP and UDP
@@ -79,7 +79,8 @@ func (c Config) Isolated() Config {
 type Credentials interface {
 	// Server requires a certificate of the cluster's CA whose common name is the member's id.
 	Server() *tls.Config
-	// Client presents our certificate and accepts only that member as the server; "": any member of this cluster.
+	// Client presents our certificate and accepts only that member as the server, or any member of this cluster if
+	// member is "".
 	Client(member string) *tls.Config
 }
 

@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// The errors for errors.Is. A refusal by the state is a *fsm.Refusal instead.
+// Sentinel errors for errors.Is. A command that the state machine rejects returns a *fsm.Refusal instead.
 var (
 	// ErrNoLeader means that the command reached no leader: it did not and will not take effect.
 	ErrNoLeader = errors.New("no leader")
-	// ErrUnknownOutcome means that the answer was lost: the command may have taken effect, or may still do so.
+	// ErrUnknownOutcome means that the response was lost: the command may have taken effect, or may still do so.
 	ErrUnknownOutcome = errors.New("outcome unknown")
 	// ErrLagging means that the command took effect, but this member had not applied it before the context ended.
 	ErrLagging = errors.New("the change is committed, but not yet applied on this member")
-	// ErrClosed means that the cluster was closed here.
+	// ErrClosed means that Close was called on this member.
 	ErrClosed = errors.New("cluster is closed")
 	// ErrStalled means that this member's disk does not respond.
 	ErrStalled = errors.New("disk stalled")
@@ -25,7 +25,7 @@ var (
 	ErrTransfer = errors.New("leadership not transferred")
 )
 
-// errNotAppended marks an attempt that certainly added nothing to the log: it is retried.
+// errNotAppended marks an attempt that certainly added nothing to the log, so it can be retried.
 var errNotAppended = errors.New("not appended")
 
 // NoLeaderError is an ErrNoLeader with the members that were asked.
@@ -50,7 +50,7 @@ type ConfigError struct {
 	Hint    string
 }
 
-// Error returns message and hint.
+// Error returns the message and the hint.
 func (e *ConfigError) Error() string {
 	if e.Hint == "" {
 		return e.Message

@@ -16,7 +16,7 @@ func (c *Cluster) Alive(ctx context.Context) error {
 	if busy := c.disk.pendingFor(); c.Stalled() {
 		return fmt.Errorf("%w for %v", ErrStalled, busy.Round(time.Millisecond))
 	}
-	// The main loop answers this in every state; the answer does not matter.
+	// The main loop answers this in every raft state, and any answer will do.
 	err := c.wait(ctx, func() raft.Future { return c.raft.VerifyLeader() })
 	if ctx.Err() != nil || errors.Is(err, raft.ErrRaftShutdown) {
 		return fmt.Errorf("cluster: raft's main loop: %w", err)

@@ -61,7 +61,7 @@ func (s *slogSink) Accept(name string, level hclog.Level, msg string, args ...an
 	s.log.Log(ctx, lv, strings.TrimPrefix(msg, "memberlist: "), args...)
 }
 
-// ownKey converts a library's key to our style and avoids the keys that every line has.
+// ownKey converts a library's key to our style and avoids collisions with our standard keys.
 func ownKey(key string) string {
 	switch key {
 	case slog.TimeKey, slog.LevelKey, slog.MessageKey, logkey.Member, logkey.Part:

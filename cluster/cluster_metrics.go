@@ -23,7 +23,7 @@ type (
 	Snapshot = wire.RaftSnapshot
 )
 
-// Metrics are counters since the start, and gauges.
+// Metrics holds gauges, and counters since startup.
 type Metrics struct {
 	Leader       bool
 	Term         uint64
@@ -57,7 +57,8 @@ func (c *counters) begin() {
 	}
 }
 
-// Raft returns this member's raft status. It reads the folder's size and lists the snapshots: not for a hot loop.
+// Raft returns this member's raft status. It reads the folder's size and lists the snapshots, so do not call it in a
+// hot loop.
 func (c *Cluster) Raft() RaftStatus {
 	address, leader := c.raft.LeaderWithID()
 	s := RaftStatus{
@@ -126,8 +127,8 @@ func (c *Cluster) voters() []string {
 	return list
 }
 
-// Stalled reports whether this member's disk is unresponsive. A stall ends when its write does, without waiting for
-// guardDisk.
+// Stalled reports whether this member's disk is unresponsive. A stall ends as soon as the write completes, without
+// waiting for guardDisk.
 func (c *Cluster) Stalled() bool {
 	return c.disk.stalled.Load() && c.disk.pendingFor() > c.cfg.StallAfter
 }

@@ -20,13 +20,14 @@ import (
 
 // Raft assumes that disks never forget. If hosts are restored from VM snapshots, they can commit a second history, and
 // raft would splice it onto the first. So each request from a leader is compared with this member's log before raft
-// sees it (divergence_check.go). A leader with another history is a rival: it gets no acknowledgement and no vote, so
-// only a history that has a majority continues [S14]. The other members then rebuild their state
+// sees it (divergence_check.go). A leader with a different history is a rival: it gets no acknowledgement and no vote,
+// so only a history that has a majority continues [S14]. The other members then rebuild their state
 // (divergence_resolve.go).
 
 var errOtherHistory = errors.New("this member has a different history: were hosts restored from VM snapshots?")
 
-// rivalFor is how long a rival is remembered after its last request. Forgetting is safe: the next one is compared again.
+// rivalFor is how long a rival is remembered after its last request. Forgetting it is safe, because its next request is
+// compared again.
 const rivalFor = 10 * time.Second
 
 // sender identifies a leadership, even if its term is used twice.
@@ -45,7 +46,7 @@ type rival struct {
 	sender
 	address     string
 	reason      string
-	incarnation string // as recorded at the time; a new one shows that it has joined our history
+	incarnation string // when it was detected; a new incarnation means that it has adopted our history
 	heard       time.Time
 }
 
@@ -89,7 +90,7 @@ func (r *rivals) has(id string) bool {
 }
 
 // refuses reports whether a member's request must be refused. leading is set if the request comes from a leader. A
-// rival's later leadership is compared afresh.
+// rival's later leadership is compared again.
 func (r *rivals) refuses(id string, leading *sender) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -110,7 +111,7 @@ func (r *rivals) refuses(id string, leading *sender) bool {
 type screen struct {
 	*transport
 	last      sender   // sender of the last request that was compared
-	committed position // as of that sender's first request: a leader never contradicts its own entries
+	committed position // as of that sender's first request, since a leader never contradicts itself
 }
 
 // refuse rejects a request from another history, and reports whether it did.

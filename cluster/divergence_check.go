@@ -99,8 +99,8 @@ func lacksEntry(committed position) string {
 	return fmt.Sprintf("the other log lacks the committed entry %d of term %d", committed.Index, committed.Term)
 }
 
-// snapshotConflict is like conflict, for a raft snapshot. That has no entries to compare, but restored hosts restart,
-// and the state's history records each start.
+// snapshotConflict is like conflict, for a raft snapshot. A snapshot has no entries to compare, but restored hosts
+// restart, and the state's history records each restart.
 func (h *historyCheck) snapshotConflict(data []byte, at, committed position) string {
 	if committed.excludes(at) {
 		return lacksEntry(committed)
@@ -125,7 +125,7 @@ func historyBegins(s *fsm.State) uint64 {
 	return 0
 }
 
-// startTimes returns the times of the members' starts in a range of the log.
+// startTimes returns the members' start times in a range of the log.
 func startTimes(s *fsm.State, from, to uint64) (times []int64) {
 	for _, line := range s.History {
 		if line.Kind == "member.started" && from <= line.Index && line.Index <= to {

@@ -26,7 +26,7 @@ var divergedKey = []byte("roundtable/diverged")
 // concedeTime bounds one attempt to concede.
 const concedeTime = 5 * time.Second
 
-// resolveDivergence ends this process once a rival's history has won.
+// resolveDivergence terminates this process once a rival's history has won.
 func (c *Cluster) resolveDivergence() {
 	for {
 		select {

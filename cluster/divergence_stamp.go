@@ -9,19 +9,19 @@ import (
 )
 
 // A leader stamps its entries and requests, so that a follower can compare histories. The stamps go into fields that
-// raft carries but does not interpret, so older programs ignore them and no entry version is needed.
+// raft carries but does not interpret, so older versions ignore them and no entry version is needed.
 
-// A stamp is a number from a leader, with the process that wrote it. The zero stamp means unknown.
+// A stamp is a number written by a leader, together with the id of its process. The zero stamp means unknown.
 //
-// In an entry's Extensions, the number is an index that was committed when the entry was appended: raft itself forgets
-// its commit index at a restart. In a request's Leader field, which Addr has replaced, it is the hash of the entry that
-// precedes the request's entries.
+// In an entry's Extensions, the number is an index that was committed when the entry was appended, because raft itself
+// forgets its commit index on restart. In a request's Leader field, which Addr has replaced, it is the hash of the
+// entry that precedes the request's entries.
 type stamp struct {
 	process uint64 // a random id
 	number  uint64
 }
 
-// stampPrefix distinguishes a stamp from the address that older programs send.
+// stampPrefix distinguishes a stamp from the address that older versions send.
 const stampPrefix = "\x00\x01"
 
 func (s stamp) encode() []byte {

@@ -13,11 +13,13 @@ import (
 )
 
 // Raft's own election begins one to three heartbeat timeouts after the leader's last message, is repeated if two
-// members stand at once, and never begins while a leader with a hung disk keeps sending heartbeats. The holder cannot
-// wait that long for an extension. So it polls the voters, and once a majority agrees it nominates one candidate, which
-// stands as in a leadership transfer [L15]. Raft is safe whenever a voter stands, and its timers remain the fallback.
+// members campaign at once, and never begins while a leader with a hung disk keeps sending heartbeats. The holder
+// cannot wait that long for an extension. So it polls the voters, and once a majority agrees it nominates one
+// candidate, which starts an election as in a leadership transfer [L15]. Raft is safe no matter when a voter campaigns,
+// and its timers remain the fallback.
 
-// askAgain is the pause between polls: the members notice a silent leader at slightly different times.
+// askAgain is the pause between polls, which are repeated because the members notice a silent leader at slightly
+// different times.
 const askAgain = 20 * time.Millisecond
 
 // watchLeader tries to replace a failed leader while this member holds the lease. It is the only caller of pollVoters,
@@ -25,7 +27,7 @@ const askAgain = 20 * time.Millisecond
 func (c *Cluster) watchLeader() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	var handled time.Time // the last contact before the newest silence that led to a motion
+	var handled time.Time // the leader's last contact before the most recent poll
 	for {
 		s, changed := c.View()
 		var due <-chan time.Time
@@ -55,8 +57,9 @@ func (c *Cluster) watchLeader() {
 	}
 }
 
-// pollVoters polls the voters until a candidate stands, the motion no longer holds, or answerTime has passed. It only
-// acts in a term that has a leader: otherwise an election is under way, and a second candidate would disrupt it.
+// pollVoters polls the voters until a candidate starts an election, the motion no longer holds, or answerTime has
+// passed. It only acts in a term that has a leader, because otherwise an election is under way, and a second candidate
+// would disrupt it.
 func (c *Cluster) pollVoters(m motion) {
 	leader := c.leadership.newest.Load()
 	if leader == nil || leader.term != m.Term {
@@ -109,7 +112,8 @@ func (c *Cluster) pollVoters(m motion) {
 	}
 }
 
-// awaitElection gives a candidate one election timeout to start a new term. If it cannot win, the holder stands.
+// awaitElection gives a candidate one election timeout to start a new term. If it cannot win, the holder campaigns
+// instead.
 func (c *Cluster) awaitElection(term uint64, candidate motionReply, voters int) {
 	ctx, cancel := context.WithTimeout(c.ctx, c.cfg.Election)
 	defer cancel()
@@ -120,7 +124,7 @@ func (c *Cluster) awaitElection(term uint64, candidate motionReply, voters int) 
 	}
 }
 
-// electorate returns the voters to ask about a leader, and the number of all voters.
+// electorate returns the voters to poll about a leader, and the total number of voters.
 func (c *Cluster) electorate(leader string) (asked []string, voters int) {
 	state, _ := c.View()
 	for _, s := range c.servers() {
@@ -135,8 +139,8 @@ func (c *Cluster) electorate(leader string) (asked []string, voters int) {
 	return asked, voters
 }
 
-// supportsMotions reports whether a member understands the requests of [L15]; an older program would close the stream.
-// The member's record only describes one process: the next may be an older program.
+// supportsMotions reports whether a member understands the requests of [L15]; an older version would close the stream.
+// The member's record only describes one process, and the next one may run an older version.
 func (c *Cluster) supportsMotions(s *fsm.State, id string) bool {
 	n, heard := c.gossip.node(id)
 	m, recorded := s.Members[id]
@@ -157,7 +161,7 @@ func (c *Cluster) sendMotion(id string, m motion) (s motionReply, answered bool)
 	return s, err == nil
 }
 
-// handleMotion answers a holder's motion, and stands for election if nominated.
+// handleMotion answers a holder's motion, and starts an election if nominated.
 func (c *Cluster) handleMotion(holder string, m motion) motionReply {
 	s := c.evaluateMotion(m)
 	if s.Stood = s.called(m) && c.becomeCandidate(m.Term); s.Stood {
@@ -178,7 +182,7 @@ func (c *Cluster) evaluateMotion(m motion) motionReply {
 	return c.voterState().judge(m)
 }
 
-// voterState observes this member, without waiting for raft's main loop or the disk.
+// voterState returns this member's current state, without waiting for raft's main loop or the disk.
 func (c *Cluster) voterState() voterState {
 	self, member := c.server(c.cfg.ID)
 	e := voterState{
@@ -207,7 +211,8 @@ func (c *Cluster) becomeCandidate(term uint64) bool {
 	return c.raft.CurrentTerm() == term && c.tellRaft(&raft.TimeoutNowRequest{RPCHeader: header})
 }
 
-// tellRaft has raft's main loop serve a request. It gives up if the loop is busy, since the decision would be stale afterwards.
+// tellRaft passes a request to raft's main loop. It gives up if the loop is busy, since the decision would be stale
+// afterwards.
 func (c *Cluster) tellRaft(command any) bool {
 	served := make(chan raft.RPCResponse, 1)
 	select {

@@ -25,13 +25,13 @@ type leaderState struct {
 	address string
 }
 
-// leadership follows raft's state. It is level-triggered: raft may drop its notifications (LeaderCh), so they only wake it
-// up, and a timer covers the lost ones.
+// leadership follows raft's state. It is level-triggered: raft may drop its notifications (LeaderCh), so they only wake
+// it up, and a timer makes up for any that are lost.
 type leadership struct {
 	log         *slog.Logger
 	node        *raft.Raft // set before run
 	mu          sync.Mutex // serializes set
-	logged      string     // last logged leader; with mu held
+	logged      string     // the last leader logged; guarded by mu
 	now         notify.Value[leaderState]
 	elections   atomic.Uint64 // times this member has become the leader
 	steppedDown atomic.Bool   // after a fatal error: never leads again, whatever raft reports
@@ -122,7 +122,7 @@ func (l *leadership) hadLeaderRecently() bool {
 	return lost != nil && time.Since(*lost) < ledFor
 }
 
-// logLeader logs changes of the leader. With l.mu held.
+// logLeader logs changes of the leader. The caller holds l.mu.
 func (l *leadership) logLeader(leader string) {
 	switch leader {
 	case l.logged:
@@ -167,10 +167,10 @@ func (l *leadership) watch(s leaderState, lost func()) (stop func()) {
 	return func() { close(done) }
 }
 
-// Lead calls fn for every leadership of this member, after a barrier, so that everything committed before is applied.
-// since is when that barrier completed. fn's context ends with the leadership; Lead waits for fn to return before it calls
-// it again. If fn returns early, it is not called again in the same leadership. Lead returns when ctx ends or the cluster
-// is closed.
+// Lead calls fn each time this member becomes the leader, after a barrier, so that everything committed before is
+// applied. since is when that barrier completed. fn's context ends with the leadership; Lead waits for fn to return
+// before it calls it again. If fn returns early, it is not called again in the same term. Lead returns when ctx ends or
+// the cluster is closed.
 func (c *Cluster) Lead(ctx context.Context, fn func(ctx context.Context, since time.Time)) error {
 	done := uint64(0) // term of the last leadership served
 	for {
@@ -200,7 +200,7 @@ func (c *Cluster) Lead(ctx context.Context, fn func(ctx context.Context, since t
 	}
 }
 
-// lead serves the leadership of one term; an error means that the barrier failed.
+// lead calls fn for one term as the leader. An error means that the barrier failed.
 func (c *Cluster) lead(ctx context.Context, term uint64, fn func(context.Context, time.Time)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -229,7 +229,7 @@ func (c *Cluster) lead(ctx context.Context, term uint64, fn func(context.Context
 }
 
 // wait sends raft a request and waits for the answer or for ctx. Even sending may block if raft's main loop is stuck on
-// the disk. Then one goroutine remains until raft continues or the process ends.
+// the disk. Then one goroutine remains until raft continues or the process exits.
 func (c *Cluster) wait(ctx context.Context, ask func() raft.Future) error {
 	answer := make(chan error, 1)
 	c.pendingRequests.Add(1)
@@ -245,8 +245,8 @@ func (c *Cluster) wait(ctx context.Context, ask func() raft.Future) error {
 	}
 }
 
-// barrier commits a raft entry and waits until everything before it is applied here. It notifies the followers: after an
-// election they would not learn that the last leader's entries are committed until the next one comes.
+// barrier commits a raft entry and waits until everything before it is applied here. It notifies the followers, which
+// otherwise would not learn that the previous leader's entries are committed until the next entry arrives.
 func (c *Cluster) barrier(ctx context.Context) error {
 	term := c.raft.CurrentTerm()
 	var f raft.Future

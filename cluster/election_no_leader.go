@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	noLeaderAfter = 5 * time.Second // without a leader; an election takes less
+	noLeaderAfter = 5 * time.Second // time without a leader; longer than an election
 	noLeaderRetry = 10 * time.Second
 )
 
@@ -53,7 +53,7 @@ func (c *Cluster) diagnoseNoLeader() {
 // rejects it. Such a member no longer learns of changes.
 func (c *Cluster) Removed() bool { return c.removed.Load() || c.banned(c.cfg.ID) }
 
-// refusal returns the answer of a member that rejects this one; nil if none does.
+// refusal returns the error from a member that rejects this one, or nil if none does.
 func (c *Cluster) refusal() error {
 	for _, s := range c.servers() {
 		if string(s.ID) == c.cfg.ID {

@@ -14,10 +14,10 @@ import (
 // motion proposes to replace the leader of a term, because it is silent or its disk hangs.
 type motion struct {
 	Term uint64 `json:"term"`
-	// HungAt is the leader's last index when it reported a hung disk; 0: no such report.
+	// HungAt is the leader's last index when it reported a hung disk, or 0 if it reported none.
 	HungAt uint64 `json:"hung_at,omitempty"`
-	// Stand nominates the receiver: it should stand if it agrees and its log reaches this position, since a majority
-	// would then vote for it. nil only asks for a reply.
+	// Stand nominates the receiver. It should campaign if it agrees and its log reaches this position, since a majority
+	// would then vote for it. If Stand is nil, the motion is only a poll.
 	Stand *position `json:"stand,omitempty"`
 }
 
@@ -27,19 +27,19 @@ func (m motion) calling(log position) motion {
 	return m
 }
 
-// motionReply is a member's answer to a motion. The zero value is a refusal.
+// motionReply is a member's answer to a motion. The zero value is a no.
 type motionReply struct {
-	Agrees bool     `json:"agrees,omitempty"` // it would vote, or stand
+	Agrees bool     `json:"agrees,omitempty"` // it would vote or campaign
 	Stood  bool     `json:"stood,omitempty"`
 	Log    position `json:"log"`
 }
 
-// voterState is a member's own state, used to judge a motion.
+// voterState is a member's own state, used to evaluate a motion.
 type voterState struct {
 	term    uint64
 	state   raft.RaftState
 	log     position
-	votes   bool // it is a voter and is not filling
+	votes   bool // it is a voter and is not refilling its log
 	hangs   bool // its own disk hangs
 	proven  bool // its own disk has just completed a write
 	unheard bool // it has not heard from a leader within the leader lease
@@ -52,7 +52,7 @@ func (e voterState) supports(m motion) bool {
 }
 
 // judge returns this member's reply. A vote must be written to disk, so a member with a hung disk cannot vote. If the
-// leader's disk hangs, all disks may, so each member must prove that its own works.
+// leader's disk hangs, all disks may be hanging, so each member must prove that its own works.
 func (e voterState) judge(m motion) motionReply {
 	if !e.supports(m) || !e.votes || e.hangs || m.HungAt > 0 && !e.proven || e.state == raft.Leader {
 		return motionReply{}
@@ -65,7 +65,7 @@ func (s motionReply) called(m motion) bool {
 	return s.Agrees && m.Stand != nil && s.Log.compare(*m.Stand) >= 0
 }
 
-// outruns reports whether the holder should stand because it is ahead of its nominee. A leader that recovers at just
+// outruns reports whether the holder should campaign because it is ahead of its nominee. A leader that recovers at just
 // that moment may replicate one more entry to the holder alone. With three voters, two then reject the nominee, who
 // would vote for the holder. With more voters, the nominee may still win.
 func (e voterState) outruns(candidate motionReply, term uint64, voters int) bool {

@@ -38,7 +38,7 @@ func (c *Cluster) transferHere(ctx context.Context, to string) error {
 	}
 	switch {
 	case errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrNotLeader):
-		return notAppended(err) // another transfer came first: ask whoever leads after it
+		return notAppended(err) // another transfer came first, so retry with the new leader
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrTransfer, err)
 	}
@@ -123,8 +123,8 @@ func (t *transport) hasStored(id raft.ServerID, term, index uint64) bool {
 // TimeoutNow implements raft.Transport. Raft abandons a transfer after an election timeout, but refuses entries until
 // this call returns.
 //
-// After a restart of the target every pooled stream is stale, so there is one attempt for each, and one on a new stream.
-// If the message arrives twice, the target at worst stands twice.
+// After the target restarts, every pooled stream is stale, so there is one attempt for each, and one on a new stream.
+// If the message arrives twice, the target at worst campaigns twice.
 func (t *transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	timer := time.NewTimer(t.election)
 	defer timer.Stop()

@@ -32,10 +32,10 @@ import (
 
 // storedState is what the stores contain about a group.
 type storedState struct {
-	existing bool   // raft has a state: a term, an entry or a snapshot
+	existing bool   // raft has a term, an entry or a snapshot
 	empty    bool   // neither an entry nor a snapshot
-	group    string // "": it was never in one
-	filling  bool   // membership_lost_log.go
+	group    string // "" if the member was never in a group
+	filling  bool   // see membership_lost_log.go
 }
 
 func readStoredState(s Stores) (h storedState, err error) {
@@ -54,7 +54,7 @@ func readStoredState(s Stores) (h storedState, err error) {
 	return storedState{existing, last == 0 && len(list) == 0, group, filling != ""}, nil
 }
 
-// mayStart returns nil or a ConfigError.
+// mayStart returns a ConfigError if the member can neither resume, found a group nor join one.
 func (h storedState) mayStart(found bool, join []string) error {
 	if h.existing || h.group != "" || found || len(join) > 0 {
 		return nil
@@ -73,8 +73,8 @@ func (h storedState) foundingInterrupted(id string) bool {
 	return h.empty && ok && recoveries == 0 && strings.HasSuffix(h.group, "/"+id)
 }
 
-// MayStart checks a member's raft folder in advance. It returns the ConfigError that Open would return if the member can
-// neither continue, found a group nor join one.
+// MayStart checks a member's raft folder in advance. It returns the ConfigError that Open would return if the member
+// can neither resume, found a group nor join one.
 func MayStart(dir string, found bool, join []string) error {
 	stores, err := fileStores(dir, raftLogger(quiet), false)
 	if err != nil {
@@ -176,7 +176,7 @@ func (c *Cluster) foundOrJoin() {
 		switch do {
 		case giveUp:
 			c.mayFound.Store(false)
-			if err := c.cfg.Founded(); err != nil { // the next start tries again
+			if err := c.cfg.Founded(); err != nil { // retried at the next startup
 				c.log.Error("permission to found a cluster not removed", logkey.Err, err)
 			}
 			return
@@ -190,7 +190,7 @@ func (c *Cluster) foundOrJoin() {
 	}
 }
 
-// foundWhileRunning founds the group while raft is running. If it is interrupted, the next start continues it.
+// foundWhileRunning founds the group while raft is running. If it is interrupted, it resumes at the next startup.
 func (c *Cluster) foundWhileRunning() error {
 	if err := c.streams.setGroup(foundedGroup(c.cfg.ID)); err != nil {
 		return err
@@ -224,7 +224,8 @@ const (
 // String returns the text for the log.
 func (f founding) String() string { return [...]string{"wait", "found", "join the others"}[f] }
 
-// planFound decides from gossip. unheard are the join addresses without a known manager, nodes all other managers.
+// planFound decides from gossip. unheard are the join addresses without a known manager, and nodes are all other
+// managers.
 func planFound(self string, unheard []string, nodes map[string]Node, now time.Time) (do founding, why string) {
 	ids := keys(nodes)
 	slices.Sort(ids)

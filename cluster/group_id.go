@@ -25,7 +25,7 @@ var recoveringKey = []byte("roundtable/recovering")
 // foundedGroup generates the id of a new group.
 func foundedGroup(founder string) string { return drawnHex() + "/" + founder }
 
-// recoveredGroup generates the id of a group that a survivor continues.
+// recoveredGroup generates the id for a group that is recovered from a survivor.
 func recoveredGroup(old, survivor string) string {
 	origin, n, _ := lineage(old)
 	return fmt.Sprintf("%s.%d.%s/%s", drawnHex(), n+1, origin, survivor)
@@ -60,7 +60,7 @@ func supersedes(theirs, ours string) bool {
 	return n > m || n == m && n > 0 && theirs > ours
 }
 
-// ErrSuperseded means that a recovery continued the cluster without this member.
+// ErrSuperseded means that the cluster was recovered without this member.
 var ErrSuperseded = errors.New("the cluster was recovered without this member")
 
 // storedText reads a string from the stable store; "" if there is none.

@@ -20,8 +20,8 @@ import (
 
 var quiet = slog.New(slog.DiscardHandler)
 
-// Recovery opens a member's raft folder while no manager uses it, to continue with this member alone after the group lost
-// its majority for good. Not safe for concurrent use.
+// Recovery opens a member's raft folder while no manager uses it, to continue with this member alone after the group
+// lost its majority permanently. Not safe for concurrent use.
 //
 // Raft has no safe way to do this: all entries in the log count as committed, whether they were or not, and the
 // configuration is reduced to this member. Two things prevent double signing: the fence in fsm.State.Recovered, and the
@@ -35,7 +35,7 @@ type Recovery struct {
 	step func(name string) error
 }
 
-// Found is the content of a raft folder.
+// Found describes the contents of a raft folder.
 type Found struct {
 	Group      string
 	State      *fsm.State    // after all entries of the log
@@ -104,7 +104,7 @@ func OpenRecovery(dir, id string) (*Recovery, error) {
 // Close closes the folder.
 func (r *Recovery) Close() error { return r.stores.Close() }
 
-// Found returns the folder's content.
+// Found returns the folder's contents.
 func (r *Recovery) Found() Found { return r.found }
 
 // read loads the folder's raft snapshot and log.
@@ -167,7 +167,7 @@ func (r *Recovery) read() error {
 	return nil
 }
 
-// Done reports whether a recovery without these members is already finished, even if the group has continued since.
+// Done reports whether a recovery without these members is already finished, even if the group has been running since.
 func (r *Recovery) Done(lost []string) bool {
 	_, n, _ := lineage(r.found.Group)
 	known := r.found.Members()
@@ -177,7 +177,7 @@ func (r *Recovery) Done(lost []string) bool {
 // The steps in order. After an interruption before any of them, the recovery can be repeated from the beginning.
 const (
 	stepCopy     = "copy"     // copy the original folder
-	stepGroup    = "group"    // set a new id: from here on the old members' streams are refused, and no manager starts on this home
+	stepGroup    = "group"    // set a new id, which locks out the old members and keeps managers from starting
 	stepSnapshot = "snapshot" // write the recovered state, with only this member in the configuration
 	stepFinish   = "finish"   // allow managers to start
 )

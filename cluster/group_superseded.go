@@ -19,10 +19,10 @@ type claim struct {
 }
 
 const (
-	claimEvery = time.Second      // shortest interval between checks of one member's claim
-	claimAlarm = 10 * time.Minute // shortest interval between alarms about it
-	// claimConfirmedFor is how long a claim must keep being confirmed if this process has seen the member in our group:
-	// a copy of its home may be running somewhere while the member itself is just restarting.
+	claimEvery = time.Second      // minimum interval between checks of one member's claim
+	claimAlarm = 10 * time.Minute // minimum interval between alarms about a claim
+	// claimConfirmedFor is how long a claim must keep being confirmed if this process has seen the member in our group,
+	// because a copy of its home may be running somewhere while the member itself is just restarting.
 	claimConfirmedFor = 30 * time.Second
 )
 
@@ -32,9 +32,10 @@ type claimState struct {
 	confirmedSince                 time.Time // start of the current streak of confirmations; zero: none
 }
 
-// stopIfSuperseded ends this process when a recovery has replaced our group: a majority that was declared dead and comes
-// back would continue granting leases. One of our members must prove that it is in the new group. This is not a fence,
-// since the message may never arrive: the fence is the operator's confirmation that the lost members' nodes are off.
+// stopIfSuperseded terminates this process when a recovery has replaced our group. Otherwise a majority that was
+// declared dead and comes back would continue granting leases. One of our members must prove that it is in the new
+// group. This is not a fence, since the message may never arrive: the fence is the operator's confirmation that the
+// lost members' nodes are off.
 func (c *Cluster) stopIfSuperseded() {
 	claims := map[string]*claimState{} // claims by our members; others are ignored
 	for {
@@ -56,7 +57,7 @@ func (c *Cluster) stopIfSuperseded() {
 	}
 }
 
-// checkClaim verifies a claim and reports whether it ended this process.
+// checkClaim verifies a claim and reports whether it terminated this process.
 func (c *Cluster) checkClaim(cl claim, found *claimState) bool {
 	now, ours := time.Now(), c.streams.groupID()
 	if now.Sub(found.checkedAt) < claimEvery {

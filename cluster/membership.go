@@ -18,7 +18,7 @@ const (
 	membershipEvery = 500 * time.Millisecond
 	stableFor       = 1500 * time.Millisecond // how long a nonvoter must be alive before it gets a vote
 	caughtUp        = 128                     // how many entries it may lag at that point
-	// fewestVoters is the number of voters that the automatic clean-up always keeps.
+	// fewestVoters is the number of voters that the automatic cleanup always keeps.
 	fewestVoters = 3
 )
 
@@ -47,7 +47,7 @@ type membershipInput struct {
 	group    string
 	servers  []raft.Server
 	nodes    map[string]Node      // known to gossip, without this member
-	since    map[string]time.Time // when this leader saw each one's liveness last change
+	since    map[string]time.Time // when this leader last saw each one's liveness change
 	removed  map[string]bool      // removed by an operator
 	nonvoter map[string]bool      // an operator removed their votes
 	applied  uint64
@@ -116,8 +116,8 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 			return change{demote, id, string(s.Address), "an operator revoked its vote"}, true
 		}
 	case known && n.Alive && s.Suffrage != raft.Voter && !in.nonvoter[id]:
-		// A filling member would count for the quorum but give no vote: after the loss of the leader no other could be
-		// elected.
+		// A member that is refilling its log would count toward the quorum without voting, so no new leader could be
+		// elected if this one were lost.
 		if lasted >= stableFor && in.live(id) && n.Applied+caughtUp >= in.applied && n.Group == in.group && !n.Filling {
 			return change{promote, id, string(s.Address), "caught up"}, true
 		}
@@ -183,8 +183,8 @@ func serverAt(servers []raft.Server, address string) (raft.Server, bool) {
 }
 
 // removedMembers returns the members that gossip must not bring back: the banned ones, and those without a record whose
-// last history line is their removal. They return through a used invite or a new record; those that are not banned also
-// when the line leaves the history (512 lines).
+// last history line is their removal. A member can return by using an invite or getting a new record. One that is not
+// banned can also return once that line drops out of the history (512 lines).
 func removedMembers(s *fsm.State) map[string]bool {
 	removed := map[string]bool{}
 	for _, e := range s.History {
@@ -210,17 +210,18 @@ type proof struct {
 	tried time.Time
 }
 
-// proofs caches the results for one leadership. Not safe for concurrent use.
+// proofs caches the results for one term as the leader. Not safe for concurrent use.
 type proofs struct{ of map[string]proof }
 
 // proveAgain is the pause after a failed attempt.
 const proveAgain = 5 * time.Second
 
-// verifyAddresses authenticates every manager whose address from gossip is not in raft's configuration. Without a certificate,
-// anyone with the gossip key could redirect raft to its own address. A manager that fails loses its address.
+// verifyAddresses authenticates every manager whose address from gossip is not in raft's configuration. Without a
+// certificate, anyone with the gossip key could redirect raft to its own address. A manager that fails to authenticate
+// has its address ignored.
 func (c *Cluster) verifyAddresses(ctx context.Context, p *proofs, state *fsm.State, servers []raft.Server, nodes map[string]Node) {
 	if c.cfg.TLS == nil {
-		return // no certificates: plain traffic stays on one machine
+		return // no certificates; plaintext traffic stays on one machine
 	}
 	var wg sync.WaitGroup
 	var mu sync.Mutex

@@ -14,7 +14,7 @@ import (
 // A voter that lost its raft folder has forgotten the entries that it acknowledged and the votes that it cast; raft
 // assumes that neither can happen. If it voted at once, it could form a majority with members that lack a committed
 // entry, and that entry, perhaps a lease, would be lost. So a member that starts without a raft state is "filling"
-// until it has recovered all of it:
+// (refilling its log) until it has recovered all of it:
 //
 //  1. It accepts entries only from a leader that has committed an entry without this member. That leader's majority overlaps
 //     every majority that included this member. So no later leader was elected with its forgotten vote, and whatever was
@@ -29,7 +29,7 @@ import (
 // fillingKey is set in the stable store while the member is filling. It survives restarts.
 var fillingKey = []byte("roundtable/filling")
 
-// never is the heartbeat timeout of a member that must not become a candidate.
+// never is an effectively infinite heartbeat timeout, for a member that must not become a candidate.
 const never = 100_000 * time.Hour
 
 var errFilling = errors.New("this member has lost its log and has not regained it yet")
@@ -43,7 +43,7 @@ func (c *Cluster) markFilling() error {
 	return nil
 }
 
-// finishFilling ends the filling once this member's record with the current incarnation is applied here.
+// finishFilling clears the filling flag once this member's record with the current incarnation is applied here.
 func (c *Cluster) finishFilling() {
 	for c.filling.Load() {
 		s, changed := c.View()

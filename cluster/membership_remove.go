@@ -13,9 +13,9 @@ import (
 )
 
 // Remove removes a member from the group for an operator: first its record, then its entry in raft's configuration.
-// Gossip does not bring it back. It fails if the remaining live voters would not form a quorum, or if the state
-// refuses, as it does for the holder. On a follower the request is forwarded to the leader. A leader that removes
-// itself transfers the leadership first.
+// Gossip does not bring it back. It fails if the remaining live voters would not form a quorum, or if the state machine
+// rejects the removal, as it does for the holder. On a follower the request is forwarded to the leader. A leader that
+// removes itself transfers the leadership first.
 func (c *Cluster) Remove(ctx context.Context, id string) error {
 	ctx, cancel := c.withDefaultDeadline(ctx)
 	defer cancel()
@@ -75,14 +75,14 @@ const handoffTail = 5 * time.Second
 func (c *Cluster) afterHandoff(ctx context.Context, id string) *fsm.State {
 	ctx, cancel := context.WithTimeout(ctx, handoffTail)
 	defer cancel()
-	state, _ := c.waitState(ctx, func(s *fsm.State) bool { // removeHere refuses if the handoff still runs
+	state, _ := c.waitState(ctx, func(s *fsm.State) bool { // removeHere refuses if the handoff is still running
 		o, ok := s.HandoffOf(id)
 		return !ok || o.Handoff.From != id || s.Lease.Holder == id
 	})
 	return state
 }
 
-// removeHere removes and bans a member, on the leader. Repeating it is harmless.
+// removeHere removes and bans a member, on the leader. It is idempotent.
 func (c *Cluster) removeHere(ctx context.Context, id, actor string) (uint64, error) {
 	state := c.afterHandoff(ctx, id)
 	_, recorded := state.Members[id]

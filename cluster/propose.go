@@ -19,12 +19,12 @@ const (
 	leaderWaits = 10
 )
 
-// Propose proposes a command to the group. It sets time and proposer and, if this member does not lead, forwards the
-// command once. It returns when the entry is applied on this member, with the index under which it took effect (an earlier
-// one if the key was seen before). An extension of the lease returns as soon as AnsweredLease shows it.
+// Propose proposes a command to the group. It sets the entry's time and proposer and, if this member does not lead,
+// forwards the command once. It returns when the entry is applied on this member, with the index under which it took
+// effect (an earlier one if the key was seen before). A lease extension returns as soon as AnsweredLease shows it.
 //
-// key is an idempotency key, "" for none. The state applies a key at most once, so after a lost answer the proposal can be
-// repeated, until ctx ends. The state remembers the newest 256 keys.
+// key is an idempotency key, "" for none. The state applies a key at most once, so after a lost response the proposal
+// can be repeated, until ctx ends. The state remembers the newest 256 keys.
 //
 // The error is a *fsm.Refusal if the state refused the command; ErrNoLeader or ErrClosed if it certainly did not take
 // effect; ErrUnknownOutcome if that is unknown; ErrLagging (with the index) if it took effect and is not applied here yet.
@@ -33,7 +33,7 @@ func (c *Cluster) Propose(ctx context.Context, cmd fsm.Command, key string) (uin
 	return c.propose(ctx, cmd, key, key != "", c.submit)
 }
 
-// attempt is one try to have a leader append an entry.
+// attempt sends an entry to a leader once.
 type attempt func(context.Context, leaderState, fsm.Entry) (uint64, error)
 
 // propose retries through deliver, and waits until the entry is applied here.
@@ -76,8 +76,8 @@ func (c *Cluster) submit(ctx context.Context, s leaderState, e fsm.Entry) (uint6
 	return c.askLeader(ctx, s, request{Op: opPropose, Entry: body})
 }
 
-// deliver retries until an attempt has a definite result. An attempt that added nothing to the log is repeated while a
-// leader may be found; one with an unknown outcome only if repeating it is harmless.
+// deliver retries until an attempt has a definite result. An attempt that appended nothing is retried as long as a
+// leader may still be found. One with an unknown outcome is retried only if it is idempotent.
 func (c *Cluster) deliver(ctx context.Context, harmless bool, try func(leaderState) (uint64, error)) (uint64, error) {
 	patience := time.NewTimer(leaderWaits * c.cfg.Election)
 	defer patience.Stop()
@@ -132,13 +132,13 @@ func appendAsked(list []string, s string) []string {
 	return append(list, s)
 }
 
-// notAppended marks an error after which nothing is in the log.
+// notAppended wraps an error to say that nothing was added to the log.
 func notAppended(err error) error { return &uncertain{errNotAppended, err} }
 
-// unknownOutcome marks an error after which the command may have taken effect.
+// unknownOutcome wraps an error to say that the command may have taken effect.
 func unknownOutcome(err error) error { return &uncertain{ErrUnknownOutcome, err} }
 
-// uncertain is an attempt's error with its meaning for the outcome.
+// uncertain pairs an attempt's error (cause) with what it implies for the outcome (kind).
 type uncertain struct{ kind, cause error }
 
 func (u *uncertain) Error() string { return u.kind.Error() + ": " + u.cause.Error() }
@@ -188,7 +188,7 @@ func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) 
 	case err == nil:
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		return 0, notAppended(err)
-	default: // leadership lost, shutdown, ctx: it may be in the log
+	default: // leadership lost, shutdown or ctx done; the entry may be in the log
 		return 0, unknownOutcome(err)
 	}
 	c.count.apply.Observe(time.Since(start))
@@ -223,7 +223,7 @@ func (c *Cluster) WaitIndex(ctx context.Context, index uint64) error {
 	return err
 }
 
-// waitState waits until the applied state meets a condition. It returns the last state it saw, also with an error.
+// waitState waits until the applied state meets a condition. It returns the last state it saw, even on error.
 func (c *Cluster) waitState(ctx context.Context, met func(*fsm.State) bool) (*fsm.State, error) {
 	for {
 		state, changed := c.View()

@@ -10,7 +10,7 @@ import (
 func (c *Cluster) AnsweredLease() (fsm.Lease, <-chan struct{}) { return c.answered.Watch() }
 
 // leaseToAnswer returns the lease that goes with the answer to a request, or nil. It comes from the applied state, so
-// it is committed whatever became of the request, and even if this member no longer leads.
+// it is committed regardless of what happened to the request, and even if this member no longer leads.
 func (c *Cluster) leaseToAnswer(from string, req request) *fsm.Lease {
 	s, _ := c.View()
 	l := s.Lease
@@ -24,7 +24,7 @@ func (c *Cluster) leaseToAnswer(from string, req request) *fsm.Lease {
 	return &l
 }
 
-// noteAnswer stores the lease from a member's answer, unless that member has another history [S14].
+// noteAnswer stores the lease from a member's answer, unless that member has a different history [S14].
 func (c *Cluster) noteAnswer(from string, l *fsm.Lease) {
 	if l == nil || c.rivals.has(from) {
 		return

@@ -8,11 +8,12 @@ import (
 	"roundtable/fsm"
 )
 
-// Insist is Propose for the holder's extension, which is harmless to repeat [L15]. It sends the command again as soon as
-// another leader is known, so a refusal may mean that an earlier attempt took effect.
+// Insist is like Propose, for the holder's lease extension, which is idempotent [L15]. It resends the command as soon
+// as a new leader is known, so a refusal may mean that an earlier attempt took effect.
 //
-// If the command is still unanswered after patience, and the leader's disk hangs, the holder starts an election. patience may
-// be zero or negative: each leader gets at least 1.5 times Config.LeaderLease. No election is started while the lease is fixed.
+// If the command is still unanswered after timeout, and the leader's disk hangs, the holder starts an election. timeout
+// may be zero or negative, since each leader gets at least 1.5 times Config.LeaderLease. No election is started while
+// the lease is fixed.
 func (c *Cluster) Insist(ctx context.Context, cmd fsm.Command, patience time.Duration) error {
 	start := time.Now()
 	_, err := c.propose(ctx, cmd, "", true, func(ctx context.Context, s leaderState, e fsm.Entry) (uint64, error) {
@@ -66,7 +67,7 @@ func (c *Cluster) watchDisk(ctx context.Context, leader string, due time.Time) {
 	}
 }
 
-// askHung returns the leader's hungAt, or 0 without an answer.
+// askHung returns the leader's hungAt, or 0 if it does not respond.
 func (c *Cluster) askHung(leader string) uint64 {
 	if leader == c.cfg.ID {
 		return c.hungAt()

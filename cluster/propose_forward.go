@@ -27,8 +27,8 @@ const (
 	maxFrame     = 1 << 20
 	maxAtOnce    = 64               // concurrent requests per stream
 	forwardIdle  = 5 * time.Minute  // an unused stream is closed after this time
-	forwardWrite = 2 * time.Second  // writing one frame
-	forwardLimit = 30 * time.Second // upper limit of a request's own time limit
+	forwardWrite = 2 * time.Second  // for writing one frame
+	forwardLimit = 30 * time.Second // cap on a request's own timeout
 )
 
 type op string
@@ -63,7 +63,7 @@ type response struct {
 	Text    string        `json:"text,omitempty"`
 	Blocks  []chain.Block `json:"blocks,omitempty"`
 	Stance  *motionReply  `json:"stance,omitempty"`
-	Lease   *fsm.Lease    `json:"lease,omitempty"` // propose_answer.go
+	Lease   *fsm.Lease    `json:"lease,omitempty"` // see propose_answer.go
 }
 
 // codes maps the errors that are sent by name, so that errors.Is works on the other side.
@@ -304,7 +304,7 @@ func (c *Cluster) call(ctx context.Context, id string, req request) (response, e
 // forwarding keeps one stream per member.
 type forwarding struct {
 	dial  func(ctx context.Context, addr, id string) (net.Conn, error)
-	signs atomic.Pointer[func(chain.Slot) []chain.Block] // nil: nothing
+	signs atomic.Pointer[func(chain.Slot) []chain.Block] // nil if Signs was not called
 
 	mu    sync.Mutex
 	peers map[string]*forwardPeer // by id@address
@@ -349,8 +349,8 @@ func (f *forwarding) to(ctx context.Context, id, addr string) (*forwardPeer, err
 	return p, nil
 }
 
-// forwardPeer is a stream to one member. Its reader notices the end of an idle stream, so that requests are rarely written
-// into a dead one.
+// forwardPeer is a stream to one member. Its reader notices when an idle stream closes, so that requests are rarely
+// written into a dead one.
 type forwardPeer struct {
 	conn net.Conn
 
@@ -406,7 +406,7 @@ func (p *forwardPeer) do(ctx context.Context, req request) (response, error) {
 	err := writeFrame(p.conn, req)
 	p.mu.Unlock()
 	if err != nil {
-		p.end(err) // a partial frame may have been sent: the stream is unusable
+		p.end(err) // a partial frame may have been sent, so the stream is unusable
 		return response{}, unknownOutcome(err)
 	}
 	select {
@@ -421,7 +421,7 @@ func (p *forwardPeer) do(ctx context.Context, req request) (response, error) {
 		silent := p.heard == heard
 		p.mu.Unlock()
 		if silent && !errors.Is(context.Cause(ctx), errOvertaken) {
-			p.end(errSilent) // it may be dead: the next request opens a new one
+			p.end(errSilent) // it may be dead, so the next request opens a new one
 		}
 		return response{}, unknownOutcome(ctx.Err())
 	}
@@ -429,7 +429,7 @@ func (p *forwardPeer) do(ctx context.Context, req request) (response, error) {
 
 var (
 	errSilent = errors.New("the stream is silent")
-	// errOvertaken ends a request whose answer is no longer needed. It says nothing about the stream.
+	// errOvertaken cancels a request whose answer is no longer needed. It says nothing about the stream.
 	errOvertaken = errors.New("the answer is no longer needed")
 )
 

@@ -14,7 +14,7 @@ import (
 func (c *Cluster) Signs(blocks func(chain.Slot) []chain.Block) { c.forwarding.signs.Store(&blocks) }
 
 // Signed asks a member which blocks it reported as signed for a slot; it remembers its last 64. An error means that it
-// was not reached, or that its program is too old to answer.
+// was not reached, or that its version is too old to answer.
 func (c *Cluster) Signed(ctx context.Context, member string, slot chain.Slot) ([]chain.Block, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()

@@ -10,7 +10,7 @@ import (
 // to date (membership.go), which fails if so many moved at once that there is no leader. So raft dials the address known
 // from gossip first, then the one in the configuration. The dialed member proves its id.
 
-// addressProvider gives raft's transport the current address of a member.
+// addressProvider gives raft's transport a member's current address.
 type addressProvider struct{ *Cluster }
 
 // ServerAddr implements raft.ServerAddressProvider. Raft calls it from many goroutines.
@@ -39,8 +39,8 @@ func (c *Cluster) gossipedAddress(id string) string {
 	return ""
 }
 
-// idOf returns the member behind a raft address, whose certificate the dialer requires; "" if unknown. If gossip and the
-// configuration name different members, gossip is right: the other one has moved away.
+// idOf returns the member behind a raft address, whose certificate the dialer requires; "" if unknown. If gossip and
+// the configuration name different members, gossip is right, because the other member has moved.
 func (c *Cluster) idOf(address string) string {
 	node := c.transport.node.Load()
 	if node == nil {
@@ -79,7 +79,7 @@ func (c *Cluster) isMember(id string) bool {
 	return ok
 }
 
-// evict closes the streams of removed members, and those opened before their member was admitted again: they belong to the
+// evict closes the streams of removed members, and those opened before their member was readmitted, which belong to the
 // machine that had the id before.
 func (c *Cluster) evict() {
 	for {

@@ -29,9 +29,9 @@ type diskMonitor struct {
 	began   atomic.Int64 // Unix ns when the current canary write started
 	stalled atomic.Bool
 	resumed atomic.Int64  // Unix ns when this process last resumed after a freeze
-	failed  atomic.Uint64 // canary writes that ended with an error
+	failed  atomic.Uint64 // canary writes that failed
 
-	limit   time.Duration // a write that takes this long hangs
+	limit   time.Duration // a write that takes this long counts as hung
 	wanted  chan struct{} // capacity 1: write the canary at once
 	written notify.Value[canaryWrites]
 }
@@ -39,8 +39,8 @@ type diskMonitor struct {
 // canaryWrites holds the end times of the last fast canary write, and of the last one that hung or failed.
 type canaryWrites struct{ quick, bad time.Time }
 
-// prove reports whether the disk works: it has just completed a fast write, and has not only just recovered from a
-// stall, which the other disks may have shared. A write that takes limit or longer counts as hanging.
+// prove reports whether the disk works: it has just completed a fast write, and did not just recover from a stall,
+// which may have hit the other disks too. A write that takes limit or longer counts as hanging.
 func (w canaryWrites) prove(now time.Time, limit time.Duration) bool {
 	return now.Sub(w.quick) < limit && now.Sub(w.bad) >= 2*limit
 }
@@ -50,7 +50,7 @@ func (d *diskMonitor) proven() bool {
 	return d.canary == nil || d.written.Load().prove(time.Now(), d.limit)
 }
 
-// probe triggers a canary write unless the disk is proven, and waits until it completes or counts as hanging.
+// probe triggers a canary write unless the disk is known to work, and waits until it completes or counts as hanging.
 func (d *diskMonitor) probe() {
 	_, changed := d.written.Watch()
 	if d.proven() {
@@ -114,7 +114,7 @@ func (d *diskMonitor) writeCanary(ctx context.Context) {
 }
 
 // guardDisk detects stalls and transfers the leadership of a stalled leader. If raft's main loop hangs too, the process
-// must exit, because its heartbeats prevent an election. A leader stays if there is no majority without it.
+// must exit, because its heartbeats prevent an election. It remains the leader if there is no majority without it.
 func (c *Cluster) guardDisk(ctx context.Context) {
 	every := clock.TickPeriod(tick, c.cfg.StallAfter/2)
 	timer := time.NewTimer(every)
@@ -172,7 +172,7 @@ func (c *Cluster) replaceable(ctx context.Context) bool {
 	return needed <= 0
 }
 
-// stepDown transfers the leadership because of a stalled disk, or ends the process.
+// stepDown transfers the leadership because of a stalled disk, or terminates the process.
 func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 	tctx, cancel := context.WithTimeout(ctx, c.cfg.StallAfter/2)
 	defer cancel()
@@ -189,7 +189,7 @@ func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 		return
 	}
 	if c.disk.pendingFor() < c.cfg.StallAfter {
-		return // the disk responds again
+		return // the disk is responding again
 	}
 	if c.transport.rivalTerm.Load() > c.raft.CurrentTerm() && busy < deposedPatience {
 		return // another member already leads, so this one blocks nothing

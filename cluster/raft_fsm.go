@@ -16,7 +16,7 @@ import (
 // are called from raft's single FSM goroutine; the view is safe for concurrent use.
 type machine struct {
 	view   notify.Value[*fsm.State]
-	broken atomic.Bool // an entry could not be decoded: no later one may be applied
+	broken atomic.Bool // an entry could not be decoded, so no later one may be applied
 	fatal  func(error)
 
 	threshold uint64        // entries between snapshots

@@ -11,13 +11,13 @@ import (
 // Gossip shows that a manager runs, not that it takes part in raft. So each member checks that its own log advances, and
 // tells the others if it does not.
 
-// catchUpTime is how long a member may lack an entry that another one has applied.
+// catchUpTime is how long a member may be missing an entry that another one has applied.
 const catchUpTime = 5 * time.Second
 
-// logProgress compares this member's applied index with the best one among the others.
+// logProgress compares this member's applied index with the highest one among the other members.
 type logProgress struct {
 	target uint64    // the index that this member has to reach next
-	since  time.Time // when another member was seen to have it
+	since  time.Time // when another member was first seen to have it
 }
 
 // lagging adds an observation, and reports whether the log has been behind for longer than catchUpTime.

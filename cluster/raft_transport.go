@@ -21,9 +21,9 @@ const rpcTimeout = 2 * time.Second
 // for that long. Here a failed replication is retried at once, as long as the leadership lasts and the follower belongs to
 // the group.
 //
-// 2. A follower learns of a commit with the next entry or after CommitTimeout. commit notifies it at once with an append
-// request without entries, as the leader itself would send it. For a committed entry of the leader's own term such a
-// request stays valid forever, and raft tolerates its loss, delay and repetition.
+// 2. A follower learns of a commit with the next entry or after CommitTimeout. The commit method notifies it at once
+// with an append request without entries, as the leader itself would send it. For a committed entry of the leader's own
+// term such a request stays valid forever, and raft tolerates its loss, delay and repetition.
 //
 //  3. Raft sends heartbeats every tenth to fifth of the timeout, which costs most of an idle manager's CPU. Here the
 //     interval is up to a third of the timeout, on ticks that all followers share: one wake-up sends them all. The
@@ -53,7 +53,7 @@ type transport struct {
 	rivals *rivals
 
 	mu       sync.Mutex
-	commits  map[raft.ServerID]*raft.AppendEntriesRequest // the newest unsent one
+	commits  map[raft.ServerID]*raft.AppendEntriesRequest // the newest unsent notification per follower
 	sending  map[raft.ServerID]bool
 	beats    map[raft.ServerID]time.Time // time of the last heartbeat
 	stored   map[raft.ServerID]position

@@ -20,7 +20,7 @@ import (
 const (
 	// lookupPatience is the lookup timeout for a name with a cached address. Raft has one second to resolve and dial.
 	lookupPatience = 400 * time.Millisecond
-	ownPatience    = 5 * time.Second // the same for this machine's own name, at the start
+	ownPatience    = 5 * time.Second // the timeout for this machine's own name, at startup
 )
 
 // dnsCache stores the last address of each member's host name, across restarts, so that members find each other while
@@ -111,7 +111,7 @@ func readAddresses(file string, log *slog.Logger) map[string]string {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		log.Warn("saved addresses are unreadable", "file", file, logkey.Err, err)
 	}
-	if known == nil { // the file says null
+	if known == nil { // the file contains null
 		known = map[string]string{}
 	}
 	return known

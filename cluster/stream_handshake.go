@@ -9,13 +9,14 @@ import (
 	"time"
 )
 
-// A stream begins with the dialer's hello: one byte for its kind, then three names, each with its length in one byte: the
-// dialer, the member it wants to reach ("" if unknown), and the group's id ("" if it has none yet). The answer is one
-// byte. 0 accepts the stream; any other byte is the length of the reason that follows, and the stream ends. A stream that
-// only asks for the group is answered with 0 and the group's id, and ends.
+// A stream begins with the dialer's hello: one byte for its kind, then three names, each with its length in one byte:
+// the dialer, the member it wants to reach ("" if unknown), and the group's id ("" if it has none yet). The answer is
+// one byte. 0 accepts the stream; any other byte is the length of the reason that follows, and the stream is closed. A
+// stream that only asks for the group is answered with 0 and the group's id, and is then closed.
 //
-// The group's id is generated at the founding and adopted by each added member. It separates clusters that reach each
-// other by mistake: a manager that lost its disk and founded a new group must never replicate to the old one.
+// The group's id is generated when the group is founded, and adopted by each added member. It separates clusters that
+// reach each other by mistake: a manager that lost its disk and founded a new group must never replicate to the old
+// one.
 const (
 	kindRaft    = 'R'
 	kindForward = 'F'
@@ -108,7 +109,7 @@ func readWelcome(r io.Reader) error {
 // refusedError means that the other side refused the stream.
 type refusedError struct{ reason string }
 
-// Error says why.
+// Error includes the peer's reason.
 func (e *refusedError) Error() string { return "refused by the peer: " + e.reason }
 
 // certifiedMember returns the member named by the stream's certificate; "" for a plain stream.

@@ -23,10 +23,10 @@ const (
 	warmEvery = time.Minute
 )
 
-// link is what the streams to a member depend on. If any of it changes, they may be gone.
+// link is what the streams to a member depend on. If any field changes, the streams may be broken.
 type link struct {
 	incarnation string
-	mayStand    bool         // this member is a voter but not the leader: raft's streams are needed, but idle
+	mayStand    bool         // this member is a non-leading voter, so raft's streams are idle but needed
 	stream      *forwardPeer // its reader notices a broken connection, which raft's pool does not; nil: none
 }
 
@@ -49,7 +49,7 @@ func needsStreams(a, b raft.Server, holder string) bool {
 
 // warmStreams keeps the streams to the other voters and to the holder open.
 func (c *Cluster) warmStreams() {
-	known := map[raft.ServerID]*atomic.Pointer[streamCheck]{} // holds nil while an attempt runs, so that a dead member delays no other
+	known := map[raft.ServerID]*atomic.Pointer[streamCheck]{} // nil mid-attempt, so a dead member blocks no other
 	for clock.Sleep(c.ctx, clock.NextTick(2*tick)) == nil {
 		state, _ := c.View()
 		wanted := map[raft.ServerID]*atomic.Pointer[streamCheck]{}
@@ -105,7 +105,8 @@ func (c *Cluster) pingStreams(s raft.Server, l link) streamCheck {
 	return streamCheck{}
 }
 
-// hearsLeader reports whether this member hears a leader. If not, an election may need the pool at any moment.
+// hearsLeader reports whether this member is in contact with a leader. If not, an election may need the pool at any
+// moment.
 func (c *Cluster) hearsLeader() bool {
 	return c.raft.State() == raft.Follower && time.Since(c.raft.LastContact()) < c.cfg.LeaderLease
 }

@@ -22,7 +22,7 @@ type pendingStreams struct {
 	each map[string]int
 }
 
-// enter reserves a place or fails; leave releases it.
+// enter reserves capacity for a stream, or fails. leave releases it.
 func (a *pendingStreams) enter(from net.Addr) (leave func(), err error) {
 	host := from.String()
 	if h, _, err := net.SplitHostPort(host); err == nil {

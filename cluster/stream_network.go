@@ -25,7 +25,7 @@ type Network interface {
 // realNetwork is TCP and UDP. Between two loopback addresses it dials from the address that it listens on, so that the
 // drills' network simulation can tell the members of a sandbox apart.
 type realNetwork struct {
-	local string // host:port listened on
+	local string // the listening host:port
 	names *dnsCache
 }
 
@@ -69,7 +69,7 @@ func (realNetwork) Gossip(bind string, l *log.Logger) (memberlist.Transport, err
 	return gossipTransport{t, bind}, nil
 }
 
-// gossipTransport is memberlist's transport with the source address of dialer.
+// gossipTransport is memberlist's transport with the source address chosen by dialer.
 type gossipTransport struct {
 	*memberlist.NetTransport
 	local string
@@ -87,7 +87,8 @@ func (t gossipTransport) DialAddressTimeout(a memberlist.Address, timeout time.D
 	return t.DialTimeout(a.Addr, timeout)
 }
 
-// resolve converts host:port to an IP address and a port: memberlist takes no names. An empty host means all interfaces.
+// resolve converts host:port to an IP address and a port, because memberlist does not accept host names. An empty host
+// means all interfaces.
 func resolve(addr string) (string, int, error) {
 	host, p, err := net.SplitHostPort(addr)
 	if err != nil {
