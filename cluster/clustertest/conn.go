@@ -48,8 +48,8 @@ func (c *conn) SetReadDeadline(t time.Time) error { c.in.setDeadline(t); return 
 // SetWriteDeadline implements net.Conn; writes never block.
 func (c *conn) SetWriteDeadline(time.Time) error { return nil }
 
-// way is one direction of a stream: a queue of pieces with their times of arrival. Its single reader is woken once for
-// each piece, on arrival.
+// way is one direction of a stream: a queue of segments with their arrival times. Its single reader is woken once for
+// each segment, on arrival.
 type way struct {
 	hub      *Hub
 	from, to string
@@ -59,7 +59,7 @@ type way struct {
 	finished  bool // the writer closed
 	abandoned bool // the reader closed
 	deadline  time.Time
-	waiting   bool          // the reader waits
+	waiting   bool          // the reader is waiting
 	next      time.Time     // the reader's wake-up time; zero: at the next change
 	timer     *time.Timer   // for the reader's waits
 	wake      chan struct{} // capacity 1
@@ -88,7 +88,7 @@ func (w *way) changed() {
 	}
 }
 
-// push queues a piece. w.mu is held.
+// push queues a segment. w.mu is held.
 func (w *way) push(p piece) {
 	w.queue = append(w.queue, p)
 	if w.waiting && len(w.queue) == 1 && (w.next.IsZero() || p.at.Before(w.next)) {
@@ -124,7 +124,7 @@ func (w *way) leave(now time.Time) {
 	}
 }
 
-// arrival returns when a piece sent now arrives; it cannot overtake earlier ones. w.mu is held.
+// arrival returns when a segment sent now arrives; it cannot overtake earlier ones. w.mu is held.
 func (w *way) arrival(latency time.Duration) time.Time {
 	at := time.Now().Add(latency)
 	if n := len(w.queue); n > 0 && w.queue[n-1].at.After(at) {

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// transport is memberlist's view of the network. It drops what cannot be delivered: memberlist's own mock blocks on dead
-// peers.
+// transport is memberlist's view of the network. It drops what cannot be delivered, whereas memberlist's own mock
+// blocks on dead peers.
 type transport struct {
 	*network
 	addr     string
