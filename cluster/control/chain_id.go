@@ -26,7 +26,7 @@ func (*chainController) Name() string { return "chain" }
 // Reconcile proposes planBinding's command.
 func (c *chainController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	own := c.node.View().ChainID
-	if own == s.Cluster.ChainID || s.Members[c.id].Incarnation != c.incarnation { // or it is replaying its log
+	if own == s.Cluster.ChainID || s.Members[c.id].Incarnation != c.incarnation { // or still replaying its log
 		return 0, nil
 	}
 	if change := planBinding(s, c.cluster.Peers(), own, c.Holds(s.Lease)); change != nil {
@@ -36,8 +36,8 @@ func (c *chainController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 }
 
 // planBinding returns the command that binds the cluster to the chain of a member's node; nil for none. An existing
-// binding is replaced only before the first lease or if it is nodeos' default chain, and only if all nodes agree: an
-// absent member may be the one with the right data.
+// binding is replaced only before the first lease or if it is nodeos' default chain, and only if all nodes agree,
+// because an absent member may be the one with the right data.
 func planBinding(s *fsm.State, peers map[string]health.Peer, own string, holder bool) fsm.Command {
 	bound := s.Cluster.ChainID
 	switch {

@@ -7,13 +7,13 @@ import (
 )
 
 // Members that are cut off together agree with each other, and our own blocks keep their heads moving. Only the blocks
-// of the other producers show that a node is on the chain.
+// of the other producers show that a node is connected to the chain.
 
 // emptyAfter is how many slots of a window must have passed for it to count as empty.
 const emptyAfter = 8
 
 // planIsolation examines the last round of a node's chain. The node is isolated if more than a third of the producers
-// are missing from it, which stops finality, or if all other producers are. before is the previous result.
+// are missing from it, which stops finality, or if all other producers are. before is the result of the previous call.
 func planIsolation(
 	s *fsm.State, n NodeView, blocks func(first, last chain.Slot) (int, bool), now chain.Slot, before health.Isolation,
 ) health.Isolation {

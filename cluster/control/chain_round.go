@@ -12,8 +12,8 @@ import (
 	"roundtable/fsm"
 )
 
-// roundController commits the production round at each transition. It acts on the holder, or on the leader while there is
-// no holder.
+// roundController commits the production round at each transition. It is active on the holder, or on the leader while
+// there is no holder.
 type roundController struct {
 	*Manager
 	older time.Time // when the node's schedule fell behind the state's; zero: it is current
@@ -21,7 +21,8 @@ type roundController struct {
 
 func (*roundController) Name() string { return "round" }
 
-// settleSlots is how long after a window its blocks are counted: late blocks and short forks have settled by then.
+// settleSlots is how long after a window its blocks are counted. By then, late blocks have arrived and short forks are
+// resolved.
 const settleSlots = 4
 
 // olderFor is how long a node must have an older schedule than the state before that schedule is used. A lagging node has
@@ -44,7 +45,7 @@ func (c *roundController) current(s *fsm.State, node NodeView) NodeView {
 	return node
 }
 
-// Reconcile proposes the current round and the result of a finished window if the state lacks them.
+// Reconcile proposes the current round and the result of a finished window if they are missing from the state.
 func (c *roundController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now := c.slotNow()
 	again := c.untilSlot(now + 1)
@@ -56,7 +57,7 @@ func (c *roundController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	c.seenBlocks.noteSchedule(node)
 	w, counted := planWindow(s, now, c.seenBlocks.owner, c.node.Signed)
 	if gap, ok := planGap(s, now, w.First, c.seenBlocks.owner, c.node.Signed); ok {
-		return again, Propose(ctx, c.cluster, gap, "") // first, since the next entries would hide it
+		return again, Propose(ctx, c.cluster, gap, "") // first, since later entries would hide the gap
 	}
 	var errs error
 	if p, ok := planRound(s, c.current(s, node), now); ok {
@@ -81,7 +82,7 @@ func planRound(s *fsm.State, node NodeView, now chain.Slot) (fsm.PutRound, bool)
 	return p, !same && p.Window >= s.Round.Window
 }
 
-// Standing returns a producer's place in the schedule at a slot.
+// Standing returns a producer's status in the round at a slot.
 func Standing(name string, schedule []string, now chain.Slot) fsm.ProducerRound {
 	if len(schedule) == 0 {
 		return fsm.ProducerRound{State: fsm.Unknown}
@@ -102,9 +103,9 @@ func Standing(name string, schedule []string, now chain.Slot) fsm.ProducerRound 
 // lateWindows is how many past windows are still counted: as many as the state stores.
 const lateWindows = 32
 
-// planWindow returns the result of our oldest finished window that the state lacks. Each slot is judged by the schedule
-// of its time. Slots that the node no longer remembers, or whose producer is unknown, are not counted: after an outage,
-// those are the windows more than a round before its end.
+// planWindow returns the result of our oldest finished window that is missing from the state. Each slot is attributed
+// using the schedule in effect then. Slots that the node no longer remembers, or whose producer is unknown, are not
+// counted. After an outage, these are the windows more than a round before the outage ended.
 func planWindow(s *fsm.State, now chain.Slot, owner func(chain.Slot) (string, bool), signed func(first, last chain.Slot) (int, bool)) (fsm.Window, bool) {
 	if now < settleSlots+chain.WindowSlots {
 		return fsm.Window{}, false
@@ -156,7 +157,7 @@ func planGap(s *fsm.State, now, next chain.Slot, owner func(chain.Slot) (string,
 	return fsm.NoteGap{Gap: fsm.Gap{First: first, Last: end - 1}}, true
 }
 
-// uncountable reports whether a window is ours and the node does not know its blocks.
+// uncountable reports whether a window is ours and the node has no data on its blocks.
 func uncountable(s *fsm.State, first chain.Slot, owner func(chain.Slot) (string, bool),
 	signed func(first, last chain.Slot) (int, bool),
 ) bool {
@@ -209,7 +210,7 @@ func (m *Manager) Owner(slot chain.Slot) (producer string, known bool) {
 
 // Marks returns one character per slot of one of our windows, according to the local node's chain: s signed, m missed,
 // . unknown or still to come. A slot is missed once the clock is settleSlots past it and the node has a later block,
-// since a node that is cut off lacks the signed blocks too. Slots before the first lease are not marked.
+// since a node that is cut off is missing the signed blocks too. Slots before the first lease are not marked.
 func (m *Manager) Marks(first chain.Slot) string {
 	marks := []byte(strings.Repeat(".", chain.WindowSlots))
 	if m.node == nil {

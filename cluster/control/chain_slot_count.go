@@ -18,8 +18,8 @@ const (
 	turnTime = time.Second
 )
 
-// countController keeps this member's own count, and corrects the state's: it counts windows again when they are
-// irreversible, and supplies what the holder could not count. It runs on every member with a node, since the holder may
+// countController keeps this member's own count, and corrects the replicated count. It recounts windows once they are
+// irreversible, and fills in what the holder could not count. It runs on every member with a node, since the holder may
 // be dead or on a fork that loses.
 type countController struct {
 	*Manager
@@ -73,7 +73,7 @@ func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	return again, nil
 }
 
-// awaitsFinality reports whether a window has yet to be counted again.
+// awaitsFinality reports whether a window has yet to be recounted.
 func (c *countController) awaitsFinality(s *fsm.State) bool {
 	own := c.tally.count.Windows
 	return len(own) > 0 && own[len(own)-1].First >= c.tally.final ||
@@ -124,7 +124,7 @@ func (c *countController) ownerOf(node NodeView, now chain.Slot) func(chain.Slot
 	}
 }
 
-// plan returns the entry that the state lacks; nil for none.
+// plan returns the next entry to propose, or nil.
 func (c *countController) plan(s *fsm.State, local localChain, now chain.Slot) fsm.Command {
 	if entry := planRecount(s, local, c.Holds(s.Lease), c.corrected); entry != nil {
 		return entry
@@ -145,7 +145,7 @@ func (c *countController) plan(s *fsm.State, local localChain, now chain.Slot) f
 
 func (c *countController) noteCorrected(s *fsm.State, first chain.Slot) {
 	if _, stored := s.Round.Counted(first); !stored {
-		return // it was a first count
+		return // it was the first count, not a correction
 	}
 	if c.corrected == nil {
 		c.corrected = map[chain.Slot]bool{}
@@ -155,9 +155,9 @@ func (c *countController) noteCorrected(s *fsm.State, first chain.Slot) {
 }
 
 // planRecount returns the entry for the oldest stored window that is irreversible here and not final in the state; nil
-// for none. Only the holder overrules a final count: a chain with a single producer can have two irreversible forks,
-// and the holder's is the one that continues. While any member is too old for final counts, each member corrects a
-// window at most once.
+// for none. Only the holder overrules a final count, because a chain with a single producer can have two irreversible
+// forks, and the holder's fork is the one that continues. While any member is too old for final counts, each member
+// corrects a window at most once.
 func planRecount(s *fsm.State, c localChain, holds bool, corrected map[chain.Slot]bool) fsm.Command {
 	canSettle := s.EntryVersion() >= fsm.Needs(fsm.SettleWindow{})
 	for _, w := range s.Round.Windows {
@@ -195,7 +195,7 @@ func recount(w fsm.Window, signed func(first, last chain.Slot) (int, bool)) (fsm
 	n, known := signed(w.First, w.First.WindowLast())
 	whole := w.Due == chain.WindowSlots
 	switch {
-	case !known, w.Slots == "" && !whole: // an old entry does not say which of the slots were ours
+	case !known, w.Slots == "" && !whole: // an old entry does not record which slots were ours
 		return w, false
 	case w.Slots == "", whole && n == w.Signed && (n == 0 || n == w.Due):
 		w.Signed, w.Missed = n, w.Due-n

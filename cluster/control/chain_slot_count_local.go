@@ -12,16 +12,17 @@ import (
 const (
 	// tallySlots is how far back a member counts locally, and the longest range of one fsm.FillGap: a day.
 	tallySlots = 24 * 60 * 60 * 1000 / chain.SlotMillis
-	// tallyAfter is how many slots a member waits before it counts a finished window that the state lacks. The holder
-	// goes first.
+	// tallyAfter is how many slots a member waits before it counts a finished window that is missing from the state, so
+	// that the holder goes first.
 	tallyAfter = settleSlots + 2
-	// tallyStep bounds the windows that are counted at once, since a manager has one processor and must also sign.
+	// tallyStep limits how many windows are counted at once, since a manager has one processor and must also sign.
 	tallyStep = 32
 	// tallyKept is how long a window is kept after the state has it, so that the next scrape of the metrics sees it.
 	tallyKept = 15 * time.Minute
 )
 
-// OwnCount is a member's local count of our windows that the state lacked, for example while there was no quorum.
+// OwnCount is a member's local count of our windows that were missing from the state, for example while there was no
+// quorum.
 type OwnCount struct {
 	Windows []fsm.Window // oldest first; the state may have some of them by now
 	// No window is missing from slot From up to, but not including, slot Next.
@@ -38,7 +39,7 @@ type tally struct {
 
 	count  OwnCount
 	final  chain.Slot // windows before this slot have their final count
-	needed time.Time  // when the state last lacked one of the windows
+	needed time.Time  // when one of the windows was last missing from the state
 }
 
 func (t *tally) read() OwnCount {
@@ -55,9 +56,9 @@ type localChain struct {
 	signed func(first, last chain.Slot) (int, bool)
 }
 
-// update counts the windows that the state lacks, and recounts them when they are irreversible. A window is counted
-// only once the chain has passed it: a node that is cut off cannot tell a missed slot from a block that it never
-// received.
+// update counts the windows that are missing from the state, and recounts them when they are irreversible. A window is
+// counted only once the chain has passed it, because a node that is cut off cannot tell a missed slot from a block that
+// it never received.
 func (t *tally) update(s *fsm.State, c localChain, at time.Time) {
 	now := chain.SlotAt(at.UnixMilli())
 	if t.count.Next == 0 {
@@ -82,7 +83,7 @@ func (t *tally) update(s *fsm.State, c localChain, at time.Time) {
 // advance counts the windows that end at or before a slot.
 func (t *tally) advance(s *fsm.State, c localChain, last chain.Slot) {
 	if _, following := c.signed(c.head, c.head); !following {
-		return // it may still learn of the older blocks
+		return // the node may still receive the older blocks
 	}
 	for counted := 0; counted < tallyStep && t.count.Next.WindowLast() <= last; t.count.Next += chain.WindowSlots {
 		first := t.count.Next

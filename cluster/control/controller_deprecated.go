@@ -7,7 +7,7 @@ import (
 	"roundtable/fsm"
 )
 
-// These match the refusals of package operations, which imports this one: errors.Is compares refusals by rule.
+// These match the refusals of package operations, which imports this one, because errors.Is compares refusals by rule.
 //
 // Deprecated: use the variables of package operations, where ErrOperationLate is named ErrLate.
 var (
@@ -18,7 +18,7 @@ var (
 	ErrOperationLate = &fsm.Refusal{Rule: "operation.late", Message: "the operation has gone too far to be canceled"}
 )
 
-// Said is ReportedBlocks.
+// Said is the old name of ReportedBlocks.
 //
 // Deprecated: use ReportedBlocks.
 func (m *Manager) Said(slot chain.Slot) []chain.Block { return m.ReportedBlocks(slot) }

@@ -21,7 +21,7 @@ type Cluster interface {
 	Peers() map[string]health.Peer
 	Publish(health.Report)
 	IsLeader() bool
-	// Leader returns the leader as far as known here; "" for none.
+	// Leader returns the leader as known to this member; "" for none.
 	Leader() (id, addr string)
 	// TransferLeadership transfers raft's leadership to another member; to may be "".
 	TransferLeadership(ctx context.Context, to string) error
@@ -49,9 +49,9 @@ type Node interface {
 // NodeView is a snapshot of the local node's state. It is immutable.
 type NodeView struct {
 	State       string // "starting", "running", "stopping", "stopped", "failed"
-	Run         uint64 // number of starts; nodeos always starts paused
-	Healthy     bool   // running, answering, head moving
-	Reason      string // why not healthy
+	Run         uint64 // number of times started; nodeos always starts paused
+	Healthy     bool   // running and responding, with an advancing head
+	Reason      string // why it is unhealthy
 	Head        chain.Block
 	LIB         uint32
 	Paused      bool // on request, or by nodeos itself for missing votes; valid if PausedKnown
@@ -66,7 +66,7 @@ type NodeView struct {
 	Savanna     bool      // the chain has instant finality
 	Votes       Votes     // zero without Savanna
 	FinalAt     time.Time // when a block last became final here; zero: never
-	Refused     Refusal   // the newest one
+	Refused     Refusal   // the most recent refusal to produce
 	// Unseen is the newest slot whose block may be on the node's chain but was not passed to Manager.Saw; 0: none.
 	Unseen    chain.Slot
 	Connected []string // connected peers, configured or not; nil: unknown
@@ -83,8 +83,8 @@ type NodeView struct {
 	Admission []byte    // see health.Report
 
 	Started time.Time // process start, which may predate this manager
-	// WorkedAt is when it last made progress with a start, a stop, a chain snapshot or catching up. Work describes the
-	// progress, once that has taken a while.
+	// WorkedAt is when the node last made progress starting, stopping, writing a chain snapshot or catching up. Work
+	// describes the progress, once that has taken a while.
 	WorkedAt time.Time
 	Work     string
 }
@@ -98,7 +98,7 @@ type Votes struct {
 
 // Refusal is nodeos' reason for not producing in a slot of ours.
 type Refusal struct {
-	Reason string    // nodeos' text
+	Reason string    // nodeos' message
 	At     time.Time // by our clock; zero: never
 	Others bool      // votes of other finalizers are missing
 }
@@ -107,10 +107,10 @@ type Refusal struct {
 type Gate interface {
 	// Permit sets the applied lease if it belongs to this incarnation and is not released; epoch 0 permits nothing.
 	Permit(epoch uint64, first, last chain.Slot)
-	// Close closes the gate for good for this and all earlier epochs, and returns what was or may have been signed in it
-	// [S1].
+	// Close closes the gate permanently for this and all earlier epochs, and returns what was or may have been signed
+	// in this epoch [S1].
 	Close(epoch uint64) Record
-	// Seal closes the gate until the process ends [S10].
+	// Seal closes the gate until the process exits [S10].
 	Seal(reason string)
 	View() GateView
 	// Changed is closed at the next event: a slot started, a signature, a refusal, a block confirmed.
@@ -126,7 +126,8 @@ func (noGate) Seal(string)                           {}
 func (noGate) View() GateView                        { return GateView{} }
 func (noGate) Changed() <-chan struct{}              { return nil }
 
-// Record is the highest slot of an epoch that a gate recorded. It counts as signed even if no signature was given [S4].
+// Record is the highest slot of an epoch that a gate recorded. It counts as signed even if no signature was issued
+// [S4].
 type Record struct {
 	Epoch uint64
 	Block chain.Block // zero Slot: none; the ID may be unknown yet
@@ -135,14 +136,14 @@ type Record struct {
 // GateView is a snapshot of the gate's state. It is immutable.
 type GateView struct {
 	Permitted uint64     // epoch that may sign; 0 for none
-	Closed    uint64     // highest epoch closed for good
+	Closed    uint64     // highest permanently closed epoch
 	Started   chain.Slot // slot of our newest block that the node started
 	Signed    Record     // the newest record
-	Given     chain.Slot // newest slot for which a signature was given
+	Given     chain.Slot // newest slot for which a signature was issued
 	Wanted    chain.Slot // newest slot whose request had to wait for an extension [L4]
 	// SignerFailed is the newest slot for which the signer failed or did not answer in time.
 	SignerFailed chain.Slot
 	// Confirmed is the newest block of the node's chain with a signature from this gate.
 	Confirmed chain.Block
-	Sealed    string // why it is closed for good
+	Sealed    string // why it is permanently closed
 }

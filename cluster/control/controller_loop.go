@@ -20,21 +20,22 @@ type Controller interface {
 	Reconcile(ctx context.Context, s *fsm.State) (again time.Duration, err error)
 }
 
-// Waiting times of controllers.
+// Controller timing.
 const (
-	resync = time.Second // when nothing changed
-	// RetryWait follows an error or a refusal, so that a failing controller does not spin while the state changes.
+	resync = time.Second // the interval when nothing changes
+	// RetryWait is the delay after an error or a refusal, so that a failing controller does not spin while the state
+	// changes.
 	RetryWait = 100 * time.Millisecond
 	// refusedOften is how many refusals in a row are normal while the state changes; the next one is logged.
 	refusedOften = 3
-	// proposeTime bounds a controller's proposal: a hanging one must not delay the next decision.
+	// proposeTime bounds a controller's proposal, so that a hanging one does not delay the next decision.
 	proposeTime = 2 * time.Second
 )
 
 // Loop runs a controller until ctx ends: on every state change, whenever a wake channel fires, and on a timer.
 //
 // A refused entry also changes the state's index, which would wake its proposer at once. So the controller pauses after
-// each refusal, longer each time, up to a resync, and cannot flood the log.
+// each refusal, longer each time, up to resync, and cannot flood the log.
 func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan struct{}) {
 	cl, log := m.cluster, m.log.With("controller", c.Name())
 	defer m.heartbeats.end(c)

@@ -19,51 +19,51 @@ import (
 // Config configures a Manager.
 type Config struct {
 	Record  fsm.Member  // this member's record, with its ID and this process's random incarnation [S2]
-	First   fsm.Cluster // initial configuration for a cluster that has none; empty Name: never written
+	First   fsm.Cluster // initial configuration for a new cluster; not written if Name is empty
 	Cluster Cluster
 	Node    Node // nil for a witness
 	Gate    Gate // nil for a witness and for a reader
-	// Repositories returns the names of this member's backup repositories for its reports; nil: it has none. It must not
+	// Repositories returns the names of this member's backup repositories for its reports, and may be nil. It must not
 	// block.
 	Repositories func() []string
-	// ConfigOK returns health.Report.ConfigOK; nil: false. It must not block.
+	// ConfigOK returns health.Report.ConfigOK. The default is false. It must not block.
 	ConfigOK func() bool
-	// Problems returns health.Report.Problems; nil: none. It must not block.
+	// Problems returns health.Report.Problems. It may be nil, and must not block.
 	Problems func() health.Problems
-	// Stability returns health.Report.Stability; nil: the node is never on trial. It must not block.
+	// Stability returns health.Report.Stability. If nil, the node is never on trial. It must not block.
 	Stability func() health.Stability
-	// Told returns the notification fields of its reports; nil: no notifications. It must not block.
+	// Told returns the notification fields for reports. It is nil without notifications, and must not block.
 	Told func() (tells bool, told []byte)
-	// Heartbeat returns health.Report.Heartbeat; nil: there is none. It must not block.
+	// Heartbeat returns health.Report.Heartbeat. It may be nil, and must not block.
 	Heartbeat func() health.Heartbeat
-	// Reach returns health.Report.Reach; nil: it is unknown. It must not block.
+	// Reach returns health.Report.Reach. It may be nil, and must not block.
 	Reach func() *health.Reach
-	// Watch returns what this member's watchdog sees, for its reports; nil: there is none. It must not block.
+	// Watch returns the watchdog's observations for reports. It may be nil, and must not block.
 	Watch func() health.Watch
-	// Reader returns the summary of this member's reader, for its reports; nil: it has none. It must not block.
+	// Reader returns the reader's summary for reports. It may be nil, and must not block.
 	Reader func() health.Reader
-	// Service returns health.Report.Service and Unserved; nil: the cluster has a producer. It must not block.
+	// Service returns health.Report.Service and Unserved. It is nil if the cluster has a producer. It must not block.
 	Service func() (health.Service, string)
-	// Offer returns health.Report.Offer; nil: it is unknown. It must not block.
+	// Offer returns health.Report.Offer. It may be nil, and must not block.
 	Offer func() *offer.Offer
-	// AwaitTakeover makes a cluster that this member founds begin with production yielded.
+	// AwaitTakeover makes a cluster that this member founds start with production yielded.
 	AwaitTakeover bool
-	// Outside returns what the chain APIs outside the cluster say, for its reports; nil: nothing. It must not block.
+	// Outside returns what external chain APIs report. It may be nil, and must not block.
 	Outside func() health.Outside
 	// Finalizer activates another finalizer key; nil if the operator configured no permission for that.
 	Finalizer Finalizer
-	OnFatal   func(error) // called when this manager and its node must stop; nil: the error is only logged
+	OnFatal   func(error) // called when this manager and its node must stop; if nil, the error is only logged
 	Now       func() time.Time
 	Log       *slog.Logger
 	// Hold lets tests stop a process at an exact moment of a handoff. It is called at each of this member's steps
-	// ("transfer" is between closing the gate and proposing the entry), and the member waits while it returns true.
-	// nil: never waits.
+	// ("transfer" is between closing the gate and proposing the entry), and the member waits while it returns true. It
+	// may be nil.
 	Hold func(step string) bool
-	// Jumped reports whether this machine's wall clock has jumped since the process started: then nothing is granted or
-	// extended any more. nil: never.
+	// Jumped reports whether this machine's wall clock has jumped since the process started. After a jump, no lease is
+	// granted or extended. It may be nil.
 	Jumped func() bool
-	// Last has the configured settings of the previous start, nil if unknown. Keep saves the current ones for the next
-	// start (member.go); nil: nothing is saved.
+	// Last holds the settings that the previous process was configured with, or nil if unknown. Keep saves the current
+	// settings for the next process (member.go), and may be nil.
 	Last *Settings
 	Keep func(Settings) error
 	// MinSlots is the shortest lease that this manager's raft timing allows; 0: any.
@@ -100,7 +100,7 @@ type Manager struct {
 	minSlots        uint64
 	last            *Settings
 	keepSettings    func(Settings) error
-	configured      atomic.Pointer[Settings] // changed since the start; nil: unchanged
+	configured      atomic.Pointer[Settings] // settings changed since startup; nil if unchanged
 	heartbeats      heartbeats
 
 	clocks     clocks
@@ -121,7 +121,7 @@ type Manager struct {
 	best       bestChain
 	finalizer  Finalizer
 	ballots    voteTracker
-	withheld   atomic.Pointer[string] // why nodeos withholds production; nil: it does not
+	withheld   atomic.Pointer[string] // why nodeos is withholding production; nil if it is not
 	refusal    atomic.Pointer[string] // the newest such reason; nil: there was none
 	reported   reportedBlocks
 	seenBlocks recentBlocks
@@ -210,7 +210,7 @@ type Extensions struct {
 	Seconds meter.Distribution // from the proposal until it is known here to be committed
 }
 
-// Extensions returns the statistics since the start.
+// Extensions returns the statistics since startup.
 func (m *Manager) Extensions() Extensions {
 	return Extensions{Failed: m.unextended.Load(), Seconds: m.extensions.Read()}
 }
@@ -229,13 +229,13 @@ func (m *Manager) LeaseDecision() (reason string, cause LeaseCause) {
 	return "", LeaseOther
 }
 
-// Candidates rates every member as a holder, best first.
+// Candidates ranks the members as lease candidates, best first.
 func (m *Manager) Candidates() []Candidate {
 	s, _ := m.cluster.View()
 	return Rank(s, m.cluster.Peers(), m.now(), false)
 }
 
-// Run runs the controllers of every member until ctx ends, and waits for them.
+// Run runs the controllers that all members have until ctx ends, and waits for them.
 func (m *Manager) Run(ctx context.Context) {
 	if !capability.Has[capability.Insister](m.cluster) {
 		m.log.Warn("the cluster has no Insist method: a change of the leader or its hanging disk will cost more slots")
@@ -340,8 +340,8 @@ func (m *Manager) StepAside(ctx context.Context) error {
 	}
 }
 
-// underWay reports whether a handoff is running, and the rolling operation that a new handoff would belong to. A handoff
-// does not wait for that operation's end.
+// underWay reports whether a handoff is running, and the rolling operation that a new handoff would belong to. A
+// handoff does not wait for that operation to finish.
 func underWay(s *fsm.State) (handoff bool, parent uint64) {
 	for _, o := range s.RunningOperations() {
 		switch {
@@ -354,7 +354,7 @@ func underWay(s *fsm.State) (handoff bool, parent uint64) {
 	return handoff, parent
 }
 
-// heardTime is the time that a report takes to reach the others, with a margin: gossip sends at most four a second.
+// heardTime is the time that a report takes to reach the others, with a margin: gossip sends at most four per second.
 const heardTime = 400 * time.Millisecond
 
 // giveUp releases the lease of a stopping member after the others have received its report. Otherwise the leader might see

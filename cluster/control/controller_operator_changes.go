@@ -9,8 +9,8 @@ import (
 	"roundtable/fsm"
 )
 
-// Change proposes an operator's command and returns its index once it is applied on this member, or a *fsm.Refusal. key is
-// an idempotency key, "" for none: a repeat with the same key has no second effect.
+// Change proposes an operator's command and returns its index once it is applied on this member, or a *fsm.Refusal. key
+// is an idempotency key, "" for none: repeating a key has no further effect.
 func (m *Manager) Change(ctx context.Context, c fsm.Command, key string) (uint64, error) {
 	if p, ok := c.(fsm.PatchCluster); ok {
 		if err := m.mayPatch(p); err != nil {
@@ -20,8 +20,9 @@ func (m *Manager) Change(ctx context.Context, c fsm.Command, key string) (uint64
 	return m.cluster.Propose(ctx, c, key)
 }
 
-// mayPatch refuses what the state cannot check: a lease too short for this manager's raft timing, since an election could
-// then move production, an overlay too long for an entry, and a chain id or producers that the nodes contradict.
+// mayPatch makes the checks that the state machine cannot. It rejects a lease too short for this manager's raft timing
+// (an election could then move production), an overlay too long for an entry, and a chain id or producers that the
+// nodes contradict.
 func (m *Manager) mayPatch(c fsm.PatchCluster) error {
 	s, _ := m.cluster.View()
 	if c.Producers != nil && len(*c.Producers) > 0 {

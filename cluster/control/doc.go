@@ -3,7 +3,7 @@
 //
 // Read docs/design/lease.md first. Files are grouped by prefix:
 //
-//   - lease: who may sign. Begin here.
+//   - lease: who may sign. Start here.
 //   - production: how the gate and the node follow the lease.
 //   - handoff: planned moves of the lease.
 //   - member: each member's record, report and fitness.

@@ -30,11 +30,11 @@ var (
 
 // Only the active finalizer key votes, and only while its member's node runs. When that member is down, the holder
 // activates the key of a live member, preferably its own. While the active key votes nothing is sent, so production can
-// move as often as needed. A member that stops on purpose also moves the key itself (finalizer_planned_stop.go).
+// move as often as needed. A member that stops intentionally also moves the key itself (finalizer_planned_stop.go).
 const (
-	awayPatience = 10 * time.Second // for a member that disappeared without notice: about the time of a restart
+	awayPatience = 10 * time.Second // for a member that disappeared without notice; about one restart
 	illPatience  = time.Minute      // for a member that looks healthy although its votes do not count
-	takesEffect  = 30 * time.Second // from the transaction to the new policy: a few seconds while the chain's finality works
+	takesEffect  = 30 * time.Second // from transaction to new policy; a few seconds while finality works
 	requestTime  = 5 * time.Second  // for the requests of one attempt or check
 )
 
@@ -42,7 +42,7 @@ const (
 type finalizerInput struct {
 	holds   bool // this process has the lease and may produce
 	node    NodeView
-	silent  time.Duration // how long our finalizer has not voted while others did; 0: it votes
+	silent  time.Duration // how long our finalizer has been silent while others vote; 0 if it is voting
 	member  string        // owner of the active key; "" if unknown
 	peer    health.Peer   // that member's last report
 	removed bool          // that member has been removed
@@ -52,7 +52,8 @@ type finalizerInput struct {
 func planFinalizer(in finalizerInput) string {
 	v, r := in.node.Votes, in.peer.Report
 	whose := "member " + in.member + ", whose key is active, "
-	// A departing manager's key may keep voting: a reload keeps its node, and detach hands the key to a plain nodeos.
+	// A departing manager's key may keep voting, because a reload keeps its node, and detach hands the key to a plain
+	// nodeos.
 	stops := r.Finality.Stopping && in.peer.Alive || (r.Leaving || r.Finality.Stopping) && in.silent > 0
 	switch {
 	case !in.holds || !in.node.Healthy || in.node.State != "running":
@@ -72,8 +73,8 @@ func planFinalizer(in finalizerInput) string {
 }
 
 // replacementKeys returns the keys that could replace a member's, best first. They belong to other members whose nodes
-// are synced and not stopping. Unregistered keys are left out, as are members whose safety.dat may be outdated. If
-// there are none, the error says why.
+// are synced and not stopping. Unregistered keys are omitted, as are members whose safety.dat may be outdated. If there
+// are none, the error says why.
 func (m *Manager) replacementKeys(s *fsm.State, from string, head chain.Slot) ([]string, error) {
 	peers := m.cluster.Peers()
 	unregistered := m.unregistered(peers)
@@ -138,7 +139,7 @@ type finalizerController struct {
 	failed  []string  // keys that were active without voting since our last vote
 	repairs int       // finalizerSetup.repairs at the last attempt
 
-	key, owner string // the active key and its member, remembered beyond that member's removal
+	key, owner string // the active key and its member, kept after that member is removed
 }
 
 func (*finalizerController) Name() string { return "finalizer" }
@@ -170,7 +171,7 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 		return again, nil
 	}
 	keys, err := c.replacementKeys(s, c.owner, n.Head.Slot)
-	if err != nil { // no pause: a member may return at any moment
+	if err != nil { // no backoff, since a member may return at any moment
 		c.ballots.setActivationError(err.Error())
 		return again, nil
 	}

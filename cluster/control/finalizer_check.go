@@ -21,16 +21,16 @@ type FinalizerChecker interface {
 	// Check returns those of the keys that are not registered for the account, and what else would make Activate fail.
 	// An error means that it could not tell.
 	Check(ctx context.Context, keys []string) (unregistered []string, problem string, err error)
-	// Rehearse is a dry run of Activate.
+	// Rehearse performs a dry run of Activate.
 	Rehearse(ctx context.Context, key string) error
 }
 
 const (
-	checkEvery   = time.Hour        // while all is well
-	recheckEvery = 15 * time.Second // while something is wrong, so that a repair is soon noticed
+	checkEvery   = time.Hour        // while the check passes
+	recheckEvery = 15 * time.Second // while the check fails, so that a fix is noticed soon
 	checkRetry   = 3 * time.Second  // after an inconclusive check
 	checkOverdue = 30 * time.Second // after this delay the result counts as unknown
-	currentHead  = 6                // slots: a node with an older head may not have the chain's present state
+	currentHead  = 6                // in slots; a node with an older head may not have the current chain state
 )
 
 // finalizerSetup is what this member knows about its [finalizer] section. Safe for concurrent use.
@@ -112,7 +112,7 @@ func (m *Manager) unregistered(peers map[string]health.Peer) health.KeySet {
 	return own.Unregistered
 }
 
-// finalizerCheckController checks [finalizer] against the chain before it is needed: at the start, every hour, when the
+// finalizerCheckController checks [finalizer] against the chain before it is needed: at startup, every hour, when the
 // members' keys change, and after a refusal.
 type finalizerCheckController struct {
 	*Manager
@@ -125,7 +125,7 @@ type finalizerCheckController struct {
 
 func (*finalizerCheckController) Name() string { return "finalizer check" }
 
-// Reasons why a check cannot begin.
+// Reasons why a check cannot run.
 var (
 	errNotFollowing = errors.New("its node does not follow the chain")
 	errNoRecord     = errors.New("the cluster does not have its finalizer keys yet")

@@ -14,8 +14,8 @@ import (
 	"roundtable/logkey"
 )
 
-// A new finalizer policy takes effect only through finality, and finality may need the vote of the key that it replaces.
-// So the active key must move before its node stops: afterwards it may be too late.
+// A new finalizer policy takes effect only through finality, and finality may need the vote of the key that it
+// replaces. So the active key must move before its node stops, because afterward it may be too late.
 
 const (
 	// PassKeyTime bounds PassKey. A new key normally takes about three seconds to become active.
@@ -29,7 +29,7 @@ const (
 	passStalled = 8 * time.Second
 )
 
-// Reasons why a key cannot be passed on.
+// Reasons why a key cannot be transferred.
 var (
 	errNoSender        = errors.New("no [finalizer] section permits actfinkey")
 	errFinalityStalled = errors.New("finality has stalled, so no other key can become active")
@@ -37,8 +37,8 @@ var (
 )
 
 // PassKey moves the active finalizer key away from a member whose node is about to stop, normally this one. It returns
-// when another member's key is irreversibly active, at once if the key is elsewhere or cannot move, and after PassKeyTime
-// at the latest. A failure is only logged, since it must not prevent the stop.
+// once another member's key is irreversibly active, or after PassKeyTime. It returns immediately if the member does not
+// have the active key or the key cannot move. A failure is only logged, since it must not keep the node from stopping.
 func (m *Manager) PassKey(ctx context.Context, from string) {
 	if m.node == nil {
 		return
@@ -76,13 +76,13 @@ func nearFork(s *fsm.State, n NodeView) bool {
 	return ok && n.Head.Num+blocks >= o.Roll.Upgrade.AtBlock
 }
 
-// keyPass is one run of PassKey.
+// keyPass is the state of one PassKey call.
 type keyPass struct {
 	*Manager
 	from string
 	keys []string // that member's keys
 
-	needed  bool      // one of them was seen in a policy
+	needed  bool      // one of those keys was seen in a policy
 	sent    string    // the key of the last accepted transaction
 	next    time.Time // earliest time of the next transaction
 	refused int

@@ -58,7 +58,7 @@ func (m *Manager) finality(n NodeView) health.Finality {
 	case n.othersVote(slot):
 		f.Silent = int(now.Sub(b.late).Seconds())
 	}
-	// A stopped chain has nothing left to make final, except with instant finality, where missing finality is what stops
+	// A halted chain has nothing left to finalize, except with instant finality, where missing finality is what stops
 	// the producers.
 	waits := n.Head.Slot+2*chain.WindowSlots >= chain.SlotAt(now.UnixMilli()) || n.Savanna && n.Head.Num > n.LIB+2
 	young := !n.Savanna && n.LIB <= 1 && n.Head.Num < youngChain

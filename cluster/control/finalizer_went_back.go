@@ -18,19 +18,19 @@ import (
 // forgotten (fact 38). Those votes were for blocks from before the restore. Once a later block is final on its chain,
 // the node can only vote for descendants of that block, and the old votes no longer matter (fact 68).
 //
-// Not every restore can be detected, so after every host start, the vote may move there only once such a block is
+// Not every restore can be detected, so after every boot, the vote may move to that host only once such a block is
 // final. That normally takes no longer than catching up. A member that detects a restore also warns, and waits longer.
 
 const (
 	// wentBackMargin allows for a clock that is still behind after the restore, and for blocks that arrived early.
 	wentBackMargin = 30 * slotsPerSecond
-	// voteMargin is how far before its own start a node may still vote for a block, plus a few seconds (fact 68).
+	// voteMargin is how far before it started a node may still vote for a block, plus a few seconds (fact 68).
 	voteMargin     = 35 * slotsPerSecond
 	slotsPerSecond = chain.Slot(1000 / chain.SlotMillis)
 )
 
 // finalSinceStart reports whether the node has a final block that is newer than any possible restore of its host. A
-// restore starts both the manager and the node, so a restart of only one of them does not count.
+// restore starts both the manager and the node, so restarting only one of them does not count.
 func (m *Manager) finalSinceStart(n NodeView) bool {
 	unsupported := n.Started.IsZero() || n.FinalSlot == 0 && n.LIB > 1 // other Node implementations may not set these
 	return unsupported || n.FinalSlot > min(m.started, chain.SlotAt(n.Started.UnixMilli()))
@@ -54,10 +54,10 @@ type timelineController struct {
 	save         func([]byte) error
 	recordedVote func(key string) chain.Slot
 
-	saved     timeline.Run // the last saved run; only that may be reported
+	saved     timeline.Run // the last saved run, which is the only one that may be reported
 	nextSave  chain.Slot
 	failing   bool       // the last save failed
-	safeAfter chain.Slot // while record.WentBack: a later block must be final
+	safeAfter chain.Slot // while record.WentBack is set, a block after this slot must become final
 	alarm     string     // pending alarm text
 }
 
@@ -98,7 +98,7 @@ func (c *timelineController) Reconcile(ctx context.Context, s *fsm.State) (time.
 	return c.untilSlot(now + 1), err
 }
 
-// load reads a saved record. A damaged one proves nothing, and is replaced.
+// load reads a saved record. A corrupt one proves nothing, and is replaced.
 func (c *timelineController) load(saved []byte) {
 	if err := json.Unmarshal(saved, &c.record); err != nil && saved != nil {
 		c.log.Warn("the record of this member's runs is damaged; starting a new one", logkey.Err, err)
@@ -154,7 +154,7 @@ func (c *timelineController) evidence(n NodeView, peers map[string]health.Peer) 
 	return ""
 }
 
-// timelineReport covers a different member each second, since a report has no room for all.
+// timelineReport reports on a different member each second, since a report has no room for all of them.
 func (c *timelineController) timelineReport(s *fsm.State, now chain.Slot) health.Timeline {
 	t := health.Timeline{First: c.saved.First, Last: c.saved.Last}
 	restarted := slices.DeleteFunc(s.MemberIDs(), func(id string) bool { return c.record.Heard[id].Before == 0 })

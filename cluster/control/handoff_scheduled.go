@@ -13,7 +13,7 @@ import (
 	"roundtable/fsm"
 )
 
-// lateHandoff is how late a planned handoff may still begin. After that it would be a surprise, so it is skipped.
+// lateHandoff is how late a planned handoff may still start. After that it would be a surprise, so it is skipped.
 const lateHandoff = 3 * time.Minute
 
 // plannedLeader starts the planned handoffs at their time; it runs only while this member leads.
@@ -46,7 +46,7 @@ func (c *plannedLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Durat
 }
 
 // planPlanned decides whether a due handoff starts, is skipped, or waits for whatever blocks it. led is when this
-// leadership began.
+// member became the leader.
 func planPlanned(s *fsm.State, peers map[string]health.Peer, id string, led, now time.Time) (fsm.FireHandoff, bool) {
 	h := s.Handoffs[id]
 	over := time.UnixMilli(h.At).Add(lateHandoff)
@@ -56,7 +56,7 @@ func planPlanned(s *fsm.State, peers map[string]health.Peer, id string, led, now
 	_, parent := underWay(s)
 	start, _ := forVacancy(NewHandoff(to, h.When, parent, now), s, peers, now) // if it is refused, no member can sign
 	if lacksFinal(s, peers[to].Report) {
-		start.Vacant = false // a plan made before the outage is not consent to losing final blocks
+		start.Vacant = false // a handoff planned before the outage is not consent to lose final blocks
 	}
 	switch {
 	case h.To != "" && !known:

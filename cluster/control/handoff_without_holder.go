@@ -12,7 +12,7 @@ import (
 // A handoff normally ends with the holder's transfer. If the holder is gone and no failover replaces it, as in maintenance,
 // the leader grants the lease to the handoff's target instead, once the holder's range is over (fsm.GrantHandoff).
 
-// vacancyTime is how much longer a handoff's step may take if the leader has to wait for the end of the holder's range.
+// vacancyTime is how much longer a handoff's step may take if the leader has to wait for the holder's range to end.
 const vacancyTime = (fsm.MaxLease + graceSlots) * chain.SlotMillis * time.Millisecond
 
 // vacant reports whether no member can sign in a slot.
@@ -66,13 +66,14 @@ func planHandoffGrant(in leaseInput) (leaseDecision, bool) {
 	return leaseDecision{}, false
 }
 
-// rollsBack reports whether a handoff is an operator's decision to give up our last final block: it was requested while
-// no member could sign, and no running node has that block.
+// rollsBack reports whether a handoff is an operator's decision to abandon our last final block. That is the case if it
+// was requested while no member could sign, and no running node has that block.
 func rollsBack(in leaseInput, o fsm.Operation) bool {
 	return o.Vacant && o.Parent == 0 && BestHead(in.state, in.peers) < finalSlot(in.state)
 }
 
-// forVacancy marks the start of a handoff if the lease is stranded, or refuses it if it could only expire.
+// forVacancy sets Vacant on a handoff's start command if the lease is stranded, or refuses the handoff if it could only
+// expire.
 func forVacancy(start fsm.StartOperation, s *fsm.State, peers map[string]health.Peer, now time.Time) (fsm.StartOperation, error) {
 	switch {
 	case !stranded(s, peers, now):

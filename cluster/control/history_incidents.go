@@ -22,7 +22,7 @@ const (
 	missedAfter = 10 * time.Second
 	// withheldFor is how long nodeos must refuse to produce before that is recorded.
 	withheldFor = time.Second
-	// leaderlessSlots is how many slots without a signer must precede a new leadership to count as an outage: an
+	// leaderlessSlots is how many slots without a signer must precede a new leader to count as an outage, since an
 	// ordinary election ends before the lease does.
 	leaderlessSlots = 2
 	// leaderlessTime is the minimum time without a known leader for an outage.
@@ -34,8 +34,8 @@ type incidents struct {
 	mu      sync.Mutex
 	leader  string
 	last    time.Time // when a leader was last known here
-	before  time.Time // likewise, before the current leadership; zero: never in this process
-	began   time.Time // when the present leadership was first known here
+	before  time.Time // the same, before the current leader took over; zero if never in this process
+	began   time.Time // when the current leader was first known here
 	pending []fsm.NoteIncident
 }
 
@@ -53,7 +53,7 @@ func (k *incidents) observeLeader(leader string, now time.Time) {
 }
 
 // noteLeaderless records an outage if nobody could sign because there was no leader. l is the previous lease, since is
-// the slot in which the leadership began, and next is the first slot that may be signed again. Both leases' ranges are
+// the slot in which the leader took over, and next is the first slot that may be signed again. Both leases' ranges are
 // in the log, so this works even if all managers were killed.
 func (k *incidents) noteLeaderless(l fsm.Lease, since, next chain.Slot) {
 	k.mu.Lock()
@@ -97,7 +97,7 @@ func (k *incidents) done() {
 // incidentController records what only this member knows: outages that it ended, and its nodeos refusing to produce.
 type incidentController struct {
 	*Manager
-	refuses time.Time // when nodeos began to refuse; zero: it is not refusing
+	refuses time.Time // when nodeos started refusing; zero if it is not refusing
 }
 
 func (*incidentController) Name() string { return "incidents" }
@@ -211,7 +211,7 @@ func expectedSince(s *fsm.State, id string, led time.Time) time.Time {
 }
 
 // planPresence returns the next history line about a member's presence. led is the result of expectedSince. A flapping
-// member keeps two lines: its first loss and its latest state.
+// member keeps two lines: when it was first lost, and its latest state.
 func planPresence(last fsm.Event, id string, p health.Peer, led, now time.Time) (fsm.NoteIncident, bool) {
 	lost, here := last.Kind == fsm.MemberLost, p.Alive && now.Sub(p.Seen) <= Fresh
 	seen := p.Seen

@@ -13,7 +13,7 @@ import (
 // historyLogger logs the new lines of the replicated history that concern this member. The history has every change of the
 // lease, members, operations and the cluster, so no other code logs them.
 //
-// It starts at this process's join: the previous process logged the earlier lines.
+// It starts where this process joined, because the previous process logged the earlier lines.
 type historyLogger struct {
 	*Manager
 	begun bool

@@ -16,7 +16,7 @@ import (
 
 const roundMissed = "round.missed"
 
-// fate is what became of one of our slots that has no block on the chain. The values are log keys.
+// fate is what happened to one of our slots that has no block on the chain. The values are log keys.
 type fate string
 
 const (
@@ -125,7 +125,7 @@ func (m *Manager) describeNeighbor(
 	}
 }
 
-// placeInWindow is "1st" to "12th": a plain number would read as a count.
+// placeInWindow returns "1st" to "12th", since a plain number would read as a count.
 func placeInWindow(slot chain.Slot) string {
 	place := int(slot-slot.WindowFirst()) + 1
 	if place <= 3 {

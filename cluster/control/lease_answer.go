@@ -38,7 +38,8 @@ func (m *Manager) answerChanged() (changed <-chan struct{}) {
 	return changed
 }
 
-// maxLogLag is how long a holder may rely on answers alone. Meanwhile it sees no commands, such as a handoff [L19].
+// maxLogLag is how long a holder may rely on answers alone. During that time it sees no commands, such as a handoff
+// [L19].
 const maxLogLag = 4 * time.Second
 
 // logLag measures how long the holder's own log takes to catch up with an answer.

@@ -10,12 +10,12 @@ import (
 
 // On a chain without other producers, only the members' nodes have the newest blocks, and those blocks are final. After
 // all members have stopped, the first node to be ready may be one that stopped early. If it produced, the chain would
-// split for good. The state has our last final block (lease_final_block.go). This file covers the few blocks that no
+// split permanently. The state has our last final block (lease_final_block.go). This file covers the few blocks that no
 // entry could record, because they were signed after the last extension, or before the first lease [L17].
 
 // unrecordedBlocks returns why a node with this head must not produce yet, or "". A lease that was never released may
-// have been used up to its last slot. Only two kinds of node can tell: the holder's, or that of a member that outlived
-// the lease.
+// have been used up to its last slot. Only the holder's node, or the node of a member that outlived the lease, can tell
+// whether it was.
 func unrecordedBlocks(s *fsm.State, peers map[string]health.Peer, head chain.Slot) string {
 	l := s.Lease
 	if !l.Open() || head >= l.Last || !chain.Gapless(s.Round.Schedule, s.Cluster.Ours) {
@@ -37,8 +37,9 @@ func unrecordedBlocks(s *fsm.State, peers map[string]health.Peer, head chain.Slo
 		"start %[1]s, or give those blocks up: roundtable takeover", l.Holder, chain.Clock(l.Last.UnixMilli()))
 }
 
-// keepsFailing reports whether a member's node still cannot start coldStartSlots after its manager did. An operation can
-// repair the last holder's node only after the lease has moved, so waiting for such a node would never end.
+// keepsFailing reports whether a member's node still cannot start coldStartSlots after its manager started. An
+// operation can repair the last holder's node only after the lease has moved, so waiting for such a node would never
+// end.
 func keepsFailing(m fsm.Member, p health.Peer) bool {
 	return p.Alive && cannotStart(p) && p.Report.Incarnation == m.Incarnation &&
 		p.Report.At > m.Started+coldStartSlots*chain.SlotMillis
@@ -46,7 +47,7 @@ func keepsFailing(m fsm.Member, p health.Peer) bool {
 
 func cannotStart(p health.Peer) bool { return p.Report.Node == "failed" || p.Report.Node == "backoff" }
 
-// hasHead reports whether a member's node is known to run, with a head that is not on a lost fork.
+// hasHead reports whether a member's node is known to be running, with a head that is not on a lost fork.
 func hasHead(p health.Peer) bool {
 	return p.Alive && p.Report.Node == "running" && p.Report.Head.Num > 0 && !p.Report.Forked
 }

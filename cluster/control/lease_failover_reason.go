@@ -10,7 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-// The reason of a grant by TakeOver starts with one of these.
+// The reason for a TakeOver grant starts with one of these prefixes.
 const (
 	takenBack = "taken back by an operator"
 	takenOver = "taken over by an operator"
@@ -63,7 +63,7 @@ func leaseDetails(s *fsm.State, kind string, epoch uint64) fsm.Details {
 	return fsm.Details{}
 }
 
-// lostHolder returns why the holder does not extend its lease, as far as the leader knows.
+// lostHolder returns why the holder failed to extend its lease, as far as the leader knows.
 func lostHolder(in leaseInput) string {
 	l := in.state.Lease
 	m, known := in.state.Members[l.Holder]

@@ -12,8 +12,9 @@ import (
 	"roundtable/fsm"
 )
 
-// A node that produces without one of our final blocks splits the chain for good. So the holder records our last final
-// block with its extensions and its release, and only an operator can give the lease to a node that lacks it [L17].
+// A node that produces without one of our final blocks splits the chain permanently. So the holder records our last
+// final block with its extensions and its release, and only an operator can give the lease to a node that is missing it
+// [L17].
 
 // recordsFinal reports whether every member understands entries with a final block.
 func recordsFinal(s *fsm.State) bool { return s.EntryVersion() >= fsm.Needs(fsm.Grant{Rollback: true}) }
@@ -32,7 +33,7 @@ func finalSlot(s *fsm.State) chain.Slot {
 	return 0
 }
 
-// lacksFinal reports whether a member's node lacks our last final block, according to a report.
+// lacksFinal reports whether a member's node is missing our last final block, according to a report.
 func lacksFinal(s *fsm.State, r health.Report) bool { return r.Forked || r.Head.Slot < finalSlot(s) }
 
 // behindRecord describes how a member's node lags the blocks recorded in the state, or returns "". While a member is
@@ -54,8 +55,9 @@ func behindRecord(s *fsm.State, id string, r health.Report, now chain.Slot) stri
 		"roundtable handoff " + id
 }
 
-// lackedBlocks returns how many blocks at most lie between a head and the last one that we signed. Slots alone would
-// count a standstill: the first block after it may never reach the chain, and only a holder could make another one.
+// lackedBlocks returns the maximum number of blocks between a head and the last one that we signed. Counting slots
+// alone would include a production halt. The first block after a halt may never reach the chain, and only a holder
+// could produce another.
 func lackedBlocks(s *fsm.State, head chain.Block) int64 {
 	last, b := int64(lastSignedSlot(s)), s.LastBlock
 	slots := last - int64(head.Slot)
@@ -69,8 +71,8 @@ func forkedText(s *fsm.State) string {
 	return fmt.Sprintf("its node is on a fork without our final block %d", s.Final.Num)
 }
 
-// bestChain has the newest blocks of the local node's chain. Unlike recentBlocks, it drops those of a fork that lost. Safe
-// for concurrent use.
+// bestChain holds the newest blocks of the local node's chain. Unlike recentBlocks, it drops those of a fork that lost.
+// Safe for concurrent use.
 type bestChain struct {
 	mu     sync.Mutex
 	blocks []seenBlock // ascending, without gaps
@@ -107,7 +109,7 @@ func (c *bestChain) newest(head chain.Block, match func(seenBlock) bool) (chain.
 	return chain.Block{}, false
 }
 
-// newFinal returns our newest irreversible block if the state lacks it; otherwise zero.
+// newFinal returns our newest irreversible block if it is missing from the state; otherwise zero.
 func (m *Manager) newFinal(s *fsm.State) chain.Block {
 	n := m.node.View()
 	b, _ := m.best.newest(n.Head, func(b seenBlock) bool { return b.block.Num <= n.LIB && s.Cluster.Ours(b.producer) })

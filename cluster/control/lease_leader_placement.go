@@ -11,7 +11,7 @@ import (
 )
 
 // If one member is both leader and holder, its death needs an election and then a grant, and costs 3 or 4 slots. So a
-// leader that holds the lease passes the leadership on [L14].
+// leader that holds the lease transfers the leadership [L14].
 
 const (
 	apartAfter = time.Second            // minimum time as both leader and holder
@@ -22,9 +22,9 @@ const (
 	apartLongest   = apartAfter << apartDoublings
 )
 
-// planLeaderPlacement decides whether a leader that holds the lease passes the leadership on. to is "" if any voter
-// will do; then the nearest is chosen. The leader stays unless the other voters form a majority, since its death would
-// stop the cluster anyway.
+// planLeaderPlacement decides whether a leader that holds the lease transfers the leadership. to is "" if any voter
+// will do, in which case the nearest is chosen. It remains the leader unless the other voters form a majority, since
+// its death would stop the cluster anyway.
 func planLeaderPlacement(s *fsm.State, peers map[string]health.Peer, self string, now time.Time) (to string, ok bool) {
 	if handoff, _ := underWay(s); handoff || s.FixedLease() {
 		return "", false
@@ -64,10 +64,10 @@ func ableToLead(m fsm.Member, p health.Peer, now time.Time) bool {
 	return ableToCommit(m, p, now) && !r.Leaving && r.DeafAt == "" && abs(r.OffsetMs) <= maxOffset.Milliseconds()
 }
 
-// apartLeader passes the leadership on while this member holds the lease; it runs only while this member leads.
+// apartLeader transfers the leadership while this member holds the lease; it runs only while this member leads.
 type apartLeader struct {
 	*Manager
-	notBefore time.Time // zero: it does not hold the lease
+	notBefore time.Time // zero while this member does not hold the lease
 	attempts  int
 }
 
@@ -97,7 +97,7 @@ func (c *apartLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duratio
 	defer cancel()
 	err := c.cluster.TransferLeadership(ctx, to)
 	switch {
-	case err == nil || errors.Is(ctx.Err(), context.Canceled): // the end of the leadership cancels ctx
+	case err == nil || errors.Is(ctx.Err(), context.Canceled): // losing the leadership cancels ctx
 		return 0, nil
 	case c.attempts < apartDoublings:
 		c.log.Info("keeping the leadership for now", "err", err)

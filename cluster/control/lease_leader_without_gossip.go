@@ -8,18 +8,18 @@ import (
 	"roundtable/logkey"
 )
 
-// A leader that receives no reports finds no other member fit, so it can neither replace a holder nor plan an operation.
-// If gossip is blocked everywhere, the next leader is no better. So each one stays for a while: long enough to take a
-// vacant lease itself, and much longer while production runs.
+// A leader that receives no reports finds no other member fit, so it can neither replace a holder nor plan an
+// operation. If gossip is blocked everywhere, the next leader is no better. So each one keeps leading for a while: long
+// enough to take a vacant lease itself, and much longer while production runs.
 const (
 	deafTenureVacant = (hearSlots + graceSlots) * slotTime
 	deafTenure       = 20 * time.Second
 )
 
-// deafLeader passes the leadership on if this member receives no gossip; it runs only while this member leads.
+// deafLeader transfers the leadership if this member receives no gossip; it runs only while this member leads.
 type deafLeader struct {
 	*Manager
-	since time.Time // when it began to lead, or last tried to step down
+	since time.Time // when it became the leader, or last tried to step down
 }
 
 func (*deafLeader) Name() string { return "deaf" }

@@ -14,7 +14,8 @@ import (
 )
 
 // A holder can look healthy, and even sign, while its blocks reach the chain late or never. So lost blocks move the
-// lease, whatever the cause [L18]. This needs other producers: without them, the holder's blocks are the chain.
+// lease, whatever the cause [L18]. This needs other producers, because otherwise the holder's blocks are the only
+// chain.
 
 // deliveryTime is how long a block may take to reach the other nodes, from its slot's time or its signing, whichever is
 // later.
@@ -25,8 +26,8 @@ func sharesChain(s *fsm.State) bool {
 	return len(s.Round.Schedule) > 0 && !chain.Gapless(s.Round.Schedule, s.Cluster.Ours)
 }
 
-// lostSlots counts a window's missed slots that a lease is to blame for. Its first slots are attributed to the
-// failover.
+// lostSlots counts the missed slots in a window that are attributable to a lease. The lease's first slots are
+// attributed to the failover.
 func lostSlots(w fsm.Window, l fsm.Lease) (n int) {
 	for slot := max(w.First, l.First+grantSlots); slot <= l.Last && int(slot-w.First) < len(w.Slots); slot++ {
 		if w.Slots[slot-w.First] == 'm' {
@@ -36,9 +37,9 @@ func lostSlots(w fsm.Window, l fsm.Lease) (n int) {
 	return n
 }
 
-// withoutForks returns a window without the losses that another holder would have had too. Its first blocks are lost
-// when the producer before us is late, and the later ones show that our blocks get through. Its last blocks are lost
-// when the next producer is late to receive them, which is not the holder's fault if it was punctual.
+// withoutForks returns a window without the losses that another holder would have had too. A window's first blocks are
+// lost when the producer before us is late, and the later ones show that our blocks get through. Its last blocks are
+// lost when the next producer is late to receive them, which is not the holder's fault if the holder was on time.
 func withoutForks(w fsm.Window, punctual bool) fsm.Window {
 	first, last := slotloss.AtEdges(w.Slots)
 	if !punctual {
@@ -48,7 +49,7 @@ func withoutForks(w fsm.Window, punctual bool) fsm.Window {
 	return w
 }
 
-// damagedWindows returns our windows since the last round without a miss, newest first.
+// damagedWindows returns our windows since the last round without a missed slot, newest first.
 func damagedWindows(s *fsm.State) (list []fsm.Window) {
 	whole := map[string]bool{} // by producer
 	for _, w := range slices.Backward(s.Round.Windows) {
@@ -83,7 +84,7 @@ func faultIsShared(s *fsm.State) bool {
 }
 
 // planGiveWay returns why the holder should release the lease between two windows, or "". It adds up the holder's own
-// losses since the last window without a miss; for punctual, see delivery. If the fault is shared, the lease moves only
+// losses since the last window without a miss; see delivery for punctual. If the fault is shared, the lease moves only
 // to a member whose worst loss is smaller than the holder's, so it soon stops moving.
 func planGiveWay(s *fsm.State, successors []string, now chain.Slot, punctual []chain.Slot) string {
 	if handoff, _ := underWay(s); handoff || ourSlotWithin(s, now, awakeAhead) || now < s.Lease.First+settleSlots {
@@ -108,14 +109,14 @@ func planGiveWay(s *fsm.State, successors []string, now chain.Slot, punctual []c
 	return fmt.Sprintf("the chain lacks %d of its blocks", total)
 }
 
-// mayStayOnOwnFork reports whether a holder whose node is behind keeps the lease for now. Before instant finality, a node
-// whose blocks were lost stays on them until the chain is longer. If that happened to every successor too, a move would
-// only repeat it.
+// mayStayOnOwnFork reports whether a holder whose node is behind may keep the lease for now. Before instant finality, a
+// node whose blocks were lost stays on them until the chain is longer. If that happened to every successor too, a move
+// would only repeat it.
 func mayStayOnOwnFork(s *fsm.State, successors []string, head, now chain.Slot) bool {
 	if !ours(s, head) || ourSlotWithin(s, now, 2*awakeAhead) {
 		return false
 	}
-	earlier := *s // the window of its head was counted on that fork
+	earlier := *s // its head's window was counted on that fork
 	earlier.Round.Windows = slices.DeleteFunc(slices.Clone(s.Round.Windows), func(w fsm.Window) bool {
 		return w.First == head.WindowFirst()
 	})
@@ -126,8 +127,8 @@ func mayStayOnOwnFork(s *fsm.State, successors []string, head, now chain.Slot) b
 // delivery tracks whether the holder's blocks reach the other members' nodes.
 type delivery struct {
 	followers []string    // the members whose nodes were following the chain when the window began
-	sent      []sentBlock // in the present window, oldest first
-	// punctual has the first slots of the windows whose last block was on another node when the next producer began.
+	sent      []sentBlock // in the current window, oldest first
+	// punctual holds the first slots of the windows whose last block was on another node when the next producer began.
 	punctual []chain.Slot
 }
 
@@ -137,7 +138,7 @@ type sentBlock struct {
 	due time.Time
 }
 
-// observe notes the followers before a window of ours, and the holder's new blocks in it.
+// observe records the followers before each of our windows, and the holder's new blocks during it.
 func (d *delivery) observe(s *fsm.State, peers map[string]health.Peer, head chain.Block, at time.Time) {
 	d.notePunctual(s, peers)
 	now := slotAt(at)
@@ -166,8 +167,8 @@ func (d *delivery) notePunctual(s *fsm.State, peers map[string]health.Peer) {
 	}
 }
 
-// planUndelivered returns why the holder should release the lease within its window, or "". A single node that lacks a
-// block may itself be at fault, so this requires two such nodes, or one plus missing finalizer votes.
+// planUndelivered returns why the holder should release the lease within its window, or "". A single node that is
+// missing a block may itself be at fault, so this requires two such nodes, or one plus missing finalizer votes.
 func (d *delivery) planUndelivered(s *fsm.State, peers map[string]health.Peer, n NodeView, successors []string) string {
 	best := OthersHead(s, peers, s.Lease.Holder)
 	i := slices.IndexFunc(d.sent, func(b sentBlock) bool { return b.Slot > best })
@@ -178,7 +179,7 @@ func (d *delivery) planUndelivered(s *fsm.State, peers map[string]health.Peer, n
 	lacking := slices.DeleteFunc(slices.Clone(d.followers), func(id string) bool {
 		p := peers[id]
 		outdated := p.Seen.Before(b.due) || p.Report.At < b.due.UnixMilli() // it may have been read late
-		onRivalFork := p.Report.Head.Num >= b.Num                           // then it may well have our block
+		onRivalFork := p.Report.Head.Num >= b.Num                           // if so, it may have our block too
 		return !p.Alive || !p.Report.Fit || outdated || onRivalFork
 	})
 	const finalAfter = 4 // blocks; two are normal under Savanna

@@ -9,10 +9,11 @@ import (
 	"roundtable/fsm"
 )
 
-// A log that was restored from a VM snapshot lacks the leases that were granted since. No grant may overlap them, not
-// even a takeover: an operator can vouch for an outside node, but not for one of our members that is signing [S15].
+// A log that was restored from a VM snapshot is missing the leases that were granted since. No grant may overlap them,
+// not even a takeover, because an operator can vouch for an outside node, but not for one of our members that is
+// signing [S15].
 
-// awaitsLostLease returns why a lease that the log lacks may still be running, or "".
+// awaitsLostLease returns why a lease that is missing from the log may still be active, or "".
 func awaitsLostLease(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	if now <= s.LostLeaseEnd {
 		return "a lease of the lost history has to run out, at " + chain.Clock(s.LostLeaseEnd.UnixMilli())
@@ -41,8 +42,8 @@ func unloggedSlot(s *fsm.State, r health.Report) chain.Slot {
 }
 
 // unheardSigner returns a silent member that may be signing, if no running manager outlived the last lease. The log may
-// then be an old copy. Any lease that it lacks was committed before the last of these managers started, so it ends by
-// the slot until.
+// then be an old copy. Any lease missing from it was committed before the last of these managers started, so it ends by
+// the returned slot.
 func unheardSigner(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (id string, until chain.Slot) {
 	for _, other := range s.MemberIDs() {
 		switch m, r := s.Members[other], peers[other].Report; {

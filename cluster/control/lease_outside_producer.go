@@ -19,12 +19,12 @@ import (
 // stopped (TakeOver).
 
 const (
-	// longestRound is the assumed length of a round if the schedule is unknown.
+	// longestRound is the assumed round length if the schedule is unknown.
 	longestRound = 21 * chain.WindowSlots
-	// idleSlots is how long the lease must have been free before a candidate has to know the chain's last round. No old
-	// node gets started during a normal failover.
+	// idleSlots is how long the lease must have been free before a candidate has to know the chain's last round. Nobody
+	// starts an old node during a normal failover.
 	idleSlots = 2 * chain.WindowSlots
-	// peerSlots is how long a node may take to connect to its peers after the manager's start.
+	// peerSlots is how long a node may take to connect to its peers after the manager starts.
 	peerSlots = 40
 )
 
@@ -76,8 +76,8 @@ func (m *Manager) foreignUnknownReason(s *fsm.State, n NodeView) string {
 	return m.awaitsTurn(s, n, now)
 }
 
-// firstOwnSlot returns the first slot in a span that may have been ours, or the span's end. Only our slots can show that the
-// account produces elsewhere, and a node without a block log cannot look the others up.
+// firstOwnSlot returns the first slot in a span that may have been ours, or the span's end. Only our slots can show
+// that the account produces elsewhere, and a node without a block log cannot look up the other slots.
 func (m *Manager) firstOwnSlot(s *fsm.State, from, to chain.Slot) chain.Slot {
 	for slot := from; slot < to; slot = slot.WindowLast() + 1 {
 		if name, known := m.seenBlocks.owner(slot); !known || s.Cluster.Ours(name) {
@@ -95,8 +95,8 @@ func cutFromOthers(s *fsm.State, n NodeView) bool {
 	return n.Connected != nil && len(outside) > 0 && !slices.ContainsFunc(outside, func(p string) bool { return slices.Contains(n.Connected, p) })
 }
 
-// Elsewhere returns a message if the account produces outside this cluster: since when, and what to do. "" if no member
-// sees that.
+// Elsewhere returns a message if the account produces outside this cluster: since when, and what to do. It returns ""
+// if no member sees such blocks.
 func Elsewhere(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	f, ok := foreignBlock(s, peers, now)
 	if !ok {
@@ -130,7 +130,7 @@ func foreignBlock(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (n
 }
 
 // grantedAfter reports whether the first lease after a foreign block was granted on the assumption that its signer had
-// stopped: an operator said so, or a whole round had passed. Such a block is no evidence against that lease, however
+// stopped: an operator said so, or a whole round had passed. Such a block is not evidence against that lease, however
 // late a member sees it.
 func grantedAfter(s *fsm.State, slot chain.Slot) bool {
 	next := s.Lease
@@ -141,15 +141,16 @@ func grantedAfter(s *fsm.State, slot chain.Slot) bool {
 	return next.First > slot+roundOf(s.Round.Schedule) || confirmed
 }
 
-// nextBlockSlots is how long TakeOver waits for the other node's next block. The newest one may arrive late, and a pause
-// of nodeos does not stop the block in progress.
+// nextBlockSlots is how long TakeOver waits for the other node's next block. The newest one may arrive late, and
+// pausing nodeos does not stop the block in progress.
 const nextBlockSlots = 2
 
 // takeOverTime is the longest such wait.
 const takeOverTime = 5 * time.Second
 
-// TakeOver grants the lease although the account produced elsewhere recently: an operator confirms that the other node is
-// stopped. If the newest such block is recent, it first waits until slots of ours pass without a block; ctx bounds that.
+// TakeOver grants the lease even though the account recently produced elsewhere, because an operator confirms that the
+// other node is stopped. If the newest such block is recent, it first waits until slots of ours pass without a block;
+// ctx bounds the wait.
 func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 	wait, cancel := context.WithTimeout(ctx, takeOverTime)
 	defer cancel()
@@ -179,7 +180,7 @@ func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 	}
 }
 
-// ErrTakeOver is the refusal of a takeover.
+// ErrTakeOver is returned when a takeover is refused.
 var ErrTakeOver = &fsm.Refusal{Rule: "lease.takeover", Message: "the takeover was refused", Hint: "see: roundtable status"}
 
 func noTakeOver(reason, hint string) error {

@@ -12,11 +12,11 @@ const (
 	// grantFrom is how long after the time of its last slot the leader replaces a holder. nodeos builds the next slot if
 	// it is resumed before that slot's time, which leaves 250 ms for the commit and the resume.
 	grantFrom = 250 * time.Millisecond
-	// grantSlots is the length of a new lease: its holder needs time for a first extension.
+	// grantSlots is the length of a new lease, whose holder needs time for a first extension.
 	grantSlots = 2
 )
 
-// newLeaseSlots returns how far a grant or a transfer reaches beyond the present slot.
+// newLeaseSlots returns how far a grant or a transfer reaches beyond the current slot.
 func newLeaseSlots(s *fsm.State) uint64 {
 	if s.FixedLease() {
 		return s.Cluster.Slots
@@ -32,7 +32,8 @@ func holderTime(in leaseInput) time.Time {
 }
 
 // overdue reports whether it is time to replace a holder that has not extended. changed is when the leader last saw the
-// lease change: after a stall of the log, the answer to one late extension is soon followed by the next extension.
+// lease change. It matters because after a log stall, the response to one late extension is soon followed by the next
+// extension.
 func overdue(in leaseInput, changed time.Time) bool {
 	return holderTime(in).Sub(timeOf(in.state.Lease.Last)) >= grantFrom && in.at.Sub(changed) >= grantFrom
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // This file fences a recovered cluster from the group that it replaced (docs/design/cluster.md, "Recovery"). A group
-// that was switched off and starts without one of its members cannot know whether that member was recovered meanwhile.
+// that was powered off and starts without one of its members cannot know whether that member was recovered meanwhile.
 // So it may resume freely only within resumeSlots. After that, the two sides take turns (package fence), or an operator
 // decides.
 
@@ -36,8 +36,8 @@ func Fence(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	return unrecordedBlocks(s, peers, BestHead(s, peers))
 }
 
-// survivorWaits is the recovered cluster's side of the fence. No takeover shortens it: an operator can see that the lost
-// members are off, but not that they will stay off.
+// survivorWaits is the recovered cluster's side of the fence. No takeover shortens the wait, because an operator can
+// see that the lost members are off, but not that they will stay off.
 func survivorWaits(s *fsm.State, now chain.Slot) string {
 	if !s.Lease.Fenced() || now >= RecoveredFrom(s) {
 		return ""
@@ -58,10 +58,10 @@ func maybeSuperseded(s *fsm.State, peers map[string]health.Peer, now chain.Slot)
 }
 
 // possibleSurvivors returns the members that may have been recovered long enough ago to be signing by now. A recovery
-// needs a moment in which all other members are off, so one manager that has been running all the time rules it out.
+// needs a moment in which all other members are off, so one manager that has been running throughout rules it out.
 //
 // A recovery is unlikely if the managers were back within resumeSlots, or if the member never signs. Taking turns is
-// then enough, provided that the member's program does so too.
+// then enough, provided that the member's version does so too.
 func possibleSurvivors(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (unlikely, likely []string) {
 	var silent []fsm.Member
 	runningSince := now
@@ -85,7 +85,7 @@ func possibleSurvivors(s *fsm.State, peers map[string]health.Peer, now chain.Slo
 	return unlikely, likely
 }
 
-// turnsSince is the entry version from which a survivor waits for its turn.
+// turnsSince is the entry version that introduced taking turns.
 const turnsSince = 7
 
 // awaitsTurn returns why this member's node must not get the first lease after a recovery, or after a restart that may
@@ -106,7 +106,7 @@ func (m *Manager) awaitsTurn(s *fsm.State, n NodeView, now chain.Slot) string {
 }
 
 // fenceView returns the local node's chain for package fence. Where others produce, only a later block shows that a
-// window is empty: a node that is cut off has no blocks either.
+// window is empty, because a node that is cut off has no blocks either.
 func (m *Manager) fenceView(s *fsm.State, n NodeView) fence.Chain {
 	return fence.Chain{
 		Round: roundOf(n.Schedule),
@@ -121,15 +121,15 @@ func (m *Manager) fenceView(s *fsm.State, n NodeView) fence.Chain {
 	}
 }
 
-// oldGroupResumed reports whether the account has signed elsewhere between a recovery and the first lease after it. The leader
-// then yields, so that only a takeover lets this cluster sign: the old group resumes by itself after a pause, and a round
-// without its blocks does not show that it is gone.
+// oldGroupResumed reports whether the account has signed elsewhere between a recovery and the first lease after it. The
+// leader then yields, so that only a takeover lets this cluster sign. The old group resumes by itself after a pause,
+// and a round without its blocks does not show that it is gone.
 func (m *Manager) oldGroupResumed(in leaseInput) bool {
 	s := in.state
 	if !s.Lease.Fenced() || s.Yielded != nil {
 		return false
 	}
-	_, _, seenHere := m.seenBlocks.foreign(s) // a report has only the last round
+	_, _, seenHere := m.seenBlocks.foreign(s) // a report covers only the last round
 	_, reported := foreignBlock(s, in.peers, in.now)
 	return seenHere || reported
 }

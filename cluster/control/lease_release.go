@@ -12,8 +12,9 @@ import (
 	"roundtable/logkey"
 )
 
-// silentSlots is how many consecutive slots of ours may pass unsigned before the holder releases the lease: a node may
-// hang although get_info answers (recordings, fact 12), and a signer may be dead although the node asks it.
+// silentSlots is how many consecutive slots of ours may pass unsigned before the holder releases the lease. A node may
+// hang even though get_info responds (recordings, fact 12), and a signer may be dead even though the node is sending it
+// requests.
 const silentSlots = 3
 
 const (
@@ -33,7 +34,7 @@ type releaseInput struct {
 	node      NodeView
 	now       chain.Slot
 	owner     func(chain.Slot) (string, bool) // producer of a slot; false if unknown
-	resumed   chain.Slot                      // slot in which the node was first seen producing in this epoch; 0: not yet
+	resumed   chain.Slot                      // slot when the node was first seen producing in this epoch; 0 if not yet
 	clock     time.Duration                   // persistent clock offset from the median; 0: none
 	cutOff    string                          // why the node is cut off, if another member is fit; else ""
 	handingOn bool                            // a handoff closed the gate and its transfer is in progress
@@ -42,7 +43,7 @@ type releaseInput struct {
 	at        time.Time
 	logLag    time.Duration // see logLag
 	long      bool          // see longLease
-	outcome   string        // why it should give way because its blocks are lost [L18]; "" if they are not
+	outcome   string        // why the holder should step down over lost blocks [L18]; "" if none are lost
 	relief    bool          // a successor is available that has not just released the lease
 	excused   chain.Slot    // newest slot that passed without a lease, or during a process stall
 }
@@ -65,7 +66,7 @@ func planRelease(in releaseInput) string {
 		return "its raft log does not advance" // right after a block, which leaves the successor the most time
 	case in.cutOff != "":
 		return in.cutOff
-	// An unhealthy node is given cutOffTime unless one of our slots is near.
+	// An unhealthy node is given cutOffTime unless one of our slots is coming up.
 	case in.node.State != "running" || !in.node.Healthy && ourSlotWithin(in.state, in.now, awakeAhead):
 		return "node not healthy: " + in.node.Reason
 	case in.withheld != "": // another member would only do better if it is not cut off
@@ -84,8 +85,9 @@ func planRelease(in releaseInput) string {
 	return ""
 }
 
-// hangs reports whether nodeos has left a slot unsigned for longer than lateBlock, although nothing kept it from signing.
-// A nodeos that is paused or gives a reason has until silentSlots: another node would probably do the same.
+// hangs reports whether nodeos has left a slot unsigned for longer than lateBlock, although nothing kept it from
+// signing. If nodeos is paused or gives a reason, it gets silentSlots instead, because another node would probably do
+// the same.
 func hangs(in releaseInput) bool {
 	if in.state.FixedLease() || in.long || in.node.PausedKnown && in.node.Paused || refusalSince(in) != "" {
 		return false
@@ -94,7 +96,7 @@ func hangs(in releaseInput) bool {
 	return countUnsignedSlots(in) > 0
 }
 
-// hasFreshSuccessor reports whether one of the successors has not released the lease lately.
+// hasFreshSuccessor reports whether one of the successors has not released the lease recently.
 func hasFreshSuccessor(s *fsm.State, successors []string, now time.Time) bool {
 	for _, e := range slices.Backward(s.History) {
 		if now.Sub(time.UnixMilli(e.At)) > reliefAfter {
@@ -131,14 +133,14 @@ func countUnsignedSlots(in releaseInput) int {
 	return n
 }
 
-// releaseController releases the lease if the holder cannot produce. It first closes the gate for good.
+// releaseController releases the lease if the holder cannot produce. It first closes the gate permanently.
 type releaseController struct {
 	*Manager
 	epoch    uint64
 	resumed  chain.Slot
 	covered  chain.Slot // the lease's end at the previous run, or the next slot if that is earlier
 	excused  chain.Slot
-	apart    time.Time // when the node was cut off from the chain; zero: it is not
+	apart    time.Time // when the node was cut off from the chain; zero if it is connected
 	delivery delivery
 	logLag   logLag
 }
@@ -248,9 +250,10 @@ func (m *Manager) release(ctx context.Context, l fsm.Lease, reason string) error
 	}, "")
 }
 
-// lastPossiblySigned returns the last slot and block that a release or transfer must count as signed; the rest of the range is given
-// back. Past slots are never given back: nodeos builds only for future slots, and without this rule the next range could
-// lie entirely in the past [L3]. The gate must be closed. The block is zero if nothing was signed in this epoch.
+// lastPossiblySigned returns the last slot and block that a release or transfer must count as signed; the rest of the
+// range is given back. Past slots are never given back, because nodeos builds only for future slots, and without this
+// rule the next range could be entirely in the past [L3]. The gate must be closed. The block is zero if nothing was
+// signed in this epoch.
 func lastPossiblySigned(l fsm.Lease, rec Record, now chain.Slot) (signed chain.Slot, block chain.Block) {
 	signed = l.First - 1
 	if rec.Epoch == l.Epoch && rec.Block.Slot >= l.First {

@@ -8,8 +8,8 @@ import (
 	"roundtable/fsm"
 )
 
-// The reserve is one slot [L12]. Until every member supports the leader's answers, the holder must also outlast its own
-// disk, so it learns its reserve: the second longest delay of the last day. One stall may be an accident.
+// The reserve is one slot [L12]. Until every member supports the leader's answers, the holder must also ride out stalls
+// of its own disk, so it learns its reserve: the second longest delay of the last day. A single stall may be a fluke.
 
 // stallTime is the shortest delay that costs slots if the lease has no reserve.
 const stallTime = 700 * time.Millisecond
@@ -21,7 +21,7 @@ type delay struct {
 	cause  health.ReserveCause
 }
 
-// delaySummary sums up the delays of a period.
+// delaySummary summarizes the delays of a period.
 type delaySummary struct {
 	longest, second delay
 	stalls          int // delays of stallTime or more
@@ -64,7 +64,7 @@ func (d *delays) add(s *fsm.State, began, ended time.Time, cause health.ReserveC
 	}
 }
 
-// lastDay sums up the delays of the day before now.
+// lastDay summarizes the delays of the 24 hours before now.
 func (d *delays) lastDay(now time.Time) (day delaySummary) {
 	day.longest.cause, day.second.cause = health.ReserveCommit, health.ReserveCommit
 	oldest := now.Add(-24 * time.Hour)
@@ -84,11 +84,11 @@ func reserveLimit(s *fsm.State) time.Duration { return time.Duration(s.Cluster.S
 // outageSlots is the length beyond which a delay counts as a failure rather than a stall.
 func outageSlots(s *fsm.State) chain.Slot { return chain.Slot(2 * s.Cluster.Slots) }
 
-// noSpareMargin is added to the limit while every working voter is needed. A stall of any of them then stops the log,
+// noSpareMargin is added to the limit while every healthy voter is needed. A stall of any of them then stops the log,
 // and a pause is followed by an election. It is small, because a manager that crashes must wait for its old lease.
 const noSpareMargin = 2 * slotTime
 
-// lacksSpareVoter reports whether there are several voters, but too few of them work to commit without the holder.
+// lacksSpareVoter reports whether there are several voters, but too few are healthy to commit without the holder.
 func lacksSpareVoter(s *fsm.State, peers map[string]health.Peer, now time.Time) bool {
 	commits := func(id string) bool { return ableToCommit(s.Members[id], peers[id], now) }
 	others, voters := otherVoters(s, s.Lease.Holder, commits)

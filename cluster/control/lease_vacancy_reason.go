@@ -8,7 +8,7 @@ import (
 	"roundtable/fsm"
 )
 
-// The commands with which an operator can end a wait.
+// Commands that an operator can run to end a wait.
 const (
 	takeOverCommand = "roundtable takeover"
 	handoffCommand  = "roundtable handoff --when now --wait " // followed by the member

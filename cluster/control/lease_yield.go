@@ -12,8 +12,8 @@ import (
 // An operator can yield production to a node outside the cluster. Until TakeOver, the state accepts no lease with a
 // slot that the other node may sign (fsm/yield.go).
 
-// Yield gives production away and returns the entry's index. The holder finishes our current window and then releases
-// the lease; the caller waits for that.
+// Yield hands production to an outside node and returns the entry's index. The holder finishes our current window and
+// then releases the lease; the caller waits for that.
 func (m *Manager) Yield(ctx context.Context, reason, key string) (uint64, error) {
 	s, _ := m.cluster.View()
 	return m.cluster.Propose(ctx, fsm.Yield{From: planYield(s, m.slotNow()), Reason: reason}, key)
@@ -53,8 +53,8 @@ func Away(s *fsm.State) string {
 	return fmt.Sprintf("production is with a node outside of this cluster since %s; to take it back, stop that node first, then: roundtable takeover", chain.UTC(s.Yielded.From.UnixMilli()))
 }
 
-// Neglected returns the first slot of our last finished window if production is yielded and the outside node signed
-// nothing in it.
+// Neglected detects an outside node that is not producing. It returns the first slot of our last finished window if
+// production is yielded and the outside node signed nothing in it.
 func Neglected(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (first chain.Slot, ok bool) {
 	schedule := s.Round.Schedule
 	if s.Yielded == nil || len(schedule) == 0 || now < settleSlots+chain.WindowSlots {

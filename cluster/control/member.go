@@ -12,13 +12,13 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// memberController keeps this member's record in the state. At each process start it adds the new incarnation, which a
-// grant requires.
+// memberController keeps this member's record in the state. At startup it adds the new incarnation, which a grant
+// requires.
 type memberController struct {
 	*Manager
-	knows  bool      // every entry committed before this start is applied
-	effect *Settings // the configured settings that last took effect; nil: those at the start
-	kept   *Settings // the settings saved for the next start
+	knows  bool      // every entry committed before this process started is applied
+	effect *Settings // the configured settings that last took effect; nil means the initial ones
+	kept   *Settings // the settings saved for the next process
 }
 
 // Settings are the fields of a member's record that both the configuration and operators can change.
@@ -31,7 +31,8 @@ type Settings struct {
 func (m *Manager) Configure(s Settings) { m.configured.Store(&s) }
 
 // planSettings merges the configured settings with those in the state, which an operator may have changed. last holds
-// the previously applied configuration, nil if unknown: an unchanged configuration must not undo an operator's change.
+// the previously applied configuration, nil if unknown. It is needed because an unchanged configuration must not undo
+// an operator's change.
 func planSettings(last *Settings, now, state Settings) Settings {
 	if last == nil {
 		return now
@@ -51,7 +52,7 @@ func (*memberController) Name() string { return "member" }
 func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	if !c.knows { // a state from before the last stop may lack an operator's later change
+	if !c.knows { // a state from before the restart may be missing an operator's later change
 		if err := c.cluster.Barrier(ctx); err != nil {
 			return 0, err
 		}
@@ -89,12 +90,12 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	}
 	want.Until, want.Paused = 0, false // the state keeps its own values
 	err := Propose(ctx, c.cluster, fsm.PutMember{Member: want}, "")
-	// A paused node still votes, so one with another member's finalizer key must stop. A program that is too old for
-	// the log stops at once, too. So does a reader among older members, which would mistake it for a producer.
+	// A paused node still votes, so one with another member's finalizer key must stop. A version that is too old for
+	// the log also stops at once, as does a reader among older members, which would mistake it for a producer.
 	var refused *fsm.Refusal
 	switch {
 	case !errors.As(err, &refused) || c.onFatal == nil:
-	case errors.Is(err, fsm.ErrTooOld) && want.EntryVersion < c.record.EntryVersion: // finalized meanwhile: try again
+	case errors.Is(err, fsm.ErrTooOld) && want.EntryVersion < c.record.EntryVersion: // just finalized, so retry
 	case errors.Is(err, fsm.ErrFinalizer), errors.Is(err, fsm.ErrTooOld), errors.Is(err, fsm.ErrConfig):
 		c.onFatal(hint.With(fmt.Errorf("this member's record is refused: %w", err), refused.Hint))
 	case want.Reader && errors.Is(err, fsm.ErrNotYet):
@@ -103,7 +104,7 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	return 0, err
 }
 
-// set proposes the configured settings that have changed, and saves them for the next start once they have taken
+// set proposes the configured settings that have changed, and saves them for the next process once they have taken
 // effect. If they were saved earlier, a failed proposal would lose the change.
 func (c *memberController) set(ctx context.Context, start, state Settings) (proposed bool, err error) {
 	now := start
@@ -127,7 +128,7 @@ func (c *memberController) set(ctx context.Context, start, state Settings) (prop
 	if c.keepSettings == nil || c.kept != nil && *c.kept == now {
 		return proposed, nil
 	}
-	c.kept = &now // at worst, a failed save undoes an operator's change at the next start
+	c.kept = &now // at worst, a failed save undoes an operator's change after a restart
 	if err := c.keepSettings(now); err != nil {
 		c.log.Warn("saving this member's settings failed", "err", err)
 	}

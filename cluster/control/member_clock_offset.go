@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	clockSamples  = 10              // reports per member used to judge its clock
+	clockSamples  = 10              // reports per member used to estimate its offset
 	clockPatience = 3 * time.Second // how long a clock must be wrong before the member gives up a role
 )
 
@@ -45,7 +45,7 @@ func (k *clocks) observe(peers map[string]peerClock, now time.Time) {
 	}
 	for id, p := range peers {
 		m := k.members[id]
-		if m == nil || m.incarnation != p.incarnation { // a restart may have fixed the clock: drop the old offsets
+		if m == nil || m.incarnation != p.incarnation { // a restart may have fixed the clock, so drop the old offsets
 			m = &memberClock{incarnation: p.incarnation}
 			k.members[id] = m
 		}
@@ -67,7 +67,7 @@ func (k *clocks) observe(peers map[string]peerClock, now time.Time) {
 	}
 }
 
-// peerClock is the clock information of one report.
+// peerClock is the clock information in one report.
 type peerClock struct {
 	incarnation string // of its sender
 	at          int64
@@ -100,7 +100,7 @@ func (k *clocks) judge(now time.Time) (ahead, apart time.Duration, wrong bool) {
 	return ahead, apart, !k.wrong.IsZero() && now.Sub(k.wrong) >= clockPatience
 }
 
-// offsets returns how far each other clock is ahead of the median. ahead is this clock's own lead.
+// offsets returns how far each other clock is ahead of the median. ahead is how far this clock is ahead.
 func (k *clocks) offsets(ahead time.Duration) map[string]time.Duration {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -15,7 +15,7 @@ import (
 	"roundtable/internal/feature/trial"
 )
 
-// Candidate is a member's rating as a possible holder. A relay is fit while it serves.
+// Candidate is a member's rating as a possible holder. A relay is fit while it is serving.
 type Candidate struct {
 	ID     string `json:"id"`
 	Fit    bool   `json:"fit"`
@@ -23,23 +23,24 @@ type Candidate struct {
 }
 
 const (
-	maxHeadLag = 2 // most slots behind the best head among live members
+	maxHeadLag = 2 // maximum slots behind the best head among live members
 	// maxLost is how many slots a node may be behind our last signed block after all nodes were lost. It exceeds the
 	// slowest finality (325 blocks with 21 producers).
 	maxLost   = 360
 	maxOffset = chain.SlotMillis * time.Millisecond // largest clock offset from the median
-	// Fresh is the maximum age of a candidate's newest report: two reports may be lost. Gossip takes longer to detect a
-	// dead member, and a dead holder that still counts as alive would get its own lease again.
+	// Fresh is the maximum age of a candidate's newest report, which allows for two lost reports. Gossip takes longer
+	// to detect a dead member, and a dead holder that still counts as alive would get its own lease again.
 	Fresh = 2*reportEvery + 200*time.Millisecond
 )
 
 // Rank rates every member as a holder, best first: the holder, then by priority, head and id. planned is for a handoff
-// that an operator requested: it allows members that are nofailover or in maintenance.
+// that an operator requested, and allows members that are nofailover or in maintenance.
 //
-// Members that gave up the lease recently come last, the latest at the very end: a member whose signer does not answer
-// looks fit to the others and would get the lease back again and again. Before them come members whose node may soon
-// run out of space, or be stopped by a backup or restore, which would have to wait while they hold the lease. While the
-// holder has a change on trial, members without that change come before those with it.
+// Members that gave up the lease recently come last, the most recent at the very end, because a member whose signer is
+// unresponsive looks fit to the others and would get the lease back again and again. Before them come members whose
+// node may soon run out of space, or be stopped by a backup or restore, which would have to wait while they hold the
+// lease. While the holder is testing an upgrade or a new configuration, members without that change come before those
+// with it.
 func Rank(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool) []Candidate {
 	return rankBy(s, peers, now, planned, Unfit, "")
 }
@@ -94,7 +95,7 @@ func hasBackupTask(s *fsm.State, id string) bool {
 	})
 }
 
-// releasedEpoch returns the newest epoch that a member ended in the last minute by a release or transfer, if the lease is
+// releasedEpoch returns the newest epoch that a member released or transferred in the last minute, if the lease is
 // released now; else 0.
 func releasedEpoch(s *fsm.State, id string, now time.Time) uint64 {
 	const lately = 120 // slots: a minute
@@ -110,8 +111,8 @@ func releasedEpoch(s *fsm.State, id string, now time.Time) uint64 {
 	return newest
 }
 
-// BestHead returns the newest head among the live members whose nodes run and are not forked. A node behind it must not
-// get the lease.
+// BestHead returns the newest head among the live members whose nodes are running and not forked. A node behind it must
+// not get the lease.
 func BestHead(s *fsm.State, peers map[string]health.Peer) chain.Slot {
 	var best chain.Slot
 	for id := range s.Members {
@@ -158,7 +159,7 @@ func NodeUnfit(s *fsm.State, id string, p health.Peer, best chain.Slot, now time
 	return notReadyReason(s, id, p, best, now, true)
 }
 
-// inOperation returns how an operation occupies a member's node, or "".
+// inOperation describes the operation that is using a member's node, or returns "".
 func inOperation(s *fsm.State, id string, now time.Time) string {
 	if t := s.Standstill; t.Member == id && t.Halted && t.Active(now.UnixMilli()) {
 		return "its node is writing a chain snapshot, as planned"
@@ -176,8 +177,8 @@ func inOperation(s *fsm.State, id string, now time.Time) string {
 	return ""
 }
 
-// unhealthyReason is Unfit without the checks for running operations. If no member passes Unfit, one whose node is about to
-// restart, writes a snapshot or is not yet checked after its start is better than none.
+// unhealthyReason is Unfit without the checks for running operations. If no member passes Unfit, one whose node is
+// about to restart, is writing a snapshot or has not been checked since it started is better than none.
 func unhealthyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
 	if s.Members[id].Reader {
 		return "is a reader: it never signs"

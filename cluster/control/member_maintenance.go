@@ -9,7 +9,7 @@ import (
 )
 
 // maintenanceLeader ends maintenance when it expires; it runs only while this member leads. The state accepts each end
-// only once, and refuses it if the maintenance was prolonged.
+// only once, and refuses it if the maintenance was extended.
 type maintenanceLeader struct {
 	*Manager
 }

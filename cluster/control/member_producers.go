@@ -17,7 +17,7 @@ func lacksAccount(s *fsm.State, id, account string) bool {
 }
 
 // maySetProducers refuses to add an account that a member would not sign for, or to remove one that it still would.
-// Member records list no accounts until an upgrade is finalized; until then only self can be checked.
+// Member records list no accounts until an upgrade is finalized; before that, only self can be checked.
 func maySetProducers(s *fsm.State, self fsm.Member, want []string) error {
 	var problems []string
 	for _, id := range s.MemberIDs() {

@@ -27,7 +27,7 @@ type reportController struct {
 
 func (*reportController) Name() string { return "report" }
 
-// Reconcile publishes a report once a slot, and at once if it differs in something that others base decisions on.
+// Reconcile publishes a report once a slot, and at once if it differs in a field that affects the others' decisions.
 func (c *reportController) Reconcile(_ context.Context, s *fsm.State) (time.Duration, error) {
 	c.observeClocks(c.cluster.Peers())
 	now := c.slotNow()
@@ -131,19 +131,19 @@ func (m *Manager) reportedRepositories() []string {
 	return append([]string{}, m.repositories()...)
 }
 
-// MissesPeers reports whether a node has no p2p peers although some outside the cluster are configured [L7].
+// MissesPeers reports whether a node has no p2p peers even though some outside the cluster are configured [L7].
 func MissesPeers(s *fsm.State, n NodeView) bool {
 	members := memberPeers(s)
 	return n.Peers == 0 && slices.ContainsFunc(n.Configured, func(p string) bool { return !slices.Contains(members, p) })
 }
 
-// reportedBlocks has the newest blocks that this member reported as signed. Safe for concurrent use.
+// reportedBlocks holds the newest blocks that this member reported as signed. Safe for concurrent use.
 type reportedBlocks struct {
 	mu     sync.Mutex
 	blocks []chain.Block
 }
 
-// keptReported bounds the list: the others check a block for comparedBlocks slots.
+// keptReported bounds the list. The others check a block for comparedBlocks slots.
 const keptReported = 4 * comparedBlocks
 
 func (s *reportedBlocks) add(b chain.Block) {

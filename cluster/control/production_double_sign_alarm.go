@@ -17,9 +17,9 @@ import (
 const suspectSlots = 8
 
 // watchController compares every block of ours on the chain, read from the local node's API, with the leases, with what
-// this gate signed, and with what the other members report as signed [S10]. A mismatch closes the gate for good. Gossip
-// reports are unauthenticated, so they close no gate on their own: the member is asked directly, and if it does not
-// confirm its report or does not answer, only an alarm is raised.
+// this gate signed, and with what the other members report as signed [S10]. A mismatch closes the gate permanently.
+// Gossip reports are unauthenticated, so they close no gate on their own. The member is asked directly, and if it does
+// not confirm its report or does not answer, only an alarm is raised.
 type watchController struct {
 	*Manager
 
@@ -36,7 +36,7 @@ type seenBlock struct {
 	block    chain.Block
 	producer string
 	problem  string // known mismatch
-	epoch    uint64 // newest applied epoch when the block came
+	epoch    uint64 // newest applied epoch when the block arrived
 }
 
 // comparedBlocks is how many recent blocks are rechecked, since the others' reports of what they signed arrive later.
@@ -49,7 +49,7 @@ func (c *watchController) saw(b chain.Block, producer string) {
 	c.add(seenBlock{block: b, producer: producer})
 }
 
-// add queues a block for its check. It never blocks and keeps only the newest 1024.
+// add queues a block for checking. It never blocks and keeps only the newest 1024.
 func (c *watchController) add(b seenBlock) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -93,8 +93,8 @@ func (c *watchController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		}
 	}
 	if len(suspects) > 0 {
-		// A member that was cut off, or that has just started and replays its log, sees blocks whose leases it has not
-		// applied yet. Since this alarm closes the gate for good, it needs an up-to-date state.
+		// A member that was cut off, or that has just started and is replaying its log, sees blocks whose leases it has
+		// not applied yet. Since this alarm closes the gate permanently, it needs an up-to-date state.
 		try, cancel := context.WithTimeout(ctx, time.Second)
 		if err := c.cluster.Barrier(try); err != nil {
 			later, suspects = append(later, suspects...), nil
@@ -118,7 +118,7 @@ func (c *watchController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 
 // provesSecondSigner reports whether a block that no epoch could sign proves a second signer during the current lease:
 // it falls between two leases, and the later one was granted without knowing about it. A block after the last lease, or
-// from before this process started, proves nothing: no lease is granted while such blocks appear
+// from before this process started, proves nothing, because no lease is granted while such blocks appear
 // (lease_outside_producer.go).
 func (c *watchController) provesSecondSigner(s *fsm.State, b seenBlock) bool {
 	return b.block.Slot >= c.started && b.block.Slot <= s.Lease.Last && b.epoch == s.Lease.Epoch &&
@@ -171,7 +171,7 @@ func (c *watchController) othersSigned(s *fsm.State) []signedBlock {
 	return list
 }
 
-// heldBy reports whether a slot lies in a lease of this member and incarnation.
+// heldBy reports whether a slot is in a lease held by this member and incarnation.
 func heldBy(s *fsm.State, id, incarnation string, slot chain.Slot) bool {
 	holds := func(l fsm.Lease) bool {
 		return l.Holder == id && l.Incarnation == incarnation && l.First <= slot && slot <= l.Last
@@ -225,7 +225,7 @@ func differs(signed, b chain.Block) bool {
 	return signed.Slot == b.Slot && (signed.Num != b.Num || len(signed.ID) == fullID && !chain.SameID(signed.ID, b.ID))
 }
 
-// alarm closes the gate for good, counts the block, and adds an alarm to the history.
+// alarm closes the gate permanently, counts the block, and adds an alarm to the history.
 func (c *watchController) alarm(ctx context.Context, b seenBlock, problem string) {
 	c.doubled.Add(1)
 	c.proof.Store(&b)

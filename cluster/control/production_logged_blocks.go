@@ -12,8 +12,8 @@ import (
 // keptLogged is the number of slots whose logged blocks are kept.
 const keptLogged = 256
 
-// Heard receives a block that the local node's log mentions: produced, applied, or received while the node produced,
-// whether or not it stayed on the chain. It never blocks and is safe for concurrent use.
+// Heard receives a block that the local node's log mentions: produced, applied, or received while the node was
+// producing, whether or not it stayed on the chain. It never blocks and is safe for concurrent use.
 func (m *Manager) Heard(b chain.Block, producer string) {
 	m.watch.mu.Lock()
 	defer m.watch.mu.Unlock()

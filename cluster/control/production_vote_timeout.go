@@ -19,10 +19,10 @@ const (
 	// lateVotes is how far our finalizer's newest vote may lag behind the others'. The lag must be noticed well within
 	// nodeos' 6 s.
 	lateVotes = 3 // slots
-	// awakeEvery is the interval between resumes in and near our windows while our finalizer is not voting. Each one
-	// resets nodeos' 6 s timer.
+	// awakeEvery is the interval between resume calls in and near our windows while our finalizer is not voting. Each
+	// one resets nodeos' 6 s timer.
 	awakeEvery = 3 * time.Second
-	// awakeAhead is how long before a window of ours the resumes begin.
+	// awakeAhead is how long before a window of ours the resume calls start.
 	awakeAhead = 4 // slots
 )
 
@@ -62,7 +62,7 @@ func (n NodeView) othersVote(now chain.Slot) bool {
 	return n.Votes.HasOthers && n.Votes.Others+staleVotes >= now
 }
 
-// ownLate reports whether our finalizer has stopped voting while the others go on.
+// ownLate reports whether our finalizer has stopped voting while the others continue.
 func (n NodeView) ownLate(now chain.Slot) bool {
 	return n.Votes.Key != "" && n.Votes.Own+lateVotes < min(n.Votes.Others, now)
 }
@@ -93,7 +93,7 @@ func (m *Manager) refusedSlot() string {
 	return ""
 }
 
-// setWithheld records why nodeos does not produce although it may; nil: it produces, or may not.
+// setWithheld records why nodeos is not producing even though it is allowed to. why is nil otherwise.
 func (m *Manager) setWithheld(why *string) {
 	if why != nil && *why != unexplained {
 		m.refusal.Store(why) // withheld may change before incidentController reads it
@@ -104,7 +104,7 @@ func (m *Manager) setWithheld(why *string) {
 // finalElsewhere returns a fit member whose node sees newer final blocks than this one; "" if there is none.
 func (m *Manager) finalElsewhere(s *fsm.State) string {
 	peers, lib := m.cluster.Peers(), m.node.View().LIB
-	const ahead = 10 // blocks: a report may be half a second old
+	const ahead = 10 // in blocks; a report may be half a second old
 	for _, c := range Rank(s, peers, m.now(), false) {
 		if c.Fit && c.ID != m.id && peers[c.ID].Report.LIB > lib+ahead {
 			return c.ID
