@@ -53,11 +53,11 @@ type Group struct {
 	Answers    map[string][]chain.Block               // the members' answers to Signed; others are unreachable
 	BeforeLast health.Report                          // the newest report before the last proposal
 	Newest     health.Report                          // the newest report
-	// CatchUp is called by Barrier to bring a member that has just started up to date; nil: it is up to date.
+	// CatchUp is called by Barrier to bring a member that has just started up to date. It may be nil.
 	CatchUp func()
 }
 
-// ErrLost is the error for a lost answer to a proposal.
+// ErrLost is the error for a lost response to a proposal.
 var ErrLost = errors.New("the answer was lost")
 
 // NewGroup returns a group with a state and the members' reports.
