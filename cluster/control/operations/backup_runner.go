@@ -8,34 +8,34 @@ import (
 	"roundtable/fsm"
 )
 
-// BackupRunner is the interface to this member's repositories and its node's data. Methods with a context may take hours
-// and return when it ends. They are called from one goroutine at a time per operation and are idempotent: after a crash
-// another process calls them again, and they continue where they stopped. say reports progress, 0 to 100 percent and a
-// short text; it never blocks.
+// BackupRunner is the interface to this member's repositories and its node's data. Methods with a context may take
+// hours and return when it is done. They are called from one goroutine at a time per operation and are idempotent:
+// after a crash another process calls them again, and they continue where they stopped. say reports progress as a
+// percentage and a short message, and never blocks.
 //
-// If context.Cause of an ended context is context.Canceled, the manager and its node are about to stop. Any other cause
+// If context.Cause of a done context is context.Canceled, the manager and its node are about to stop. Any other cause
 // (ErrOver, a deadline, a cancellation by an operator) ends only the operation, and the node must run.
 type BackupRunner interface {
 	// Repositories returns the names of the configured repositories, the default one first. It never blocks.
 	Repositories() []string
 	// Prepare uploads whatever it can in advance, while the node runs.
 	Prepare(ctx context.Context, t BackupTask, say func(percent int, text string)) error
-	// Copy stops the node, checks that it ended cleanly, copies its data (or has a volume driver take a snapshot) and
-	// starts the node. It returns once nodeos' HTTP answers. The node is started again even after an error or the end of
-	// ctx.
+	// Copy stops the node, checks that it exited cleanly, copies its data (or has a volume driver take a snapshot) and
+	// starts the node. It returns once nodeos' HTTP API responds. The node is started again even after an error or if
+	// ctx is done.
 	Copy(ctx context.Context, t BackupTask, say func(percent int, text string)) error
 	// Snapshot makes nodeos write a chain snapshot.
 	Snapshot(ctx context.Context, t BackupTask, say func(percent int, text string)) error
-	// Store stores what Copy or Snapshot left, reads all of it back and commits it.
+	// Store uploads the output of Copy or Snapshot, reads all of it back and commits it.
 	Store(ctx context.Context, t BackupTask, say func(percent int, text string)) (fsm.Stored, error)
 	// Fetch downloads a backup next to the node's data and verifies all of it. The node stays untouched. It may return
 	// ErrDamaged.
 	Fetch(ctx context.Context, t BackupTask, say func(percent int, text string)) error
-	// Replace stops the node, moves its data aside, installs the fetched data and starts the node. It returns once nodeos'
-	// HTTP answers.
+	// Replace stops the node, moves its data aside, installs the fetched data and starts the node. It returns once
+	// nodeos' HTTP API responds.
 	Replace(ctx context.Context, t BackupTask, say func(percent int, text string)) error
-	// Settle finishes a Replace. If back is true, the node failed its check: the previous data is restored and the node
-	// started with it.
+	// Settle commits or rolls back a Replace. If back is true, the node failed its health check, so the previous data
+	// is restored and the node is started on it.
 	Settle(ctx context.Context, t BackupTask, back bool) error
 	// Check reads all of a backup; with t.Trial it also starts a node on it in a scratch folder. what is a summary for
 	// the operator. It may return ErrDamaged.
@@ -45,17 +45,17 @@ type BackupRunner interface {
 	Sweep(ctx context.Context, t BackupTask, fate func(id string) Fate, dropped func(ctx context.Context, id string) error, say func(percent int, text string)) (what string, err error)
 	// Scan calls found for each backup in the repository: for the newest of each kind, then for the others, newest first.
 	Scan(ctx context.Context, t BackupTask, found func(context.Context, fsm.Backup) error, say func(percent int, text string)) (what string, err error)
-	// Prove inspects backups that Scan found in one repository, before they are catalogued, and updates each from its
+	// Prove validates backups that Scan found in one repository, before they are cataloged, and updates each from its
 	// manifest. For each it returns ErrUnproved if it is unusable, or nil.
 	Prove(ctx context.Context, list []fsm.Backup, say func(percent int, text string)) (refused []error, err error)
-	// Forget deletes leftovers of ended operations on this member; needed reports whether a running operation uses a
+	// Forget deletes leftovers of finished operations on this member; needed reports whether a running operation uses a
 	// backup.
 	Forget(ctx context.Context, needed func(backup string) bool) error
 	// Expired returns the ids of a repository's completed backups that this member's retention policy does not keep. It
 	// is pure.
 	Expired(repository string, list []fsm.Backup, at time.Time) []string
-	// Dirty returns nodeos' message if the node cannot start because its database is dirty, and whether the configuration
-	// wants an automatic restore. It never blocks.
+	// Dirty returns nodeos' message if the node cannot start because its database is dirty, and whether the
+	// configuration enables an automatic restore. It never blocks.
 	Dirty() (reason string, restore bool)
 }
 
@@ -68,7 +68,7 @@ type BackupTask struct {
 	// Bases are the completed, non-suspect backups that a new one may reference, best first. For a sweep, they are all
 	// completed ones.
 	Bases []string
-	Known bool // it had completed backups, so it cannot be empty
+	Known bool // the repository had completed backups, so it cannot be empty
 	// Drops are the failed and expired backups, for a sweep. A repository does not list incomplete ones.
 	Drops []string
 	// Dropped are the backups removed from the catalogue, for a sweep. Their data may have become unreferenced since.
@@ -76,20 +76,20 @@ type BackupTask struct {
 	Cluster string // name of the cluster
 	ChainID string // the cluster's chain; "" if not known yet
 
-	Measured func(bytes int64) // for a sweep: receives the size of what remains in the repository; may be nil
+	Measured func(bytes int64) // for a sweep; receives the repository's remaining size; may be nil
 }
 
 // Fate is what a sweep does with a backup.
 type Fate int
 
-// The fates.
+// Fate values.
 const (
 	FateUnknown Fate = iota // not in the catalogue: it is kept unless the sweep was asked to delete unknown backups
 	FateKeep
 	FateDrop
 )
 
-// ErrOver is the cause of a context that ends because its step is over or must pause.
+// ErrOver is the cancellation cause when a step is over or must pause.
 var ErrOver = errors.New("the step is over")
 
 // ErrUnproved means that a backup does not match its description.

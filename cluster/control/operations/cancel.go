@@ -12,17 +12,18 @@ import (
 	"roundtable/internal/feature/opstep"
 )
 
-// ErrLate is the refusal of a cancellation after the last safe moment.
+// ErrLate is returned when it is too late to cancel an operation safely.
 var ErrLate = &fsm.Refusal{
 	Rule: "operation.late", Message: "the operation has gone too far to be canceled", Hint: "wait until it ends or times out, then undo it with another operation",
 }
 
-// cancelGrace is how long a canceled operation waits for a member to bring its node back. Afterwards the member does that
-// on its own.
+// cancelGrace is how long a canceled operation waits for a member to bring its node back. After that, the member does
+// that on its own.
 const cancelGrace = 30 * time.Second
 
-// Cancel ends an operation: at once if it has no node stopped, and otherwise within cancelGrace. It returns ErrLate for a
-// handoff that is moving production and for a hard fork at its block, which it is safer to finish. Repeating it is no error.
+// Cancel ends an operation: at once if it has not stopped a node, and otherwise within cancelGrace. It returns ErrLate
+// for a handoff that is moving production and for a hard fork at its block, because finishing those is safer. Cancel is
+// idempotent.
 func (m *Coordinator) Cancel(ctx context.Context, id uint64, _ string) (uint64, error) {
 	for {
 		s, _ := m.cluster.View()
@@ -48,7 +49,7 @@ func (m *Coordinator) Cancel(ctx context.Context, id uint64, _ string) (uint64, 
 				return 0, &fsm.Refusal{Rule: ErrLate.Rule, Message: fmt.Sprintf("%s: %s %d is at %q", ErrLate.Message, o.Kind, id, step), Hint: ErrLate.Hint}
 			}
 			if errors.Is(err, fsm.ErrEnded) && ctx.Err() == nil {
-				continue // it has just ended: check again
+				continue // it just finished, so check again
 			}
 			return index, err
 		case step != fsm.StepValidate && step != fsm.StepAwait:

@@ -14,7 +14,7 @@ import (
 	"roundtable/notify"
 )
 
-// Lease is the operations' interface to the controllers of the lease; *control.Manager implements it.
+// Lease is the operations' interface to the lease controllers; *control.Manager implements it.
 type Lease interface {
 	// Loop runs a controller until ctx ends, with the usual pauses and heartbeats.
 	Loop(ctx context.Context, c control.Controller, wakes ...func() <-chan struct{})
@@ -41,9 +41,9 @@ type Config struct {
 	Gate            control.Gate // nil for a witness and for a reader
 	Updater         NodeUpdater  // nil for a witness, and if nodes cannot be restarted or upgraded
 	Backups         BackupRunner // nil for a witness, and if there are no backups
-	// BeforeStop is called before the node is stopped, or halted for a chain snapshot; nil: nothing.
+	// BeforeStop is called before the node is stopped, or halted for a chain snapshot. It may be nil.
 	BeforeStop func(context.Context)
-	// StepLimit is the default time limit for a step of a backup operation; 0: two hours.
+	// StepLimit is the default time limit for a step of a backup operation. Zero means two hours.
 	StepLimit time.Duration
 	// CurrentStepLimit, if set, replaces StepLimit with a value that may change.
 	CurrentStepLimit func() time.Duration
@@ -54,7 +54,8 @@ type Config struct {
 	Hold func(step string) bool
 }
 
-// Coordinator starts operations for operators, does this member's steps, and plans all operations while this member leads.
+// Coordinator starts operations for operators, performs this member's steps, and plans all operations while this member
+// leads.
 type Coordinator struct {
 	id, incarnation string
 	cluster         control.Cluster
@@ -70,7 +71,7 @@ type Coordinator struct {
 	hold            func(step string) bool
 
 	backupIDs atomic.Uint64 // number of backup ids created
-	stops     sync.Mutex    // held from the stop of the node for an operation until it has been started again
+	stops     sync.Mutex    // held while an operation has the node stopped
 	turns     sync.Mutex    // held during this member's turn for a chain snapshot
 	waiting   waits[uint64] // why operations wait
 	plans     waits[string] // why due plans do not fire
@@ -101,7 +102,7 @@ func New(c Config) *Coordinator {
 	return m
 }
 
-// Run does this member's part of operations until ctx ends, and waits for running work.
+// Run performs this member's part of operations until ctx ends, and waits for running work.
 func (m *Coordinator) Run(ctx context.Context) {
 	if m.node == nil {
 		return

@@ -87,7 +87,7 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	return dirtyEvery, nil
 }
 
-// backupChooser is a BackupRunner that knows which backups would cost its node the block log.
+// backupChooser is a BackupRunner that knows which backups would make its node lose the block log.
 type backupChooser interface {
 	BackupPreference() func(older, newest fsm.Backup) bool
 }
@@ -116,10 +116,10 @@ func (c *dirtyController) raiseOnce(ctx context.Context, reason, why, hint strin
 }
 
 // planDirty returns the backup for an automatic restore of a member's node, or the reason to wait. Candidates are
-// completed backups of the cluster's chain, in the member's repositories, that cost its node no history. A backup comes
-// last if restoring it has failed on this member, if it is beyond newest (the highest reported block), or if the
+// completed backups of the cluster's chain, in the member's repositories, that preserve its node's history. A backup
+// comes last if restoring it has failed on this member, if it is beyond newest (the highest reported block), or if the
 // member's nodeos may be unable to read it. There is no restore while the member holds the lease or another operation
-// works on its node.
+// is working on its node.
 func planDirty(s *fsm.State, member string, repositories []string, newest uint32, history nodeLogs) (fsm.Backup, string) {
 	if l := s.Lease; l.Open() && l.Holder == member && l.Incarnation == s.Members[member].Incarnation {
 		return fsm.Backup{}, "it holds the lease"

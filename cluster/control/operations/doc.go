@@ -1,9 +1,9 @@
-// Package operations holds all operations except handoffs: restarts, upgrades and rollouts, which handle one member after
-// another (rolling); backup operations (tasks); and plans for recurring backups.
+// Package operations holds all operations except handoffs: restarts, upgrades and rollouts, which handle one member at
+// a time (rolling); backup operations (tasks); and plans for recurring backups.
 //
 // The leader plans each operation (leader.go): planRolling and planTask decide the next step from the state and the
-// members' reports. The members that a step names do it (step_runner.go) and report their progress. Each step is an entry
-// in the log, so any member can take over as leader.
+// members' reports. The members assigned to a step perform it (step_runner.go) and report their progress. Each step is
+// an entry in the log, so any member can take over as leader.
 //
 // Start with rolling.go. One rule holds whatever the reports say: no node is stopped while it holds the lease. Both the
 // state (fsm) and the member itself (notFree in step_runner.go) enforce it.

@@ -13,7 +13,7 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// In a cluster with one node, nothing can cover for that node. An operator may accept the downtime for an operation,
+// In a cluster with one node, nothing can stand in for that node. An operator may accept the downtime for an operation,
 // which is then planned as if there were no holder. The same consent allows stopping a relay that offers more than any
 // other (serving.go).
 
@@ -63,7 +63,7 @@ func (m *Coordinator) mayAskForDowntime(s *fsm.State) bool {
 	return s.OnlyNode() != "" || m.planView(s, fsm.Operation{}).firstUnique(s.MemberIDs()) != ""
 }
 
-// admit repeats a check of the members' reports until it passes, or every live member has had time to report again.
+// admit rechecks the members' reports until it passes, or every live member has had time to report again.
 func (m *Coordinator) admit(ctx context.Context, check func(*fsm.State) error) error {
 	return recheck.For(ctx, control.Fresh, func() error {
 		s, _ := m.cluster.View()
@@ -98,8 +98,8 @@ func (m *Coordinator) needsDowntime(s *fsm.State, t fsm.Task) bool {
 		m.cannotTask(s, fsm.KindBackup, accepted) == ""
 }
 
-// giveUpLease releases the only node's lease for a stop, early in a gap between our windows. The member stays unfit
-// until the caller clears the busy flag, or it would get the lease back at once.
+// giveUpLease releases the lease so that the only node can stop, early in a gap between our windows. The member stays
+// unfit until the caller clears the busy flag, or it would get the lease back at once.
 func (c *stepRunner) giveUpLease(ctx context.Context, j *stepRun) {
 	s, _ := c.cluster.View()
 	o, _ := s.Operation(j.op)

@@ -18,7 +18,7 @@ import (
 type operationLeader struct {
 	*Coordinator
 	since   time.Time
-	refused map[uint64]uint64 // by operation: number of refused handoffs, so that the next one gets a new idempotency key
+	refused map[uint64]uint64 // refused handoffs per operation, so that the next one gets a new idempotency key
 	logged  map[uint64]string // by operation: last logged reason for waiting, without numbers
 }
 
@@ -135,8 +135,8 @@ func (c *operationLeader) proposeFor(ctx context.Context, o fsm.Operation, comma
 	return true, err
 }
 
-// handoffKey returns the idempotency key of a handoff attempt: the same for every leader and repetition, and a new one
-// after a refusal, since a refused key stays refused.
+// handoffKey returns the idempotency key of a handoff attempt. It is the same for every leader and every retry, but
+// changes after a refusal, since a refused key stays refused.
 func (c *operationLeader) handoffKey(s *fsm.State, o fsm.Operation) string {
 	newest := uint64(0)
 	for _, child := range s.Operations {

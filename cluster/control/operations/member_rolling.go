@@ -14,7 +14,7 @@ import (
 	"roundtable/logkey"
 )
 
-// rollingMember does this member's steps of rolling operations.
+// rollingMember performs this member's steps of rolling operations.
 type rollingMember struct {
 	*stepRunner
 	armed uint64 // the operation that scheduled a pause at a block; 0: none
@@ -28,7 +28,7 @@ func newRollingMember(m *Coordinator) *rollingMember {
 
 func (*rollingMember) Name() string { return "rolling member" }
 
-// Reconcile starts, reports and ends runs.
+// Reconcile starts step runs, reports their progress and cancels obsolete ones.
 func (c *rollingMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	o, part, ok := c.mine(s)
 	if c.obsolete(o, ok) && !c.cancelRun() {
@@ -62,7 +62,7 @@ func urgency(step string) int {
 	return 2
 }
 
-// work does a step and returns its result.
+// work performs a step and returns its result.
 func (c *rollingMember) work(ctx context.Context, j *stepRun) (what string, err error) {
 	if c.updater == nil {
 		return "", errors.New("this manager cannot restart or upgrade its node")
@@ -106,7 +106,7 @@ func (c *rollingMember) target(j *stepRun) (tag, config string, stop bool) {
 		if !runsWrong(want, fsm.Runs{Tag: view.Runs, Config: view.Config}) {
 			o, _ := s.Operation(j.op)
 			started := c.node.View().Started
-			survived := !started.IsZero() && started.UnixMilli() < o.Current().Since // its manager was replaced, but not the node
+			survived := !started.IsZero() && started.UnixMilli() < o.Current().Since // the node outlived its manager
 			return "", "", down || j.part.Incarnation == c.incarnation || survived
 		}
 		tag = want.Tag
@@ -152,7 +152,7 @@ func (c *rollingMember) replace(ctx context.Context, j *stepRun) (string, error)
 	return what, err
 }
 
-// gotNewProgram reports whether the node has started a replaced program during the step.
+// gotNewProgram reports whether the node has started a new nodeos binary during the step.
 func (c *rollingMember) gotNewProgram(j *stepRun) bool {
 	s, _ := c.cluster.View()
 	o, _ := s.Operation(j.op)
@@ -252,8 +252,8 @@ func (c *rollingMember) awaitTrigger(ctx context.Context, j *stepRun) (string, e
 	}
 }
 
-// forkAgain is how often the head is checked before a hard fork. spreadTime is how long a member that has the fork's block
-// waits for the others to receive it: it may be their only source.
+// forkAgain is how often the head is checked before a hard fork. spreadTime is how long a member that has the fork's
+// block waits for the others to receive it, since that member may be their only source.
 const (
 	forkAgain  = 200 * time.Millisecond
 	spreadTime = 15 * time.Second
@@ -268,7 +268,7 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 		if err := c.updater.Disarm(ctx); err != nil {
 			return "", err
 		}
-		for c.node.View().Head.Num < u.AtBlock { // the others take a finished part as proof that the block exists
+		for c.node.View().Head.Num < u.AtBlock { // the others treat a finished part as proof that the block exists
 			j.say(0, fmt.Sprintf("waits for block %d", u.AtBlock))
 			if !control.Sleep(ctx, forkAgain) {
 				return "", ctx.Err()
@@ -279,7 +279,7 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 	if err := c.awaitForkBlock(ctx, j); err != nil {
 		return "", err
 	}
-	c.giveUpFork(ctx, j) // at once: the holder's lease is of no use now
+	c.giveUpFork(ctx, j) // immediately, since the holder's lease is useless now
 	for until := c.now().Add(spreadTime); c.now().Before(until) && !c.allNodesHave(u.AtBlock); {
 		c.giveUpFork(ctx, j)
 		j.say(20, fmt.Sprintf("waits for the other nodes to reach block %d", u.AtBlock))

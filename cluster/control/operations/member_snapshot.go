@@ -18,16 +18,16 @@ import (
 // UpgradeSnapshot requests the chain snapshot that is kept when a node changes its version.
 type UpgradeSnapshot struct {
 	From, To string // tags of the versions
-	Existing bool   // nodeos cannot make one now: keep the newest that matches the block log
+	Existing bool   // nodeos cannot take one now, so keep the newest that matches the block log
 	Rebuild  bool   // the new version will build its state from the snapshot, next to the old state
 }
 
 // needsSnapshot prefixes a member's staging result if its switch will take a chain snapshot, so that the planner allows
-// time for it. It stands for fsm.CauseNeedsSnapshot while a member is older than entry version 6, so its wording is
+// time for it. It stands in for fsm.CauseNeedsSnapshot while a member is older than entry version 6, so its wording is
 // fixed.
 const needsSnapshot = "needs a chain snapshot"
 
-// errLimit is the cause of a context that ended because a member took longer than the operation's limit.
+// errLimit is the cancellation cause when a member takes longer than the operation's limit.
 var errLimit = errors.New("the member's time limit has passed")
 
 // stage installs the version. A hard fork takes its snapshots now, because a snapshot is finished only when its block
@@ -84,9 +84,10 @@ func (c *rollingMember) snapshot(ctx context.Context, j *stepRun, tag string) (s
 	return what, nil
 }
 
-// snapshotBeforeSwitch makes a chain snapshot if the switch to a version needs one; what is "" otherwise. The member does
-// not report itself busy meanwhile: if all others fail it must produce, or the snapshot's block never becomes irreversible.
-// A rollback takes none. It has the snapshot from before the switch, and must not depend on the version that failed.
+// snapshotBeforeSwitch makes a chain snapshot if the switch to a version needs one; what is "" otherwise. The member
+// does not report itself busy meanwhile, because it must produce if all others fail, or the snapshot's block never
+// becomes irreversible. A rollback takes no snapshot. It has the snapshot from before the switch, and must not depend
+// on the version that failed.
 func (c *rollingMember) snapshotBeforeSwitch(ctx context.Context, j *stepRun, tag string) (what string, err error) {
 	if j.step == fsm.StepUndo || c.snapshotReason(ctx, j, tag) == "" {
 		return "", nil
@@ -105,7 +106,8 @@ func (c *rollingMember) snapshotBeforeSwitch(ctx context.Context, j *stepRun, ta
 	}
 }
 
-// snapshotAttempts applies once another member has switched, so that a failure would leave the versions mixed.
+// snapshotAttempts is how many attempts are made once another member has switched, when a failure would leave the
+// versions mixed.
 const snapshotAttempts = 5
 
 // withinLimit runs work for at most the operation's limit for one member. The step itself may be longer, by the time that
@@ -158,7 +160,7 @@ func snapshotDelay(s *fsm.State, o fsm.Operation, id string) string {
 	return ""
 }
 
-// refreshBlocks is the distance between the members' last snapshots before a hard fork: 10 minutes.
+// refreshBlocks is the spacing of the members' last snapshots before a hard fork: 10 minutes.
 const refreshBlocks = 1200
 
 // refreshAt returns the block at which a member renews its snapshot while it waits for a hard fork, 0 for never.
@@ -171,7 +173,7 @@ func refreshAt(r *fsm.Roll, id string, head uint32) uint32 {
 	return r.Upgrade.AtBlock - ahead
 }
 
-// refreshSnapshot renews a standby's snapshot for a hard fork. If that fails, it still has the one from its staging.
+// refreshSnapshot renews a standby's snapshot for a hard fork. If that fails, it still has the one from staging.
 func (c *rollingMember) refreshSnapshot(ctx context.Context, j *stepRun) {
 	tag := j.roll.Upgrade.Tag
 	s, _ := c.cluster.View()

@@ -18,16 +18,16 @@ import (
 	"roundtable/meter"
 )
 
-// taskMember does this member's steps of backup operations. They can take hours, so they run in parallel with rolling
-// operations.
+// taskMember performs this member's steps of backup operations. They can take hours, so they run in parallel with
+// rolling operations.
 //
 // While this member holds the lease, steps with heavy reads or writes are stopped. They resume if production moves
 // on soon; otherwise the leader fails them (unavailable.go).
 type taskMember struct {
 	*stepRunner
-	cleanup *cleanupRun // the running cleanup; nil: none; only for Reconcile
+	cleanup *cleanupRun // the running cleanup, or nil; only for Reconcile
 	kept    time.Time   // start of the last cleanup
-	spared  []string    // the backups that were in use then
+	spared  []string    // the backups that were in use at the last cleanup
 }
 
 func newTaskMember(m *Coordinator) *taskMember {
@@ -54,7 +54,7 @@ var (
 	errTooSlow  = errors.New("the step exceeded its time limit")
 )
 
-// Reconcile starts, reports and ends runs.
+// Reconcile starts step runs, reports their progress and cancels obsolete ones.
 func (c *taskMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	o, part, ok := c.mine(s)
 	if c.obsolete(o, ok) && !c.cancelRun() {
@@ -86,7 +86,7 @@ func (c *taskMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 	return 0, nil
 }
 
-// end waits for this member's work after its context has ended.
+// end waits for this member's work to finish after its context is done.
 func (c *taskMember) end() {
 	c.stepRunner.end()
 	if c.cleanup != nil {
@@ -94,7 +94,7 @@ func (c *taskMember) end() {
 	}
 }
 
-// work does a step and returns its result.
+// work performs a step and returns its result.
 func (c *taskMember) work(ctx context.Context, j *stepRun) (what string, err error) {
 	switch {
 	case c.backups == nil:
@@ -131,7 +131,7 @@ func (c *taskMember) work(ctx context.Context, j *stepRun) (what string, err err
 	return "", fmt.Errorf("this version of Roundtable does not know the step %q", j.step)
 }
 
-// setBackupContent stores the content of the backup for the final report.
+// setBackupContent records what the backup contains, for the final report.
 func (j *stepRun) setBackupContent(stored fsm.Stored) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -189,8 +189,8 @@ func (m *Coordinator) upToDate(ctx context.Context) bool {
 	return m.cluster.Barrier(ctx) == nil
 }
 
-// snapshot makes nodeos write a chain snapshot. A restart of the node for another reason loses it, so it is requested
-// again.
+// snapshot makes nodeos write a chain snapshot. If the node restarts for another reason, the snapshot is lost and is
+// requested again.
 func (c *taskMember) snapshot(ctx context.Context, j *stepRun, t BackupTask) error {
 	if err := c.passKey(ctx, j.scheduled()); err != nil {
 		return err
@@ -229,7 +229,7 @@ func (c *taskMember) runWithNodeStopped(ctx context.Context, j *stepRun, work fu
 	return begun, j.withCause(ctx, err)
 }
 
-// withCause adds the cause to an error if the context has ended.
+// withCause adds the cause to an error if the context is done.
 func (j *stepRun) withCause(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() == nil {
 		return err
@@ -243,7 +243,7 @@ func (j *stepRun) withCause(ctx context.Context, err error) error {
 	return err
 }
 
-// copyData copies the node's data while the node is stopped, and checks the node afterwards even if the copy failed.
+// copyData copies the node's data while the node is stopped, and checks the node afterward even if the copy failed.
 func (c *taskMember) copyData(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
 	limited, cancel := c.stoppedContext(ctx, j)
 	defer cancel()
@@ -265,7 +265,7 @@ func (c *taskMember) copyData(ctx context.Context, j *stepRun, t BackupTask) (st
 // restoredGiven is the result of a restore with fsm.Task.Given.
 const restoredGiven = "restored from the snapshot"
 
-// settleTime bounds restoring the previous data, not counting the node's start.
+// settleTime bounds restoring the previous data, excluding the node's startup.
 const settleTime = 5 * time.Minute
 
 // replace installs a backup's data in the node and checks the node. If the check fails, the previous data is restored.
@@ -279,7 +279,7 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 		c.pauseAt(limited, "prove "+j.step)
 		err = j.withCause(limited, c.awaitHealthy(limited, j.reportSecondHalf))
 	}
-	if !begun || errors.Is(context.Cause(ctx), context.Canceled) { // the manager stops: its next process repeats the step
+	if !begun || errors.Is(context.Cause(ctx), context.Canceled) { // the next process will repeat the step
 		return "", err
 	}
 	keep, cancelKeep := c.whileNodeWorks(context.WithoutCancel(ctx), settleTime+c.limit(0))
@@ -305,7 +305,7 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 }
 
 // putBack restores the previous data. If no other member could produce, this one may have the lease by now, with an
-// unchecked node: it releases the lease first.
+// unchecked node, so it releases the lease first.
 func (c *taskMember) putBack(ctx context.Context, t BackupTask) error {
 	c.stops.Lock()
 	defer c.stops.Unlock()
@@ -368,8 +368,8 @@ func (c *taskMember) sweep(ctx context.Context, j *stepRun, t BackupTask, s *fsm
 	return what, err
 }
 
-// CatalogueReserve is the room that a scan leaves in the catalogue: the backups that it adds are pinned, and new ones
-// must still fit. With less room, the catalogue counts as nearly full.
+// CatalogueReserve is the room that a scan leaves in the catalogue, because the backups that it adds are pinned, and
+// new ones must still fit. With less room, the catalogue counts as nearly full.
 const CatalogueReserve = 64
 
 // scan adds the repository's unknown backups to the catalogue, newest first, while there is room and the state accepts

@@ -12,8 +12,8 @@ import (
 // outageSlots is how long production must have stopped to count as an outage: 10 s.
 const outageSlots = 20
 
-// outage reports whether production has stopped for a while and no member could resume it: then stopping a node costs
-// nothing.
+// outage reports whether production has stopped for a while and no member could resume it. In that case, stopping a
+// node costs nothing.
 func (p *planView) outage() bool {
 	_, handingOver := p.child()
 	return !handingOver && p.longWithoutLease() && p.noneIsFit()
@@ -36,8 +36,8 @@ func (p *planView) noneIsFit() bool {
 }
 
 // nothingToProtect reports whether an operator's request needs no holder, because no member can sign: none is fit, or
-// none gets the lease. An operation started before the outage waits as usual: the outage may pass, and must not cost a
-// rebuild or the last good node.
+// none gets the lease. An operation started before the outage waits as usual, because the outage may pass, and must not
+// cost a rebuild or the last good node.
 func (p *planView) nothingToProtect() bool {
 	l := p.state.Lease
 	askedSince := p.requested || p.op.Actor != "" && chain.SlotAt(p.op.Started) > l.Last
@@ -48,9 +48,9 @@ func (p *planView) nothingToProtect() bool {
 }
 
 // firstUp returns the member whose node is restarted first in an outage; "" if there is no outage. It is never the
-// holder of an open lease. Unless an operator has asked, its node must be down: nothing automatic interrupts a start or
-// a rebuild. Once the node answers, it gets the lease as the only usable member, and its own blocks prove it healthy.
-// The others follow as usual.
+// holder of an open lease. Unless an operator has asked, its node must be down, because nothing automatic may interrupt
+// a startup or a rebuild. Once the node responds, it gets the lease as the only usable member, and its own blocks prove
+// it healthy. The others follow as usual.
 func (p *planView) firstUp(ids []string) string {
 	asked := p.nothingToProtect() && p.noneIsFit()
 	if !asked && !p.outage() {
@@ -62,7 +62,7 @@ func (p *planView) firstUp(ids []string) string {
 	if len(ids) == 0 {
 		return ""
 	}
-	slices.SortStableFunc(ids, func(a, b string) int { // the node that signed last may have blocks that the others lack
+	slices.SortStableFunc(ids, func(a, b string) int { // the last signer may have blocks that no other node has
 		return cmp.Or(control.CompareBool(p.down(a), p.down(b)),
 			cmp.Compare(p.peers[a].Report.Signed.Slot, p.peers[b].Report.Signed.Slot))
 	})

@@ -28,8 +28,8 @@ func NextDue(p fsm.Plan, after time.Time) (time.Time, error) {
 	return next, nil
 }
 
-// Closest returns the shortest gap between two due times of a cron expression, capped at a day. It checks 24h/least due
-// times, up to a year ahead.
+// Closest returns the shortest gap between two due times of a cron expression, capped at a day. It checks 24h divided
+// by least due times, up to a year ahead.
 func Closest(cron string, after time.Time, least time.Duration) (time.Duration, error) {
 	closest := 24 * time.Hour
 	due, err := NextDue(fsm.Plan{Cron: cron}, after)
@@ -60,13 +60,13 @@ func FiresAt(p fsm.Plan) time.Time {
 	return time.UnixMilli(p.Due).Add(time.Duration(due.Jitter(p.ID, p.Due, p.Jitter)) * time.Millisecond)
 }
 
-// planStatus is the state of a plan at a moment.
+// planStatus is the state of a plan at a point in time.
 type planStatus struct {
 	due    bool
 	again  bool // the next due time has passed, too
 	missed bool // too late to fire
 	what   string
-	next   int64 // next due time: ms
+	next   int64 // next due time, in Unix ms
 	block  uint32
 }
 

@@ -23,12 +23,12 @@ type fireInput struct {
 	retry *fsm.Task     // the failed task that is retried; nil for a new run
 }
 
-// planFire decides whether a plan fires and what it starts, or returns why a due plan waits. Firing is one entry, which
-// the state accepts only once, however many members propose it.
+// planFire decides whether a plan fires and what it starts, or returns why a due plan is waiting. Firing is one entry,
+// which the state accepts only once, however many members propose it.
 //
 //   - While the plan's last operation runs, the plan waits. If the next due time comes first, this one is skipped.
 //   - A plan that is too late is skipped, or run once to catch up.
-//   - Near a window of ours, or while no member is fit, the plan waits until it is too late.
+//   - Near one of our windows, or while no member is fit, the plan waits until it is too late.
 //   - A failed operation is retried after a growing pause, if possible by another member.
 func planFire(in fireInput) (*fsm.FirePlan, string) {
 	p := in.plan
@@ -102,7 +102,7 @@ func (in fireInput) start() (*fsm.StartOperation, string) {
 	if other, waits := in.state.WaitsFor(fsm.Operation{Kind: p.Name, Task: &t}); waits {
 		return nil, fmt.Sprintf("%s %d must finish first", other.Kind, other.ID)
 	}
-	// A member that has failed may be the only one that can be spared. Only a retry prefers the holder to it.
+	// A member that has failed may be the only one available. Only a retry prefers the holder to it.
 	member, _, reason := in.choose(p.Name, t)
 	if len(t.Avoid) > 0 && (reason != "" || member == in.holder && in.retry == nil) {
 		t.Avoid = nil

@@ -22,7 +22,7 @@ type planLeader struct {
 	put   map[string]refusedPlan
 }
 
-// refusedPlan is the state's refusal of a plan and the time of the next attempt.
+// refusedPlan is a plan's last refusal and the time of the next attempt.
 type refusedPlan struct {
 	at     time.Time
 	tries  int
@@ -71,15 +71,15 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 	return fireAgain, errs
 }
 
-// firingOrder returns the plans' ids, the least recently fired first. In a fixed order, a plan whose operations outlast
-// its interval would starve the others.
+// firingOrder returns the plans' ids, the least recently fired first. In a fixed order, a plan whose operations take
+// longer than its interval would starve the others.
 func firingOrder(plans map[string]fsm.Plan) []string {
 	return slices.SortedFunc(maps.Keys(plans), func(a, b string) int {
 		return cmp.Or(cmp.Compare(plans[a].Fired, plans[b].Fired), cmp.Compare(a, b))
 	})
 }
 
-// firing returns planFire's input; since is when this leader began to lead.
+// firing returns planFire's input; since is when this leader took over.
 func (m *Coordinator) firing(s *fsm.State, p fsm.Plan, since time.Time) fireInput {
 	in := planInput{state: s, peers: m.cluster.Peers(), at: m.now(), since: since}
 	return fireInput{planView: newPlanView(in), plan: p, id: m.backupID(), limit: m.taskTime(p.Name, 0)}

@@ -30,7 +30,7 @@ func (in fireInput) planRetry(last fsm.Operation) (*fsm.FirePlan, string) {
 	case byDefault && in.at.Sub(ended) > defaultRetryWindow:
 		return nil, ""
 	case last.Kind == fsm.KindVerify && in.state.Backups[last.Task.Backup].Fault != "":
-		return nil, "" // it found damage, and another member would read the same bytes
+		return nil, "" // it found corruption, and another member would read the same bytes
 	}
 	in.retry = last.Task
 	start, reason := in.startWithRoom()

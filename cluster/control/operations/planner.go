@@ -18,12 +18,12 @@ type planInput struct {
 	op    fsm.Operation // running
 	peers map[string]health.Peer
 	at    time.Time
-	since time.Time // when this leader began to lead
+	since time.Time // when this leader took over
 
 	requested bool // op is an operator's request that is not in the log yet
 }
 
-// decision is the next action: one of turn, handoff, giveUp, crash, verdict, cancel and finish, or a reason to wait.
+// decision is the next action. Exactly one of turn, handoff, giveUp, crash, verdict, cancel, finish and wait is set.
 type decision struct {
 	turn    *fsm.TurnOperation
 	handoff string               // the member to hand production to
@@ -33,8 +33,8 @@ type decision struct {
 	cancel  *fsm.CancelOperation
 	finish  *fsm.FinishOperation
 	wait    string
-	lacks   bool // wait is a problem, not just work in progress
-	proof   bool // wait is for a node to prove itself
+	lacks   bool // wait describes a problem, not just work in progress
+	proof   bool // wait is for a changed node to prove stable
 }
 
 // planView is a snapshot of an operation and the members, as the planners see it.
@@ -42,7 +42,7 @@ type planView struct {
 	planInput
 	step   fsm.Step
 	best   chain.Slot
-	holder string // of the open lease; "" if there is none, or the operation may stop it
+	holder string // the holder of the open lease; "" if there is none, or the operation may stop it
 
 	interrupts      bool // the operation may stop the only node
 	snapshotConsent bool // the operator accepts downtime for the local chain snapshot that is being planned
@@ -112,14 +112,14 @@ func (p *planView) wait(format string, args ...any) decision {
 	return decision{wait: fmt.Sprintf(format, args...)}
 }
 
-// waitBecause waits because of a problem.
+// waitBecause returns a decision to wait because of a problem.
 func (p *planView) waitBecause(format string, args ...any) decision {
 	d := p.wait(format, args...)
 	d.lacks = true
 	return d
 }
 
-// waitUntil waits because of a problem, and fails the operation after the deadline.
+// waitUntil is like waitBecause, but fails the operation after the deadline.
 func (p *planView) waitUntil(deadline int64, reason string) decision {
 	if other := p.otherSnapshot(); other != "" {
 		return p.waitBecause("%s", other)

@@ -25,8 +25,8 @@ func (p *rollPlan) notReady(reason, culprit string) decision {
 	return p.turn(fsm.StepUndo, p.limit(), reason, culprit)
 }
 
-// stopBlocker returns why a standby's node must not be stopped now, or "". The holder must produce, the holder and all finished
-// members must be fit, and the standby's manager must be alive. culprit is the member with the problem.
+// stopBlocker returns why a standby's node must not be stopped now, or "". The holder must be producing, the holder and
+// all finished members must be fit, and the standby's manager must be alive. culprit is the member with the problem.
 func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit string) {
 	if reason := p.unproductive(); reason != "" {
 		return reason, p.holder
@@ -63,8 +63,8 @@ func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit st
 	return "", ""
 }
 
-// needsNoHolder reports whether no node here has to produce: the cluster has no producer, production was given to a node
-// outside of it, an operator has accepted the downtime, or production has stopped anyway.
+// needsNoHolder reports whether no node here has to produce: the cluster has no producer, production was given to a
+// node outside it, an operator has accepted the downtime, or production has stopped anyway.
 func (p *planView) needsNoHolder() bool {
 	return p.state.Cluster.NoProducer || p.interrupts || p.state.Yielded != nil && p.holder == "" || p.nothingToProtect()
 }
@@ -112,7 +112,7 @@ func isHeldReader(p health.Peer) bool {
 func (p *planView) alive(id string) bool { return p.absenceReason(id) == "" }
 
 // absenceReason returns why a member's manager does not count as alive; "" if it does. Reports from before this
-// leadership do not count: a member that died together with the previous leader looks alive for another second.
+// leadership do not count, because a member that died together with the previous leader looks alive for another second.
 func (p *planView) absenceReason(id string) string {
 	peer := p.peers[id]
 	switch {

@@ -14,17 +14,18 @@ import (
 	"roundtable/fsm"
 )
 
-// ErrBackupRefused is the refusal of a backup operation that this member knows to be impossible, before anything changes.
+// ErrBackupRefused is returned, before anything changes, for a backup operation that this member knows to be
+// impossible.
 var ErrBackupRefused = &fsm.Refusal{Rule: "backup.refused", Message: "the request was refused"}
 
 // BackupRequest requests a backup.
 type BackupRequest struct {
 	Copies     string        // fsm.CopiesData or fsm.CopiesSnapshot
-	Member     string        // whose node to back up; "": the most suitable standby
-	Repository string        // "": the first one of BackupRunner.Repositories, or the only one in the cluster
-	Keep       time.Duration // lifetime; 0: left to the retention policy
-	Limit      time.Duration // for each step; 0: as configured
-	Queue      time.Duration // how long it may wait for another operation; 0: it is refused instead
+	Member     string        // whose node to back up; defaults to the most suitable standby
+	Repository string        // defaults to the first of BackupRunner.Repositories, or the cluster's only one
+	Keep       time.Duration // lifetime; 0 leaves it to the retention policy
+	Limit      time.Duration // for each step; 0 uses the configured limit
+	Queue      time.Duration // how long it may wait for another operation; 0 refuses it instead
 }
 
 // RestoreRequest asks to replace the data of a member's node with a backup.
@@ -35,14 +36,14 @@ type RestoreRequest struct {
 	Queue  time.Duration
 	// ReplaceHistory replaces the node's logs even if the backup matches them. A node on a wrong fork needs this.
 	ReplaceHistory bool
-	// AcceptHistoryLoss allows a backup that does not fit the history of the node. ReplaceHistory implies it.
+	// AcceptHistoryLoss allows a backup that does not fit the node's history. ReplaceHistory implies it.
 	AcceptHistoryLoss bool
 }
 
 // VerifyRequest asks to check a backup.
 type VerifyRequest struct {
 	Backup string
-	Member string // member that reads it; "": the standby least needed for production
+	Member string // who reads it; defaults to the standby least needed for production
 	Trial  bool   // also start a node on it in a scratch folder
 	Limit  time.Duration
 	Queue  time.Duration
@@ -130,7 +131,7 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 
 // checkTask refuses a backup operation that cannot start, and marks one that may interrupt an irreplaceable node.
 func (m *Coordinator) checkTask(ctx context.Context, s *fsm.State, kind string, t *fsm.Task, mayQueue bool) error {
-	t.Downtime = kind == fsm.KindRestore && s.Cluster.NoProducer // a restore implies consent to the stop
+	t.Downtime = kind == fsm.KindRestore && s.Cluster.NoProducer // a restore implies consent to stop the node
 	onlyProducer := t.Given && s.OnlyNode() == t.Member && m.lease.Holds(s.Lease)
 	if onlyProducer || kind == fsm.KindBackup && m.needsDowntime(s, *t) {
 		if err := m.askForDowntime(ctx, s, t.Member); err != nil {
@@ -152,7 +153,7 @@ func (m *Coordinator) checkTask(ctx context.Context, s *fsm.State, kind string, 
 	return control.Refuse(ErrBackupRefused, reason, m.taskHint(s, kind, *t))
 }
 
-// noDefaultRepository is the refusal of a request that names no repository, if there is none or several.
+// noDefaultRepository returns the refusal for a request that names no repository, when none or several are configured.
 func noDefaultRepository(known []string) error {
 	message := "several backup repositories are configured, and the request names none"
 	if len(known) == 0 {
@@ -235,7 +236,7 @@ func (m *Coordinator) taskTime(kind string, asked time.Duration) time.Duration {
 	return defaultTask
 }
 
-// backupID returns a new backup id. Ids sort by time, and are unique through the time, this process's incarnation and a
+// backupID returns a new backup id. Ids sort by time, and are made unique by the time, this process's incarnation and a
 // counter.
 func (m *Coordinator) backupID() string {
 	now := m.now().UTC()
@@ -243,8 +244,8 @@ func (m *Coordinator) backupID() string {
 	return now.Format("20060102-150405-") + hex.EncodeToString(sum[:4])
 }
 
-// cannotTask returns why no member can start a backup operation now, or "". Without a leader it returns "": the reports
-// are unreliable, and the proposal's error is more useful. Unknown members are left for the state to refuse.
+// cannotTask returns why no member can start a backup operation now, or "". Without a leader it returns "", because the
+// reports are unreliable, and the proposal's error is more useful. Unknown members are left for the state to refuse.
 func (m *Coordinator) cannotTask(s *fsm.State, kind string, t fsm.Task) string {
 	if leader, _ := m.cluster.Leader(); leader == "" {
 		return ""

@@ -72,7 +72,7 @@ func (m *Coordinator) firstDue(s *fsm.State, p fsm.Plan) (int64, uint32, error) 
 	return due.UnixMilli(), 0, nil
 }
 
-// SetPlan switches a plan off or on. When switched on, its next due time counts from now.
+// SetPlan disables or enables a plan. When it is enabled, its next due time counts from now.
 func (m *Coordinator) SetPlan(ctx context.Context, id string, disabled bool) error {
 	s, _ := m.cluster.View()
 	p, ok := s.Plans[id]

@@ -16,7 +16,7 @@ import (
 	"roundtable/logkey"
 )
 
-// The refusals of rolling operations that this member knows to be impossible, before anything changes.
+// Errors returned, before anything changes, for rolling operations that this member knows to be impossible.
 var (
 	ErrRestart = &fsm.Refusal{Rule: "restart.refused", Message: "the restart was refused"}
 	ErrUpgrade = &fsm.Refusal{Rule: "upgrade.refused", Message: "the upgrade was refused"}
@@ -27,15 +27,15 @@ const rollHint = "see: roundtable status"
 
 // RestartRequest requests a restart of one or all members' nodes.
 type RestartRequest struct {
-	Member string        // "": all that have a node, one at a time, the holder's last
-	Limit  time.Duration // for each node, from its stop to its health check; 0: as configured
-	Queue  time.Duration // how long it may wait for another operation; 0: it is refused instead
+	Member string        // "" means all members with a node, one at a time, the holder last
+	Limit  time.Duration // for each node, from stopping to the health check; 0 uses the configured limit
+	Queue  time.Duration // how long it may wait for another operation; 0 refuses it instead
 }
 
-// UpgradeRequest requests another version of nodeos.
+// UpgradeRequest requests a different version of nodeos.
 type UpgradeRequest struct {
 	fsm.Upgrade
-	Members []string // none: all that have a node
+	Members []string // empty means all members with a node
 	Limit   time.Duration
 	Queue   time.Duration
 }
@@ -103,8 +103,8 @@ func allButHeld(s *fsm.State, peers map[string]health.Peer) []string {
 // resolveTime bounds the request for a checksum from the source; it must fit within the time limit of an API request.
 const resolveTime = 5 * time.Second
 
-// resolve returns the checksum that all members must use; "" if the source has none: then each member relies on its own
-// source.
+// resolve returns the checksum that all members must use, or "" if the source has none. In that case each member relies
+// on its own source.
 func (m *Coordinator) resolve(ctx context.Context, u fsm.Upgrade) string {
 	if m.updater == nil {
 		return ""
@@ -152,7 +152,7 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 const editTime = 3 * time.Second
 
 // overlayRead returns the state once the members have reported on a newly set overlay, or after resolveTime. A rollout
-// that started earlier would leave out those that are still reading it. If no change is pending, it also waits in case
+// that started earlier would skip the members that are still reading it. If no change is pending, it also waits in case
 // a file has just been saved.
 func (m *Coordinator) overlayRead(ctx context.Context) *fsm.State {
 	ctx, cancel := context.WithTimeout(ctx, resolveTime)
@@ -185,7 +185,7 @@ func (m *Coordinator) startRolling(
 	return m.cluster.Propose(ctx, m.strictIf(limit, c), key)
 }
 
-// mayRoll is like cannotRoll, but skips the cases that this member cannot judge. Without a leader the reports are
+// mayRoll is like cannotRoll, but skips the cases that this member cannot evaluate. Without a leader the reports are
 // unreliable, and the proposal's error is more useful. Unknown members are left for the state to refuse.
 func (m *Coordinator) mayRoll(s *fsm.State, roll *fsm.Roll) string {
 	members := roll.Members

@@ -17,9 +17,9 @@ import (
 	"roundtable/logkey"
 )
 
-// Without a majority nothing can be committed, so a member restores a given snapshot by itself. Such a local restore
-// has the same steps as a committed one. It is saved as an operation in the member's home, so that the next process can
-// resume it. Its id is its start time in Unix ms, which no log index reaches.
+// Without a majority nothing can be committed, so a member restores an operator-supplied snapshot on its own. Such a
+// local restore has the same steps as a committed one. It is saved as an operation in the member's home, so that the
+// next process can resume it. Its id is its start time in Unix ms, which no log index reaches.
 
 // givenRestores implements capability.SnapshotRestores.
 type givenRestores struct {
@@ -118,7 +118,7 @@ func (c *givenRestores) addStep(o *fsm.Operation, name string) {
 	o.Steps = append(o.Steps, fsm.Step{Name: name, Assignee: c.id, Since: now, Parts: []fsm.Part{{Member: c.id}}})
 }
 
-// say records progress, which extends a deadline that the operator has not set.
+// say records progress, which extends the deadline unless the operator set it.
 func (c *givenRestores) say(percent int, text string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,7 +129,7 @@ func (c *givenRestores) say(percent int, text string) {
 	part.Percent, part.Text = percent, text
 }
 
-// run performs local restores until ctx ends, and removes their leftovers: the usual cleanup needs a majority.
+// run performs local restores until ctx ends, and removes their leftovers, since the usual cleanup needs a majority.
 func (c *givenRestores) run(ctx context.Context) {
 	for {
 		if o := c.Local(); o.Outcome == fsm.Running {
@@ -156,7 +156,7 @@ func (c *givenRestores) run(ctx context.Context) {
 	}
 }
 
-// restore does the remaining steps.
+// restore performs the remaining steps.
 func (c *givenRestores) restore(ctx context.Context) error {
 	limited, end := c.limited(ctx)
 	defer end()
@@ -249,8 +249,8 @@ func (c *givenRestores) beginReplace() error {
 	return c.store.SaveLocal(c.local)
 }
 
-// replace swaps the node's data. It is enough that the node answers on the right chain, because without the other members
-// it may get no blocks. It becomes fit for the lease by the usual rules.
+// replace swaps the node's data. It is enough that the node responds on the right chain, because without the other
+// members it may get no blocks. It becomes fit for the lease by the usual rules.
 func (c *givenRestores) replace(ctx, limited context.Context, t BackupTask) error {
 	if s, _ := c.cluster.View(); c.lease.Holds(s.Lease) {
 		_ = c.lease.Release(ctx, s.Lease, "its node is being restored") // closes the gate, even without a majority

@@ -15,7 +15,7 @@ import (
 )
 
 // retentionController expires backups that are past their expiry time or that a repository's retention policy does not
-// keep. It runs on every member with repositories, since the leader may be a witness or lack that repository. One
+// keep. It runs on every member with repositories, since the leader may be a witness or not have that repository. One
 // member acts for each repository (retentionMember). Even if two act at once, the state keeps the newest completed
 // backup of each kind.
 type retentionController struct {
@@ -128,8 +128,8 @@ func (c *sweepController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	return retainEvery, errs
 }
 
-// planSweep returns the repositories to sweep now: those with failed or expired backups, no running writer, and a last
-// sweep that is long enough ago.
+// planSweep returns the repositories to sweep now: those with failed or expired backups, no running writer, and no
+// recent sweep.
 func planSweep(s *fsm.State, now time.Time) []string {
 	due := map[string]bool{}
 	for _, b := range s.Backups {

@@ -13,10 +13,10 @@ import (
 // Time limits for the steps that have no per-member limit.
 const (
 	planTime     = fsm.PlanTime * time.Millisecond
-	stageTime    = time.Hour        // a slow download
+	stageTime    = time.Hour        // allows for a slow download
 	busyTime     = time.Hour        // for a staged upgrade to wait for another operation
 	snapshotTime = 30 * time.Minute // nodeos writes a whole chain state
-	handOverTime = 5 * time.Minute  // up to three handoffs, each after a window of ours
+	handOverTime = 5 * time.Minute  // up to three handoffs, each after one of our windows
 	armTime      = time.Minute
 	resumeTime   = 2 * time.Minute
 	waitTime     = fsm.MaxWait * time.Millisecond
@@ -24,12 +24,12 @@ const (
 
 const (
 	handOverTries = 3
-	claimTime     = 5 * time.Second  // a member that got production this recently keeps it
-	hearTime      = 10 * time.Second // a new leader fails nothing before all members had time to report
+	claimTime     = 5 * time.Second  // a member that became the holder this recently keeps production
+	hearTime      = 10 * time.Second // a new leader fails nothing until all members have had time to report
 	// armBlocks is how many blocks before a hard fork the nodes are told to pause at its block. From then on no other
 	// operation starts.
 	armBlocks = 600
-	// lateBlocks is how close to the hard fork it becomes too late for that.
+	// lateBlocks is how many blocks before a hard fork it becomes too late to schedule that pause.
 	lateBlocks = 20
 )
 
@@ -39,10 +39,10 @@ type rollPlan struct {
 	roll fsm.Roll
 }
 
-// planRolling decides the next step of a rolling operation. It depends only on its input, so every leader decides the
-// same:
+// planRolling decides the next step of a rolling operation. It depends only on its input, so every leader makes the
+// same decision:
 //
-//   - A step that members do lasts until all its parts have ended or its deadline has passed.
+//   - A step that members perform lasts until all its parts have ended or its deadline has passed.
 //   - The next member follows as soon as its node may stop (ready.go). Standbys come first, starting with the weakest
 //     candidate. Before the holder's turn, production is handed over.
 //   - The last good node waits until another one has proved itself with the change (rolling_stability.go), if
@@ -110,7 +110,7 @@ func (p *rollPlan) planStep() decision {
 	return p.next()
 }
 
-// planBy returns the latest start of the next step.
+// planBy returns the deadline for starting the next step.
 func (p *rollPlan) planBy() int64 {
 	last := p.step.Since
 	if p.step.Name == fsm.StepHandOver || p.step.Name == fsm.StepTakeOver {
@@ -133,7 +133,7 @@ func (p *rollPlan) turn(step string, deadline time.Duration, fault string, membe
 	}}
 }
 
-// limit returns how long a member may take from its stop to its health check.
+// limit returns how long a member may take from stopping its node to passing the health check.
 func (p *rollPlan) limit() time.Duration { return time.Duration(p.roll.Limit) * time.Millisecond }
 
 // planQueued starts the first step once the operation has nothing to wait for.
@@ -202,7 +202,7 @@ func (p *rollPlan) begin() decision {
 	return p.next()
 }
 
-// planRunningStep monitors a step that its members are doing.
+// planRunningStep monitors a step that its members are performing.
 func (p *rollPlan) planRunningStep() decision {
 	if d, ok := p.giveUp(); ok {
 		return d

@@ -45,8 +45,8 @@ func (p *rollPlan) failedHandoffTargets() (failed []string, last fsm.Operation) 
 	return failed, last
 }
 
-// successor returns the best member to hand production to, "" for none. Preferred members come first, then those not tried
-// yet. Members that an operator excluded from production are never chosen.
+// successor returns the best member to hand production to, "" for none. Preferred members come first, then those that
+// have not been tried. Members that an operator excluded from production are never chosen.
 func (p *rollPlan) successor(tried, preferred []string) string {
 	best, rank := "", 0
 	for _, c := range control.Rank(p.state, p.peers, p.at, false) {
@@ -131,7 +131,8 @@ func (p *rollPlan) endOnLast() decision {
 	return decision{handoff: last}
 }
 
-// handBackTime is how long a finished operation waits for the preferred member, within the time for planning a step.
+// handBackTime is how long a finished operation waits for the preferred member, and fits within the time for planning a
+// step.
 const handBackTime = 20 * time.Second
 
 // handBack ends a finished operation. If the operation took production from a higher-priority member, it first gives it

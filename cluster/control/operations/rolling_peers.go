@@ -12,8 +12,8 @@ import (
 // linksTime is how long a member gets to report the p2p peers of its restarted node.
 const linksTime = 10 * time.Second
 
-// peersBlocker returns why a finished member's p2p peers prevent the next stop, or "". Its health proves nothing about
-// them, because it also gets blocks from the other members. blamed is set if its new configuration is the cause.
+// peersBlocker returns why a finished member's p2p peers block stopping the next node, or "". Its health proves nothing
+// about them, because it also gets blocks from the other members. blamed is set if its new configuration is the cause.
 func (p *rollPlan) peersBlocker(id string) (reason string, blamed bool) {
 	switch r := p.peers[id].Report.Reach; {
 	case r == nil || p.roll.Fault != "":

@@ -6,13 +6,13 @@ import (
 	"roundtable/fsm"
 )
 
-// programChecker is a NodeUpdater that can check a replaced program before the node stops.
+// programChecker is a NodeUpdater that can check a new nodeos binary before the node stops.
 type programChecker interface {
 	CheckNextProgram(ctx context.Context, operation uint64, config string) (warning string, err error)
 }
 
-// afterProgramChecks begins a restart or a rollout once every replaced program has passed its check, so that no node
-// stops for an operation that cannot finish. A check that takes long is left to the member's own step.
+// afterProgramChecks starts a restart or a rollout once every new nodeos binary has passed its check, so that no node
+// stops for an operation that cannot finish. A slow check is left to the member's own step.
 func (p *rollPlan) afterProgramChecks() decision {
 	if p.outage() {
 		return p.next()

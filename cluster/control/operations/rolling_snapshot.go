@@ -47,7 +47,7 @@ func (p *rollPlan) relieveHolder(deadline int64) decision {
 	return p.waitUntil(deadline, stuck+"no standby can take over")
 }
 
-// takesSnapshot reports whether a member said at staging that its switch will take a chain snapshot.
+// takesSnapshot reports whether a member reported during staging that its switch will take a chain snapshot.
 func (p *rollPlan) takesSnapshot(id string) bool {
 	return slices.ContainsFunc(p.op.Steps, func(s fsm.Step) bool {
 		part, _ := s.Part(id)

@@ -11,19 +11,19 @@ import (
 	"roundtable/meter"
 )
 
-// A change must prove itself before it is applied to the last good node. The rule uses the members' reports rather than
+// A change must prove stable before it is applied to the last good node. The rule uses the members' reports rather than
 // the operation's member list, so it also holds for a change that is spread over several operations.
 
 const (
 	// haltedSlots is the age of the best head at which the chain counts as halted: 20 s, as in a node's health check.
 	haltedSlots chain.Slot = 40
-	// longestProof bounds the wait for nodes that are restarted again and again, and so never finish their proof.
+	// longestProof bounds the wait for nodes that are restarted repeatedly, and so never prove stable.
 	longestProof = time.Hour
 	// revertGap is how long an upgrade waits for wrongVersionController to start a restart.
 	revertGap = 5 * wrongTime
 )
 
-// crashOf returns how a finished member's node has crashed with the change; "" if it has not.
+// crashOf describes how a finished member's node crashed after the change; "" if it has not.
 func (p *rollPlan) crashOf(id string) string {
 	if !slices.Contains(p.roll.Done, id) {
 		return ""
@@ -38,8 +38,8 @@ func (p *rollPlan) crashOf(id string) string {
 }
 
 // refusedElsewhere returns why a rollout stops because an earlier one failed, or "". Either its overlay has been
-// discarded since it began, or it is automatic and another member's file was refused: its own files may have the same
-// mistake.
+// discarded since it began, or it is automatic and another member's file was refused, so its own files may have the
+// same mistake.
 func (p *rollPlan) refusedElsewhere() string {
 	if p.op.Kind != fsm.KindRollout {
 		return ""
@@ -89,7 +89,7 @@ func revertFailed(s *fsm.State, id string) bool {
 // only the report has it.
 func (p *rollPlan) noteCrash() (d decision, ok bool) {
 	for _, id := range p.roll.Done {
-		if p.op.Kind == fsm.KindRestart { // it has nothing to roll back, so a verdict is enough
+		if p.op.Kind == fsm.KindRestart { // a restart has nothing to roll back, so a verdict is enough
 			if d, ok := p.noteVerdict(id, p.crashFault()); ok && p.crashOf(id) != "" {
 				return d, true
 			}
@@ -119,7 +119,7 @@ func (p *rollPlan) crashFault() string {
 	return ""
 }
 
-// changes reports whether the rolling operation gives a member's node another version, configuration or program.
+// changes reports whether the rolling operation gives a member's node a different version, configuration or binary.
 func (p *planView) changes(id string) bool {
 	switch runs := p.state.Homes[id].Runs; p.op.Kind {
 	case fsm.KindRollout:
@@ -130,7 +130,7 @@ func (p *planView) changes(id string) bool {
 	return p.peers[id].Report.Stability.Replaced
 }
 
-// forgottenHost returns a reason if a restart would move the target off the program that it has just started on another
+// forgottenHost returns a reason if a restart would move the target off the binary that it has just started on another
 // member. That happens if the operator reinstalls the old package on all hosts but one.
 func (p *rollPlan) forgottenHost(target string) string {
 	own := p.peers[target].Report.Stability
@@ -146,16 +146,16 @@ func (p *rollPlan) forgottenHost(target string) string {
 
 func (p *rollPlan) halted() bool { return p.best+haltedSlots <= p.slot() }
 
-// awaitsFix reports whether the change may be the fix for a halted chain. A halt during the trial counts only after a
-// round and a minute, since it is more likely that a few producers have missed their turn.
+// awaitsFix reports whether the change may be the fix for a halted chain. A halt during the trial (rolling_trial.go)
+// counts only after a round and a minute, since it is more likely that a few producers have missed their turn.
 func (p *rollPlan) awaitsFix() bool {
 	duringTrial := len(p.roll.Done) > 0 && p.step.Name == fsm.StepHandOver
 	patience := chain.Slot(len(p.state.Round.Schedule))*chain.WindowSlots + 3*haltedSlots
 	return p.halted() && (!duringTrial || p.best.UnixMilli() < p.op.Started || p.best+patience <= p.slot())
 }
 
-// worthSparing reports whether the operation would change a good node. Waiting gains nothing if the target is itself
-// broken, or if the chain has halted.
+// worthSparing reports whether the operation would change a good node, which should wait for another to prove stable.
+// Waiting gains nothing if the target is itself broken, or if the chain has halted.
 func (p *rollPlan) worthSparing(target string) bool {
 	own := p.peers[target].Report // a running node counts as good, since a moment of overload must not end the wait
 	good := own.Node == "running" && !p.down(target) && !own.Stability.Failing()
@@ -168,7 +168,7 @@ func (p *rollPlan) couldProduce(id string) bool {
 }
 
 // provingNode returns the member that has to run for upgrade.min_ready before the target's node may be changed; "" if
-// there is none, or if a proven node stays.
+// there is none, or if a proven node remains.
 func (p *rollPlan) provingNode(target string) (first string) {
 	if !p.worthSparing(target) {
 		return ""
@@ -190,7 +190,7 @@ func (p *rollPlan) provingNode(target string) (first string) {
 // mayFailOver reports whether no operator has excluded a member from failovers.
 func mayFailOver(m fsm.Member) bool { return !m.NoFailover && !m.Maintenance && !m.Paused }
 
-// awaitProof returns the decision for a target that has to wait for another node's proof.
+// awaitProof returns the decision for a target that has to wait for another node to prove stable.
 func (p *rollPlan) awaitProof(target string) (d decision, waits bool) {
 	id := p.provingNode(target)
 	if id == "" {
@@ -215,7 +215,7 @@ func (p *rollPlan) waitForProof(reason string) decision {
 	return d
 }
 
-// ProofWait describes a running operation's wait for a node to prove itself; "" if there is none. It works on any
+// ProofWait describes a running operation's wait for a node to prove stable; "" if there is none. It works on any
 // member.
 func ProofWait(s *fsm.State, o fsm.Operation, peers map[string]health.Peer, now time.Time) string {
 	if !o.Rolling() || o.Outcome != fsm.Running {
@@ -227,7 +227,7 @@ func ProofWait(s *fsm.State, o fsm.Operation, peers map[string]health.Peer, now 
 	return ""
 }
 
-// afterProofs returns the earliest deadline for an operation that may have waited for a node's proof.
+// afterProofs returns the earliest deadline for an operation that may have waited for a node to prove stable.
 func (p *planView) afterProofs() (deadline int64) {
 	if !p.op.Rolling() || p.op.Kind == fsm.KindRestart && !slices.ContainsFunc(p.state.Left(p.op), p.changes) {
 		return 0

@@ -10,8 +10,8 @@ import (
 	"roundtable/internal/feature/trial"
 )
 
-// A standby cannot show what a change does to production. So a changed node signs a window while the last unchanged one
-// stands by. All of that happens in the step "hand over".
+// A standby cannot show what a change does to production. So there is a trial, in which an upgraded or reconfigured
+// node signs a window while the last unchanged one stands by. It happens in the step "hand over".
 
 const (
 	// trialRounds is how many rounds of the schedule a signed window may take, including the handoff.
@@ -39,8 +39,8 @@ func (p *rollPlan) needsWindow(target string) bool {
 	return needed
 }
 
-// signedBefore is false if the target's own node missed the last two windows before the trial. The change may then be
-// the fix, or at least cannot be blamed.
+// signedBefore returns false if the target's own node missed the last two windows before the trial. The change may then
+// be the fix, or at least cannot be blamed.
 func (p *rollPlan) signedBefore(target string) bool {
 	before := slices.DeleteFunc(slices.Clone(p.state.Round.Windows), func(w fsm.Window) bool {
 		return p.step.Name == fsm.StepHandOver && w.First.UnixMilli() >= p.step.Since
@@ -94,7 +94,7 @@ func (p *rollPlan) spared() string {
 	return ""
 }
 
-// isOnTrial reports whether a member's node is one of those that the spared node waits for.
+// isOnTrial reports whether a member's node is one that the spared (unchanged) node is waiting for.
 func (p *rollPlan) isOnTrial(id string) bool {
 	return trial.Pending(p.peers[id].Report.Stability) && !slices.Contains(p.state.Left(p.op), id)
 }
@@ -135,7 +135,8 @@ func (p *rollPlan) judgeTrial() (d decision, ok bool) {
 }
 
 // unchangedSuffers reports whether the spared node would produce no better than a changed one, so that lost slots say
-// nothing about the change: it missed its own windows before, or the other producers have stopped signing or voting.
+// nothing about the change. That is so if it missed its own windows earlier, or if the other producers have stopped
+// signing or voting.
 func (p *rollPlan) unchangedSuffers(spared string) bool {
 	schedule := p.state.Round.Schedule
 	haltedByOthers := p.halted() && !p.state.Cluster.Ours(schedule[(p.best+1).Owner(len(schedule))])
@@ -144,7 +145,7 @@ func (p *rollPlan) unchangedSuffers(spared string) bool {
 	return !p.signedBefore(spared) || haltedByOthers || lacksVotes
 }
 
-// windowFault returns a changed member that has kept the lease although its blocks are missing, and describes the
+// windowFault returns a changed member that has kept the lease even though its blocks are missing, and describes the
 // fault.
 func (p *rollPlan) windowFault() (id, fault string) {
 	for _, w := range trial.Windows(p.state, p.step.Since) {
@@ -168,7 +169,7 @@ func (p *rollPlan) blame(id, fault string) decision {
 	return p.undo(p.roll.Verdict.Reason)
 }
 
-// noteVerdict returns the entry for a verdict; ok is false if the log has one, or cannot store it.
+// noteVerdict returns the entry for a verdict; ok is false if the log already has one, or cannot store it.
 func (p *rollPlan) noteVerdict(id, reason string) (d decision, ok bool) {
 	entry := fsm.FailTrial{ID: p.op.ID, Verdict: fsm.Verdict{Member: id, Reason: reason}}
 	return decision{verdict: &entry}, p.roll.Verdict == nil && p.state.Understood(entry) == nil
@@ -189,7 +190,7 @@ func (p *rollPlan) trialHandoffs(spared string) (away, back int) {
 	return away, back
 }
 
-// returnProductionFirst delays a failure or a rollback until the spared member is the holder again, if it can be.
+// returnProductionFirst delays a failure or a rollback until the spared member is the holder again, if possible.
 func (p *rollPlan) returnProductionFirst(d decision) decision {
 	fails := d.finish != nil && d.finish.Outcome == fsm.Failed || d.turn != nil && d.turn.Fault != ""
 	spared := p.spared()
@@ -203,7 +204,7 @@ func (p *rollPlan) returnProductionFirst(d decision) decision {
 	return d
 }
 
-// settleTrial returns the entry that a member's report calls for: the crash of a change whose operation has ended, or
+// settleTrial returns the entry that a member's report calls for: a crash after a change whose operation has ended, or
 // the end of a trial. It returns nil if there is none.
 func (p *planView) settleTrial(id string) fsm.Command {
 	t, own, runs := p.state.TrialOf(id), p.peers[id].Report.Stability, p.state.Homes[id].Runs

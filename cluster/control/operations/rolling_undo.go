@@ -12,7 +12,7 @@ import (
 // undo rolls members back: first the failed ones, then, if requested, the finished ones, the holder last. fault is the
 // reason if no rollback has started yet.
 func (p *rollPlan) undo(fault string) decision {
-	if p.op.Kind == fsm.KindRestart { // only the operator can restore a replaced program
+	if p.op.Kind == fsm.KindRestart { // only the operator can restore a replaced binary
 		if p.roll.Verdict != nil || p.crashFault() != "" {
 			fault += "; to go back, install the previous package on every host, and repeat the rolling restart"
 		}
@@ -73,7 +73,7 @@ func (p *rollPlan) previousVersionUnknown(id string) bool {
 // failing returns the members that failed or crashed later, and are not rolled back yet.
 func (p *rollPlan) failing() []string {
 	list := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool {
-		hadIt := p.roll.Upgrade != nil && p.roll.Before[id].Runs.Tag == p.roll.Upgrade.Tag // a rollback would change nothing
+		hadIt := p.roll.Upgrade != nil && p.roll.Before[id].Runs.Tag == p.roll.Upgrade.Tag // nothing to roll back
 		blamed := p.roll.Verdict != nil && p.roll.Verdict.Member == id
 		return p.crashOf(id) == "" && !blamed || hadIt
 	})

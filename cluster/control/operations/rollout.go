@@ -27,8 +27,8 @@ const (
 	// each further one.
 	rolloutAgain = 10 * time.Second
 	rolloutMost  = 10 * time.Minute
-	// manyRollouts automatic rollouts to one member within an hour suggest a generator that writes a timestamp into the
-	// configuration. After that, only one is allowed per rolloutRest.
+	// manyRollouts is the number of automatic rollouts to one member within an hour that suggests a generator that
+	// writes a timestamp into the configuration. After that, only one is allowed per rolloutRest.
 	manyRollouts = 4
 	rolloutRest  = 10 * time.Minute
 )
@@ -76,11 +76,11 @@ func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	return time.Second, err
 }
 
-// planRollout returns the configurations to roll out automatically, by member: those that live members offer and that have
-// not failed there. It returns none during another operation or the cluster's maintenance. It skips a configuration whose
-// rollout an operator canceled, and for a while one whose rollout failed harmlessly. While a failed configuration
-// is still on a member's disk it returns none at all: the other members' files may contain the same mistake, distributed a
-// minute later by a ConfigMap, for example.
+// planRollout returns the configurations to roll out automatically, by member: those that live members offer and that
+// have not failed there. It returns none during another operation or the cluster's maintenance. It skips a
+// configuration whose rollout an operator canceled, and for a while one whose rollout failed without affecting a node.
+// While a failed configuration is still on a member's disk it returns none at all, because the other members' files may
+// contain the same mistake, distributed a minute later by a ConfigMap, for example.
 func planRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) map[string]string {
 	offers := map[string]string{}
 	if s.Cluster.Maintenance || disrupted(s) || failedOffer(s) != "" {
@@ -143,7 +143,7 @@ func failedOffer(s *fsm.State) string {
 }
 
 // failedTrial reports whether a rollout's configuration has failed in production. A cluster that cannot store a verdict
-// assumes one after any failure in the handover step, since another try may cost slots.
+// assumes one after any failure in the handover step, since another attempt may cost slots.
 func failedTrial(s *fsm.State, o fsm.Operation) bool {
 	atHandOver := o.Outcome == fsm.Failed && len(o.Steps) > 0 && o.Steps[len(o.Steps)-1].Name == fsm.StepHandOver
 	return o.Roll.Verdict != nil && o.Outcome != fsm.Running || atHandOver && s.Understood(fsm.FailTrial{}) != nil
@@ -156,8 +156,8 @@ func stillCounts(s *fsm.State, o fsm.Operation, member string) bool {
 	return o.ID >= s.Cluster.Overlaid || s.Homes[member].Runs.Overlaid == s.Cluster.Overlaid && discardedBy(s) != 0
 }
 
-// didHarm reports whether a failed rollout has crashed or damaged a node, or kept it from starting, however its
-// rollback went. Only an operator repeats such a rollout.
+// didHarm reports whether a failed rollout has crashed or damaged a node, or kept it from starting, whether or not its
+// rollback succeeded. Only an operator repeats such a rollout.
 func didHarm(o fsm.Operation) bool {
 	passedOnce := func(id string) bool {
 		return slices.ContainsFunc(o.Steps, func(step fsm.Step) bool {
@@ -178,7 +178,7 @@ func disrupted(s *fsm.State) bool {
 }
 
 // postponed reports whether a configuration's last rollout to a member was canceled, or ended too recently for another
-// try.
+// attempt.
 func postponed(s *fsm.State, member, config string, now time.Time) bool {
 	last, tried := lastRollout(s, member, config)
 	if !tried || !stillCounts(s, last, member) {
@@ -202,7 +202,7 @@ func lastRollout(s *fsm.State, member, config string) (fsm.Operation, bool) {
 	return fsm.Operation{}, false
 }
 
-// limit returns the time limit of a member's restart; asked, if given, overrides the configured one.
+// limit returns the time limit of a member's restart; asked, if positive, overrides the configured one.
 func (m *Coordinator) limit(asked time.Duration) time.Duration {
 	if asked > 0 {
 		return asked
@@ -221,7 +221,7 @@ func runsWrong(want fsm.Home, runs fsm.Runs) bool {
 	return want.Tag != "" && runs.Tag != want.Tag || mustRevert(want, runs.Config)
 }
 
-// mustRevert reports whether a configuration was refused on a member that has an earlier one to go back to.
+// mustRevert reports whether a configuration was refused on a member that has an earlier one to revert to.
 func mustRevert(want fsm.Home, config string) bool {
 	return want.Refused != "" && want.Config != "" && config == want.Refused && want.Config != want.Refused
 }

@@ -16,8 +16,8 @@ const (
 	RolloutApplied = "applied" // every node runs its member's configuration with the cluster's overlay
 	RolloutDue     = "due"     // a rollout is expected to start by itself
 	RolloutRunning = "running"
-	RolloutBlocked = "blocked" // a node lacks its configuration, and no rollout will bring it soon
-	RolloutFailed  = "failed"  // the same, because the last rollout failed or was canceled
+	RolloutBlocked = "blocked" // a node is missing its configuration, and no rollout is expected soon
+	RolloutFailed  = "failed"  // like blocked, but because the last rollout failed or was canceled
 )
 
 // readTime is how long a live member may take to read a new overlay and report the result.
@@ -29,12 +29,13 @@ type RolloutStatus struct {
 	Reason    string // empty if applied or running
 	Operation uint64 // the rollout that is running or has failed
 
-	// Discarded is the rollout whose failure restored the previous overlay, until an operator sets another one; 0: none.
+	// Discarded is the rollout whose failure restored the previous overlay, until an operator sets another one. It is 0
+	// otherwise.
 	Discarded uint64
 }
 
 // StatusOfRollout derives the status from the members' reports. A member that has not reported on the overlay counts as
-// lacking it.
+// not having it.
 func StatusOfRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) RolloutStatus {
 	p := newPlanView(planInput{state: s, peers: peers, at: now})
 	status := p.rolloutStatus()
@@ -54,7 +55,7 @@ func (p *planView) rolloutStatus() RolloutStatus {
 	if offers := withoutUnique(p.state, p.peers, planRollout(p.state, p.peers, p.at)); len(offers) > 0 {
 		members := slices.Sorted(maps.Keys(offers))
 		switch reason := p.cannotRoll(members); {
-		case reason != "" && p.holder == "" && !p.longWithoutLease(): // soon either a failover or an outage
+		case reason != "" && p.holder == "" && !p.longWithoutLease(): // it will soon become a failover or an outage
 			return RolloutStatus{State: RolloutDue, Reason: reason}
 		case reason != "":
 			return RolloutStatus{State: RolloutBlocked, Reason: reason}
@@ -82,7 +83,7 @@ func (p *planView) rolloutStatus() RolloutStatus {
 // rolloutOrder ranks the members' states; the last one that occurs is the cluster's.
 var rolloutOrder = []string{RolloutApplied, RolloutBlocked, RolloutFailed, RolloutDue}
 
-// memberRollout returns the status of a member that planRollout has left out.
+// memberRollout returns the status of a member that planRollout has skipped.
 func (p *planView) memberRollout(id string) RolloutStatus {
 	s, runs := p.state, p.state.Homes[id].Runs
 	blocked := func(format string, args ...any) RolloutStatus {
@@ -93,7 +94,7 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 	case !s.Members[id].HasNode():
 		return RolloutStatus{State: RolloutApplied}
 	case current && runs.Offers == "":
-		untried := runs.Overlaid != 0 && runs.Config != s.Homes[id].Config // it took the overlay without a rollout
+		untried := runs.Overlaid != 0 && runs.Config != s.Homes[id].Config // it applied the overlay without a rollout
 		switch {
 		case untried && p.peers[id].Report.Node == "running":
 		case untried && p.alive(id) && p.peers[id].Report.Node == "starting" && p.longWithoutLease():

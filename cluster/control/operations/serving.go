@@ -54,8 +54,8 @@ func (p *planView) substitutes(id string) (others []health.Peer) {
 func (p *planView) unique(id string) string { return serving.Unique(p.state, p.peers, id) }
 
 // acceptsLoss reports whether this relay may be stopped although it offers something unique. Consent is checked when a
-// rolling operation starts or a plan is added. It is assumed afterwards, so that a relay that becomes unique later blocks
-// neither.
+// rolling operation starts or a plan is added. It is assumed afterward, so that a relay that becomes unique later
+// blocks neither the operation nor the plan.
 func (p *planView) acceptsLoss(id string) bool {
 	switch roll, task := p.op.Roll, p.op.Task; {
 	case roll != nil:

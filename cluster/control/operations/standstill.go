@@ -27,7 +27,7 @@ func takingTurns(in planInput, d decision) decision {
 	if len(d.turn.Members) > 0 {
 		id = d.turn.Members[0]
 	}
-	if p.peers[id].Report.Node != "running" { // there is nothing to lose
+	if p.peers[id].Report.Node != "running" { // a node that is down loses nothing
 		return d
 	}
 	if reason := p.otherSnapshot(); reason != "" {
@@ -103,14 +103,14 @@ func (p *planView) afterSnapshots() int64 {
 	return ended + fsm.PlanTime
 }
 
-// starting reports whether a member's node is starting, or catching up afterwards. Planned work waits for an unplanned
+// starting reports whether a member's node is starting, or catching up afterward. Planned work waits for an unplanned
 // rebuild.
 func (p *planView) starting(id string) bool {
 	r := p.peers[id].Report
 	return p.alive(id) && (r.Node == "starting" || r.Working)
 }
 
-// standbys returns the members that a failover could choose now, best first, except the holder and besides.
+// standbys returns the members that a failover could choose now, best first, excluding the holder and the given member.
 func (p *planView) standbys(besides string) (ids []string) {
 	for _, c := range control.Rank(p.state, p.peers, p.at, false) {
 		if c.Fit && c.ID != besides && c.ID != p.holder {
@@ -120,8 +120,8 @@ func (p *planView) standbys(besides string) (ids []string) {
 	return ids
 }
 
-// expectsStandby reports whether halting a member's node would take the last fit standby away, although there is
-// another member that is expected to become one.
+// expectsStandby reports whether halting a member's node would remove the last fit standby, while there is another
+// member that is expected to become one.
 func (p *planView) expectsStandby(id string, expected func(id string) bool) bool {
 	fit := p.standbys("")
 	if len(fit) != 1 || id != p.holder && id != fit[0] {
@@ -135,7 +135,7 @@ func (p *planView) expectsStandby(id string, expected func(id string) bool) bool
 }
 
 const (
-	// snapshotStartDelay lets the nodes settle after a start.
+	// snapshotStartDelay lets the nodes stabilize after they start.
 	snapshotStartDelay = time.Minute
 	// briefSnapshot is the duration below which a snapshot needs no finalizer key switch, and leaves the member fit.
 	briefSnapshot = time.Second
@@ -143,7 +143,7 @@ const (
 	turnGap = 2 * time.Second
 	// clockTurn is the length of clock-based turns, used when the log cannot record turns.
 	clockTurn = 20 * time.Second
-	// currentSlots is the maximum head age of a node that follows a live chain.
+	// currentSlots is the maximum head age of a node that is following a live chain.
 	currentSlots = 10
 	// syncingSlots is the head age, ten minutes, beyond which a syncing node is of no use to the cluster.
 	syncingSlots = 1200
@@ -156,7 +156,7 @@ type snapshotPlan struct {
 	alone   bool   // it needs no turn, since the node is far behind
 	sole    bool   // the only node halts, with the operator's consent
 	handoff string // the member that must take over first
-	blocked string // why it waits, unless it is just waiting its turn
+	blocked string // why it is waiting, unless it is just waiting its turn
 }
 
 // snapshotDue reports whether a member wants a new local chain snapshot.
@@ -210,7 +210,7 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 }
 
 // syncsForLong reports whether a member's node is catching up from far behind, and nobody is waiting for it. After an
-// outage everybody is, unless the node needs so long that a crash would cost more than a snapshot.
+// outage the cluster is waiting for it, unless the node needs so long that a crash would cost more than a snapshot.
 func (p *planView) syncsForLong(id string) bool {
 	r := p.peers[id].Report
 	_, writesSnapshot := p.state.Halted(id) // such a node also reports Working, and falls behind
@@ -222,7 +222,7 @@ func (p *planView) syncsForLong(id string) bool {
 	return r.Head.Slot+daySlots < p.slot() || r.Head.Slot+syncingSlots < p.slot() && covered
 }
 
-// mayTakeTurn reports whether a member's node follows the chain, and nothing else in the cluster comes first.
+// mayTakeTurn reports whether a member's node is following the chain, and nothing else in the cluster comes first.
 func (p *planView) mayTakeTurn(id string, own capability.Snapshots) bool {
 	r := p.peers[id].Report
 	return r.Fit && r.Head.Slot+currentSlots >= p.slot() && p.awaitedRelay(id) == "" &&
@@ -246,7 +246,7 @@ func (p *planView) isNext(id string, every time.Duration) bool {
 	return p.at.Sub(time.UnixMilli(last.Until)).Abs() >= time.Duration(before+1)*turnGap
 }
 
-// untilOurSlot returns the time until our next slot. Outside the schedule, that is at least a round.
+// untilOurSlot returns the time until our next slot. If we are not in the schedule, that is at least a round.
 func (p *planView) untilOurSlot() time.Duration {
 	next, ok := p.slot().Next(p.state.Round.Schedule, p.state.Cluster.Ours)
 	if !ok {

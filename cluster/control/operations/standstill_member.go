@@ -22,7 +22,7 @@ const (
 	renewTurn = 4 * time.Second
 	// backFor is how long a node must have followed the chain again before its turn ends.
 	backFor = 2 * time.Second
-	// takeBackAttempts is enough to outlast a hiccup, or the gap that an absent producer leaves.
+	// takeBackAttempts is enough to outlast a brief stall, or the gap that an absent producer leaves.
 	takeBackAttempts = 5
 )
 
@@ -48,7 +48,7 @@ func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalS
 		var err error
 		switch t := s.Standstill; {
 		case s.Members[m.id].Incarnation != m.incarnation || m.clockOff():
-		case t.Member == m.id && t.Active(m.now().UnixMilli()): // an earlier manager began it
+		case t.Member == m.id && t.Active(m.now().UnixMilli()): // an earlier manager process started this turn
 			err = m.inTurn(ctx, t.Halted, func(*turn) error { m.awaitCaughtUp(ctx, backFor); return nil })
 		case snapshotDue(own, m.now()):
 			if plan = m.planView(s, fsm.Operation{}).planSnapshot(m.id, own); plan.now {
@@ -84,7 +84,7 @@ func (m *Coordinator) SnapshotReason() string { return m.snapshotWait.Load() }
 // turn is this member's turn to halt its node.
 type turn struct {
 	*Coordinator
-	proposing chan struct{} // a lock that orders its entries; waiting for a mutex would stop the simulation's clock
+	proposing chan struct{} // a lock that orders the turn's entries; a mutex would stop the simulation's clock
 	halted    bool
 }
 
@@ -128,12 +128,12 @@ func (t *turn) setHalted(ctx context.Context, halted bool) error {
 	return t.propose(ctx, fsm.SetStandstill{Halted: halted})
 }
 
-// snapshot writes a local chain snapshot. If the plan names a deputy, the deputy produces meanwhile.
+// snapshot writes a local chain snapshot. If the plan names a deputy, that member produces in the meantime.
 func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, plan snapshotPlan) error {
 	deputy := plan.handoff
-	long := local.LocalSnapshots().Takes >= briefSnapshot && !plan.sole // a lone node has no other to defer to
+	long := local.LocalSnapshots().Takes >= briefSnapshot && !plan.sole // a lone node has nobody to hand over to
 	if long {
-		// The key moves first, so that production does not move in vain.
+		// The key moves first, so that production is not moved for nothing.
 		if err := t.passKey(ctx, true); err != nil {
 			return err
 		}
@@ -144,7 +144,7 @@ func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, 
 		}
 	}
 	s, _ := t.cluster.View()
-	if long && !t.lease.Holds(s.Lease) { // refused if it has got the lease meanwhile
+	if long && !t.lease.Holds(s.Lease) { // refused if it has received the lease in the meantime
 		if err := t.setHalted(ctx, true); err != nil {
 			return err
 		}
@@ -159,7 +159,7 @@ func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, 
 	return err
 }
 
-// takeBack returns production to this member, which an operator may have chosen. It does not if the lease has moved
+// takeBack returns production to this member, which an operator may have chosen. It does nothing if the lease has moved
 // since epoch, or a backup needs this member as a standby.
 func (t *turn) takeBack(ctx context.Context, epoch uint64) error {
 	if err := t.setHalted(ctx, false); err != nil {
@@ -204,14 +204,14 @@ func (t *turn) handOver(ctx context.Context, to string) error {
 	return err
 }
 
-// whileNodeWorks returns a context that ends when the node has made no progress for the duration limit.
+// whileNodeWorks returns a context that is canceled when the node has made no progress for the given duration.
 func (m *Coordinator) whileNodeWorks(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	idle := func() time.Duration { return m.now().Sub(m.node.View().WorkedAt) }
 	return hang.WithTimeout(ctx, limit, context.DeadlineExceeded, idle)
 }
 
 // awaitCaughtUp returns when the node has kept up with the others for a while after a chain snapshot, or is not going
-// to.
+// to catch up.
 func (m *Coordinator) awaitCaughtUp(ctx context.Context, steady time.Duration) {
 	ctx, cancel := m.whileNodeWorks(ctx, m.limit(0))
 	defer cancel()

@@ -16,14 +16,14 @@ import (
 // extendable reports whether all members support extending a deadline.
 func extendable(s *fsm.State) bool { return s.Understood(fsm.ReportOperation{Deadline: 1}) == nil }
 
-// strictIf marks an operation whose request has a limit.
+// strictIf sets Strict if the request specified a limit.
 func (m *Coordinator) strictIf(limit time.Duration, c fsm.StartOperation) fsm.StartOperation {
 	s, _ := m.cluster.View()
 	c.Strict = limit > 0 && extendable(s)
 	return c
 }
 
-// withLimit returns a context that ends with cause once the run has made no progress for the duration limit.
+// withLimit returns a context that is canceled with cause once the run has made no progress for the given duration.
 func (j *stepRun) withLimit(ctx context.Context, limit time.Duration, cause error) (context.Context, context.CancelFunc) {
 	return hang.WithTimeout(ctx, limit, cause, func() time.Duration {
 		j.mu.Lock()
@@ -50,7 +50,7 @@ func (c *stepRunner) observe(j *stepRun) progress {
 		}
 	}
 	j.mostPercent, j.workedAt = max(j.mostPercent, p.percent), n.WorkedAt
-	if p.ended || !j.extends || time.Since(j.began) < min(j.given/4, time.Minute) { // most steps are over by then
+	if p.ended || !j.extends || time.Since(j.began) < min(j.given/4, time.Minute) { // most steps finish sooner
 		return p
 	}
 	j.mu.Lock()

@@ -21,7 +21,7 @@ type stepRun struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 	given  time.Duration // time limit of the step
-	until  time.Time     // its first deadline
+	until  time.Time     // its initial deadline
 
 	began       time.Time
 	canceled    bool      // by the controller; only for Reconcile
@@ -29,19 +29,19 @@ type stepRun struct {
 	mostPercent int       // only for observe
 	workedAt    time.Time // only for observe
 
-	resultCause fsm.Cause // reported with a successful end; only for the work's goroutine
-	// mayDamage blames the step if the data is damaged afterwards. Only for the work's goroutine.
+	resultCause fsm.Cause // reported on success; only for the work's goroutine
+	// mayDamage attributes any later data damage to this step. Only for the work's goroutine.
 	mayDamage bool
 
 	mu   sync.Mutex
 	now  progress
-	stop context.CancelCauseFunc // cancels the work that can be canceled; nil: none yet
+	stop context.CancelCauseFunc // cancels the cancelable part of the work; nil until there is one
 	beat func()
 
 	advanced time.Time // when it last made progress that extends its limits
 }
 
-// progress is the state of a run for its reports.
+// progress is the state of a run as it is reported.
 type progress struct {
 	percent int
 	text    string

@@ -14,17 +14,18 @@ import (
 	"roundtable/notify"
 )
 
-// stepRunner does this member's steps of rolling or backup operations. Long work runs in a single goroutine (step_run.go).
-// The controller that embeds the runner starts that work, reports its progress, and cancels it when its step is over.
+// stepRunner performs this member's steps of rolling or backup operations. Long work runs in a single goroutine
+// (step_run.go). The controller that embeds the runner starts that work, reports its progress, and cancels it when its
+// step is over.
 //
-// Config.Hold is called in this order, with the step's name appended: "" before the start, "snapshot " before the chain
-// snapshot of an upgrade, "stop " right before the node is stopped, "prove " when it answers again, and "after " when the
-// work is finished but not reported.
+// Config.Hold is called in this order, with the step's name appended: "" before the step starts, "snapshot " before the
+// chain snapshot of an upgrade, "stop " right before the node is stopped, "prove " when it responds again, and "after "
+// when the work is finished but not reported.
 type stepRunner struct {
 	*Coordinator
 	mine func(*fsm.State) (fsm.Operation, fsm.Part, bool) // this member's part of the current step
 
-	run        *stepRun // the current run; nil: none; only for Reconcile
+	run        *stepRun // the current run, or nil; only for Reconcile
 	reported   progress // the run's last report
 	reportedAt time.Time
 
@@ -44,7 +45,7 @@ func newStepRunner(m *Coordinator, mine func(*fsm.State) (fsm.Operation, fsm.Par
 	return &stepRunner{Coordinator: m, mine: mine}
 }
 
-// changed is closed at the run's next progress.
+// changed returns a channel that is closed when the run next makes progress.
 func (c *stepRunner) changed() <-chan struct{} {
 	_, changed := c.progressed.Watch()
 	return changed
@@ -60,13 +61,13 @@ func (c *stepRunner) end() {
 	}
 }
 
-// obsolete reports whether there is a run that must end: it is not for this member's step, or it has been canceled. A
-// canceled run reports nothing, even if the reason has passed by the time it ends.
+// obsolete reports whether there is a run that must be stopped, because it is not for this member's step, or it has
+// been canceled. A canceled run reports nothing, even if the reason is gone by the time it ends.
 func (c *stepRunner) obsolete(o fsm.Operation, mine bool) bool {
 	return c.run != nil && (!mine || !c.run.at(o) || c.run.canceled)
 }
 
-// cancelRun cancels the run and reports whether it has ended. If not, its end wakes the controller.
+// cancelRun cancels the run and reports whether it has finished. If not, the controller is woken when it does.
 func (c *stepRunner) cancelRun() bool {
 	c.run.canceled = true
 	c.run.cancel()
@@ -101,7 +102,7 @@ func (m *Coordinator) part(s *fsm.State, is func(fsm.Operation) bool, urgency fu
 	return found, part, found.ID != 0
 }
 
-// start starts a run. Its context ends shortly before the deadline, so that the run can report a specific reason.
+// start starts a run. Its context expires shortly before the deadline, so that the run can report a specific reason.
 func (c *stepRunner) start(ctx context.Context, o fsm.Operation, part fsm.Part, work func(context.Context, *stepRun) (string, error)) {
 	left := time.UnixMilli(o.Deadline).Sub(c.now())
 	ctx, over := context.WithCancelCause(ctx)
@@ -127,7 +128,7 @@ func (c *stepRunner) start(ctx context.Context, o fsm.Operation, part fsm.Part, 
 	}()
 }
 
-// report reports the run's end or, periodically, its progress.
+// report reports the run's result or, periodically, its progress.
 func (c *stepRunner) report(ctx context.Context) (time.Duration, error) {
 	j, now := c.run, c.now()
 	p := c.observe(j)
@@ -152,7 +153,7 @@ func (c *stepRunner) report(ctx context.Context) (time.Duration, error) {
 	return 0, err
 }
 
-// refused turns a successful end that the state refused into a failure, so that the operation need not wait for its
+// refused turns a successful result that the state refused into a failure, so that the operation need not wait for its
 // deadline.
 func (j *stepRun) refused(err error) {
 	j.mu.Lock()
@@ -180,8 +181,8 @@ func (c *stepRunner) pauseAt(ctx context.Context, moment string) {
 // freeAgain is how often a member checks whether its node may be stopped.
 const freeAgain = 200 * time.Millisecond
 
-// runExclusive runs work that stops the node, as soon as that is allowed. Meanwhile this member reports itself unfit and no other
-// work may touch the node: an earlier operation may still be starting it. each is called before each wait.
+// runExclusive runs work that stops the node, as soon as that is allowed. Meanwhile this member reports itself unfit
+// and no other work may touch the node. An earlier operation may still be starting it. each is called before each wait.
 func (c *stepRunner) runExclusive(ctx context.Context, j *stepRun, each func(), work func() error) error {
 	for !c.stops.TryLock() {
 		j.say(0, "waits: an earlier operation is still starting the node")
@@ -221,8 +222,8 @@ func (c *stepRunner) awaitStopAllowed(ctx context.Context, j *stepRun, each func
 	}
 }
 
-// holdsReason is the reported text while the lease delays a step. It stands for fsm.CauseHoldsLease while a member is older
-// than entry version 6, so its wording is fixed.
+// holdsReason is the reported text while the lease delays a step. It stands in for fsm.CauseHoldsLease while a member
+// is older than entry version 6, so its wording is fixed.
 const holdsReason = "waits: it holds the lease"
 
 func (c *stepRunner) notFree(ctx context.Context, j *stepRun) string {
@@ -241,7 +242,7 @@ func (c *stepRunner) notFree(ctx context.Context, j *stepRun) string {
 	case !j.at(o) || part.Member != c.id:
 		return "its step is over"
 	case s.Lease.Open() && s.Lease.Holder == c.id && (o.Kind != fsm.KindRestore || s.Lease.Incarnation == c.incarnation):
-		return holdsReason // the lease of an earlier process cannot be used, and the node to restore may be the only one
+		return holdsReason // an earlier process's lease is unusable, and the node to restore may be the only one
 	case g.Permitted > g.Closed:
 		return "waits for its signing gate to close"
 	}
@@ -272,7 +273,7 @@ func (c *stepRunner) connected() bool {
 	return !control.MissesPeers(s, c.node.View())
 }
 
-// lateFault returns the failure text for a run that exceeded its time limit.
+// lateFault returns the failure message for a run that exceeded its time limit.
 func (j *stepRun) lateFault() string {
 	text := fmt.Sprintf("not done within %s", j.given)
 	if j.task != nil {

@@ -26,8 +26,8 @@ type taskPlan struct {
 	task fsm.Task
 }
 
-// planTask decides the next step of a backup operation. It depends only on its input, so every leader decides the same.
-// One member is chosen and does all steps. The step that stops its node waits until that costs nothing
+// planTask decides the next step of a backup operation. It depends only on its input, so every leader makes the same
+// decision. One member is chosen and performs all steps. The step that stops its node waits until that costs nothing
 // (backupStopBlocker). A failed operation ends; a plan may retry it.
 //
 // Reports may be outdated or wrong. Whatever they say, the state and the member itself (member_task.go) refuse to stop a
@@ -65,8 +65,8 @@ func planTask(in planInput) decision {
 	return p.turn(next, p.task.Member)
 }
 
-// awaitMembers is like waitUntil, but gives up early if the step's member is unavailable, or the standby that would
-// have to cover for it. since is when the wait began.
+// awaitMembers is like waitUntil, but gives up early if the step's member is unavailable, or if the standby that would
+// have to cover for it is. since is when the wait began.
 func (p *taskPlan) awaitMembers(deadline, since int64, reason string) decision {
 	own := p.task.Member
 	if own == "" {
@@ -136,8 +136,8 @@ func (p *taskPlan) halfway() bool {
 	return p.millis() > max(p.step.Since+taskPlanTime.Milliseconds()/2, p.afterSnapshots()-fsm.PlanTime/2)
 }
 
-// startBlocker returns why a backup operation should not start yet although the member is fit for it: a later step could not run
-// now. "" if it may start.
+// startBlocker returns why a backup operation should not start yet even though the member is fit, namely that a later
+// step could not run now. It returns "" if the operation may start.
 func (p *planView) startBlocker(kind string, t fsm.Task, id string) string {
 	if kind != fsm.KindBackup {
 		return ""
@@ -221,7 +221,7 @@ func (p *planView) unable(kind string, t fsm.Task, id string) string {
 	case !t.Given && p.lacksRepository(id, t.Repository):
 		return fmt.Sprintf("has no repository %q in its configuration", t.Repository)
 	case id == p.holder && kind == fsm.KindRestore && p.state.Lease.Incarnation != p.state.Members[id].Incarnation:
-		return "" // its lease belongs to an earlier process and cannot be used, and its node may be the only one
+		return "" // an earlier process's lease is unusable, and its node may be the only one
 	case id == p.holder && t.Given && p.bestStandby() == "":
 		return "is the holder, and no standby can take over"
 	case id == p.holder && t.Given:
@@ -263,7 +263,7 @@ func (p *planView) occupied(id string) bool {
 	})
 }
 
-// planRunningStep monitors a step that its member is doing.
+// planRunningStep monitors a step that its member is performing.
 func (p *taskPlan) planRunningStep() decision {
 	part := p.step.Parts[0]
 	id := part.Member
@@ -279,10 +279,10 @@ func (p *taskPlan) planRunningStep() decision {
 	return p.wait("%s: %s: %s", p.step.Name, id, cmp.Or(part.Text, "starting"))
 }
 
-// backupStopBlocker returns why a standby's node must not be stopped now for a backup or a restore, or "". The holder must produce
-// and be fit, with three or more nodes another fit standby must remain, no other node may be stopped, and no window of
-// ours may be near if the schedule has such gaps. With two nodes the holder is alone meanwhile. A node that is unfit for
-// production anyway may always be stopped, and during an outage there is nothing to lose.
+// backupStopBlocker returns why a standby's node must not be stopped now for a backup or a restore, or "". The holder
+// must be fit and producing, and no other node may be stopped. With three or more nodes, another fit standby must
+// remain; with two, the holder runs alone. If the schedule has long enough gaps, none of our windows may be near. A
+// node that is unfit for production anyway may always be stopped, and during an outage there is nothing to lose.
 func (p *planView) backupStopBlocker(id string) string {
 	candidate := p.unfitReason(id) == ""
 	switch reason := p.unproductive(); {
@@ -332,9 +332,9 @@ func (p *planView) withoutStandby(id string) string {
 		id, cmp.Or(control.Reasons(list), "none has reported yet"))
 }
 
-// farFromOurWindows reports whether a slot is more than a margin away from all windows of ours. If no gap between them is long enough,
-// or none of ours is scheduled, any slot will do. With early, the slot must be in the first half of the gap, to leave time
-// for the work.
+// farFromOurWindows reports whether a slot is more than a margin away from all of our windows. If no gap between them
+// is long enough, or none of ours is scheduled, any slot will do. If early is true, the slot must be in the first half
+// of the gap, to leave time for the work.
 func farFromOurWindows(s *fsm.State, now chain.Slot, margin chain.Slot, early bool) bool {
 	sched := s.Round.Schedule
 	n := len(sched)

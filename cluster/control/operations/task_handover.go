@@ -17,8 +17,8 @@ func (p *planView) bestStandby() string {
 	return ""
 }
 
-// handOverFirst moves production away from a member before it restores a given snapshot. It returns false if there is
-// nothing to do.
+// handOverFirst moves production away from a member before it restores an operator-supplied snapshot. It returns false
+// if there is nothing to do.
 func (p *taskPlan) handOverFirst() (decision, bool) {
 	id := p.task.Member
 	if handoff, ok := p.state.HandoffOf(id); ok && !p.late() {

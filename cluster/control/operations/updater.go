@@ -9,9 +9,10 @@ import (
 	"roundtable/fsm"
 )
 
-// NodeUpdater is the interface to the local node's versions and configurations. Methods with a context may take long and
-// return when it ends. Except for Resolve and Prove they are called from one goroutine at a time. All are idempotent:
-// after a crash they are called again. say reports progress, 0 to 100 percent and a short text; it never blocks.
+// NodeUpdater is the interface to the local node's versions and configurations. Methods with a context may take a long
+// time and return when it is done. Except for Resolve and Prove they are called from one goroutine at a time. All are
+// idempotent, because they are called again after a crash. say reports progress as a percentage and a short message,
+// and never blocks.
 type NodeUpdater interface {
 	// View never blocks.
 	View() UpdaterView
@@ -21,18 +22,18 @@ type NodeUpdater interface {
 	// the same bytes. It returns "" if there is no such source, because versions are installed by hand, or if the request
 	// already has the checksum.
 	Resolve(ctx context.Context, u fsm.Upgrade) (sha256 string, err error)
-	// Stage installs a version without switching to it. what is for the operator: its checksum, its origin and the version
-	// that it reports.
+	// Stage installs a version without switching to it. what is a summary for the operator, with its checksum, its
+	// origin and the version that it reports.
 	Stage(ctx context.Context, u fsm.Upgrade, say func(percent int, text string)) (what string, err error)
 	// Ready runs the operator's hook before this node is stopped for an upgrade. If it fails, the node has not been
 	// stopped.
 	Ready(ctx context.Context, u fsm.Upgrade) error
-	// Become stops the node, switches to a version (tag) and configuration (hash), "" for the current one, and starts the
-	// node. It returns once nodeos' HTTP answers, or an error if it does not. The node is restarted even if nothing
-	// changes. An unknown version or configuration is an error before the node is stopped.
+	// Become stops the node, switches to a version (tag) and configuration (hash), "" for the current one, and starts
+	// the node. It returns once nodeos' HTTP API responds, or returns an error if it does not. The node is restarted
+	// even if nothing changes. An unknown version or configuration is an error before the node is stopped.
 	Become(ctx context.Context, tag, config string, say func(percent int, text string)) error
-	// Prove returns once the node has passed its health check: it runs, its head is within 2 slots of best, it has p2p
-	// peers if any outside the cluster are configured, and 5 consecutive blocks arrived about 500 ms apart.
+	// Prove returns once the node has passed its health check: it is running, its head is within 2 slots of best, it
+	// has p2p peers if any outside the cluster are configured, and 5 consecutive blocks arrived about 500 ms apart.
 	Prove(ctx context.Context, best func() chain.Slot, peers func() bool, say func(percent int, text string)) error
 	// Snapshot makes nodeos write a chain snapshot.
 	Snapshot(ctx context.Context) (what string, err error)
@@ -40,7 +41,8 @@ type NodeUpdater interface {
 	// without a lease.
 	Arm(ctx context.Context, block uint32) error
 	Disarm(ctx context.Context) error
-	// Triggered reports whether the node sees the protocol feature or table row of an upgrade; what is the evidence.
+	// Triggered reports whether the node sees the protocol feature or table row of an upgrade. The what result
+	// describes the evidence.
 	Triggered(ctx context.Context, u fsm.Upgrade) (yes bool, what string, err error)
 }
 
@@ -52,7 +54,7 @@ type UpdaterView struct {
 	Offers   string        // hash of a different configuration on disk, including one that failed; "" for none
 	Overlaid uint64        // Cluster.Overlaid of the overlay included in Offers
 	Auto     bool          // offers are rolled out automatically
-	Limit    time.Duration // configured limit of this member's restart, from the stop to the health check; a request may override it
+	Limit    time.Duration // configured time from stopping to the health check; a request may override it
 }
 
 // updaterReporter reports the version and configuration of this member's node, and a new configuration on disk.

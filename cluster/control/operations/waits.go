@@ -22,11 +22,11 @@ func (w *waits[K]) of(key K) string {
 	return w.text[key]
 }
 
-// OperationReason returns why a rolling or backup operation waits, according to this member as the leader; "" if it does
-// not wait or this member does not lead.
+// OperationReason returns why a rolling or backup operation is waiting, according to this member as the leader; "" if
+// it is not waiting or this member does not lead.
 func (m *Coordinator) OperationReason(id uint64) string { return reason(m, &m.waiting, id) }
 
-// PlanReason returns why a due plan does not fire, or when it is retried, according to this member as the leader; "" if
+// PlanReason returns why a due plan is not firing, or when it is retried, according to this member as the leader; "" if
 // unknown.
 func (m *Coordinator) PlanReason(id string) string { return reason(m, &m.plans, id) }
 
