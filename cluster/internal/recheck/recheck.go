@@ -12,8 +12,8 @@ import (
 
 const interval = 100 * time.Millisecond
 
-// For repeats a check until it passes, and returns its last error once patience or ctx has run out. The check must
-// reread the reports, and change nothing in the cluster.
+// For repeats a check until it passes, and returns its last error once the timeout has passed or ctx is done. The check
+// must reread the reports, and change nothing in the cluster.
 func For(ctx context.Context, patience time.Duration, check func() error) error {
 	for deadline := time.Now().Add(patience); ; {
 		err := check()
