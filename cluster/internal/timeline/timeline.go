@@ -25,7 +25,7 @@ type Run struct {
 	Last  chain.Slot `json:"last"`
 }
 
-// Heard is what another member has said about its runs.
+// Heard is what another member has reported about its runs.
 type Heard struct {
 	Run    Run        `json:"run"`              // its newest run
 	Before chain.Slot `json:"before,omitempty"` // the end of the previous one
@@ -35,7 +35,7 @@ type Heard struct {
 type Record struct {
 	Runs  []Run            `json:"runs,omitempty"` // oldest first
 	Heard map[string]Heard `json:"heard,omitempty"`
-	// WentBack is set when a rollback of this host is detected, until it can do no more harm.
+	// WentBack is set when a rollback of this host is detected, until it is no longer dangerous.
 	WentBack bool `json:"went_back,omitempty"`
 
 	running bool // the newest run is this process's
@@ -76,7 +76,7 @@ func (r *Record) Hear(member string, run Run) {
 	r.Heard[member] = h
 }
 
-// Lacks reports whether a slot lies between two runs, and further than margin from both.
+// Lacks reports whether a slot falls in a gap between two runs, more than margin from both.
 func (r *Record) Lacks(slot, margin chain.Slot) bool {
 	for i := 1; i < len(r.Runs); i++ {
 		if r.Runs[i-1].Last+margin < slot && slot+margin < r.Runs[i].First {
