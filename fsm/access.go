@@ -17,12 +17,12 @@ const (
 // RoleWorker is the role of a remote worker's token, which may claim and report work, and nothing else. Version 6.
 const RoleWorker = "worker"
 
-// Token is an API token. Only its owner knows the text; the state stores its SHA-256.
+// Token is an API token. Only its owner knows the secret; the state stores its SHA-256.
 type Token struct {
 	ID      string `json:"id"`
 	Name    string `json:"name"` // appears in the history as the actor "token:NAME"
 	Role    string `json:"role"`
-	Hash    string `json:"hash"`              // SHA-256 of the whole text, in lowercase hex
+	Hash    string `json:"hash"`              // SHA-256 of the whole token, in lowercase hex
 	Created int64  `json:"created"`           // Unix ms, from the entry
 	Expires int64  `json:"expires,omitempty"` // Unix ms, checked by the member that receives the token; 0: never
 	Actor   string `json:"actor,omitempty"`   // its creator, from the entry
@@ -35,7 +35,7 @@ type Invite struct {
 	Hash    string `json:"hash"`   // SHA-256 of its secret, in lowercase hex
 	Created int64  `json:"created"`
 	Expires int64  `json:"expires"`
-	Used    int64  `json:"used,omitempty"` // 0: not yet
+	Used    int64  `json:"used,omitempty"` // 0 if unused
 	Actor   string `json:"actor,omitempty"`
 }
 
@@ -50,8 +50,8 @@ type RemoveToken struct {
 	ID string `json:"id"`
 }
 
-// PutInvite invites a new member. It admits nobody yet: a ban stays until the invite is used. At the limit the oldest
-// invites are removed, unused ones first, because used ones record admission times (see Admitted).
+// PutInvite invites a new member. It admits nobody yet, so a ban stays until the invite is used. At the limit the
+// oldest invites are removed, unused ones first, because used ones record admission times (see Admitted).
 type PutInvite struct {
 	Invite Invite `json:"invite"`
 }
@@ -151,7 +151,7 @@ func (c UseInvite) apply(s *State, e Entry) error {
 	switch {
 	case !ok:
 		return ErrInvite.with("%q", c.ID)
-	case n.Hash != c.Hash: // checked first: without the secret nothing about the invite is revealed
+	case n.Hash != c.Hash: // checked first, so that nothing is revealed without the secret
 		return ErrInviteWrong.with("wrong secret for invite %q", c.ID)
 	case n.Used != 0:
 		return ErrInviteUsed.with("%q", c.ID)
@@ -196,7 +196,7 @@ func (s *State) Admitted(member string) (at int64) {
 	return at
 }
 
-// maxNamed bounds ids and names, in bytes.
+// maxNamed limits the length of ids and names, in bytes.
 const maxNamed = 128
 
 // isValidName reports whether text is a valid id or name: short, without control characters or surrounding spaces. It uses no
@@ -209,8 +209,8 @@ func isSHA256(text string) bool {
 	return len(text) == 64 && strings.Trim(text, "0123456789abcdef") == ""
 }
 
-// putBounded returns a copy of the map with one value set. Beyond limit it drops the entry with the lowest age value; the
-// lower key decides a tie.
+// putBounded returns a copy of the map with one value set. If the map would exceed limit, it drops the entry with the
+// lowest age value, breaking ties by the lower key.
 func putBounded[V any](old map[string]V, key string, v V, limit int, age func(V) int64) map[string]V {
 	next := make(map[string]V, len(old)+1)
 	maps.Copy(next, old)

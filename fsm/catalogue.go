@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Bounds of the catalogue.
+// Catalogue limits.
 const (
 	MaxBackups = 512 // in the catalogue
 	maxDropped = 512 // removed backups that are remembered
@@ -21,7 +21,7 @@ type Backup struct {
 	State      BackupState `json:"state"`
 	Of         Stored      `json:"of,omitzero"`         // set once it is done
 	Member     string      `json:"member,omitempty"`    // whose node was backed up
-	Operation  uint64      `json:"operation,omitempty"` // creating operation; 0: found in the repository
+	Operation  uint64      `json:"operation,omitempty"` // the operation that created it; 0 if found in the repository
 	Plan       string      `json:"plan,omitempty"`
 	Created    int64       `json:"created"`            // Unix ms
 	Ended      int64       `json:"ended,omitempty"`    // Unix ms
@@ -47,7 +47,7 @@ const (
 	BackupExpired BackupState = "expired" // the next sweep deletes it
 )
 
-// Stored describes the content of a backup.
+// Stored describes the contents of a backup.
 type Stored struct {
 	ChainID  string `json:"chain_id"`
 	First    uint32 `json:"first,omitempty"` // the first block in blocks.log; 0: no blocks
@@ -91,8 +91,8 @@ type Dropped struct {
 // was dropped. known reports whether the catalogue has or had it in any repository; an unknown one may belong to
 // another cluster.
 //
-// A sweep must use the state from the start of its step, or an earlier one: a backup that references this one's packs
-// may have started since.
+// A sweep must use the state from the start of its step, or an earlier one, because a backup that references this one's
+// packs may have started since.
 func (s *State) Condemned(repository, id string) (condemned, known bool) {
 	if b, ok := s.Backups[id]; ok {
 		return b.Repository == repository && b.failedOrExpired(), true
@@ -110,7 +110,7 @@ func (s *State) wasDropped(id string) bool {
 // Newest reports whether b is the newest completed backup of its kind in its repository. Retention never expires that
 // one.
 func (s *State) Newest(b Backup) bool {
-	for id, other := range s.Backups { // any order: only existence matters
+	for id, other := range s.Backups { // order does not matter for an existence check
 		if id != b.ID && other.State == BackupDone && other.Repository == b.Repository && other.Copies == b.Copies &&
 			cmp.Or(cmp.Compare(other.Created, b.Created), cmp.Compare(id, b.ID)) > 0 {
 			return false
@@ -142,8 +142,8 @@ func (s *State) BackupRoom() int {
 	return room
 }
 
-// makeRoom drops the oldest failed or expired backup from a full catalogue. Its repository may be gone for good and must
-// not block the others. If the repository still exists, the next sweep finds the backup among the dropped ones.
+// makeRoom drops the oldest failed or expired backup from a full catalogue. Its repository may be gone permanently and
+// must not block the others. If the repository still exists, the next sweep finds the backup among the dropped ones.
 func (s *State) makeRoom(e Entry) {
 	if id, ok := s.oldestRemovableBackup(); ok && len(s.Backups) >= MaxBackups {
 		s.dropBackup(e, id)

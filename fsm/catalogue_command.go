@@ -6,10 +6,10 @@ package fsm
 type PutBackup struct {
 	Operation   uint64 `json:"operation"`   // the running scan or sweep
 	Incarnation string `json:"incarnation"` // current incarnation of the member that runs it
-	Backup      Backup `json:"backup"`      // its state and expiry are ignored; from a sweep only the id is used
+	Backup      Backup `json:"backup"`      // State and Expires are ignored; a sweep uses only the id
 }
 
-// SetBackup changes an operator's settings of a backup; nil leaves one unchanged. Version 4.
+// SetBackup changes a backup's operator-controlled settings. Nil fields are left unchanged. Version 4.
 type SetBackup struct {
 	ID      string `json:"id"`
 	Pinned  *bool  `json:"pinned,omitempty"`
@@ -78,7 +78,7 @@ func (c PutBackup) apply(s *State, e Entry) error {
 			return err
 		}
 		now := max(e.At, 1)
-		found = Backup{ // pinned: its retention settings are lost, and the retention would delete all but a few within seconds
+		found = Backup{ // pinned, since its retention settings are lost and retention would soon delete most of them
 			// A time in the future would make it the newest backup for a long time.
 			ID: b.ID, Copies: b.Copies, Repository: b.Repository, State: BackupDone, Of: b.Of, Member: b.Member, Pinned: true, Created: min(b.Created, now), Ended: min(max(b.Ended, b.Created), now),
 		}

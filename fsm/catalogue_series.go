@@ -7,8 +7,8 @@ const (
 	costSince   = 11 // introduced BackupSeries.TestRestored and Retained
 )
 
-// BackupSeries is what the state remembers about the backups of one kind in one repository. The retention often
-// removes a verified backup long before the next verification is due. Version 10.
+// BackupSeries is what the state remembers about the backups of one kind in one repository. Retention often removes a
+// verified backup long before the next verification is due. Version 10.
 type BackupSeries struct {
 	Repository string `json:"repository"`
 	Copies     string `json:"copies"`
@@ -16,8 +16,8 @@ type BackupSeries struct {
 	Verified   int64  `json:"verified,omitempty"` // Unix ms of the last verification of a backup that has expired
 
 	TestRestored int64 `json:"test_restored,omitempty"` // like Verified, if it started a node. Version 11
-	// Retained is the repository's size after the last sweep, minus what the catalogued backups added, in bytes. Most
-	// of it is packs of removed backups that newer ones share. Version 11.
+	// Retained is the repository's size after the last sweep, minus what the cataloged backups added, in bytes. Most of
+	// it is packs of removed backups that newer ones share. Version 11.
 	Retained int64 `json:"retained,omitempty"`
 }
 
@@ -43,9 +43,9 @@ func (s *State) noteSeries(b Backup, at int64) {
 }
 
 // noteRepositorySize records the size that a sweep has measured. The surplus goes to the data backups if there are any,
-// since snapshots hardly share packs.
+// since snapshots rarely share packs.
 func (s *State) noteRepositorySize(repository string, size int64) {
-	for _, b := range s.Backups { // any order: it is a sum
+	for _, b := range s.Backups { // order does not matter for a sum
 		if b.Repository == repository {
 			size -= b.Of.Stored
 		}
@@ -64,7 +64,7 @@ func (s *State) noteRepositorySize(repository string, size int64) {
 func (s *State) pruneSeries() {
 	var kept []BackupSeries
 	for _, r := range s.Series {
-		for _, b := range s.Backups { // any order: only existence matters
+		for _, b := range s.Backups { // order does not matter for an existence check
 			if r.includes(b) {
 				kept = append(kept, r)
 				break

@@ -12,8 +12,8 @@ type Cluster struct {
 	Name      string   `json:"name"`
 	ChainID   string   `json:"chain_id,omitempty"` // 64 hex digits; taken from the first node, required of all others
 	Producers []string `json:"producers"`          // our producer accounts
-	Slots     uint64   `json:"slots"`              // L: the most slots that the holder extends ahead; 1..MaxLease-2
-	// Maintenance stops all automatic moves of the lease. Planned handoffs are allowed, and the holder keeps extending.
+	Slots     uint64   `json:"slots"`              // L, the maximum slots that the holder extends ahead; 1..MaxLease-2
+	// Maintenance stops all automatic lease moves. Planned handoffs are allowed, and the holder keeps extending.
 	Maintenance bool `json:"maintenance,omitempty"`
 
 	// Entry version 3; only PatchCluster changes these.
@@ -25,11 +25,11 @@ type Cluster struct {
 
 	MaintenanceUntil int64 `json:"maintenance_until,omitempty"` // Unix ms: automatic end; 0: none. Version 5
 
-	// FixedLease keeps the lease Slots ahead at all times: see State.FixedLease. The first SetCluster sets it; afterwards
-	// only PatchCluster changes it. Version 6.
+	// FixedLease keeps the lease Slots ahead at all times (see State.FixedLease). The first SetCluster sets it;
+	// afterward only PatchCluster changes it. Version 6.
 	FixedLease bool `json:"fixed_lease,omitempty"`
 
-	// NoProducer is set for good in a cluster of relays and API nodes. It has no Producers and no lease. Version 8.
+	// NoProducer is set permanently in a cluster of relays and API nodes. It has no Producers and no lease. Version 8.
 	NoProducer bool `json:"no_producer,omitempty"`
 }
 
@@ -43,11 +43,11 @@ func (c Cluster) Version1() Cluster {
 const reserveSince = 6
 
 // FixedLease reports whether the holder keeps the lease Cluster.Slots ahead instead of extending it slot by slot [L11].
-// Either the setting is on, or some member runs an older program, whose grants as leader would race with each
+// Either the setting is on, or some member runs an older version, whose grants as leader would race with each
 // extension.
 func (s *State) FixedLease() bool { return s.Cluster.FixedLease || s.EntryVersion() < reserveSince }
 
-// FixedLeaseMembers returns the sorted ids of the members whose program only supports the fixed lease.
+// FixedLeaseMembers returns the sorted ids of the members whose version only supports the fixed lease.
 func (s *State) FixedLeaseMembers() []string {
 	return slices.DeleteFunc(s.MemberIDs(), func(id string) bool { return s.Members[id].EntryVersion >= reserveSince })
 }
@@ -55,25 +55,26 @@ func (s *State) FixedLeaseMembers() []string {
 // MaxOverlay bounds the overlay, in bytes.
 const MaxOverlay = 8 << 10
 
-// DefaultSlots is the default of L: L x 500 ms must exceed the worst election plus two slots (measured: 300 ms timeouts
-// elect within 820 ms).
+// DefaultSlots is the default for L. L x 500 ms must exceed the worst election plus two slots (measured: 300 ms
+// timeouts elect within 820 ms).
 const DefaultSlots = 4
 
-// MaxSlots is the largest L: MaxLease bounds the distance from slot(now), and the slot being built may be ahead of it.
+// MaxSlots is the largest L. It is below MaxLease because MaxLease bounds the distance from slot(now), and the slot
+// being built may be ahead of it.
 const MaxSlots = MaxLease - 2
 
 // Ours reports whether the producer is one of the cluster's.
 func (c Cluster) Ours(producer string) bool { return slices.Contains(c.Producers, producer) }
 
-// SetCluster replaces the configuration, except for the fields that only PatchCluster may change: a proposer with a
-// stale state would revert them. It cannot change a known chain id.
+// SetCluster replaces the configuration, except for the fields that only PatchCluster may change, because a proposer
+// with a stale state would revert them. It cannot change a known chain id.
 type SetCluster struct {
 	Cluster Cluster `json:"cluster"`
 }
 
 func (SetCluster) Kind() string { return "cluster.set" }
 
-// PatchCluster changes parts of the configuration; nil leaves a part unchanged. Version 2.
+// PatchCluster changes parts of the configuration. Nil fields are left unchanged. Version 2.
 type PatchCluster struct {
 	Producers   *[]string `json:"producers,omitempty"`
 	Slots       *uint64   `json:"slots,omitempty"`
@@ -178,7 +179,7 @@ func (c SetCluster) apply(s *State, e Entry) error {
 	if old.Name != "" {
 		n.FixedLease = old.FixedLease
 	}
-	if n.MaintenanceUntil = 0; n.Maintenance { // recording the chain id must not prolong maintenance
+	if n.MaintenanceUntil = 0; n.Maintenance { // recording the chain id must not extend maintenance
 		n.MaintenanceUntil = old.MaintenanceUntil
 	}
 	return s.setCluster(e, n)

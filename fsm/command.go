@@ -8,25 +8,25 @@ import (
 	"slices"
 )
 
-// EntryVersion is the highest entry version that this program understands. An entry is written with the lowest version
+// EntryVersion is the highest entry version that this binary understands. An entry is written with the lowest version
 // that can encode it (docs/design/cluster.md).
 const EntryVersion = 11
 
-// MinEntryVersion is the lowest entry version that a member's program must understand: the leader refuses to register
-// an older program. Entries of a higher version may be proposed only once State.EntryVersion shows that all members
-// understand them.
+// MinEntryVersion is the lowest entry version that a member must understand. The leader refuses to register an older
+// one. Entries of a higher version may be proposed only once State.EntryVersion shows that all members understand them.
 const MinEntryVersion = 4
 
-// Bounds of a proposed entry, which keep the state small.
+// Limits on a proposed entry, which keep the state small.
 const (
 	MaxEntry = 16 << 10 // bytes of an encoded entry
 	MaxKey   = 128      // bytes of an idempotency key
 )
 
-// Command is a change of the state. Kinds are append-only names: one that is in any log stays decodable forever.
+// Command is a change to the state. Kinds are never renamed or removed, so that any log stays decodable forever.
 type Command interface {
 	Kind() string
-	// apply changes s, which is a private copy, or refuses. It must not modify anything a published state shares.
+	// apply changes s, which is a private copy, or returns a *Refusal. It must not modify anything shared with a
+	// published state.
 	apply(s *State, e Entry) error
 }
 
@@ -168,8 +168,8 @@ type wire struct {
 	Body    json.RawMessage `json:"body"`
 }
 
-// Encode encodes an entry for the log. An entry over the bounds is an error. Reasons, which may contain a node's whole
-// output, are cut to what the state keeps.
+// Encode encodes an entry for the log. An entry that exceeds the limits is an error. Reasons, which may contain a
+// node's whole output, are truncated to the length that the state stores.
 func Encode(e Entry) ([]byte, error) {
 	if e.Command == nil {
 		return nil, errors.New("fsm: an entry needs a command")
@@ -191,8 +191,8 @@ func Encode(e Entry) ([]byte, error) {
 	return b, err
 }
 
-// Decode decodes an entry. An unknown kind, version or field is an error. Applying the log must stop there: skipping an
-// entry would make the replicas diverge.
+// Decode decodes an entry. An unknown kind, version or field is an error. Applying the log must stop there, because
+// skipping an entry would make the replicas diverge.
 func Decode(b []byte) (Entry, error) {
 	var w wire
 	if err := decodeStrict(b, &w); err != nil {
@@ -217,7 +217,7 @@ func Decode(b []byte) (Entry, error) {
 }
 
 // Apply returns the state after the entry and never changes s. A refused command changes only the applied index, the
-// stored idempotency keys and the log's level. A repeated key has no second effect and returns the first result.
+// stored idempotency keys and the log's level. A repeated key has no further effect and returns the first result.
 func (s *State) Apply(e Entry) (*State, Result) {
 	next := *s
 	next.Index = e.Index
@@ -236,7 +236,7 @@ func (s *State) Apply(e Entry) (*State, Result) {
 		next = *s
 		next.Index, next.Level = e.Index, level
 	}
-	if n := len(next.Operations); n > 0 && next.Operations[n-1].ID == e.Index { // it may have displaced an old one
+	if n := len(next.Operations); n > 0 && next.Operations[n-1].ID == e.Index { // it may have evicted an older one
 		next.keepDecisions(s.Operations)
 	}
 	if e.Key != "" {

@@ -8,12 +8,12 @@ import "slices"
 const crashSince = 9
 
 // NoteCrash records that a member's node has crashed after an upgrade or a rollout finished changing it. A running
-// operation can then only fail, whatever happens to that member. An ended one keeps its outcome, but a rollout's
+// operation can then only fail, whatever happens to that member. A finished one keeps its outcome, but a rollout's
 // configuration is still refused. Version 9.
 type NoteCrash struct {
 	ID     uint64 `json:"id"`
 	Member string `json:"member"`
-	Exit   string `json:"exit"` // how the node ended
+	Exit   string `json:"exit"` // how the node exited
 }
 
 // Kind implements Command.
@@ -42,8 +42,8 @@ func (c NoteCrash) apply(s *State, e Entry) error {
 	return nil
 }
 
-// refuseAfterEnd rolls back a member whose node crashed with the configuration of an ended rollout. If that rollout did
-// not succeed, its other members are rolled back too, and an unproven overlay is discarded.
+// refuseAfterEnd rolls back a member whose node crashed with the configuration of a finished rollout. If that rollout
+// did not succeed, its other members are rolled back too, and an unproven overlay is discarded.
 func (s *State) refuseAfterEnd(e Entry, o Operation, crashed string) {
 	for _, id := range o.Roll.Done {
 		h, exists := s.Homes[id]
@@ -62,7 +62,7 @@ func (s *State) replaceOperation(o Operation) {
 	s.Operations[indexOf(s.Operations, o.ID)] = o
 }
 
-// Crashed reports whether a node crashed with the change of a rolling operation, during its health check or later.
+// Crashed reports whether a node crashed after a rolling operation changed it, during its health check or later.
 func (o Operation) Crashed() bool { return len(o.Roll.Crashed) > 0 || o.ChangeFailedBy(CauseCrashed) }
 
 // ChangeFailedBy reports whether any member reported that cause in its restart or switch step.
@@ -73,8 +73,8 @@ func (o Operation) ChangeFailedBy(cause Cause) bool {
 	})
 }
 
-// LastUpgrade returns the last ended upgrade that left a member on a version, and the member's previous version ("" if
-// unknown). ok is false if no upgrade installed that version.
+// LastUpgrade returns the last finished upgrade that left a member on a version, and the member's previous version (""
+// if unknown). ok is false if no upgrade installed that version.
 func (s *State) LastUpgrade(member, tag string) (last Operation, previous string, ok bool) {
 	for _, o := range s.Remembered() {
 		if o.Kind != KindUpgrade || o.Outcome == Running || o.Roll.Upgrade.Tag != tag || !slices.Contains(o.Roll.Done, member) {
@@ -89,7 +89,7 @@ func (s *State) LastUpgrade(member, tag string) (last Operation, previous string
 }
 
 // LeavesCrashedVersion reports whether an upgrade has reverted a member from a version that crashed. If the member
-// fails, it is not rolled back to that version: its node is most likely just too damaged to start.
+// fails, it is not rolled back to that version, because its node is most likely just too damaged to start.
 func (s *State) LeavesCrashedVersion(r Roll, member string) bool {
 	before := r.Before[member]
 	last, previous, ok := s.LastUpgrade(member, firstNonEmpty(before.Tag, before.Runs.Tag))

@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// State.Operations is a record for people, and keeps only the last 64 ended operations. But some operations affect what
-// the cluster may do later: a canceled rollout, a version that crashed, a restore that counts toward a budget. Those
-// move to State.Decisions, and stay there until newer operations on the same subject have replaced them.
+// State.Operations is a human-readable record, and keeps only the last 64 finished operations. But some operations
+// affect what the cluster may do later: a canceled rollout, a version that crashed, a restore that counts toward a
+// budget. Those move to State.Decisions, and stay there until newer operations on the same subject have replaced them.
 //
-// These rules are part of entry version 9: replicas would differ if they changed without a new version.
+// These rules are part of entry version 9, since replicas would diverge if they changed without a new version.
 const decisionsSince = 9
 
 // A subject is something that later rules look up. Its newest operations are kept.
@@ -21,7 +21,7 @@ type subject struct {
 // longestBackoff is the number of failures after which all backoff delays stop growing.
 const longestBackoff = 8
 
-// subjectsOf returns the subjects that an ended operation affects. Removed members, repositories and plans have none.
+// subjectsOf returns the subjects that a finished operation affects. Removed members, repositories and plans have none.
 func (s *State) subjectsOf(o Operation) (list []subject) {
 	add := func(applies bool, what, of string, keep int) {
 		if applies {
@@ -99,8 +99,8 @@ func (s *State) keepDecisions(before []Operation) {
 	s.Decisions = kept
 }
 
-// Remembered returns Operations together with Decisions, oldest first. A rule that depends on an ended operation reads
-// these, and subjectsOf keeps what it needs. The caller must not modify the result.
+// Remembered returns Operations together with Decisions, oldest first. A rule that depends on a finished operation
+// reads these, and subjectsOf keeps what it needs. The caller must not modify the result.
 func (s *State) Remembered() []Operation {
 	if len(s.Decisions) == 0 {
 		return s.Operations

@@ -15,7 +15,7 @@ type Cause string
 // The causes of a grant. Other grants have none.
 const (
 	CauseFailover Cause = "failover" // the holder was lost
-	CauseTakeOver Cause = "takeover" // an operator confirmed that the node outside of the cluster is stopped
+	CauseTakeOver Cause = "takeover" // an operator confirmed that the outside node is stopped
 )
 
 // The causes of an alarm that lasts until it is fixed.
@@ -30,14 +30,14 @@ const (
 const (
 	CauseHoldsLease    Cause = "holds_lease"    // it waits until production has moved away
 	CauseNeedsSnapshot Cause = "needs_snapshot" // staging found that the switch will take a chain snapshot
-	CauseNewProgram    Cause = "new_program"    // the node was restarted onto a program that had been replaced
+	CauseNewProgram    Cause = "new_program"    // the node was restarted on a new nodeos binary
 	CauseRejected      Cause = "rejected"       // nodeos refused to start with the configuration
 	CauseCrashed       Cause = "crashed"        // the node crashed with the version or configuration
 	CauseDamaged       Cause = "damaged"        // the step left a node that cannot load its data
 	CauseGivenUp       Cause = "given_up"       // the leader gave up, so the node may not be at fault
 )
 
-// Details is the typed content of an Event. Each field names the kinds that set it.
+// Details is the typed content of an Event. Each field's comment names the event kinds that set it.
 type Details struct {
 	Cause    Cause `json:"cause,omitempty"`    // lease.granted, alarm.*
 	Critical bool  `json:"critical,omitempty"` // alarm.*: only other critical alarms can evict it from the history
@@ -70,7 +70,7 @@ func (d Details) clipped() Details {
 // minVersion returns the entry version of a command that carries d.
 func (d Details) minVersion() uint32 { return sinceIf(detailsVersion, d != Details{}) }
 
-// Compatible returns c without its details and causes if some member cannot read them. Its texts carry the same
+// Compatible returns c without its details and causes if some member cannot read them. Its text fields carry the same
 // information, so a failover or an alarm never has to wait for an upgrade.
 func (s *State) Compatible(c Command) Command {
 	if max(s.Level, s.EntryVersion()) >= detailsVersion && len(s.Members) > 0 {

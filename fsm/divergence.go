@@ -6,9 +6,9 @@ import (
 	"roundtable/chain"
 )
 
-// FenceHistory records a divergent history that the log lacks, because hosts were restored to an earlier state. As
-// after a recovery, nobody signs until that history's lease has run out [S15], and jobs may have fired in it [J6].
-// Version 9.
+// FenceHistory records a divergent history that is missing from the log, because hosts were restored to an earlier
+// state. As after a recovery, nobody signs until that history's lease has run out [S15], and jobs may have fired in it
+// [J6]. Version 9.
 type FenceHistory struct {
 	LeaseEnd chain.Slot `json:"lease_end"` // the last slot that the proposer knows to be leased in the lost history
 	Lines    []int64    `json:"lines"`     // times of its recent history lines, to find where the two diverged
@@ -24,7 +24,7 @@ func (c FenceHistory) apply(s *State, e Entry) error {
 	// The proposer may have missed the last extension.
 	if end := min(c.LeaseEnd, now+MaxLease) + MaxLease; end >= now {
 		s.LostLeaseEnd = max(s.LostLeaseEnd, end)
-		if l := s.Lease; l.Open() { // its range stays: only the holder knows what it has signed [S3]
+		if l := s.Lease; l.Open() { // its range stays, since only the holder knows what it signed [S3]
 			release := Release{Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.Last,
 				Reason: "a lease of a lost history may overlap it"}
 			if err := release.apply(s, e); err != nil {
@@ -57,7 +57,7 @@ func (c FenceHistory) lostSpan(s *State, now int64) (lost Unrecorded, marked boo
 	}
 	lost.Until = min(now, c.Ended+unnoticed)
 	// An outage begins at one of our entries. That entry is common to both histories if the other one continued past
-	// it, and ours had no line of its own yet, such as the start of a restored host.
+	// it, and ours had no line of its own yet, such as a restored host starting.
 	if outage := s.Unrecorded; outage.Until != 0 && outage.Since < min(firstOwn, c.Ended) {
 		lost.Since, marked = max(lost.Since, outage.Since), c.Ended <= outage.Until
 	}

@@ -9,7 +9,7 @@ import (
 // applied index (and the stored idempotency keys).
 //
 // The rule is the same on every member. The message and hint may be worded differently by members of different
-// versions, also in their raft snapshots, so nothing may depend on them.
+// versions, even in their raft snapshots, so nothing may depend on them.
 type Refusal struct {
 	Rule    string `json:"rule"`           // stable name of the rule, such as "lease.epoch"
 	Message string `json:"message"`        // what was wrong, with the values
@@ -34,7 +34,7 @@ func (r *Refusal) withHint(hint string) *Refusal {
 	return &Refusal{Rule: r.Rule, Message: r.Message, Hint: hint}
 }
 
-// The rules. errors.Is compares by rule.
+// Sentinel refusals, one per rule. errors.Is compares by rule.
 var (
 	ErrEpoch       = &Refusal{"lease.epoch", "wrong lease epoch", "the lease has changed; read it again and retry"}
 	ErrIncarnation = &Refusal{"lease.incarnation", "stale incarnation",

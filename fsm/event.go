@@ -9,7 +9,7 @@ type Event struct {
 	Kind    string `json:"kind"`  // such as "lease.granted"
 	By      string `json:"by"`    // the member that proposed it
 	Subject string `json:"subject"`
-	Text    string `json:"text,omitempty"`  // for people; programs use Details
+	Text    string `json:"text,omitempty"`  // human-readable; code should use Details
 	Actor   string `json:"actor,omitempty"` // who requested it; absent for the cluster's own actions
 	Since   int64  `json:"since,omitempty"` // Unix ms: when the reported event began
 	Until   int64  `json:"until,omitempty"` // when it ended, if it had a duration. Version 5
@@ -32,8 +32,8 @@ func (s *State) addHistory(e Entry, kind, subject, format string, args ...any) {
 	s.record(e, Event{Kind: kind, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
-// record adds a line to the history. Below level 6 an older program may share the log, so the result must match that
-// program's: no details, and only recent lines.
+// record adds a line to the history. Below level 6 an older version may share the log, so the result must match that
+// version's: no details, and only recent lines.
 func (s *State) record(e Entry, line Event) {
 	line.Index, line.At, line.By, line.Actor = e.Index, e.At, clip(e.By), clip(e.Actor)
 	line.Kind, line.Subject, line.Text = clip(line.Kind), clip(line.Subject), clip(line.Text)

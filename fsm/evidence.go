@@ -2,8 +2,8 @@ package fsm
 
 import "slices"
 
-// A rollout can fail for many reasons that have nothing to do with its configuration. Refusing that configuration stops
-// all automatic rollouts and discards the overlay, so it requires evidence (Roll.OnEvidence).
+// A rollout can fail for many reasons that have nothing to do with its configuration. Marking that configuration as
+// refused stops all automatic rollouts and discards the overlay, so it requires evidence (Roll.OnEvidence).
 
 // evidenceSince is the entry version that introduced this rule.
 const evidenceSince = 8
@@ -49,7 +49,7 @@ func (o Operation) partAt(name, member string) Part {
 	return Part{}
 }
 
-// proveOverlay forgets the previous overlay once all nodes have the present one, even if no single rollout was done.
+// proveOverlay forgets the previous overlay once all nodes have the current one, even if no single rollout completed.
 // Otherwise the next mistake in any file would discard it.
 func (s *State) proveOverlay() {
 	lacksIt := func(id string) bool {

@@ -3,9 +3,9 @@ package fsm
 // finalizeSince is the entry version that introduced FinalizeUpgrade.
 const finalizeSince = 6
 
-// FinalizeUpgrade ends an upgrade of Roundtable: the cluster uses Version from now on. The entry itself has that
-// version, so no older program can read the log any more. Applying it never fails, because a refused entry would still
-// be in the log. Instead, State.Understood checks it before it is appended.
+// FinalizeUpgrade completes a Roundtable upgrade. The cluster uses Version from now on. The entry itself has that
+// version, so no older binary can read the log anymore. Applying it never fails, because a refused entry would still be
+// in the log. Instead, State.Understood checks it before it is appended.
 type FinalizeUpgrade struct {
 	Version uint32 `json:"version"`
 	// Members maps each member's id to the incarnation that was seen to support Version.
@@ -40,7 +40,7 @@ func (c FinalizeUpgrade) checkIncarnations(s *State) error {
 	return nil
 }
 
-// VersionInUse returns the highest entry version that the cluster may write. Any program that understands it can be a
+// VersionInUse returns the highest entry version that the cluster may write. Any binary that understands it can be a
 // member. Only FinalizeUpgrade raises it, because members never register with a higher version.
 func (s *State) VersionInUse() uint32 { return max(s.EntryVersion(), s.Level, MinEntryVersion) }
 

@@ -6,8 +6,8 @@ import (
 
 // Home holds the desired and the reported version and configuration of a member's node. Version 3.
 type Home struct {
-	Tag     string `json:"tag,omitempty"`     // version to run; "": the current one
-	Config  string `json:"config,omitempty"`  // hash of the configuration to run; "": the current one
+	Tag     string `json:"tag,omitempty"`     // version to run; "" keeps the current one
+	Config  string `json:"config,omitempty"`  // hash of the configuration to run; "" keeps the current one
 	Runs    Runs   `json:"runs,omitzero"`     // reported by the member
 	Refused string `json:"refused,omitempty"` // hash of a configuration that failed on this member
 
@@ -20,7 +20,7 @@ type Home struct {
 type Runs struct {
 	Tag    string `json:"tag,omitempty"`
 	Config string `json:"config,omitempty"` // hash
-	Offers string `json:"offers,omitempty"` // hash of a new configuration on disk that waits for a rollout
+	Offers string `json:"offers,omitempty"` // hash of a new configuration on disk that is waiting for a rollout
 	Auto   bool   `json:"auto,omitempty"`   // roll Offers out automatically
 
 	Overlaid uint64 `json:"overlaid,omitempty"` // Cluster.Overlaid of the overlay that this report is based on
@@ -71,7 +71,7 @@ func (s *State) setDesired(kind string, id uint64, step Step, r *Roll) {
 			h.Tag = r.Upgrade.Tag
 		case KindRollout:
 			if h.Config = r.Configs[p.Member]; h.Refused == h.Config {
-				h.Refused = "" // an explicit request tries it again
+				h.Refused = "" // an explicit request retries it
 			}
 		}
 		s.Homes = withKey(s.Homes, p.Member, h)
@@ -94,7 +94,7 @@ func (s *State) revertDesired(member, kind string, id uint64, r Roll) {
 		switch ran := before.Runs.Config; {
 		case !r.OnEvidence:
 			h.Refused = r.Configs[member]
-		case ran != "" && ran != before.Refused: // a restart of the service may have changed it since the last rollout
+		case ran != "" && ran != before.Refused: // a service restart may have changed it since the last rollout
 			h.Config = ran
 		}
 	}
@@ -131,7 +131,7 @@ func (s *State) endHomes(e Entry, o Operation) {
 	s.proveOverlay()
 }
 
-// discardOverlay restores the previous overlay, because a rollout has failed with the present one.
+// discardOverlay restores the previous overlay, because a rollout has failed with the current one.
 func (s *State) discardOverlay(e Entry, o Operation) {
 	c := &s.Cluster
 	c.Overlay, c.Proven, c.Overlaid = *c.Proven, nil, e.Index

@@ -10,8 +10,8 @@ const (
 	ProductionWithheld = "production.withheld" // a holder's nodeos refused to produce
 )
 
-// NoteIncident adds an incident to the history. A duplicate is refused, whichever member reports it. With Joins, it
-// replaces the newest related line, so that recurring incidents do not fill the history. Version 5.
+// NoteIncident adds an incident to the history. A duplicate is refused, whichever member reports it. If Joins is set,
+// it replaces the newest related line, so that recurring incidents do not fill the history. Version 5.
 type NoteIncident struct {
 	Name    string `json:"name"`
 	Subject string `json:"subject,omitempty"` // the member; "" for the quorum
@@ -83,7 +83,7 @@ func (c NoteIncident) apply(s *State, e Entry) error {
 	return nil
 }
 
-// Failover returns the reason of a grant that replaces a lost holder.
+// Failover returns the reason for a grant that replaces a lost holder.
 func Failover(lost, why string) string { return "failover from " + lost + reasonSuffix(why) }
 
 // Failover returns the lost holder that a line's grant replaced; false for other lines.

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Job is a job's definition and its bounded record. The rules are in docs/design/jobs.md. Version 6, like all of the
-// job types.
+// Job is a job's definition and its bounded run history. The rules are in docs/design/jobs.md. Version 6, like all of
+// the job types.
 type Job struct {
 	Spec     JobSpec `json:"spec"`
 	Revision uint64  `json:"revision"` // index of the entry that last changed Spec
@@ -18,8 +18,8 @@ type Job struct {
 
 	Due   int64     `json:"due,omitempty"`   // Unix ms, or a block if Spec.ByBlock; 0: no due time is stored
 	Fired int64     `json:"fired,omitempty"` // the Due of the last scheduled firing
-	Queue []Trigger `json:"queue,omitempty"` // events and requests that wait for a firing, oldest first
-	// DroppedAt is when a firing was last displaced, in Unix ms.
+	Queue []Trigger `json:"queue,omitempty"` // events and requests waiting for a firing, oldest first
+	// DroppedAt is when a firing was last skipped without running, in Unix ms.
 	DroppedAt int64 `json:"dropped_at,omitempty"`
 
 	// Displaced lists the firings that never ran, oldest first. Version 8.
@@ -27,11 +27,11 @@ type Job struct {
 
 	Lost      LostLog `json:"lost,omitzero"`        // version 7
 	LostSince int64   `json:"lost_since,omitempty"` // Unix ms: start of the lost period; 0: unknown. Version 8
-	// Unproven is set if the job continues without proof from blocks that it did not run in the lost period. Its
-	// success then marks its followers [J6]. Version 10.
+	// Unproven is set if the job continues although no blocks prove that it did not run in the lost period. Its success
+	// then marks its followers as possible repeats [J6]. Version 10.
 	Unproven bool `json:"unproven,omitempty"`
 
-	Firing *Firing `json:"firing,omitempty"` // the one in progress
+	Firing *Firing `json:"firing,omitempty"` // the run in progress
 	Runner string  `json:"runner,omitempty"` // the member or worker that got the last attempt
 	Cursor uint32  `json:"cursor,omitempty"` // every block of the range up to this one is done
 	State  string  `json:"state,omitempty"`  // JSON from the last report, passed to the next attempt
@@ -40,7 +40,7 @@ type Job struct {
 	Results   []JobResult `json:"results,omitempty"`   // oldest first
 	Succeeded int64       `json:"succeeded,omitempty"` // Unix ms: the last firing that was done or not needed
 	Failures  int         `json:"failures,omitempty"`  // failed firings since then, or since the last "later"
-	Announced bool        `json:"announced,omitempty"` // the history says that it is failing
+	Announced bool        `json:"announced,omitempty"` // the history has reported it as failing
 	Alarmed   int64       `json:"alarmed,omitempty"`   // Unix ms: when the history last reported that
 
 	Items []Item `json:"items,omitempty"` // oldest first
@@ -53,21 +53,21 @@ type JobFile struct {
 	Modified int64  `json:"modified"` // Unix ms
 }
 
-// JobCounts counts a job's ended firings by outcome. Removals of items are not counted.
+// JobCounts counts a job's finished firings by outcome. Item removals are not counted.
 type JobCounts struct {
 	Done    uint64 `json:"done,omitempty"`
 	Failed  uint64 `json:"failed,omitempty"`  // includes unknown outcomes
 	Skipped uint64 `json:"skipped,omitempty"` // includes canceled and unneeded ones
-	Dropped uint64 `json:"dropped,omitempty"` // events that found the queue full, and so never fired
+	Dropped uint64 `json:"dropped,omitempty"` // events that never fired because the queue was full
 }
 
 // NextFiring returns the number of the job's next firing, or of the one in progress. The first is 1.
 func (j Job) NextFiring() uint64 { return j.Counts.Done + j.Counts.Failed + j.Counts.Skipped + 1 }
 
-// HasFile reports whether a member has the version of the job's file that is in force.
+// HasFile reports whether a member has the version of the job's file that is in effect.
 func (j Job) HasFile(member string) bool { return j.File != nil && j.Files[member] == j.File.Digest }
 
-// Orphaned reports whether the job comes from a file that no member has any more. It keeps its record, but cannot fire.
+// Orphaned reports whether the job comes from a file that no member has anymore. It keeps its record, but cannot fire.
 func (j Job) Orphaned() bool {
 	for member := range j.Files {
 		if j.HasFile(member) {
@@ -98,7 +98,7 @@ type SetJob struct {
 	Due      int64  `json:"due,omitempty"` // when enabling: the next due time or block
 }
 
-// RemoveJob removes a job and its record. Without Force, it refuses to forget items or an unknown outcome.
+// RemoveJob removes a job and its record. Unless Force is set, it refuses to forget items or an unknown outcome.
 type RemoveJob struct {
 	ID    string `json:"id"`
 	Force bool   `json:"force,omitempty"`
@@ -150,7 +150,7 @@ func (c PutJob) apply(s *State, e Entry) error {
 		return err
 	}
 	work := c.Spec
-	if s.VersionInUse() >= 7 { // a firing cuts its pieces as it goes, so their size may change
+	if s.VersionInUse() >= 7 { // pieces are created as a firing goes, so their size may change
 		work.Range.Piece = j.Spec.Range.Piece
 	}
 	if j.Firing != nil && !j.Spec.sameWork(work) {
@@ -195,7 +195,7 @@ func (c PutJob) check(s *State, e Entry) error {
 	return nil
 }
 
-// setDue sets the next due time. One that has already fired is refused, or cleared for a one-time schedule.
+// setDue sets the next due time. A time that has already fired is refused, or cleared for a one-time schedule.
 func (j *Job) setDue(when JobSchedule, due int64) error {
 	switch {
 	case when.AtBlock != 0:
@@ -212,7 +212,7 @@ func (j *Job) setDue(when JobSchedule, due int64) error {
 	return nil
 }
 
-// roomForJob checks the limits that all jobs share, as if spec replaced the job of its name.
+// roomForJob checks the limits that all jobs share, as if spec replaced the job with the same name.
 func (s *State) roomForJob(spec JobSpec) error {
 	jobs := withKey(s.Jobs, spec.ID, Job{Spec: spec})
 	size, rate := 0, int64(0)

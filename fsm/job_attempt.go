@@ -16,7 +16,7 @@ type Runner struct {
 // Name returns the member's or the worker's name.
 func (r Runner) Name() string { return cmp.Or(r.Worker, r.Member) }
 
-// Attempt is one try at a piece. Only the running attempt's reports are accepted [J3].
+// Attempt is one execution of a piece of work (see Piece). Only the running attempt's reports are accepted [J3].
 type Attempt struct {
 	ID      uint64 `json:"id"` // index of the entry that started it, and so never reused
 	On      Runner `json:"on"`
@@ -27,13 +27,13 @@ type Attempt struct {
 	Advanced int64  `json:"advanced"`           // Unix ms: the last report that showed progress, or the start
 }
 
-// Ending is how a report ends its attempt. The values are stored.
+// Ending says how a report ends its attempt. The values are stored.
 type Ending string
 
 // The endings of an attempt.
 const (
 	EndFinal Ending = "final"
-	EndLater Ending = "later" // try again without alarm, and without using up a retry
+	EndLater Ending = "later" // retry without raising an alarm or using up a retry
 	EndError Ending = "error"
 
 	// The endings of actions in version 7.
@@ -41,7 +41,7 @@ const (
 	EndInDoubt  Ending = "in_doubt" // the chain cannot rule out that the firing is a repeat
 )
 
-// StartAttempt hands a waiting piece to a runner. Attempts must match the firing's.
+// StartAttempt hands a waiting piece to a runner. Attempts must equal Firing.Attempts.
 type StartAttempt struct {
 	ID       string `json:"id"`
 	Firing   uint64 `json:"firing"`
@@ -57,7 +57,7 @@ type ReportAttempt struct {
 	Order   uint32 `json:"order"` // 1 for the first report
 
 	Cursor   uint32 `json:"cursor,omitempty"` // the last finished block
-	State    string `json:"state,omitempty"`  // JSON; replaces the job's
+	State    string `json:"state,omitempty"`  // JSON; replaces Job.State
 	Progress uint64 `json:"progress,omitempty"`
 	Items    []Item `json:"items,omitempty"`
 	Text     string `json:"text,omitempty"`
@@ -85,7 +85,7 @@ func (ReportAttempt) Kind() string { return "job.report" }
 
 func (c ReportAttempt) minVersion() uint32 { return sinceIf(7, c.Works || c.End.unsigned()) }
 
-// unsigned reports whether the ending is only for an action that has no transaction.
+// unsigned reports whether the ending is valid only for an action that has no transaction.
 func (e Ending) unsigned() bool { return e == EndUnneeded || e == EndInDoubt }
 
 func (AbandonAttempt) Kind() string { return "job.abandon" }
@@ -132,7 +132,7 @@ func (s *State) attempt(id string, attempt uint64) (Job, *Piece, error) {
 	return j, p, nil
 }
 
-// RunningAttempts returns the number of attempts that run in the whole cluster.
+// RunningAttempts returns the number of attempts running in the whole cluster.
 func (s *State) RunningAttempts() int {
 	n := 0
 	for _, j := range s.Jobs {
@@ -247,7 +247,7 @@ func (c ReportAttempt) check(j Job, p Piece) error {
 	return nil
 }
 
-// setText keeps a message, unless it would hide why the firing failed.
+// setText stores a message, unless it would hide why the firing failed.
 func (j *Job) setText(text string) {
 	if text != "" && !j.Firing.Failed {
 		j.Firing.Text = jobText(text, maxJobText)
@@ -289,7 +289,7 @@ func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 			s.recordJobHealth(j, e, "")
 		}
 	case EndError:
-		if interrupted { // it uses up no retry, so that another attempt can look for the proof
+		if interrupted { // uses no retry, so that another attempt can search the chain for proof
 			break
 		}
 		p.Failures, p.Laters, p.FailedOn = p.Failures+1, 0, j.Runner

@@ -9,7 +9,7 @@ import (
 // record [J6].
 type LostLog struct {
 	Until int64  `json:"until"`          // Unix ms
-	Head  uint32 `json:"head,omitempty"` // a block after Until, for a schedule by blocks; 0: none was seen yet
+	Head  uint32 `json:"head,omitempty"` // a block after Until, for a block-based schedule; 0 if none was seen yet
 }
 
 const (
@@ -18,20 +18,20 @@ const (
 	settleAfter = 30_000
 )
 
-// InDoubt reports whether the job's action may have taken effect by a transaction that its record lacks.
+// InDoubt reports whether the job's action may have taken effect through a transaction that was never recorded.
 func (j Job) InDoubt() bool { return j.Firing != nil && j.Firing.Doubt != "" }
 
 // Unsettled reports whether it is unknown if the job's firing has taken effect. Such a firing does not fail.
 func (j Job) Unsettled() bool { return j.InDoubt() || j.Firing != nil && j.Firing.Tx != nil }
 
-// DoubtExpires reports whether the job's firing is in doubt, but may be skipped once it is late: it has no transaction,
-// and the schedule will fire again.
+// DoubtExpires reports whether the job's firing is in doubt, but may be skipped once it is late, because it has no
+// transaction, and the schedule will fire again.
 func (j Job) DoubtExpires() bool {
 	return j.InDoubt() && j.Firing.Tx == nil && j.Firing.Trigger.Kind == TriggerSchedule &&
 		j.Spec.When.Periodic() && !j.Spec.CatchUp
 }
 
-// MayHaveFired reports whether the lost part of the log may have a firing that the job's record lacks.
+// MayHaveFired reports whether the lost part of the log may contain a firing that the job has no record of.
 func (j Job) MayHaveFired() bool {
 	mayRepeat := func(t Trigger) bool { return t.MayRepeat }
 	return j.Firing != nil && mayRepeat(j.Firing.Trigger) || slices.ContainsFunc(j.Queue, mayRepeat) ||
@@ -65,10 +65,11 @@ func (s *State) markInDoubt(j *Job, e Entry, reason string) {
 	s.addHistory(e, "job.in_doubt", j.Spec.ID, "firing %d: %s", j.NextFiring(), reason)
 }
 
-// doubtJobs marks whatever the lost members may have fired. Command and worker jobs are marked too: they run again, but
-// an action that follows them must not. Attempts may be running. An earlier, unresolved mark is widened.
+// doubtJobs marks as a possible repeat whatever the lost members may have fired. Command and worker jobs are marked
+// too. They run again, but an action that follows them must not. Attempts may be running. An earlier, unresolved mark
+// is widened.
 //
-// A cluster that is held at version 6 cannot store the marks, so there the actions concerned are disabled instead.
+// A cluster that is held at version 6 cannot store the marks, so it disables the affected actions instead.
 func (s *State) doubtJobs(e Entry, lost Unrecorded) {
 	examined, live, before := s.useVersion(proofSince), s.useVersion(outageSince), s.Jobs
 	if live {
@@ -77,7 +78,7 @@ func (s *State) doubtJobs(e Entry, lost Unrecorded) {
 		s.Unrecorded = lost
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.Jobs)) {
-		unmarked, _ := s.job(id) // it exists
+		unmarked, _ := s.job(id) // cannot fail
 		j, _ := s.job(id)
 		if live {
 			j.LostSince = earliestOpenLoss(before, id, lost.Since)
@@ -92,7 +93,7 @@ func (s *State) doubtJobs(e Entry, lost Unrecorded) {
 			j.Firing.Trigger.MayRepeat = true
 		}
 		if live && j.NeedsProof() {
-			// The search begins at once, while the log still knows the other jobs' transactions of that time.
+			// Start searching the chain at once, while the log still has the other jobs' transactions from that time.
 			j.Firing.Marked, j.Firing.Pieces[0].Laters = e.Index, 0
 		}
 		switch isAction := j.Spec.Kind == JobAction; {
@@ -109,7 +110,7 @@ func (s *State) doubtJobs(e Entry, lost Unrecorded) {
 	}
 }
 
-// BoundLostLog tells a job with a schedule by blocks which blocks the lost members cannot have seen. Version 7.
+// BoundLostLog tells a job with a block-based schedule which blocks the lost members cannot have seen. Version 7.
 type BoundLostLog struct {
 	ID   string  `json:"id"`
 	Lost LostLog `json:"lost"`

@@ -11,7 +11,7 @@ const (
 	TriggerEvent    TriggerKind = "event"
 	TriggerManual   TriggerKind = "manual"
 	TriggerRedo     TriggerKind = "redo"   // reprocess blocks behind the cursor
-	TriggerRemoval  TriggerKind = "remove" // an expired item; such a firing has no number and no result
+	TriggerRemoval  TriggerKind = "remove" // removes an expired item; such a firing has no number or result
 )
 
 // Trigger is the reason for one firing.
@@ -35,14 +35,14 @@ type Firing struct {
 	Pieces   []Piece      `json:"pieces"`
 	Attempts int          `json:"attempts,omitempty"` // started so far
 	Text     string       `json:"text,omitempty"`     // the last message or error
-	Failed   bool         `json:"failed,omitempty"`   // a piece is out of retries; ends after the running attempts
+	Failed   bool         `json:"failed,omitempty"`   // a piece is out of retries; ends once no attempt is running
 	Tx       *Transaction `json:"tx,omitempty"`       // signed, and neither irreversible nor expired yet
 
 	// Version 7.
 	Doubt   string `json:"doubt,omitempty"`   // why its action may have taken effect; nothing is signed while it is set
 	Settled bool   `json:"settled,omitempty"` // the operator has confirmed that it did not take effect
 
-	// Marked is the index at which the action was last marked while it was under way [J6]. Version 9.
+	// Marked is the index at which the action was last marked as a possible repeat while in progress [J6]. Version 9.
 	Marked uint64 `json:"marked,omitempty"`
 }
 
@@ -55,7 +55,7 @@ type Piece struct {
 
 	Attempt  *Attempt `json:"attempt,omitempty"`  // the running one
 	Failures int      `json:"failures,omitempty"` // failed or lost attempts
-	Laters   int      `json:"laters,omitempty"`   // attempts in a row that ended with "later"
+	Laters   int      `json:"laters,omitempty"`   // consecutive attempts that ended with "later"
 	Ended    int64    `json:"ended,omitempty"`    // Unix ms: when its last attempt, or the previous piece's, ended
 	FailedOn string   `json:"failed_on,omitempty"`
 }
@@ -93,11 +93,11 @@ const (
 	JobFailed   JobOutcome = "failed"
 	JobSkipped  JobOutcome = "skipped"
 	JobCanceled JobOutcome = "canceled"
-	JobUnknown  JobOutcome = "unknown"  // given up while its transaction was unresolved
+	JobUnknown  JobOutcome = "unknown"  // abandoned while its transaction was unresolved
 	JobUnneeded JobOutcome = "unneeded" // the program of an action found nothing to do. Version 7
 )
 
-// JobResult is the record of an ended firing. Its keys are short because a snapshot holds up to 512 of them.
+// JobResult is the record of a finished firing. Its keys are short because a snapshot holds up to 512 of them.
 type JobResult struct {
 	Firing   uint64      `json:"n"`
 	Trigger  TriggerKind `json:"why"`
@@ -112,22 +112,22 @@ type JobResult struct {
 	Text     string      `json:"text,omitempty"`  // a message, an error, or the id of the transaction
 }
 
-// QueueJob requests a firing. With First and Last it redoes these blocks, which must be behind the cursor.
+// QueueJob requests a firing. If First and Last are set, it reprocesses those blocks, which must be behind the cursor.
 type QueueJob struct {
 	ID    string `json:"id"`
 	First uint32 `json:"first,omitempty"`
 	Last  uint32 `json:"last,omitempty"`
 }
 
-// FireJob starts or skips a firing. Revision, Firing and the trigger must match the job's, so that only the first of
-// several proposals takes effect [J2].
+// FireJob starts or skips a firing. Revision, Firing and the trigger must match the job's current values, so that only
+// the first of several proposals takes effect [J2].
 type FireJob struct {
 	ID       string `json:"id"`
 	Revision uint64 `json:"revision"`
 	Firing   uint64 `json:"firing"` // Job.NextFiring
 
 	// At most one of Queued and Item is set. With neither, the schedule fires.
-	Queued uint64 `json:"queued,omitempty"` // Trigger.Index of the first one in the queue
+	Queued uint64 `json:"queued,omitempty"` // Trigger.Index of the first queued trigger
 	Item   string `json:"item,omitempty"`   // the name of an expired item
 	Due    int64  `json:"due,omitempty"`    // Job.Due
 	Next   int64  `json:"next,omitempty"`   // the following due time or block, if the schedule is periodic
@@ -194,8 +194,8 @@ func (c QueueJob) apply(s *State, e Entry) error {
 	return nil
 }
 
-// queueEvent queues a firing of every job that waits for this line of the history. Doing so in the same entry means
-// that no change of leader can lose or repeat it.
+// queueEvent queues a firing of every job that is triggered by this history line. Doing so in the same entry means that
+// no leader change can lose or repeat it.
 func (s *State) queueEvent(line Event) {
 	t := Trigger{Kind: TriggerEvent, Index: line.Index, At: line.At, Subject: jobText(line.Subject, maxOlderText)}
 	s.queueAll(t, func(when JobSchedule) bool { return when.On == line.Kind })
@@ -238,7 +238,7 @@ func (c FireJob) apply(s *State, e Entry) error {
 	j.Firing = &Firing{Trigger: t, Started: e.At, Text: c.Skip}
 	s.displace(&j, e.At, t, c.Displaced)
 	examined := j.NeedsProof() && s.useVersion(proofSince)
-	if examined && j.Spec.When.After != 0 { // if this firing ends without a proof, the next one needs it
+	if examined && j.Spec.When.After != 0 { // if this firing ends without proof, the next one needs it
 		j.Fired = fired
 	}
 	if c.Skip == "" {
@@ -296,7 +296,7 @@ func (c FireJob) consumeTrigger(j *Job, e Entry) (Trigger, error) {
 	return t, nil
 }
 
-// cutPieces gives a new firing its first pieces. A range continues at the cursor, whatever time has passed [J5].
+// cutPieces creates a new firing's first pieces. A range continues at the cursor, however much time has passed [J5].
 func (j *Job) cutPieces(lib uint32) {
 	f, r := j.Firing, j.Spec.Range
 	if !j.Spec.HasRange() || f.Trigger.Kind == TriggerRemoval {
@@ -394,7 +394,7 @@ func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 		j.Results[n-2].Text = jobText(j.Results[n-2].Text, maxOlderText)
 	}
 	mayRepeat := f.Trigger.MayRepeat || j.Unproven
-	// With After, the next firing stands in for one that has not succeeded.
+	// With an After schedule, the next firing stands in for one that has not succeeded.
 	retried := j.Spec.When.After != 0 && r.Outcome != JobDone && r.Outcome != JobUnneeded
 	j.Unproven = mayRepeat && retried && s.useVersion(unprovenSince)
 	switch r.Outcome {

@@ -17,7 +17,8 @@ func followedJobs(jobs map[string]Job, id string) []string {
 	return line
 }
 
-// checkFollows refuses a job that would fire itself. The job that it follows may be missing: files arrive in any order.
+// checkFollows refuses a job that would fire itself. The job that it follows may be missing, since files arrive in any
+// order.
 func (s *State) checkFollows(spec JobSpec) error {
 	line := followedJobs(withKey(s.Jobs, spec.ID, Job{Spec: spec}), spec.ID)
 	if slices.Contains(line[1:], spec.ID) {

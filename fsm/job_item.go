@@ -2,23 +2,23 @@ package fsm
 
 import "slices"
 
-// Item is something that a job has produced. Its location identifies it within the job.
+// Item is an artifact that a job has produced. Its location identifies it within the job.
 type Item struct {
-	Place  string `json:"place"`            // a path in the job's folder on Member, or else any text, such as a URL
-	Member string `json:"member,omitempty"` // "": it is not a file on a member
+	Place  string `json:"place"`            // a path in the job's folder on Member, or any string, such as a URL
+	Member string `json:"member,omitempty"` // "" if it is not a file on a member
 	Size   uint64 `json:"size,omitempty"`
 	First  uint32 `json:"first,omitempty"` // the blocks that it covers
 	Last   uint32 `json:"last,omitempty"`
 
 	Created int64 `json:"created,omitempty"` // Unix ms, from the entry
-	Expires int64 `json:"expires,omitempty"` // 0 in a report: after the job's Keep; 0 in the state: never
+	Expires int64 `json:"expires,omitempty"` // if 0, a report uses the job's Keep; in the state, 0 means never
 
 	Failures int    `json:"failures,omitempty"` // failed removals
 	Tried    int64  `json:"tried,omitempty"`    // Unix ms: the last failed removal
 	Problem  string `json:"problem,omitempty"`
 }
 
-// Name identifies the item within its job: two members may each have a file of the same name.
+// Name identifies the item within its job. It includes the member, since two members may have files with the same name.
 func (i Item) Name() string {
 	if i.Member == "" {
 		return i.Place
@@ -29,7 +29,7 @@ func (i Item) Name() string {
 // Expired reports whether the item should be gone at a time in Unix ms.
 func (i Item) Expired(at int64) bool { return i.Expires != 0 && i.Expires <= at }
 
-// liveKeepSince is the entry version from which changing a job's Keep affects existing items.
+// liveKeepSince is the entry version starting with which changing a job's Keep affects existing items.
 const liveKeepSince = 11
 
 // expiryAfter returns when the item expires under a job's Keep.
@@ -50,7 +50,7 @@ func (j *Job) changeKeep(keep int64) {
 	}
 }
 
-// ForgetItem takes an item off the list without removing anything.
+// ForgetItem removes an item from the list without deleting it.
 type ForgetItem struct {
 	ID   string `json:"id"`
 	Item string `json:"item"` // its Name
@@ -62,7 +62,8 @@ func (j Job) itemIndex(name string) int {
 	return slices.IndexFunc(j.Items, func(i Item) bool { return i.Name() == name })
 }
 
-// addItems lists new items. One that is reported again replaces its entry, so a repeated attempt is recorded once.
+// addItems records new items. An item that is reported again replaces its entry, so a repeated attempt is recorded
+// once.
 func (s *State) addItems(j *Job, items []Item, e Entry) error {
 	if len(items) == 0 {
 		return nil
@@ -95,7 +96,8 @@ func (s *State) addItems(j *Job, items []Item, e Entry) error {
 	return nil
 }
 
-// endRemoval drops a removed item, or notes the failure for the next try. Only the newest failure keeps its text.
+// endRemoval drops a removed item, or notes the failure for the next attempt. Only the newest failure keeps its
+// message.
 func (j *Job) endRemoval(f *Firing, outcome JobOutcome, at int64) {
 	j.Swept = at
 	i := j.itemIndex(f.Trigger.Subject)

@@ -1,6 +1,6 @@
 package fsm
 
-// The limits of jobs. They keep a raft snapshot small and the log's rate low. Sizes are bytes of JSON.
+// Job limits. They keep a raft snapshot small and the log's rate low. Sizes are bytes of JSON.
 const (
 	MaxJobs          = 64
 	MaxJobID         = 40
@@ -35,7 +35,7 @@ const (
 	announceEvery = 10 * 60 * 1000
 )
 
-// The rules of jobs.
+// Sentinel refusals for jobs.
 var (
 	ErrJob   = &Refusal{"job.invalid", "invalid job", ""}
 	ErrNoJob = &Refusal{"job.unknown", "no such job", "list them with: roundtable job list"}

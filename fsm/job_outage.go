@@ -10,7 +10,7 @@ const outageSince = 9
 
 // Continuity is a leader's last confirmation that the jobs are marked for every gap in the log [J7].
 type Continuity struct {
-	At     int64             `json:"at"`     // Unix ms; 0: there was none yet
+	At     int64             `json:"at"`     // Unix ms; 0 if never confirmed
 	Voters map[string]string `json:"voters"` // by member: the incarnation that had this log
 }
 
@@ -43,7 +43,7 @@ func (c ConfirmLog) apply(s *State, e Entry) error {
 }
 
 // completeUntil returns the time of the last confirmation, or of a later firing or executed action, since those wait
-// for a confirmation. Other entries prove nothing: they may follow an outage that is not marked yet.
+// for a confirmation. Other entries prove nothing, because they may follow an outage that is not marked yet.
 func (s *State) completeUntil() int64 {
 	at := s.Continuity.At
 	for _, j := range s.Jobs {
@@ -62,7 +62,7 @@ func (s *State) completeUntil() int64 {
 	return at
 }
 
-// endDoubtAt shortens the marks that reach beyond a time.
+// endDoubtAt shortens the lost periods that extend past a given time.
 func (s *State) endDoubtAt(at int64) {
 	s.Unrecorded.Until = min(s.Unrecorded.Until, at)
 	for _, j := range s.Jobs {
@@ -87,11 +87,11 @@ func (s *State) MajorityStarted() int64 {
 }
 
 // markOverdueActions marks the actions that were due before a majority of the managers started. A log that was never
-// confirmed cannot tell whether that start ended an outage.
+// confirmed cannot tell whether their startup ended an outage.
 func (s *State) markOverdueActions(e Entry) {
 	restarted, before := min(s.MajorityStarted(), e.At), s.Jobs
 	for id := range before {
-		j, _ := s.job(id) // it exists
+		j, _ := s.job(id) // cannot fail
 		if j.Spec.Kind != JobAction {
 			continue
 		}

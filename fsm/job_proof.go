@@ -4,15 +4,16 @@ import (
 	"slices"
 )
 
-// proofSince is the entry version from which a marked action gets an attempt to prove that it is not a repeat. In
-// earlier versions it is in doubt at once.
+// proofSince is the entry version starting with which an action marked as a possible repeat gets an attempt to prove
+// that it is not a repeat. In earlier versions it is in doubt at once.
 const proofSince = 8
 
-// unprovenSince is the entry version from which a job's followers need their own proof, unless blocks have cleared the
-// job.
+// unprovenSince is the entry version starting with which a job's followers need their own proof, unless blocks have
+// cleared the job.
 const unprovenSince = 10
 
-// foundingSince is the entry version from which an earlier cluster is assumed to have run until this one's founding.
+// foundingSince is the entry version starting with which an earlier cluster is assumed to have run until this one was
+// founded.
 const foundingSince = 11
 
 // Unrecorded is a period that the log has no record of, in Unix ms. Since is 0 if its start is unknown.
@@ -37,7 +38,8 @@ func (u Unrecorded) joined(other Unrecorded) Unrecorded {
 	return Unrecorded{Since: min(u.Since, other.Since), Until: max(u.Until, other.Until)}
 }
 
-// NeedsProof reports whether the job's firing must not sign, because it may repeat an action that the log lacks [J6].
+// NeedsProof reports whether the job's firing must not sign, because it may repeat an action that is missing from the
+// log [J6].
 func (j Job) NeedsProof() bool {
 	return j.Spec.Kind == JobAction && j.Firing != nil && j.Firing.Trigger.MayRepeat
 }
@@ -96,8 +98,8 @@ func (s *State) lostSince(j Job) int64 {
 	return since
 }
 
-// markOldFile marks a new job whose file predates the log's record: an earlier cluster, or members lost in a recovery,
-// may have fired it [J6]. Only After and AtBlock schedules can be due immediately.
+// markOldFile marks a new job whose file predates the log's record, since an earlier cluster, or members lost in a
+// recovery, may have fired it [J6]. Only After and AtBlock schedules can be due immediately.
 func (s *State) markOldFile(j *Job, e Entry) {
 	when := j.Spec.When
 	if when.After == 0 && when.AtBlock == 0 {
@@ -122,7 +124,7 @@ func (s *State) markOldFile(j *Job, e Entry) {
 
 // SpanOfDoubt returns the period in which the job's current firing may have taken effect unrecorded.
 func (s *State) SpanOfDoubt(j Job) Unrecorded {
-	// clockMargin is how much earlier than its due time a firing's block may be stamped, in ms.
+	// clockMargin is how much earlier than its due time a firing's block may be timestamped, in ms.
 	const clockMargin = 2000
 	f, when := j.Firing, j.Spec.When
 	span := Unrecorded{Since: f.Started - clockMargin}
@@ -153,7 +155,7 @@ func (s *State) SpanOfDoubt(j Job) Unrecorded {
 func (s *State) afterLastTransaction(j Job) int64 {
 	for _, r := range slices.Backward(j.Results) {
 		if r.Outcome == JobDone || r.Outcome == JobUnneeded {
-			// A later one, or one that the operator has settled, says nothing about the lost part of the log.
+			// A later transaction, or one that the operator has resolved, says nothing about the lost part of the log.
 			betweenGaps := s.Continuity.At != 0 && r.Ended > j.LostSince
 			if r.Block != 0 && j.Succeeded <= j.Lost.Until && !betweenGaps {
 				return j.Succeeded + 1
@@ -191,7 +193,7 @@ func (c ClearFiring) apply(s *State, e Entry) error {
 	return nil
 }
 
-// clearMark lets the job's firing sign. unproven is set unless blocks have shown that it never ran.
+// clearMark lets the job's firing sign. unproven is true unless blocks have shown that it never ran.
 func (s *State) clearMark(j *Job, e Entry, unproven bool) {
 	if j.NeedsProof() {
 		j.Unproven = unproven && s.useVersion(unprovenSince)

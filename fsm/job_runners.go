@@ -8,11 +8,11 @@ import (
 
 // Worker is a remote worker that has asked for work.
 type Worker struct {
-	Can    []string `json:"can"`              // its abilities, matched against JobSpec.Needs
+	Can    []string `json:"can"`              // its capabilities, matched against JobSpec.Needs
 	Actor  string   `json:"actor,omitempty"`  // its token, from the entry
 	Via    string   `json:"via"`              // the member that it contacted
 	Seen   int64    `json:"seen"`             // Unix ms; renewed about once a minute
-	Served uint64   `json:"served,omitempty"` // index of its last attempt: the lowest is next in turn
+	Served uint64   `json:"served,omitempty"` // index of its last attempt; the lowest goes next
 	// Ended is the report that ended its last attempt. It lets the worker resend a report whose response was lost.
 	Ended LastReport `json:"ended,omitzero"`
 }
@@ -44,7 +44,7 @@ func (s *State) workerBusy(name string) bool {
 	return busy
 }
 
-// PutWorker registers or renews a worker. At the limit, it replaces one that has been silent for ten minutes.
+// PutWorker registers or renews a worker. At the limit, it replaces a worker that has been silent for ten minutes.
 // While a worker has an attempt, its name belongs to its token.
 type PutWorker struct {
 	Name string   `json:"name"`

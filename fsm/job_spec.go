@@ -26,21 +26,21 @@ type JobSpec struct {
 	When JobSchedule `json:"when,omitzero"`
 
 	Jitter  int64 `json:"jitter,omitempty"`   // largest random delay of a scheduled firing
-	Late    int64 `json:"late,omitempty"`     // delay at which a firing is missed; 0: the next due time
+	Late    int64 `json:"late,omitempty"`     // delay after which a firing is missed; 0 means at the next due time
 	CatchUp bool  `json:"catch_up,omitempty"` // run a missed firing once, later; otherwise skip it
 
-	Member string `json:"member,omitempty"` // the only member that may run it; "": fit standbys in turn
+	Member string `json:"member,omitempty"` // the only member that may run it; "" rotates among fit standbys
 	Holder bool   `json:"holder,omitempty"` // the holder may run it if no standby can
 
 	Timeout int64  `json:"timeout"`           // per attempt
-	Stall   int64  `json:"stall,omitempty"`   // an attempt without progress is ended after this time; 0: never
+	Stall   int64  `json:"stall,omitempty"`   // an attempt without progress is aborted after this time; 0 means never
 	Retries int    `json:"retries,omitempty"` // further attempts after a failed one
 	Backoff int64  `json:"backoff"`           // base delay between attempts
 	Space   uint64 `json:"space,omitempty"`   // free bytes that an attempt needs
 
 	HasProgram bool       `json:"program,omitempty"` // its file names a program, so only members with that file run it
 	Action     ActionSpec `json:"action,omitzero"`
-	Needs      string     `json:"needs,omitempty"`  // the ability that a worker must have
+	Needs      string     `json:"needs,omitempty"`  // the capability that a worker must have
 	Params     string     `json:"params,omitempty"` // JSON, passed to each attempt
 	Range      RangeSpec  `json:"range,omitzero"`
 
@@ -50,8 +50,8 @@ type JobSpec struct {
 	Removes bool  `json:"removes,omitempty"` // the job itself removes expired items that are not files on a member
 }
 
-// JobSchedule says when a job fires. At most one kind of schedule is set. With none, a range job fires whenever it has
-// blocks left, and any other job only on request.
+// JobSchedule says when a job fires. At most one kind of schedule is set. If none is set, a range job fires whenever it
+// has blocks left, and any other job only on request.
 type JobSchedule struct {
 	Every   int64  `json:"every,omitempty"`
 	Cron    string `json:"cron,omitempty"`
@@ -79,7 +79,7 @@ type ActionSpec struct {
 	Data       string   `json:"data,omitempty"`    // JSON; "" if a program supplies it
 	NotYet     []string `json:"not_yet,omitempty"` // error substrings that mean "retry later"
 
-	Cosigners []Signer `json:"cosigners,omitempty"` // further permissions that authorize it. Version 7
+	Cosigners []Signer `json:"cosigners,omitempty"` // additional permissions that authorize it. Version 7
 }
 
 // Signer is a permission that authorizes an action, and the file with its key.
@@ -104,10 +104,10 @@ func (j JobSpec) Actions() []ActionSpec {
 
 // RangeSpec makes a job work through irreversible blocks. The zero value is no range.
 type RangeSpec struct {
-	From     uint32 `json:"from,omitempty"` // 0: the last irreversible block at the first firing
-	To       uint32 `json:"to,omitempty"`   // 0: it follows the chain
-	Piece    uint32 `json:"piece"`          // blocks per attempt, at most
-	Parallel int    `json:"parallel"`       // pieces at a time; with 1, blocks are handed over in order
+	From     uint32 `json:"from,omitempty"` // 0 means the last irreversible block at the first firing
+	To       uint32 `json:"to,omitempty"`   // 0 means follow the chain
+	Piece    uint32 `json:"piece"`          // maximum blocks per attempt
+	Parallel int    `json:"parallel"`       // concurrent pieces; 1 processes blocks in order
 }
 
 // HasRange reports whether the job works through blocks.
@@ -115,7 +115,7 @@ func (j JobSpec) HasRange() bool { return j.Range != RangeSpec{} }
 
 func (j JobSpec) sameWork(other JobSpec) bool { return j.Kind == other.Kind && j.Range == other.Range }
 
-// hourlyFirings returns how often the schedule can fire in an hour, at most.
+// hourlyFirings returns the maximum number of times that the schedule can fire in an hour.
 func (j JobSpec) hourlyFirings() int64 {
 	const second, minute, hour = 1000, 60_000, 3_600_000
 	period := max(j.When.Every, j.When.After, int64(j.When.Blocks)*chain.SlotMillis)
@@ -130,7 +130,7 @@ func (j JobSpec) hourlyFirings() int64 {
 	return (hour + period - 1) / period
 }
 
-// JobName reports whether text can name a job, a worker or an ability: lowercase letters, digits, '-' and '_'.
+// JobName reports whether text can name a job, a worker or a capability: lowercase letters, digits, '-' and '_'.
 func JobName(text string) bool {
 	const alphabet = "abcdefghijklmnopqrstuvwxyz0123456789-_"
 	return text != "" && len(text) <= MaxJobID && text[0] != '-' && strings.Trim(text, alphabet) == ""

@@ -8,10 +8,10 @@ type Transaction struct {
 	ID        string `json:"id"`
 	Packed    []byte `json:"packed"`
 	Signature string `json:"signature"`
-	Expires   int64  `json:"expires"` // Unix ms: no later block can include it
-	LIB       uint32 `json:"lib"`     // its reference block: only later blocks can include it
+	Expires   int64  `json:"expires"` // Unix ms; no later block can include it
+	LIB       uint32 `json:"lib"`     // its reference block; only later blocks can include it
 
-	Cosignatures []string `json:"cosignatures,omitempty"` // signatures of further keys. Version 7
+	Cosignatures []string `json:"cosignatures,omitempty"` // signatures of additional keys. Version 7
 }
 
 // CommitTransaction stores an attempt's transaction. It is refused while the firing has one.
@@ -22,7 +22,8 @@ type CommitTransaction struct {
 }
 
 // ExpireTransaction drops a transaction that can never take effect, so that the action may be signed again. If the job
-// is disabled or has no retry left, it ends the attempt and the firing instead: only the transaction kept them going.
+// is disabled or has no retry left, it ends the attempt and the firing instead, since only the transaction kept them
+// alive.
 type ExpireTransaction struct {
 	ID      string `json:"id"`
 	Attempt uint64 `json:"attempt"`
@@ -72,8 +73,8 @@ func (c CommitTransaction) apply(s *State, _ Entry) error {
 	return nil
 }
 
-// HasTransaction reports whether a firing has or had this transaction. Two equal actions that are signed at the same
-// head block give the same bytes, which would take effect once and be counted twice.
+// HasTransaction reports whether a firing has or had this transaction. Two identical actions that are signed at the
+// same head block produce the same bytes, which would take effect once and be counted twice.
 func (s *State) HasTransaction(id string) bool {
 	for _, j := range s.Jobs {
 		if j.Firing != nil && j.Firing.Tx != nil && j.Firing.Tx.ID == id ||

@@ -10,7 +10,7 @@ import (
 // distance of the last slot from slot(now) [L6].
 const MaxLease = 16
 
-// maxSlot (17,000 years of chain time) keeps every sum of slots far from wrapping around: a transfer at the last uint64
+// maxSlot (17,000 years of chain time) keeps every sum of slots far from wrapping around. A transfer at the last uint64
 // would otherwise grant slots from 0 again, which an earlier epoch may have signed.
 const maxSlot = chain.Slot(1) << 40
 
@@ -32,8 +32,9 @@ type Lease struct {
 // Open reports whether the state allows the holder to sign.
 func (l Lease) Open() bool { return l.Epoch > 0 && !l.Released }
 
-// Grant makes a new lease. Accepted iff the epoch is the current one plus 1, the holder may produce and the incarnation
-// is the one in its record, First > current Last, First <= Last and Last-First < MaxLease. Only the leader proposes it.
+// Grant creates a new lease. Accepted iff the epoch is the current one plus 1, the holder is allowed to produce, and
+// the incarnation is the one in its record, First > current Last, First <= Last and Last-First < MaxLease. Only the
+// leader proposes it.
 type Grant struct {
 	Epoch       uint64     `json:"epoch"`
 	Holder      string     `json:"holder"`
@@ -42,7 +43,7 @@ type Grant struct {
 	Last        chain.Slot `json:"last"`
 	Reason      string     `json:"reason,omitempty"` // why this member was chosen, for the history
 	Details     Details    `json:"details,omitzero"` // for a failover or takeover: Cause, Lost, Reason. Version 6
-	// Rollback gives up State.Final, because an operator chose a node that lacks that block. Version 7.
+	// Rollback discards State.Final, because an operator chose a node that is missing that block. Version 7.
 	Rollback bool `json:"rollback,omitempty"`
 }
 
@@ -55,9 +56,9 @@ type Extend struct {
 	Final       chain.Block `json:"final,omitzero"` // advances State.Final. Version 7
 }
 
-// Release shrinks the lease to what was signed and ends it. Accepted under the conditions of an extension, with First-1 <=
-// Signed <= Last. The proposer closes its gate for this epoch first and never reopens it, whatever the answer [S1]. No
-// other member may shrink the range [S3].
+// Release shrinks the lease to what was signed and ends it. Accepted under the conditions of an extension, with First-1
+// <= Signed <= Last. The proposer closes its gate for this epoch first and never reopens it, whatever the outcome [S1].
+// No other member may shrink the range [S3].
 type Release struct {
 	Epoch       uint64      `json:"epoch"`
 	Incarnation string      `json:"incarnation"`
@@ -68,7 +69,8 @@ type Release struct {
 }
 
 // Transfer is a release and the next grant in one entry: the single commit of a handoff. Accepted as Release, then as
-// Grant with First = Signed+1. An operation that it names must be at its stop step, for this epoch and target.
+// Grant with First = Signed+1. If it names an operation, that operation must be at its stop step, for this epoch and
+// target.
 type Transfer struct {
 	Epoch         uint64      `json:"epoch"`
 	Incarnation   string      `json:"incarnation"`
@@ -119,7 +121,7 @@ func (c Grant) apply(s *State, e Entry) error {
 	}
 	s.grant(Lease{Epoch: c.Epoch, Holder: c.Holder, Incarnation: c.Incarnation, First: c.First, Last: c.Last}, after)
 	d := c.Details
-	if d.Cause == "" { // it may have been proposed while an older program was a member
+	if d.Cause == "" { // it may have been proposed while a member ran an older version
 		d = parseLegacyGrant(c.Reason)
 	}
 	d.Epoch = c.Epoch
@@ -180,7 +182,7 @@ func (c Transfer) apply(s *State, e Entry) error {
 	return nil
 }
 
-// mayGrant refuses a range that is empty or too long, or that a node outside of the cluster may sign.
+// mayGrant refuses a range that is empty or too long, or that a node outside the cluster may sign.
 func (s *State) mayGrant(first, last chain.Slot) error {
 	if last < first || last-first >= MaxLease || last > maxSlot {
 		return ErrRange.with("%d..%d is not a range of 1 to %d slots", first, last, MaxLease)
@@ -247,7 +249,7 @@ func reasonSuffix(reason string) string {
 	return ": " + reason
 }
 
-// Signable reports whether any epoch could sign slot s. known is false for slots before the oldest lease that the state
+// Signable reports whether any epoch could sign a slot. known is false for slots before the oldest lease that the state
 // remembers. A block of ours in a known slot that no epoch could sign was signed outside this cluster [S10]; a lagging
 // member must check again after it has applied more of the log.
 func (s *State) Signable(slot chain.Slot) (ok, known bool) {

@@ -7,8 +7,8 @@ import (
 	"roundtable/chain"
 )
 
-// This file parses the texts that programs before entry version 6 stored in place of typed fields. No other code parses
-// them. The patterns match those programs' wording, and must not be updated when current messages change.
+// This file parses the strings that releases before entry version 6 stored in place of typed fields. No other code
+// parses them. The patterns match those releases' wording, and must not be updated when current messages change.
 
 // parseLegacyEvent returns the details of a line that has none stored.
 func parseLegacyEvent(e Event) (d Details) {
@@ -44,7 +44,7 @@ func parseLegacyEvent(e Event) (d Details) {
 	return d
 }
 
-// parseLegacyGrant reads the reason of a grant.
+// parseLegacyGrant parses a grant's reason.
 func parseLegacyGrant(reason string) Details {
 	if rest, ok := strings.CutPrefix(reason, "failover from "); ok {
 		lost, why, _ := strings.Cut(rest, ": ")
@@ -82,7 +82,7 @@ func parseLegacyPart(text string) Cause {
 	return ""
 }
 
-// parseLegacyReason removes the hint and the node's output from the reason of an operation.
+// parseLegacyReason removes the hint and the node's output from an operation's reason.
 func parseLegacyReason(reason string) string {
 	reason, _, _ = strings.Cut(reason, " (hint: ")
 	reason, _, _ = strings.Cut(reason, "; its last lines: ")

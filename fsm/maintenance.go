@@ -2,8 +2,8 @@ package fsm
 
 import "roundtable/chain"
 
-// EndMaintenance ends a member's or the cluster's maintenance when it expires. Until must match the state: an operator
-// may have prolonged it meanwhile, and several members may believe that they lead. Version 5.
+// EndMaintenance ends a member's or the cluster's maintenance when it expires. Until must match the state, because an
+// operator may have extended the maintenance, and several members may believe that they lead. Version 5.
 type EndMaintenance struct {
 	Member string `json:"member,omitempty"`
 	Until  int64  `json:"until"`

@@ -2,14 +2,14 @@ package fsm
 
 import "fmt"
 
-// Member is the record of a manager in the cluster's state. It is independent of raft's configuration: the clean-up of
-// dead servers may remove a member from raft, and its record stays.
+// Member is a manager's record in the cluster's state. It is independent of raft's configuration, so the record remains
+// when dead-server cleanup removes a member from raft.
 type Member struct {
 	ID          string `json:"id"`
-	Incarnation string `json:"incarnation"`                 // 32 random hex digits per process, never saved by it [S2]
+	Incarnation string `json:"incarnation"`                 // 32 random hex digits per process, which never saves them [S2]
 	Raft        string `json:"raft"`                        // host:port of its raft transport
 	API         string `json:"api"`                         // URL of its API
-	P2P         string `json:"p2p,omitempty"`               // node's host:port; tells members from outside peers [L7]
+	P2P         string `json:"p2p,omitempty"`               // node's host:port, to recognize members' peers [L7]
 	Priority    int    `json:"priority,omitempty"`          // higher is preferred as holder
 	NoFailover  bool   `json:"nofailover,omitempty"`        // never chosen automatically; a planned handoff may name it
 	Witness     bool   `json:"witness,omitempty"`           // only votes; prefer HasNode and MaySign
@@ -31,7 +31,7 @@ type Member struct {
 
 	Producers []string `json:"producers,omitempty"` // the accounts that its node and gate sign for; version 7
 
-	Relay bool `json:"relay,omitempty"` // its node serves, in a cluster without a producer; version 8
+	Relay bool `json:"relay,omitempty"` // its node serves clients in a cluster without a producer; version 8
 }
 
 // HasNode reports whether the member runs a node, which can be restarted, upgraded and backed up.
@@ -58,15 +58,15 @@ func errNoProducer() error {
 // TakesTransactions reports whether the member has a node that accepts transactions. With deep mind, nodeos does not.
 func (m Member) TakesTransactions() bool { return m.HasNode() && !m.Reader }
 
-// PutMember adds a member or renews its record at each process start: addresses, versions and the new incarnation. The
-// operator's settings (maintenance, paused, nonvoter) are kept. It refuses another member's finalizer key, a removed
-// member that has not been invited again, and a program older than the log's entries. (Version 1 programs never apply
-// that last rule, since they cannot read such a log.)
+// PutMember adds a member or renews its record whenever its process starts: addresses, versions and the new
+// incarnation. The operator's settings (maintenance, paused, nonvoter) are kept. It refuses another member's finalizer
+// key, a removed member that has not been invited again, and a binary older than the log's entries. (Version 1 binaries
+// never apply that last rule, since they cannot read such a log.)
 type PutMember struct {
 	Member Member `json:"member"`
 }
 
-// SetMember changes an operator's settings of a member; nil leaves one unchanged.
+// SetMember changes a member's operator-controlled settings. Nil fields are left unchanged.
 type SetMember struct {
 	ID          string `json:"id"`
 	Priority    *int   `json:"priority,omitempty"`
@@ -129,7 +129,7 @@ func (c PutMember) apply(s *State, e Entry) error {
 	if version := max(m.EntryVersion, 1); version < s.Level { // it could not read the log, and its record would keep the others from using that version
 		return ErrTooOld.with("%q supports entry version %d, but the log has version %d", m.ID, version, s.Level)
 	}
-	for _, id := range s.MemberIDs() { // sorted: the refusal, which may be stored in the state, names the first conflict
+	for _, id := range s.MemberIDs() { // sorted, because the refusal names the first conflict and may be stored
 		other := s.Members[id]
 		if id == m.ID {
 			continue
@@ -247,7 +247,7 @@ func (c RemoveMember) apply(s *State, e Entry) error {
 	return nil
 }
 
-// withMember returns a copy of the map with one record replaced: published states share the old map.
+// withMember returns a copy of the map with one record replaced, because published states share the old map.
 func withMember(members map[string]Member, m Member) map[string]Member {
 	next := make(map[string]Member, len(members)+1)
 	for id, o := range members {

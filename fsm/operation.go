@@ -20,7 +20,7 @@ type Operation struct {
 	By       string   `json:"by"`               // member that received the request
 	Actor    string   `json:"actor,omitempty"`  // who requested it
 	Started  int64    `json:"started"`          // Unix ms
-	Steps    []Step   `json:"steps"`            // in order; while it runs, the last is the current one
+	Steps    []Step   `json:"steps"`            // in order; while it is running, the last is the current step
 	Outcome  Outcome  `json:"outcome"`
 	Reason   string   `json:"reason,omitempty"` // why it failed, was canceled or expired
 	Ended    int64    `json:"ended,omitempty"`
@@ -45,9 +45,9 @@ const (
 // Step is one step of an operation.
 type Step struct {
 	Name     string `json:"name"`
-	Assignee string `json:"assignee"`        // member id; "" is the leader
+	Assignee string `json:"assignee"`        // member id; "" means the leader
 	Since    int64  `json:"since"`           // Unix ms
-	Parts    []Part `json:"parts,omitempty"` // one per member, in a rolling operation; none: the leader does it
+	Parts    []Part `json:"parts,omitempty"` // one per member in a rolling operation; empty if the leader performs it
 }
 
 // The kinds of operations, and the steps of a handoff in their order (docs/design/lease.md, "Handoff").
@@ -58,17 +58,17 @@ const (
 	StepAwait    = "await window" // holder: waits for the gap after our window, or for a block
 	StepStop     = "stop"         // holder: gate closed, nodeos paused; ends with the transfer entry
 	StepStart    = "start"        // target: resumes once its head has the last block
-	StepVerify   = "verify"       // leader: a block of the target is on the chain
+	StepVerify   = "verify"       // leader: a block from the target is on the chain
 )
 
-// MaxStep bounds a step's deadline, in ms after the entry that starts the step: a deadline from a wrong clock or in a
-// wrong unit must not block the next operation forever.
+// MaxStep bounds a step's deadline, in ms after the entry that starts the step, so that a deadline from a wrong clock
+// or in the wrong unit cannot block the next operation forever.
 const MaxStep = 3_600_000
 
 // handoffSteps maps each step to the next. Only an entry that moves the lease leads to start; verify is the last step.
 var handoffSteps = map[string]string{StepValidate: StepAwait, StepAwait: StepStop, StepStart: StepVerify}
 
-// Handoff is the request of a handoff and the lease that it started from.
+// Handoff is a handoff request and the lease that it started from.
 type Handoff struct {
 	To    string `json:"to"`
 	When  string `json:"when"`  // "safe" or "now"
@@ -399,7 +399,7 @@ func (s *State) changeOperation(id uint64, step string, change func(*Operation))
 	return ErrOperation.with("%d", id)
 }
 
-// appendOperation keeps all running operations and the newest ended ones.
+// appendOperation keeps all running operations and the newest finished ones.
 func appendOperation(list []Operation, o Operation) []Operation {
 	next := slices.Clone(list)
 	ended := 0

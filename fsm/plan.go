@@ -11,7 +11,7 @@ const (
 type Plan struct {
 	ID     string `json:"id"`
 	Name   string `json:"kind"`             // kind of operation: backup, verify or sweep
-	Task   Task   `json:"task"`             // without a backup id, which each firing sets
+	Task   Task   `json:"task"`             // without a backup id, which is set at each firing
 	Every  int64  `json:"every,omitempty"`  // interval in ms
 	Cron   string `json:"cron,omitempty"`   // five fields, UTC
 	Blocks uint32 `json:"blocks,omitempty"` // interval in blocks; exactly one of the three is set
@@ -32,16 +32,16 @@ type Plan struct {
 	Try       int    `json:"try,omitempty"`       // retries of the last firing
 	Fired     int64  `json:"fired,omitempty"`     // Unix ms of the last firing
 	FiredAt   int64  `json:"fired_for,omitempty"` // the due time or block of the last firing
-	Operation uint64 `json:"operation,omitempty"` // the last one it started
+	Operation uint64 `json:"operation,omitempty"` // the last operation that it started
 	Count     uint64 `json:"count,omitempty"`     // number of firings
 	Skipped   uint64 `json:"skipped,omitempty"`
-	Why       string `json:"why,omitempty"` // why the last one was skipped
+	Why       string `json:"why,omitempty"` // why the last firing was skipped
 	Actor     string `json:"actor,omitempty"`
 }
 
 const defaultRetrySince = 10
 
-// PlanRetries returns how often a failed run of a plan may be retried. A plan that specifies neither retries nor a
+// PlanRetries returns how many times a failed run of a plan may be retried. A plan that specifies neither retries nor a
 // member gets one retry, intended for another member.
 func (s *State) PlanRetries(p Plan) int {
 	if p.Tries == 0 && !p.NoRetry && p.Task.Member == "" && s.VersionInUse() >= defaultRetrySince {
@@ -50,12 +50,13 @@ func (s *State) PlanRetries(p Plan) int {
 	return p.Tries
 }
 
-// PutPlan adds or changes a plan; a changed plan keeps its record. Due and DueBlock are the first due time. Version 4.
+// PutPlan adds or changes a plan; a changed plan keeps its run history. Due and DueBlock are the first due time.
+// Version 4.
 type PutPlan struct {
 	Plan Plan `json:"plan"`
 }
 
-// SetPlan switches a plan on or off; the entry sets the next due time. Version 4.
+// SetPlan enables or disables a plan; the entry sets the next due time. Version 4.
 type SetPlan struct {
 	ID       string `json:"id"`
 	Disabled bool   `json:"disabled"`
@@ -68,8 +69,9 @@ type RemovePlan struct {
 	ID string `json:"id"`
 }
 
-// FirePlan starts or skips a due operation. Due, DueBlock and Try must match the plan's, so that only the first of several
-// proposals takes effect. A retry, or a run that an operator requests (Now), keeps the next due time. Version 4.
+// FirePlan starts or skips a due operation. Due, DueBlock and Try must match the plan's current values, so that only
+// the first of several proposals takes effect. A retry, or a run that an operator requests (Now), keeps the next due
+// time. Version 4.
 type FirePlan struct {
 	ID        string          `json:"id"`
 	Due       int64           `json:"due,omitempty"`
@@ -182,7 +184,8 @@ func (c SetPlan) apply(s *State, e Entry) error {
 	return nil
 }
 
-// checkNotFired refuses a due time that is not after the last firing's: a plan must not fire twice for one due time.
+// checkNotFired refuses a due time that is not after the last firing's, so that a plan never fires twice for one due
+// time.
 func (p Plan) checkNotFired(id string, due int64, block uint32) error {
 	if max(due, int64(block)) <= p.FiredAt {
 		return ErrPlan.with("%q has already fired at %d, so it cannot be due at %d", id, p.FiredAt, max(due, int64(block)))
@@ -236,7 +239,7 @@ func (c FirePlan) apply(s *State, e Entry) error {
 	switch {
 	case c.Again:
 		if p.Try++; p.Try > p.Tries {
-			s.useVersion(defaultRetrySince) // an older program would have refused this entry
+			s.useVersion(defaultRetrySince) // an older version would have refused this entry
 		}
 	case c.Now:
 		p.Try = 0

@@ -12,7 +12,7 @@ const maxHandoffs = 16
 
 // PlannedHandoff is a handoff scheduled for a given time. It blocks nothing before that, and fires once. Version 5.
 type PlannedHandoff struct {
-	To    string `json:"to,omitempty"` // "": the best standby at that time
+	To    string `json:"to,omitempty"` // "" means the best standby at that time
 	When  string `json:"when"`         // as in Handoff
 	At    int64  `json:"at"`           // Unix ms
 	By    string `json:"by,omitempty"` // from the entry
@@ -25,7 +25,7 @@ type PlanHandoff struct {
 	Handoff PlannedHandoff `json:"handoff"`
 }
 
-// FireHandoff starts a planned handoff or skips it, and removes the plan: so only the first of several proposals takes
+// FireHandoff starts a planned handoff or skips it, and removes the plan, so only the first of several proposals takes
 // effect. If the state refuses to start the operation, the plan stays. Version 5.
 type FireHandoff struct {
 	ID    string          `json:"id"`

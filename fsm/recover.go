@@ -23,8 +23,8 @@ type Recovery struct {
 // but not banned, so that they can rejoin with an empty log; only unconfirmed members are banned. The lease is fenced
 // by a new released epoch without a holder, whose range covers every slot that the lost members may have signed. So no
 // older lease can be extended or transferred, and the next grant starts beyond it. Actions that they may have sent are
-// marked [J6]. A log entry cannot do this, since it would need a quorum. Repeating it only extends the ranges, if
-// Beyond is later.
+// marked [J6]. A log entry cannot do this, since it would need a quorum. Repeating a recovery only extends the ranges,
+// if Beyond is later.
 func (s *State) Recovered(r Recovery) *State {
 	next := *s
 	members, lost := map[string]Member{}, maps.Clone(s.Lost)

@@ -11,7 +11,7 @@ import (
 // The history keeps all of its newest maxHistory lines. Of the older ones, it retains those that an operator needs
 // after an incident. Each class has its own limit, so a flood in one class cannot evict another.
 //
-// These rules are part of entry version 6: replicas would differ if they changed without a new version.
+// These rules are part of entry version 6, since replicas would diverge if they changed without a new version.
 const (
 	maxCritical  = 32 // critical alarms
 	maxWarnings  = 32 // other alarms

@@ -15,8 +15,8 @@ const (
 	KindRollout = "rollout" // with another config.ini
 )
 
-// The steps of rolling operations; the first one is StepValidate. A step is done by the leader, or by the members named in
-// its parts, all at once.
+// The steps of rolling operations; the first one is StepValidate. A step is performed by the leader, or by the members
+// named in its parts, all at once.
 const (
 	StepQueued   = "queued"         // leader: waits for another operation
 	StepStage    = "stage"          // members: version is installed and verified
@@ -39,7 +39,7 @@ const (
 	PlanTime = 60_000 // for the leader to start the next step
 )
 
-// Bounds of what an operation stores.
+// Limits on what an operation stores.
 const (
 	maxQueued = 4   // waiting operations of one kind
 	maxSaid   = 200 // bytes of a part's text
@@ -47,14 +47,14 @@ const (
 
 // Roll is the request and progress of a rolling operation. Version 3.
 type Roll struct {
-	Members  []string          `json:"members,omitempty"` // members to handle; none in a request: all that have a node
-	Limit    int64             `json:"limit"`             // ms per member, from the stop to the health check
+	Members  []string          `json:"members,omitempty"` // members to handle; a request defaults to all with a node
+	Limit    int64             `json:"limit"`             // ms per member, from stopping to the health check
 	Upgrade  *Upgrade          `json:"upgrade,omitempty"`
 	Configs  map[string]string `json:"configs,omitempty"`   // of a rollout: configuration hash for each member
 	TakeOver bool              `json:"take_over,omitempty"` // the member restarted last becomes the producer
 	// OnEvidence makes a rollout refuse a configuration only on evidence against it, not after any failure. Version 8.
 	OnEvidence bool `json:"on_evidence,omitempty"`
-	// Downtime lets it stop the only node of its cluster, even if that holds the lease. Version 8.
+	// Downtime lets the operation stop the cluster's only node, even if it holds the lease. Version 8.
 	Downtime bool `json:"downtime,omitempty"`
 
 	// The state sets the following fields.
@@ -73,7 +73,7 @@ type Roll struct {
 	Verdict   *Verdict          `json:"verdict,omitempty"`   // why its change failed the trial. Version 10
 }
 
-// Upgrade selects the version, the time and the handling of failures.
+// Upgrade selects the version, the time and how failures are handled.
 type Upgrade struct {
 	Tag      string    `json:"tag"`
 	SHA256   string    `json:"sha256,omitempty"`    // checksum of the asset to download
@@ -107,14 +107,14 @@ type Part struct {
 	Cause       Cause  `json:"cause,omitempty"`   // typed form of Text; read it through Has. Version 6
 }
 
-// Rolling reports whether it is a rolling operation.
+// Rolling reports whether o is a rolling operation.
 func (o Operation) Rolling() bool { return o.Roll != nil }
 
-// Number is the number of the current step, from 1.
+// Number returns the current step's number, starting at 1.
 func (o Operation) Number() int { return len(o.Steps) }
 
 // Over reports whether the step is finished: all parts have ended, one has failed, or one has succeeded where that is
-// enough. Only the leader can tell for its own steps.
+// enough. Only the leader knows when its own steps are finished.
 func (s Step) Over() bool {
 	left := 0
 	for _, p := range s.Parts {
@@ -177,7 +177,8 @@ func (s *State) Working(member string) (Operation, bool) {
 	return Operation{}, false
 }
 
-// Halted returns the operation for which a member's nodeos writes a chain snapshot. nodeos does nothing else meanwhile.
+// Halted returns the operation for which a member's nodeos is writing a chain snapshot. nodeos does nothing else
+// meanwhile.
 func (s *State) Halted(member string) (Operation, bool) {
 	for _, o := range s.RunningOperations() {
 		if p, ok := o.Current().Part(member); ok && o.Current().Name == StepSnapshot && p.Ended == 0 {

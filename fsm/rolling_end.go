@@ -6,24 +6,24 @@ import (
 	"roundtable/internal/feature/opstep"
 )
 
-// ReportOperation reports a member's progress in the current step, or its end. Version 3.
+// ReportOperation reports a member's progress in the current step, or its result. Version 3.
 type ReportOperation struct {
 	ID          uint64 `json:"id"`
 	Number      int    `json:"number"`
 	Member      string `json:"member"`
-	Incarnation string `json:"incarnation"` // the member's current one: reports of an earlier process are refused
+	Incarnation string `json:"incarnation"` // must be the member's current one; older processes are refused
 	Percent     int    `json:"percent,omitempty"`
 	Text        string `json:"text,omitempty"`
 	Ended       bool   `json:"ended,omitempty"`
-	Fault       string `json:"fault,omitempty"` // only with the end of a failed part
+	Fault       string `json:"fault,omitempty"` // only in the final report of a failed part
 
-	Stored  *Stored `json:"stored,omitempty"`  // with the end of StepStore: content of the backup; version 4
+	Stored  *Stored `json:"stored,omitempty"`  // in StepStore's final report: what the backup contains; version 4
 	Damaged bool    `json:"damaged,omitempty"` // the fault is that the backup is damaged; version 4
 	Summary string  `json:"summary,omitempty"` // as in Part; version 6
 	Cause   Cause   `json:"cause,omitempty"`   // as in Part; version 6
 
 	Deadline  int64 `json:"deadline,omitempty"`  // extends the step's deadline, as work progresses; version 7
-	Remaining int64 `json:"remaining,omitempty"` // with the end of StepSweep: bytes in the repository; version 11
+	Remaining int64 `json:"remaining,omitempty"` // repository size in bytes when StepSweep ends; version 11
 }
 
 // CancelOperation ends a rolling operation at once if no node is stopped, otherwise after the current member. Without EndBy
@@ -31,8 +31,8 @@ type ReportOperation struct {
 type CancelOperation struct {
 	ID     uint64 `json:"id"`
 	Reason string `json:"reason,omitempty"`
-	// EndBy is when the leader ends the operation even if a member has not finished, in Unix ms. With it, the cancellation
-	// is accepted at any step. Version 8.
+	// EndBy is when the leader ends the operation even if a member has not finished, in Unix ms. If it is set, the
+	// cancellation is accepted at any step. Version 8.
 	EndBy int64 `json:"end_by,omitempty"`
 }
 
@@ -137,7 +137,7 @@ func (r *Roll) markDone(step, member string) {
 	}
 }
 
-// Needless reports whether all members of an upgrade already report that version.
+// Needless reports whether an upgrade is a no-op, because all its members already report that version.
 func (s *State) Needless(o Operation) bool {
 	if o.Kind != KindUpgrade {
 		return false
@@ -149,8 +149,8 @@ func (s *State) Needless(o Operation) bool {
 }
 
 // mayFinish returns the reason why a rolling operation cannot end with this outcome, or nil. Done requires that all
-// members are finished, and for a hard fork the resume step; an upgrade with nothing to do is done, too. Canceled requires
-// that an operator canceled it and, without EndBy, that no node is stopped.
+// members are finished, and for a hard fork the resume step; an upgrade with nothing to do also counts as done.
+// Canceled requires that an operator canceled it and, without EndBy, that no node is stopped.
 func (s *State) mayFinish(o Operation, c FinishOperation) error {
 	step := o.Current()
 	switch {

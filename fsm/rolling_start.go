@@ -67,7 +67,7 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 		if err := s.checkStepDeadline(e, StepQueued, o.Deadline); err != nil {
 			return err
 		}
-		o.Deadline = e.At + PlanTime // the requested deadline was for the wait
+		o.Deadline = e.At + PlanTime // the requested deadline applied to the queue
 	}
 	o.Steps = []Step{{Name: first, Since: e.At}}
 	return nil
@@ -137,7 +137,7 @@ func (s *State) WaitsFor(o Operation) (Operation, bool) {
 }
 
 // blocker returns the operation that a new or queued rolling operation has to wait for. An upgrade waits for another
-// upgrade; a restart or rollout waits for any operation that may stop nodes or moves production; both wait for earlier
+// upgrade; a restart or rollout waits for any operation that may stop nodes or move production; both wait for earlier
 // queued ones of their kind. A backup operation blocks them only while it has a node stopped.
 func (s *State) blocker(o Operation) (Operation, bool) {
 	for _, other := range s.RunningOperations() {

@@ -38,8 +38,8 @@ var turns = func() map[string]map[string][]string {
 	return map[string]map[string][]string{KindRestart: restart, KindRollout: rollout, KindUpgrade: upgrade}
 }()
 
-// disruptive reports whether a rolling operation of this kind may stop a node at this step: only one such operation runs
-// at a time.
+// disruptive reports whether a rolling operation of this kind may stop a node at this step. Only one such operation
+// runs at a time.
 func disruptive(kind, step string) bool {
 	switch step {
 	case "", StepQueued: // ended or not started
@@ -50,15 +50,15 @@ func disruptive(kind, step string) bool {
 	return true
 }
 
-// TurnOperation ends a step of a rolling operation and starts the next one. Accepted iff Number is the current step's, the
-// next step may follow it, and the current one is over or past its deadline. A failed or late step can only be followed by
-// the rollback. A step that stops a node is refused for the holder of the open lease and during a handoff. The first
-// disruptive step is refused while another disruptive operation runs. Version 3.
+// TurnOperation ends a step of a rolling operation and starts the next one. Accepted iff Number is the current step's
+// number, the next step may follow it, and the current one is over or past its deadline. A failed or late step can only
+// be followed by the rollback. A step that stops a node is refused for the holder of the open lease and during a
+// handoff. The first disruptive step is refused while another disruptive operation runs. Version 3.
 type TurnOperation struct {
 	ID       uint64   `json:"id"`
 	Number   int      `json:"number"`
 	Step     string   `json:"step"`
-	Members  []string `json:"members,omitempty"` // members that do the step; none: the leader
+	Members  []string `json:"members,omitempty"` // members that perform the step; empty means the leader
 	Deadline int64    `json:"deadline"`          // Unix ms
 	Fault    string   `json:"fault,omitempty"`   // reason for the rollback; with StepUndo, and with StepHandOver before it
 	Why      string   `json:"why,omitempty"`     // for a backup operation: why this member was chosen. Version 4
@@ -206,7 +206,7 @@ func (s *State) checkStepDeadline(e Entry, step string, deadline int64) error {
 	return nil
 }
 
-// mayDo refuses a step that its members cannot do.
+// mayDo refuses a step that its members cannot perform.
 func (s *State) mayDo(o Operation, c TurnOperation) error {
 	r := o.Roll
 	traits := opstep.Of(c.Step)

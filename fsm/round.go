@@ -10,7 +10,7 @@ import (
 	"roundtable/chain"
 )
 
-// Producing is the position of one of our producers in the round.
+// Producing is the status of one of our producers in the round.
 type Producing string
 
 // The states of one of our producers. Unknown is explicit, never guessed.
@@ -38,13 +38,13 @@ type Round struct {
 	Skipped chain.Slot   `json:"skipped,omitempty"` // end of the newest gap, even if that has been filled
 }
 
-// ProducerRound is the position of one producer.
+// ProducerRound is one producer's status in the round.
 type ProducerRound struct {
 	State      Producing `json:"state"`
 	InSchedule bool      `json:"in_schedule"`
 }
 
-// Window is the result of one finished window of ours, counted on the chain: a slot without a block there is missed.
+// Window is the result of one of our finished windows, counted on the chain. A slot without a block there is missed.
 type Window struct {
 	Producer string     `json:"producer"`
 	First    chain.Slot `json:"first"`
@@ -70,8 +70,8 @@ type PutRound struct {
 	Window    uint64                   `json:"window"`
 }
 
-// PutWindow adds the result of a finished window. It replaces an existing one that is not final: a later count has seen
-// more forks.
+// PutWindow adds the result of a finished window. It replaces an existing one that is not final, since a later count
+// has seen more forks.
 type PutWindow struct {
 	Window Window `json:"window"`
 }
@@ -82,12 +82,12 @@ func (PutWindow) Kind() string { return "round.window" }
 
 func (c PutWindow) minVersion() uint32 { return sinceIf(5, c.Window.Slots != "") }
 
-// lateWindows is how far back (a minute) a round is refused as delayed. An even older one is accepted: it means that
-// the previous proposer's clock was ahead, and the round must not freeze until that time.
+// lateWindows is how far back (a minute) a round is refused as delayed. An even older one is accepted, because it means
+// that the previous proposer's clock was ahead, and the round must not freeze until that time.
 const lateWindows = 10
 
 func (c PutRound) apply(s *State, e Entry) error {
-	for _, p := range slices.Sorted(maps.Keys(c.Producers)) { // sorted: the refusal names the first one found
+	for _, p := range slices.Sorted(maps.Keys(c.Producers)) { // sorted, because the refusal names the first one found
 		switch state := c.Producers[p].State; state {
 		case Unknown, ProducingNow, ProducingNext, JustProduced, NotProducing:
 		default:
@@ -159,7 +159,7 @@ func (w Window) slotsMatchCounts() bool {
 const hour = 3_600_000
 
 // addWindowToHour adds a window to its hourly total, replacing any earlier count. Windows without Slots predate version
-// 5 and are left out. None is added twice, since the state refuses a window older than those it stores.
+// 5 and are omitted. None is added twice, since the state refuses a window older than those it stores.
 func (s *State) addWindowToHour(w, before Window) {
 	if w.Slots == "" {
 		return

@@ -23,8 +23,8 @@ func (g Gap) isValid() bool {
 	return g.First < g.Last && g.First == g.First.WindowFirst() && g.Last == g.Last.WindowLast()
 }
 
-// SettleWindow stores a window's result from the irreversible chain. It replaces the first count, which may have been
-// taken on a fork that lost. Version 6.
+// SettleWindow stores a window's final result from the irreversible chain. It replaces the first count, which may have
+// been taken on a fork that lost. Version 6.
 type SettleWindow struct {
 	Window Window `json:"window"`
 }
@@ -114,7 +114,7 @@ func (c FillGap) apply(s *State, e Entry) error {
 	return nil
 }
 
-// Counted returns the stored result of the window that begins with a slot.
+// Counted returns the stored result of the window that starts at a slot.
 func (r Round) Counted(first chain.Slot) (Window, bool) {
 	i := slices.IndexFunc(r.Windows, func(w Window) bool { return w.First == first })
 	if i < 0 {
@@ -123,10 +123,11 @@ func (r Round) Counted(first chain.Slot) (Window, bool) {
 	return r.Windows[i], true
 }
 
-// IsFinal reports whether the window that begins with a slot was counted on an irreversible chain.
+// IsFinal reports whether the window that starts at a slot was counted on an irreversible chain.
 func (r Round) IsFinal(first chain.Slot) bool { return slices.Contains(r.Final, first) }
 
-// Lacks reports whether the totals leave out the window that begins with a slot: it is in a gap, or still to be counted.
+// Lacks reports whether the totals omit the window that starts at a slot, because it is in a gap, or still to be
+// counted.
 func (r Round) Lacks(first chain.Slot) bool {
 	if _, ok := r.Counted(first); ok {
 		return false

@@ -1,6 +1,7 @@
 package fsm
 
-// standstillTime is how long a turn lasts unless it is renewed, in ms. So a member that dies blocks nothing for long.
+// standstillTime is how long a turn lasts unless it is renewed, in ms, so that a member that dies blocks nothing for
+// long.
 const standstillTime = 15_000
 
 // Standstill is a member's turn to write a local chain snapshot, during which its node processes no blocks. There is
@@ -8,12 +9,12 @@ const standstillTime = 15_000
 type Standstill struct {
 	Member string `json:"member"`
 	Since  int64  `json:"since"`            // Unix ms
-	Until  int64  `json:"until"`            // when it runs out, or when it ended
-	Halted bool   `json:"halted,omitempty"` // the node is halted too long to be given the lease
+	Until  int64  `json:"until"`            // when it expires, or when it ended
+	Halted bool   `json:"halted,omitempty"` // the node is halted for too long to be given the lease
 	Ended  bool   `json:"ended,omitempty"`
 }
 
-// Active reports whether the turn is in force at the given time. A turn stamped far in the future is not.
+// Active reports whether the turn is in effect at the given time. A turn timestamped far in the future is not.
 func (t Standstill) Active(at int64) bool {
 	return !t.Ended && at < t.Until && t.Until-at <= 2*standstillTime
 }

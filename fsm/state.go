@@ -9,11 +9,11 @@ import (
 	"roundtable/chain"
 )
 
-// Bounds of the state: every raft snapshot contains all of it.
+// Size limits for the state, since every raft snapshot contains all of it.
 const (
 	maxHistory    = 512 // recent lines; retention.go keeps some older ones
 	maxPast       = 128 // earlier leases
-	maxOperations = 64  // ended ones
+	maxOperations = 64  // finished operations
 	maxWindows    = 32  // finished windows
 	maxHours      = 720 // hours in which we had slots: 30 days
 	maxRequests   = 256 // idempotency keys
@@ -21,7 +21,7 @@ const (
 	maxTokens     = 64
 	maxInvites    = 64
 	maxBanned     = 256
-	maxText       = 400 // bytes of a text in the history, of an operation's reason and of a refusal's message
+	maxText       = 400 // bytes in a history string, an operation's reason or a refusal's message
 )
 
 // State is everything that the members agree on. It is immutable once published: Apply copies what it changes, so readers
@@ -35,13 +35,13 @@ type State struct {
 	After      chain.Block       `json:"after"`      // block that the new holder's chain must contain before it produces; zero: none [L2]
 	LastBlock  chain.Block       `json:"last_block"` // last block named by a release or transfer
 	Round      Round             `json:"round"`
-	Operations []Operation       `json:"operations"` // running and ended, oldest first, the ended ones bounded
+	Operations []Operation       `json:"operations"` // running and finished (bounded), oldest first
 	History    []Event           `json:"history"`    // oldest first, bounded; only the Recent lines are contiguous
 	Requests   []Request         `json:"requests"`   // idempotency keys, oldest first, bounded
 
-	// Entry version 2. Absent until used: a program of version 1 cannot read a state with these fields.
+	// Entry version 2. Omitted until used, because a version 1 binary cannot read a state with these fields.
 
-	Level   uint32            `json:"level,omitempty"`   // highest entry version in the log; absent: 1
+	Level   uint32            `json:"level,omitempty"`   // highest entry version in the log; 0 means 1
 	Tokens  map[string]Token  `json:"tokens,omitempty"`  // by id, bounded
 	Invites map[string]Invite `json:"invites,omitempty"` // by id, bounded
 	Banned  map[string]int64  `json:"banned,omitempty"`  // removed members and the time of removal (Unix ms), until an invite is used; bounded
@@ -49,7 +49,7 @@ type State struct {
 
 	// Entry version 3.
 
-	Homes map[string]Home `json:"homes,omitempty"` // by member: what its node should run and does run
+	Homes map[string]Home `json:"homes,omitempty"` // by member; its node's desired and actual version and configuration
 
 	// Entry version 4.
 
@@ -60,7 +60,7 @@ type State struct {
 	// Entry version 5, which also added fields to Cluster, Member, Round and Event.
 
 	Handoffs map[string]PlannedHandoff `json:"handoffs,omitempty"` // planned ones, by id, bounded
-	Yielded  *Yielded                  `json:"yielded,omitempty"`  // absent: production is ours
+	Yielded  *Yielded                  `json:"yielded,omitempty"`  // nil while production is ours
 
 	// Entry version 6.
 
@@ -95,7 +95,7 @@ type Request struct {
 // New returns the empty state that every log starts from.
 func New() *State { return &State{Members: map[string]Member{}} }
 
-// clip shortens text to maxText bytes. It cuts between runes: half a rune would not survive a raft snapshot.
+// clip truncates text to maxText bytes at a rune boundary, because half a rune would not survive a raft snapshot.
 func clip(text string) string { return cut(text, maxText) }
 
 func cut(text string, most int) string {
@@ -108,7 +108,7 @@ func cut(text string, most int) string {
 	return text[:most]
 }
 
-// appendBounded appends to a copy (published states share the old array) and drops the oldest beyond limit.
+// appendBounded appends to a copy (published states share the old array) and drops the oldest elements beyond limit.
 func appendBounded[T any](list []T, v T, limit int) []T {
 	if drop := len(list) + 1 - limit; drop > 0 {
 		list = list[drop:]
@@ -140,7 +140,8 @@ type snapshot struct {
 // Marshal encodes the state for a raft snapshot. Equal states give equal bytes.
 func (s *State) Marshal() ([]byte, error) { return json.Marshal(snapshot{snapshotVersion, s}) }
 
-// Unmarshal decodes a snapshot. A newer format or an unknown field is an error: guessing would make replicas diverge.
+// Unmarshal decodes a snapshot. A newer format or an unknown field is an error, because guessing would make replicas
+// diverge.
 func Unmarshal(b []byte) (*State, error) {
 	var snap snapshot
 	if err := decodeStrict(b, &snap); err != nil {

@@ -1,6 +1,6 @@
 package fsm
 
-// The kinds of backup operations. One member does each of them. Version 4.
+// The kinds of backup operations. Each is performed by one member. Version 4.
 const (
 	KindBackup  = "backup"
 	KindRestore = "restore" // of one member's node
@@ -10,7 +10,7 @@ const (
 )
 
 // The steps of backup operations. StepQueued and StepValidate come first; a chain snapshot has StepSnapshot. The leader
-// does StepValidate, the member all others.
+// performs StepValidate, and the member performs the rest.
 const (
 	StepPrepare = "prepare" // while the node runs: store append-only files to shorten its downtime
 	StepCopy    = "copy"    // node is stopped, copied, started and checked
@@ -37,7 +37,7 @@ const maxKeep = 100 * 365 * 24 * MaxStep
 // autoRestore is the minimum time between automatic restores of a member's node, in ms.
 const autoRestore = 3_600_000
 
-// Task is the request of a backup operation. Version 4.
+// Task is the request for a backup operation. Version 4.
 type Task struct {
 	Member     string   `json:"member,omitempty"` // who runs it; the leader chooses, except for a restore
 	Repository string   `json:"repository,omitempty"`
@@ -47,20 +47,20 @@ type Task struct {
 	Unknown    bool     `json:"unknown,omitempty"` // for a sweep: also delete backups that are not in the catalogue
 	Auto       bool     `json:"auto,omitempty"`    // for a restore: requested by the member for a dirty database
 	Plan       string   `json:"plan,omitempty"`    // the plan that started it
-	Avoid      []string `json:"avoid,omitempty"`   // members to choose last: they failed before
+	Avoid      []string `json:"avoid,omitempty"`   // members to choose last, because they failed before
 	Keep       int64    `json:"keep,omitempty"`    // for a backup: lifetime in ms from its end; 0: left to retention
 	Limit      int64    `json:"limit"`             // ms that a step may take
 	// Prompt exempts an automatic restore from the hourly limit, unless the member has had several that day. Version 8.
 	Prompt bool `json:"prompt,omitempty"`
-	// Downtime lets it stop the only node of its cluster, even if that holds the lease. Version 8.
+	// Downtime lets the operation stop the cluster's only node, even if it holds the lease. Version 8.
 	Downtime bool `json:"downtime,omitempty"`
 	// ReplaceHistory makes a restore replace the node's logs even if the backup is a snapshot that matches them.
 	// Version 9.
 	ReplaceHistory bool `json:"replace_history,omitempty"`
 	// KeepHistory makes a restore fail if the node's logs no longer cover the backup once it is fetched. Version 9.
 	KeepHistory bool `json:"keep_history,omitempty"`
-	// Given makes a restore use a chain snapshot whose file or URL only Member knows, under the id in Backup. It has no
-	// repository. Version 10.
+	// Given makes a restore use an operator-supplied chain snapshot whose file or URL only Member knows, under the id
+	// in Backup. It has no repository. Version 10.
 	Given bool `json:"given,omitempty"`
 
 	// The state sets the following fields.
@@ -72,7 +72,7 @@ type Task struct {
 // mentionsHistory reports whether a task, which may be nil, has a field of entry version 9.
 func (t *Task) mentionsHistory() bool { return t != nil && (t.ReplaceHistory || t.KeepHistory) }
 
-// isGiven is Given for a task that may be nil.
+// isGiven is a nil-safe accessor for Given.
 func (t *Task) isGiven() bool { return t != nil && t.Given }
 
 // The kinds of backup content.
@@ -109,8 +109,8 @@ func (o Operation) NextStep() string {
 	return next[0]
 }
 
-// onNode reports whether an operation reads or replaces the data of a member's node. Only one runs per node: otherwise the
-// part stored ahead and the part copied later would belong to different data.
+// onNode reports whether an operation reads or replaces the data of a member's node. Only one runs per node, because
+// otherwise the part stored in advance and the part copied later would belong to different data.
 func (o Operation) onNode() bool {
 	return o.Task != nil && (o.Kind == KindBackup || o.Kind == KindRestore)
 }
@@ -127,8 +127,8 @@ func (o Operation) conflictsWith(other Operation) bool {
 		o.Task.Member != "" && o.Task.Member == other.Task.Member && o.onNode() && other.onNode()
 }
 
-// taskBlocker returns the operation that a new or queued backup operation has to wait for: a clashing one that runs or was
-// queued earlier.
+// taskBlocker returns the operation that a new or queued backup operation has to wait for: a conflicting one that is
+// running or was queued earlier.
 func (s *State) taskBlocker(o Operation) (Operation, bool) {
 	for _, other := range s.RunningOperations() {
 		if other.Task == nil || other.ID == o.ID || other.Current().Name == StepQueued && other.ID > o.ID {

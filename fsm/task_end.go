@@ -55,15 +55,15 @@ func (s *State) markSuspect(damaged Backup) {
 	}
 }
 
-// clampReportTime returns the time of a member's report, limited to the step's bounds by the leader's clock: a clock that is a
-// year behind would make a new backup expire at once.
+// clampReportTime returns the time of a member's report, limited to the step's bounds by the leader's clock. Otherwise
+// a clock that is a year behind would make a new backup expire at once.
 func (o Operation) clampReportTime(at int64) int64 {
 	since := o.Current().Since
 	return max(1, min(max(at, since), max(o.Deadline, since)))
 }
 
 // mayFinishTask returns the reason why a backup operation cannot end with this outcome, or nil. The leader may report a
-// failure at any time: it may have lost the member, and others should not wait until the deadline.
+// failure at any time, because it may have lost the member, and others should not wait until the deadline.
 func (s *State) mayFinishTask(o Operation, c FinishOperation) error {
 	step := o.Current()
 	switch {
@@ -77,7 +77,7 @@ func (s *State) mayFinishTask(o Operation, c FinishOperation) error {
 	return nil
 }
 
-// cancelTask cancels a backup operation, at once if it has no node stopped.
+// cancelTask cancels a backup operation, at once if it has not stopped a node.
 func (s *State) cancelTask(o Operation, c CancelOperation, e Entry) error {
 	step := o.Current()
 	switch {
@@ -96,7 +96,7 @@ func (s *State) cancelTask(o Operation, c CancelOperation, e Entry) error {
 	})
 }
 
-// endTask cleans up after a backup operation: a backup that was not stored has failed for good.
+// endTask cleans up after a backup operation. A backup that was not stored is marked as permanently failed.
 func (s *State) endTask(e Entry, o Operation) {
 	b, ok := s.Backups[o.Task.Backup]
 	if o.Kind != KindBackup || !ok || b.Operation != o.ID || b.State != BackupRunning {

@@ -33,7 +33,7 @@ func (s *State) startTask(c StartOperation, e Entry, o *Operation) error {
 		if err := mayLastTask(e, StepQueued, o.Deadline); err != nil {
 			return err
 		}
-		o.Deadline = e.At + PlanTime // the requested deadline was for the wait
+		o.Deadline = e.At + PlanTime // the requested deadline applied to the queue
 	}
 	if err := mayLastTask(e, first, o.Deadline); err != nil {
 		return err
@@ -126,7 +126,7 @@ func (s *State) restoresOfDay(member string, at int64) (count int) {
 }
 
 // MayRestorePromptly reports whether a member's next automatic restore can use Task.Prompt. Before entry version 9, the
-// last one of the budget is accepted and then never begins, because its first step counts it again.
+// last restore in the budget is accepted but never starts, because its first step counts it again.
 func (s *State) MayRestorePromptly(member string, at int64) bool {
 	return s.VersionInUse() >= decisionsSince || s.restoresOfDay(member, at)+1 < promptRestores
 }

@@ -2,8 +2,9 @@ package fsm
 
 import "slices"
 
-// turnTask starts the next step of a backup operation: see TurnOperation. It requires that the previous step succeeded;
-// one member does all steps. There is no rollback: a failed operation ends, and a plan retries it as a new one.
+// turnTask starts the next step of a backup operation (see TurnOperation). It requires that the previous step
+// succeeded; one member performs all steps. There is no rollback. A failed operation ends, and a plan retries it as a
+// new one.
 func (s *State) turnTask(o Operation, c TurnOperation, e Entry) error {
 	t, now := *o.Task, o.Current()
 	other, waits := s.taskBlocker(o)
@@ -72,7 +73,7 @@ func (s *State) begin(o Operation, t Task, e Entry) error {
 		}
 		budget := promptRestores
 		if t.Auto && s.useVersion(decisionsSince) {
-			budget++ // the count includes this restore by now
+			budget++ // the count now includes this restore
 		}
 		e.By = t.Member // the requester was checked at the start
 		return s.mayRestoreNow(t, e, budget)
@@ -80,7 +81,7 @@ func (s *State) begin(o Operation, t Task, e Entry) error {
 	return nil
 }
 
-// mayWork returns the reason why a member cannot do a step of a backup operation, or nil.
+// mayWork returns the reason why a member cannot perform a step of a backup operation, or nil.
 func (s *State) mayWork(o Operation, step, id string) error {
 	m, ok := s.Members[id]
 	switch {

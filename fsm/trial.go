@@ -5,17 +5,17 @@ import "slices"
 // trialSince is the entry version that introduced Home.Trial.
 const trialSince = 10
 
-// Trial is a change that has yet to prove itself on a member's node. It begins when the member finishes its step. A
-// rollback restores the previous trial. Version 10.
+// Trial is an upgrade or reconfiguration that has yet to prove stable on a member's node. It begins when the member
+// finishes its step. A rollback restores the previous trial. Version 10.
 type Trial struct {
-	Operation uint64 `json:"operation"` // the one that made the change; 0: nothing is on trial
+	Operation uint64 `json:"operation"` // the operation that made the change; 0 if nothing is on trial
 	Since     int64  `json:"since"`     // Unix ms at which the member's step began
 
-	// Tag and Config are what the node ran afterwards. A crash with anything else does not count against the change.
+	// Tag and Config are what the node ran afterward. A crash with anything else does not count against the change.
 	Tag    string `json:"tag,omitempty"`
 	Config string `json:"config,omitempty"`
 
-	Failed bool `json:"failed,omitempty"` // here or on another node; this one now produces only as a last choice
+	Failed bool `json:"failed,omitempty"` // on this or another node; this one now produces only as a last resort
 }
 
 // EndTrial records that a member's trial is over. Version 10.
@@ -42,7 +42,7 @@ type Verdict struct {
 }
 
 // FailTrial records a verdict in the running operation that waited for the trial. It fails the trials of all members
-// but those still to be handled, because the change may have been spread over several operations. Version 10.
+// except those not yet handled, because the change may have been spread over several operations. Version 10.
 type FailTrial struct {
 	ID      uint64  `json:"id"`
 	Verdict Verdict `json:"verdict"`
@@ -77,8 +77,8 @@ func (s *State) setTrial(member string, t Trial) {
 	s.Homes = withKey(s.Homes, member, h)
 }
 
-// ChangedAt returns the start of the step in which a finished member's node got another version, configuration or
-// program, in Unix ms. It is 0 for any other member.
+// ChangedAt returns the start of the step in which a finished member's node got a different version, configuration or
+// binary, in Unix ms. It is 0 for any other member.
 func (o Operation) ChangedAt(member string) int64 {
 	if !o.Rolling() || !slices.Contains(o.Roll.Done, member) {
 		return 0
@@ -105,8 +105,8 @@ func (s *State) trialFrom(o Operation, member string) (t Trial, ok bool) {
 	return t, t.Since != 0
 }
 
-// TrialOf returns the change on trial on a member. A cluster below entry version 10 cannot store it, so there it is
-// the last change that the member has finished.
+// TrialOf returns the change on trial on a member. A cluster below entry version 10 cannot store it, so it uses the
+// last change that the member has finished.
 func (s *State) TrialOf(member string) Trial {
 	if s.VersionInUse() >= trialSince {
 		return s.Homes[member].Trial
@@ -136,7 +136,7 @@ func (s *State) judgeTrials(o Operation) {
 		case t.Operation == o.ID && o.Crashed():
 			t.Failed = true
 			s.setTrial(id, t)
-		case t.Failed && o.Outcome == Done && changed && handedOver && !o.Crashed(): // a second try has succeeded
+		case t.Failed && o.Outcome == Done && changed && handedOver && !o.Crashed(): // a second attempt has succeeded
 			t.Failed = false
 			s.setTrial(id, t)
 		}

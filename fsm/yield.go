@@ -4,7 +4,7 @@ import (
 	"roundtable/chain"
 )
 
-// The kinds of history events for a yield and its end.
+// The kinds of history events for yielding and reclaiming production.
 const (
 	ProductionYielded   = "production.yielded"
 	ProductionReclaimed = "production.reclaimed"
@@ -83,7 +83,7 @@ func (c Reclaim) apply(s *State, e Entry) error {
 	return c.Grant.apply(s, e)
 }
 
-// mayReach refuses a range with a slot that a node outside of the cluster may sign [S11].
+// mayReach refuses a range with a slot that a node outside the cluster may sign [S11].
 func (s *State) mayReach(last chain.Slot) error {
 	if y := s.Yielded; y != nil && last >= y.From {
 		return ErrYielded.with("since slot %d, so the lease cannot reach slot %d", y.From, last)
