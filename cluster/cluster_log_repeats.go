@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// repeatEvery limits repeated log lines: libraries and rejected members repeat theirs several times a second.
-const repeatEvery = time.Minute
+// logRepeatInterval limits repeated log lines: libraries and rejected members repeat theirs several times a second.
+const logRepeatInterval = time.Minute
 
-// logLimiter counts log messages by kind, so that one of each is logged per repeatEvery.
+// logLimiter counts log messages by kind, so that one of each is logged per logRepeatInterval.
 type logLimiter struct {
 	mu    sync.Mutex
 	kinds map[string]*repeated
@@ -40,7 +40,7 @@ func (r *logLimiter) due(text string) int {
 		r.kinds[kind] = k
 	}
 	k.count++
-	if time.Since(k.logged) < repeatEvery {
+	if time.Since(k.logged) < logRepeatInterval {
 		return 0
 	}
 	count := k.count

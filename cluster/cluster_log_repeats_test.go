@@ -105,7 +105,7 @@ func TestRepeatsAreCounted(t *testing.T) {
 		t.Error("another kind is logged at once")
 	}
 	for _, k := range r.kinds {
-		k.logged = time.Now().Add(-repeatEvery)
+		k.logged = time.Now().Add(-logRepeatInterval)
 	}
 	if got := r.due(strings.Replace(reset, "%s", "40004", 1)); got != 3 {
 		t.Errorf("a minute later: %d, want 3", got)

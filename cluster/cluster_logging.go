@@ -52,7 +52,7 @@ func (s *slogSink) Accept(name string, level hclog.Level, msg string, args ...an
 			args[i] = fmt.Sprintf(fmt.Sprint(f[0]), f[1:]...)
 		}
 		if key, ok := a.(string); ok && i%2 == 0 {
-			args[i] = ownKey(key)
+			args[i] = normalizeLogKey(key)
 		}
 	}
 	if name != "" {
@@ -61,8 +61,8 @@ func (s *slogSink) Accept(name string, level hclog.Level, msg string, args ...an
 	s.log.Log(ctx, lv, strings.TrimPrefix(msg, "memberlist: "), args...)
 }
 
-// ownKey converts a library's key to our style and avoids collisions with our standard keys.
-func ownKey(key string) string {
+// normalizeLogKey converts a library's key to our style and avoids collisions with our standard keys.
+func normalizeLogKey(key string) string {
 	switch key {
 	case slog.TimeKey, slog.LevelKey, slog.MessageKey, logkey.Member, logkey.Part:
 		return "raft_" + key

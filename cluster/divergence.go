@@ -24,11 +24,11 @@ import (
 // so only a history that has a majority continues [S14]. The other members then rebuild their state
 // (divergence_resolve.go).
 
-var errOtherHistory = errors.New("this member has a different history: were hosts restored from VM snapshots?")
+var errDifferentHistory = errors.New("this member has a different history: were hosts restored from VM snapshots?")
 
-// rivalFor is how long a rival is remembered after its last request. Forgetting it is safe, because its next request is
+// rivalTTL is how long a rival is remembered after its last request. Forgetting it is safe, because its next request is
 // compared again.
-const rivalFor = 10 * time.Second
+const rivalTTL = 10 * time.Second
 
 // sender identifies a leadership, even if its term is used twice.
 type sender struct {
@@ -73,7 +73,7 @@ func (r *rivals) add(from sender, address, reason string) {
 // prune forgets the rivals that are silent or have joined our history. The caller holds mu.
 func (r *rivals) prune() {
 	maps.DeleteFunc(r.byID, func(id string, v rival) bool {
-		return time.Since(v.heard) > rivalFor || r.state().Members[id].Incarnation != v.incarnation
+		return time.Since(v.heard) > rivalTTL || r.state().Members[id].Incarnation != v.incarnation
 	})
 }
 
@@ -131,7 +131,7 @@ func (s *screen) refuse(rpc *raft.RPC) bool {
 		s.drain() // the comparison reads the snapshot and the log
 		err = s.compare(from, req.Addr, func() string { return s.check.snapshotConflict(data, at, s.committed) })
 	case raft.WithRPCHeader:
-		return s.rivals.refuses(string(req.GetRPCHeader().ID), nil) && s.denyVote(*rpc, errOtherHistory)
+		return s.rivals.refuses(string(req.GetRPCHeader().ID), nil) && s.denyVote(*rpc, errDifferentHistory)
 	}
 	if err != nil {
 		rpc.Respond(nil, err)
@@ -139,10 +139,10 @@ func (s *screen) refuse(rpc *raft.RPC) bool {
 	return err != nil
 }
 
-// compare returns errOtherHistory if a leader is a rival, or if conflict shows it to be one.
+// compare returns errDifferentHistory if a leader is a rival, or if conflict shows it to be one.
 func (s *screen) compare(from sender, address []byte, conflict func() string) error {
 	if s.rivals.refuses(from.id, &from) {
-		return errOtherHistory
+		return errDifferentHistory
 	}
 	if from != s.last {
 		s.drain()
@@ -153,7 +153,7 @@ func (s *screen) compare(from sender, address []byte, conflict func() string) er
 	}
 	if reason := conflict(); reason != "" {
 		s.rivals.add(from, string(address), reason)
-		return errOtherHistory
+		return errDifferentHistory
 	}
 	return nil
 }

@@ -77,7 +77,7 @@ func (h *historyCheck) conflict(req *raft.AppendEntriesRequest, committed positi
 	}
 	compare := func(p position, hash uint64) string {
 		if committed.excludes(p) {
-			return lacksEntry(committed)
+			return missingEntryReason(committed)
 		}
 		if hash == 0 || p.Index > last.Index {
 			return ""
@@ -95,7 +95,7 @@ func (h *historyCheck) conflict(req *raft.AppendEntriesRequest, committed positi
 	return compare(position{Term: req.PrevLogTerm, Index: req.PrevLogEntry}, sent.number)
 }
 
-func lacksEntry(committed position) string {
+func missingEntryReason(committed position) string {
 	return fmt.Sprintf("the other log lacks the committed entry %d of term %d", committed.Index, committed.Term)
 }
 
@@ -103,22 +103,22 @@ func lacksEntry(committed position) string {
 // restart, and the state's history records each restart.
 func (h *historyCheck) snapshotConflict(data []byte, at, committed position) string {
 	if committed.excludes(at) {
-		return lacksEntry(committed)
+		return missingEntryReason(committed)
 	}
 	theirs, err := fsm.Unmarshal(data)
 	if err != nil {
 		return "" // raft reports it
 	}
 	own := h.committedState()
-	from, to := max(historyBegins(own), historyBegins(theirs)), min(own.Index, theirs.Index)
+	from, to := max(historyStart(own), historyStart(theirs)), min(own.Index, theirs.Index)
 	if !slices.Equal(startTimes(own, from, to), startTimes(theirs, from, to)) {
 		return fmt.Sprintf("the states differ before entry %d", to)
 	}
 	return ""
 }
 
-// historyBegins returns the index from which a state's history is complete.
-func historyBegins(s *fsm.State) uint64 {
+// historyStart returns the index from which a state's history is complete.
+func historyStart(s *fsm.State) uint64 {
 	if lines, _ := s.Recent(); len(lines) > 0 {
 		return lines[0].Index + 1
 	}

@@ -23,8 +23,8 @@ var ErrDiverged = errors.New("the cluster continues a different history")
 // name suffix for the copy of the raft folder.
 var divergedKey = []byte("roundtable/diverged")
 
-// concedeTime bounds one attempt to concede.
-const concedeTime = 5 * time.Second
+// concedeTimeout bounds one attempt to concede.
+const concedeTimeout = 5 * time.Second
 
 // resolveDivergence terminates this process once a rival's history has won.
 func (c *Cluster) resolveDivergence() {
@@ -53,7 +53,7 @@ func (c *Cluster) resolveDivergence() {
 // hasWon reports whether a rival commits entries without this member. Both histories can have a majority if a VM
 // snapshot predates a membership change. Then the longer one wins.
 func (c *Cluster) hasWon(r rival) bool {
-	ctx, cancel := context.WithTimeout(c.ctx, concedeTime)
+	ctx, cancel := context.WithTimeout(c.ctx, concedeTimeout)
 	defer cancel()
 	index, err := c.askMember(ctx, r.id, r.address, request{Op: opBarrier})
 	return err == nil && (index > c.check.commitIndex() || c.Barrier(ctx) != nil && c.ctx.Err() == nil)
@@ -64,7 +64,7 @@ func (c *Cluster) hasWon(r rival) bool {
 func (c *Cluster) concede(r rival) (err error) {
 	c.rivals.conceding.Store(true)
 	defer func() { c.rivals.conceding.Store(err == nil) }()
-	ctx, cancel := context.WithTimeout(c.ctx, concedeTime)
+	ctx, cancel := context.WithTimeout(c.ctx, concedeTimeout)
 	defer cancel()
 	lost := c.check.committedState()
 	fence := fsm.FenceHistory{LeaseEnd: lost.Lease.Last}
@@ -113,7 +113,7 @@ func (c *Cluster) disagreesWith() string {
 // setAsideLostHistory copies the raft folder and empties the log, if the previous process conceded. The member keeps
 // its group and the others' addresses, and catches up like one that lost its log. It can be interrupted at any point.
 func (c *Cluster) setAsideLostHistory() error {
-	suffix, err := storedText(c.stores.Stable, divergedKey)
+	suffix, err := storedString(c.stores.Stable, divergedKey)
 	if err != nil || suffix == "" {
 		return err
 	}

@@ -18,9 +18,9 @@ import (
 // candidate, which starts an election as in a leadership transfer [L15]. Raft is safe no matter when a voter campaigns,
 // and its timers remain the fallback.
 
-// askAgain is the pause between polls, which are repeated because the members notice a silent leader at slightly
-// different times.
-const askAgain = 20 * time.Millisecond
+// voterPollInterval is the pause between polls, which are repeated because the members notice a silent leader at
+// slightly different times.
+const voterPollInterval = 20 * time.Millisecond
 
 // watchLeader tries to replace a failed leader while this member holds the lease. It is the only caller of pollVoters,
 // so a holder never nominates two candidates at once.
@@ -57,7 +57,7 @@ func (c *Cluster) watchLeader() {
 	}
 }
 
-// pollVoters polls the voters until a candidate starts an election, the motion no longer holds, or answerTime has
+// pollVoters polls the voters until a candidate starts an election, the motion no longer holds, or responseTimeout has
 // passed. It only acts in a term that has a leader, because otherwise an election is under way, and a second candidate
 // would disrupt it.
 func (c *Cluster) pollVoters(m motion) {
@@ -65,7 +65,7 @@ func (c *Cluster) pollVoters(m motion) {
 	if leader == nil || leader.term != m.Term {
 		return
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, answerTime)
+	ctx, cancel := context.WithTimeout(c.ctx, responseTimeout)
 	defer cancel()
 	type answer struct {
 		from string
@@ -73,28 +73,28 @@ func (c *Cluster) pollVoters(m motion) {
 	}
 	asked, voters := c.electorate(leader.id)
 	answers := make(chan answer, len(asked))
-	stances, pending := map[string]motionReply{}, map[string]bool{}
+	replies, pending := map[string]motionReply{}, map[string]bool{}
 	again := time.NewTimer(0)
 	defer again.Stop()
 	for e := c.voterState(); e.supports(m); e = c.voterState() {
-		stances[c.cfg.ID] = e.judge(m)
-		if id := chooseCandidate(stances, voters, c.cfg.ID); id != "" {
-			if s, answered := c.sendMotion(id, m.calling(stances[id].Log)); s.Stood || !answered {
+		replies[c.cfg.ID] = e.judge(m)
+		if id := chooseCandidate(replies, voters, c.cfg.ID); id != "" {
+			if s, answered := c.sendMotion(id, m.asNomination(replies[id].Log)); s.Stood || !answered {
 				c.awaitElection(m.Term, s, voters)
 				return
 			}
-			delete(stances, id)
+			delete(replies, id)
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case a := <-answers:
-			stances[a.from], pending[a.from] = a.motionReply, false
+			replies[a.from], pending[a.from] = a.motionReply, false
 		case <-again.C:
-			again.Reset(askAgain)
-			if own := c.evaluateMotion(m); decisive(own, len(asked), voters) && !pending[asked[0]] {
-				if stances[asked[0]], _ = c.sendMotion(asked[0], m.calling(own.Log)); stances[asked[0]].Stood {
-					c.awaitElection(m.Term, stances[asked[0]], voters)
+			again.Reset(voterPollInterval)
+			if own := c.evaluateMotion(m); canNominateAtOnce(own, len(asked), voters) && !pending[asked[0]] {
+				if replies[asked[0]], _ = c.sendMotion(asked[0], m.asNomination(own.Log)); replies[asked[0]].Stood {
+					c.awaitElection(m.Term, replies[asked[0]], voters)
 					return
 				}
 				continue
@@ -117,9 +117,9 @@ func (c *Cluster) pollVoters(m motion) {
 func (c *Cluster) awaitElection(term uint64, candidate motionReply, voters int) {
 	ctx, cancel := context.WithTimeout(c.ctx, c.cfg.Election)
 	defer cancel()
-	for c.raft.CurrentTerm() == term && clock.Sleep(ctx, askAgain) == nil {
+	for c.raft.CurrentTerm() == term && clock.Sleep(ctx, voterPollInterval) == nil {
 	}
-	if c.voterState().outruns(candidate, term, voters) && c.becomeCandidate(term+1) {
+	if c.voterState().isAheadOfNominee(candidate, term, voters) && c.becomeCandidate(term+1) {
 		c.log.Info("standing for election", "reason", "the candidate lacks an entry", "holder", c.cfg.ID, logkey.Term, term+2)
 	}
 }
@@ -152,7 +152,7 @@ func (c *Cluster) sendMotion(id string, m motion) (s motionReply, answered bool)
 	if id == c.cfg.ID {
 		return c.handleMotion(id, m), true
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, answerTime)
+	ctx, cancel := context.WithTimeout(c.ctx, responseTimeout)
 	defer cancel()
 	resp, err := c.call(ctx, id, request{Op: opMotion, Motion: &m})
 	if resp.Stance != nil {
@@ -164,7 +164,7 @@ func (c *Cluster) sendMotion(id string, m motion) (s motionReply, answered bool)
 // handleMotion answers a holder's motion, and starts an election if nominated.
 func (c *Cluster) handleMotion(holder string, m motion) motionReply {
 	s := c.evaluateMotion(m)
-	if s.Stood = s.called(m) && c.becomeCandidate(m.Term); s.Stood {
+	if s.Stood = s.isNominatedBy(m) && c.becomeCandidate(m.Term); s.Stood {
 		reason := "the leader is silent"
 		if m.HungAt > 0 {
 			reason = "the leader's disk hangs"
@@ -205,19 +205,19 @@ func (c *Cluster) voterState() voterState {
 // leaderless follower.
 func (c *Cluster) becomeCandidate(term uint64) bool {
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
-	if c.raft.State() == raft.Candidate && !c.tellRaft(&raft.AppendEntriesRequest{RPCHeader: header, Term: term}) {
+	if c.raft.State() == raft.Candidate && !c.sendToRaft(&raft.AppendEntriesRequest{RPCHeader: header, Term: term}) {
 		return false
 	}
-	return c.raft.CurrentTerm() == term && c.tellRaft(&raft.TimeoutNowRequest{RPCHeader: header})
+	return c.raft.CurrentTerm() == term && c.sendToRaft(&raft.TimeoutNowRequest{RPCHeader: header})
 }
 
-// tellRaft passes a request to raft's main loop. It gives up if the loop is busy, since the decision would be stale
+// sendToRaft passes a request to raft's main loop. It gives up if the loop is busy, since the decision would be stale
 // afterwards.
-func (c *Cluster) tellRaft(command any) bool {
+func (c *Cluster) sendToRaft(command any) bool {
 	served := make(chan raft.RPCResponse, 1)
 	select {
 	case c.transport.rpcs <- raft.RPC{Command: command, RespChan: served}:
-	case <-time.After(askAgain):
+	case <-time.After(voterPollInterval):
 		return false
 	}
 	select {

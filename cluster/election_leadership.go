@@ -110,16 +110,16 @@ func (l *leadership) set(s leaderState) {
 	l.now.Store(s)
 }
 
-// ledFor is how long a lost leader still counts as recent. It is longer than a transfer takes.
-const ledFor = time.Second
+// recentLeaderWindow is how long a lost leader still counts as recent. It is longer than a transfer takes.
+const recentLeaderWindow = time.Second
 
-// hadLeaderRecently reports whether a leader is known, or was within ledFor.
+// hadLeaderRecently reports whether a leader is known, or was within recentLeaderWindow.
 func (l *leadership) hadLeaderRecently() bool {
 	if l.now.Load().leader != "" {
 		return true
 	}
 	lost := l.lost.Load()
-	return lost != nil && time.Since(*lost) < ledFor
+	return lost != nil && time.Since(*lost) < recentLeaderWindow
 }
 
 // logLeader logs changes of the leader. The caller holds l.mu.
@@ -134,21 +134,21 @@ func (l *leadership) logLeader(leader string) {
 	l.logged = leader
 }
 
-// answerGrace is how long a request to a leader may continue after another one took over.
-const answerGrace = 500 * time.Millisecond
+// responseGracePeriod is how long a request to a leader may continue after another one took over.
+const responseGracePeriod = 500 * time.Millisecond
 
-// watch calls lost once s.leader has not been the leader for answerGrace. The returned function stops watching.
+// watch calls lost once s.leader has not been the leader for responseGracePeriod. The returned function stops watching.
 func (l *leadership) watch(s leaderState, lost func()) (stop func()) {
 	done := make(chan struct{})
 	go func() {
-		grace := time.NewTimer(answerGrace)
+		grace := time.NewTimer(responseGracePeriod)
 		defer grace.Stop()
 		known := true
 		for {
 			now, changed := l.now.Watch()
 			if same := now.leader == s.leader; same != known {
 				known = same
-				grace.Reset(answerGrace)
+				grace.Reset(responseGracePeriod)
 			}
 			var ended <-chan time.Time
 			if !known {

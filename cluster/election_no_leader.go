@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	noLeaderAfter = 5 * time.Second // time without a leader; longer than an election
-	noLeaderRetry = 10 * time.Second
+	noLeaderTimeout    = 5 * time.Second // time without a leader; longer than an election
+	noLeaderRetryDelay = 10 * time.Second
 )
 
 // diagnoseNoLeader asks the other members why this one has known no leader for some time. They may reject it: a member
@@ -23,7 +23,7 @@ func (c *Cluster) diagnoseNoLeader() {
 			since, logged = time.Now(), ""
 			c.removed.Store(false) // it was invited again
 		}
-		if time.Since(since) >= noLeaderAfter {
+		if time.Since(since) >= noLeaderTimeout {
 			err := c.refusal()
 			if refusedWith(err, errBanned) {
 				c.removed.Store(true)
@@ -32,12 +32,12 @@ func (c *Cluster) diagnoseNoLeader() {
 				logged = err.Error()
 				c.log.Warn("no known leader, and the other members reject this one", "err", err)
 			}
-			if clock.Sleep(c.ctx, noLeaderRetry) != nil {
+			if clock.Sleep(c.ctx, noLeaderRetryDelay) != nil {
 				return
 			}
 			continue
 		}
-		timer := time.NewTimer(noLeaderAfter)
+		timer := time.NewTimer(noLeaderTimeout)
 		select {
 		case <-c.ctx.Done():
 			timer.Stop()
@@ -63,7 +63,7 @@ func (c *Cluster) refusal() error {
 		if err != nil {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(c.ctx, answerTime)
+		ctx, cancel := context.WithTimeout(c.ctx, responseTimeout)
 		conn, err := c.streams.dial(ctx, kindForward, string(address), string(s.ID))
 		cancel()
 		if err == nil {

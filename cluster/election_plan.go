@@ -21,8 +21,8 @@ type motion struct {
 	Stand *position `json:"stand,omitempty"`
 }
 
-// calling returns the motion as a nomination that requires the given log position.
-func (m motion) calling(log position) motion {
+// asNomination returns the motion as a nomination that requires the given log position.
+func (m motion) asNomination(log position) motion {
 	m.Stand = &log
 	return m
 }
@@ -60,15 +60,15 @@ func (e voterState) judge(m motion) motionReply {
 	return motionReply{Agrees: true, Log: e.log}
 }
 
-// called reports whether the motion nominates the member that gave this reply.
-func (s motionReply) called(m motion) bool {
+// isNominatedBy reports whether the motion nominates the member that gave this reply.
+func (s motionReply) isNominatedBy(m motion) bool {
 	return s.Agrees && m.Stand != nil && s.Log.compare(*m.Stand) >= 0
 }
 
-// outruns reports whether the holder should campaign because it is ahead of its nominee. A leader that recovers at just
-// that moment may replicate one more entry to the holder alone. With three voters, two then reject the nominee, who
-// would vote for the holder. With more voters, the nominee may still win.
-func (e voterState) outruns(candidate motionReply, term uint64, voters int) bool {
+// isAheadOfNominee reports whether the holder should campaign because it is ahead of its nominee. A leader that
+// recovers at just that moment may replicate one more entry to the holder alone. With three voters, two then reject the
+// nominee, who would vote for the holder. With more voters, the nominee may still win.
+func (e voterState) isAheadOfNominee(candidate motionReply, term uint64, voters int) bool {
 	return voters == 3 && e.votes && !e.hangs && e.state == raft.Follower && e.term == term+1 &&
 		candidate.Stood && e.log.Term == term && e.log.compare(candidate.Log) > 0
 }
@@ -80,30 +80,30 @@ func (p position) compare(o position) int {
 
 // chooseCandidate returns a member that a majority of the voters would vote for, or "". The holder is the last choice,
 // because it would have to pass the leadership on [L14].
-func chooseCandidate(stances map[string]motionReply, voters int, holder string) string {
+func chooseCandidate(replies map[string]motionReply, voters int, holder string) string {
 	chosen := ""
-	for _, id := range slices.Sorted(maps.Keys(stances)) {
+	for _, id := range slices.Sorted(maps.Keys(replies)) {
 		votes := 0
-		for _, s := range stances {
-			if s.Agrees && stances[id].Log.compare(s.Log) >= 0 {
+		for _, s := range replies {
+			if s.Agrees && replies[id].Log.compare(s.Log) >= 0 {
 				votes++
 			}
 		}
-		if stances[id].Agrees && votes > voters/2 && (chosen == "" || chosen == holder) {
+		if replies[id].Agrees && votes > voters/2 && (chosen == "" || chosen == holder) {
 			chosen = id
 		}
 	}
 	return chosen
 }
 
-// decisive reports whether the first request can already be a nomination, which saves a round trip: only one member is
-// polled, and it forms a majority with the holder.
-func decisive(holder motionReply, asked, voters int) bool {
+// canNominateAtOnce reports whether the first request can already be a nomination, which saves a round trip: only one
+// member is polled, and it forms a majority with the holder.
+func canNominateAtOnce(holder motionReply, asked, voters int) bool {
 	return holder.Agrees && asked == 1 && voters/2 < 2
 }
 
-// hungAfter is the age at which a pending write counts as hanging.
-func hungAfter(leaderLease time.Duration) time.Duration { return leaderLease / 2 }
+// hangThreshold is the age at which a pending write counts as hanging.
+func hangThreshold(leaderLease time.Duration) time.Duration { return leaderLease / 2 }
 
-// leastPatience is the minimum time that a leader gets to commit an extension: 360 ms by default.
-func leastPatience(leaderLease time.Duration) time.Duration { return leaderLease * 3 / 2 }
+// minCommitTimeout is the minimum time that a leader gets to commit an extension: 360 ms by default.
+func minCommitTimeout(leaderLease time.Duration) time.Duration { return leaderLease * 3 / 2 }

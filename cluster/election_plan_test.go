@@ -51,7 +51,8 @@ func TestCalled(t *testing.T) {
 		"its log is shorter, but newer": {true, &position{2, 11}, true},
 		"it does not agree":             {false, &position{3, 10}, false},
 	} {
-		if got := (motionReply{Agrees: c.agrees, Log: position{3, 10}}).called(motion{Stand: c.stand}); got != c.want {
+		if got := (motionReply{Agrees: c.agrees,
+			Log: position{3, 10}}).isNominatedBy(motion{Stand: c.stand}); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
@@ -76,7 +77,7 @@ func TestOutruns(t *testing.T) {
 	} {
 		e := voterState{term: 4, state: raft.Follower, log: position{3, 11}, votes: true}
 		s := motionReply{Agrees: true, Stood: true, Log: position{3, 10}}
-		if c.change(&e, &s); e.outruns(s, 3, c.voters) != c.want {
+		if c.change(&e, &s); e.isAheadOfNominee(s, 3, c.voters) != c.want {
 			t.Errorf("%s: want %v", name, c.want)
 		}
 	}
@@ -119,7 +120,7 @@ func TestDecisive(t *testing.T) {
 		"one of five can be asked":   {true, 1, 5, false},
 		"three of five can be asked": {true, 3, 5, false},
 	} {
-		if got := decisive(motionReply{Agrees: c.agrees}, c.asked, c.voters); got != c.want {
+		if got := canNominateAtOnce(motionReply{Agrees: c.agrees}, c.asked, c.voters); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
@@ -149,8 +150,8 @@ func TestStreamCheckDue(t *testing.T) {
 		after time.Duration
 		want  bool
 	}{
-		"nothing changed":   {last.link, warmEvery - 1, false},
-		"long unused":       {last.link, warmEvery, true},
+		"nothing changed":   {last.link, keepaliveInterval - 1, false},
+		"long unused":       {last.link, keepaliveInterval, true},
 		"restarted":         {link{"two", true, stream}, 0, true},
 		"the stream broke":  {link{"one", true, nil}, 0, true},
 		"and was reopened":  {link{"one", true, &forwardPeer{}}, 0, true},

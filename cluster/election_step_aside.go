@@ -12,8 +12,8 @@ import (
 // rejects that leader, and never gets the entry that admitted it. It cannot trust a removed member to supply that
 // entry, so another voter has to lead.
 
-// stepAsideEvery limits how often followers can make one member give up the leadership.
-const stepAsideEvery = 10 * time.Minute
+// minStepAsideInterval limits how often followers can make one member give up the leadership.
+const minStepAsideInterval = 10 * time.Minute
 
 // refusedWith reports whether a peer refused a stream for the given reason.
 func refusedWith(err, reason error) bool {
@@ -24,14 +24,14 @@ func refusedWith(err, reason error) bool {
 // stepAside transfers the leadership if a follower rejects this leader. Only manageMembership calls it.
 func (c *Cluster) stepAside(ctx context.Context, nodes map[string]Node) {
 	follower := c.transport.rejectedBy.Swap(nil)
-	if follower == nil || time.Since(c.steppedAside) < stepAsideEvery {
+	if follower == nil || time.Since(c.steppedAsideAt) < minStepAsideInterval {
 		return
 	}
 	for _, s := range c.otherVoters() {
 		if s.ID == *follower || !nodes[string(s.ID)].Alive || c.transferHere(ctx, string(s.ID)) != nil && ctx.Err() == nil {
 			continue
 		}
-		c.steppedAside = time.Now()
+		c.steppedAsideAt = time.Now()
 		c.log.Info("leadership transferred: a follower has not seen this member's admission yet", logkey.Peer, string(*follower))
 		return
 	}

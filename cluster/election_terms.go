@@ -12,9 +12,9 @@ const electionWindow = time.Minute
 // terms counts the group's elections, won or lost: each one starts a term. The zero value is ready to use. Safe for
 // concurrent use.
 type terms struct {
-	mu     sync.Mutex
-	newest uint64
-	turns  []termChange // within the last minute, oldest first
+	mu      sync.Mutex
+	newest  uint64
+	changes []termChange // within the last minute, oldest first
 }
 
 type termChange struct {
@@ -27,17 +27,17 @@ func (t *terms) observe(term uint64, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if term > t.newest && t.newest > 0 {
-		t.turns = append(t.turns, termChange{now, term - t.newest})
+		t.changes = append(t.changes, termChange{now, term - t.newest})
 	}
 	t.newest = max(t.newest, term)
-	t.turns = slices.DeleteFunc(t.turns, func(u termChange) bool { return now.Sub(u.at) > electionWindow })
+	t.changes = slices.DeleteFunc(t.changes, func(u termChange) bool { return now.Sub(u.at) > electionWindow })
 }
 
 // recent returns the number of elections within the last minute.
 func (t *terms) recent() (n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, u := range t.turns {
+	for _, u := range t.changes {
 		n += int(u.n)
 	}
 	return n

@@ -59,7 +59,7 @@ func TestAnOvertakenRequestLeavesItsStreamOpen(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	go func() {
 		_ = readFrame(there, &request{})
-		cancel(errOvertaken)
+		cancel(errNoLongerNeeded)
 	}()
 	p := &forwardPeer{conn: here, waiting: map[uint64]chan response{}}
 	if _, err := p.do(ctx, request{}); err == nil || p.dead != nil {

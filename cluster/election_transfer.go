@@ -15,8 +15,8 @@ import (
 // two places: waiting for stuck replication, and in the final message to the target. So a transfer starts only if the
 // target responds and has caught up, and the final message has a timeout.
 
-// catchUpPoll is the interval at which a transfer checks whether its target has caught up.
-const catchUpPoll = 5 * time.Millisecond
+// catchUpPollInterval is the interval at which a transfer checks whether its target has caught up.
+const catchUpPollInterval = 5 * time.Millisecond
 
 // transferHere runs on the leader and transfers the leadership to a member; if to is "", to the first voter that is
 // ready. Raft returns nil on any loss of leadership.
@@ -50,15 +50,15 @@ func (c *Cluster) transferTo(ctx context.Context, s raft.Server) error {
 	return c.wait(ctx, func() raft.Future { return c.raft.LeadershipTransferToServer(s.ID, s.Address) })
 }
 
-// firstReady returns whichever voter is first ready to lead, within answerTime.
+// firstReady returns whichever voter is first ready to lead, within responseTimeout.
 func (c *Cluster) firstReady(ctx context.Context, voters []raft.Server) (raft.Server, error) {
 	if len(voters) == 0 {
 		return raft.Server{}, errors.New("no other member has a vote")
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
-	ctx, overtake := context.WithCancelCause(ctx)
-	defer overtake(errOvertaken) // the streams to the slower voters stay open
+	ctx, cancelRest := context.WithCancelCause(ctx)
+	defer cancelRest(errNoLongerNeeded) // the streams to the slower voters stay open
 	type answer struct {
 		raft.Server
 		err error
@@ -90,7 +90,7 @@ func (c *Cluster) readyToLead(ctx context.Context, s raft.Server) error {
 		if c.raft.State() != raft.Leader {
 			return raft.ErrNotLeader
 		}
-		if clock.Sleep(ctx, catchUpPoll) != nil {
+		if clock.Sleep(ctx, catchUpPollInterval) != nil {
 			return fmt.Errorf("%s has not stored the newest entries", s.ID)
 		}
 	}

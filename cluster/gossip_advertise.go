@@ -20,7 +20,7 @@ type hosts struct {
 func thisHost(ctx context.Context, n *dnsCache) hosts {
 	return hosts{
 		lookup: func(host string) (net.IP, error) {
-			ctx, cancel := context.WithTimeout(ctx, ownPatience)
+			ctx, cancel := context.WithTimeout(ctx, selfLookupTimeout)
 			defer cancel()
 			if n == nil {
 				return lookupIP(ctx, host)

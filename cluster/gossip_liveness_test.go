@@ -60,7 +60,7 @@ func TestEveryPacketFitsTheSmallestMTU(t *testing.T) {
 	fill(reflect.ValueOf(&b).Elem())
 	liveness, _ := splitReport(largestReport())
 	b.ID, b.Liveness, b.Report, b.Alert = strings.Repeat("m", longestName), &liveness, nil, nil
-	b.Group = recoveredGroup(drawnHex()+".998."+drawnHex()+"/m", b.ID)
+	b.Group = recoveredGroup(randomHex()+".998."+randomHex()+"/m", b.ID)
 	b.Has = make([]uint32, numDocuments)
 	for i := range b.Has {
 		b.Has[i] = math.MaxUint32

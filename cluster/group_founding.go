@@ -39,12 +39,12 @@ type storedState struct {
 }
 
 func readStoredState(s Stores) (h storedState, err error) {
-	recovering, err := storedText(s.Stable, recoveringKey)
+	recovering, err := storedString(s.Stable, recoveringKey)
 	if err == nil && recovering != "" {
 		return h, &ConfigError{"a recovery of this home was interrupted", "run the same command again: roundtable recover"}
 	}
-	group, gerr := storedText(s.Stable, groupKey)
-	filling, ferr := storedText(s.Stable, fillingKey)
+	group, gerr := storedString(s.Stable, groupKey)
+	filling, ferr := storedString(s.Stable, fillingKey)
 	existing, eerr := raft.HasExistingState(s.Log, s.Stable, s.Snapshots)
 	last, lerr := s.Log.LastIndex()
 	list, serr := s.Snapshots.List()
@@ -101,7 +101,7 @@ func (c *Cluster) openGroup() (founds bool, err error) {
 	switch {
 	case founds:
 		if h.group == "" {
-			h.group = foundedGroup(c.cfg.ID)
+			h.group = newGroupID(c.cfg.ID)
 			err = c.stores.Stable.Set(groupKey, []byte(h.group))
 		}
 		if err == nil && h.existing { // raft stopped between its term and its first entry, and would refuse to bootstrap
@@ -156,7 +156,7 @@ func (c *Cluster) revokeFounding() error {
 // foundOrJoin founds the group once all expected managers have responded and none is in a group. If one is, it gives up
 // the permission and joins.
 func (c *Cluster) foundOrJoin() {
-	said := ""
+	lastLogged := ""
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -169,8 +169,8 @@ func (c *Cluster) foundOrJoin() {
 		if c.streams.groupID() != "" {
 			do, why = giveUp, "this member was added to a group"
 		}
-		if why != said {
-			said = why
+		if why != lastLogged {
+			lastLogged = why
 			c.log.Info("founding a cluster", "decision", do.String(), logkey.Reason, why)
 		}
 		switch do {
@@ -192,7 +192,7 @@ func (c *Cluster) foundOrJoin() {
 
 // foundWhileRunning founds the group while raft is running. If it is interrupted, it resumes at the next startup.
 func (c *Cluster) foundWhileRunning() error {
-	if err := c.streams.setGroup(foundedGroup(c.cfg.ID)); err != nil {
+	if err := c.streams.setGroup(newGroupID(c.cfg.ID)); err != nil {
 		return err
 	}
 	// From here on other members' streams are refused, so that raft's state stays empty.
@@ -209,14 +209,14 @@ func (c *Cluster) foundWhileRunning() error {
 	if err := c.revokeFounding(); err != nil {
 		return err
 	}
-	return c.mayVote()
+	return c.enableVoting()
 }
 
 // founding is the decision of a member that has both permission to found and join addresses.
 type founding int
 
 const (
-	waitOn founding = iota
+	keepWaiting founding = iota
 	foundNow
 	giveUp
 )
@@ -235,14 +235,15 @@ func planFound(self string, unheard []string, nodes map[string]Node, now time.Ti
 		}
 	}
 	if len(unheard) > 0 {
-		return waitOn, "no answer from " + strings.Join(unheard, ", ") + ", so it is unknown whether a cluster already exists"
+		return keepWaiting, "no answer from " + strings.Join(unheard, ", ") +
+			", so it is unknown whether a cluster already exists"
 	}
 	for _, id := range ids {
 		switch n := nodes[id]; {
 		case !n.Alive || now.Sub(n.Seen) >= freshFor:
-			return waitOn, id + " is silent"
+			return keepWaiting, id + " is silent"
 		case n.Founds && id < self:
-			return waitOn, id + " may also found the cluster, and has priority"
+			return keepWaiting, id + " may also found the cluster, and has priority"
 		}
 	}
 	return foundNow, "all other members have answered, and none is in a group: " + strings.Join(ids, ", ")
@@ -266,7 +267,7 @@ func resolveHostPort(ctx context.Context, address string) []string {
 	if err != nil || net.ParseIP(host) != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	ips, _ := net.DefaultResolver.LookupHost(ctx, host)
 	for i := range ips {

@@ -26,15 +26,17 @@ func TestPlanFound(t *testing.T) {
 		why     string
 	}{
 		{"all are heard", nil, fresh, fresh, foundNow, "m1, m3"},
-		{"an address is silent", []string{"m4:9060"}, fresh, fresh, waitOn, "m4:9060"},
+		{"an address is silent", []string{"m4:9060"}, fresh, fresh, keepWaiting, "m4:9060"},
 		{"one has a group", nil, fresh, heard(func(n *Node) { n.Group = "g/m3" }), giveUp, "m3 is in the group g/m3"},
 		{"one has a group, and another is silent", []string{"m1:9060"}, fresh, heard(func(n *Node) { n.Group = "g/m3" }), giveUp, "m3 is in the group g/m3"},
 		{"one had a group, and is gone", nil, fresh, Node{Group: "g/m3"}, giveUp, "m3 is in the group g/m3"},
-		{"one is gone", nil, fresh, heard(func(n *Node) { n.Alive = false }), waitOn, "m3 is silent"},
-		{"one said nothing of late", nil, fresh, heard(func(n *Node) { n.Seen = now.Add(-freshFor) }), waitOn, "m3 is silent"},
-		{"one said nothing yet", nil, Node{Alive: true}, fresh, waitOn, "m1 is silent"},
+		{"one is gone", nil, fresh, heard(func(n *Node) { n.Alive = false }), keepWaiting, "m3 is silent"},
+		{"one said nothing of late", nil, fresh, heard(func(n *Node) { n.Seen = now.Add(-freshFor) }), keepWaiting,
+			"m3 is silent"},
+		{"one said nothing yet", nil, Node{Alive: true}, fresh, keepWaiting, "m1 is silent"},
 		{"two may, and this one comes first", nil, fresh, heard(func(n *Node) { n.Founds = true }), foundNow, "m1, m3"},
-		{"two may, and the other one comes first", nil, heard(func(n *Node) { n.Founds = true }), fresh, waitOn, "m1 may also found the cluster"},
+		{"two may, and the other one comes first", nil, heard(func(n *Node) { n.Founds = true }), fresh, keepWaiting,
+			"m1 may also found the cluster"},
 	} {
 		got, why := planFound("m2", c.unheard, map[string]Node{"m1": c.m1, "m3": c.m3}, now)
 		if got != c.want || !strings.Contains(why, c.why) {

@@ -22,16 +22,16 @@ var groupKey = []byte("roundtable/group")
 // recoveringKey is set in the stable store during a recovery.
 var recoveringKey = []byte("roundtable/recovering")
 
-// foundedGroup generates the id of a new group.
-func foundedGroup(founder string) string { return drawnHex() + "/" + founder }
+// newGroupID generates the id of a new group.
+func newGroupID(founder string) string { return randomHex() + "/" + founder }
 
 // recoveredGroup generates the id for a group that is recovered from a survivor.
 func recoveredGroup(old, survivor string) string {
 	origin, n, _ := lineage(old)
-	return fmt.Sprintf("%s.%d.%s/%s", drawnHex(), n+1, origin, survivor)
+	return fmt.Sprintf("%s.%d.%s/%s", randomHex(), n+1, origin, survivor)
 }
 
-func drawnHex() string {
+func randomHex() string {
 	var id [8]byte
 	_, _ = rand.Read(id[:]) // never fails: crypto/rand aborts the program instead
 	return hex.EncodeToString(id[:])
@@ -63,8 +63,8 @@ func supersedes(theirs, ours string) bool {
 // ErrSuperseded means that the cluster was recovered without this member.
 var ErrSuperseded = errors.New("the cluster was recovered without this member")
 
-// storedText reads a string from the stable store; "" if there is none.
-func storedText(s raft.StableStore, key []byte) (string, error) {
+// storedString reads a string from the stable store; "" if there is none.
+func storedString(s raft.StableStore, key []byte) (string, error) {
 	b, err := s.Get(key)
 	if err != nil && err.Error() != "not found" { // the stores share no sentinel error; raft compares the text, too
 		return "", err

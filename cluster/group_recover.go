@@ -113,14 +113,14 @@ func (r *Recovery) read() error {
 	m := newMachine(1<<62, func(err error) { broken = err })
 	f := Found{}
 	var err error
-	if f.Group, err = storedText(r.stores.Stable, groupKey); err != nil {
+	if f.Group, err = storedString(r.stores.Stable, groupKey); err != nil {
 		return err
 	}
-	recovering, err := storedText(r.stores.Stable, recoveringKey)
+	recovering, err := storedString(r.stores.Stable, recoveringKey)
 	if err != nil {
 		return err
 	}
-	filling, err := storedText(r.stores.Stable, fillingKey)
+	filling, err := storedString(r.stores.Stable, fillingKey)
 	if err != nil {
 		return err
 	}

@@ -232,7 +232,7 @@ func TestRecoverRefuses(t *testing.T) {
 }
 
 func TestLineage(t *testing.T) {
-	founded := foundedGroup("m1")
+	founded := newGroupID("m1")
 	once := recoveredGroup(founded, "m2")
 	twice, other := recoveredGroup(once, "m3"), recoveredGroup(founded, "m.1/x")
 	for _, c := range []struct {
@@ -240,7 +240,8 @@ func TestLineage(t *testing.T) {
 		want         bool
 	}{
 		{once, founded, true}, {founded, once, false}, {twice, once, true}, {twice, founded, true}, {once, twice, false}, {once, once, false},
-		{founded, founded, false}, {once, foundedGroup("m1"), false}, {"", founded, false}, {once, "", false}, {"x.1/y", founded, false},
+		{founded, founded, false}, {once, newGroupID("m1"), false}, {"", founded, false}, {once, "", false},
+		{"x.1/y", founded, false},
 		{strings.Split(founded, "/")[0] + ".x." + strings.Split(founded, "/")[0] + "/m2", founded, false},
 	} {
 		if got := supersedes(c.theirs, c.ours); got != c.want {

@@ -19,11 +19,11 @@ type claim struct {
 }
 
 const (
-	claimEvery = time.Second      // minimum interval between checks of one member's claim
-	claimAlarm = 10 * time.Minute // minimum interval between alarms about a claim
-	// claimConfirmedFor is how long a claim must keep being confirmed if this process has seen the member in our group,
-	// because a copy of its home may be running somewhere while the member itself is just restarting.
-	claimConfirmedFor = 30 * time.Second
+	claimCheckInterval = time.Second      // minimum interval between checks of one member's claim
+	claimAlarmInterval = 10 * time.Minute // minimum interval between alarms about a claim
+	// claimConfirmPeriod is how long a claim must keep being confirmed if this process has seen the member in our
+	// group, because a copy of its home may be running somewhere while the member itself is just restarting.
+	claimConfirmPeriod = 30 * time.Second
 )
 
 // claimState is the result of checking one member's claims.
@@ -60,12 +60,12 @@ func (c *Cluster) stopIfSuperseded() {
 // checkClaim verifies a claim and reports whether it terminated this process.
 func (c *Cluster) checkClaim(cl claim, found *claimState) bool {
 	now, ours := time.Now(), c.streams.groupID()
-	if now.Sub(found.checkedAt) < claimEvery {
+	if now.Sub(found.checkedAt) < claimCheckInterval {
 		return false
 	}
 	found.checkedAt = now
 	if supersedes(ours, cl.group) {
-		if now.Sub(found.warnedAt) >= claimAlarm {
+		if now.Sub(found.warnedAt) >= claimAlarmInterval {
 			found.warnedAt = now
 			c.log.Warn("a manager from before the recovery is running: stop it and empty its raft folder, so that it can rejoin",
 				logkey.Peer, cl.id, "group", cl.group)
@@ -83,7 +83,7 @@ func (c *Cluster) checkClaim(cl claim, found *claimState) bool {
 		if found.confirmedSince.IsZero() {
 			found.confirmedSince = now
 		}
-		if !c.streams.hasConnected(cl.id) || now.Sub(found.confirmedSince) >= claimConfirmedFor {
+		if !c.streams.hasConnected(cl.id) || now.Sub(found.confirmedSince) >= claimConfirmPeriod {
 			err := fmt.Errorf("%w: the raft group is now %s, as %s has proved, but this member is in %s",
 				ErrSuperseded, group, cl.id, ours)
 			c.fatal(hint.Withf(err, "stop this manager, empty its raft folder %s, and start it again to rejoin", c.cfg.Dir))
@@ -92,7 +92,7 @@ func (c *Cluster) checkClaim(cl claim, found *claimState) bool {
 		return false
 	}
 	found.confirmedSince = time.Time{}
-	if now.Sub(found.alarmedAt) >= claimAlarm {
+	if now.Sub(found.alarmedAt) >= claimAlarmInterval {
 		found.alarmedAt = now
 		c.log.Error("false claim in gossip that the cluster was recovered without this member", logkey.Peer, cl.id, "address", cl.raft, "group", cl.group, logkey.Err, err)
 		c.wg.Go(func() {
@@ -141,7 +141,7 @@ func (c *Cluster) addressesOf(id string) []string {
 
 // groupOf asks the member at an address for its group. With TLS this also proves the member's identity.
 func (c *Cluster) groupOf(ctx context.Context, id, address string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	conn, err := c.streams.dial(ctx, kindGroup, address, id)
 	if err != nil {
@@ -157,7 +157,7 @@ func (c *Cluster) groupOf(ctx context.Context, id, address string) (string, erro
 func (c *Cluster) raiseAlarm(subject, text string, now time.Time) {
 	ctx, cancel := context.WithTimeout(c.ctx, proposeTimeout)
 	defer cancel()
-	key := fmt.Sprintf("superseded-%d", now.UnixMilli()/claimAlarm.Milliseconds())
+	key := fmt.Sprintf("superseded-%d", now.UnixMilli()/claimAlarmInterval.Milliseconds())
 	alarm := fsm.RaiseAlarm{Name: "superseded", Subject: subject, Text: text, Details: fsm.Details{Critical: true}}
 	if _, err := c.Propose(ctx, alarm, key); err != nil && c.ctx.Err() == nil {
 		c.log.Warn("alarm not written to the history", "alarm", "superseded", logkey.Err, err)

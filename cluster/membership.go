@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	membershipEvery = 500 * time.Millisecond
-	stableFor       = 1500 * time.Millisecond // how long a nonvoter must be alive before it gets a vote
-	caughtUp        = 128                     // how many entries it may lag at that point
-	// fewestVoters is the number of voters that the automatic cleanup always keeps.
-	fewestVoters = 3
+	membershipInterval = 500 * time.Millisecond
+	promotionDelay     = 1500 * time.Millisecond // how long a nonvoter must be alive before it gets a vote
+	maxPromotionLag    = 128                     // how many entries it may lag at that point
+	// minVoters is the number of voters that the automatic cleanup always keeps.
+	minVoters = 3
 )
 
 type change struct {
@@ -92,7 +92,7 @@ func planMembership(in membershipInput) (change, bool) {
 func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (change, bool) {
 	id := string(s.ID)
 	n, known := in.nodes[id]
-	lasted := in.now.Sub(in.since[id])
+	elapsed := in.now.Sub(in.since[id])
 	switch {
 	case id == in.self:
 		if _, taken := serverAt(servers, in.address); !taken && in.address != "" {
@@ -118,12 +118,13 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 	case known && n.Alive && s.Suffrage != raft.Voter && !in.nonvoter[id]:
 		// A member that is refilling its log would count toward the quorum without voting, so no new leader could be
 		// elected if this one were lost.
-		if lasted >= stableFor && in.live(id) && n.Applied+caughtUp >= in.applied && n.Group == in.group && !n.Filling {
+		if elapsed >= promotionDelay && in.live(id) && n.Applied+maxPromotionLag >= in.applied && n.Group == in.group &&
+			!n.Filling {
 			return change{promote, id, string(s.Address), "caught up"}, true
 		}
-	case !n.Alive && (lasted >= in.dead || n.Left && lasted >= in.left):
-		if s.Suffrage != raft.Voter || in.safeWithout(id, fewestVoters) {
-			return change{remove, id, string(s.Address), fmt.Sprintf("unseen for %v", lasted.Round(time.Second))}, true
+	case !n.Alive && (elapsed >= in.dead || n.Left && elapsed >= in.left):
+		if s.Suffrage != raft.Voter || in.safeWithout(id, minVoters) {
+			return change{remove, id, string(s.Address), fmt.Sprintf("unseen for %v", elapsed.Round(time.Second))}, true
 		}
 	}
 	return change{}, false
@@ -138,7 +139,7 @@ func (in membershipInput) live(id string) bool {
 
 // safeWithout reports whether the live voters are a quorum before and after the removal of a voter, and enough voters
 // remain.
-func (in membershipInput) safeWithout(id string, fewest int) bool {
+func (in membershipInput) safeWithout(id string, minRemaining int) bool {
 	voters, live, left, liveLeft := 0, 0, 0, 0
 	for _, s := range in.servers {
 		if s.Suffrage != raft.Voter {
@@ -156,7 +157,7 @@ func (in membershipInput) safeWithout(id string, fewest int) bool {
 			}
 		}
 	}
-	return left >= fewest && live > voters/2 && liveLeft > left/2
+	return left >= minRemaining && live > voters/2 && liveLeft > left/2
 }
 
 func compare(a, b raft.ServerID) int {
@@ -204,22 +205,24 @@ func removedMembers(s *fsm.State) map[string]bool {
 	return removed
 }
 
-// proof is the result of an attempt to authenticate a member at an address.
-type proof struct {
+// authResult is the result of an attempt to authenticate a member at an address.
+type authResult struct {
 	ok    bool
 	tried time.Time
 }
 
-// proofs caches the results for one term as the leader. Not safe for concurrent use.
-type proofs struct{ of map[string]proof }
+// authCache caches the results for one term as the leader. Not safe for concurrent use.
+type authCache struct{ of map[string]authResult }
 
-// proveAgain is the pause after a failed attempt.
-const proveAgain = 5 * time.Second
+// authRetryDelay is the pause after a failed attempt.
+const authRetryDelay = 5 * time.Second
 
 // verifyAddresses authenticates every manager whose address from gossip is not in raft's configuration. Without a
 // certificate, anyone with the gossip key could redirect raft to its own address. A manager that fails to authenticate
 // has its address ignored.
-func (c *Cluster) verifyAddresses(ctx context.Context, p *proofs, state *fsm.State, servers []raft.Server, nodes map[string]Node) {
+func (c *Cluster) verifyAddresses(
+	ctx context.Context, p *authCache, state *fsm.State, servers []raft.Server, nodes map[string]Node,
+) {
 	if c.cfg.TLS == nil {
 		return // no certificates; plaintext traffic stays on one machine
 	}
@@ -238,7 +241,7 @@ func (c *Cluster) verifyAddresses(ctx context.Context, p *proofs, state *fsm.Sta
 		switch {
 		case old.ok:
 			continue
-		case c.cfg.Now().Sub(old.tried) < proveAgain:
+		case c.cfg.Now().Sub(old.tried) < authRetryDelay:
 			mu.Lock()
 			failed[id] = nil
 			mu.Unlock()
@@ -248,7 +251,7 @@ func (c *Cluster) verifyAddresses(ctx context.Context, p *proofs, state *fsm.Sta
 			_, err := c.groupOf(ctx, id, n.Raft)
 			mu.Lock()
 			defer mu.Unlock()
-			p.of[key] = proof{err == nil, c.cfg.Now()}
+			p.of[key] = authResult{err == nil, c.cfg.Now()}
 			if err != nil {
 				failed[id] = err
 			}
@@ -264,13 +267,13 @@ func (c *Cluster) verifyAddresses(ctx context.Context, p *proofs, state *fsm.Sta
 		n.Raft = ""
 		nodes[id] = n
 	}
-	if len(p.of) > maxProofs {
-		p.of = map[string]proof{}
+	if len(p.of) > maxAuthResults {
+		p.of = map[string]authResult{}
 	}
 }
 
-// maxProofs bounds the memory that unauthenticated managers can use.
-const maxProofs = 256
+// maxAuthResults bounds the memory that unauthenticated managers can use.
+const maxAuthResults = 256
 
 // nonvoters returns the members whose votes an operator removed.
 func nonvoters(s *fsm.State) map[string]bool {
@@ -284,7 +287,7 @@ func nonvoters(s *fsm.State) map[string]bool {
 // manageMembership runs on the leader and adapts raft's configuration to the live members.
 func (c *Cluster) manageMembership(ctx context.Context, _ time.Time) {
 	c.transport.rejectedBy.Store(nil) // from an earlier term
-	proofs := proofs{of: map[string]proof{}}
+	verified := authCache{of: map[string]authResult{}}
 	since := map[string]time.Time{}
 	alive := map[string]bool{}
 	timer := time.NewTimer(0)
@@ -299,7 +302,7 @@ func (c *Cluster) manageMembership(ctx context.Context, _ time.Time) {
 			}
 		}
 		state, _ := c.View()
-		c.verifyAddresses(ctx, &proofs, state, servers, nodes)
+		c.verifyAddresses(ctx, &verified, state, servers, nodes)
 		in := membershipInput{
 			self: c.cfg.ID, address: c.streams.advertise, group: c.streams.groupID(), servers: servers, nodes: nodes, since: since, removed: removedMembers(state), nonvoter: nonvoters(state),
 			applied: c.raft.AppliedIndex(), now: now, dead: c.cfg.DeadAfter, left: c.cfg.LeftAfter,
@@ -313,7 +316,7 @@ func (c *Cluster) manageMembership(ctx context.Context, _ time.Time) {
 			}
 		}
 		c.stepAside(ctx, nodes)
-		timer.Reset(clock.NextTick(membershipEvery))
+		timer.Reset(clock.NextTick(membershipInterval))
 		select {
 		case <-ctx.Done():
 			return

@@ -50,7 +50,7 @@ func (c *Cluster) finishFilling() {
 		if m, ok := s.Members[c.cfg.ID]; ok && m.Incarnation == c.cfg.Incarnation {
 			err := c.stores.Stable.Set(fillingKey, nil)
 			if err == nil {
-				err = c.mayVote()
+				err = c.enableVoting()
 			}
 			if err == nil {
 				c.log.Info("this member has the whole log and may vote", "index", s.Index)
@@ -66,8 +66,8 @@ func (c *Cluster) finishFilling() {
 	}
 }
 
-// mayVote allows raft to vote and to become a candidate.
-func (c *Cluster) mayVote() error {
+// enableVoting allows raft to vote and to become a candidate.
+func (c *Cluster) enableVoting() error {
 	c.filling.Store(false)
 	r := c.raft.ReloadableConfig()
 	r.HeartbeatTimeout, r.ElectionTimeout = c.cfg.Heartbeat, c.cfg.Election
@@ -96,13 +96,13 @@ func (c *Cluster) requireProvenLeader(leader string) error {
 	if !ok || n.Raft == "" {
 		return fmt.Errorf("%w; gossip does not know yet where %s is", errFilling, leader)
 	}
-	ctx, cancel := context.WithTimeout(c.streams.ctx, answerTime)
+	ctx, cancel := context.WithTimeout(c.streams.ctx, responseTimeout)
 	defer cancel()
 	p, err := c.forwarding.to(ctx, leader, n.Raft)
 	if err != nil {
 		return fmt.Errorf("%w; cannot reach %s: %w", errFilling, leader, err)
 	}
-	resp, err := p.do(ctx, request{Op: opBarrier, LimitMs: answerTime.Milliseconds()})
+	resp, err := p.do(ctx, request{Op: opBarrier, LimitMs: responseTimeout.Milliseconds()})
 	if err == nil && (resp.Code != "" || resp.Refusal != nil) {
 		err = errors.New(resp.Text)
 	}

@@ -36,8 +36,8 @@ func (c *Cluster) Remove(ctx context.Context, id string) error {
 	return c.WaitIndex(ctx, index)
 }
 
-// answerTime is how long a member may take to answer a ping.
-const answerTime = time.Second
+// responseTimeout is how long a member may take to answer a ping.
+const responseTimeout = time.Second
 
 // mayLoseVote returns an error if the group would have no quorum of live voters without a member's vote. A voter counts if
 // it answers a ping and has stored the log, since gossip takes seconds to notice a loss. It runs on the leader.
@@ -47,7 +47,7 @@ func (c *Cluster) mayLoseVote(ctx context.Context, id string) error {
 		return nil
 	}
 	in := membershipInput{self: c.cfg.ID, servers: c.servers(), nodes: map[string]Node{}, now: c.cfg.Now()}
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	var wg sync.WaitGroup
 	var mu sync.Mutex
@@ -67,13 +67,14 @@ func (c *Cluster) mayLoseVote(ctx context.Context, id string) error {
 	return nil
 }
 
-// handoffTail is how long a removal waits for the last steps of a handoff. They usually take a second.
-const handoffTail = 5 * time.Second
+// handoffFinishTimeout is how long a removal waits for the last steps of a handoff. They usually take a second.
+const handoffFinishTimeout = 5 * time.Second
 
-// afterHandoff returns the state once a handoff that has moved the lease away from a member has ended, or after handoffTail.
-// A stopping holder exits right after the transfer, so its removal may arrive before the target's first block is verified.
+// afterHandoff returns the state once a handoff that has moved the lease away from a member has ended, or after
+// handoffFinishTimeout. A stopping holder exits right after the transfer, so its removal may arrive before the target's
+// first block is verified.
 func (c *Cluster) afterHandoff(ctx context.Context, id string) *fsm.State {
-	ctx, cancel := context.WithTimeout(ctx, handoffTail)
+	ctx, cancel := context.WithTimeout(ctx, handoffFinishTimeout)
 	defer cancel()
 	state, _ := c.waitState(ctx, func(s *fsm.State) bool { // removeHere refuses if the handoff is still running
 		o, ok := s.HandoffOf(id)

@@ -190,7 +190,7 @@ func TestPlanNeverBreaksQuorum(t *testing.T) {
 		if was && live <= voters/2 {
 			t.Fatalf("%+v leaves %d live of %d voters", c, live, voters)
 		}
-		if was && voters < fewestVoters && !in.removed[c.id] && c.reason[:4] == "unse" {
+		if was && voters < minVoters && !in.removed[c.id] && c.reason[:4] == "unse" {
 			t.Fatalf("%+v leaves %d voters", c, voters)
 		}
 	})

@@ -15,8 +15,8 @@ import (
 const (
 	// proposeTimeout bounds a call whose context has no deadline.
 	proposeTimeout = 10 * time.Second
-	// leaderWaits is how many election timeouts a call waits for a leader.
-	leaderWaits = 10
+	// leaderWaitFactor is how many election timeouts a call waits for a leader.
+	leaderWaitFactor = 10
 )
 
 // Propose proposes a command to the group. It sets the entry's time and proposer and, if this member does not lead,
@@ -37,7 +37,9 @@ func (c *Cluster) Propose(ctx context.Context, cmd fsm.Command, key string) (uin
 type attempt func(context.Context, leaderState, fsm.Entry) (uint64, error)
 
 // propose retries through deliver, and waits until the entry is applied here.
-func (c *Cluster) propose(ctx context.Context, cmd fsm.Command, key string, harmless bool, try attempt) (uint64, error) {
+func (c *Cluster) propose(
+	ctx context.Context, cmd fsm.Command, key string, idempotent bool, try attempt,
+) (uint64, error) {
 	ctx, cancel := c.withDefaultDeadline(ctx)
 	defer cancel()
 	c.count.proposals.Add(1)
@@ -47,7 +49,7 @@ func (c *Cluster) propose(ctx context.Context, cmd fsm.Command, key string, harm
 		return 0, err
 	}
 	entry := fsm.Entry{At: c.cfg.Now().UnixMilli(), By: c.cfg.ID, Key: key, Actor: Actor(ctx), Command: cmd}
-	index, err := c.deliver(ctx, harmless, func(s leaderState) (uint64, error) { return try(ctx, s, entry) })
+	index, err := c.deliver(ctx, idempotent, func(s leaderState) (uint64, error) { return try(ctx, s, entry) })
 	var refusal *fsm.Refusal
 	switch {
 	case errors.As(err, &refusal):
@@ -78,9 +80,9 @@ func (c *Cluster) submit(ctx context.Context, s leaderState, e fsm.Entry) (uint6
 
 // deliver retries until an attempt has a definite result. An attempt that appended nothing is retried as long as a
 // leader may still be found. One with an unknown outcome is retried only if it is idempotent.
-func (c *Cluster) deliver(ctx context.Context, harmless bool, try func(leaderState) (uint64, error)) (uint64, error) {
-	patience := time.NewTimer(leaderWaits * c.cfg.Election)
-	defer patience.Stop()
+func (c *Cluster) deliver(ctx context.Context, idempotent bool, try func(leaderState) (uint64, error)) (uint64, error) {
+	leaderTimeout := time.NewTimer(leaderWaitFactor * c.cfg.Election)
+	defer leaderTimeout.Stop()
 	var asked []string
 	var unknown error
 	for {
@@ -90,7 +92,7 @@ func (c *Cluster) deliver(ctx context.Context, harmless bool, try func(leaderSta
 			switch {
 			case errors.Is(err, errNotAppended):
 				asked = appendAsked(asked, fmt.Sprintf("%s (%v)", s.leader, errors.Unwrap(err)))
-			case errors.Is(err, ErrUnknownOutcome) && harmless:
+			case errors.Is(err, ErrUnknownOutcome) && idempotent:
 				unknown = err
 			default:
 				return index, err
@@ -111,7 +113,7 @@ func (c *Cluster) deliver(ctx context.Context, harmless bool, try func(leaderSta
 				return 0, unknown
 			}
 			return 0, ErrClosed
-		case <-patience.C:
+		case <-leaderTimeout.C:
 			if unknown == nil {
 				pause.Stop()
 				return 0, giveUp
@@ -133,26 +135,26 @@ func appendAsked(list []string, s string) []string {
 }
 
 // notAppended wraps an error to say that nothing was added to the log.
-func notAppended(err error) error { return &uncertain{errNotAppended, err} }
+func notAppended(err error) error { return &outcomeError{errNotAppended, err} }
 
 // unknownOutcome wraps an error to say that the command may have taken effect.
-func unknownOutcome(err error) error { return &uncertain{ErrUnknownOutcome, err} }
+func unknownOutcome(err error) error { return &outcomeError{ErrUnknownOutcome, err} }
 
-// uncertain pairs an attempt's error (cause) with what it implies for the outcome (kind).
-type uncertain struct{ kind, cause error }
+// outcomeError pairs an attempt's error (cause) with what it implies for the outcome (kind).
+type outcomeError struct{ kind, cause error }
 
-func (u *uncertain) Error() string { return u.kind.Error() + ": " + u.cause.Error() }
+func (u *outcomeError) Error() string { return u.kind.Error() + ": " + u.cause.Error() }
 
 // Is matches the kind.
-func (u *uncertain) Is(target error) bool { return target == u.kind }
+func (u *outcomeError) Is(target error) bool { return target == u.kind }
 
 // Unwrap returns the cause.
-func (u *uncertain) Unwrap() error { return u.cause }
+func (u *outcomeError) Unwrap() error { return u.cause }
 
 // appendEntry appends an entry here, on the leader, and waits for its result.
 func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) {
 	if c.rivals.conceding.Load() {
-		return 0, notAppended(errOtherHistory)
+		return 0, notAppended(errDifferentHistory)
 	}
 	if c.cfg.Admit != nil {
 		cmd, err := c.cfg.Admit(e.Command)

@@ -14,17 +14,17 @@ import (
 // If the command is still unanswered after timeout, and the leader's disk hangs, the holder starts an election. timeout
 // may be zero or negative, since each leader gets at least 1.5 times Config.LeaderLease. No election is started while
 // the lease is fixed.
-func (c *Cluster) Insist(ctx context.Context, cmd fsm.Command, patience time.Duration) error {
+func (c *Cluster) Insist(ctx context.Context, cmd fsm.Command, timeout time.Duration) error {
 	start := time.Now()
 	_, err := c.propose(ctx, cmd, "", true, func(ctx context.Context, s leaderState, e fsm.Entry) (uint64, error) {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		go func() {
 			if c.leadership.awaitOther(ctx, s.leader) {
-				cancel(errOvertaken)
+				cancel(errNoLongerNeeded)
 			}
 		}()
-		wait := max(max(patience, 0)-time.Since(start), leastPatience(c.cfg.LeaderLease))
+		wait := max(max(timeout, 0)-time.Since(start), minCommitTimeout(c.cfg.LeaderLease))
 		go c.watchDisk(ctx, s.leader, time.Now().Add(wait))
 		return c.submit(ctx, s, e)
 	})
@@ -49,7 +49,8 @@ func (l *leadership) awaitOther(ctx context.Context, leader string) bool {
 // watchDisk tries to replace a leader whose disk hangs, from due until ctx ends. It asks the leader itself, because a
 // command that was lost on its way to a healthy leader looks the same. It asks early, to have the answer by due.
 func (c *Cluster) watchDisk(ctx context.Context, leader string, due time.Time) {
-	for wait := time.Until(due) - hungAfter(c.cfg.LeaderLease); clock.Sleep(ctx, wait) == nil; wait = askAgain {
+	wait := time.Until(due) - hangThreshold(c.cfg.LeaderLease)
+	for ; clock.Sleep(ctx, wait) == nil; wait = voterPollInterval {
 		if !c.disk.proven() {
 			poke(c.disk.wanted) // check our own disk in time for the motion
 		}
@@ -75,7 +76,7 @@ func (c *Cluster) askHung(leader string) uint64 {
 	if s, _ := c.View(); !c.supportsMotions(s, leader) {
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, answerTime)
+	ctx, cancel := context.WithTimeout(c.ctx, responseTimeout)
 	defer cancel()
 	resp, _ := c.call(ctx, leader, request{Op: opHung})
 	return resp.Index

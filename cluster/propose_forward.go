@@ -24,11 +24,11 @@ import (
 // numbered and may be answered in any order. Forwarding is a single hop: a member that does not lead answers with an error
 // and never forwards.
 const (
-	maxFrame     = 1 << 20
-	maxAtOnce    = 64               // concurrent requests per stream
-	forwardIdle  = 5 * time.Minute  // an unused stream is closed after this time
-	forwardWrite = 2 * time.Second  // for writing one frame
-	forwardLimit = 30 * time.Second // cap on a request's own timeout
+	maxFrame              = 1 << 20
+	maxConcurrentRequests = 64               // concurrent requests per stream
+	forwardIdleTimeout    = 5 * time.Minute  // an unused stream is closed after this time
+	forwardWriteTimeout   = 2 * time.Second  // for writing one frame
+	maxRequestTimeout     = 30 * time.Second // cap on a request's own timeout
 )
 
 type op string
@@ -118,9 +118,9 @@ func (c *Cluster) serveForward(conn net.Conn, from string) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	var writing sync.Mutex
-	slots := make(chan struct{}, maxAtOnce)
+	slots := make(chan struct{}, maxConcurrentRequests)
 	for {
-		_ = conn.SetReadDeadline(time.Now().Add(forwardIdle))
+		_ = conn.SetReadDeadline(time.Now().Add(forwardIdleTimeout))
 		var req request
 		if err := readFrame(conn, &req); err != nil {
 			return
@@ -131,7 +131,7 @@ func (c *Cluster) serveForward(conn net.Conn, from string) {
 			resp := c.handleRequest(ctx, from, req)
 			writing.Lock()
 			defer writing.Unlock()
-			_ = conn.SetWriteDeadline(time.Now().Add(forwardWrite))
+			_ = conn.SetWriteDeadline(time.Now().Add(forwardWriteTimeout))
 			if writeFrame(conn, resp) != nil {
 				_ = conn.Close()
 			}
@@ -141,7 +141,7 @@ func (c *Cluster) serveForward(conn net.Conn, from string) {
 
 // handleRequest executes a request here or refuses it; it never forwards.
 func (c *Cluster) handleRequest(ctx context.Context, from string, req request) response {
-	limit := min(time.Duration(req.LimitMs)*time.Millisecond, forwardLimit)
+	limit := min(time.Duration(req.LimitMs)*time.Millisecond, maxRequestTimeout)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if req.Op == opSigned && !c.banned(from) { // on any member, not only the leader
@@ -159,7 +159,7 @@ func (c *Cluster) handleRequest(ctx context.Context, from string, req request) r
 		return resp
 	}
 	resp.Code, resp.Text = "failed", err.Error()
-	var u *uncertain
+	var u *outcomeError
 	if errors.As(err, &u) {
 		resp.Text = u.cause.Error()
 	}
@@ -233,7 +233,7 @@ func (c *Cluster) ask(ctx context.Context, req request) (uint64, error) {
 
 func (c *Cluster) askLeader(ctx context.Context, s leaderState, req request) (uint64, error) {
 	if c.rivals.has(s.leader) { // its indexes mean nothing here
-		return 0, notAppended(errOtherHistory)
+		return 0, notAppended(errDifferentHistory)
 	}
 	c.count.forwardedOut.Add(1)
 	ctx, cancel := context.WithCancel(ctx)
@@ -262,14 +262,14 @@ func (c *Cluster) askMember(ctx context.Context, id, address string, req request
 		return resp.Index, nil
 	}
 	if e, ok := codes[resp.Code]; ok {
-		return resp.Index, &uncertain{e, errors.New(strings.TrimPrefix(resp.Text, e.Error()+": "))}
+		return resp.Index, &outcomeError{e, errors.New(strings.TrimPrefix(resp.Text, e.Error()+": "))}
 	}
 	return resp.Index, errors.New(resp.Text)
 }
 
 // Reaches reports whether a member answers on its raft port.
 func (c *Cluster) Reaches(ctx context.Context, member string) bool {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	s, ok := c.server(member)
 	return ok && c.isResponsive(ctx, s)
@@ -402,7 +402,7 @@ func (p *forwardPeer) do(ctx context.Context, req request) (response, error) {
 	req.Number = p.next
 	p.waiting[req.Number] = answer
 	heard := p.heard
-	_ = p.conn.SetWriteDeadline(time.Now().Add(forwardWrite))
+	_ = p.conn.SetWriteDeadline(time.Now().Add(forwardWriteTimeout))
 	err := writeFrame(p.conn, req)
 	p.mu.Unlock()
 	if err != nil {
@@ -420,7 +420,7 @@ func (p *forwardPeer) do(ctx context.Context, req request) (response, error) {
 		delete(p.waiting, req.Number)
 		silent := p.heard == heard
 		p.mu.Unlock()
-		if silent && !errors.Is(context.Cause(ctx), errOvertaken) {
+		if silent && !errors.Is(context.Cause(ctx), errNoLongerNeeded) {
 			p.end(errSilent) // it may be dead, so the next request opens a new one
 		}
 		return response{}, unknownOutcome(ctx.Err())
@@ -429,8 +429,8 @@ func (p *forwardPeer) do(ctx context.Context, req request) (response, error) {
 
 var (
 	errSilent = errors.New("the stream is silent")
-	// errOvertaken cancels a request whose answer is no longer needed. It says nothing about the stream.
-	errOvertaken = errors.New("the answer is no longer needed")
+	// errNoLongerNeeded cancels a request whose answer is no longer needed. It says nothing about the stream.
+	errNoLongerNeeded = errors.New("the answer is no longer needed")
 )
 
 // end closes the stream for further requests.

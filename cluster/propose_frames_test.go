@@ -108,7 +108,7 @@ func TestAnswerKeepsErrors(t *testing.T) {
 				code = c
 			}
 		}
-		if !errors.Is(&uncertain{codes[code], errors.New("text")}, unwrapKind(err)) {
+		if !errors.Is(&outcomeError{codes[code], errors.New("text")}, unwrapKind(err)) {
 			t.Errorf("%v became %q", err, code)
 		}
 	}
@@ -126,7 +126,7 @@ func TestAnswerKeepsErrors(t *testing.T) {
 }
 
 func unwrapKind(err error) error {
-	var u *uncertain
+	var u *outcomeError
 	if errors.As(err, &u) {
 		return u.kind
 	}

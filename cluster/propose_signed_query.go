@@ -16,7 +16,7 @@ func (c *Cluster) Signs(blocks func(chain.Slot) []chain.Block) { c.forwarding.si
 // Signed asks a member which blocks it reported as signed for a slot; it remembers its last 64. An error means that it
 // was not reached, or that its version is too old to answer.
 func (c *Cluster) Signed(ctx context.Context, member string, slot chain.Slot) ([]chain.Block, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	if _, ok := c.server(member); !ok || c.banned(member) {
 		return nil, ErrUnknownMember

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	canaryEvery = 500 * time.Millisecond
-	// deposedPatience is how long a leader that was replaced waits for its disk before it exits.
-	deposedPatience = 5 * time.Second
+	canaryInterval = 500 * time.Millisecond
+	// deposedDiskTimeout is how long a leader that was replaced waits for its disk before it exits.
+	deposedDiskTimeout = 5 * time.Second
 )
 
 // diskMonitor detects a stalled disk. Raft alone does not: a leader whose writes hang keeps sending heartbeats, so no other
@@ -106,7 +106,7 @@ func (d *diskMonitor) writeCanary(ctx context.Context) {
 				return
 			case <-d.wanted:
 				due = true
-			case <-time.After(clock.NextTick(canaryEvery)):
+			case <-time.After(clock.NextTick(canaryInterval)):
 				due, written = d.watch.done.Load() == written, d.watch.done.Load()
 			}
 		}
@@ -191,7 +191,7 @@ func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 	if c.disk.pendingFor() < c.cfg.StallAfter {
 		return // the disk is responding again
 	}
-	if c.transport.rivalTerm.Load() > c.raft.CurrentTerm() && busy < deposedPatience {
+	if c.transport.rivalTerm.Load() > c.raft.CurrentTerm() && busy < deposedDiskTimeout {
 		return // another member already leads, so this one blocks nothing
 	}
 	if !hangs {

@@ -7,15 +7,15 @@ import "github.com/hashicorp/raft"
 // of a deposed leader would not notice, and would append its next entry under the new term. Two members would then have
 // different entries with the same index and term, which raft never repairs (hashicorp/raft, issue 695). Such a
 // heartbeat goes to the main loop.
-func (t *transport) SetHeartbeatHandler(beside func(raft.RPC)) {
+func (t *transport) SetHeartbeatHandler(fastPath func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		req, ok := rpc.Command.(*raft.AppendEntriesRequest)
 		if ok && t.rivals.refuses(string(req.ID), new(senderOf(req))) {
-			rpc.Respond(nil, errOtherHistory)
+			rpc.Respond(nil, errDifferentHistory)
 			return
 		}
-		if node := t.node.Load(); ok && node != nil && changesNothing(req.Term, node) {
-			beside(rpc)
+		if node := t.node.Load(); ok && node != nil && keepsTermAndRole(req.Term, node) {
+			fastPath(rpc)
 			return
 		}
 		if ok {
@@ -29,8 +29,8 @@ func (t *transport) SetHeartbeatHandler(beside func(raft.RPC)) {
 	})
 }
 
-// changesNothing reports whether a heartbeat with this term leaves the member's term and role unchanged.
-func changesNothing(term uint64, node *raft.Raft) bool {
+// keepsTermAndRole reports whether a heartbeat with this term leaves the member's term and role unchanged.
+func keepsTermAndRole(term uint64, node *raft.Raft) bool {
 	own := node.CurrentTerm()
 	return term < own || term == own && node.State() == raft.Follower
 }

@@ -11,8 +11,8 @@ import (
 // Gossip shows that a manager runs, not that it takes part in raft. So each member checks that its own log advances, and
 // tells the others if it does not.
 
-// catchUpTime is how long a member may be missing an entry that another one has applied.
-const catchUpTime = 5 * time.Second
+// catchUpTimeout is how long a member may be missing an entry that another one has applied.
+const catchUpTimeout = 5 * time.Second
 
 // logProgress compares this member's applied index with the highest one among the other members.
 type logProgress struct {
@@ -20,12 +20,12 @@ type logProgress struct {
 	since  time.Time // when another member was first seen to have it
 }
 
-// lagging adds an observation, and reports whether the log has been behind for longer than catchUpTime.
+// lagging adds an observation, and reports whether the log has been behind for longer than catchUpTimeout.
 func (p *logProgress) lagging(own, best uint64, now time.Time) bool {
 	if own >= min(p.target, best) {
 		p.target, p.since = best, now
 	}
-	return now.Sub(p.since) > catchUpTime
+	return now.Sub(p.since) > catchUpTimeout
 }
 
 // watchProgress keeps c.overdueIndex up to date, and logs when the log stops or resumes.

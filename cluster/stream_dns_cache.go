@@ -18,9 +18,10 @@ import (
 )
 
 const (
-	// lookupPatience is the lookup timeout for a name with a cached address. Raft has one second to resolve and dial.
-	lookupPatience = 400 * time.Millisecond
-	ownPatience    = 5 * time.Second // the timeout for this machine's own name, at startup
+	// cachedLookupTimeout is the lookup timeout for a name with a cached address. Raft has one second to resolve and
+	// dial.
+	cachedLookupTimeout = 400 * time.Millisecond
+	selfLookupTimeout   = 5 * time.Second // the timeout for this machine's own name, at startup
 )
 
 // dnsCache stores the last address of each member's host name, across restarts, so that members find each other while
@@ -80,7 +81,7 @@ func (n *dnsCache) reachable(ctx context.Context, address string) string {
 	if err != nil || last == "" {
 		return address
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupPatience)
+	ctx, cancel := context.WithTimeout(ctx, cachedLookupTimeout)
 	defer cancel()
 	if _, err := n.lookup(ctx, host); err != nil {
 		return net.JoinHostPort(last, port)

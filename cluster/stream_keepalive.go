@@ -14,19 +14,19 @@ import (
 
 // A new stream takes three round trips, which is too slow for an election or a leadership transfer. And a vote request
 // would be lost on a pooled stream to a member that has restarted. So the streams that the next leader and the holder
-// will need are opened in advance [L15]. They are probed only after a change, and once per warmEvery.
+// will need are opened in advance [L15]. They are probed only after a change, and once per keepaliveInterval.
 
 const (
 	// poolSize is the number of raft's streams to one member: for heartbeats, entries and commits.
 	poolSize = 3
-	// warmEvery is below forwardIdle, and below the time after which firewalls forget a connection.
-	warmEvery = time.Minute
+	// keepaliveInterval is below forwardIdleTimeout, and below the time after which firewalls forget a connection.
+	keepaliveInterval = time.Minute
 )
 
 // link is what the streams to a member depend on. If any field changes, the streams may be broken.
 type link struct {
 	incarnation string
-	mayStand    bool         // this member is a non-leading voter, so raft's streams are idle but needed
+	mayCampaign bool         // this member is a non-leading voter, so raft's streams are idle but needed
 	stream      *forwardPeer // its reader notices a broken connection, which raft's pool does not; nil: none
 }
 
@@ -38,7 +38,7 @@ type streamCheck struct {
 
 // due reports whether the streams must be opened or checked.
 func (w streamCheck) due(l link, now time.Time) bool {
-	return l.stream == nil || l != w.link || now.Sub(w.at) >= warmEvery
+	return l.stream == nil || l != w.link || now.Sub(w.at) >= keepaliveInterval
 }
 
 // needsStreams reports whether either member may suddenly have to lead the other.
@@ -94,7 +94,7 @@ func (c *Cluster) pingStreams(s raft.Server, l link) streamCheck {
 		return streamCheck{}
 	}
 	l.stream = c.streamTo(string(s.ID))
-	if !l.mayStand {
+	if !l.mayCampaign {
 		return streamCheck{l, start}
 	}
 	for range 2 { // the first round may only remove broken streams
