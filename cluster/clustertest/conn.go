@@ -10,12 +10,12 @@ import (
 
 // conn is one end of a stream.
 type conn struct {
-	in, out       *way
+	in, out       *halfPipe
 	local, remote address
 }
 
 func pipe(h *Hub, a, b string, addrA, addrB address) (net.Conn, net.Conn) {
-	ab, ba := newWay(h, a, b), newWay(h, b, a)
+	ab, ba := newHalfPipe(h, a, b), newHalfPipe(h, b, a)
 	return &conn{in: ba, out: ab, local: addrA, remote: addrB}, &conn{in: ab, out: ba, local: addrB, remote: addrA}
 }
 
@@ -48,14 +48,14 @@ func (c *conn) SetReadDeadline(t time.Time) error { c.in.setDeadline(t); return 
 // SetWriteDeadline implements net.Conn; writes never block.
 func (c *conn) SetWriteDeadline(time.Time) error { return nil }
 
-// way is one direction of a stream: a queue of segments with their arrival times. Its single reader is woken once for
-// each segment, on arrival.
-type way struct {
+// halfPipe is one direction of a stream: a queue of segments with their arrival times. Its single reader is woken once
+// for each segment, on arrival.
+type halfPipe struct {
 	hub      *Hub
 	from, to string
 
 	mu        sync.Mutex
-	queue     []piece
+	queue     []segment
 	finished  bool // the writer closed
 	abandoned bool // the reader closed
 	deadline  time.Time
@@ -65,20 +65,20 @@ type way struct {
 	wake      chan struct{} // capacity 1
 }
 
-type piece struct {
+type segment struct {
 	at   time.Time
 	data []byte // nil: end of stream
 	held bool   // written by a frozen process: sent when it thaws
 }
 
-func newWay(h *Hub, from, to string) *way {
-	w := &way{hub: h, from: from, to: to, timer: time.NewTimer(0), wake: make(chan struct{}, 1)}
+func newHalfPipe(h *Hub, from, to string) *halfPipe {
+	w := &halfPipe{hub: h, from: from, to: to, timer: time.NewTimer(0), wake: make(chan struct{}, 1)}
 	w.timer.Stop()
 	return w
 }
 
 // changed wakes a waiting reader. w.mu is held.
-func (w *way) changed() {
+func (w *halfPipe) changed() {
 	if !w.waiting {
 		return
 	}
@@ -89,7 +89,7 @@ func (w *way) changed() {
 }
 
 // push queues a segment. w.mu is held.
-func (w *way) push(p piece) {
+func (w *halfPipe) push(p segment) {
 	w.queue = append(w.queue, p)
 	if w.waiting && len(w.queue) == 1 && (w.next.IsZero() || p.at.Before(w.next)) {
 		w.next = p.at
@@ -97,7 +97,7 @@ func (w *way) push(p piece) {
 	}
 }
 
-func (w *way) write(b []byte) (int, error) {
+func (w *halfPipe) write(b []byte) (int, error) {
 	latency, held := w.hub.latencyOf(w.from, w.to), w.hub.isFrozen(w.from)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -108,13 +108,13 @@ func (w *way) write(b []byte) (int, error) {
 		return 0, io.ErrClosedPipe
 	}
 	if len(b) > 0 {
-		w.push(piece{w.arrival(latency), append([]byte(nil), b...), held})
+		w.push(segment{w.arrival(latency), append([]byte(nil), b...), held})
 	}
 	return len(b), nil
 }
 
-// leave sends what a process wrote while it was frozen. w.mu is held.
-func (w *way) leave(now time.Time) {
+// flushHeld sends what a process wrote while it was frozen. w.mu is held.
+func (w *halfPipe) flushHeld(now time.Time) {
 	at := now.Add(w.hub.latencyOf(w.from, w.to))
 	for i := range w.queue {
 		p := &w.queue[i]
@@ -125,7 +125,7 @@ func (w *way) leave(now time.Time) {
 }
 
 // arrival returns when a segment sent now arrives; it cannot overtake earlier ones. w.mu is held.
-func (w *way) arrival(latency time.Duration) time.Time {
+func (w *halfPipe) arrival(latency time.Duration) time.Time {
 	at := time.Now().Add(latency)
 	if n := len(w.queue); n > 0 && w.queue[n-1].at.After(at) {
 		return w.queue[n-1].at
@@ -133,36 +133,36 @@ func (w *way) arrival(latency time.Duration) time.Time {
 	return at
 }
 
-func (w *way) finish() {
+func (w *halfPipe) finish() {
 	latency := w.hub.latencyOf(w.from, w.to)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.finished {
 		w.finished = true
-		w.push(piece{w.arrival(latency), nil, false})
+		w.push(segment{w.arrival(latency), nil, false})
 	}
 }
 
-func (w *way) abandon() {
+func (w *halfPipe) abandon() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.abandoned = true
 	w.changed()
 }
 
-func (w *way) setDeadline(t time.Time) {
+func (w *halfPipe) setDeadline(t time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.deadline = t
 	w.changed()
 }
 
-func (w *way) read(b []byte) (int, error) {
+func (w *halfPipe) read(b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
 	}
 	for {
-		w.hub.thawed(w.to)
+		w.hub.waitUntilThawed(w.to)
 		cut, healed := w.hub.path(w.from, w.to)
 		w.mu.Lock()
 		now := time.Now()
@@ -179,7 +179,7 @@ func (w *way) read(b []byte) (int, error) {
 			if w.hub.isFrozen(w.from) {
 				cut = true
 			} else {
-				w.leave(now)
+				w.flushHeld(now)
 			}
 		}
 		if !cut && len(w.queue) > 0 {
@@ -206,7 +206,7 @@ func (w *way) read(b []byte) (int, error) {
 }
 
 // await waits until next, if it is not zero, for a change, or for the network to heal. w.mu is held on entry and released.
-func (w *way) await(next, now time.Time, healed <-chan struct{}) {
+func (w *halfPipe) await(next, now time.Time, healed <-chan struct{}) {
 	w.waiting, w.next = true, next
 	if next.IsZero() {
 		w.timer.Stop()

@@ -58,7 +58,7 @@ func (t *transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	default:
 	}
 	h := t.hub
-	h.thawed(t.id)
+	h.waitUntilThawed(t.id)
 	h.mu.Lock()
 	to := h.packets[addr]
 	lost, latency := to == nil || h.rand.Float64() < h.loss || h.isCut(t.id, to.id), h.latency
@@ -76,7 +76,7 @@ func (t *transport) WriteTo(b []byte, addr string) (time.Time, error) {
 		if cut, _ := h.path(t.id, to.id); cut {
 			return
 		}
-		h.thawed(to.id) // it stays in the socket's buffer
+		h.waitUntilThawed(to.id) // it stays in the socket's buffer
 		select {
 		case to.packets <- &memberlist.Packet{Buf: data, From: &net.UDPAddr{IP: net.ParseIP(t.ip), Port: 7946}, Timestamp: time.Now()}:
 		case <-to.done:
