@@ -67,8 +67,8 @@ func onChain(p health.Peer, id string) bool {
 	return p.Alive && p.Report.Chain != "" && strings.HasPrefix(id, p.Report.Chain)
 }
 
-// otherChain explains why a node that reports this chain id prefix is unfit.
-func otherChain(s *fsm.State, reported string) string {
+// wrongChainReason explains why a node that reports this chain id prefix is unfit.
+func wrongChainReason(s *fsm.State, reported string) string {
 	bound := s.Cluster.ChainID
 	note := func(id string) string {
 		if strings.HasPrefix(defaultChain, id) {

@@ -9,8 +9,8 @@ import (
 // Members that are cut off together agree with each other, and our own blocks keep their heads moving. Only the blocks
 // of the other producers show that a node is connected to the chain.
 
-// emptyAfter is how many slots of a window must have passed for it to count as empty.
-const emptyAfter = 8
+// emptyWindowSlots is how many slots of a window must have passed for it to count as empty.
+const emptyWindowSlots = 8
 
 // planIsolation examines the last round of a node's chain. The node is isolated if more than a third of the producers
 // are missing from it, which stops finality, or if all other producers are. before is the result of the previous call.
@@ -18,14 +18,14 @@ func planIsolation(
 	s *fsm.State, n NodeView, blocks func(first, last chain.Slot) (int, bool), now chain.Slot, before health.Isolation,
 ) health.Isolation {
 	round := roundOf(n.Schedule)
-	if len(n.Schedule) == 0 || n.Head.Num == 0 || now < round+emptyAfter {
+	if len(n.Schedule) == 0 || n.Head.Num == 0 || now < round+emptyWindowSlots {
 		return before
 	}
 	newChain := chain.Slot(n.Head.Num) < round && before.Absent == 0 // the chain is younger than one round
 	var found health.Isolation
 	others := 0
 	for back := chain.Slot(0); back < round; back += chain.WindowSlots {
-		first := (now - emptyAfter).WindowFirst() - back
+		first := (now - emptyWindowSlots).WindowFirst() - back
 		if s.Cluster.Ours(n.Schedule[first.Owner(len(n.Schedule))]) {
 			continue
 		}
@@ -47,10 +47,10 @@ func planIsolation(
 
 // rejoinSlots is how long an isolation is still reported after it ends, so that our orphaned blocks go straight from
 // unconfirmed to missed.
-const rejoinSlots = 3 * countEvery
+const rejoinSlots = 3 * countIntervalSlots
 
-// judgeIsolation updates the isolation in this member's reports.
-func (c *reportController) judgeIsolation(s *fsm.State, now chain.Slot) {
+// updateIsolation updates the isolation in this member's reports.
+func (c *reportController) updateIsolation(s *fsm.State, now chain.Slot) {
 	next := planIsolation(s, c.node.View(), c.node.Signed, now, c.last.Isolation)
 	if next.Absent > 0 {
 		c.isolated = now

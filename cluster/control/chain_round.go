@@ -21,13 +21,13 @@ type roundController struct {
 
 func (*roundController) Name() string { return "round" }
 
-// settleSlots is how long after a window its blocks are counted. By then, late blocks have arrived and short forks are
-// resolved.
-const settleSlots = 4
+// countDelaySlots is how long after a window its blocks are counted. By then, late blocks have arrived and short forks
+// are resolved.
+const countDelaySlots = 4
 
-// olderFor is how long a node must have an older schedule than the state before that schedule is used. A lagging node has
-// it only for a moment; a chain that lost the newer schedule in a fork keeps it.
-const olderFor = 30 * time.Second
+// olderScheduleDelay is how long a node must have an older schedule than the state before that schedule is used. A
+// lagging node has it only for a moment; a chain that lost the newer schedule in a fork keeps it.
+const olderScheduleDelay = 30 * time.Second
 
 // current returns the node's view, with the state's schedule if the node's is older.
 func (c *roundController) current(s *fsm.State, node NodeView) NodeView {
@@ -39,7 +39,7 @@ func (c *roundController) current(s *fsm.State, node NodeView) NodeView {
 	case c.older.IsZero():
 		c.older = now
 		fallthrough
-	case now.Sub(c.older) < olderFor:
+	case now.Sub(c.older) < olderScheduleDelay:
 		node.Schedule, node.ScheduleVer = s.Round.Schedule, s.Round.Version
 	}
 	return node
@@ -100,17 +100,17 @@ func Standing(name string, schedule []string, now chain.Slot) fsm.ProducerRound 
 	return r
 }
 
-// lateWindows is how many past windows are still counted: as many as the state stores.
-const lateWindows = 32
+// maxLateWindows is how many past windows are still counted: as many as the state stores.
+const maxLateWindows = 32
 
 // planWindow returns the result of our oldest finished window that is missing from the state. Each slot is attributed
 // using the schedule in effect then. Slots that the node no longer remembers, or whose producer is unknown, are not
 // counted. After an outage, these are the windows more than a round before the outage ended.
 func planWindow(s *fsm.State, now chain.Slot, owner func(chain.Slot) (string, bool), signed func(first, last chain.Slot) (int, bool)) (fsm.Window, bool) {
-	if now < settleSlots+chain.WindowSlots {
+	if now < countDelaySlots+chain.WindowSlots {
 		return fsm.Window{}, false
 	}
-	newest := (now - settleSlots).WindowFirst() - chain.WindowSlots
+	newest := (now - countDelaySlots).WindowFirst() - chain.WindowSlots
 	first := newest
 	if n := len(s.Round.Windows); n > 0 {
 		first = s.Round.Windows[n-1].First + chain.WindowSlots
@@ -130,7 +130,7 @@ func planWindow(s *fsm.State, now chain.Slot, owner func(chain.Slot) (string, bo
 
 // oldestCountable returns the first slot of the oldest window that is still stored individually.
 func oldestCountable(now chain.Slot) chain.Slot {
-	return (now - min(now, settleSlots+lateWindows*chain.WindowSlots)).WindowFirst()
+	return (now - min(now, countDelaySlots+maxLateWindows*chain.WindowSlots)).WindowFirst()
 }
 
 // planGap returns our windows that counting is about to skip: those that are too old, and those before next that the
@@ -209,8 +209,8 @@ func (m *Manager) Owner(slot chain.Slot) (producer string, known bool) {
 }
 
 // Marks returns one character per slot of one of our windows, according to the local node's chain: s signed, m missed,
-// . unknown or still to come. A slot is missed once the clock is settleSlots past it and the node has a later block,
-// since a node that is cut off is missing the signed blocks too. Slots before the first lease are not marked.
+// . unknown or still to come. A slot is missed once the clock is countDelaySlots past it and the node has a later
+// block, since a node that is cut off is missing the signed blocks too. Slots before the first lease are not marked.
 func (m *Manager) Marks(first chain.Slot) string {
 	marks := []byte(strings.Repeat(".", chain.WindowSlots))
 	if m.node == nil {
@@ -226,7 +226,7 @@ func (m *Manager) Marks(first chain.Slot) string {
 		case !leased:
 		case known && n > 0:
 			marks[i] = 's'
-		case known && head > slot && m.slotNow() > slot+settleSlots:
+		case known && head > slot && m.slotNow() > slot+countDelaySlots:
 			marks[i] = 'm'
 		}
 	}

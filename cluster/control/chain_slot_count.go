@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// countEvery is the interval of the controller's runs, in slots.
-	countEvery = 2
-	// turnTime staggers the members' proposals, so that usually only one of them proposes an entry.
-	turnTime = time.Second
+	// countIntervalSlots is the interval of the controller's runs, in slots.
+	countIntervalSlots = 2
+	// proposalStagger staggers the members' proposals, so that usually only one of them proposes an entry.
+	proposalStagger = time.Second
 )
 
 // countController keeps this member's own count, and corrects the replicated count. It recounts windows once they are
@@ -33,8 +33,8 @@ func (*countController) Name() string { return "count" }
 // Reconcile updates the local count and proposes at most one entry.
 func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now := c.slotNow()
-	again := c.untilSlot(now + countEvery - now%countEvery)
-	if now/countEvery == c.slot/countEvery {
+	again := c.untilSlot(now + countIntervalSlots - now%countIntervalSlots)
+	if now/countIntervalSlots == c.slot/countIntervalSlots {
 		return again, nil
 	}
 	c.slot = now
@@ -44,7 +44,7 @@ func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		return again, nil
 	}
 	local := localChain{head: node.Head.Slot, owner: c.ownerOf(node, now), signed: c.node.Signed}
-	if c.awaitsFinality(s) || now%chain.WindowSlots < countEvery { // the holder also checks the final counts
+	if c.awaitsFinality(s) || now%chain.WindowSlots < countIntervalSlots { // the holder also checks the final counts
 		local.final = c.finalSlot(ctx, node)
 	}
 	c.tally.update(s, local, c.now())
@@ -85,7 +85,7 @@ func (c *countController) proposalDelay(s *fsm.State) time.Duration {
 	if c.Holds(s.Lease) {
 		return 0
 	}
-	return time.Duration(slices.Index(s.MemberIDs(), c.id)+2) * turnTime
+	return time.Duration(slices.Index(s.MemberIDs(), c.id)+2) * proposalStagger
 }
 
 // finalSlot returns the slot of the node's last irreversible block; 0 if it is unknown, or if the blocks that the node has

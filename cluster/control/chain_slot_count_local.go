@@ -12,13 +12,14 @@ import (
 const (
 	// tallySlots is how far back a member counts locally, and the longest range of one fsm.FillGap: a day.
 	tallySlots = 24 * 60 * 60 * 1000 / chain.SlotMillis
-	// tallyAfter is how many slots a member waits before it counts a finished window that is missing from the state, so
-	// that the holder goes first.
-	tallyAfter = settleSlots + 2
-	// tallyStep limits how many windows are counted at once, since a manager has one processor and must also sign.
-	tallyStep = 32
-	// tallyKept is how long a window is kept after the state has it, so that the next scrape of the metrics sees it.
-	tallyKept = 15 * time.Minute
+	// tallyDelaySlots is how many slots a member waits before it counts a finished window that is missing from the
+	// state, so that the holder goes first.
+	tallyDelaySlots = countDelaySlots + 2
+	// tallyBatchSize limits how many windows are counted at once, since a manager has one processor and must also sign.
+	tallyBatchSize = 32
+	// tallyRetention is how long a window is kept after the state has it, so that the next scrape of the metrics sees
+	// it.
+	tallyRetention = 15 * time.Minute
 )
 
 // OwnCount is a member's local count of our windows that were missing from the state, for example while there was no
@@ -72,7 +73,7 @@ func (t *tally) update(s *fsm.State, c localChain, at time.Time) {
 		first = min(max(first, now-min(now, tallySlots)), now).WindowFirst()
 		t.count.From, t.count.Next = first, first
 	}
-	t.advance(s, c, min(c.head, now-min(now, tallyAfter+1)))
+	t.advance(s, c, min(c.head, now-min(now, tallyDelaySlots+1)))
 	t.recount(c)
 	t.prune(s, at)
 	t.mu.Lock()
@@ -85,7 +86,7 @@ func (t *tally) advance(s *fsm.State, c localChain, last chain.Slot) {
 	if _, following := c.signed(c.head, c.head); !following {
 		return // the node may still receive the older blocks
 	}
-	for counted := 0; counted < tallyStep && t.count.Next.WindowLast() <= last; t.count.Next += chain.WindowSlots {
+	for counted := 0; counted < tallyBatchSize && t.count.Next.WindowLast() <= last; t.count.Next += chain.WindowSlots {
 		first := t.count.Next
 		if !s.Round.Lacks(first) {
 			continue
@@ -107,7 +108,7 @@ func (t *tally) recount(c localChain) {
 		if w.First < t.final {
 			continue
 		}
-		if counted++; w.First.WindowLast() > c.final || counted > tallyStep {
+		if counted++; w.First.WindowLast() > c.final || counted > tallyBatchSize {
 			return
 		}
 		if again, ok := recount(w, c.signed); ok && again != w {
@@ -125,7 +126,7 @@ func (t *tally) prune(s *fsm.State, now time.Time) {
 		t.needed = now
 	}
 	switch excess := len(list) - tallySlots/chain.WindowSlots; {
-	case now.Sub(t.needed) > tallyKept:
+	case now.Sub(t.needed) > tallyRetention:
 		t.count.Windows = nil
 	case excess > 0:
 		t.count.Windows, t.count.From = list[excess:], max(t.count.From, list[excess].First)

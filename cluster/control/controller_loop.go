@@ -26,10 +26,10 @@ const (
 	// RetryWait is the delay after an error or a refusal, so that a failing controller does not spin while the state
 	// changes.
 	RetryWait = 100 * time.Millisecond
-	// refusedOften is how many refusals in a row are normal while the state changes; the next one is logged.
-	refusedOften = 3
-	// proposeTime bounds a controller's proposal, so that a hanging one does not delay the next decision.
-	proposeTime = 2 * time.Second
+	// maxQuietRefusals is how many refusals in a row are normal while the state changes; the next one is logged.
+	maxQuietRefusals = 3
+	// proposeTimeout bounds a controller's proposal, so that a hanging one does not delay the next decision.
+	proposeTimeout = 2 * time.Second
 )
 
 // Loop runs a controller until ctx ends: on every state change, whenever a wake channel fires, and on a timer.
@@ -45,7 +45,7 @@ func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan
 	for ctx.Err() == nil {
 		m.heartbeats.beat(c)
 		state, changed := cl.View()
-		channels := [mostWakes + 1]<-chan struct{}{changed}
+		channels := [maxWakeChannels + 1]<-chan struct{}{changed}
 		for i, w := range wakes {
 			channels[i+1] = w() // fetched before Reconcile, so that no change is missed
 		}
@@ -61,8 +61,8 @@ func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan
 		} else {
 			pause, trouble := RetryWait, true
 			if Refused(err) {
-				pause, trouble = backoff.Delay(RetryWait, resync, refusals), refusals == refusedOften
-				refusals = min(refusals+1, refusedOften+1)
+				pause, trouble = backoff.Delay(RetryWait, resync, refusals), refusals == maxQuietRefusals
+				refusals = min(refusals+1, maxQuietRefusals+1)
 			}
 			if msg := err.Error(); trouble && msg != last { // one line per problem, not per attempt
 				log.Warn("reconcile failed", "err", err)
@@ -81,11 +81,11 @@ func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan
 	}
 }
 
-// mostWakes is the maximum number of wake channels per controller.
-const mostWakes = 2
+// maxWakeChannels is the maximum number of wake channels per controller.
+const maxWakeChannels = 2
 
 // wait returns when ctx ends, the timer fires or a channel is closed; nil channels are ignored.
-func wait(ctx context.Context, timer <-chan time.Time, channels [mostWakes + 1]<-chan struct{}) {
+func wait(ctx context.Context, timer <-chan time.Time, channels [maxWakeChannels + 1]<-chan struct{}) {
 	select {
 	case <-ctx.Done():
 	case <-timer:
@@ -101,7 +101,7 @@ func Sleep(ctx context.Context, d time.Duration) bool { return clock.Sleep(ctx, 
 // Propose proposes a controller's command and returns once it is applied here. Controllers return its error unchanged,
 // refusals included.
 func Propose(ctx context.Context, cl Cluster, c fsm.Command, key string) error {
-	ctx, cancel := context.WithTimeout(ctx, proposeTime)
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	_, err := cl.Propose(ctx, c, key)
 	return err

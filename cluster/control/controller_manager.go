@@ -103,32 +103,32 @@ type Manager struct {
 	configured      atomic.Pointer[Settings] // settings changed since startup; nil if unchanged
 	heartbeats      heartbeats
 
-	clocks     clocks
-	busy       atomic.Bool   // an operation has stopped the node or is starting it
-	resumes    atomic.Uint64 // resumes sent to the node; each cancels a scheduled pause
-	handing    atomic.Uint64 // epoch whose gate a handoff closed and whose transfer is in progress
-	stopping   atomic.Bool   // the manager is stopping and must not get the lease
-	doubled    atomic.Uint64 // blocks of ours that this cluster did not sign, or signed differently
-	extensions *meter.Histogram
-	unextended atomic.Uint64 // failed extensions
-	leaving    atomic.Uint64 // epoch of the newest release that was logged
-	decision   atomic.Pointer[leaseDecision]
-	reserve    atomic.Pointer[health.Reserve] // nil unless this member extends the lease slot by slot
-	stalls     atomic.Int64                   // see health.Report.Stalls
-	admitted   atomic.Pointer[fsm.Extend]     // the newest extension that this member appended as the leader
-	isolation  atomic.Pointer[health.Isolation]
-	forkCheck  atomic.Pointer[forkCheck]
-	best       bestChain
-	finalizer  Finalizer
-	ballots    voteTracker
-	withheld   atomic.Pointer[string] // why nodeos is withholding production; nil if it is not
-	refusal    atomic.Pointer[string] // the newest such reason; nil: there was none
-	reported   reportedBlocks
-	seenBlocks recentBlocks
-	tally      tally
-	proof      atomic.Pointer[seenBlock] // our newest block that differs from the one signed here
-	started    chain.Slot
-	incidents  incidents
+	clocks           clocks
+	busy             atomic.Bool   // an operation has stopped the node or is starting it
+	resumes          atomic.Uint64 // resumes sent to the node; each cancels a scheduled pause
+	handing          atomic.Uint64 // epoch whose gate a handoff closed and whose transfer is in progress
+	stopping         atomic.Bool   // the manager is stopping and must not get the lease
+	doubled          atomic.Uint64 // blocks of ours that this cluster did not sign, or signed differently
+	extensions       *meter.Histogram
+	failedExtensions atomic.Uint64 // failed extensions
+	leaving          atomic.Uint64 // epoch of the newest release that was logged
+	decision         atomic.Pointer[leaseDecision]
+	reserve          atomic.Pointer[health.Reserve] // nil unless this member extends the lease slot by slot
+	stalls           atomic.Int64                   // see health.Report.Stalls
+	admitted         atomic.Pointer[fsm.Extend]     // the newest extension that this member appended as the leader
+	isolation        atomic.Pointer[health.Isolation]
+	forkCheck        atomic.Pointer[forkCheck]
+	best             bestChain
+	finalizer        Finalizer
+	voteState        voteTracker
+	withheld         atomic.Pointer[string] // why nodeos is withholding production; nil if it is not
+	refusal          atomic.Pointer[string] // the newest such reason; nil: there was none
+	reported         reportedBlocks
+	seenBlocks       recentBlocks
+	tally            tally
+	proof            atomic.Pointer[seenBlock] // our newest block that differs from the one signed here
+	started          chain.Slot
+	incidents        incidents
 }
 
 // NewManager returns a Manager; it starts nothing. The cluster can be set later with SetCluster, since creating it
@@ -212,7 +212,7 @@ type Extensions struct {
 
 // Extensions returns the statistics since startup.
 func (m *Manager) Extensions() Extensions {
-	return Extensions{Failed: m.unextended.Load(), Seconds: m.extensions.Read()}
+	return Extensions{Failed: m.failedExtensions.Load(), Seconds: m.extensions.Read()}
 }
 
 // LeaseReason returns this member's last reason, as the leader, for granting the lease or not.
@@ -294,9 +294,9 @@ func (m *Manager) Lead(ctx context.Context, since time.Time) {
 	}
 	start(&leaseController{Manager: m, since: chain.SlotAt(since.UnixMilli())})
 	start(&handoffLeader{m})
-	start(&apartLeader{Manager: m})
+	start(&separationLeader{Manager: m})
 	start(&finalityLeader{Manager: m})
-	start(&plannedLeader{Manager: m, since: since})
+	start(&scheduledHandoffLeader{Manager: m, since: since})
 }
 
 // StepAside gives up production before this manager stops. It hands off to the best standby. If there is none or the
@@ -314,7 +314,7 @@ func (m *Manager) StepAside(ctx context.Context) error {
 		if m.node == nil || !m.Holds(l) {
 			return nil
 		}
-		running, parent := underWay(s)
+		running, parent := handoffInProgress(s)
 		switch {
 		case running: // a handoff is running, possibly the one we need
 		case asked:
@@ -340,9 +340,9 @@ func (m *Manager) StepAside(ctx context.Context) error {
 	}
 }
 
-// underWay reports whether a handoff is running, and the rolling operation that a new handoff would belong to. A
-// handoff does not wait for that operation to finish.
-func underWay(s *fsm.State) (handoff bool, parent uint64) {
+// handoffInProgress reports whether a handoff is running, and the rolling operation that a new handoff would belong to.
+// A handoff does not wait for that operation to finish.
+func handoffInProgress(s *fsm.State) (handoff bool, parent uint64) {
 	for _, o := range s.RunningOperations() {
 		switch {
 		case o.Handoff != nil:
@@ -354,12 +354,13 @@ func underWay(s *fsm.State) (handoff bool, parent uint64) {
 	return handoff, parent
 }
 
-// heardTime is the time that a report takes to reach the others, with a margin: gossip sends at most four per second.
-const heardTime = 400 * time.Millisecond
+// reportPropagationDelay is the time that a report takes to reach the others, with a margin: gossip sends at most four
+// per second.
+const reportPropagationDelay = 400 * time.Millisecond
 
 // giveUp releases the lease of a stopping member after the others have received its report. Otherwise the leader might see
 // it as the only fit member and grant it the lease again.
 func (m *Manager) giveUp(ctx context.Context, l fsm.Lease, reason string) error {
-	Sleep(ctx, heardTime)
+	Sleep(ctx, reportPropagationDelay)
 	return m.Release(ctx, l, reason)
 }

@@ -173,13 +173,13 @@ func TestPlanLease(t *testing.T) {
 			c.in.now = 303
 			c.s.Lease = fsm.Lease{Epoch: 4, First: 90, Last: 100, Released: true}
 			for _, id := range []string{"a", "b", "c"} {
-				report(c, id, func(p *health.Peer) { p.Report.Head.Slot = 303 + headAhead })
+				report(c, id, func(p *health.Peer) { p.Report.Head.Slot = 303 + maxHeadLead })
 			}
 		}, "a", 316, "after a recovery"},
 		{"after a recovery: a head that the leader's clock has not reached", func(c change) {
 			c.in.now = 103
 			c.s.Lease = fsm.Lease{Epoch: 4, First: 90, Last: 100, Released: true}
-			report(c, "c", func(p *health.Peer) { p.Report.Head.Slot = 104 + headAhead })
+			report(c, "c", func(p *health.Peer) { p.Report.Head.Slot = 104 + maxHeadLead })
 		}, "", 0, "13 slots ahead of the leader's clock: correct that clock"},
 		{"a head far ahead is none for the first lease of all", func(c change) {
 			c.in.now, c.s.Lease = 103, fsm.Lease{}
@@ -257,7 +257,8 @@ func TestPlanProduction(t *testing.T) {
 		{"the first slot is next", func(in *productionInput) { in.now = 99 }, true},
 		{"sick node", func(in *productionInput) { in.node.Healthy = false }, false},
 		{"the gate is not open yet", func(in *productionInput) { in.open = false }, false},
-		{"the last block is missing", func(in *productionInput) { in.hasAfter, in.patience = false, time.Millisecond }, false},
+		{"the last block is missing", func(in *productionInput) { in.hasAfter, in.waitLeft = false, time.Millisecond },
+			false},
 		{"and is not waited for any longer", func(in *productionInput) { in.hasAfter = false }, true},
 	} {
 		in := base
@@ -277,7 +278,7 @@ func TestPlanRelease(t *testing.T) {
 	}{
 		{"keeps", func(*releaseInput) {}, ""},
 		{"not ours", func(in *releaseInput) { in.ours = false; in.node.Healthy = false }, ""},
-		{"a handoff is handing it on", func(in *releaseInput) { in.handingOn = true; in.gate.Closed = 3 }, ""},
+		{"a handoff is handing it on", func(in *releaseInput) { in.inTransfer = true; in.gate.Closed = 3 }, ""},
 		{"closed gate", func(in *releaseInput) { in.gate.Closed = 3 }, "final"},
 		{"sealed", func(in *releaseInput) { in.gate.Sealed = "x" }, "sealed"},
 		{"clock", func(in *releaseInput) { in.clock = -600 * time.Millisecond }, "clock"},

@@ -32,10 +32,10 @@ var (
 // activates the key of a live member, preferably its own. While the active key votes nothing is sent, so production can
 // move as often as needed. A member that stops intentionally also moves the key itself (finalizer_planned_stop.go).
 const (
-	awayPatience = 10 * time.Second // for a member that disappeared without notice; about one restart
-	illPatience  = time.Minute      // for a member that looks healthy although its votes do not count
-	takesEffect  = 30 * time.Second // from transaction to new policy; a few seconds while finality works
-	requestTime  = 5 * time.Second  // for the requests of one attempt or check
+	downMemberTimeout  = 10 * time.Second // for a member that disappeared without notice; about one restart
+	silentVoterTimeout = time.Minute      // for a member that looks healthy although its votes do not count
+	activationTimeout  = 30 * time.Second // from transaction to new policy; a few seconds while finality works
+	requestTimeout     = 5 * time.Second  // for the requests of one attempt or check
 )
 
 // finalizerInput is the input of planFinalizer.
@@ -64,9 +64,9 @@ func planFinalizer(in finalizerInput) string {
 		return whose + "was removed"
 	case stops && !slices.Contains(in.node.Finalizers, v.Key):
 		return whose + "is stopping"
-	case in.silent >= awayPatience && in.member != "" && (!in.peer.Alive || r.Node != "running"):
+	case in.silent >= downMemberTimeout && in.member != "" && (!in.peer.Alive || r.Node != "running"):
 		return whose + "is down"
-	case in.silent >= illPatience:
+	case in.silent >= silentVoterTimeout:
 		return "the active key does not vote"
 	}
 	return ""
@@ -84,7 +84,7 @@ func (m *Manager) replacementKeys(s *fsm.State, from string, head chain.Slot) ([
 		p := peers[c.ID]
 		stays := p.Alive && !p.Report.Leaving && !p.Report.Finality.Stopping
 		switch {
-		case c.ID == from || !stays || p.Report.Node != "running" || p.Report.Head.Slot+currentHead < head:
+		case c.ID == from || !stays || p.Report.Node != "running" || p.Report.Head.Slot+maxHeadAgeSlots < head:
 		case !p.Report.Finality.MayTakeVote():
 			whyNone = fmt.Errorf("member %s %w", c.ID, errUnsafeSuccessor)
 		default:
@@ -105,7 +105,7 @@ var (
 
 // activate sends actfinkey for the first key that is registered on the chain, and returns that key.
 func (m *Manager) activate(ctx context.Context, keys []string, reason string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTime)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	s, _ := m.cluster.View()
 	err := errNoSuccessor
@@ -121,10 +121,10 @@ func (m *Manager) activate(ctx context.Context, keys []string, reason string) (s
 		}
 		m.log.Warn("the finalizer key was not made the active one", logkey.Err, err, "key", key)
 		if !errors.Is(err, ErrUnregistered) {
-			m.ballots.setup.requestCheck("")
+			m.voteState.setup.requestCheck("")
 			break
 		}
-		m.ballots.setup.requestCheck(key)
+		m.voteState.setup.requestCheck(key)
 	}
 	return "", err
 }
@@ -147,7 +147,7 @@ func (*finalizerController) Name() string { return "finalizer" }
 // retryAfter returns the pause after a number of failed attempts. It grows, since a contract that refuses once usually
 // refuses again.
 func retryAfter(tries int) time.Duration {
-	return backoff.Delay(takesEffect, time.Hour, tries-1)
+	return backoff.Delay(activationTimeout, time.Hour, tries-1)
 }
 
 // Reconcile activates another key if planFinalizer has a reason.
@@ -162,9 +162,9 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 	})
 	if reason == "" && !n.ownLate(c.slotNow()) { // reset for the next outage
 		c.sent, c.tries, c.next, c.failed = "", 0, time.Time{}, nil
-		c.ballots.setActivationError("")
+		c.voteState.setActivationError("")
 	}
-	if repairs := c.ballots.setup.repaired(); repairs != c.repairs {
+	if repairs := c.voteState.setup.repaired(); repairs != c.repairs {
 		c.repairs, c.tries, c.next = repairs, 0, time.Time{}
 	}
 	if reason == "" || now.Before(c.next) {
@@ -172,7 +172,7 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 	}
 	keys, err := c.replacementKeys(s, c.owner, n.Head.Slot)
 	if err != nil { // no backoff, since a member may return at any moment
-		c.ballots.setActivationError(err.Error())
+		c.voteState.setActivationError(err.Error())
 		return again, nil
 	}
 	if !slices.Contains(c.failed, c.key) {
@@ -184,11 +184,11 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 	sent, err := c.activate(ctx, keys, reason)
 	switch {
 	case err != nil:
-		c.ballots.setActivationError(err.Error())
+		c.voteState.setActivationError(err.Error())
 	case sent == c.sent:
-		c.ballots.setActivationError("the transaction was accepted, but the policy did not change")
+		c.voteState.setActivationError("the transaction was accepted, but the policy did not change")
 	default:
-		c.ballots.setActivationError("")
+		c.voteState.setActivationError("")
 	}
 	c.sent = sent
 	return again, nil
@@ -214,12 +214,12 @@ func (c *finalizerController) follow(s *fsm.State, n NodeView) {
 
 // timeSinceVote returns how long our finalizer has not voted.
 func (m *Manager) timeSinceVote(now time.Time) time.Duration {
-	m.ballots.mu.Lock()
-	defer m.ballots.mu.Unlock()
-	if m.ballots.late.IsZero() {
+	m.voteState.mu.Lock()
+	defer m.voteState.mu.Unlock()
+	if m.voteState.late.IsZero() {
 		return 0
 	}
-	return now.Sub(m.ballots.late)
+	return now.Sub(m.voteState.late)
 }
 
 // ownerOf returns the member whose node has a finalizer key; "" if there is none.

@@ -26,11 +26,11 @@ type FinalizerChecker interface {
 }
 
 const (
-	checkEvery   = time.Hour        // while the check passes
-	recheckEvery = 15 * time.Second // while the check fails, so that a fix is noticed soon
-	checkRetry   = 3 * time.Second  // after an inconclusive check
-	checkOverdue = 30 * time.Second // after this delay the result counts as unknown
-	currentHead  = 6                // in slots; a node with an older head may not have the current chain state
+	checkInterval     = time.Hour        // while the check passes
+	recheckInterval   = 15 * time.Second // while the check fails, so that a fix is noticed soon
+	checkRetryDelay   = 3 * time.Second  // after an inconclusive check
+	checkOverdueAfter = 30 * time.Second // after this delay the result counts as unknown
+	maxHeadAgeSlots   = 6                // in slots; a node with an older head may not have the current chain state
 )
 
 // finalizerSetup is what this member knows about its [finalizer] section. Safe for concurrent use.
@@ -100,7 +100,7 @@ func (f *finalizerSetup) read() health.Finality {
 
 // unregistered returns the keys that the chain refuses, according to this member or, if it cannot tell, the others.
 func (m *Manager) unregistered(peers map[string]health.Peer) health.KeySet {
-	own := m.ballots.setup.read()
+	own := m.voteState.setup.read()
 	if own.Check == health.CheckPassed {
 		return own.Unregistered
 	}
@@ -138,7 +138,8 @@ func (c *finalizerCheckController) Reconcile(ctx context.Context, s *fsm.State) 
 	for _, id := range s.MemberIDs() {
 		keys = append(keys, s.Members[id].Finalizers...)
 	}
-	if changed := c.ballots.setup.takeCheckRequest() || !slices.Equal(keys, c.keys); c.due.IsZero() || changed && now.Before(c.due) {
+	changed := c.voteState.setup.takeCheckRequest() || !slices.Equal(keys, c.keys)
+	if c.due.IsZero() || changed && now.Before(c.due) {
 		c.due = now
 	}
 	c.keys = keys
@@ -147,23 +148,23 @@ func (c *finalizerCheckController) Reconcile(ctx context.Context, s *fsm.State) 
 	}
 	var err error
 	switch {
-	case n.State != "running" || n.Head.Slot+currentHead < c.slotNow():
+	case n.State != "running" || n.Head.Slot+maxHeadAgeSlots < c.slotNow():
 		err = errNotFollowing
 	case !slices.Equal(s.Members[c.id].Finalizers, n.Finalizers):
 		err = errNoRecord
 	default:
-		c.retry = now.Add(checkRetry)
+		c.retry = now.Add(checkRetryDelay)
 		err = c.check(ctx, s, now)
 	}
-	if err != nil && now.Sub(c.due) >= checkOverdue {
-		c.ballots.setup.unchecked(err)
+	if err != nil && now.Sub(c.due) >= checkOverdueAfter {
+		c.voteState.setup.unchecked(err)
 	}
 	return 0, nil
 }
 
 // check asks the chain, and records the result if there is one.
 func (c *finalizerCheckController) check(ctx context.Context, s *fsm.State, now time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTime)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	keys, problem, err := c.checker.Check(ctx, c.keys)
 	if err != nil {
@@ -173,16 +174,16 @@ func (c *finalizerCheckController) check(ctx context.Context, s *fsm.State, now 
 	for _, key := range keys {
 		unregistered = unregistered.With(key)
 	}
-	c.ballots.setup.checked(problem, unregistered)
+	c.voteState.setup.checked(problem, unregistered)
 	for _, id := range s.MemberIDs() {
 		own := s.Members[id].Finalizers
 		if problem == "" && len(own) > 0 && !slices.ContainsFunc(own, func(key string) bool { return !unregistered.Has(key) }) {
 			problem = "member " + id + " has no registered finalizer key"
 		}
 	}
-	c.due = now.Add(checkEvery)
+	c.due = now.Add(checkInterval)
 	if problem != "" {
-		c.due = now.Add(recheckEvery)
+		c.due = now.Add(recheckInterval)
 	}
 	if c.logged == nil || *c.logged != problem {
 		switch c.logged = &problem; problem {

@@ -21,12 +21,13 @@ const (
 	// PassKeyTime bounds PassKey. A new key normally takes about three seconds to become active.
 	PassKeyTime = 10 * time.Second
 
-	passPoll    = 200 * time.Millisecond // interval for polling the policy
-	passResend  = 4 * time.Second        // delay after an accepted transaction had no effect
-	passRetry   = time.Second            // delay after a refused transaction
-	passRefused = 3                      // refusals before this member gives up
-	// passStalled is how long finality must have stalled before waiting is pointless: more than one missed window.
-	passStalled = 8 * time.Second
+	transferPollInterval = 200 * time.Millisecond // interval for polling the policy
+	transferResendDelay  = 4 * time.Second        // delay after an accepted transaction had no effect
+	transferRetryDelay   = time.Second            // delay after a refused transaction
+	maxRefusals          = 3                      // refusals before this member gives up
+	// finalityStallTimeout is how long finality must have stalled before waiting is pointless: more than one missed
+	// window.
+	finalityStallTimeout = 8 * time.Second
 )
 
 // Reasons why a key cannot be transferred.
@@ -45,7 +46,7 @@ func (m *Manager) PassKey(ctx context.Context, from string) {
 	}
 	s, _ := m.cluster.View()
 	n := m.node.View()
-	p := &keyPass{Manager: m, from: from, keys: s.Members[from].Finalizers}
+	p := &keyTransfer{Manager: m, from: from, keys: s.Members[from].Finalizers}
 	if from == m.id {
 		p.keys = n.Finalizers
 	}
@@ -53,8 +54,8 @@ func (m *Manager) PassKey(ctx context.Context, from string) {
 		return
 	}
 	if from == m.id {
-		m.ballots.passing.Add(1)
-		defer m.ballots.passing.Add(-1)
+		m.voteState.passing.Add(1)
+		defer m.voteState.passing.Add(-1)
 		m.cluster.Publish(m.report(s))
 	}
 	ctx, cancel := context.WithTimeout(ctx, PassKeyTime)
@@ -76,8 +77,8 @@ func nearFork(s *fsm.State, n NodeView) bool {
 	return ok && n.Head.Num+blocks >= o.Roll.Upgrade.AtBlock
 }
 
-// keyPass is the state of one PassKey call.
-type keyPass struct {
+// keyTransfer is the state of one PassKey call.
+type keyTransfer struct {
 	*Manager
 	from string
 	keys []string // that member's keys
@@ -89,7 +90,7 @@ type keyPass struct {
 	err     error // the last refusal
 }
 
-func (p *keyPass) run(ctx context.Context) error {
+func (p *keyTransfer) run(ctx context.Context) error {
 	v := p.votes(ctx)
 	if v.Key == "" && v.Next == "" {
 		return nil // we are not a finalizer
@@ -98,10 +99,10 @@ func (p *keyPass) run(ctx context.Context) error {
 		return nil
 	}
 	if p.stopping.Load() {
-		Sleep(ctx, heardTime) // the others may be stopping, too
+		Sleep(ctx, reportPropagationDelay) // the others may be stopping, too
 	}
 	var final uint32 // a block in which the policy no longer has the member's key
-	for ; ctx.Err() == nil; Sleep(ctx, passPoll) {
+	for ; ctx.Err() == nil; Sleep(ctx, transferPollInterval) {
 		v, n := p.votes(ctx), p.node.View()
 		switch {
 		case p.uses(v):
@@ -112,7 +113,7 @@ func (p *keyPass) run(ctx context.Context) error {
 		switch {
 		case final != 0 && n.LIB >= final:
 			return nil
-		case n.State != "running" || p.now().Sub(n.FinalAt) >= passStalled:
+		case n.State != "running" || p.now().Sub(n.FinalAt) >= finalityStallTimeout:
 			return errFinalityStalled
 		case p.uses(v) && (v.Next == "" || slices.Contains(p.keys, v.Next)):
 			if err := p.send(ctx, n); err != nil {
@@ -127,12 +128,12 @@ func (p *keyPass) run(ctx context.Context) error {
 }
 
 // uses reports whether the active or the pending policy has one of the member's keys.
-func (p *keyPass) uses(v Votes) bool {
+func (p *keyTransfer) uses(v Votes) bool {
 	return slices.Contains(p.keys, v.Key) || slices.Contains(p.keys, v.Next)
 }
 
 // proposed reports whether the contract has just activated one of the member's keys, which no policy shows yet.
-func (p *keyPass) proposed(ctx context.Context) bool {
+func (p *keyTransfer) proposed(ctx context.Context) bool {
 	checker, ok := p.finalizer.(FinalizerChecker)
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -140,7 +141,7 @@ func (p *keyPass) proposed(ctx context.Context) bool {
 }
 
 // votes reads the current votes, falling back to the cached view.
-func (p *keyPass) votes(ctx context.Context) Votes {
+func (p *keyTransfer) votes(ctx context.Context) Votes {
 	if reader, ok := p.node.(capability.VoteReader[Votes]); ok {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
@@ -152,7 +153,7 @@ func (p *keyPass) votes(ctx context.Context) Votes {
 }
 
 // send activates a successor's key when that is due. An error means that no member will do so.
-func (p *keyPass) send(ctx context.Context, n NodeView) error {
+func (p *keyTransfer) send(ctx context.Context, n NodeView) error {
 	s, _ := p.cluster.View()
 	keys, err := p.replacementKeys(s, p.from, n.Head.Slot)
 	if errors.Is(err, errUnsafeSuccessor) && p.finalizer != nil { // this may clear up in time
@@ -162,7 +163,7 @@ func (p *keyPass) send(ctx context.Context, n NodeView) error {
 	if err != nil {
 		return err
 	}
-	if p.finalizer == nil || p.refused >= passRefused {
+	if p.finalizer == nil || p.refused >= maxRefusals {
 		// The holder sends the transaction once this member reports that its node is stopping.
 		holder := p.cluster.Peers()[s.Lease.Holder]
 		able := s.Lease.Open() && s.Lease.Holder != p.id && holder.Alive && holder.Report.Finality.Check == health.CheckPassed
@@ -178,10 +179,10 @@ func (p *keyPass) send(ctx context.Context, n NodeView) error {
 		keys = []string{p.sent}
 	}
 	p.sent, p.err = p.activate(ctx, keys, "member "+p.from+", whose key is active, is stopping")
-	p.next = p.now().Add(passResend)
+	p.next = p.now().Add(transferResendDelay)
 	if p.err != nil {
 		p.refused++
-		p.next = p.now().Add(passRetry)
+		p.next = p.now().Add(transferRetryDelay)
 	}
 	return nil
 }

@@ -143,7 +143,7 @@ func TestAnUnexplainedPauseIsNotHistory(t *testing.T) {
 	g := newGroup(s, peers)
 	m := newMachine(t, g, "a", incA)
 	c := &incidentController{Manager: m.Manager}
-	why := unexplained
+	why := unexplainedPause
 	m.setWithheld(&why)
 	for ; m.slot < 140; m.slot++ {
 		m.reconcile(t, c)

@@ -227,7 +227,7 @@ func TestAnyRegisteredKeyIsChosen(t *testing.T) {
 			t.Errorf("the reported reason is %q", got)
 		}
 		e.contract.registered = []string{"key-b", "key-c"}
-		e.run(recheckEvery + time.Second)
+		e.run(recheckInterval + time.Second)
 		e.wantSent("key-c")
 	})
 }
@@ -256,7 +256,7 @@ func TestRetryPauseIsReset(t *testing.T) {
 	t.Run("by a repair", func(t *testing.T) {
 		e := refusedForAnHour(t)
 		e.contract.problem = ""
-		e.run(recheckEvery + time.Second)
+		e.run(recheckInterval + time.Second)
 		e.wantSent("key-a")
 	})
 	t.Run("when the key votes again", func(t *testing.T) {
@@ -290,19 +290,19 @@ func TestSetupIsCheckedBeforeItIsNeeded(t *testing.T) {
 	e.run(time.Minute)
 	want(health.CheckFailed, "not linked")
 	e.contract.problem, e.contract.unreadable = "", nil
-	e.run(recheckEvery)
+	e.run(recheckInterval)
 	want(health.CheckPassed, "")
 
 	// Other members rely on a member only if its check has passed.
 	e.contract.problem = authority.FinalizerKeyControlsAccount
-	e.run(checkEvery)
+	e.run(checkInterval)
 	want(health.CheckPassed, authority.FinalizerKeyControlsAccount)
 	e.contract.problem = ""
-	e.run(recheckEvery)
+	e.run(recheckInterval)
 	want(health.CheckPassed, "")
 
 	e.setKeys("c", "new")
-	e.run(checkRetry + time.Second)
+	e.run(checkRetryDelay + time.Second)
 	if !e.reported().Unregistered.Has("new") {
 		t.Error("a replaced key was not checked at once")
 	}

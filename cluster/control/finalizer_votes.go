@@ -31,14 +31,14 @@ type voteTracker struct {
 // producer's window (6 s), and a few producers may be down.
 const finalityTimeout = 30 * time.Second
 
-// youngChain is how many blocks a chain may have before its first one becomes final. Before instant finality, that
-// takes about 325 blocks with two thirds of 21 producers.
-const youngChain = 500
+// youngChainBlocks is how many blocks a chain may have before its first one becomes final. Before instant finality,
+// that takes about 325 blocks with two thirds of 21 producers.
+const youngChainBlocks = 500
 
 // finality returns the local node's view of the chain's finality and of our finalizer's votes.
 func (m *Manager) finality(n NodeView) health.Finality {
 	now := m.now()
-	b := &m.ballots
+	b := &m.voteState
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	f := b.setup.read()
@@ -61,9 +61,10 @@ func (m *Manager) finality(n NodeView) health.Finality {
 	// A halted chain has nothing left to finalize, except with instant finality, where missing finality is what stops
 	// the producers.
 	waits := n.Head.Slot+2*chain.WindowSlots >= chain.SlotAt(now.UnixMilli()) || n.Savanna && n.Head.Num > n.LIB+2
-	young := !n.Savanna && n.LIB <= 1 && n.Head.Num < youngChain
-	if stands := now.Sub(n.FinalAt); !young && n.State == "running" && !n.FinalAt.IsZero() && stands >= finalityTimeout && waits {
-		f.Stands = int(stands.Seconds())
+	young := !n.Savanna && n.LIB <= 1 && n.Head.Num < youngChainBlocks
+	if stalledFor := now.Sub(n.FinalAt); !young && n.State == "running" && !n.FinalAt.IsZero() &&
+		stalledFor >= finalityTimeout && waits {
+		f.Stands = int(stalledFor.Seconds())
 	}
 	return f
 }
@@ -116,20 +117,20 @@ func (c *finalityLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dura
 
 // planFinalityAlarm returns the text and idempotency key of a due alarm; "" for none.
 func planFinalityAlarm(s *fsm.State, peers map[string]health.Peer) (text, key string) {
-	stands, lib := 0, uint32(0)
+	stalledFor, lib := 0, uint32(0)
 	for id := range s.Members {
 		p := peers[id]
-		if !p.Alive || p.Report.Node != "running" || p.Report.Head.Slot+currentHead < BestHead(s, peers) {
+		if !p.Alive || p.Report.Node != "running" || p.Report.Head.Slot+maxHeadAgeSlots < BestHead(s, peers) {
 			continue
 		}
 		if p.Report.Finality.Stands == 0 {
-			stands, lib = 0, 0
+			stalledFor, lib = 0, 0
 			break
 		}
-		stands, lib = max(stands, p.Report.Finality.Stands), max(lib, p.Report.LIB)
+		stalledFor, lib = max(stalledFor, p.Report.Finality.Stands), max(lib, p.Report.LIB)
 	}
 	switch holder := peers[s.Lease.Holder]; {
-	case stands > 0:
+	case stalledFor > 0:
 		return fmt.Sprintf("no block has become final since #%d", lib), fmt.Sprintf("finality-%d", lib)
 	case holder.Alive && s.Lease.Open() && holder.Report.WithheldByNodeos():
 		return "nodeos has paused itself: " + holder.Report.Withheld, fmt.Sprintf("withheld-%d", s.Lease.Epoch)

@@ -33,7 +33,7 @@ func TestFinalityIsReported(t *testing.T) {
 		num     uint32
 		savanna bool
 		want    int
-	}{{320, false, 0}, {youngChain, false, 100}, {320, true, 100}} {
+	}{{320, false, 0}, {youngChainBlocks, false, 100}, {320, true, 100}} {
 		if num, savanna = c.num, c.savanna; look(800, 1000) != c.want {
 			t.Errorf("a chain of %d blocks, none of them final, instant finality %v: %d, want %d", c.num, c.savanna, look(800, 1000), c.want)
 		}

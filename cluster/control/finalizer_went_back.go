@@ -82,13 +82,13 @@ func (c *timelineController) Reconcile(ctx context.Context, s *fsm.State) (time.
 		c.record.Extend(now)
 	}
 	changed := c.judge(n, peers, now)
-	c.ballots.wentBack.Store(c.record.WentBack)
+	c.voteState.wentBack.Store(c.record.WentBack)
 	var err error
 	if due || changed {
 		c.nextSave = now + timeline.Step
 		c.store()
 	}
-	c.ballots.timeline.Store(c.timelineReport(s, now))
+	c.voteState.timeline.Store(c.timelineReport(s, now))
 	if leader, _ := c.cluster.Leader(); c.alarm != "" && leader != "" {
 		alarm := fsm.RaiseAlarm{Name: "finality", Subject: c.id, Text: c.alarm}
 		if err = Propose(ctx, c.cluster, alarm, fmt.Sprintf("went-back-%s-%d", c.id, c.safeAfter)); err == nil {

@@ -57,7 +57,7 @@ func (c *imagedCluster) start(ids ...string) {
 }
 
 func (c *imagedCluster) run(d time.Duration) {
-	for range d / reportEvery {
+	for range d / reportInterval {
 		if c.slot++; !c.stalled {
 			c.node.view.FinalSlot = c.slot - 2
 		}

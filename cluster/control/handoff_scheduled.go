@@ -13,19 +13,19 @@ import (
 	"roundtable/fsm"
 )
 
-// lateHandoff is how late a planned handoff may still start. After that it would be a surprise, so it is skipped.
-const lateHandoff = 3 * time.Minute
+// maxHandoffDelay is how late a planned handoff may still start. After that it would be a surprise, so it is skipped.
+const maxHandoffDelay = 3 * time.Minute
 
-// plannedLeader starts the planned handoffs at their time; it runs only while this member leads.
-type plannedLeader struct {
+// scheduledHandoffLeader starts the planned handoffs at their time; it runs only while this member leads.
+type scheduledHandoffLeader struct {
 	*Manager
 	since time.Time
 }
 
-func (*plannedLeader) Name() string { return "planned handoffs" }
+func (*scheduledHandoffLeader) Name() string { return "planned handoffs" }
 
 // Reconcile starts or skips what is due.
-func (c *plannedLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
+func (c *scheduledHandoffLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	again, now := resync, c.now()
 	var errs error
 	for _, id := range slices.Sorted(maps.Keys(s.Handoffs)) {
@@ -37,7 +37,7 @@ func (c *plannedLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Durat
 		if c.clockOff() {
 			continue
 		}
-		if fire, ok := planPlanned(s, c.cluster.Peers(), id, c.since, now); ok {
+		if fire, ok := planScheduledHandoff(s, c.cluster.Peers(), id, c.since, now); ok {
 			errs = errors.Join(errs, Propose(ctx, c.cluster, fire, ""))
 			s, _ = c.cluster.View()
 		}
@@ -45,17 +45,19 @@ func (c *plannedLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Durat
 	return again, errs
 }
 
-// planPlanned decides whether a due handoff starts, is skipped, or waits for whatever blocks it. led is when this
-// member became the leader.
-func planPlanned(s *fsm.State, peers map[string]health.Peer, id string, led, now time.Time) (fsm.FireHandoff, bool) {
+// planScheduledHandoff decides whether a due handoff starts, is skipped, or waits for whatever blocks it. led is when
+// this member became the leader.
+func planScheduledHandoff(
+	s *fsm.State, peers map[string]health.Peer, id string, led, now time.Time,
+) (fsm.FireHandoff, bool) {
 	h := s.Handoffs[id]
-	over := time.UnixMilli(h.At).Add(lateHandoff)
+	over := time.UnixMilli(h.At).Add(maxHandoffDelay)
 	to, err := handoffTarget(s, peers, h.To, now)
 	reason := HandoffBlocker(s, to)
 	_, known := s.Members[h.To]
-	_, parent := underWay(s)
+	_, parent := handoffInProgress(s)
 	start, _ := forVacancy(NewHandoff(to, h.When, parent, now), s, peers, now) // if it is refused, no member can sign
-	if lacksFinal(s, peers[to].Report) {
+	if missingFinal(s, peers[to].Report) {
 		start.Vacant = false // a handoff planned before the outage is not consent to lose final blocks
 	}
 	switch {

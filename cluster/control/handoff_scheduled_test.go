@@ -20,16 +20,22 @@ func TestPlanPlanned(t *testing.T) {
 		want   string
 		led    time.Time
 	}{
-		"begins":                      {"b", nil, 0, "to b", time.Time{}},
-		"begins with the best":        {"", nil, 0, "to b", time.Time{}},
-		"begins a little late":        {"b", nil, lateHandoff, "to b", time.Time{}},
-		"nobody led":                  {"b", func(s *fsm.State, _ map[string]health.Peer) { s.Lease.Released = true }, lateHandoff + 1, "skip: it was due at 2000-01-01 00:00:51 UTC: the cluster had no leader at that time", testNow.Add(lateHandoff + 1)},
-		"the target produces":         {"a", nil, 0, "skip: a was already the holder", time.Time{}},
-		"another one runs":            {"b", func(s *fsm.State, _ map[string]health.Peer) { s.Operations = append(s.Operations, busy) }, 0, "wait", time.Time{}},
-		"another one runs for long":   {"b", func(s *fsm.State, _ map[string]health.Peer) { s.Operations = append(s.Operations, busy) }, lateHandoff + 1, "skip: it was due at 2000-01-01 00:00:51 UTC: handoff 9 was under way", time.Time{}},
-		"nobody produces":             {"b", func(s *fsm.State, _ map[string]health.Peer) { s.Lease.Released = true }, 0, "wait", time.Time{}},
-		"the target is not fit":       {"b", func(_ *fsm.State, p map[string]health.Peer) { delete(p, "b") }, 0, "wait", time.Time{}},
-		"the target stays unfit":      {"b", func(_ *fsm.State, p map[string]health.Peer) { delete(p, "b") }, lateHandoff + 1, "skip: it was due at 2000-01-01 00:00:51 UTC: handoff.unfit: b is not alive in gossip", time.Time{}},
+		"begins":               {"b", nil, 0, "to b", time.Time{}},
+		"begins with the best": {"", nil, 0, "to b", time.Time{}},
+		"begins a little late": {"b", nil, maxHandoffDelay, "to b", time.Time{}},
+		"nobody led": {"b", func(s *fsm.State, _ map[string]health.Peer) { s.Lease.Released = true },
+			maxHandoffDelay + 1, "skip: it was due at 2000-01-01 00:00:51 UTC: the cluster had no leader at that time",
+			testNow.Add(maxHandoffDelay + 1)},
+		"the target produces": {"a", nil, 0, "skip: a was already the holder", time.Time{}},
+		"another one runs":    {"b", func(s *fsm.State, _ map[string]health.Peer) { s.Operations = append(s.Operations, busy) }, 0, "wait", time.Time{}},
+		"another one runs for long": {"b",
+			func(s *fsm.State, _ map[string]health.Peer) { s.Operations = append(s.Operations, busy) },
+			maxHandoffDelay + 1, "skip: it was due at 2000-01-01 00:00:51 UTC: handoff 9 was under way", time.Time{}},
+		"nobody produces":       {"b", func(s *fsm.State, _ map[string]health.Peer) { s.Lease.Released = true }, 0, "wait", time.Time{}},
+		"the target is not fit": {"b", func(_ *fsm.State, p map[string]health.Peer) { delete(p, "b") }, 0, "wait", time.Time{}},
+		"the target stays unfit": {"b", func(_ *fsm.State, p map[string]health.Peer) { delete(p, "b") },
+			maxHandoffDelay + 1, "skip: it was due at 2000-01-01 00:00:51 UTC: handoff.unfit: b is not alive in gossip",
+			time.Time{}},
 		"the target has been removed": {"x", nil, 0, "skip: x is no longer a member", time.Time{}},
 	} {
 		s, peers := world()
@@ -44,7 +50,7 @@ func TestPlanPlanned(t *testing.T) {
 			peers[id] = p
 		}
 		got := "wait"
-		if fire, ok := planPlanned(s, peers, "h", c.led, now); ok && fire.Start != nil {
+		if fire, ok := planScheduledHandoff(s, peers, "h", c.led, now); ok && fire.Start != nil {
 			got = "to " + fire.Start.Handoff.To
 		} else if ok {
 			got = "skip: " + fire.Skip
@@ -64,7 +70,7 @@ func TestAPlannedHandoffBeginsAtItsTime(t *testing.T) {
 	for slot := chain.Slot(100); slot < 106; slot++ {
 		for _, m := range leaders {
 			m.slot = slot
-			m.reconcile(t, &plannedLeader{Manager: m.Manager})
+			m.reconcile(t, &scheduledHandoffLeader{Manager: m.Manager})
 		}
 		want := 0
 		if slot >= 103 {

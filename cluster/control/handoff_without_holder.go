@@ -12,8 +12,8 @@ import (
 // A handoff normally ends with the holder's transfer. If the holder is gone and no failover replaces it, as in maintenance,
 // the leader grants the lease to the handoff's target instead, once the holder's range is over (fsm.GrantHandoff).
 
-// vacancyTime is how much longer a handoff's step may take if the leader has to wait for the holder's range to end.
-const vacancyTime = (fsm.MaxLease + graceSlots) * chain.SlotMillis * time.Millisecond
+// vacancyTimeout is how much longer a handoff's step may take if the leader has to wait for the holder's range to end.
+const vacancyTimeout = (fsm.MaxLease + graceSlots) * chain.SlotMillis * time.Millisecond
 
 // vacant reports whether no member can sign in a slot.
 func vacant(s *fsm.State, now chain.Slot) bool {
@@ -32,8 +32,8 @@ func stranded(s *fsm.State, peers map[string]health.Peer, now time.Time) bool {
 // grantsHandoffs reports whether every member understands a grant for a handoff.
 func grantsHandoffs(s *fsm.State) bool { return s.Understood(fsm.GrantHandoff{}) == nil }
 
-// leaderMoves reports whether the leader moves the lease for a running handoff if its source does not.
-func leaderMoves(s *fsm.State, o fsm.Operation) bool {
+// leaderMovesLease reports whether the leader moves the lease for a running handoff if its source does not.
+func leaderMovesLease(s *fsm.State, o fsm.Operation) bool {
 	return o.Handoff != nil && o.Handoff.Epoch == s.Lease.Epoch && (o.Vacant || s.Cluster.Maintenance) && grantsHandoffs(s)
 }
 
@@ -42,18 +42,18 @@ func leaderMoves(s *fsm.State, o fsm.Operation) bool {
 func planHandoffGrant(in leaseInput) (leaseDecision, bool) {
 	s := in.state
 	for _, o := range s.RunningOperations() {
-		if !leaderMoves(s, o) {
+		if !leaderMovesLease(s, o) {
 			continue
 		}
-		to, through := o.Handoff.To, throughFork(s, in.at)
+		to, through := o.Handoff.To, membersPastFork(s, in.at)
 		best := BestHead(s, withoutOwnBlocks(s, in.peers, s.Lease.Holder))
 		if Unfit(s, to, in.peers[to], best, in.at, true) != "" || len(through) > 0 && !slices.Contains(through, to) {
 			continue
 		}
-		if lacksFinal(s, in.peers[to].Report) && !rollsBack(in, o) {
+		if missingFinal(s, in.peers[to].Report) && !rollsBack(in, o) {
 			return leaseDecision{reason: "the node of " + to + " lacks our last final block"}, true
 		}
-		if why := unsureOf(in, to); why != "" {
+		if why := unsureReason(in, to); why != "" {
 			return leaseDecision{reason: why}, true
 		}
 		if why := newerBlocks(in, to); why != "" {

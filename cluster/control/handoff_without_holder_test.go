@@ -80,7 +80,7 @@ func TestHandoffWithoutAHolderBesideAnOlderMember(t *testing.T) {
 func TestPlannedHandoffWithoutAHolder(t *testing.T) {
 	s, peers := strandedWorld()
 	s.Handoffs = map[string]fsm.PlannedHandoff{"h": {To: "c", When: "safe", At: testNow.UnixMilli()}}
-	fire, ok := planPlanned(s, peers, "h", testNow, testNow)
+	fire, ok := planScheduledHandoff(s, peers, "h", testNow, testNow)
 	if !ok || fire.Start == nil || !fire.Start.Vacant || fsm.Needs(fire) != 6 {
 		t.Errorf("got %+v, %v; want true and a vacant start that needs entry version 6", fire, ok)
 	}

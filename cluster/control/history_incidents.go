@@ -15,18 +15,18 @@ import (
 )
 
 const (
-	// joinWithin is the interval within which incidents of the same kind are merged into one line, since the history is
-	// short.
-	joinWithin = 10 * time.Minute
-	// missedAfter is how long a member must be silent to be recorded as lost. A restart takes less.
-	missedAfter = 10 * time.Second
-	// withheldFor is how long nodeos must refuse to produce before that is recorded.
-	withheldFor = time.Second
+	// incidentMergeWindow is the interval within which incidents of the same kind are merged into one line, since the
+	// history is short.
+	incidentMergeWindow = 10 * time.Minute
+	// memberLostTimeout is how long a member must be silent to be recorded as lost. A restart takes less.
+	memberLostTimeout = 10 * time.Second
+	// minWithheldTime is how long nodeos must refuse to produce before that is recorded.
+	minWithheldTime = time.Second
 	// leaderlessSlots is how many slots without a signer must precede a new leader to count as an outage, since an
 	// ordinary election ends before the lease does.
 	leaderlessSlots = 2
-	// leaderlessTime is the minimum time without a known leader for an outage.
-	leaderlessTime = 2 * time.Second
+	// minLeaderlessTime is the minimum time without a known leader for an outage.
+	minLeaderlessTime = 2 * time.Second
 )
 
 // incidents holds the outages that this process has seen until they are in the history. Safe for concurrent use.
@@ -46,7 +46,7 @@ func (k *incidents) observeLeader(leader string, now time.Time) {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if leader != k.leader || now.Sub(k.last) > leaderlessTime {
+	if leader != k.leader || now.Sub(k.last) > minLeaderlessTime {
 		k.before, k.began = k.last, now
 	}
 	k.leader, k.last = leader, now
@@ -65,12 +65,12 @@ func (k *incidents) noteLeaderless(l fsm.Lease, since, next chain.Slot) {
 	if l.Epoch == 0 || since < first+leaderlessSlots || next < first+leaderlessSlots {
 		return
 	}
-	if k.leader != "" && k.began.Before(timeOf(l.Last)) && timeOf(next).Sub(k.last) < leaderlessTime {
+	if k.leader != "" && k.began.Before(timeOf(l.Last)) && timeOf(next).Sub(k.last) < minLeaderlessTime {
 		return // there was a leader throughout, but the log stalled
 	}
 	from := first.UnixMilli()
 	if !k.before.IsZero() {
-		if time.UnixMilli(since.UnixMilli()).Sub(k.before) < leaderlessTime {
+		if time.UnixMilli(since.UnixMilli()).Sub(k.before) < minLeaderlessTime {
 			return // there was a leader, but no fit member
 		}
 		from = max(from, k.before.UnixMilli())
@@ -97,7 +97,7 @@ func (k *incidents) done() {
 // incidentController records what only this member knows: outages that it ended, and its nodeos refusing to produce.
 type incidentController struct {
 	*Manager
-	refuses time.Time // when nodeos started refusing; zero if it is not refusing
+	refusingSince time.Time // when nodeos started refusing; zero if it is not refusing
 }
 
 func (*incidentController) Name() string { return "incidents" }
@@ -109,9 +109,9 @@ func (c *incidentController) Reconcile(ctx context.Context, s *fsm.State) (time.
 	c.incidents.observeLeader(leader, now)
 	switch {
 	case why == "":
-		c.refuses = time.Time{}
-	case c.refuses.IsZero():
-		c.refuses = now
+		c.refusingSince = time.Time{}
+	case c.refusingSince.IsZero():
+		c.refusingSince = now
 	}
 	if leader == "" || s.EntryVersion() < fsm.Needs(fsm.NoteIncident{}) || s.Members[c.id].Incarnation != c.incarnation {
 		return 0, nil
@@ -128,7 +128,7 @@ func (c *incidentController) Reconcile(ctx context.Context, s *fsm.State) (time.
 	if r := c.refusal.Load(); r != nil {
 		latest = *r
 	}
-	if n, ok := planWithheld(s.Incident(fsm.ProductionWithheld, c.id), c.id, why, latest, c.refuses, now); ok {
+	if n, ok := planWithheld(s.Incident(fsm.ProductionWithheld, c.id), c.id, why, latest, c.refusingSince, now); ok {
 		return 0, Propose(ctx, c.cluster, n, "")
 	}
 	return 0, nil
@@ -148,7 +148,7 @@ func planOutage(last fsm.Event, n fsm.NoteIncident) fsm.NoteIncident {
 
 // isRecurrence reports whether an incident follows shortly after the end of the last one.
 func isRecurrence(last fsm.Event, since int64) bool {
-	return last.Until != 0 && since-last.Until < joinWithin.Milliseconds()
+	return last.Until != 0 && since-last.Until < incidentMergeWindow.Milliseconds()
 }
 
 // planWithheld returns the next history line about withheld production. One is added when nodeos begins to refuse, and
@@ -158,7 +158,7 @@ func planWithheld(last fsm.Event, id, why, latest string, since, now time.Time) 
 	n := fsm.NoteIncident{Name: fsm.ProductionWithheld, Subject: id, Since: since.UnixMilli()}
 	open := last.Index != 0 && last.Until == 0
 	switch {
-	case why != "" && !open && now.Sub(since) >= withheldFor:
+	case why != "" && !open && now.Sub(since) >= minWithheldTime:
 		n.Text, n.Details.Reason = "nodeos does not produce: "+why, why
 		if isRecurrence(last, n.Since) {
 			n.Since, n.Times, n.Joins = last.Since, max(last.Times, 1)+1, last.Index
@@ -218,9 +218,10 @@ func planPresence(last fsm.Event, id string, p health.Peer, led, now time.Time) 
 	if seen.IsZero() {
 		seen = led
 	}
-	n := fsm.NoteIncident{Name: fsm.MemberLost, Subject: id, Since: seen.UnixMilli(), Text: notHeard(seen.UnixMilli(), p.Report.Leaving)}
+	n := fsm.NoteIncident{Name: fsm.MemberLost, Subject: id, Since: seen.UnixMilli(),
+		Text: silenceReason(seen.UnixMilli(), p.Report.Leaving)}
 	switch {
-	case !lost && !here && now.Sub(seen) >= missedAfter && now.Sub(led) >= missedAfter/2:
+	case !lost && !here && now.Sub(seen) >= memberLostTimeout && now.Sub(led) >= memberLostTimeout/2:
 		if isRecurrence(last, n.Since) {
 			n.Joins, n.Times = last.Index, max(last.Times, 1)+1
 			n.Text += fmt.Sprintf("; lost %d times within a short time", n.Times)

@@ -234,7 +234,7 @@ func TestNewMemberIsNotLost(t *testing.T) {
 	joined := time.UnixMilli(1_800_000_000_000)
 	s := &fsm.State{History: []fsm.Event{{Kind: "member.joined", Subject: "b", At: joined.UnixMilli()}}}
 	since := expectedSince(s, "b", joined.Add(-time.Hour))
-	for silent, want := range map[time.Duration]bool{time.Second: false, missedAfter: true} {
+	for silent, want := range map[time.Duration]bool{time.Second: false, memberLostTimeout: true} {
 		if _, lost := planPresence(fsm.Event{}, "b", health.Peer{}, since, joined.Add(silent)); lost != want {
 			t.Errorf("after %s: lost %v, want %v", silent, lost, want)
 		}

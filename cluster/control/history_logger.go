@@ -16,21 +16,21 @@ import (
 // It starts where this process joined, because the previous process logged the earlier lines.
 type historyLogger struct {
 	*Manager
-	begun bool
-	seen  uint64 // index of the last entry checked
+	joined bool
+	seen   uint64 // index of the last entry checked
 }
 
 func (*historyLogger) Name() string { return "history" }
 
 // Reconcile logs the new lines.
 func (c *historyLogger) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	if !c.begun {
+	if !c.joined {
 		if s.Members[c.id].Incarnation != c.incarnation {
 			return 0, nil
 		}
-		c.begun, c.seen = true, beforeJoining(s, c.id)
+		c.joined, c.seen = true, beforeJoining(s, c.id)
 	}
-	for _, e := range newer(s.History, c.seen) {
+	for _, e := range eventsAfter(s.History, c.seen) {
 		if !c.concerns(e) && !c.heldMissedSlot(s, e) {
 			continue
 		}
@@ -64,8 +64,8 @@ func beforeJoining(s *fsm.State, id string) uint64 {
 	return s.Index
 }
 
-// newer returns the lines after an index; the history is sorted.
-func newer(history []fsm.Event, index uint64) []fsm.Event {
+// eventsAfter returns the lines after an index; the history is sorted.
+func eventsAfter(history []fsm.Event, index uint64) []fsm.Event {
 	i := len(history)
 	for i > 0 && history[i-1].Index > index {
 		i--

@@ -100,7 +100,7 @@ func TestRoundMissedExplainsEachSlot(t *testing.T) {
 			if c.schedule != nil {
 				s.Round.Schedule = c.schedule
 			}
-			if _, err := (&historyLogger{Manager: m, begun: true}).Reconcile(t.Context(), s); err != nil {
+			if _, err := (&historyLogger{Manager: m, joined: true}).Reconcile(t.Context(), s); err != nil {
 				t.Fatal(err)
 			}
 			_, got, _ := strings.Cut(strings.TrimSpace(out.String()), text+`" `)

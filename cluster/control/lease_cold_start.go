@@ -62,7 +62,7 @@ func newerBlocks(in leaseInput, candidate string) string {
 	if why := unrecordedBlocks(s, in.peers, in.peers[candidate].Report.Head.Slot); why != "" && !in.takeOver {
 		return why
 	}
-	if schedule := s.Round.Schedule; !in.patient || len(schedule) > 0 && !chain.Gapless(schedule, s.Cluster.Ours) {
+	if schedule := s.Round.Schedule; !in.mayWait || len(schedule) > 0 && !chain.Gapless(schedule, s.Cluster.Ours) {
 		return ""
 	}
 	why := ""

@@ -66,7 +66,7 @@ func TestColdStartWaitsForNewerBlocks(t *testing.T) {
 			if c.state != nil {
 				c.state(s)
 			}
-			d := planLease(leaseInput{state: s, peers: peers, now: 130, at: timeOf(130), patient: true})
+			d := planLease(leaseInput{state: s, peers: peers, now: 130, at: timeOf(130), mayWait: true})
 			if (d.grant == nil) != (c.waits != "") || !strings.Contains(d.reason, c.waits) {
 				t.Errorf("granted %+v: %s", d.grant, d.reason)
 			}

@@ -149,7 +149,7 @@ func (hanging) Insist(ctx context.Context, _ fsm.Command, _ time.Duration) error
 func TestHowLongAnAttemptToExtendMayTake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rows[time.Duration]{
-			"under one leader":    {unchanged, leaderTime},
+			"under one leader":    {unchanged, leaderTimeout},
 			"with a long reserve": {func(c *scene) { c.reserve.Store(&health.Reserve{Ms: 1000}) }, slotTime},
 		}.check(t, func(c *scene) { c.SetCluster(hanging{c.group}) }, func(c *scene) time.Duration {
 			began := time.Now()
@@ -164,8 +164,8 @@ func TestHowLongAnAttemptToExtendMayTake(t *testing.T) {
 func TestLateExtensionsAreCountedAndLoggedOnce(t *testing.T) {
 	c := newScene(t)
 	controller := &extendController{Manager: c.Manager}
-	if controller.count(c.s.Lease, nil, timeOf(100), timeOf(102)); c.unextended.Load() != 1 {
-		t.Errorf("got %d late extensions, want 1", c.unextended.Load())
+	if controller.count(c.s.Lease, nil, timeOf(100), timeOf(102)); c.failedExtensions.Load() != 1 {
+		t.Errorf("got %d late extensions, want 1", c.failedExtensions.Load())
 	}
 	for _, step := range []struct {
 		slot  chain.Slot
@@ -223,7 +223,7 @@ func TestWhenALeadingHolderPassesTheLeadershipOn(t *testing.T) {
 		"it is stopping":      {func(c *scene) { c.stopping.Store(true) }, 0},
 	}.check(t, atSlot(101), func(c *scene) (attempts int) {
 		c.SetCluster(refusingTransfer{c.group, &attempts, nil})
-		c.reconcile(t, &apartLeader{Manager: c.Manager, notBefore: timeOf(100)})
+		c.reconcile(t, &separationLeader{Manager: c.Manager, notBefore: timeOf(100)})
 		return attempts
 	})
 
@@ -233,13 +233,13 @@ func TestWhenALeadingHolderPassesTheLeadershipOn(t *testing.T) {
 		wantError bool
 	}{
 		"a first failure": {0, errLost, false},
-		"a repeated one":  {apartDoublings, errLost, true},
+		"a repeated one":  {maxDelayDoublings, errLost, true},
 		"a success":       {0, nil, false},
 	} {
 		s := newScene(t)
 		atSlot(101)(s)
 		s.SetCluster(refusingTransfer{s.group, new(int), c.err})
-		err := s.ask(&apartLeader{Manager: s.Manager, notBefore: timeOf(100), attempts: c.before})
+		err := s.ask(&separationLeader{Manager: s.Manager, notBefore: timeOf(100), attempts: c.before})
 		kept := err != nil || s.logged("keeping the leadership") > 0
 		if (err != nil) != c.wantError || kept != (c.err != nil) {
 			t.Errorf("%s: got the error %v and the log %q, want an error: %t", name, err, &s.lines, c.wantError)
@@ -319,7 +319,7 @@ func TestTheEndOfALeadershipIsNoFailedTransfer(t *testing.T) {
 	c.SetCluster(refusingTransfer{c.group, new(int), context.Canceled})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	controller := &apartLeader{Manager: c.Manager, notBefore: timeOf(100), attempts: apartDoublings}
+	controller := &separationLeader{Manager: c.Manager, notBefore: timeOf(100), attempts: maxDelayDoublings}
 	if _, err := controller.Reconcile(ctx, c.s); err != nil {
 		t.Errorf("got the error %v, want none", err)
 	}

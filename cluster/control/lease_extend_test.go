@@ -225,11 +225,11 @@ func TestAnUnansweredExtensionIsRepeatedAsItWas(t *testing.T) {
 // insisting is a group that notes the patience of the last extension.
 type insisting struct {
 	*group
-	patience *time.Duration
+	waitLeft *time.Duration
 }
 
-func (g insisting) Insist(ctx context.Context, c fsm.Command, patience time.Duration) error {
-	*g.patience = patience
+func (g insisting) Insist(ctx context.Context, c fsm.Command, waitLeft time.Duration) error {
+	*g.waitLeft = waitLeft
 	return Propose(ctx, g, c, "")
 }
 

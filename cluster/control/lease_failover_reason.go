@@ -79,7 +79,7 @@ func lostHolder(in leaseInput) string {
 	case p.Seen.IsZero():
 		return "not heard, and its lease ended at " + chain.Clock(l.Last.UnixMilli())
 	case !p.Alive || in.at.Sub(p.Seen) > Fresh:
-		return notHeard(p.Seen.UnixMilli(), r.Leaving)
+		return silenceReason(p.Seen.UnixMilli(), r.Leaving)
 	case r.Stalled:
 		return "its disk does not respond"
 	case r.LogProblem != "":
@@ -93,13 +93,13 @@ func lostHolder(in leaseInput) string {
 	case !r.Fit:
 		return "its node is not fit" + detail(r.Reason)
 	case p.Seen.Before(timeOf(l.Last)): // a grant can come while a dead holder's last report is still fresh
-		return notHeard(p.Seen.UnixMilli(), r.Leaving)
+		return silenceReason(p.Seen.UnixMilli(), r.Leaving)
 	}
 	return "it is reachable, but did not extend its lease beyond " + chain.Clock(l.Last.UnixMilli())
 }
 
-// notHeard describes a member that has been silent since a time in Unix ms.
-func notHeard(since int64, leaving bool) string {
+// silenceReason describes a member that has been silent since a time in Unix ms.
+func silenceReason(since int64, leaving bool) string {
 	text := "not heard since " + chain.Clock(since)
 	if leaving {
 		text += ": its manager was stopped"

@@ -33,8 +33,8 @@ func finalSlot(s *fsm.State) chain.Slot {
 	return 0
 }
 
-// lacksFinal reports whether a member's node is missing our last final block, according to a report.
-func lacksFinal(s *fsm.State, r health.Report) bool { return r.Forked || r.Head.Slot < finalSlot(s) }
+// missingFinal reports whether a member's node is missing our last final block, according to a report.
+func missingFinal(s *fsm.State, r health.Report) bool { return r.Forked || r.Head.Slot < finalSlot(s) }
 
 // behindRecord describes how a member's node lags the blocks recorded in the state, or returns "". While a member is
 // signing, reports trail the state slightly, so the very last block is required only for a vacant lease.
@@ -42,10 +42,10 @@ func behindRecord(s *fsm.State, id string, r health.Report, now chain.Slot) stri
 	var problem string
 	switch {
 	case r.Forked:
-		problem = forkedText(s)
-	case lackedBlocks(s, r.Head) > maxLost:
+		problem = forkedReason(s)
+	case missingBlocks(s, r.Head) > maxLostSlots:
 		problem = fmt.Sprintf("its head is %d slots behind what we signed", lastSignedSlot(s)-r.Head.Slot)
-	case lacksFinal(s, r) && vacant(s, now):
+	case missingFinal(s, r) && vacant(s, now):
 		problem = fmt.Sprintf("its head is %d slots behind our last final block", finalSlot(s)-r.Head.Slot)
 	}
 	if problem == "" || restoredByOperator(s, id) {
@@ -55,10 +55,10 @@ func behindRecord(s *fsm.State, id string, r health.Report, now chain.Slot) stri
 		"roundtable handoff " + id
 }
 
-// lackedBlocks returns the maximum number of blocks between a head and the last one that we signed. Counting slots
+// missingBlocks returns the maximum number of blocks between a head and the last one that we signed. Counting slots
 // alone would include a production halt. The first block after a halt may never reach the chain, and only a holder
 // could produce another.
-func lackedBlocks(s *fsm.State, head chain.Block) int64 {
+func missingBlocks(s *fsm.State, head chain.Block) int64 {
 	last, b := int64(lastSignedSlot(s)), s.LastBlock
 	slots := last - int64(head.Slot)
 	if b.Num == 0 || b.Slot <= head.Slot {
@@ -67,7 +67,7 @@ func lackedBlocks(s *fsm.State, head chain.Block) int64 {
 	return min(slots, max(int64(b.Num)-int64(head.Num), 0)+last-int64(b.Slot))
 }
 
-func forkedText(s *fsm.State) string {
+func forkedReason(s *fsm.State) string {
 	return fmt.Sprintf("its node is on a fork without our final block %d", s.Final.Num)
 }
 
@@ -119,9 +119,9 @@ func (m *Manager) newFinal(s *fsm.State) chain.Block {
 	return b
 }
 
-// forkNoticeTime is how long nodeos' log line about a forked peer stays valid. nodeos repeats it on each connection
+// forkNoticeTTL is how long nodeos' log line about a forked peer stays valid. nodeos repeats it on each connection
 // attempt.
-const forkNoticeTime = 2 * time.Minute
+const forkNoticeTTL = 2 * time.Minute
 
 // forked reports whether the local node is known to be on a fork without our last final block.
 func (m *Manager) forked(s *fsm.State, n NodeView) bool {
@@ -132,7 +132,7 @@ func (m *Manager) forked(s *fsm.State, n NodeView) bool {
 	case n.Head.Num < final.Num:
 		noRoom := n.Head.Slot+chain.Slot(final.Num-n.Head.Num) > final.Slot // too few slots for the blocks in between
 		// A peer can forge nodeos' line, so it only explains why a node is far behind.
-		return noRoom || n.Head.Slot+chain.WindowSlots < final.Slot && m.now().Sub(n.ForkedAt) < forkNoticeTime
+		return noRoom || n.Head.Slot+chain.WindowSlots < final.Slot && m.now().Sub(n.ForkedAt) < forkNoticeTTL
 	}
 	if b, known := m.best.newest(n.Head, numbered(final.Num)); known {
 		return !chain.SameID(b.ID, final.ID)
@@ -166,7 +166,7 @@ func (c *forkController) Reconcile(ctx context.Context, s *fsm.State) (time.Dura
 	}
 	b, found := c.best.newest(n.Head, numbered(s.Final.Num))
 	if !found {
-		ctx, cancel := context.WithTimeout(ctx, proposeTime)
+		ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 		defer cancel()
 		var err error
 		if b, found, err = c.node.Block(ctx, s.Final.Num); err != nil {

@@ -40,7 +40,7 @@ func TestWhoLacksOurFinalBlock(t *testing.T) {
 		"it is before our final window": {finalWindow(12), true},
 		"in which we signed nothing":    {finalWindow(0), false},
 		"it is on a fork":               {onFork("b"), true},
-	}.check(t, unchanged, func(c *scene) bool { return lacksFinal(c.s, c.peers["b"].Report) })
+	}.check(t, unchanged, func(c *scene) bool { return missingFinal(c.s, c.peers["b"].Report) })
 	rows[string]{
 		"its report trails the holder": {unchanged, ""},
 		"the lease is vacant":          {leaseReleased, "behind our last final block"},

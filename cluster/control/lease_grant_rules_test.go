@@ -35,7 +35,7 @@ func TestWhoGetsAnExpiredLease(t *testing.T) {
 
 		"a new leader hears the holder": {elected, "giving the holder time"},
 		"it has not heard it for a second": {all(elected, func(c *scene) {
-			c.peer("a", func(p *health.Peer) { p.Seen = p.Seen.Add(-graceSilence) })
+			c.peer("a", func(p *health.Peer) { p.Seen = p.Seen.Add(-maxGraceReportAge) })
 		}), "grant to b"},
 		"a single member has no clocks to compare": {
 			all(onlyMemberA, leaseReleased, func(c *scene) { c.in.since = c.slot }), "grant to a"},

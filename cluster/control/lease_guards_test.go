@@ -202,7 +202,7 @@ func TestAnUnpausedNodeMaySign(t *testing.T) {
 			if n := m.node.View(); !n.Paused {
 				ran++
 				next := min(max(m.slot, l.First), l.Last)
-				if next > m.slot+1 || next+patientSlots < m.slot || !m.gate.may(next) {
+				if next > m.slot+1 || next+extensionWaitSlots < m.slot || !m.gate.may(next) {
 					t.Fatalf("slot %d: the node runs, its gate would refuse: lease %+v, gate %+v", m.slot, l, m.gate.View())
 				}
 				if !n.Healthy {
@@ -227,7 +227,7 @@ func TestResumeWaitsForTheLastBlock(t *testing.T) {
 		name    string
 		release bool // the source released the lease, and the leader granted it
 		wait    time.Duration
-	}{{"a transfer", false, slotTime}, {"a release and a grant", true, slotTime - lastCall}} {
+	}{{"a transfer", false, slotTime}, {"a release and a grant", true, slotTime - resumeMargin}} {
 		t.Run(c.name, func(t *testing.T) {
 			s, peers := world()
 			g := newGroup(s, peers)

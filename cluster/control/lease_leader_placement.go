@@ -14,19 +14,19 @@ import (
 // leader that holds the lease transfers the leadership [L14].
 
 const (
-	apartAfter = time.Second            // minimum time as both leader and holder
-	apartRoom  = 400 * time.Millisecond // minimum time left until the lease's last slot
+	separationDelay = time.Second            // minimum time as both leader and holder
+	minLeaseLeft    = 400 * time.Millisecond // minimum time left until the lease's last slot
 	// A failed transfer may stall the log briefly, so the pause before a retry doubles, up to this many times. The
 	// first failures are normal: members that have just joined have no vote yet.
-	apartDoublings = 4
-	apartLongest   = apartAfter << apartDoublings
+	maxDelayDoublings  = 4
+	maxSeparationDelay = separationDelay << maxDelayDoublings
 )
 
 // planLeaderPlacement decides whether a leader that holds the lease transfers the leadership. to is "" if any voter
 // will do, in which case the nearest is chosen. It remains the leader unless the other voters form a majority, since
 // its death would stop the cluster anyway.
 func planLeaderPlacement(s *fsm.State, peers map[string]health.Peer, self string, now time.Time) (to string, ok bool) {
-	if handoff, _ := underWay(s); handoff || s.FixedLease() {
+	if handoff, _ := handoffInProgress(s); handoff || s.FixedLease() {
 		return "", false
 	}
 	able, voters := otherVoters(s, self, func(id string) bool { return ableToLead(s.Members[id], peers[id], now) })
@@ -64,42 +64,42 @@ func ableToLead(m fsm.Member, p health.Peer, now time.Time) bool {
 	return ableToCommit(m, p, now) && !r.Leaving && r.DeafAt == "" && abs(r.OffsetMs) <= maxOffset.Milliseconds()
 }
 
-// apartLeader transfers the leadership while this member holds the lease; it runs only while this member leads.
-type apartLeader struct {
+// separationLeader transfers the leadership while this member holds the lease; it runs only while this member leads.
+type separationLeader struct {
 	*Manager
 	notBefore time.Time // zero while this member does not hold the lease
 	attempts  int
 }
 
-func (*apartLeader) Name() string { return "apart" }
+func (*separationLeader) Name() string { return "apart" }
 
 // Reconcile transfers the leadership while enough of the lease remains, as it does right after an extension.
-func (c *apartLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
+func (c *separationLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now := c.now()
 	switch {
 	case !c.Holds(s.Lease) || c.stopping.Load():
 		c.notBefore, c.attempts = time.Time{}, 0
 		return 0, nil
 	case c.notBefore.IsZero():
-		c.notBefore = now.Add(apartAfter)
+		c.notBefore = now.Add(separationDelay)
 	}
-	if now.Before(c.notBefore) || timeOf(s.Lease.Last).Sub(now) < apartRoom {
+	if now.Before(c.notBefore) || timeOf(s.Lease.Last).Sub(now) < minLeaseLeft {
 		return 0, nil
 	}
 	to, ok := planLeaderPlacement(s, c.cluster.Peers(), c.id, now)
 	if !ok {
 		return 0, nil
 	}
-	c.notBefore = now.Add(backoff.Delay(apartAfter, apartLongest, c.attempts))
-	c.attempts = min(c.attempts+1, apartDoublings)
+	c.notBefore = now.Add(backoff.Delay(separationDelay, maxSeparationDelay, c.attempts))
+	c.attempts = min(c.attempts+1, maxDelayDoublings)
 	c.log.Info("giving the leadership away", "reason", "this member holds the lease")
-	ctx, cancel := context.WithTimeout(ctx, proposeTime)
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	err := c.cluster.TransferLeadership(ctx, to)
 	switch {
 	case err == nil || errors.Is(ctx.Err(), context.Canceled): // losing the leadership cancels ctx
 		return 0, nil
-	case c.attempts < apartDoublings:
+	case c.attempts < maxDelayDoublings:
 		c.log.Info("keeping the leadership for now", "err", err)
 		return 0, nil
 	}

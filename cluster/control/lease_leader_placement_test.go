@@ -70,7 +70,7 @@ func TestAHolderPassesTheLeadershipOn(t *testing.T) {
 		m := newMachine(t, g, row.id, s.Members[row.id].Incarnation)
 		var got []chain.Slot
 		m.SetCluster(transferring{g, func() { got = append(got, m.slot) }})
-		c := &apartLeader{Manager: m.Manager}
+		c := &separationLeader{Manager: m.Manager}
 		for m.slot = 103; m.slot < 130; m.slot++ {
 			g.Report(func(_ string, p *health.Peer) { p.Seen = m.now() })
 			if m.slot%2 == 0 { // in the other slots the lease has no room

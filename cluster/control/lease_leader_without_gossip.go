@@ -12,7 +12,7 @@ import (
 // operation. If gossip is blocked everywhere, the next leader is no better. So each one keeps leading for a while: long
 // enough to take a vacant lease itself, and much longer while production runs.
 const (
-	deafTenureVacant = (hearSlots + graceSlots) * slotTime
+	deafTenureVacant = (firstReportWaitSlots + graceSlots) * slotTime
 	deafTenure       = 20 * time.Second
 )
 
@@ -35,7 +35,7 @@ func (c *deafLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 	}
 	c.since = c.now()
 	c.log.Warn("giving the leadership away", logkey.Reason, "no gossip arrives at "+address)
-	ctx, cancel := context.WithTimeout(ctx, proposeTime)
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	return 0, c.cluster.TransferLeadership(ctx, "")
 }

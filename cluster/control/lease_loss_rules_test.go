@@ -38,7 +38,7 @@ func TestWhenLostBlocksMoveTheLease(t *testing.T) {
 		"in another member's lease":  {all(leased(122, 135), earlier(fsm.Lease{Incarnation: incB, First: 100, Last: 121})), false},
 		"before a break":             {all(leased(122, 135), earlier(fsm.Lease{Incarnation: incA, First: 100, Last: 109})), false},
 	}.check(t, all(amongOthers, atSlot(130), leased(100, 135), counted(108, damaged)), func(c *scene) bool {
-		return planGiveWay(c.s, []string{"b"}, c.slot, nil) != ""
+		return planStepDown(c.s, []string{"b"}, c.slot, nil) != ""
 	})
 }
 

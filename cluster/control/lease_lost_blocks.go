@@ -17,9 +17,9 @@ import (
 // lease, whatever the cause [L18]. This needs other producers, because otherwise the holder's blocks are the only
 // chain.
 
-// deliveryTime is how long a block may take to reach the other nodes, from its slot's time or its signing, whichever is
-// later.
-const deliveryTime = time.Second
+// deliveryTimeout is how long a block may take to reach the other nodes, from its slot's time or its signing, whichever
+// is later.
+const deliveryTimeout = time.Second
 
 // sharesChain reports whether the schedule is known to have producers other than ours.
 func sharesChain(s *fsm.State) bool {
@@ -83,11 +83,12 @@ func faultIsShared(s *fsm.State) bool {
 	return len(losers) > len(s.Members)
 }
 
-// planGiveWay returns why the holder should release the lease between two windows, or "". It adds up the holder's own
+// planStepDown returns why the holder should release the lease between two windows, or "". It adds up the holder's own
 // losses since the last window without a miss; see delivery for punctual. If the fault is shared, the lease moves only
 // to a member whose worst loss is smaller than the holder's, so it soon stops moving.
-func planGiveWay(s *fsm.State, successors []string, now chain.Slot, punctual []chain.Slot) string {
-	if handoff, _ := underWay(s); handoff || ourSlotWithin(s, now, awakeAhead) || now < s.Lease.First+settleSlots {
+func planStepDown(s *fsm.State, successors []string, now chain.Slot, punctual []chain.Slot) string {
+	if handoff, _ := handoffInProgress(s); handoff || ourSlotWithin(s, now, resumeLeadSlots) ||
+		now < s.Lease.First+countDelaySlots {
 		return ""
 	}
 	tenure := s.Lease // include earlier leases that came straight back for lack of a fit successor
@@ -113,7 +114,7 @@ func planGiveWay(s *fsm.State, successors []string, now chain.Slot, punctual []c
 // node whose blocks were lost stays on them until the chain is longer. If that happened to every successor too, a move
 // would only repeat it.
 func mayStayOnOwnFork(s *fsm.State, successors []string, head, now chain.Slot) bool {
-	if !ours(s, head) || ourSlotWithin(s, now, 2*awakeAhead) {
+	if !ours(s, head) || ourSlotWithin(s, now, 2*resumeLeadSlots) {
 		return false
 	}
 	earlier := *s // its head's window was counted on that fork
@@ -152,7 +153,7 @@ func (d *delivery) observe(s *fsm.State, peers map[string]health.Peer, head chai
 		d.followers, d.sent = nil, nil
 	case ours(s, head.Slot) && head.Slot >= s.Lease.First && (last < 0 || d.sent[last].Slot < head.Slot):
 		early := max(0, timeOf(head.Slot).Sub(at))
-		d.sent = append(d.sent, sentBlock{head, at.Add(early + deliveryTime)})
+		d.sent = append(d.sent, sentBlock{head, at.Add(early + deliveryTimeout)})
 	}
 }
 
@@ -162,7 +163,7 @@ func (d *delivery) notePunctual(s *fsm.State, peers map[string]health.Peer) {
 		head := p.Report.Head.Slot
 		inTime := head == head.WindowLast() && p.Report.At < timeOf(head).Add(slotTime/2).UnixMilli()
 		if id != s.Lease.Holder && inTime && ours(s, head) && !slices.Contains(d.punctual, head.WindowFirst()) {
-			d.punctual = append(d.punctual[max(0, len(d.punctual)-lateWindows):], head.WindowFirst())
+			d.punctual = append(d.punctual[max(0, len(d.punctual)-maxLateWindows):], head.WindowFirst())
 		}
 	}
 }
@@ -176,19 +177,19 @@ func (d *delivery) planUndelivered(s *fsm.State, peers map[string]health.Peer, n
 		return ""
 	}
 	b := d.sent[i]
-	lacking := slices.DeleteFunc(slices.Clone(d.followers), func(id string) bool {
+	missing := slices.DeleteFunc(slices.Clone(d.followers), func(id string) bool {
 		p := peers[id]
 		outdated := p.Seen.Before(b.due) || p.Report.At < b.due.UnixMilli() // it may have been read late
 		onRivalFork := p.Report.Head.Num >= b.Num                           // if so, it may have our block too
 		return !p.Alive || !p.Report.Fit || outdated || onRivalFork
 	})
-	const finalAfter = 4 // blocks; two are normal under Savanna
-	unvoted := n.Savanna && n.Head.Num >= b.Num+finalAfter && n.LIB+finalAfter >= b.Num
-	if len(lacking) < 2 && !unvoted {
+	const finalityBlocks = 4 // blocks; two are normal under Savanna
+	unvoted := n.Savanna && n.Head.Num >= b.Num+finalityBlocks && n.LIB+finalityBlocks >= b.Num
+	if len(missing) < 2 && !unvoted {
 		return ""
 	}
 	mayTakeOver := func(id string) bool { return slices.Contains(successors, id) }
-	if !slices.ContainsFunc(lacking, mayTakeOver) || releasesInWindows(s) >= len(s.Members) {
+	if !slices.ContainsFunc(missing, mayTakeOver) || releasesInWindows(s) >= len(s.Members) {
 		return ""
 	}
 	return fmt.Sprintf("its blocks since #%d have not reached the other nodes", b.Num)

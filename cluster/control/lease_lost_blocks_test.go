@@ -45,11 +45,11 @@ func TestPlanGiveWay(t *testing.T) {
 				Producer: "us", First: first, Missed: lost, Slots: strings.Repeat("s", 12-lost) + strings.Repeat("m", lost),
 			})
 		}
-		if why := planGiveWay(s, []string{"b", "c"}, first+c.after, nil); (why != "") != c.moves {
+		if why := planStepDown(s, []string{"b", "c"}, first+c.after, nil); (why != "") != c.moves {
 			t.Errorf("%s: got reason %q, want a reason to move = %v", c.name, why, c.moves)
 		}
 		s.Lease.First, s.Lease.Last = first+21, first+28
-		if c.moves && planGiveWay(s, []string{"b", "c"}, first+26, nil) == "" {
+		if c.moves && planStepDown(s, []string{"b", "c"}, first+26, nil) == "" {
 			t.Errorf("%s: it stays once it has got the lease back", c.name)
 		}
 	}
@@ -77,7 +77,7 @@ func TestAForkWithANeighborIsNotTheHoldersFault(t *testing.T) {
 				punctual = append(punctual, first)
 			}
 		}
-		if got := planGiveWay(s, []string{"b"}, 36*c.windows+16, punctual); (got != "") != c.moves {
+		if got := planStepDown(s, []string{"b"}, 36*c.windows+16, punctual); (got != "") != c.moves {
 			t.Errorf("got the reason %q, want %+v", got, c)
 		}
 	}

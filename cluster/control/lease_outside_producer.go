@@ -19,19 +19,19 @@ import (
 // stopped (TakeOver).
 
 const (
-	// longestRound is the assumed round length if the schedule is unknown.
-	longestRound = 21 * chain.WindowSlots
+	// defaultRoundSlots is the assumed round length if the schedule is unknown.
+	defaultRoundSlots = 21 * chain.WindowSlots
 	// idleSlots is how long the lease must have been free before a candidate has to know the chain's last round. Nobody
 	// starts an old node during a normal failover.
 	idleSlots = 2 * chain.WindowSlots
-	// peerSlots is how long a node may take to connect to its peers after the manager starts.
-	peerSlots = 40
+	// peerConnectSlots is how long a node may take to connect to its peers after the manager starts.
+	peerConnectSlots = 40
 )
 
 // roundOf returns the length of a round.
 func roundOf(schedule []string) chain.Slot {
 	if len(schedule) == 0 {
-		return longestRound
+		return defaultRoundSlots
 	}
 	return chain.Slot(len(schedule)) * chain.WindowSlots
 }
@@ -46,7 +46,7 @@ func (m *Manager) foreignReport(s *fsm.State, n NodeView) *health.Foreign {
 	if !ok {
 		return nil
 	}
-	until := b.block.Slot + roundOf(n.Schedule) + settleSlots
+	until := b.block.Slot + roundOf(n.Schedule) + countDelaySlots
 	if m.slotNow() > until {
 		return nil
 	}
@@ -63,7 +63,7 @@ func (m *Manager) foreignUnknownReason(s *fsm.State, n NodeView) string {
 	if len(s.Cluster.Producers) == 0 { // no blocks to look for
 		return "it does not know the producer account yet"
 	}
-	if now < m.started+peerSlots && cutFromOthers(s, n) {
+	if now < m.started+peerConnectSlots && hasNoOutsidePeers(s, n) {
 		return "its node has no p2p peer outside of the cluster yet"
 	}
 	if n.Behind > 0 {
@@ -87,9 +87,9 @@ func (m *Manager) firstOwnSlot(s *fsm.State, from, to chain.Slot) chain.Slot {
 	return max(from, to)
 }
 
-// cutFromOthers reports whether a node is connected to none of its peers outside the cluster. The members' nodes connect
-// to each other first, and all of them may be behind.
-func cutFromOthers(s *fsm.State, n NodeView) bool {
+// hasNoOutsidePeers reports whether a node is connected to none of its peers outside the cluster. The members' nodes
+// connect to each other first, and all of them may be behind.
+func hasNoOutsidePeers(s *fsm.State, n NodeView) bool {
 	members := memberPeers(s)
 	outside := slices.DeleteFunc(slices.Clone(n.Configured), func(p string) bool { return slices.Contains(members, p) })
 	return n.Connected != nil && len(outside) > 0 && !slices.ContainsFunc(outside, func(p string) bool { return slices.Contains(n.Connected, p) })
@@ -120,7 +120,8 @@ func foreignBlock(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (n
 		f := r.Foreign
 		switch {
 		case f == nil || f.Slot <= newest.Slot || now > f.Until || !s.Cluster.Ours(f.Producer):
-		case f.Until > f.Slot+longestRound+settleSlots || f.Slot > now+headAhead: // an impossible report must not stop production forever
+		// an impossible report must not stop production forever
+		case f.Until > f.Slot+defaultRoundSlots+countDelaySlots || f.Slot > now+maxHeadLead:
 		case !strings.HasPrefix(s.Cluster.ChainID, r.Chain) && s.Cluster.ChainID != "":
 		case f.Slot > s.Lease.Last || f.Proved && f.Slot >= s.Lease.First:
 			newest, ok = *f, true
@@ -145,14 +146,14 @@ func grantedAfter(s *fsm.State, slot chain.Slot) bool {
 // pausing nodeos does not stop the block in progress.
 const nextBlockSlots = 2
 
-// takeOverTime is the longest such wait.
-const takeOverTime = 5 * time.Second
+// takeOverTimeout is the longest such wait.
+const takeOverTimeout = 5 * time.Second
 
 // TakeOver grants the lease even though the account recently produced elsewhere, because an operator confirms that the
 // other node is stopped. If the newest such block is recent, it first waits until slots of ours pass without a block;
 // ctx bounds the wait.
 func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
-	wait, cancel := context.WithTimeout(ctx, takeOverTime)
+	wait, cancel := context.WithTimeout(ctx, takeOverTimeout)
 	defer cancel()
 	for {
 		s, _ := m.cluster.View()
@@ -162,7 +163,7 @@ func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 			in.takeOver = true
 			d := planLease(in)
 			if d.grant == nil && (s.Yielded == nil || d.cause != LeaseHeld) {
-				return 0, noTakeOver(d.reason, "")
+				return 0, refuseTakeOver(d.reason, "")
 			}
 			if seen && d.grant != nil {
 				text := fmt.Sprintf("%s from another node, whose last block was %d in slot %d", takenOver, f.Num, f.Slot)
@@ -174,7 +175,8 @@ func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 			return m.cluster.Propose(ctx, *d.grant, key)
 		}
 		if !Sleep(wait, m.untilSlot(max(f.Slot+nextBlockSlots, in.now)+1)) {
-			return 0, noTakeOver(fmt.Sprintf("the other node still produces for %s: its newest block is %d", f.Producer, f.Num),
+			return 0, refuseTakeOver(fmt.Sprintf("the other node still produces for %s: its newest block is %d",
+				f.Producer, f.Num),
 				"stop that node or pause its production, then try again")
 		}
 	}
@@ -183,6 +185,6 @@ func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 // ErrTakeOver is returned when a takeover is refused.
 var ErrTakeOver = &fsm.Refusal{Rule: "lease.takeover", Message: "the takeover was refused", Hint: "see: roundtable status"}
 
-func noTakeOver(reason, hint string) error {
+func refuseTakeOver(reason, hint string) error {
 	return Refuse(ErrTakeOver, reason, cmp.Or(hint, ErrTakeOver.Hint))
 }

@@ -33,7 +33,7 @@ func TestAProofIsReportedForARound(t *testing.T) {
 		"no proof":                        {unchanged, false},
 		"within the lease":                {proof(101), true},
 		"from before the lease":           {proof(99), false},
-		"the longest round may still run": {all(proof(101), atSlot(101+longestRound)), true},
+		"the longest round may still run": {all(proof(101), atSlot(101+defaultRoundSlots)), true},
 	}.check(t, unchanged, func(c *scene) bool { return c.foreignReport(c.s, c.node.view) != nil })
 }
 
@@ -107,7 +107,7 @@ func TestWhenProductionIsGivenAway(t *testing.T) {
 		"a slot of ours is left":        {yieldedFrom(110), false},
 		"the schedule is unknown":       {all(yieldedFrom(110), noSchedule), false},
 		"and the other's time has come": {all(yieldedFrom(103), noSchedule), true},
-	}.check(t, unchanged, func(c *scene) bool { return givenAway(c.s, c.slot) })
+	}.check(t, unchanged, func(c *scene) bool { return isYielded(c.s, c.slot) })
 	rows[string]{
 		"no yield":               {unchanged, ""},
 		"before the first lease": {all(yieldedFrom(1), noLeaseYet), "has not begun to produce"},

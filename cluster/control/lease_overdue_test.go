@@ -51,7 +51,7 @@ func TestAFailover(t *testing.T) {
 		}
 	})
 	again, err := c.Reconcile(t.Context(), s)
-	if err != nil || again != grantFrom || len(g.Log) > 0 {
+	if err != nil || again != grantDelay || len(g.Log) > 0 {
 		t.Fatalf("at the time of the last slot: again in %v, %v, %v", again, g.Log, err)
 	}
 	m.offset = again

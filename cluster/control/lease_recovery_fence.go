@@ -21,7 +21,7 @@ const resumeSlots = 90
 
 // RecoveredFrom returns the first slot in which a recovered cluster may grant its lease. s must have a fenced lease.
 func RecoveredFrom(s *fsm.State) chain.Slot {
-	return s.Lease.Last + resumeSlots + roundOf(s.Round.Schedule) + settleSlots
+	return s.Lease.Last + resumeSlots + roundOf(s.Round.Schedule) + countDelaySlots
 }
 
 // Fence explains why the lease cannot be granted, and what to do, if the cause is the fence or blocks that only an
@@ -76,7 +76,7 @@ func possibleSurvivors(s *fsm.State, peers map[string]health.Peer, now chain.Slo
 	for _, m := range silent {
 		switch known := max(s.Lease.Last, chain.SlotAt(m.Started)); {
 		case runningSince <= known || now <= known+resumeSlots:
-		case m.EntryVersion >= turnsSince && (runningSince <= known+resumeSlots || !m.MaySign()):
+		case m.EntryVersion >= turnTakingVersion && (runningSince <= known+resumeSlots || !m.MaySign()):
 			unlikely = append(unlikely, m.ID)
 		default:
 			likely = append(likely, m.ID)
@@ -85,8 +85,8 @@ func possibleSurvivors(s *fsm.State, peers map[string]health.Peer, now chain.Slo
 	return unlikely, likely
 }
 
-// turnsSince is the entry version that introduced taking turns.
-const turnsSince = 7
+// turnTakingVersion is the entry version that introduced taking turns.
+const turnTakingVersion = 7
 
 // awaitsTurn returns why this member's node must not get the first lease after a recovery, or after a restart that may
 // have followed one; "" if it may.

@@ -46,7 +46,7 @@ func TestOldGroupIsFenced(t *testing.T) {
 				m := s.Members[id]
 				m.Started, m.Witness = slot.UnixMilli(), c.witness && id == "c"
 				if c.older && id == "c" {
-					m.EntryVersion = turnsSince - 1
+					m.EntryVersion = turnTakingVersion - 1
 				}
 				s.Members[id] = m
 			}
@@ -63,7 +63,7 @@ func TestOldGroupIsFenced(t *testing.T) {
 func TestSurvivorWaits(t *testing.T) {
 	s, peers := world()
 	s.Lease, s.Round.Schedule = fsm.Lease{Epoch: 4, First: 90, Last: 100, Released: true}, threeProducers
-	const from = 100 + resumeSlots + 36 + settleSlots
+	const from = 100 + resumeSlots + 36 + countDelaySlots
 	for _, takeOver := range []bool{false, true} {
 		for now, want := range map[chain.Slot]bool{103: false, from - 1: false, from: true} {
 			d := planLease(leaseInput{state: s, peers: peers, now: now, at: testNow, takeOver: takeOver})

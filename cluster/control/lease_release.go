@@ -18,47 +18,47 @@ import (
 const silentSlots = 3
 
 const (
-	// lateBlock is how long after its slot's time a block may be signed, if another member can take over [L16]. A delay
-	// of up to one slot costs nothing.
-	lateBlock = slotTime + 100*time.Millisecond
-	// reliefAfter is how long a member that released the lease does not count as a successor for an early release.
-	// Without it, a fault that all members share would move the lease in every slot.
-	reliefAfter = 10 * time.Second
+	// maxSigningDelay is how long after its slot's time a block may be signed, if another member can take over [L16]. A
+	// delay of up to one slot costs nothing.
+	maxSigningDelay = slotTime + 100*time.Millisecond
+	// successorCooldown is how long a member that released the lease does not count as a successor for an early
+	// release. Without it, a fault that all members share would move the lease in every slot.
+	successorCooldown = 10 * time.Second
 )
 
 // releaseInput is the input of planRelease.
 type releaseInput struct {
-	state     *fsm.State
-	ours      bool // this incarnation has the open lease, whatever the gate's state
-	gate      GateView
-	node      NodeView
-	now       chain.Slot
-	owner     func(chain.Slot) (string, bool) // producer of a slot; false if unknown
-	resumed   chain.Slot                      // slot when the node was first seen producing in this epoch; 0 if not yet
-	clock     time.Duration                   // persistent clock offset from the median; 0: none
-	cutOff    string                          // why the node is cut off, if another member is fit; else ""
-	handingOn bool                            // a handoff closed the gate and its transfer is in progress
-	withheld  string                          // why nodeos stays paused although it may produce; "" if it does not
-	final     string                          // member whose node sees newer final blocks than this one; "" if there is none
-	at        time.Time
-	logLag    time.Duration // see logLag
-	long      bool          // see longLease
-	outcome   string        // why the holder should step down over lost blocks [L18]; "" if none are lost
-	relief    bool          // a successor is available that has not just released the lease
-	excused   chain.Slot    // newest slot that passed without a lease, or during a process stall
+	state        *fsm.State
+	ours         bool // this incarnation has the open lease, whatever the gate's state
+	gate         GateView
+	node         NodeView
+	now          chain.Slot
+	owner        func(chain.Slot) (string, bool) // producer of a slot; false if unknown
+	resumed      chain.Slot                      // first slot of this epoch in which the node was unpaused, or 0
+	clock        time.Duration                   // persistent clock offset from the median; 0: none
+	cutOff       string                          // why the node is cut off, if another member is fit; else ""
+	inTransfer   bool                            // a handoff closed the gate and its transfer is in progress
+	withheld     string                          // why nodeos stays paused although it may produce; "" if it does not
+	final        string                          // member whose node sees newer final blocks than this one; "" if there is none
+	at           time.Time
+	logLag       time.Duration // see logLag
+	long         bool          // see longLease
+	outcome      string        // why the holder should step down over lost blocks [L18]; "" if none are lost
+	hasSuccessor bool          // a successor is available that has not just released the lease
+	excused      chain.Slot    // newest slot that passed without a lease, or during a process stall
 }
 
 // planRelease returns why the holder should release the lease, or "".
 func planRelease(in releaseInput) string {
 	l := in.state.Lease
 	switch {
-	case !in.ours || in.handingOn:
+	case !in.ours || in.inTransfer:
 		return ""
 	case in.gate.Sealed != "":
 		return "gate sealed: " + in.gate.Sealed
 	case in.gate.Closed >= l.Epoch:
 		return "the gate was closed for this epoch, which is final"
-	case givenAway(in.state, in.now):
+	case isYielded(in.state, in.now):
 		return "production is given to a node outside of this cluster"
 	case in.clock != 0:
 		return fmt.Sprintf("clock %d ms off the median", in.clock.Milliseconds())
@@ -66,8 +66,8 @@ func planRelease(in releaseInput) string {
 		return "its raft log does not advance" // right after a block, which leaves the successor the most time
 	case in.cutOff != "":
 		return in.cutOff
-	// An unhealthy node is given cutOffTime unless one of our slots is coming up.
-	case in.node.State != "running" || !in.node.Healthy && ourSlotWithin(in.state, in.now, awakeAhead):
+	// An unhealthy node is given cutOffTimeout unless one of our slots is coming up.
+	case in.node.State != "running" || !in.node.Healthy && ourSlotWithin(in.state, in.now, resumeLeadSlots):
 		return "node not healthy: " + in.node.Reason
 	case in.withheld != "": // another member would only do better if it is not cut off
 		if in.final != "" {
@@ -75,31 +75,31 @@ func planRelease(in releaseInput) string {
 		}
 	case countUnsignedSlots(in) > silentSlots:
 		return fmt.Sprintf("%d slots of ours went by unsigned", countUnsignedSlots(in)) + refusalSince(in)
-	case in.relief && in.gate.SignerFailed >= max(l.First, in.now-aheadSlots):
+	case in.hasSuccessor && in.gate.SignerFailed >= max(l.First, in.now-aheadSlots):
 		return "the signer failed or was too slow"
-	case in.relief && hangs(in):
+	case in.hasSuccessor && hangs(in):
 		return "a slot of ours went by unsigned"
-	case in.relief:
+	case in.hasSuccessor:
 		return in.outcome
 	}
 	return ""
 }
 
-// hangs reports whether nodeos has left a slot unsigned for longer than lateBlock, although nothing kept it from
+// hangs reports whether nodeos has left a slot unsigned for longer than maxSigningDelay, although nothing kept it from
 // signing. If nodeos is paused or gives a reason, it gets silentSlots instead, because another node would probably do
 // the same.
 func hangs(in releaseInput) bool {
 	if in.state.FixedLease() || in.long || in.node.PausedKnown && in.node.Paused || refusalSince(in) != "" {
 		return false
 	}
-	in.now = slotAt(in.at.Add(-lateBlock)) + 1
+	in.now = slotAt(in.at.Add(-maxSigningDelay)) + 1
 	return countUnsignedSlots(in) > 0
 }
 
 // hasFreshSuccessor reports whether one of the successors has not released the lease recently.
 func hasFreshSuccessor(s *fsm.State, successors []string, now time.Time) bool {
 	for _, e := range slices.Backward(s.History) {
-		if now.Sub(time.UnixMilli(e.At)) > reliefAfter {
+		if now.Sub(time.UnixMilli(e.At)) > successorCooldown {
 			break
 		}
 		if e.Kind == "lease.released" {
@@ -126,7 +126,8 @@ func countUnsignedSlots(in releaseInput) int {
 	from := max(in.gate.Given, in.state.Lease.First-1, in.resumed, in.excused) + 1
 	n := 0
 	for s := from; s < in.now && n <= chain.WindowSlots; s++ { // slot(now) may still be signed
-		if name, known := in.owner(s); known && in.state.Cluster.Ours(name) && !lacksAccount(in.state, in.state.Lease.Holder, name) {
+		if name, known := in.owner(s); known && in.state.Cluster.Ours(name) &&
+			!missingAccount(in.state, in.state.Lease.Holder, name) {
 			n++
 		}
 	}
@@ -145,9 +146,9 @@ type releaseController struct {
 	logLag   logLag
 }
 
-// cutOffTime is how long a holder's node may be cut off from the chain. Such a node builds on its own head and looks
+// cutOffTimeout is how long a holder's node may be cut off from the chain. Such a node builds on its own head and looks
 // healthy, but all its blocks are lost.
-const cutOffTime = 3 * time.Second
+const cutOffTimeout = 3 * time.Second
 
 // cutOff returns why the node has been cut off from the chain for too long; "" if it has not, or if no other member is
 // fit.
@@ -159,7 +160,7 @@ func (c *releaseController) cutOff(s *fsm.State) string {
 	} else if r := c.report(s); !r.Fit {
 		reason = r.Reason
 	} else if r.Forked {
-		reason = forkedText(s)
+		reason = forkedReason(s)
 	}
 	if reason == "" {
 		c.apart = time.Time{}
@@ -168,7 +169,8 @@ func (c *releaseController) cutOff(s *fsm.State) string {
 	if c.apart.IsZero() {
 		c.apart = now
 	}
-	if now.Sub(c.apart) < cutOffTime || mayStayOnOwnFork(s, successors(s, peers, now), c.node.View().Head.Slot, slotAt(now)) {
+	if now.Sub(c.apart) < cutOffTimeout ||
+		mayStayOnOwnFork(s, successors(s, peers, now), c.node.View().Head.Slot, slotAt(now)) {
 		return ""
 	}
 	for _, o := range Rank(s, peers, now, false) {
@@ -189,7 +191,7 @@ func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	in := releaseInput{
 		state: s, gate: c.gate.View(), node: node, now: now, at: at,
 		ours: c.Holds(l), owner: c.seenBlocks.owner,
-		handingOn: c.handing.Load() == l.Epoch,
+		inTransfer: c.handing.Load() == l.Epoch,
 	}
 	if ahead, _, wrong := c.clocks.judge(c.now()); wrong {
 		in.clock = ahead
@@ -218,11 +220,12 @@ func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	peers := c.cluster.Peers()
 	next := successors(s, peers, at)
 	c.delivery.observe(s, peers, node.Head, at)
-	in.outcome = cmp.Or(c.delivery.planUndelivered(s, peers, node, next), planGiveWay(s, next, now, c.delivery.punctual))
-	in.relief = hasFreshSuccessor(s, next, at)
+	in.outcome = cmp.Or(c.delivery.planUndelivered(s, peers, node, next),
+		planStepDown(s, next, now, c.delivery.punctual))
+	in.hasSuccessor = hasFreshSuccessor(s, next, at)
 	reason := planRelease(in)
 	if reason == "" {
-		return untilNextSlot(at.Add(-lateBlock)), nil
+		return untilNextSlot(at.Add(-maxSigningDelay)), nil
 	}
 	return 0, c.release(ctx, l, reason)
 }

@@ -19,12 +19,12 @@ func TestReasonsToRelease(t *testing.T) {
 		}
 	}
 	lags := func(*scene) { in.logLag = maxLogLag }
-	skipped := func(*scene) { in.relief, in.gate.Given = true, 100 }
+	skipped := func(*scene) { in.hasSuccessor, in.gate.Given = true, 100 }
 	silent := func(c *scene) { c.slot, in.gate.Given = 110, 100 }
 	rows[string]{
 		"none":                     {unchanged, ""},
 		"production is given away": {yieldedFrom(103), "outside of this cluster"},
-		"its blocks are lost":      {func(*scene) { in.relief, in.outcome = true, "lost" }, "lost"},
+		"its blocks are lost":      {func(*scene) { in.hasSuccessor, in.outcome = true, "lost" }, "lost"},
 		"its node has stopped between windows": {
 			all(amongOthers, atSlot(90), func(c *scene) { c.node.view.State = "failed" }), "node not healthy"},
 
@@ -64,7 +64,7 @@ func TestWhenAHolderIsCutOff(t *testing.T) {
 		"its successors lost their blocks too": {all(peerless, amongOthers, atSlot(130), follows(110, 119, 119),
 			counted(72, damaged), earlier(fsm.Lease{Holder: "b", First: 60, Last: 99}), dead("c")), ""},
 	}.check(t, base, func(c *scene) string {
-		controller := &releaseController{Manager: c.Manager, apart: c.now().Add(-cutOffTime)}
+		controller := &releaseController{Manager: c.Manager, apart: c.now().Add(-cutOffTimeout)}
 		reason := controller.cutOff(c.s)
 		if r := c.report(c.s); r.Fit && !r.Forked && !controller.apart.IsZero() {
 			return "a healthy holder counts as cut off"
@@ -118,7 +118,7 @@ func TestAHolderWaitsOnlyForTheSlotJustBeforeItsOwn(t *testing.T) {
 	rows[bool]{
 		"the leases touch": {earlier(fsm.Lease{Last: 99}), true},
 		"there is a gap":   {earlier(fsm.Lease{Last: 95}), false},
-	}.check(t, unchanged, func(c *scene) bool { return lacksLastSlot(c.s, blockOf(90)) })
+	}.check(t, unchanged, func(c *scene) bool { return missingLastSlot(c.s, blockOf(90)) })
 
 	for name, c := range map[string]struct {
 		change func(*productionInput)
@@ -127,12 +127,12 @@ func TestAHolderWaitsOnlyForTheSlotJustBeforeItsOwn(t *testing.T) {
 		"it waits":             {func(*productionInput) {}, true},
 		"it is not the holder": {func(in *productionInput) { in.mine = false }, false},
 		"it has the block":     {func(in *productionInput) { in.hasAfter = true }, false},
-		"its patience is over": {func(in *productionInput) { in.patience = 0 }, false},
+		"its patience is over": {func(in *productionInput) { in.waitLeft = 0 }, false},
 		"its node is unwell":   {func(in *productionInput) { in.node.Healthy = false }, false},
 	} {
-		in := productionInput{mine: true, patience: time.Second, now: 103, node: NodeView{Healthy: true}}
+		in := productionInput{mine: true, waitLeft: time.Second, now: 103, node: NodeView{Healthy: true}}
 		c.change(&in)
-		if got := newScene(t).production().whenWaiting(in); (got < slotTime/2) != c.soon {
+		if got := newScene(t).production().nextCheckDelay(in); (got < slotTime/2) != c.soon {
 			t.Errorf("%s: got the next look after %s, want it soon: %t", name, got, c.soon)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 // A holder that cannot sign releases the lease at once, if that helps [L16]. Slot 101 was signed last.
 func TestAnEarlyRelease(t *testing.T) {
-	late := timeOf(102).Add(lateBlock)
+	late := timeOf(102).Add(maxSigningDelay)
 	for _, c := range []struct {
 		name   string
 		change func(*releaseInput)
@@ -20,7 +20,7 @@ func TestAnEarlyRelease(t *testing.T) {
 	}{
 		{"a block may be late", func(in *releaseInput) { in.at = late.Add(-ms) }, ""},
 		{"but not that late", func(*releaseInput) {}, "unsigned"},
-		{"nobody would do better", func(in *releaseInput) { in.relief = false }, ""},
+		{"nobody would do better", func(in *releaseInput) { in.hasSuccessor = false }, ""},
 		{"the slot was not in the lease in time", func(in *releaseInput) { in.excused = 102 }, ""},
 		{"the node was not resumed", func(in *releaseInput) { in.resumed = 0 }, ""},
 		{"it has paused itself", func(in *releaseInput) { in.node.Paused, in.node.PausedKnown = true, true }, ""},
@@ -28,7 +28,7 @@ func TestAnEarlyRelease(t *testing.T) {
 		{"another producer's slot", func(in *releaseInput) { in.owner = func(chain.Slot) (string, bool) { return "x", true } }, ""},
 		{"the fixed lease is patient", func(in *releaseInput) { in.state.Cluster.FixedLease = true }, ""},
 		{"the signer failed", func(in *releaseInput) { in.at, in.gate.SignerFailed = timeOf(102), 102 }, "signer"},
-		{"with nobody to take over", func(in *releaseInput) { in.relief, in.gate.SignerFailed = false, 102 }, ""},
+		{"with nobody to take over", func(in *releaseInput) { in.hasSuccessor, in.gate.SignerFailed = false, 102 }, ""},
 		{"some slots ago", func(in *releaseInput) { in.gate = GateView{Given: 103, SignerFailed: 100} }, ""},
 		{"in an earlier epoch", func(in *releaseInput) { in.state.Lease.First, in.gate.SignerFailed = 103, 102 }, ""},
 		{"a stuck node in our window", func(in *releaseInput) { in.node.Healthy = false }, "not healthy"},
@@ -38,8 +38,9 @@ func TestAnEarlyRelease(t *testing.T) {
 	} {
 		s, _ := world()
 		in := releaseInput{
-			state: s, ours: true, node: NodeView{State: "running", Healthy: true}, at: late, resumed: 99, relief: true,
-			gate: GateView{Given: 101}, owner: func(chain.Slot) (string, bool) { return "bp", true },
+			state: s, ours: true, node: NodeView{State: "running", Healthy: true}, at: late, resumed: 99,
+			hasSuccessor: true,
+			gate:         GateView{Given: 101}, owner: func(chain.Slot) (string, bool) { return "bp", true },
 		}
 		c.change(&in)
 		in.now = slotAt(in.at)

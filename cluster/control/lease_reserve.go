@@ -11,8 +11,8 @@ import (
 // The reserve is one slot [L12]. Until every member supports the leader's answers, the holder must also ride out stalls
 // of its own disk, so it learns its reserve: the second longest delay of the last day. A single stall may be a fluke.
 
-// stallTime is the shortest delay that costs slots if the lease has no reserve.
-const stallTime = 700 * time.Millisecond
+// stallThreshold is the shortest delay that costs slots if the lease has no reserve.
+const stallThreshold = 700 * time.Millisecond
 
 // delay is the time from when an extension was due until this member knew that it was committed.
 type delay struct {
@@ -24,7 +24,7 @@ type delay struct {
 // delaySummary summarizes the delays of a period.
 type delaySummary struct {
 	longest, second delay
-	stalls          int // delays of stallTime or more
+	stalls          int // delays of stallThreshold or more
 }
 
 // rank keeps a delay if it is one of the two longest. One with the same start as the longest is a new measurement of
@@ -58,7 +58,7 @@ func (d *delays) add(s *fsm.State, began, ended time.Time, cause health.ReserveC
 		*hour = delaySummary{}
 	}
 	hour.rank(delay{began, length, cause})
-	if length >= stallTime && !began.Equal(d.lastStall) {
+	if length >= stallThreshold && !began.Equal(d.lastStall) {
 		d.lastStall = began
 		hour.stalls++
 	}
@@ -110,5 +110,5 @@ func planReserve(s *fsm.State, day delaySummary, hasSuccessor, answered bool) (t
 // longLease reports whether this holder's lease is meant to outlast stalls of its own disk and host.
 func (m *Manager) longLease(s *fsm.State) bool {
 	r := m.reserve.Load()
-	return s.FixedLease() || !m.usesAnswers(s) && r != nil && r.Ms >= stallTime.Milliseconds()
+	return s.FixedLease() || !m.usesAnswers(s) && r != nil && r.Ms >= stallThreshold.Milliseconds()
 }

@@ -42,7 +42,7 @@ func TestWhoseBlocksACandidateWaitsFor(t *testing.T) {
 		"before the very first lease":      {all(noLeaseYet, startedAt(0, "a"), headOf("c", 103)), "blocks of c"},
 		"not a dead holder, in a takeover": {
 			all(dead("a"), takingOver, func(c *scene) { c.s.Lease.Released = false }), ""},
-	}.check(t, all(allRestarted, leaseReleased, func(c *scene) { c.in.patient = true }), func(c *scene) string {
+	}.check(t, all(allRestarted, leaseReleased, func(c *scene) { c.in.mayWait = true }), func(c *scene) string {
 		return newerBlocks(c.input(), "b")
 	})
 }

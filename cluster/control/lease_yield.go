@@ -32,8 +32,8 @@ func planYield(s *fsm.State, now chain.Slot) chain.Slot {
 	return max(planAwait(s, "safe", now), now+1)
 }
 
-// givenAway reports whether the cluster has no slot left to sign before the other node's first one.
-func givenAway(s *fsm.State, now chain.Slot) bool {
+// isYielded reports whether the cluster has no slot left to sign before the other node's first one.
+func isYielded(s *fsm.State, now chain.Slot) bool {
 	if s.Yielded == nil {
 		return false
 	}
@@ -57,10 +57,10 @@ func Away(s *fsm.State) string {
 // production is yielded and the outside node signed nothing in it.
 func Neglected(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (first chain.Slot, ok bool) {
 	schedule := s.Round.Schedule
-	if s.Yielded == nil || len(schedule) == 0 || now < settleSlots+chain.WindowSlots {
+	if s.Yielded == nil || len(schedule) == 0 || now < countDelaySlots+chain.WindowSlots {
 		return 0, false
 	}
-	first = (now - settleSlots).WindowFirst() - chain.WindowSlots
+	first = (now - countDelaySlots).WindowFirst() - chain.WindowSlots
 	for range schedule {
 		if first < s.Yielded.From {
 			return 0, false

@@ -38,12 +38,12 @@ func TestPlanYield(t *testing.T) {
 func TestGivenAway(t *testing.T) {
 	s := fsm.New()
 	s.Cluster.Producers, s.Round.Schedule = []string{"bp"}, []string{"bp", "x", "y"}
-	if givenAway(s, 50) {
+	if isYielded(s, 50) {
 		t.Error("nothing is given away")
 	}
 	s.Yielded = &fsm.Yielded{From: 50} // more than the window was granted
 	for now, want := range map[chain.Slot]bool{40: false, 47: false, 48: true, 50: true, 72: true} {
-		if givenAway(s, now) != want {
+		if isYielded(s, now) != want {
 			t.Errorf("at slot %d: %v", now, !want)
 		}
 	}

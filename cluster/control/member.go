@@ -16,9 +16,9 @@ import (
 // requires.
 type memberController struct {
 	*Manager
-	knows  bool      // every entry committed before this process started is applied
-	effect *Settings // the configured settings that last took effect; nil means the initial ones
-	kept   *Settings // the settings saved for the next process
+	caughtUp bool      // every entry committed before this process started is applied
+	applied  *Settings // the configured settings that last took effect; nil means the initial ones
+	kept     *Settings // the settings saved for the next process
 }
 
 // Settings are the fields of a member's record that both the configuration and operators can change.
@@ -52,11 +52,11 @@ func (*memberController) Name() string { return "member" }
 func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	if !c.knows { // a state from before the restart may be missing an operator's later change
+	if !c.caughtUp { // a state from before the restart may be missing an operator's later change
 		if err := c.cluster.Barrier(ctx); err != nil {
 			return 0, err
 		}
-		c.knows = true
+		c.caughtUp = true
 		s, _ = c.cluster.View()
 	}
 	want := c.record
@@ -111,7 +111,7 @@ func (c *memberController) set(ctx context.Context, start, state Settings) (prop
 	if s := c.configured.Load(); s != nil {
 		now = *s
 	}
-	if want := planSettings(cmp.Or(c.effect, &start), now, state); want != state {
+	if want := planSettings(cmp.Or(c.applied, &start), now, state); want != state {
 		change := fsm.SetMember{ID: c.id}
 		if want.Priority != state.Priority {
 			change.Priority = &want.Priority
@@ -124,7 +124,7 @@ func (c *memberController) set(ctx context.Context, start, state Settings) (prop
 		}
 		proposed = true
 	}
-	c.effect = &now
+	c.applied = &now
 	if c.keepSettings == nil || c.kept != nil && *c.kept == now {
 		return proposed, nil
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	clockSamples  = 10              // reports per member used to estimate its offset
-	clockPatience = 3 * time.Second // how long a clock must be wrong before the member gives up a role
+	clockSamples      = 10              // reports per member used to estimate its offset
+	wrongClockTimeout = 3 * time.Second // how long a clock must be wrong before the member gives up a role
 )
 
 // clocks compares this member's clock with the others'. A late report makes its sender's clock look behind, never ahead.
@@ -97,7 +97,7 @@ func (k *clocks) judge(now time.Time) (ahead, apart time.Duration, wrong bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	ahead, apart = k.ahead()
-	return ahead, apart, !k.wrong.IsZero() && now.Sub(k.wrong) >= clockPatience
+	return ahead, apart, !k.wrong.IsZero() && now.Sub(k.wrong) >= wrongClockTimeout
 }
 
 // offsets returns how far each other clock is ahead of the median. ahead is how far this clock is ahead.

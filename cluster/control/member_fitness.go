@@ -24,13 +24,13 @@ type Candidate struct {
 
 const (
 	maxHeadLag = 2 // maximum slots behind the best head among live members
-	// maxLost is how many slots a node may be behind our last signed block after all nodes were lost. It exceeds the
-	// slowest finality (325 blocks with 21 producers).
-	maxLost   = 360
-	maxOffset = chain.SlotMillis * time.Millisecond // largest clock offset from the median
+	// maxLostSlots is how many slots a node may be behind our last signed block after all nodes were lost. It exceeds
+	// the slowest finality (325 blocks with 21 producers).
+	maxLostSlots = 360
+	maxOffset    = chain.SlotMillis * time.Millisecond // largest clock offset from the median
 	// Fresh is the maximum age of a candidate's newest report, which allows for two lost reports. Gossip takes longer
 	// to detect a dead member, and a dead holder that still counts as alive would get its own lease again.
-	Fresh = 2*reportEvery + 200*time.Millisecond
+	Fresh = 2*reportInterval + 200*time.Millisecond
 )
 
 // Rank rates every member as a holder, best first: the holder, then by priority, head and id. planned is for a handoff
@@ -98,13 +98,13 @@ func hasBackupTask(s *fsm.State, id string) bool {
 // releasedEpoch returns the newest epoch that a member released or transferred in the last minute, if the lease is
 // released now; else 0.
 func releasedEpoch(s *fsm.State, id string, now time.Time) uint64 {
-	const lately = 120 // slots: a minute
+	const recentSlots = 120 // slots: a minute
 	if !s.Lease.Released {
 		return 0
 	}
 	newest := uint64(0)
 	for _, l := range append(slices.Clone(s.Past), s.Lease) {
-		if l.Holder == id && l.Released && l.Last+lately >= chain.SlotAt(now.UnixMilli()) {
+		if l.Holder == id && l.Released && l.Last+recentSlots >= chain.SlotAt(now.UnixMilli()) {
 			newest = l.Epoch
 		}
 	}
@@ -211,13 +211,13 @@ func notReadyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now
 	case r.Sealed != "":
 		return "gate sealed: " + r.Sealed
 	case r.Chain != "" && s.Cluster.ChainID != "" && !strings.HasPrefix(s.Cluster.ChainID, r.Chain):
-		return otherChain(s, r.Chain)
+		return wrongChainReason(s, r.Chain)
 	case r.Stalled:
 		return "disk stalled"
 	case r.LogProblem != "":
 		return "its raft log does not advance: " + r.LogProblem
 	case r.Forked && best >= s.Final.Slot:
-		return forkedText(s) + ": restore it from a backup or a chain snapshot"
+		return forkedReason(s) + ": restore it from a backup or a chain snapshot"
 	case !r.Fit:
 		return cmp.Or(r.Reason, "its node is not fit")
 	case m.Relay:

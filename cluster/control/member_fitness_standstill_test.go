@@ -30,8 +30,8 @@ func TestAStandstillDoesNotCountAsLostBlocks(t *testing.T) {
 	rows[string]{
 		"one block is lost":          {signed(101), "grant to a"},
 		"its window was counted":     {all(signed(102), window(1296)), "grant to a"},
-		"as many as may be lost":     {signed(100 + maxLost), "grant to a"},
-		"one more":                   {signed(101 + maxLost), "behind what we signed"},
+		"as many as may be lost":     {signed(100 + maxLostSlots), "grant to a"},
+		"one more":                   {signed(101 + maxLostSlots), "behind what we signed"},
 		"an unknown number":          {signed(0), "behind what we signed"},
 		"we signed long after it":    {all(signed(101), window(1680)), "behind what we signed"},
 		"a final block is lost, too": {all(signed(103), finalAt(101)), "behind our last final block"},

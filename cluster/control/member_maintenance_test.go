@@ -80,7 +80,7 @@ func TestMaintenanceMovesNothing(t *testing.T) {
 			c := &releaseController{Manager: m.Manager}
 			m.permit(t)
 			m.reconcile(t, c)
-			m.offset = cutOffTime
+			m.offset = cutOffTimeout
 			for id, p := range g.Reports {
 				p.Seen = m.now()
 				g.Reports[id] = p

@@ -10,8 +10,8 @@ import (
 
 // A node and its gate take their accounts from config.toml, so the cluster's list can only follow those files.
 
-// lacksAccount reports whether a member is known not to sign for an account.
-func lacksAccount(s *fsm.State, id, account string) bool {
+// missingAccount reports whether a member is known not to sign for an account.
+func missingAccount(s *fsm.State, id, account string) bool {
 	has := s.Members[id].Producers
 	return len(has) > 0 && !slices.Contains(has, account)
 }

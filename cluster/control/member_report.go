@@ -11,8 +11,8 @@ import (
 	"roundtable/fsm"
 )
 
-// reportEvery is the interval of a member's reports; important changes are reported at once.
-const reportEvery = chain.SlotMillis * time.Millisecond
+// reportInterval is the interval of a member's reports; important changes are reported at once.
+const reportInterval = chain.SlotMillis * time.Millisecond
 
 // chainDigits is how many digits of the chain id a report contains.
 const chainDigits = 16
@@ -32,10 +32,10 @@ func (c *reportController) Reconcile(_ context.Context, s *fsm.State) (time.Dura
 	c.observeClocks(c.cluster.Peers())
 	now := c.slotNow()
 	if c.node != nil && now != c.slot {
-		c.judgeIsolation(s, now)
+		c.updateIsolation(s, now)
 	}
 	r := c.report(s)
-	awaited := s.Lease.Released && lacksFinal(s, c.last) && !lacksFinal(s, r) // the next grant depends on it
+	awaited := s.Lease.Released && missingFinal(s, c.last) && !missingFinal(s, r) // the next grant depends on it
 	if now != c.slot || differsMaterially(r, c.last) || awaited {
 		c.last, c.slot = r, now
 		c.cluster.Publish(r)
@@ -57,7 +57,7 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	r.OffsetMs = ahead.Milliseconds()
 	r.EntryVersion = m.record.EntryVersion
 	r.Tells, r.Told = m.told()
-	r.Timeline = m.ballots.timeline.Load()
+	r.Timeline = m.voteState.timeline.Load()
 	if m.heartbeat != nil {
 		r.Heartbeat = m.heartbeat()
 	}
@@ -143,8 +143,8 @@ type reportedBlocks struct {
 	blocks []chain.Block
 }
 
-// keptReported bounds the list. The others check a block for comparedBlocks slots.
-const keptReported = 4 * comparedBlocks
+// maxReportedBlocks bounds the list. The others check a block for comparedBlocks slots.
+const maxReportedBlocks = 4 * comparedBlocks
 
 func (s *reportedBlocks) add(b chain.Block) {
 	s.mu.Lock()
@@ -152,7 +152,7 @@ func (s *reportedBlocks) add(b chain.Block) {
 	if b.Slot == 0 || slices.Contains(s.blocks, b) {
 		return
 	}
-	if len(s.blocks) >= keptReported {
+	if len(s.blocks) >= maxReportedBlocks {
 		s.blocks = slices.Delete(s.blocks, 0, 1)
 	}
 	s.blocks = append(s.blocks, b)

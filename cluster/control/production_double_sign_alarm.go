@@ -145,9 +145,9 @@ func signable(s *fsm.State, b chain.Block) bool {
 	return ok || !known
 }
 
-// fullID is the length of a block id that is itself signed (Savanna). A shorter one was read from nodeos' stderr, where
-// a peer can forge a line [S5], so it must not close a gate.
-const fullID = 64
+// fullIDLength is the length of a block id that is itself signed (Savanna). A shorter one was read from nodeos' stderr,
+// where a peer can forge a line [S5], so it must not close a gate.
+const fullIDLength = 64
 
 // signedBlock is a block that another member signed.
 type signedBlock struct {
@@ -188,8 +188,8 @@ func (c *watchController) contradicted(b chain.Block) string {
 	return ""
 }
 
-// hearsayEvery is the shortest interval between alarms from unauthenticated sources.
-const hearsayEvery = time.Minute
+// unverifiedAlarmInterval is the shortest interval between alarms from unauthenticated sources.
+const unverifiedAlarmInterval = time.Minute
 
 // contradictedByGossip reports whether another member reports a different signed block for the slot. That is counted and
 // raises an alarm. The gate closes only if the member confirms it over its own authenticated stream.
@@ -210,7 +210,7 @@ func (c *watchController) contradictedByGossip(ctx context.Context, b seenBlock,
 		}
 	}
 	c.doubled.Add(1)
-	if now := c.now(); now.Sub(c.alarmed) >= hearsayEvery {
+	if now := c.now(); now.Sub(c.alarmed) >= unverifiedAlarmInterval {
 		c.alarmed = now
 		problem := fmt.Sprintf("block %d %s in slot %d: gossip says that member %s signed block %d %s for it; signing continues",
 			b.block.Num, b.block.ID, b.block.Slot, g.by, g.Num, g.ID)
@@ -222,7 +222,8 @@ func (c *watchController) contradictedByGossip(ctx context.Context, b seenBlock,
 
 // differs reports whether the block on the chain cannot be the one that was signed for its slot.
 func differs(signed, b chain.Block) bool {
-	return signed.Slot == b.Slot && (signed.Num != b.Num || len(signed.ID) == fullID && !chain.SameID(signed.ID, b.ID))
+	return signed.Slot == b.Slot &&
+		(signed.Num != b.Num || len(signed.ID) == fullIDLength && !chain.SameID(signed.ID, b.ID))
 }
 
 // alarm closes the gate permanently, counts the block, and adds an alarm to the history.

@@ -75,7 +75,7 @@ func TestWhatClosesAGateForGood(t *testing.T) {
 func TestSaid(t *testing.T) {
 	s, peers := world()
 	m := newMachine(t, newGroup(s, peers), "b", incB)
-	for slot := chain.Slot(1); slot <= keptReported+1; slot++ {
+	for slot := chain.Slot(1); slot <= maxReportedBlocks+1; slot++ {
 		m.gate.view.Signed.Block, m.gate.view.Confirmed = blockOf(slot), chain.Block{}
 		m.report(s)
 		m.report(s)
@@ -83,7 +83,7 @@ func TestSaid(t *testing.T) {
 	if got := m.ReportedBlocks(1); len(got) != 0 {
 		t.Errorf("still known: %v", got)
 	}
-	for slot := chain.Slot(2); slot <= keptReported+1; slot++ {
+	for slot := chain.Slot(2); slot <= maxReportedBlocks+1; slot++ {
 		if got := m.ReportedBlocks(slot); len(got) != 1 || got[0] != blockOf(slot) {
 			t.Errorf("slot %d: %v", slot, got)
 		}

@@ -9,15 +9,15 @@ import (
 	"roundtable/fsm"
 )
 
-// keptLogged is the number of slots whose logged blocks are kept.
-const keptLogged = 256
+// maxLoggedSlots is the number of slots whose logged blocks are kept.
+const maxLoggedSlots = 256
 
 // Heard receives a block that the local node's log mentions: produced, applied, or received while the node was
 // producing, whether or not it stayed on the chain. It never blocks and is safe for concurrent use.
 func (m *Manager) Heard(b chain.Block, producer string) {
 	m.watch.mu.Lock()
 	defer m.watch.mu.Unlock()
-	if len(m.watch.heard) < keptLogged {
+	if len(m.watch.heard) < maxLoggedSlots {
 		m.watch.heard = append(m.watch.heard, seenBlock{block: b, producer: producer})
 	}
 }
@@ -44,13 +44,13 @@ func (c *watchController) listen(ctx context.Context, s *fsm.State, heard []seen
 		first.problem = fmt.Sprintf("two blocks for slot %d: %d %s and %d %s, according to this node's log; signing continues",
 			b.block.Slot, first.block.Num, first.block.ID, b.block.Num, b.block.ID)
 		c.logged[b.block.Slot] = first // reported once
-		if now := c.now(); now.Sub(c.alarmed) >= hearsayEvery {
+		if now := c.now(); now.Sub(c.alarmed) >= unverifiedAlarmInterval {
 			c.alarmed = now
 			c.log.Error("two blocks of ours for one slot", "problem", first.problem, "producer", b.producer)
 			c.raise(ctx, b, "logged", first.problem)
 		}
 	}
-	if len(c.logged) > 2*keptLogged {
-		maps.DeleteFunc(c.logged, func(slot chain.Slot, _ seenBlock) bool { return slot+keptLogged < c.slotNow() })
+	if len(c.logged) > 2*maxLoggedSlots {
+		maps.DeleteFunc(c.logged, func(slot chain.Slot, _ seenBlock) bool { return slot+maxLoggedSlots < c.slotNow() })
 	}
 }

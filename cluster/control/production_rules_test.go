@@ -120,7 +120,7 @@ func TestWhatAWithholdingNodeIsComparedWith(t *testing.T) {
 	}.check(t, unchanged, func(c *scene) string { return c.finalElsewhere(c.s) })
 
 	c := newScene(t)
-	if c.setWithheld(new(unexplained)); c.refusal.Load() != nil {
+	if c.setWithheld(new(unexplainedPause)); c.refusal.Load() != nil {
 		t.Errorf("got %q as nodeos' reason, want none", *c.refusal.Load())
 	}
 	if noSchedule(c); !ourSlotWithin(c.s, c.slot, 1) {
@@ -220,7 +220,7 @@ func TestTwoBlocksInTheNodesLog(t *testing.T) {
 		s.s.Cluster.Producers = []string{"bp", "bp2"}
 		w := s.watching()
 		for _, b := range c.heard {
-			s.offset += hearsayEvery
+			s.offset += unverifiedAlarmInterval
 			w.listen(t.Context(), s.s, []seenBlock{b})
 		}
 		if got := s.logged("two blocks of ours"); got != c.want {
@@ -241,9 +241,9 @@ func TestTheWatchKeepsLittle(t *testing.T) {
 	pending := len(w.pending)
 	w.listen(t.Context(), c.s, heard)
 	c.reconcile(t, w)
-	if c.reconcile(t, w); pending != 1024 || len(w.recent) != comparedBlocks || len(w.logged) != keptLogged {
+	if c.reconcile(t, w); pending != 1024 || len(w.recent) != comparedBlocks || len(w.logged) != maxLoggedSlots {
 		t.Errorf("got %d pending, %d recent and %d logged blocks, want 1024, %d and %d",
-			pending, len(w.recent), len(w.logged), comparedBlocks, keptLogged)
+			pending, len(w.recent), len(w.logged), comparedBlocks, maxLoggedSlots)
 	}
 }
 

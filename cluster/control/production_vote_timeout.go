@@ -14,16 +14,16 @@ import (
 // others are known to vote.
 
 const (
-	// staleVotes is the maximum age of the others' newest vote: votes are read every 2 s and are then a second old.
-	staleVotes = 10 // slots
-	// lateVotes is how far our finalizer's newest vote may lag behind the others'. The lag must be noticed well within
+	// maxVoteAge is the maximum age of the others' newest vote: votes are read every 2 s and are then a second old.
+	maxVoteAge = 10 // slots
+	// maxVoteLag is how far our finalizer's newest vote may lag behind the others'. The lag must be noticed well within
 	// nodeos' 6 s.
-	lateVotes = 3 // slots
-	// awakeEvery is the interval between resume calls in and near our windows while our finalizer is not voting. Each
-	// one resets nodeos' 6 s timer.
-	awakeEvery = 3 * time.Second
-	// awakeAhead is how long before a window of ours the resume calls start.
-	awakeAhead = 4 // slots
+	maxVoteLag = 3 // slots
+	// resumeInterval is the interval between resume calls in and near our windows while our finalizer is not voting.
+	// Each one resets nodeos' 6 s timer.
+	resumeInterval = 3 * time.Second
+	// resumeLeadSlots is how long before a window of ours the resume calls start.
+	resumeLeadSlots = 4 // slots
 )
 
 // voteTimeoutInput is the input of planVoteTimeout: the state of a node that was resumed for its lease.
@@ -42,7 +42,8 @@ func planVoteTimeout(in voteTimeoutInput) (resume bool, withheld string) {
 	refused := n.Refused.At.After(in.resumed) // a refusal from before the last resume does not count
 	switch {
 	case !n.PausedKnown || !n.Paused:
-		return !in.limited && in.near && n.ownLate(in.now) && n.othersVote(in.now) && in.at.Sub(in.resumed) >= awakeEvery, ""
+		return !in.limited && in.near && n.ownLate(in.now) && n.othersVote(in.now) &&
+			in.at.Sub(in.resumed) >= resumeInterval, ""
 	case !n.Savanna || !n.Votes.HasOthers || n.othersVote(in.now):
 		return true, "" // paused by an operator, or only our own votes are missing
 	case refused && !n.Refused.Others: // only our vote is missing, or an operator paused it
@@ -50,21 +51,21 @@ func planVoteTimeout(in voteTimeoutInput) (resume bool, withheld string) {
 	case refused:
 		return false, n.Refused.Reason
 	}
-	return false, unexplained
+	return false, unexplainedPause
 }
 
-// unexplained is the placeholder reason until nodeos gives one, at our next slot. It states only what is observed: if
-// finality needs our own missing vote, the chain shows no votes at all, although the others do vote.
-const unexplained = "it is paused, and its chain shows no recent votes"
+// unexplainedPause is the placeholder reason until nodeos gives one, at our next slot. It states only what is observed:
+// if finality needs our own missing vote, the chain shows no votes at all, although the others do vote.
+const unexplainedPause = "it is paused, and its chain shows no recent votes"
 
 // othersVote reports whether the chain has recent votes of finalizers that are not ours.
 func (n NodeView) othersVote(now chain.Slot) bool {
-	return n.Votes.HasOthers && n.Votes.Others+staleVotes >= now
+	return n.Votes.HasOthers && n.Votes.Others+maxVoteAge >= now
 }
 
 // ownLate reports whether our finalizer has stopped voting while the others continue.
 func (n NodeView) ownLate(now chain.Slot) bool {
-	return n.Votes.Key != "" && n.Votes.Own+lateVotes < min(n.Votes.Others, now)
+	return n.Votes.Key != "" && n.Votes.Own+maxVoteLag < min(n.Votes.Others, now)
 }
 
 // ourSlotWithin reports whether a slot of ours is due within that many slots, or may be because the schedule is unknown.
@@ -87,7 +88,7 @@ func (m *Manager) Withheld() string {
 
 // refusedSlot returns nodeos' reason for skipping one of our slots, while it stays paused; otherwise "".
 func (m *Manager) refusedSlot() string {
-	if why := m.Withheld(); why != unexplained {
+	if why := m.Withheld(); why != unexplainedPause {
 		return why
 	}
 	return ""
@@ -95,7 +96,7 @@ func (m *Manager) refusedSlot() string {
 
 // setWithheld records why nodeos is not producing even though it is allowed to. why is nil otherwise.
 func (m *Manager) setWithheld(why *string) {
-	if why != nil && *why != unexplained {
+	if why != nil && *why != unexplainedPause {
 		m.refusal.Store(why) // withheld may change before incidentController reads it
 	}
 	m.withheld.Store(why)
