@@ -70,7 +70,7 @@ func (m *Coordinator) cancellation(s *fsm.State, o fsm.Operation) fsm.CancelOper
 	c := fsm.CancelOperation{ID: o.ID, Reason: canceledText(s, o), EndBy: m.now().Add(cancelGrace).UnixMilli()}
 	step, head := o.Current().Name, m.headNum(s)
 	atFork := (step == fsm.StepArm || step == fsm.StepFork) && len(o.Roll.Done) == 0 &&
-		(head == 0 || head+lateBlocks > o.Roll.Upgrade.AtBlock)
+		(head == 0 || head+minForkLeadBlocks > o.Roll.Upgrade.AtBlock)
 	if atFork || s.Understood(c) != nil {
 		c.EndBy = 0
 	}

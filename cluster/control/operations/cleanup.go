@@ -14,8 +14,8 @@ type cleanupRun struct {
 	done   chan struct{}
 }
 
-// cleanupEvery is the interval of the cleanup, which also runs after each step and operation.
-const cleanupEvery = time.Minute
+// cleanupInterval is the interval of the cleanup, which also runs after each step and operation.
+const cleanupInterval = time.Minute
 
 // cleanUpIfDue starts the cleanup if it is due, and returns the time until the next one. It is called only when this member has no
 // step to do.
@@ -31,11 +31,11 @@ func (c *taskMember) cleanUpIfDue(ctx context.Context) time.Duration {
 			return 0
 		}
 	}
-	released := slices.ContainsFunc(c.spared, func(id string) bool { return !c.needed(id) })
-	if wait := cleanupEvery - c.now().Sub(c.kept); wait > 0 && !released {
+	released := slices.ContainsFunc(c.inUseAtCleanup, func(id string) bool { return !c.needed(id) })
+	if wait := cleanupInterval - c.now().Sub(c.kept); wait > 0 && !released {
 		return wait
 	}
-	c.kept, c.spared = c.now(), c.inUse()
+	c.kept, c.inUseAtCleanup = c.now(), c.inUse()
 	ctx, cancel := context.WithCancel(ctx)
 	k := &cleanupRun{cancel: cancel, done: make(chan struct{})}
 	c.cleanup = k

@@ -77,7 +77,7 @@ type Coordinator struct {
 	plans     waits[string] // why due plans do not fire
 
 	snapshotWait notify.Value[string] // see SnapshotReason
-	given        *givenRestores
+	given        *snapshotRestores
 }
 
 // New returns a Coordinator; it starts nothing.
@@ -98,7 +98,7 @@ func New(c Config) *Coordinator {
 		id: c.ID, incarnation: c.Incarnation, cluster: c.Cluster, lease: c.Lease, node: c.Node, gate: c.Gate, updater: c.Updater, backups: c.Backups,
 		stepLimit: c.stepLimit, now: c.Now, log: c.Log, hold: c.Hold, beforeStop: c.BeforeStop,
 	}
-	m.given = newGivenRestores(m)
+	m.given = newSnapshotRestores(m)
 	return m
 }
 
@@ -148,8 +148,8 @@ func (m *Coordinator) Lead(ctx context.Context, since time.Time) {
 	wg.Wait()
 }
 
-// maxApart is how far two clocks may differ if there is no third one to compare with.
-const maxApart = time.Minute
+// maxClockDifference is how far two clocks may differ if there is no third one to compare with.
+const maxClockDifference = time.Minute
 
 // clockOff reports whether this member's clock is too far off to start or expire anything.
 func (m *Coordinator) clockOff() bool {
@@ -157,12 +157,12 @@ func (m *Coordinator) clockOff() bool {
 	return off
 }
 
-// clockDoubt returns why this member's clock cannot be used for timed work, or "".
-func (m *Coordinator) clockDoubt() string {
+// clockProblem returns why this member's clock cannot be used for timed work, or "".
+func (m *Coordinator) clockProblem() string {
 	switch off, apart := m.lease.Clock(); {
 	case off:
 		return leaderClockOff
-	case apart > maxApart:
+	case apart > maxClockDifference:
 		return fmt.Sprintf("the two clocks that are left differ by %s, and it is unknown which is right", apart.Round(time.Second))
 	}
 	return ""

@@ -28,9 +28,9 @@ type dirtyController struct {
 }
 
 const (
-	dirtyEvery = 2 * time.Second
-	dirtyAgain = 20 * time.Second // initial backoff after a request, accepted or not
-	dirtyMost  = 5 * time.Minute
+	dirtyCheckInterval = 2 * time.Second
+	dirtyRetryDelay    = 20 * time.Second // initial backoff after a request, accepted or not
+	maxDirtyRetryDelay = 5 * time.Minute
 )
 
 func (*dirtyController) Name() string { return "dirty" }
@@ -42,15 +42,15 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		if c.node.View().State == "running" { // do not reset on every start attempt
 			c.alarm, c.tries = "", 0
 		}
-		return dirtyEvery, nil
+		return dirtyCheckInterval, nil
 	}
 	if s.Members[c.id].Incarnation != c.incarnation || c.now().Before(c.next) || c.given.Local().Outcome == fsm.Running {
-		return dirtyEvery, nil
+		return dirtyCheckInterval, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 4*time.Second)
 	defer cancel()
 	if err := c.cluster.Barrier(ctx); err != nil { // a recent restore may not be applied here yet
-		return dirtyEvery, nil
+		return dirtyCheckInterval, nil
 	}
 	s, _ = c.cluster.View()
 	peers := c.cluster.Peers()
@@ -61,30 +61,33 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	backup, why := planDirty(s, c.id, c.backups.Repositories(), newestBlock(s, peers), logs)
 	switch {
 	case why == noBackup:
-		return dirtyEvery, c.raiseOnce(ctx, reason, why, "start the node from a chain snapshot with roundtable backup restore --snapshot FILE|URL")
+		return dirtyCheckInterval, c.raiseOnce(ctx, reason, why,
+			"start the node from a chain snapshot with roundtable backup restore --snapshot FILE|URL")
 	case why != "":
-		return dirtyEvery, nil
+		return dirtyCheckInterval, nil
 	}
-	c.next = c.now().Add(backoff.Delay(dirtyAgain, dirtyMost, c.tries))
+	c.next = c.now().Add(backoff.Delay(dirtyRetryDelay, maxDirtyRetryDelay, c.tries))
 	c.tries++
-	t := fsm.Task{Member: c.id, Auto: true, Backup: backup.ID, Repository: backup.Repository, Limit: c.taskTime(fsm.KindRestore, 0).Milliseconds()}
+	t := fsm.Task{Member: c.id, Auto: true, Backup: backup.ID, Repository: backup.Repository,
+		Limit: c.taskLimit(fsm.KindRestore, 0).Milliseconds()}
 	if t.Prompt = s.MayRestorePromptly(c.id, c.now().UnixMilli()); s.Understood(fsm.StartOperation{Task: &t}) != nil {
 		t.Prompt = false
 	}
 	err := control.Propose(ctx, c.cluster, c.newTask(fsm.KindRestore, t, 0), "")
 	switch {
 	case errors.Is(err, fsm.ErrBusy):
-		c.next = c.now().Add(refusedFirst)
-		return dirtyEvery, nil
+		c.next = c.now().Add(refusalRetryDelay)
+		return dirtyCheckInterval, nil
 	case control.Refused(err):
 		c.log.Warn("the node's database is dirty and cannot be restored now", logkey.Reason, reason, logkey.Err, err)
-		return dirtyEvery, c.raiseOnce(ctx, reason, "automatic restore is not possible now: "+err.Error(), fmt.Sprintf("roundtable backup restore %s --member %s", backup.ID, c.id))
+		return dirtyCheckInterval, c.raiseOnce(ctx, reason, "automatic restore is not possible now: "+err.Error(),
+			fmt.Sprintf("roundtable backup restore %s --member %s", backup.ID, c.id))
 	case err != nil:
 		c.next = time.Time{}
-		return dirtyEvery, err
+		return dirtyCheckInterval, err
 	}
 	c.log.Warn("the node's database is dirty, restoring it", logkey.Reason, reason, "backup", backup.ID)
-	return dirtyEvery, nil
+	return dirtyCheckInterval, nil
 }
 
 // backupChooser is a BackupRunner that knows which backups would make its node lose the block log.

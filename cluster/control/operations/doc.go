@@ -6,5 +6,5 @@
 // an entry in the log, so any member can take over as leader.
 //
 // Start with rolling.go. One rule holds whatever the reports say: no node is stopped while it holds the lease. Both the
-// state (fsm) and the member itself (notFree in step_runner.go) enforce it.
+// state (fsm) and the member itself (stopBlockedReason in step_runner.go) enforce it.
 package operations

@@ -23,9 +23,9 @@ type operationLeader struct {
 }
 
 const (
-	// planAgain is how often an operation is checked while the state does not change: members' reports are not in the
-	// state.
-	planAgain = 250 * time.Millisecond
+	// planInterval is how often an operation is checked while the state does not change: members' reports are not in
+	// the state.
+	planInterval = 250 * time.Millisecond
 	// leaderClockOff is the reason for waiting while the leader's clock is off.
 	leaderClockOff = "the leader's clock is off"
 )
@@ -45,15 +45,15 @@ func (c *operationLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		case o.Task == nil:
 			continue
 		}
-		again = planAgain
+		again = planInterval
 		if c.clockOff() {
 			reasons[o.ID] = leaderClockOff
 			continue
 		}
 		in := planInput{state: s, op: o, peers: c.cluster.Peers(), at: c.now(), since: c.since}
-		d := takingTurns(in, plan(in))
+		d := serializeHalts(in, plan(in))
 		if d.wait != "" {
-			if d.lacks {
+			if d.isProblem {
 				reasons[o.ID] = d.wait
 			}
 			continue
@@ -129,7 +129,8 @@ func (c *operationLeader) proposeFor(ctx context.Context, o fsm.Operation, comma
 	}
 	c.log.Debug("refused", "operation", o.ID, logkey.Err, err)
 	s, _ := c.cluster.View()
-	if now := c.now(); now.UnixMilli() > max(o.Deadline, c.planView(s, o).afterProofs()) && now.Sub(c.since) > hearTime {
+	if now := c.now(); now.UnixMilli() > max(o.Deadline, c.planView(s, o).stabilityDeadline()) &&
+		now.Sub(c.since) > newLeaderGrace {
 		err = control.Expire(ctx, c.cluster, o)
 	}
 	return true, err

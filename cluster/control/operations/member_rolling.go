@@ -187,12 +187,12 @@ func (c *rollingMember) restart(ctx context.Context, j *stepRun, tag, config str
 	return strings.TrimSpace("runs " + versionName(cmp.Or(view.Runs, c.node.View().Version))), nil
 }
 
-// configured is the tag of the version that config.toml names (versions.Genesis).
-const configured = "genesis"
+// configuredTag is the tag of the version that config.toml names (versions.Genesis).
+const configuredTag = "genesis"
 
 // versionName names a version in messages, where the tag "genesis" would suggest a replay of the chain.
 func versionName(tag string) string {
-	if tag == configured {
+	if tag == configuredTag {
 		return "the configured version"
 	}
 	return tag
@@ -208,8 +208,8 @@ func (c *rollingMember) restartWhenAllowed(ctx context.Context, j *stepRun, tag,
 	return c.runExclusive(ctx, j, each, func() error { return c.updater.Become(ctx, tag, config, j.reportFirstHalf) })
 }
 
-// triggerAgain is how often the chain is checked for an upgrade's trigger.
-const triggerAgain = 2 * time.Second
+// triggerPollInterval is how often the chain is checked for an upgrade's trigger.
+const triggerPollInterval = 2 * time.Second
 
 // awaitTrigger returns once this member's node sees the upgrade's trigger.
 func (c *rollingMember) awaitTrigger(ctx context.Context, j *stepRun) (string, error) {
@@ -246,17 +246,17 @@ func (c *rollingMember) awaitTrigger(ctx context.Context, j *stepRun) (string, e
 			}
 			j.say(percent, fmt.Sprintf("waits for block %d", at))
 		}
-		if !control.Sleep(ctx, triggerAgain) {
+		if !control.Sleep(ctx, triggerPollInterval) {
 			return "", ctx.Err()
 		}
 	}
 }
 
-// forkAgain is how often the head is checked before a hard fork. spreadTime is how long a member that has the fork's
-// block waits for the others to receive it, since that member may be their only source.
+// forkPollInterval is how often the head is checked before a hard fork. propagationTimeout is how long a member that
+// has the fork's block waits for the others to receive it, since that member may be their only source.
 const (
-	forkAgain  = 200 * time.Millisecond
-	spreadTime = 15 * time.Second
+	forkPollInterval   = 200 * time.Millisecond
+	propagationTimeout = 15 * time.Second
 )
 
 // fork switches the node at the block of the hard fork. The usual check is impossible, since production waits for all
@@ -270,7 +270,7 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 		}
 		for c.node.View().Head.Num < u.AtBlock { // the others treat a finished part as proof that the block exists
 			j.say(0, fmt.Sprintf("waits for block %d", u.AtBlock))
-			if !control.Sleep(ctx, forkAgain) {
+			if !control.Sleep(ctx, forkPollInterval) {
 				return "", ctx.Err()
 			}
 		}
@@ -280,10 +280,10 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 		return "", err
 	}
 	c.giveUpFork(ctx, j) // immediately, since the holder's lease is useless now
-	for until := c.now().Add(spreadTime); c.now().Before(until) && !c.allNodesHave(u.AtBlock); {
+	for until := c.now().Add(propagationTimeout); c.now().Before(until) && !c.allNodesHave(u.AtBlock); {
 		c.giveUpFork(ctx, j)
 		j.say(20, fmt.Sprintf("waits for the other nodes to reach block %d", u.AtBlock))
-		if !control.Sleep(ctx, forkAgain) {
+		if !control.Sleep(ctx, forkPollInterval) {
 			return "", ctx.Err()
 		}
 	}
@@ -294,27 +294,27 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 	return "runs " + versionName(c.updater.View().Runs), nil
 }
 
-// armAgain is how often the scheduled pause is checked; it must be much shorter than the time between blocks.
-const armAgain = 50 * time.Millisecond
+// armPollInterval is how often the scheduled pause is checked; it must be much shorter than the time between blocks.
+const armPollInterval = 50 * time.Millisecond
 
 // awaitForkBlock returns when the node has reached the block of the hard fork. A restart or a resume cancels the pause
 // scheduled there, so it is set again.
 func (c *rollingMember) awaitForkBlock(ctx context.Context, j *stepRun) error {
 	at := j.roll.Upgrade.AtBlock
-	told, failed := struct{ run, resumes uint64 }{}, ""
+	armedFor, failed := struct{ run, resumes uint64 }{}, ""
 	for c.node.View().Head.Num < at {
-		now := told
+		now := armedFor
 		now.run, now.resumes = c.node.View().Run, c.lease.Resumes()
-		if now != told && c.node.View().State == "running" {
+		if now != armedFor && c.node.View().State == "running" {
 			if err := c.updater.Arm(ctx, at); err == nil {
-				told = now
+				armedFor = now
 			} else if ctx.Err() == nil && err.Error() != failed {
 				failed = err.Error()
 				c.log.Warn("cannot set the block at which the node stops", "block", at, logkey.Err, err)
 			}
 		}
 		j.say(0, fmt.Sprintf("waits for block %d", at))
-		if !control.Sleep(ctx, armAgain) {
+		if !control.Sleep(ctx, armPollInterval) {
 			return ctx.Err()
 		}
 	}

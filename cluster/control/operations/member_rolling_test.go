@@ -359,7 +359,7 @@ func TestProgress(t *testing.T) {
 			t.Errorf("%d reports: %+v", len(list), list)
 		}
 		for i := 1; i < len(list)-1; i++ {
-			if d := a.when[i].Sub(a.when[i-1]); d < reportEvery {
+			if d := a.when[i].Sub(a.when[i-1]); d < reportInterval {
 				t.Errorf("report %d after %s", i, d)
 			}
 		}

@@ -136,7 +136,7 @@ func (c *rollingMember) awaitSnapshotTurn(ctx context.Context, j *stepRun) error
 			return nil
 		}
 		j.say(0, reason)
-		if !control.Sleep(ctx, freeAgain) {
+		if !control.Sleep(ctx, stopPollInterval) {
 			return ctx.Err()
 		}
 	}

@@ -25,9 +25,9 @@ import (
 // on soon; otherwise the leader fails them (unavailable.go).
 type taskMember struct {
 	*stepRunner
-	cleanup *cleanupRun // the running cleanup, or nil; only for Reconcile
-	kept    time.Time   // start of the last cleanup
-	spared  []string    // the backups that were in use at the last cleanup
+	cleanup        *cleanupRun // the running cleanup, or nil; only for Reconcile
+	kept           time.Time   // start of the last cleanup
+	inUseAtCleanup []string    // the backups that were in use at the last cleanup
 }
 
 func newTaskMember(m *Coordinator) *taskMember {
@@ -143,7 +143,7 @@ func (j *stepRun) setBackupContent(stored fsm.Stored) {
 func (c *taskMember) backupTask(ctx context.Context, j *stepRun) (BackupTask, *fsm.State, error) {
 	for !c.upToDate(ctx) {
 		j.say(j.part.Percent, "waits for a leader")
-		if !control.Sleep(ctx, freeAgain) {
+		if !control.Sleep(ctx, stopPollInterval) {
 			return BackupTask{}, nil, ctx.Err()
 		}
 	}
@@ -217,7 +217,9 @@ func (c *taskMember) stoppedContext(ctx context.Context, j *stepRun) (context.Co
 }
 
 // runWithNodeStopped runs work that stops the node, as soon as that is allowed, and reports whether it was started.
-func (c *taskMember) runWithNodeStopped(ctx context.Context, j *stepRun, work func() error) (begun bool, err error) {
+func (c *taskMember) runWithNodeStopped(
+	ctx context.Context, j *stepRun, work func() error,
+) (workStarted bool, err error) {
 	if c.updater == nil {
 		return false, errors.New("this manager cannot check its node after a restart, so it does not stop it")
 	}
@@ -225,8 +227,8 @@ func (c *taskMember) runWithNodeStopped(ctx context.Context, j *stepRun, work fu
 	if j.task.Cancel {
 		j.interrupt(errCanceled)
 	}
-	err = c.runExclusive(ctx, j, func() {}, func() error { begun = true; return work() })
-	return begun, j.withCause(ctx, err)
+	err = c.runExclusive(ctx, j, func() {}, func() error { workStarted = true; return work() })
+	return workStarted, j.withCause(ctx, err)
 }
 
 // withCause adds the cause to an error if the context is done.
@@ -238,7 +240,7 @@ func (j *stepRun) withCause(ctx context.Context, err error) error {
 	case errors.Is(cause, errCanceled):
 		return errCanceled
 	case errors.Is(cause, errTooSlow):
-		return errors.New(j.lateFault() + ": " + j.progress().text)
+		return errors.New(j.timeoutFault() + ": " + j.progress().text)
 	}
 	return err
 }
@@ -247,8 +249,9 @@ func (j *stepRun) withCause(ctx context.Context, err error) error {
 func (c *taskMember) copyData(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
 	limited, cancel := c.stoppedContext(ctx, j)
 	defer cancel()
-	begun, err := c.runWithNodeStopped(limited, j, func() error { return c.backups.Copy(limited, t, j.reportFirstHalf) })
-	if !begun && !errors.Is(err, errCanceled) { // an earlier process may have stopped the node
+	workStarted, err := c.runWithNodeStopped(limited, j,
+		func() error { return c.backups.Copy(limited, t, j.reportFirstHalf) })
+	if !workStarted && !errors.Is(err, errCanceled) { // an earlier process may have stopped the node
 		return "", err
 	}
 	c.pauseAt(ctx, "prove "+j.step)
@@ -262,11 +265,11 @@ func (c *taskMember) copyData(ctx context.Context, j *stepRun, t BackupTask) (st
 	return "its node is back", err
 }
 
-// restoredGiven is the result of a restore with fsm.Task.Given.
-const restoredGiven = "restored from the snapshot"
+// restoredFromSnapshot is the result of a restore with fsm.Task.Given.
+const restoredFromSnapshot = "restored from the snapshot"
 
-// settleTime bounds restoring the previous data, excluding the node's startup.
-const settleTime = 5 * time.Minute
+// rollbackTimeout bounds restoring the previous data, excluding the node's startup.
+const rollbackTimeout = 5 * time.Minute
 
 // replace installs a backup's data in the node and checks the node. If the check fails, the previous data is restored.
 func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
@@ -274,18 +277,19 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 	t.ReplaceHistory = !t.Auto && (t.ReplaceHistory || own.Forked) // its logs would lead it back to that fork
 	limited, cancel := c.stoppedContext(ctx, j)
 	defer cancel()
-	begun, err := c.runWithNodeStopped(limited, j, func() error { return c.backups.Replace(limited, t, j.reportFirstHalf) })
+	workStarted, err := c.runWithNodeStopped(limited, j,
+		func() error { return c.backups.Replace(limited, t, j.reportFirstHalf) })
 	if err == nil {
 		c.pauseAt(limited, "prove "+j.step)
 		err = j.withCause(limited, c.awaitHealthy(limited, j.reportSecondHalf))
 	}
-	if !begun || errors.Is(context.Cause(ctx), context.Canceled) { // the next process will repeat the step
+	if !workStarted || errors.Is(context.Cause(ctx), context.Canceled) { // the next process will repeat the step
 		return "", err
 	}
-	keep, cancelKeep := c.whileNodeWorks(context.WithoutCancel(ctx), settleTime+c.limit(0))
+	keep, cancelKeep := c.whileNodeWorks(context.WithoutCancel(ctx), rollbackTimeout+c.limit(0))
 	defer cancelKeep()
 	if err != nil {
-		if back := c.putBack(keep, t); back != nil {
+		if back := c.restorePreviousData(keep, t); back != nil {
 			return "", fmt.Errorf("%w; the node did not come back with its previous data either: %w", err, back)
 		}
 		err = fmt.Errorf("%w; its node has its previous data again", err)
@@ -299,14 +303,14 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 		c.log.Warn("cleaning up after the restore failed", "operation", j.op, logkey.Err, err)
 	}
 	if t.Given {
-		return restoredGiven, nil
+		return restoredFromSnapshot, nil
 	}
 	return "restored from backup " + t.Backup, nil
 }
 
-// putBack restores the previous data. If no other member could produce, this one may have the lease by now, with an
-// unchecked node, so it releases the lease first.
-func (c *taskMember) putBack(ctx context.Context, t BackupTask) error {
+// restorePreviousData restores the previous data. If no other member could produce, this one may have the lease by now,
+// with an unchecked node, so it releases the lease first.
+func (c *taskMember) restorePreviousData(ctx context.Context, t BackupTask) error {
 	c.stops.Lock()
 	defer c.stops.Unlock()
 	c.lease.SetNodeBusy(true)
@@ -377,15 +381,15 @@ const CatalogueReserve = 64
 func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
 	s, _ := c.cluster.View()
 	taken, pinned, refusals := 0, 0, []string{}
-	var news []fsm.Backup
+	var unknown []fsm.Backup
 	var newer []int // for each known backup, how many unknown ones came before it
 	what, err := c.backups.Scan(ctx, t, func(_ context.Context, b fsm.Backup) error {
 		b.Repository = t.Repository
 		switch condemned, known := s.Condemned(b.Repository, b.ID); {
 		case !known:
-			news = append(news, b)
+			unknown = append(unknown, b)
 		case !condemned:
-			newer = append(newer, len(news))
+			newer = append(newer, len(unknown))
 			fallthrough
 		default:
 			taken++
@@ -393,9 +397,9 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 		return nil
 	}, j.say)
 	seen := 0
-	for err == nil && seen < len(news) {
+	for err == nil && seen < len(unknown) {
 		s, _ = c.cluster.View()
-		batch := news[seen:min(len(news), seen+max(0, s.BackupRoom()-CatalogueReserve))]
+		batch := unknown[seen:min(len(unknown), seen+max(0, s.BackupRoom()-CatalogueReserve))]
 		if len(batch) == 0 {
 			break
 		}
@@ -420,7 +424,7 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 		}
 		seen += len(batch)
 	}
-	left := len(news) - seen
+	left := len(unknown) - seen
 	// passedOver means that a skipped backup is newer than one in the catalogue.
 	switch passedOver := slices.ContainsFunc(newer, func(n int) bool { return n > seen }); {
 	case err != nil:
@@ -462,25 +466,25 @@ func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.
 		return nil
 	}
 	refused := make([]error, len(list))
-	var look []fsm.Backup
+	var toInspect []fsm.Backup
 	var at []int // index in list
 	for i, b := range list {
 		// The state refuses backups of other chains.
 		if refused[i] = possible(b); refused[i] == nil && b.Of.ChainID == s.Cluster.ChainID {
-			look, at = append(look, b), append(at, i)
+			toInspect, at = append(toInspect, b), append(at, i)
 		}
 	}
-	if len(look) == 0 {
+	if len(toInspect) == 0 {
 		return refused, nil
 	}
-	unproved, err := c.backups.Prove(ctx, look, say)
+	unproved, err := c.backups.Prove(ctx, toInspect, say)
 	if err != nil {
 		return nil, err
 	}
 	for n, i := range at {
-		list[i], refused[i] = look[n], unproved[n]
+		list[i], refused[i] = toInspect[n], unproved[n]
 		if refused[i] == nil {
-			refused[i] = possible(look[n])
+			refused[i] = possible(toInspect[n])
 		}
 	}
 	return refused, nil

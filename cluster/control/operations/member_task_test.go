@@ -568,7 +568,7 @@ func TestForget(t *testing.T) {
 				}
 			}
 		})
-		advanceTime(5*cleanupEvery + time.Second)
+		advanceTime(5*cleanupInterval + time.Second)
 		mu.Lock()
 		defer mu.Unlock()
 		v.mu.Lock()

@@ -53,7 +53,7 @@ func (p *planView) takesLastStandby(id string) string {
 	return "no fit standby would be left: " + control.Reasons(control.Rank(p.state, p.peers, p.at, false))
 }
 
-var errKeyStays = errors.New("the active finalizer key could not be passed on, and the chain would lack our vote")
+var errKeyNotMoved = errors.New("the active finalizer key could not be passed on, and the chain would lack our vote")
 
 // passKey moves the active finalizer key away before the node halts. For optional work it fails unless the chain shows
 // that the key is elsewhere.
@@ -72,7 +72,7 @@ func (m *Coordinator) passKey(ctx context.Context, optional bool) error {
 		}
 	}
 	if slices.Contains(n.Finalizers, n.Votes.Key) || slices.Contains(n.Finalizers, n.Votes.Next) {
-		return errKeyStays
+		return errKeyNotMoved
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func (p *planView) noneIsFit() bool {
 			return false
 		}
 	}
-	return heard && p.at.Sub(p.since) > hearTime
+	return heard && p.at.Sub(p.since) > newLeaderGrace
 }
 
 // nothingToProtect reports whether an operator's request needs no holder, because no member can sign: none is fit, or

@@ -97,7 +97,7 @@ func (in fireInput) start() (*fsm.StartOperation, string) {
 			return nil, nothingToVerify
 		}
 	}
-	start := &fsm.StartOperation{Name: p.Name, Task: &t, Deadline: in.at.Add(taskPlanTime).UnixMilli()}
+	start := &fsm.StartOperation{Name: p.Name, Task: &t, Deadline: in.at.Add(taskPlanTimeout).UnixMilli()}
 	// The state would refuse it, and refusals increase the pause between attempts.
 	if other, waits := in.state.WaitsFor(fsm.Operation{Kind: p.Name, Task: &t}); waits {
 		return nil, fmt.Sprintf("%s %d must finish first", other.Kind, other.ID)

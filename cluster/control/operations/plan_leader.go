@@ -18,8 +18,8 @@ import (
 // members had time to report.
 type planLeader struct {
 	*Coordinator
-	since time.Time
-	put   map[string]refusedPlan
+	since        time.Time
+	refusedPlans map[string]refusedPlan
 }
 
 // refusedPlan is a plan's last refusal and the time of the next attempt.
@@ -30,9 +30,9 @@ type refusedPlan struct {
 }
 
 const (
-	fireAgain    = time.Second      // how often a waiting plan is checked
-	refusedFirst = 10 * time.Second // initial backoff after a refusal
-	refusedMost  = 5 * time.Minute
+	firePollInterval     = time.Second      // how often a waiting plan is checked
+	refusalRetryDelay    = 10 * time.Second // initial backoff after a refusal
+	maxRefusalRetryDelay = 5 * time.Minute
 )
 
 func (*planLeader) Name() string { return "plans" }
@@ -42,9 +42,9 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 	now := c.now()
 	reasons := map[string]string{}
 	defer func() { c.plans.set(reasons) }()
-	whole := c.clockDoubt()
-	if whole == "" && now.Sub(c.since) < hearTime {
-		whole = "the leader was only just elected"
+	globalReason := c.clockProblem()
+	if globalReason == "" && now.Sub(c.since) < newLeaderGrace {
+		globalReason = "the leader was only just elected"
 	}
 	var errs error
 	for _, id := range firingOrder(s.Plans) {
@@ -53,10 +53,10 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 			continue // removed while another one fired
 		}
 		fire, reason := planFire(c.firing(s, plan, c.since))
-		if put := c.put[id]; fire != nil && whole != "" {
-			fire, reason = nil, whole
-		} else if fire != nil && now.Before(put.at) {
-			fire, reason = nil, put.reason
+		if refused := c.refusedPlans[id]; fire != nil && globalReason != "" {
+			fire, reason = nil, globalReason
+		} else if fire != nil && now.Before(refused.at) {
+			fire, reason = nil, refused.reason
 		}
 		reasons[id] = reason
 		if fire == nil {
@@ -68,7 +68,7 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 		errs = errors.Join(errs, c.fire(ctx, *fire, now))
 		s, _ = c.cluster.View() // the next plan must see this operation, or it is refused and backs off
 	}
-	return fireAgain, errs
+	return firePollInterval, errs
 }
 
 // firingOrder returns the plans' ids, the least recently fired first. In a fixed order, a plan whose operations take
@@ -82,22 +82,22 @@ func firingOrder(plans map[string]fsm.Plan) []string {
 // firing returns planFire's input; since is when this leader took over.
 func (m *Coordinator) firing(s *fsm.State, p fsm.Plan, since time.Time) fireInput {
 	in := planInput{state: s, peers: m.cluster.Peers(), at: m.now(), since: since}
-	return fireInput{planView: newPlanView(in), plan: p, id: m.backupID(), limit: m.taskTime(p.Name, 0)}
+	return fireInput{planView: newPlanView(in), plan: p, id: m.backupID(), limit: m.taskLimit(p.Name, 0)}
 }
 
 // fire proposes the entry; after a refusal it tries again later.
 func (c *planLeader) fire(ctx context.Context, f fsm.FirePlan, now time.Time) error {
 	err := control.Propose(ctx, c.cluster, f, "")
 	if !control.Refused(err) {
-		delete(c.put, f.ID)
+		delete(c.refusedPlans, f.ID)
 		return err
 	}
-	if c.put == nil {
-		c.put = map[string]refusedPlan{}
+	if c.refusedPlans == nil {
+		c.refusedPlans = map[string]refusedPlan{}
 	}
-	tries := c.put[f.ID].tries
-	again := now.Add(backoff.Delay(refusedFirst, refusedMost, tries))
-	c.put[f.ID] = refusedPlan{at: again, tries: tries + 1, reason: err.Error()}
+	tries := c.refusedPlans[f.ID].tries
+	again := now.Add(backoff.Delay(refusalRetryDelay, maxRefusalRetryDelay, tries))
+	c.refusedPlans[f.ID] = refusedPlan{at: again, tries: tries + 1, reason: err.Error()}
 	c.log.Debug("a plan does not fire", "plan", f.ID, logkey.Err, err)
 	return nil
 }

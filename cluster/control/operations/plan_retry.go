@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	// tryAgain is the pause before the first retry; it doubles with each further one.
-	tryAgain = time.Minute
+	// firstRetryDelay is the pause before the first retry; it doubles with each further one.
+	firstRetryDelay = time.Minute
 	// defaultRetryWindow is how long after a failure the default retry may start. Much later, it would stop a node at
 	// a time of day that nobody has chosen.
 	defaultRetryWindow = time.Hour
-	// avoidTime is how long a plan avoids a member that has failed.
-	avoidTime = 7 * 24 * time.Hour
+	// avoidPeriod is how long a plan avoids a member that has failed.
+	avoidPeriod = 7 * 24 * time.Hour
 )
 
 // planRetry retries a failed operation.
@@ -39,7 +39,7 @@ func (in fireInput) planRetry(last fsm.Operation) (*fsm.FirePlan, string) {
 			return nil, fmt.Sprintf("%s %d failed on %s, and %s", last.Kind, last.ID, last.Task.Member, why)
 		}
 	}
-	if at := ended.Add(backoff.Delay(tryAgain, 64*tryAgain, p.Try)); in.at.Before(at) {
+	if at := ended.Add(backoff.Delay(firstRetryDelay, 64*firstRetryDelay, p.Try)); in.at.Before(at) {
 		return nil, fmt.Sprintf("%s %d failed: retry %d of %d starts at %s",
 			last.Kind, last.ID, p.Try+1, tries, at.UTC().Format(time.RFC3339))
 	}
@@ -63,21 +63,22 @@ func (in fireInput) defaultRetryBlocker(last fsm.Operation, next fsm.Task) strin
 	return ""
 }
 
-// failed returns the members whose latest work for the plan failed, either in its last run or within avoidTime.
+// failed returns the members whose latest work for the plan failed, either in its last run or within avoidPeriod.
 func (in fireInput) failed() []string {
 	if in.plan.Task.Member != "" {
 		return nil
 	}
-	since := min(in.plan.Fired, in.at.Add(-avoidTime).UnixMilli())
+	since := min(in.plan.Fired, in.at.Add(-avoidPeriod).UnixMilli())
 	return failedMembers(in.state, func(o fsm.Operation) bool {
 		return o.Task.Plan == in.plan.ID && o.Started >= since
 	})
 }
 
-// failedSweepers returns the members whose latest sweep of a repository failed within avoidTime.
+// failedSweepers returns the members whose latest sweep of a repository failed within avoidPeriod.
 func failedSweepers(s *fsm.State, repository string, now time.Time) []string {
 	return failedMembers(s, func(o fsm.Operation) bool {
-		return o.Kind == fsm.KindSweep && o.Task.Repository == repository && o.Ended >= now.Add(-avoidTime).UnixMilli()
+		return o.Kind == fsm.KindSweep && o.Task.Repository == repository &&
+			o.Ended >= now.Add(-avoidPeriod).UnixMilli()
 	})
 }
 

@@ -103,7 +103,7 @@ func TestFailedSweepers(t *testing.T) {
 	w := plans(started(9, fsm.Failed, "c", time.Hour))
 	o := &w.s.Operations[len(w.s.Operations)-1]
 	o.Kind, o.Task.Repository = fsm.KindSweep, "main"
-	for later, want := range map[time.Duration][]string{0: {"c"}, avoidTime: nil} {
+	for later, want := range map[time.Duration][]string{0: {"c"}, avoidPeriod: nil} {
 		if got := failedSweepers(w.s, "main", w.at.Add(later)); !slices.Equal(got, want) {
 			t.Errorf("after %s: got %v, want %v", later, got, want)
 		}

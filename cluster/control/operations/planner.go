@@ -25,16 +25,16 @@ type planInput struct {
 
 // decision is the next action. Exactly one of turn, handoff, giveUp, crash, verdict, cancel, finish and wait is set.
 type decision struct {
-	turn    *fsm.TurnOperation
-	handoff string               // the member to hand production to
-	giveUp  *fsm.ReportOperation // the failure of a part, which the leader reports for its member
-	crash   *fsm.NoteCrash
-	verdict *fsm.FailTrial
-	cancel  *fsm.CancelOperation
-	finish  *fsm.FinishOperation
-	wait    string
-	lacks   bool // wait describes a problem, not just work in progress
-	proof   bool // wait is for a changed node to prove stable
+	turn      *fsm.TurnOperation
+	handoff   string               // the member to hand production to
+	giveUp    *fsm.ReportOperation // the failure of a part, which the leader reports for its member
+	crash     *fsm.NoteCrash
+	verdict   *fsm.FailTrial
+	cancel    *fsm.CancelOperation
+	finish    *fsm.FinishOperation
+	wait      string
+	isProblem bool // wait describes a problem, not just work in progress
+	proof     bool // wait is for a changed node to prove stable
 }
 
 // planView is a snapshot of an operation and the members, as the planners see it.
@@ -66,11 +66,11 @@ func (p *planView) fault() string {
 	if p.step.Over() {
 		return p.step.Faults()
 	}
-	var away []string
+	var faults []string
 	for _, part := range p.step.Parts {
 		switch {
 		case part.Fault != "":
-			away = append(away, part.Member+": "+part.Fault)
+			faults = append(faults, part.Member+": "+part.Fault)
 		case part.Ended == 0:
 			text := fmt.Sprintf("%s did not %s within %s", part.Member, verb(p.step.Name), p.stepLimit())
 			switch {
@@ -79,10 +79,10 @@ func (p *planView) fault() string {
 			case part.Text != "":
 				text += ": " + part.Text
 			}
-			away = append(away, text)
+			faults = append(faults, text)
 		}
 	}
-	return strings.Join(away, "; ")
+	return strings.Join(faults, "; ")
 }
 
 // stepLimit returns the time limit of the step.
@@ -115,7 +115,7 @@ func (p *planView) wait(format string, args ...any) decision {
 // waitBecause returns a decision to wait because of a problem.
 func (p *planView) waitBecause(format string, args ...any) decision {
 	d := p.wait(format, args...)
-	d.lacks = true
+	d.isProblem = true
 	return d
 }
 
@@ -124,7 +124,7 @@ func (p *planView) waitUntil(deadline int64, reason string) decision {
 	if other := p.otherSnapshot(); other != "" {
 		return p.waitBecause("%s", other)
 	}
-	if p.millis() <= max(deadline, p.since.Add(hearTime).UnixMilli(), p.afterSnapshots(), p.afterProofs()) {
+	if p.millis() <= max(deadline, p.since.Add(newLeaderGrace).UnixMilli(), p.afterSnapshots(), p.stabilityDeadline()) {
 		return p.waitBecause("%s", reason)
 	}
 	return p.finish(fsm.Failed, reason)
@@ -132,7 +132,7 @@ func (p *planView) waitUntil(deadline int64, reason string) decision {
 
 func (p *planView) finish(outcome fsm.Outcome, reason string) decision {
 	if part, closed := p.closedRelay(); closed && outcome == fsm.Done {
-		if p.millis()-part.Ended < reopenTime.Milliseconds() && !p.late() {
+		if p.millis()-part.Ended < reopenTimeout.Milliseconds() && !p.late() {
 			return p.wait("%s does not serve again yet", part.Member)
 		}
 		if reason != "" {

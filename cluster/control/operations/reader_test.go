@@ -44,7 +44,8 @@ func TestRollingWithAReader(t *testing.T) {
 		"an outage needs a producer":  {start().reader("b", "").down("a", "c").outage(), "turn restart of c"},
 		"it does not end an outage":   {start().reader("b", "").down("a", "b").sick("c").outage(), "wait: the lease of a"},
 		"it takes no production over": {afterB().reader("b", "").with(takeOver), "done: "},
-		"the last producer does":      {afterB().done("c", "b").reader("b", "").with(takeOver).later(claimTime), "turn take"},
+		"the last producer does": {afterB().done("c", "b").reader("b", "").with(takeOver).later(newHolderGrace),
+			"turn take"},
 	} {
 		if got := test.decide(); !strings.HasPrefix(got, test.want) {
 			t.Errorf("%s: %q, want %q", name, got, test.want)

@@ -15,7 +15,7 @@ import (
 // become unfit, that member is rolled back after the deadline. A node that needs a restore fails at once, since that
 // restore waits for this operation.
 func (p *rollPlan) notReady(reason, culprit string) decision {
-	d := p.waitUntil(p.planBy(), reason)
+	d := p.waitUntil(p.planDeadline(), reason)
 	if slices.Contains(p.roll.Done, culprit) && p.alive(culprit) && p.peers[culprit].Report.Problems&health.NodeDamaged != 0 {
 		d = p.finish(fsm.Failed, reason)
 	}

@@ -122,7 +122,7 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 			return 0, noDefaultRepository(m.repositories())
 		}
 	}
-	t.Limit = m.taskTime(kind, limit).Milliseconds()
+	t.Limit = m.taskLimit(kind, limit).Milliseconds()
 	if err := m.admit(ctx, func(s *fsm.State) error { return m.checkTask(ctx, s, kind, &t, queue > 0) }); err != nil {
 		return 0, err
 	}
@@ -184,9 +184,9 @@ func (m *Coordinator) taskHint(s *fsm.State, kind string, t fsm.Task) string {
 
 // newTask returns the entry that starts a backup operation.
 func (m *Coordinator) newTask(kind string, t fsm.Task, queue time.Duration) fsm.StartOperation {
-	wait := taskPlanTime
+	wait := taskPlanTimeout
 	if queue > 0 { // if it need not wait, the state sets the normal deadline
-		wait = min(queue, waitTime)
+		wait = min(queue, maxWait)
 	}
 	return fsm.StartOperation{Name: kind, Task: &t, Queue: queue > 0, Deadline: m.now().Add(wait).UnixMilli()}
 }
@@ -219,21 +219,21 @@ func (m *Coordinator) repositories() []string {
 
 // Default time limits for a step of a backup operation.
 const (
-	defaultTask = 2 * time.Hour
-	listTime    = time.Hour // for steps that list a repository
+	defaultStepLimit = 2 * time.Hour
+	listTimeout      = time.Hour // for steps that list a repository
 )
 
-// taskTime returns the time limit of a step.
-func (m *Coordinator) taskTime(kind string, asked time.Duration) time.Duration {
+// taskLimit returns the time limit of a step.
+func (m *Coordinator) taskLimit(kind string, asked time.Duration) time.Duration {
 	switch {
 	case asked > 0:
 		return asked
 	case kind == fsm.KindSweep || kind == fsm.KindScan:
-		return listTime
+		return listTimeout
 	case m.stepLimit() > 0:
 		return m.stepLimit()
 	}
-	return defaultTask
+	return defaultStepLimit
 }
 
 // backupID returns a new backup id. Ids sort by time, and are made unique by the time, this process's incarnation and a

@@ -64,7 +64,7 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 	}
 	roll := &fsm.Roll{Members: r.Members, Limit: m.limit(r.Limit).Milliseconds(), Upgrade: &r.Upgrade}
 	if r.HardFork {
-		if head := m.headNum(s); r.AtBlock <= head+lateBlocks {
+		if head := m.headNum(s); r.AtBlock <= head+minForkLeadBlocks {
 			return 0, control.Refuse(ErrUpgrade,
 				fmt.Sprintf("the hard fork at block %d is too close or has passed: the head is block %d", r.AtBlock, head),
 				"check --at-block: all nodes need time to prepare before that block")
@@ -100,8 +100,9 @@ func allButHeld(s *fsm.State, peers map[string]health.Peer) []string {
 	return slices.DeleteFunc(ids, func(id string) bool { return !s.Members[id].HasNode() || isHeldReader(peers[id]) })
 }
 
-// resolveTime bounds the request for a checksum from the source; it must fit within the time limit of an API request.
-const resolveTime = 5 * time.Second
+// resolveTimeout bounds the request for a checksum from the source; it must fit within the time limit of an API
+// request.
+const resolveTimeout = 5 * time.Second
 
 // resolve returns the checksum that all members must use, or "" if the source has none. In that case each member relies
 // on its own source.
@@ -109,7 +110,7 @@ func (m *Coordinator) resolve(ctx context.Context, u fsm.Upgrade) string {
 	if m.updater == nil {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, resolveTime)
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	sum, err := m.updater.Resolve(ctx, u)
 	if err != nil {
@@ -122,7 +123,7 @@ func (m *Coordinator) resolve(ctx context.Context, u fsm.Upgrade) string {
 // Rollout rolls out the members' new configurations now and returns the operation's id. It also retries those that failed
 // before.
 func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, key string) (uint64, error) {
-	s := m.overlayRead(ctx)
+	s := m.awaitOverlayReports(ctx)
 	configs := map[string]string{}
 	var members []string
 	peers := m.cluster.Peers()
@@ -148,21 +149,21 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindRollout, Roll: roll}, limit, queue, key)
 }
 
-// editTime is how long a member may take to notice and report an edited file.
-const editTime = 3 * time.Second
+// editDetectionDelay is how long a member may take to notice and report an edited file.
+const editDetectionDelay = 3 * time.Second
 
-// overlayRead returns the state once the members have reported on a newly set overlay, or after resolveTime. A rollout
-// that started earlier would skip the members that are still reading it. If no change is pending, it also waits in case
-// a file has just been saved.
-func (m *Coordinator) overlayRead(ctx context.Context) *fsm.State {
-	ctx, cancel := context.WithTimeout(ctx, resolveTime)
+// awaitOverlayReports returns the state once the members have reported on a newly set overlay, or after resolveTimeout.
+// A rollout that started earlier would skip the members that are still reading it. If no change is pending, it also
+// waits in case a file has just been saved.
+func (m *Coordinator) awaitOverlayReports(ctx context.Context) *fsm.State {
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	pending := func(h fsm.Home) bool { return h.Runs.Offers != "" }
-	for waited := time.Duration(0); ; waited += freeAgain {
+	for waited := time.Duration(0); ; waited += stopPollInterval {
 		s, _ := m.cluster.View()
-		reported := waited >= editTime || slices.ContainsFunc(slices.Collect(maps.Values(s.Homes)), pending)
+		reported := waited >= editDetectionDelay || slices.ContainsFunc(slices.Collect(maps.Values(s.Homes)), pending)
 		p := newPlanView(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
-		if reported && len(p.readingOverlay()) == 0 || !control.Sleep(ctx, freeAgain) {
+		if reported && len(p.readingOverlay()) == 0 || !control.Sleep(ctx, stopPollInterval) {
 			return s
 		}
 	}
@@ -177,9 +178,9 @@ func (m *Coordinator) startRolling(
 		c.Roll.OnEvidence = false
 	}
 	c.Queue = queue > 0
-	wait := planTime
+	wait := planTimeout
 	if c.Queue { // if it need not wait, the state sets the normal deadline
-		wait = min(queue, waitTime)
+		wait = min(queue, maxWait)
 	}
 	c.Deadline = m.now().Add(wait).UnixMilli()
 	return m.cluster.Propose(ctx, m.strictIf(limit, c), key)

@@ -14,7 +14,7 @@ import (
 func (m *Coordinator) SnapshotRestores() capability.SnapshotRestores { return m.given }
 
 // Start implements capability.SnapshotRestores.
-func (c *givenRestores) Start(ctx context.Context, r capability.SnapshotRestore, key string) (uint64, error) {
+func (c *snapshotRestores) Start(ctx context.Context, r capability.SnapshotRestore, key string) (uint64, error) {
 	t := c.task(r)
 	c.proposing.Store(t.Backup, true)
 	defer c.proposing.Delete(t.Backup)
@@ -28,15 +28,15 @@ func (c *givenRestores) Start(ctx context.Context, r capability.SnapshotRestore,
 }
 
 // task returns the part of a request that may be replicated.
-func (c *givenRestores) task(r capability.SnapshotRestore) fsm.Task {
+func (c *snapshotRestores) task(r capability.SnapshotRestore) fsm.Task {
 	return fsm.Task{
-		Given: true, Member: c.id, Backup: c.backupID(), Limit: c.taskTime(fsm.KindRestore, r.Limit).Milliseconds(),
+		Given: true, Member: c.id, Backup: c.backupID(), Limit: c.taskLimit(fsm.KindRestore, r.Limit).Milliseconds(),
 		ReplaceHistory: r.ReplaceHistory, KeepHistory: !r.ReplaceHistory && !r.AcceptHistoryLoss,
 	}
 }
 
 // keepSource stores the snapshot's source on this member, or refuses the request.
-func (c *givenRestores) keepSource(t fsm.Task, r capability.SnapshotRestore) error {
+func (c *snapshotRestores) keepSource(t fsm.Task, r capability.SnapshotRestore) error {
 	var err error
 	switch o := c.Local(); {
 	case c.store == nil:
@@ -54,7 +54,7 @@ func (c *givenRestores) keepSource(t fsm.Task, r capability.SnapshotRestore) err
 }
 
 // uses reports whether a restore that is not in the state needs the files with this id.
-func (c *givenRestores) uses(id string) bool {
+func (c *snapshotRestores) uses(id string) bool {
 	_, proposing := c.proposing.Load(id)
 	o := c.Local()
 	return proposing || o.Outcome == fsm.Running && o.Task.Backup == id

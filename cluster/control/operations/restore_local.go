@@ -21,8 +21,8 @@ import (
 // local restore has the same steps as a committed one. It is saved as an operation in the member's home, so that the
 // next process can resume it. Its id is its start time in Unix ms, which no log index reaches.
 
-// givenRestores implements capability.SnapshotRestores.
-type givenRestores struct {
+// snapshotRestores implements capability.SnapshotRestores.
+type snapshotRestores struct {
 	*Coordinator
 	store     capability.RestoreStore // nil on a witness
 	proposing sync.Map                // the ids of sources whose operation is not recorded yet
@@ -34,8 +34,8 @@ type givenRestores struct {
 	cancel context.CancelCauseFunc // cancels its run; nil before the first
 }
 
-func newGivenRestores(m *Coordinator) *givenRestores {
-	c := &givenRestores{Coordinator: m, wake: make(chan struct{}, 1)}
+func newSnapshotRestores(m *Coordinator) *snapshotRestores {
+	c := &snapshotRestores{Coordinator: m, wake: make(chan struct{}, 1)}
 	if runner, ok := m.backups.(capability.SnapshotRestorer); ok {
 		c.store = runner.RestoreStore()
 		if o, err := c.store.LoadLocal(); err != nil {
@@ -48,14 +48,14 @@ func newGivenRestores(m *Coordinator) *givenRestores {
 }
 
 // Local implements capability.SnapshotRestores.
-func (c *givenRestores) Local() fsm.Operation {
+func (c *snapshotRestores) Local() fsm.Operation {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.local
 }
 
 // StartLocal implements capability.SnapshotRestores.
-func (c *givenRestores) StartLocal(r capability.SnapshotRestore, actor string) (uint64, error) {
+func (c *snapshotRestores) StartLocal(r capability.SnapshotRestore, actor string) (uint64, error) {
 	c.starting.Lock()
 	defer c.starting.Unlock()
 	t := c.task(r)
@@ -84,7 +84,7 @@ func (c *givenRestores) StartLocal(r capability.SnapshotRestore, actor string) (
 }
 
 // CancelLocal implements capability.SnapshotRestores.
-func (c *givenRestores) CancelLocal() error {
+func (c *snapshotRestores) CancelLocal() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.local.Outcome != fsm.Running {
@@ -98,7 +98,7 @@ func (c *givenRestores) CancelLocal() error {
 	return c.store.SaveLocal(c.local)
 }
 
-func (c *givenRestores) publish(o fsm.Operation) {
+func (c *snapshotRestores) publish(o fsm.Operation) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.local = o
@@ -112,14 +112,14 @@ func editPart(o *fsm.Operation) *fsm.Part {
 	return &step.Parts[0]
 }
 
-func (c *givenRestores) addStep(o *fsm.Operation, name string) {
+func (c *snapshotRestores) addStep(o *fsm.Operation, name string) {
 	now := c.now().UnixMilli()
 	o.Deadline = now + o.Task.Limit
 	o.Steps = append(o.Steps, fsm.Step{Name: name, Assignee: c.id, Since: now, Parts: []fsm.Part{{Member: c.id}}})
 }
 
 // say records progress, which extends the deadline unless the operator set it.
-func (c *givenRestores) say(percent int, text string) {
+func (c *snapshotRestores) say(percent int, text string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	part := editPart(&c.local)
@@ -130,7 +130,7 @@ func (c *givenRestores) say(percent int, text string) {
 }
 
 // run performs local restores until ctx ends, and removes their leftovers, since the usual cleanup needs a majority.
-func (c *givenRestores) run(ctx context.Context) {
+func (c *snapshotRestores) run(ctx context.Context) {
 	for {
 		if o := c.Local(); o.Outcome == fsm.Running {
 			err := c.restore(ctx)
@@ -145,7 +145,7 @@ func (c *givenRestores) run(ctx context.Context) {
 			if err := c.backups.Forget(ctx, needed); err != nil && ctx.Err() == nil {
 				c.log.Warn("removing leftovers of ended backup operations failed", logkey.Err, err)
 			}
-			again = time.After(cleanupEvery)
+			again = time.After(cleanupInterval)
 		}
 		select {
 		case <-c.wake:
@@ -157,7 +157,7 @@ func (c *givenRestores) run(ctx context.Context) {
 }
 
 // restore performs the remaining steps.
-func (c *givenRestores) restore(ctx context.Context) error {
+func (c *snapshotRestores) restore(ctx context.Context) error {
 	limited, end := c.limited(ctx)
 	defer end()
 	o := c.Local()
@@ -187,7 +187,7 @@ func (c *givenRestores) restore(ctx context.Context) error {
 
 // limited returns a context that ends at the restore's deadline, or when an operator cancels it. The node's startup
 // work counts as progress.
-func (c *givenRestores) limited(ctx context.Context) (_ context.Context, end func()) {
+func (c *snapshotRestores) limited(ctx context.Context) (_ context.Context, end func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	c.mu.Lock()
 	c.cancel = cancel
@@ -218,7 +218,7 @@ func (c *givenRestores) limited(ctx context.Context) (_ context.Context, end fun
 }
 
 // awaitFreeNode takes c.stops once the node may be stopped. If the majority is back by then, its rules apply.
-func (c *givenRestores) awaitFreeNode(ctx context.Context) error {
+func (c *snapshotRestores) awaitFreeNode(ctx context.Context) error {
 	for ctx.Err() == nil {
 		majority := c.upToDate(ctx)
 		s, _ := c.cluster.View()
@@ -236,12 +236,12 @@ func (c *givenRestores) awaitFreeNode(ctx context.Context) error {
 			return nil
 		}
 		c.say(100, cmp.Or(reason, "waits: another operation is working on the node"))
-		control.Sleep(ctx, freeAgain)
+		control.Sleep(ctx, stopPollInterval)
 	}
 	return context.Cause(ctx)
 }
 
-func (c *givenRestores) beginReplace() error {
+func (c *snapshotRestores) beginReplace() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	*editPart(&c.local) = fsm.Part{Member: c.id, Percent: 100, Ended: c.now().UnixMilli()}
@@ -251,7 +251,7 @@ func (c *givenRestores) beginReplace() error {
 
 // replace swaps the node's data. It is enough that the node responds on the right chain, because without the other
 // members it may get no blocks. It becomes fit for the lease by the usual rules.
-func (c *givenRestores) replace(ctx, limited context.Context, t BackupTask) error {
+func (c *snapshotRestores) replace(ctx, limited context.Context, t BackupTask) error {
 	if s, _ := c.cluster.View(); c.lease.Holds(s.Lease) {
 		_ = c.lease.Release(ctx, s.Lease, "its node is being restored") // closes the gate, even without a majority
 	}
@@ -264,7 +264,7 @@ func (c *givenRestores) replace(ctx, limited context.Context, t BackupTask) erro
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	keep, cancel := c.whileNodeWorks(ctx, settleTime+c.limit(0))
+	keep, cancel := c.whileNodeWorks(ctx, rollbackTimeout+c.limit(0))
 	defer cancel()
 	if err != nil {
 		err = cmp.Or(context.Cause(limited), err)
@@ -280,7 +280,7 @@ func (c *givenRestores) replace(ctx, limited context.Context, t BackupTask) erro
 }
 
 // finish records the outcome.
-func (c *givenRestores) finish(err error) {
+func (c *snapshotRestores) finish(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o := &c.local
@@ -290,7 +290,7 @@ func (c *givenRestores) finish(err error) {
 	switch {
 	case err == nil:
 		o.Outcome, o.Reason = fsm.Done, "the node answers; a restore begun without a majority does not wait for it to catch up"
-		part.Percent, part.Text = 100, restoredGiven
+		part.Percent, part.Text = 100, restoredFromSnapshot
 	case errors.Is(err, errCanceled):
 		o.Outcome, o.Reason = fsm.Canceled, hint.Text(err)
 	default:

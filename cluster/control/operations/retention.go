@@ -22,15 +22,15 @@ type retentionController struct {
 	*Coordinator
 }
 
-// retainEvery is the interval of the checks.
-const retainEvery = 10 * time.Second
+// retentionInterval is the interval of the checks.
+const retentionInterval = 10 * time.Second
 
 func (*retentionController) Name() string { return "retention" }
 
 // Reconcile proposes the result of planRetention.
 func (c *retentionController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	if c.clockDoubt() != "" || len(s.Backups) == 0 || s.Members[c.id].Incarnation != c.incarnation {
-		return retainEvery, nil
+	if c.clockProblem() != "" || len(s.Backups) == 0 || s.Members[c.id].Incarnation != c.incarnation {
+		return retentionInterval, nil
 	}
 	leader, _ := c.cluster.Leader()
 	var errs error
@@ -42,7 +42,7 @@ func (c *retentionController) Reconcile(ctx context.Context, s *fsm.State) (time
 			errs = errors.Join(errs, control.Propose(ctx, c.cluster, e, ""))
 		}
 	}
-	return retainEvery, errs
+	return retentionInterval, errs
 }
 
 // retentionMember returns the member that applies a repository's retention: the leader if it has the repository, else the first
@@ -101,31 +101,31 @@ type sweepController struct {
 }
 
 const (
-	sweepEvery = 10 * time.Minute // minimum interval per repository; doubled after each failure
-	sweepMost  = 6 * time.Hour
+	sweepInterval    = 10 * time.Minute // minimum interval per repository; doubled after each failure
+	maxSweepInterval = 6 * time.Hour
 )
 
 func (*sweepController) Name() string { return "sweep" }
 
 // Reconcile starts the sweeps of planSweep.
 func (c *sweepController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	if len(s.Backups) == 0 || c.clockDoubt() != "" {
-		return retainEvery, nil
+	if len(s.Backups) == 0 || c.clockProblem() != "" {
+		return retentionInterval, nil
 	}
 	var errs error
 	for _, repository := range planSweep(s, c.now()) {
-		t := fsm.Task{Repository: repository, Limit: c.taskTime(fsm.KindSweep, 0).Milliseconds()}
+		t := fsm.Task{Repository: repository, Limit: c.taskLimit(fsm.KindSweep, 0).Milliseconds()}
 		t.Avoid = failedSweepers(s, repository, c.now())
 		if c.cannotTask(s, fsm.KindSweep, t) != "" {
 			continue
 		}
 		err := control.Propose(ctx, c.cluster, c.newTask(fsm.KindSweep, t, 0), "")
 		if !control.Refused(err) {
-			return retainEvery, err
+			return retentionInterval, err
 		}
 		errs = errors.Join(errs, err)
 	}
-	return retainEvery, errs
+	return retentionInterval, errs
 }
 
 // planSweep returns the repositories to sweep now: those with failed or expired backups, no running writer, and no
@@ -161,5 +161,5 @@ func nextSweep(s *fsm.State, repository string) time.Time {
 	if ended == 0 {
 		return time.Time{}
 	}
-	return time.UnixMilli(ended).Add(backoff.Delay(sweepEvery, sweepMost, failures))
+	return time.UnixMilli(ended).Add(backoff.Delay(sweepInterval, maxSweepInterval, failures))
 }

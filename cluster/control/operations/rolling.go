@@ -12,25 +12,25 @@ import (
 
 // Time limits for the steps that have no per-member limit.
 const (
-	planTime     = fsm.PlanTime * time.Millisecond
-	stageTime    = time.Hour        // allows for a slow download
-	busyTime     = time.Hour        // for a staged upgrade to wait for another operation
-	snapshotTime = 30 * time.Minute // nodeos writes a whole chain state
-	handOverTime = 5 * time.Minute  // up to three handoffs, each after one of our windows
-	armTime      = time.Minute
-	resumeTime   = 2 * time.Minute
-	waitTime     = fsm.MaxWait * time.Millisecond
+	planTimeout     = fsm.PlanTime * time.Millisecond
+	stageTimeout    = time.Hour        // allows for a slow download
+	busyTimeout     = time.Hour        // for a staged upgrade to wait for another operation
+	snapshotTimeout = 30 * time.Minute // nodeos writes a whole chain state
+	handOverTimeout = 5 * time.Minute  // up to three handoffs, each after one of our windows
+	armTimeout      = time.Minute
+	resumeTimeout   = 2 * time.Minute
+	maxWait         = fsm.MaxWait * time.Millisecond
 )
 
 const (
-	handOverTries = 3
-	claimTime     = 5 * time.Second  // a member that became the holder this recently keeps production
-	hearTime      = 10 * time.Second // a new leader fails nothing until all members have had time to report
+	maxHandOverTries = 3
+	newHolderGrace   = 5 * time.Second  // a member that became the holder this recently keeps production
+	newLeaderGrace   = 10 * time.Second // a new leader fails nothing until all members have had time to report
 	// armBlocks is how many blocks before a hard fork the nodes are told to pause at its block. From then on no other
 	// operation starts.
 	armBlocks = 600
-	// lateBlocks is how many blocks before a hard fork it becomes too late to schedule that pause.
-	lateBlocks = 20
+	// minForkLeadBlocks is how many blocks before a hard fork it becomes too late to schedule that pause.
+	minForkLeadBlocks = 20
 )
 
 // rollPlan is a snapshot of a rolling operation, as the planner sees it.
@@ -110,8 +110,8 @@ func (p *rollPlan) planStep() decision {
 	return p.next()
 }
 
-// planBy returns the deadline for starting the next step.
-func (p *rollPlan) planBy() int64 {
+// planDeadline returns the deadline for starting the next step.
+func (p *rollPlan) planDeadline() int64 {
 	last := p.step.Since
 	if p.step.Name == fsm.StepHandOver || p.step.Name == fsm.StepTakeOver {
 		_, child := p.failedHandoffTargets()
@@ -124,12 +124,13 @@ func (p *rollPlan) planBy() int64 {
 }
 
 func (p *rollPlan) turn(step string, deadline time.Duration, fault string, members ...string) decision {
-	most := fsm.MaxStep * time.Millisecond
+	maxDeadline := fsm.MaxStep * time.Millisecond
 	if step == fsm.StepStage || step == fsm.StepTrigger {
-		most = waitTime
+		maxDeadline = maxWait
 	}
 	return decision{turn: &fsm.TurnOperation{
-		ID: p.op.ID, Number: p.op.Number(), Step: step, Members: members, Fault: fault, Deadline: p.at.Add(min(deadline, most)).UnixMilli(),
+		ID: p.op.ID, Number: p.op.Number(), Step: step, Members: members, Fault: fault,
+		Deadline: p.at.Add(min(deadline, maxDeadline)).UnixMilli(),
 	}}
 }
 
@@ -144,7 +145,7 @@ func (p *rollPlan) planQueued() decision {
 	case p.state.Waits(p.op):
 		return p.wait("another operation must finish first")
 	}
-	return p.turn(fsm.StepValidate, planTime, "")
+	return p.turn(fsm.StepValidate, planTimeout, "")
 }
 
 // planValidation starts the operation once all members are ready for it.
@@ -165,11 +166,11 @@ func (p *rollPlan) planValidation() decision {
 	}
 	switch {
 	case len(missing) > 0:
-		return p.waitUntil(p.planBy(), strings.Join(missing, "; "))
+		return p.waitUntil(p.planDeadline(), strings.Join(missing, "; "))
 	case p.state.Needless(p.op) && !slices.ContainsFunc(left, p.down):
 		return p.finish(fsm.Done, "all nodes already run "+p.roll.Upgrade.Tag)
 	}
-	return p.turn(fsm.StepStage, stageTime, "", left...)
+	return p.turn(fsm.StepStage, stageTimeout, "", left...)
 }
 
 // begin chooses the step after staging: a trigger, a snapshot, arming, or the first member.
@@ -179,23 +180,25 @@ func (p *rollPlan) begin() decision {
 	head := p.bestNum()
 	switch {
 	case u.HardFork && head == 0:
-		return p.waitUntil(p.planBy(), "the head block is not known yet")
-	case u.HardFork && head+lateBlocks > u.AtBlock:
+		return p.waitUntil(p.planDeadline(), "the head block is not known yet")
+	case u.HardFork && head+minForkLeadBlocks > u.AtBlock:
 		return p.finish(fsm.Failed, fmt.Sprintf("too late for the hard fork at block %d: the head is block %d", u.AtBlock, head))
 	case !waited && u.HardFork && head+armBlocks < u.AtBlock,
 		!waited && (!u.HardFork && u.AtBlock != 0 || u.Feature != "" || u.Row != nil):
-		return p.turn(fsm.StepTrigger, waitTime, "", p.state.Left(p.op)...)
+		return p.turn(fsm.StepTrigger, maxWait, "", p.state.Left(p.op)...)
 	}
 	for _, other := range p.state.RunningOperations() {
 		if other.ID != p.op.ID && other.Disruptive() {
-			return p.waitUntil(p.planBy()+busyTime.Milliseconds(), fmt.Sprintf("%s %d must finish first", other.Kind, other.ID))
+			return p.waitUntil(p.planDeadline()+busyTimeout.Milliseconds(),
+				fmt.Sprintf("%s %d must finish first", other.Kind, other.ID))
 		}
 	}
 	switch reverting := p.awaitedRevert(); {
 	case u.HardFork:
-		return p.turn(fsm.StepArm, armTime, "", p.state.Left(p.op)...)
+		return p.turn(fsm.StepArm, armTimeout, "", p.state.Left(p.op)...)
 	case reverting != "":
-		return p.waitUntil(p.planBy()+busyTime.Milliseconds(), reverting+" must return to its previous configuration first")
+		return p.waitUntil(p.planDeadline()+busyTimeout.Milliseconds(),
+			reverting+" must return to its previous configuration first")
 	case u.Snapshot && p.step.Name != fsm.StepSnapshot:
 		return p.firstSnapshot()
 	}
@@ -215,7 +218,7 @@ func (p *rollPlan) planRunningStep() decision {
 	}
 	// The member got the lease just as its step began, so it waits until production has moved on.
 	if len(at) == 1 && at[0] == p.holder && opstep.Of(p.step.Name).RollsOne() {
-		if failed, _ := p.failedHandoffTargets(); len(failed) < handOverTries {
+		if failed, _ := p.failedHandoffTargets(); len(failed) < maxHandOverTries {
 			if to := p.successor(failed, nil); to != "" {
 				return decision{handoff: to}
 			}
@@ -227,7 +230,7 @@ func (p *rollPlan) planRunningStep() decision {
 		if fault := p.step.Faults(); fault != "" {
 			return p.finish(fsm.Failed, fault)
 		}
-		return p.relieveHolder(p.planBy())
+		return p.relieveHolder(p.planDeadline())
 	}
 	for i, id := range at {
 		if !p.alive(id) {
@@ -243,7 +246,7 @@ func (p *rollPlan) next() decision {
 		return p.undo(fault)
 	}
 	left := p.state.Left(p.op)
-	if d, ok := p.judgeTrial(); ok {
+	if d, ok := p.checkTrial(); ok {
 		return d
 	}
 	if len(left) == 0 {
@@ -260,18 +263,18 @@ func (p *rollPlan) next() decision {
 		return p.turn(step, p.stepLimit(id), "", id)
 	}
 	if p.holder == "" && !p.needsNoHolder() {
-		return p.waitUntil(p.planBy(), "nobody holds the lease")
+		return p.waitUntil(p.planDeadline(), "nobody holds the lease")
 	}
 	// The operation would fail at that member later, so do not stop any other node.
 	if i := slices.IndexFunc(left, func(id string) bool { return !p.alive(id) }); i >= 0 {
-		return p.waitUntil(p.planBy(), left[i]+" "+p.absenceReason(left[i]))
+		return p.waitUntil(p.planDeadline(), left[i]+" "+p.absenceReason(left[i]))
 	}
 	standbys := p.weakestFirst(slices.DeleteFunc(slices.Clone(left), func(id string) bool { return id == p.holder }))
 	target := append(standbys, p.holder)[0]
 	if reason := p.forgottenHost(target); reason != "" {
 		return p.finish(fsm.Failed, reason)
 	}
-	d, waits := p.awaitProof(target)
+	d, waits := p.awaitStability(target)
 	if d.finish == nil && p.needsWindow(target) {
 		return p.awaitWindow(target)
 	}

@@ -30,7 +30,7 @@ func (p *rollPlan) planFork(fault string) decision {
 	case fault != "":
 		return p.finish(fsm.Failed, fault)
 	case head == 0:
-		return p.waitUntil(p.planBy(), "the head block is not known yet")
+		return p.waitUntil(p.planDeadline(), "the head block is not known yet")
 	case head >= at:
 		return p.finish(fsm.Failed, fmt.Sprintf("too late for the hard fork at block %d: the head is block %d", at, head))
 	}
@@ -42,7 +42,7 @@ func (p *rollPlan) planFork(fault string) decision {
 func (p *rollPlan) planAfterFork(fault string) decision {
 	switch {
 	case fault == "":
-		return p.turn(fsm.StepResume, resumeTime, "")
+		return p.turn(fsm.StepResume, resumeTimeout, "")
 	case len(p.roll.Done) == 0:
 		return p.undo(fault)
 	}

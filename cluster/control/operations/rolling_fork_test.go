@@ -69,7 +69,8 @@ func TestStopBlockIsSetAgain(t *testing.T) {
 
 // TestALeaseThatComesAtTheFork is released, whenever it comes.
 func TestALeaseThatComesAtTheFork(t *testing.T) {
-	for name, moment := range map[string]time.Duration{"before the block": 0, "while the others get it": time.Second, "when its node is to be stopped": spreadTime + time.Second} {
+	for name, moment := range map[string]time.Duration{"before the block": 0, "while the others get it": time.Second,
+		"when its node is to be stopped": propagationTimeout + time.Second} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var free atomic.Bool
@@ -100,7 +101,7 @@ func TestALeaseThatComesAtTheFork(t *testing.T) {
 					give()
 				}
 				free.Store(true)
-				time.Sleep(spreadTime + time.Second)
+				time.Sleep(propagationTimeout + time.Second)
 				if s, _ := a.group.View(); !s.Lease.Released {
 					t.Errorf("%+v", s.Lease)
 				}

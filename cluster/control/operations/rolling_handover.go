@@ -74,23 +74,23 @@ func (p *rollPlan) moveProduction(preferred []string) decision {
 		if reason, culprit := p.stopBlocker(p.holder, p.mustBeFit()); reason != "" {
 			return p.notReady(reason, culprit)
 		}
-		return p.turn(fsm.StepHandOver, handOverTime, "")
+		return p.turn(fsm.StepHandOver, handOverTimeout, "")
 	}
 	failed, last := p.failedHandoffTargets()
-	if len(failed) >= handOverTries {
+	if len(failed) >= maxHandOverTries {
 		return p.finish(fsm.Failed, fmt.Sprintf("production cannot be handed over: handoff %d to %s: %s", last.ID, last.Handoff.To, last.Reason))
 	}
 	to := p.successor(failed, preferred)
 	switch reason := p.unproductive(); {
 	case reason != "":
-		return p.waitUntil(p.planBy(), reason)
+		return p.waitUntil(p.planDeadline(), reason)
 	case to == "" && p.millis() < p.step.Since+control.Fresh.Milliseconds() && p.bestStandby() != "":
 		return p.wait("no standby can take over: none has reported yet") // normal, so not shown as a problem
 	case to == "":
-		return p.waitUntil(p.planBy(), "no standby can take over: "+
+		return p.waitUntil(p.planDeadline(), "no standby can take over: "+
 			cmp.Or(control.Reasons(control.Rank(p.state, p.peers, p.at, false)), "none has reported yet"))
 	case p.late(): // it would not finish in time
-		return p.waitUntil(p.planBy(), "production was not handed over in time")
+		return p.waitUntil(p.planDeadline(), "production was not handed over in time")
 	}
 	return decision{handoff: to}
 }
@@ -112,28 +112,28 @@ func (p *rollPlan) endOnLast() decision {
 		return done
 	case p.leaseMovedByOthers():
 		return p.finish(fsm.Done,
-			fmt.Sprintf("%s became the holder less than %s ago, so production stays there", p.holder, claimTime))
-	case len(failed) >= handOverTries:
+			fmt.Sprintf("%s became the holder less than %s ago, so production stays there", p.holder, newHolderGrace))
+	case len(failed) >= maxHandOverTries:
 		return p.finish(fsm.Done,
 			fmt.Sprintf("all members are done, but %s did not take over: handoff %d: %s", last, child.ID, child.Reason))
 	case p.step.Name == fsm.StepTakeOver && p.late():
 		return p.finish(fsm.Done, fmt.Sprintf("all members are done, but %s did not take over in time", last))
 	}
 	if reason := cmp.Or(p.unproductive(), control.Unfit(p.state, last, p.peers[last], p.best, p.at, false)); reason != "" {
-		if p.millis() > max(p.planBy(), p.since.Add(hearTime).UnixMilli()) {
+		if p.millis() > max(p.planDeadline(), p.since.Add(newLeaderGrace).UnixMilli()) {
 			return p.finish(fsm.Done, fmt.Sprintf("all members are done, but %s did not take over: %s", last, reason))
 		}
 		return p.waitBecause("waiting for %s to take over: %s", last, reason)
 	}
 	if p.step.Name != fsm.StepTakeOver {
-		return p.turn(fsm.StepTakeOver, handOverTime, "")
+		return p.turn(fsm.StepTakeOver, handOverTimeout, "")
 	}
 	return decision{handoff: last}
 }
 
-// handBackTime is how long a finished operation waits for the preferred member, and fits within the time for planning a
-// step.
-const handBackTime = 20 * time.Second
+// handBackTimeout is how long a finished operation waits for the preferred member, and fits within the time for
+// planning a step.
+const handBackTimeout = 20 * time.Second
 
 // handBack ends a finished operation. If the operation took production from a higher-priority member, it first gives it
 // back. One attempt is enough, since production is fine where it is.
@@ -149,7 +149,7 @@ func (p *rollPlan) handBack() decision {
 	switch reason := cmp.Or(p.unproductive(), p.absenceReason(to), p.unfitReason(to)); {
 	case slices.Contains(failed, to):
 		return stays(fmt.Sprintf("handoff %d: %s", last.ID, last.Reason))
-	case p.millis() > p.planBy()-fsm.PlanTime+handBackTime.Milliseconds():
+	case p.millis() > p.planDeadline()-fsm.PlanTime+handBackTimeout.Milliseconds():
 		return stays(cmp.Or(reason, "it was not ready in time"))
 	case reason != "":
 		return p.wait("waits to give production back to %s: %s", to, reason)
@@ -179,7 +179,7 @@ func (p *rollPlan) displacedHolder() (id string) {
 // leaseMovedByOthers reports whether the lease recently changed hands other than by this operation's own handoffs.
 func (p *rollPlan) leaseMovedByOthers() bool {
 	l := p.state.Lease
-	if p.at.Sub(time.UnixMilli(l.First.UnixMilli())) >= claimTime {
+	if p.at.Sub(time.UnixMilli(l.First.UnixMilli())) >= newHolderGrace {
 		return false
 	}
 	return !slices.ContainsFunc(p.state.Operations, func(o fsm.Operation) bool {

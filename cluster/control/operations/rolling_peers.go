@@ -9,15 +9,15 @@ import (
 	"roundtable/fsm"
 )
 
-// linksTime is how long a member gets to report the p2p peers of its restarted node.
-const linksTime = 10 * time.Second
+// peerReportTimeout is how long a member gets to report the p2p peers of its restarted node.
+const peerReportTimeout = 10 * time.Second
 
 // peersBlocker returns why a finished member's p2p peers block stopping the next node, or "". Its health proves nothing
 // about them, because it also gets blocks from the other members. blamed is set if its new configuration is the cause.
 func (p *rollPlan) peersBlocker(id string) (reason string, blamed bool) {
 	switch r := p.peers[id].Report.Reach; {
 	case r == nil || p.roll.Fault != "":
-	case r.Links == nil && p.millis() < p.lastReport()+linksTime.Milliseconds():
+	case r.Links == nil && p.millis() < p.lastReport()+peerReportTimeout.Milliseconds():
 		return id + " has not reported its p2p peers yet", false
 	case r.Links != nil && r.Links.Misdialed != "" && p.op.Kind != fsm.KindRestart:
 		return fmt.Sprintf("%s gets no answer from its new p2p peer %s, which replaces one that worked",
@@ -26,8 +26,8 @@ func (p *rollPlan) peersBlocker(id string) (reason string, blamed bool) {
 	return "", false
 }
 
-// noBlockTime is the head age at which a node's health check considers the chain halted.
-const noBlockTime = 20 * time.Second
+// haltedHeadAge is the head age at which a node's health check considers the chain halted.
+const haltedHeadAge = 20 * time.Second
 
 var errBlocksEnded = errors.New("no member has had a block since its node stopped: check the new p2p-peer-address")
 
@@ -38,5 +38,5 @@ func blocksEndedWith(o fsm.Operation, n control.NodeView, now time.Time) bool {
 	head := time.UnixMilli(n.Head.Slot.UnixMilli())
 	duringRestart := head.UnixMilli() > o.Current().Since && head.Before(n.Started.Add(time.Second))
 	return o.Kind == fsm.KindRollout && o.Current().Name == fsm.StepRestart && duringRestart &&
-		now.Sub(head) >= noBlockTime
+		now.Sub(head) >= haltedHeadAge
 }

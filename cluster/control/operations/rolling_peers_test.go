@@ -35,9 +35,9 @@ func TestAWrongPeerStopsAtTheFirstNode(t *testing.T) {
 	}{
 		"its peer answers":        {&health.Links{Outside: []uint32{1}}, 0, "turn restart of b"},
 		"its peers are not known": {nil, 0, "wait: c has not reported its p2p peers"},
-		"and that lasts":          {nil, 2 * linksTime, "turn restart of b"},
+		"and that lasts":          {nil, 2 * peerReportTimeout, "turn restart of b"},
 		"no answer yet":           {wrong, 0, "wait: c gets no answer from its new p2p peer relay:9875"},
-		"no answer in time":       {wrong, planTime + time.Second, "turn " + fsm.StepUndo + " of c"},
+		"no answer in time":       {wrong, planTimeout + time.Second, "turn " + fsm.StepUndo + " of c"},
 	} {
 		w := rollingAt(fsm.KindRollout, fsm.StepRestart, "c").done("c").ended("c", "").later(c.after).linked("c", c.links)
 		if got := w.decide(); !strings.HasPrefix(got, c.want) {
@@ -50,7 +50,8 @@ func TestProductionStaysOnTheOnlyWayToTheChain(t *testing.T) {
 	for fault, waits := range map[string]bool{"": true, "it has crashed": false} {
 		w := rollingAt(fsm.KindRollout, fsm.StepRestart, "b").done("c", "b").ended("b", "").onlyWay("a")
 		move := decision{turn: &fsm.TurnOperation{Step: fsm.StepHandOver, Fault: fault}}
-		if d := takingTurns(planInput{state: w.s, op: w.op, peers: w.peers, at: w.at}, move); (d.turn == nil) != waits {
+		if d := serializeHalts(planInput{state: w.s, op: w.op, peers: w.peers,
+			at: w.at}, move); (d.turn == nil) != waits {
 			t.Errorf("fault %q: got %+v, want a wait: %t", fault, d, waits)
 		}
 	}

@@ -20,7 +20,7 @@ func (p *rollPlan) afterProgramChecks() decision {
 	for _, id := range p.state.Left(p.op) {
 		switch own := p.peers[id].Report.Stability; {
 		case !own.Checks || !p.alive(id):
-		case own.CheckedFor != p.op.ID && p.millis() < p.planBy()-fsm.PlanTime/2:
+		case own.CheckedFor != p.op.ID && p.millis() < p.planDeadline()-fsm.PlanTime/2:
 			return p.waitBecause("%s is checking its new program", id)
 		case own.CheckedFor == p.op.ID && own.Refusal != "":
 			return p.finish(fsm.Failed, "no node was stopped; put the previous program back on "+id+": "+own.Refusal)

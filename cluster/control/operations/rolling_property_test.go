@@ -295,7 +295,8 @@ func (w *model) start(kind string) error {
 		}
 		r.TakeOver = w.chance(50, "take over")
 	}
-	if err := w.propose(fsm.StartOperation{Name: kind, Roll: r, Deadline: w.at.Add(planTime).UnixMilli()}); err != nil {
+	if err := w.propose(fsm.StartOperation{Name: kind, Roll: r,
+		Deadline: w.at.Add(planTimeout).UnixMilli()}); err != nil {
 		return err
 	}
 	w.id = w.s.Index

@@ -14,13 +14,13 @@ func (p *rollPlan) firstSnapshot() decision {
 	for _, id := range p.weakestFirst(p.state.Left(p.op)) {
 		// nodeos does nothing else while it writes.
 		if _, moving := p.state.HandoffOf(id); id != p.holder && p.unhealthyReason(id) == "" && !moving {
-			return p.turn(fsm.StepSnapshot, snapshotTime, "", id)
+			return p.turn(fsm.StepSnapshot, snapshotTimeout, "", id)
 		}
 	}
 	if slices.Equal(p.state.Left(p.op), []string{p.holder}) {
-		return p.relieveHolder(p.planBy())
+		return p.relieveHolder(p.planDeadline())
 	}
-	return p.waitUntil(p.planBy(), "no fit standby to make the chain snapshot")
+	return p.waitUntil(p.planDeadline(), "no fit standby to make the chain snapshot")
 }
 
 // relieveHolder moves production so that the holder can take a chain snapshot, and fails the upgrade if that is not
@@ -38,7 +38,7 @@ func (p *rollPlan) relieveHolder(deadline int64) decision {
 		}
 	}
 	stuck := p.holder + " needs a chain snapshot, but "
-	if len(tried) >= handOverTries {
+	if len(tried) >= maxHandOverTries {
 		return p.finish(fsm.Failed, stuck+"production could not be handed over to "+strings.Join(tried, ", "))
 	}
 	if to := p.successor(tried, nil); to != "" {
@@ -58,7 +58,7 @@ func (p *rollPlan) takesSnapshot(id string) bool {
 // stepLimit returns the time for a member's restart or switch. Its own limit starts only when its node stops.
 func (p *rollPlan) stepLimit(id string) time.Duration {
 	if p.takesSnapshot(id) {
-		return p.limit() + snapshotTime
+		return p.limit() + snapshotTimeout
 	}
 	return p.limit()
 }

@@ -31,9 +31,11 @@ func TestPlanOfSnapshots(t *testing.T) {
 		"the holder still stages": {staging("fetching"), "wait: stage: a"},
 		"the holder waits":        {staging(holdsReason), "handoff"},
 		"one handoff at a time":   {staging(holdsReason).beside(fsm.KindHandoff, fsm.StepValidate), "wait: handoff 40 must finish first"},
-		"nobody takes over":       {staging(holdsReason).sick("b").sick("c").with(func(w *operationFixture) { w.op.Deadline += 3_600_000 }).later(planTime), "failed: a needs a chain snapshot, but no standby"},
-		"handoffs fail":           {staging(holdsReason).with(failedHandoffs), "failed: a needs a chain snapshot, but production"},
-		"another one has failed":  {staging(holdsReason).ended("b", "no room"), "failed: b: no room"},
+		"nobody takes over": {staging(holdsReason).sick("b").sick("c").
+			with(func(w *operationFixture) { w.op.Deadline += 3_600_000 }).later(planTimeout),
+			"failed: a needs a chain snapshot, but no standby"},
+		"handoffs fail":          {staging(holdsReason).with(failedHandoffs), "failed: a needs a chain snapshot, but production"},
+		"another one has failed": {staging(holdsReason).ended("b", "no room"), "failed: b: no room"},
 	} {
 		if got := c.w.decide(); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
@@ -49,7 +51,7 @@ func TestUpgradeIsDoneOnlyIfSeen(t *testing.T) {
 	}
 	w = rollingAt(fsm.KindUpgrade, fsm.StepResume).done("a", "b", "c").head(101)
 	w.op.Roll.Upgrade.AtBlock, w.op.Roll.Upgrade.HardFork = 100, true
-	w.report("c", func(p *health.Peer) { p.Report.Head.Num = 100 }).later(planTime)
+	w.report("c", func(p *health.Peer) { p.Report.Head.Num = 100 }).later(planTimeout)
 	if got := w.decide(); got != "failed: the chain has passed the hard fork at block 100, but not on c" {
 		t.Errorf("with a node that stays behind: %s", got)
 	}

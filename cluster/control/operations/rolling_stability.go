@@ -17,10 +17,10 @@ import (
 const (
 	// haltedSlots is the age of the best head at which the chain counts as halted: 20 s, as in a node's health check.
 	haltedSlots chain.Slot = 40
-	// longestProof bounds the wait for nodes that are restarted repeatedly, and so never prove stable.
-	longestProof = time.Hour
-	// revertGap is how long an upgrade waits for wrongVersionController to start a restart.
-	revertGap = 5 * wrongTime
+	// maxStabilityWait bounds the wait for nodes that are restarted repeatedly, and so never prove stable.
+	maxStabilityWait = time.Hour
+	// revertStartTimeout is how long an upgrade waits for wrongVersionController to start a restart.
+	revertStartTimeout = 5 * wrongVersionDelay
 )
 
 // crashOf describes how a finished member's node crashed after the change; "" if it has not.
@@ -62,7 +62,7 @@ func (p *rollPlan) awaitedRevert() string {
 			idleSince = max(idleSince, o.Ended)
 		}
 	}
-	if p.op.Disruptive() || p.outage() || p.millis()-idleSince > revertGap.Milliseconds() {
+	if p.op.Disruptive() || p.outage() || p.millis()-idleSince > revertStartTimeout.Milliseconds() {
 		return ""
 	}
 	for _, id := range p.state.MemberIDs() {
@@ -150,13 +150,13 @@ func (p *rollPlan) halted() bool { return p.best+haltedSlots <= p.slot() }
 // counts only after a round and a minute, since it is more likely that a few producers have missed their turn.
 func (p *rollPlan) awaitsFix() bool {
 	duringTrial := len(p.roll.Done) > 0 && p.step.Name == fsm.StepHandOver
-	patience := chain.Slot(len(p.state.Round.Schedule))*chain.WindowSlots + 3*haltedSlots
-	return p.halted() && (!duringTrial || p.best.UnixMilli() < p.op.Started || p.best+patience <= p.slot())
+	haltTolerance := chain.Slot(len(p.state.Round.Schedule))*chain.WindowSlots + 3*haltedSlots
+	return p.halted() && (!duringTrial || p.best.UnixMilli() < p.op.Started || p.best+haltTolerance <= p.slot())
 }
 
-// worthSparing reports whether the operation would change a good node, which should wait for another to prove stable.
-// Waiting gains nothing if the target is itself broken, or if the chain has halted.
-func (p *rollPlan) worthSparing(target string) bool {
+// worthProtecting reports whether the operation would change a good node, which should wait for another to prove
+// stable. Waiting gains nothing if the target is itself broken, or if the chain has halted.
+func (p *rollPlan) worthProtecting(target string) bool {
 	own := p.peers[target].Report // a running node counts as good, since a moment of overload must not end the wait
 	good := own.Node == "running" && !p.down(target) && !own.Stability.Failing()
 	return p.changes(target) && p.state.Members[target].TakesTransactions() && good && !p.awaitsFix()
@@ -170,7 +170,7 @@ func (p *rollPlan) couldProduce(id string) bool {
 // provingNode returns the member that has to run for upgrade.min_ready before the target's node may be changed; "" if
 // there is none, or if a proven node remains.
 func (p *rollPlan) provingNode(target string) (first string) {
-	if !p.worthSparing(target) {
+	if !p.worthProtecting(target) {
 		return ""
 	}
 	sooner := func(a, b int64) bool { return a != 0 && (b == 0 || a < b) }
@@ -190,8 +190,8 @@ func (p *rollPlan) provingNode(target string) (first string) {
 // mayFailOver reports whether no operator has excluded a member from failovers.
 func mayFailOver(m fsm.Member) bool { return !m.NoFailover && !m.Maintenance && !m.Paused }
 
-// awaitProof returns the decision for a target that has to wait for another node to prove stable.
-func (p *rollPlan) awaitProof(target string) (d decision, waits bool) {
+// awaitStability returns the decision for a target that has to wait for another node to prove stable.
+func (p *rollPlan) awaitStability(target string) (d decision, waits bool) {
 	id := p.provingNode(target)
 	if id == "" {
 		return d, false
@@ -205,12 +205,12 @@ func (p *rollPlan) awaitProof(target string) (d decision, waits bool) {
 		reason += " " + meter.FormatDuration(max(left, time.Second).Round(time.Second))
 	}
 	reason += fmt.Sprintf(" for %s to run without a crash (upgrade.min_ready), since %s is the last good node", id, target)
-	return p.waitForProof(reason), true
+	return p.waitForStability(reason), true
 }
 
-// waitForProof is like waitUntil, and shows the reason in the progress display.
-func (p *rollPlan) waitForProof(reason string) decision {
-	d := p.waitUntil(p.planBy(), reason)
+// waitForStability is like waitUntil, and shows the reason in the progress display.
+func (p *rollPlan) waitForStability(reason string) decision {
+	d := p.waitUntil(p.planDeadline(), reason)
 	d.proof = d.wait == reason
 	return d
 }
@@ -227,8 +227,8 @@ func ProofWait(s *fsm.State, o fsm.Operation, peers map[string]health.Peer, now 
 	return ""
 }
 
-// afterProofs returns the earliest deadline for an operation that may have waited for a node to prove stable.
-func (p *planView) afterProofs() (deadline int64) {
+// stabilityDeadline returns the earliest deadline for an operation that may have waited for a node to prove stable.
+func (p *planView) stabilityDeadline() (deadline int64) {
 	if !p.op.Rolling() || p.op.Kind == fsm.KindRestart && !slices.ContainsFunc(p.state.Left(p.op), p.changes) {
 		return 0
 	}
@@ -236,5 +236,5 @@ func (p *planView) afterProofs() (deadline int64) {
 	for id := range p.state.Members {
 		deadline = max(deadline, p.peers[id].Report.Stability.ReadyAt)
 	}
-	return min(deadline, max(p.step.Since, p.lastReport())+longestProof.Milliseconds()) + fsm.PlanTime
+	return min(deadline, max(p.step.Since, p.lastReport())+maxStabilityWait.Milliseconds()) + fsm.PlanTime
 }

@@ -115,7 +115,7 @@ func TestAnUpgradeWaitsForTheRevertOfARefusedConfiguration(t *testing.T) {
 		w.s.Homes[id] = fsm.Home{Config: "good", Refused: "bad", Runs: fsm.Runs{Tag: "v1", Config: config}}
 		return w
 	}
-	afterTheGap := func() *operationFixture { return staged("b", "bad").later(revertGap).with(followChain) }
+	afterTheGap := func() *operationFixture { return staged("b", "bad").later(revertStartTimeout).with(followChain) }
 	const waits, goesOn = "wait: b must return to its previous configuration first", "turn switch"
 	for name, c := range map[string]struct {
 		*operationFixture
@@ -126,10 +126,11 @@ func TestAnUpgradeWaitsForTheRevertOfARefusedConfiguration(t *testing.T) {
 		"the holder is never restarted": {staged("a", "bad"), goesOn},
 		"no restart has begun":          {afterTheGap(), goesOn},
 		"the rollout has just ended":    {afterTheGap().justFailed(fsm.KindRollout, "b"), waits},
-		"the leader is new":             {afterTheGap().with(func(w *operationFixture) { w.since = w.at.Add(-wrongTime) }), waits},
-		"its restart has failed":        {staged("b", "bad").justFailed(fsm.KindRestart, "b"), goesOn},
-		"another's restart has failed":  {staged("b", "bad").justFailed(fsm.KindRestart, "c"), waits},
-		"its manager is gone":           {staged("b", "bad").dead("b"), "wait: b is not alive"},
+		"the leader is new": {afterTheGap().
+			with(func(w *operationFixture) { w.since = w.at.Add(-wrongVersionDelay) }), waits},
+		"its restart has failed":       {staged("b", "bad").justFailed(fsm.KindRestart, "b"), goesOn},
+		"another's restart has failed": {staged("b", "bad").justFailed(fsm.KindRestart, "c"), waits},
+		"its manager is gone":          {staged("b", "bad").dead("b"), "wait: b is not alive"},
 	} {
 		if got := c.decide(); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

@@ -60,7 +60,7 @@ func (w *operationFixture) ended(id, fault string) *operationFixture {
 			p.Ended, p.Fault = w.at.Add(-time.Second).UnixMilli(), fault
 		}
 	}
-	w.op.Deadline = w.at.Add(planTime - time.Second).UnixMilli()
+	w.op.Deadline = w.at.Add(planTimeout - time.Second).UnixMilli()
 	return w
 }
 
@@ -276,14 +276,22 @@ func TestPlanRolling(t *testing.T) {
 		"a rollback that got production": {undoing().holder("b"), "handoff to a"},
 
 		// the next member
-		"the next one":                      {second(restart, fsm.StepRestart).done("c").with(func(w *operationFixture) { w.now().Parts[0].Member = "c" }).ended("c", ""), "turn restart of b for 1m0s"},
-		"one that is through is not fit":    {rollingAt(restart, fsm.StepRestart, "c").ended("c", "").done("c").sick("c"), "wait: c was done, but is no longer fit: is sick"},
-		"unless nobody has confirmed it":    {rollingAt(restart, fsm.StepRestart, "c").ended("c", "").done("c").with(unconfirmed("c")), "turn restart of b for 1m0s"},
-		"and does not become fit":           {rollingAt(restart, fsm.StepRestart, "c").ended("c", "").done("c").sick("c").later(planTime), "failed: c was done, but is no longer fit: is sick"},
-		"of an upgrade it is rolled back":   {rollingAt(upgrade, fsm.StepSwitch, "c").ended("c", "").done("c").sick("c").later(planTime), "turn roll back of c for 1m0s, fault: c was done, but is no longer fit: is sick"},
-		"of a rollout, too":                 {rollingAt(rollout, fsm.StepRestart, "c").ended("c", "").done("c").sick("c").later(planTime), "turn roll back of c for 1m0s, fault: c was done, but is no longer fit: is sick"},
-		"but not who is gone":               {rollingAt(upgrade, fsm.StepSwitch, "c").ended("c", "").done("c").dead("c").later(planTime), "failed: c was done, but is no longer fit: is not alive in gossip"},
-		"nor the holder":                    {rollingAt(upgrade, fsm.StepSwitch, "c").ended("c", "").done("c").holder("c").sick("c").later(planTime), "failed: the holder c is sick"},
+		"the next one":                   {second(restart, fsm.StepRestart).done("c").with(func(w *operationFixture) { w.now().Parts[0].Member = "c" }).ended("c", ""), "turn restart of b for 1m0s"},
+		"one that is through is not fit": {rollingAt(restart, fsm.StepRestart, "c").ended("c", "").done("c").sick("c"), "wait: c was done, but is no longer fit: is sick"},
+		"unless nobody has confirmed it": {rollingAt(restart, fsm.StepRestart, "c").ended("c", "").done("c").with(unconfirmed("c")), "turn restart of b for 1m0s"},
+		"and does not become fit": {rollingAt(restart, fsm.StepRestart, "c").
+			ended("c", "").done("c").sick("c").later(planTimeout), "failed: c was done, but is no longer fit: is sick"},
+		"of an upgrade it is rolled back": {rollingAt(upgrade, fsm.StepSwitch, "c").
+			ended("c", "").done("c").sick("c").later(planTimeout),
+			"turn roll back of c for 1m0s, fault: c was done, but is no longer fit: is sick"},
+		"of a rollout, too": {rollingAt(rollout, fsm.StepRestart, "c").
+			ended("c", "").done("c").sick("c").later(planTimeout),
+			"turn roll back of c for 1m0s, fault: c was done, but is no longer fit: is sick"},
+		"but not who is gone": {rollingAt(upgrade, fsm.StepSwitch, "c").
+			ended("c", "").done("c").dead("c").later(planTimeout),
+			"failed: c was done, but is no longer fit: is not alive in gossip"},
+		"nor the holder": {rollingAt(upgrade, fsm.StepSwitch, "c").
+			ended("c", "").done("c").holder("c").sick("c").later(planTimeout), "failed: the holder c is sick"},
 		"who is through and was removed":    {second(restart, fsm.StepRestart).done("c", "b").ended("b", "").with(func(w *operationFixture) { delete(w.s.Members, "c"); delete(w.peers, "c") }), "turn hand over for 5m0s"},
 		"who was to come and was removed":   {second(restart, fsm.StepRestart).done("b").ended("b", "").with(func(w *operationFixture) { delete(w.s.Members, "c"); delete(w.peers, "c") }), "turn hand over for 5m0s"},
 		"another operation stops nodes":     {rollingAt(restart, fsm.StepRestart, "c").ended("c", "").done("c").beside(restart, fsm.StepRestart).with(func(w *operationFixture) { w.s.Operations[0].Steps[0].Parts = []fsm.Part{{Member: "a"}} }), "wait: the holder a: its node is being restarted: restart 40"},
@@ -348,8 +356,10 @@ func TestPlanRolling(t *testing.T) {
 		"not so by our own handoff":   {rollingAt(rollout, fsm.StepTakeOver).holder("b").done("c", "b", "a").with(withTakeOver).with(func(w *operationFixture) { w.s.Lease.First = 94 }).tried(fsm.Done, "b").with(func(w *operationFixture) { w.s.Operations[0].Handoff.Epoch = 2 }), "handoff to a"},
 		"it cannot yet":               {rollingAt(rollout, fsm.StepTakeOver).holder("b").done("c", "b", "a").with(withTakeOver).sick("a"), "wait: waiting for a to take over: is sick"},
 		"it cannot":                   {rollingAt(rollout, fsm.StepTakeOver).holder("b").done("c", "b", "a").with(withTakeOver).sick("a").later(51 * time.Second), "done: all members are done, but a did not take over in time"},
-		"it cannot, nor could":        {rollingAt(rollout, fsm.StepRestart, "a").holder("b").done("c", "b", "a").ended("a", "").with(withTakeOver).sick("a").later(planTime), "done: all members are done, but a did not take over: is sick"},
-		"it did not":                  {rollingAt(rollout, fsm.StepTakeOver).holder("b").done("c", "b", "a").with(withTakeOver).tried(fsm.Failed, "a", "a", "a"), "done: all members are done, but a did not take over: handoff 62: no luck"},
+		"it cannot, nor could": {rollingAt(rollout, fsm.StepRestart, "a").holder("b").
+			done("c", "b", "a").ended("a", "").with(withTakeOver).sick("a").later(planTimeout),
+			"done: all members are done, but a did not take over: is sick"},
+		"it did not": {rollingAt(rollout, fsm.StepTakeOver).holder("b").done("c", "b", "a").with(withTakeOver).tried(fsm.Failed, "a", "a", "a"), "done: all members are done, but a did not take over: handoff 62: no luck"},
 
 		// an upgrade before anything is stopped
 		"staged by all at once":         {validated(upgrade), "turn stage of a b c for 1h0m0s"},
@@ -361,9 +371,10 @@ func TestPlanRolling(t *testing.T) {
 			w.op.Roll.Upgrade.Tag = "v1"
 			w.s.Homes["b"] = fsm.Home{Runs: fsm.Runs{Tag: "v0"}}
 		}), "turn stage of a b c for 1h0m0s"},
-		"the stage goes on":            {rollingAt(upgrade, fsm.StepStage, everybody...).ended("a", "no space"), "wait: stage: b, c"},
-		"the stage failed":             {rollingAt(upgrade, fsm.StepStage, everybody...).ended("a", "no space").ended("b", "").ended("c", "no asset"), "failed: a: no space; c: no asset"},
-		"the stage takes too long":     {rollingAt(upgrade, fsm.StepStage, everybody...).ended("a", "").ended("b", "no asset").later(planTime), "failed: b: no asset; c did not install the new version within"},
+		"the stage goes on": {rollingAt(upgrade, fsm.StepStage, everybody...).ended("a", "no space"), "wait: stage: b, c"},
+		"the stage failed":  {rollingAt(upgrade, fsm.StepStage, everybody...).ended("a", "no space").ended("b", "").ended("c", "no asset"), "failed: a: no space; c: no asset"},
+		"the stage takes too long": {rollingAt(upgrade, fsm.StepStage, everybody...).ended("a", "").
+			ended("b", "no asset").later(planTimeout), "failed: b: no asset; c did not install the new version within"},
 		"who stages is gone":           {rollingAt(upgrade, fsm.StepStage, everybody...).with(func(w *operationFixture) { w.op.Deadline += 3_600_000 }).later(2*time.Minute).report("b", func(p *health.Peer) { p.Seen = p.Seen.Add(-61 * time.Second) }), "give up b: it has not reported for 1m0s"},
 		"not by a new leader":          {rollingAt(upgrade, fsm.StepStage, everybody...).with(func(w *operationFixture) { w.op.Deadline += 3_600_000; w.since = testNow.Add(100 * time.Second) }).later(2*time.Minute).report("b", func(p *health.Peer) { p.Seen = time.Time{} }), "wait: stage: a, b (not alive), c"},
 		"ready":                        {staged(), "turn switch of c for 1m0s"},
@@ -404,17 +415,19 @@ func TestPlanRolling(t *testing.T) {
 		"and it is rolled back after that": {undoing().with(func(w *operationFixture) {
 			w.op.Steps = append(w.op.Steps[:2:2], fsm.Step{Name: fsm.StepHandOver, Since: w.at.Add(-time.Second).UnixMilli()})
 		}), "turn roll back of b for 1m0s"},
-		"nobody knows the way back":             {failed(func(w *operationFixture) { w.op.Roll.Before["b"] = fsm.Home{} }), "failed: b: exit code 1; not rolled back: the previous version of b is unknown"},
-		"nor that of one that is through":       {undone().with(all).with(func(w *operationFixture) { w.op.Roll.Before["c"] = fsm.Home{} }), "failed: b: exit code 1; rolled back: b; done: c"},
-		"the rollback goes on":                  {undoing(), "wait: roll back: b"},
-		"it is back":                            {undone(), "failed: b: exit code 1; rolled back: b; done: c"},
-		"it is not":                             {undoing().ended("b", "exit code 2"), "failed: b: exit code 1; done: c; not rolled back: b: exit code 2"},
-		"its time is over, too":                 {undoing().later(planTime), "failed: b: exit code 1; done: c; not rolled back: b did not bring its node back within 1m0s"},
+		"nobody knows the way back":       {failed(func(w *operationFixture) { w.op.Roll.Before["b"] = fsm.Home{} }), "failed: b: exit code 1; not rolled back: the previous version of b is unknown"},
+		"nor that of one that is through": {undone().with(all).with(func(w *operationFixture) { w.op.Roll.Before["c"] = fsm.Home{} }), "failed: b: exit code 1; rolled back: b; done: c"},
+		"the rollback goes on":            {undoing(), "wait: roll back: b"},
+		"it is back":                      {undone(), "failed: b: exit code 1; rolled back: b; done: c"},
+		"it is not":                       {undoing().ended("b", "exit code 2"), "failed: b: exit code 1; done: c; not rolled back: b: exit code 2"},
+		"its time is over, too": {undoing().later(planTimeout),
+			"failed: b: exit code 1; done: c; not rolled back: b did not bring its node back within 1m0s"},
 		"those through, too":                    {undone().with(all), "turn roll back of c for 1m0s"},
 		"not while what was rolled back is ill": {undone().with(all).sick("b"), "wait: b was rolled back, but is no longer fit: is sick"},
-		"ill for long":                          {undone().with(all).sick("b").later(planTime + time.Second), "failed: b: exit code 1; rolled back: b; done: c; b was rolled back, but is no longer fit: is sick"},
-		"nor while the holder is":               {undone().with(all).sick("a"), "wait: the holder a is sick"},
-		"the holder's after a handoff":          {undone().with(all).holder("c"), "turn hand over for 5m0s"},
+		"ill for long": {undone().with(all).sick("b").later(planTimeout + time.Second),
+			"failed: b: exit code 1; rolled back: b; done: c; b was rolled back, but is no longer fit: is sick"},
+		"nor while the holder is":      {undone().with(all).sick("a"), "wait: the holder a is sick"},
+		"the holder's after a handoff": {undone().with(all).holder("c"), "turn hand over for 5m0s"},
 		"to one rolled back, or untouched": {undone().with(all).holder("c").with(func(w *operationFixture) {
 			w.op.Steps = append(w.op.Steps, fsm.Step{Name: fsm.StepHandOver, Since: w.at.Add(-time.Second).UnixMilli()})
 		}), "handoff to a"},
@@ -424,28 +437,37 @@ func TestPlanRolling(t *testing.T) {
 		"all are back": {undone().with(all).with(func(w *operationFixture) { w.op.Roll.Done, w.op.Roll.Undone = nil, []string{"b", "c"} }), "failed: b: exit code 1; rolled back: b, c"},
 
 		// a hard fork
-		"the nodes are told":               {forking(fsm.StepStage, everybody...).ended("a", "").ended("b", "").ended("c", ""), "turn arm of a b c for 1m0s"},
-		"not too early":                    {forking(fsm.StepStage, everybody...).ended("a", "").ended("b", "").ended("c", "").head(100), "turn await trigger of a b c for 720h0m0s"},
-		"nor too late":                     {forking(fsm.StepStage, everybody...).ended("a", "").ended("b", "").ended("c", "").head(990), "failed: too late for the hard fork at block 1000: the head is block 990"},
-		"nor when the head is not known":   {forking(fsm.StepStage, everybody...).ended("a", "").ended("b", "").ended("c", "").head(0), "wait: the head block is not known yet"},
-		"when the time has come":           {forking(fsm.StepTrigger, everybody...).ended("b", ""), "turn arm of a b c for 1m0s"},
-		"one cannot be told":               {forking(fsm.StepArm, everybody...).ended("a", "").ended("b", "").ended("c", "no such call"), "failed: c: no such call"},
-		"one is not told in time":          {forking(fsm.StepArm, everybody...).ended("a", "").ended("b", "").later(planTime), "failed: c did not tell its node where to stop within"},
-		"all were told too late":           {forking(fsm.StepArm, everybody...).ended("a", "").ended("b", "").ended("c", "").head(1000), "failed: too late for the hard fork at block 1000: the head is block 1000"},
-		"to the fork":                      {forking(fsm.StepArm, everybody...).ended("a", "").ended("b", "").ended("c", ""), "turn fork of a b c for 2m40s"},
-		"they are at it":                   {forking(fsm.StepFork, everybody...).ended("a", ""), "wait: fork: b, c"},
-		"they are through":                 {forking(fsm.StepFork, everybody...).done(everybody...).ended("a", "").ended("b", "").ended("c", ""), "turn resume for 2m0s"},
-		"some are not":                     {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").ended("c", "exit"), "failed: c: exit; done: a, b"},
-		"some do not come back":            {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").later(planTime), "failed: c did not bring its node back within"},
-		"one is gone, and none is through": {forking(fsm.StepFork, everybody...).gone("c", forkSilence+time.Second), "wait: fork: a, b, c (not alive)"},
-		"one is gone":                      {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").gone("c", forkSilence+time.Second), "give up c: it has not reported for 15s"},
-		"not for long":                     {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").gone("c", forkSilence), "wait: fork: c (not alive)"},
-		"another one is not":               {forking(fsm.StepFork, everybody...).done("a").ended("a", "").ended("c", "given up").gone("c", forkSilence+time.Second), "wait: fork: b"},
-		"a new leader hears them first":    {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").gone("c", time.Hour).with(func(w *operationFixture) { w.since = w.at.Add(-forkSilence) }), "wait: fork: c (not alive)"},
-		"none is":                          {forking(fsm.StepFork, everybody...).ended("a", "exit").ended("b", "exit").ended("c", "exit"), "turn roll back of c for 1m0s, fault: a, b, c: exit"},
-		"no block behind it yet":           {forking(fsm.StepResume).head(1000), "wait: waiting for the first block after the hard fork"},
-		"a block behind it":                {forking(fsm.StepResume).head(1001), "done: the chain has passed the hard fork and is at block 1001"},
-		"never":                            {forking(fsm.StepResume).head(1000).later(51 * time.Second), "failed: all nodes were switched at block 1000, but no block came after it"},
+		"the nodes are told":             {forking(fsm.StepStage, everybody...).ended("a", "").ended("b", "").ended("c", ""), "turn arm of a b c for 1m0s"},
+		"not too early":                  {forking(fsm.StepStage, everybody...).ended("a", "").ended("b", "").ended("c", "").head(100), "turn await trigger of a b c for 720h0m0s"},
+		"nor too late":                   {forking(fsm.StepStage, everybody...).ended("a", "").ended("b", "").ended("c", "").head(990), "failed: too late for the hard fork at block 1000: the head is block 990"},
+		"nor when the head is not known": {forking(fsm.StepStage, everybody...).ended("a", "").ended("b", "").ended("c", "").head(0), "wait: the head block is not known yet"},
+		"when the time has come":         {forking(fsm.StepTrigger, everybody...).ended("b", ""), "turn arm of a b c for 1m0s"},
+		"one cannot be told":             {forking(fsm.StepArm, everybody...).ended("a", "").ended("b", "").ended("c", "no such call"), "failed: c: no such call"},
+		"one is not told in time": {forking(fsm.StepArm, everybody...).ended("a", "").
+			ended("b", "").later(planTimeout), "failed: c did not tell its node where to stop within"},
+		"all were told too late": {forking(fsm.StepArm, everybody...).ended("a", "").ended("b", "").ended("c", "").head(1000), "failed: too late for the hard fork at block 1000: the head is block 1000"},
+		"to the fork":            {forking(fsm.StepArm, everybody...).ended("a", "").ended("b", "").ended("c", ""), "turn fork of a b c for 2m40s"},
+		"they are at it":         {forking(fsm.StepFork, everybody...).ended("a", ""), "wait: fork: b, c"},
+		"they are through":       {forking(fsm.StepFork, everybody...).done(everybody...).ended("a", "").ended("b", "").ended("c", ""), "turn resume for 2m0s"},
+		"some are not":           {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").ended("c", "exit"), "failed: c: exit; done: a, b"},
+		"some do not come back": {forking(fsm.StepFork, everybody...).done("a", "b").
+			ended("a", "").ended("b", "").later(planTimeout), "failed: c did not bring its node back within"},
+		"one is gone, and none is through": {forking(fsm.StepFork, everybody...).
+			gone("c", forkSilenceLimit+time.Second), "wait: fork: a, b, c (not alive)"},
+		"one is gone": {forking(fsm.StepFork, everybody...).done("a", "b").
+			ended("a", "").ended("b", "").gone("c", forkSilenceLimit+time.Second), "give up c: it has not reported for 15s"},
+		"not for long": {forking(fsm.StepFork, everybody...).done("a", "b").
+			ended("a", "").ended("b", "").gone("c", forkSilenceLimit), "wait: fork: c (not alive)"},
+		"another one is not": {forking(fsm.StepFork, everybody...).done("a").ended("a", "").
+			ended("c", "given up").gone("c", forkSilenceLimit+time.Second), "wait: fork: b"},
+		"a new leader hears them first": {forking(fsm.StepFork, everybody...).done("a", "b").
+			ended("a", "").ended("b", "").gone("c", time.Hour).
+			with(func(w *operationFixture) { w.since = w.at.Add(-forkSilenceLimit) }),
+			"wait: fork: c (not alive)"},
+		"none is":                {forking(fsm.StepFork, everybody...).ended("a", "exit").ended("b", "exit").ended("c", "exit"), "turn roll back of c for 1m0s, fault: a, b, c: exit"},
+		"no block behind it yet": {forking(fsm.StepResume).head(1000), "wait: waiting for the first block after the hard fork"},
+		"a block behind it":      {forking(fsm.StepResume).head(1001), "done: the chain has passed the hard fork and is at block 1001"},
+		"never":                  {forking(fsm.StepResume).head(1000).later(51 * time.Second), "failed: all nodes were switched at block 1000, but no block came after it"},
 
 		// in the queue
 		"another one is before it":      {rollingAt(restart, fsm.StepQueued).beside(restart, fsm.StepRestart), "wait: another operation must finish first"},

@@ -16,13 +16,13 @@ import (
 const (
 	// trialRounds is how many rounds of the schedule a signed window may take, including the handoff.
 	trialRounds = 4
-	// explainTime is how long a member gets to report why it lost the lease.
-	explainTime = 5 * time.Second
+	// leaseLossReportTimeout is how long a member gets to report why it lost the lease.
+	leaseLossReportTimeout = 5 * time.Second
 )
 
 // needsWindow reports whether another node must sign a window before the target's may be changed.
 func (p *rollPlan) needsWindow(target string) bool {
-	if !p.worthSparing(target) || p.needsNoHolder() || !trial.InSchedule(p.state) || !p.signedBefore(target) {
+	if !p.worthProtecting(target) || p.needsNoHolder() || !trial.InSchedule(p.state) || !p.signedBefore(target) {
 		return false
 	}
 	needed := false
@@ -57,11 +57,12 @@ func (p *rollPlan) awaitWindow(target string) decision {
 	}
 	switch {
 	case p.step.Name != fsm.StepHandOver:
-		return p.turn(fsm.StepHandOver, longestProof, "")
+		return p.turn(fsm.StepHandOver, maxStabilityWait, "")
 	case target == p.holder:
 		return p.moveProduction(p.roll.Done)
 	}
-	d := p.waitForProof(fmt.Sprintf("waits for %s to sign a window, since %s is the last good node", p.holder, target))
+	d := p.waitForStability(fmt.Sprintf("waits for %s to sign a window, since %s is the last good node",
+		p.holder, target))
 	if d.finish != nil {
 		return p.blame(p.holder, "its node has signed no whole window with the change")
 	}
@@ -99,14 +100,14 @@ func (p *rollPlan) isOnTrial(id string) bool {
 	return trial.Pending(p.peers[id].Report.Stability) && !slices.Contains(p.state.Left(p.op), id)
 }
 
-// judgeTrial fails the operation if a changed node has failed as the holder. A single failover that leaves the node
+// checkTrial fails the operation if a changed node has failed as the holder. A single failover that leaves the node
 // healthy is more likely the fault of its host or the network, and only restarts the trial.
-func (p *rollPlan) judgeTrial() (d decision, ok bool) {
+func (p *rollPlan) checkTrial() (d decision, ok bool) {
 	if v := p.roll.Verdict; v != nil {
 		return p.undo(v.Reason), true
 	}
 	spared := p.spared()
-	if spared == "" || !trial.InSchedule(p.state) || p.unchangedSuffers(spared) {
+	if spared == "" || !trial.InSchedule(p.state) || p.unchangedFailsToo(spared) {
 		return d, false
 	}
 	failovers := slices.DeleteFunc(trial.Failovers(p.state, p.step.Since), func(f trial.Failover) bool {
@@ -117,7 +118,7 @@ func (p *rollPlan) judgeTrial() (d decision, ok bool) {
 		switch own := p.peers[id].Report; {
 		case own.Stability.EndedAt > p.step.Since:
 			return p.blame(id, "its node died while it was the holder with the change"), true
-		case p.millis() < f.At+explainTime.Milliseconds():
+		case p.millis() < f.At+leaseLossReportTimeout.Milliseconds():
 			return p.waitBecause("%s has lost the lease", id), true
 		case p.alive(id) && own.Incarnation == f.Lost.Incarnation && !own.Fit && p.state.Lease.Epoch == f.Lost.Epoch+1:
 			return p.blame(id, "its node failed while it was the holder with the change: "+own.Reason), true
@@ -128,16 +129,16 @@ func (p *rollPlan) judgeTrial() (d decision, ok bool) {
 	if id, fault := p.windowFault(); fault != "" {
 		return p.blame(id, fault), true
 	}
-	if away, back := p.trialHandoffs(spared); back > 0 || away >= handOverTries && p.holder == spared {
+	if away, back := p.trialHandoffs(spared); back > 0 || away >= maxHandOverTries && p.holder == spared {
 		return p.undo("no changed node has stayed the holder long enough to prove itself"), true
 	}
 	return d, false
 }
 
-// unchangedSuffers reports whether the spared node would produce no better than a changed one, so that lost slots say
+// unchangedFailsToo reports whether the spared node would produce no better than a changed one, so that lost slots say
 // nothing about the change. That is so if it missed its own windows earlier, or if the other producers have stopped
 // signing or voting.
-func (p *rollPlan) unchangedSuffers(spared string) bool {
+func (p *rollPlan) unchangedFailsToo(spared string) bool {
 	schedule := p.state.Round.Schedule
 	haltedByOthers := p.halted() && !p.state.Cluster.Ours(schedule[(p.best+1).Owner(len(schedule))])
 	finality := p.peers[spared].Report.Finality
@@ -197,22 +198,22 @@ func (p *rollPlan) returnProductionFirst(d decision) decision {
 	if !fails || spared == "" {
 		return d
 	}
-	if _, back := p.trialHandoffs(spared); p.isOnTrial(p.holder) && back < handOverTries &&
+	if _, back := p.trialHandoffs(spared); p.isOnTrial(p.holder) && back < maxHandOverTries &&
 		p.alive(spared) && p.unfitReason(spared) == "" {
 		return decision{handoff: spared}
 	}
 	return d
 }
 
-// settleTrial returns the entry that a member's report calls for: a crash after a change whose operation has ended, or
+// trialUpdate returns the entry that a member's report calls for: a crash after a change whose operation has ended, or
 // the end of a trial. It returns nil if there is none.
-func (p *planView) settleTrial(id string) fsm.Command {
+func (p *planView) trialUpdate(id string) fsm.Command {
 	t, own, runs := p.state.TrialOf(id), p.peers[id].Report.Stability, p.state.Homes[id].Runs
 	o, listed := p.state.Operation(t.Operation)
 	if _, working := p.state.Working(id); t.Operation == 0 || working || listed && o.Outcome == fsm.Running {
 		return nil
 	}
-	recent := p.millis()-t.Since < longestProof.Milliseconds()
+	recent := p.millis()-t.Since < maxStabilityWait.Milliseconds()
 	// If the node has had another change since, blaming a rollout would revert a configuration that may be proven.
 	hasIt := runs.Tag == t.Tag && runs.Config == t.Config &&
 		(own.ChangedAt <= o.Ended || o.Kind == fsm.KindUpgrade && recent)

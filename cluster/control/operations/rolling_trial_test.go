@@ -29,7 +29,7 @@ func beforeTrial(kind string) *operationFixture {
 
 func (w *operationFixture) handingOver() *operationFixture {
 	w.op.Steps = append(w.op.Steps, fsm.Step{Name: fsm.StepHandOver, Since: w.at.UnixMilli()})
-	w.op.Deadline = w.at.Add(longestProof).UnixMilli()
+	w.op.Deadline = w.at.Add(maxStabilityWait).UnixMilli()
 	return w.after(time.Second)
 }
 
@@ -60,7 +60,7 @@ func (w *operationFixture) window(signed int) *operationFixture {
 func TestAChangedNodeSignsAWindowBeforeTheLastGoodNode(t *testing.T) {
 	const upgrade, restart = fsm.KindUpgrade, fsm.KindRestart
 	onTrial := func(kind string) *operationFixture { return beforeTrial(kind).handingOver().handedOverTo("b") }
-	lost := func() *operationFixture { return onTrial(upgrade).failedOverTo("a").after(explainTime) }
+	lost := func() *operationFixture { return onTrial(upgrade).failedOverTo("a").after(leaseLossReportTimeout) }
 	signed := func(s *health.Stability) { s.Untried = false }
 	runsOld := func(s *health.Stability) { s.Program = 1 }
 	ranLong := func(s *health.Stability) { s.Unproven = false }
@@ -108,7 +108,8 @@ func TestAChangedNodeSignsAWindowBeforeTheLastGoodNode(t *testing.T) {
 		"a hang at version 9":    {lost().sick("b").atVersion(9), "turn roll back of b"},
 		"the report may be late": {onTrial(upgrade).failedOverTo("a"), "wait: b has lost the lease"},
 		"one stall of the host":  {lost(), "handoff to "},
-		"a second failover":      {lost().handedOverTo("c").failedOverTo("a").after(explainTime), "verdict: c: it lost"},
+		"a second failover": {lost().handedOverTo("c").failedOverTo("a").after(leaseLossReportTimeout),
+			"verdict: c: it lost"},
 		"its blocks are missing": {onTrial(upgrade).window(2), "verdict: b: its node missed 10 of 12"},
 		"it halts the chain":     {onTrial(upgrade).later(time.Minute), "verdict: b: the chain halted"},
 		"others halt the chain": {
@@ -218,8 +219,8 @@ func TestATrialAfterTheEndOfItsOperation(t *testing.T) {
 		"one with a later program":      {own: afterApt, config: "x", want: stays},
 		"it has signed":                 {config: "x", want: end},
 		"it may still get a window":     {own: untried, config: "x", want: stays},
-		"it has stayed a standby":       {own: untried, config: "x", age: longestProof, want: end},
-		"a failed trial has no timeout": {own: untried, config: "x", failed: true, age: longestProof, want: stays},
+		"it has stayed a standby":       {own: untried, config: "x", age: maxStabilityWait, want: end},
+		"a failed trial has no timeout": {own: untried, config: "x", failed: true, age: maxStabilityWait, want: stays},
 	} {
 		w := beforeTrial(fsm.KindRollout).after(c.age).stability("b", func(s *health.Stability) { *s = c.own })
 		w.op.Outcome = fsm.Done
@@ -228,7 +229,7 @@ func TestATrialAfterTheEndOfItsOperation(t *testing.T) {
 			Trial: fsm.Trial{Operation: w.op.ID, Since: w.now().Since, Config: "x", Failed: c.failed},
 		}
 		got, view := stays, newPlanView(planInput{state: w.s, peers: w.peers, at: w.at})
-		if command := view.settleTrial("b"); command != nil {
+		if command := view.trialUpdate("b"); command != nil {
 			got = command.Kind()
 		}
 		if got != c.want {

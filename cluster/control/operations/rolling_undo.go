@@ -19,7 +19,7 @@ func (p *rollPlan) undo(fault string) decision {
 		return p.finish(fsm.Failed, fault)
 	}
 	first, gone := p.failing(), []string(nil)
-	if p.millis() > p.since.Add(hearTime).UnixMilli() { // an absent member is rolled back when it returns
+	if p.millis() > p.since.Add(newLeaderGrace).UnixMilli() { // an absent member is rolled back when it returns
 		gone = slices.DeleteFunc(slices.Clone(first), p.alive)
 		first = slices.DeleteFunc(slices.Clone(first), func(id string) bool { return slices.Contains(gone, id) })
 	}
@@ -54,7 +54,7 @@ func (p *rollPlan) undo(fault string) decision {
 	}
 	if len(first) == 0 { // its node works, so it must wait until it may be stopped
 		if reason, _ := p.stopBlocker(target, p.roll.Undone); reason != "" {
-			d := p.waitUntil(p.planBy(), reason)
+			d := p.waitUntil(p.planDeadline(), reason)
 			if d.finish != nil {
 				d.finish.Outcome, d.finish.Reason = fsm.Failed, cmp.Or(fault, p.summary())+"; "+reason
 			}

@@ -15,22 +15,22 @@ import (
 
 const (
 	defaultLimit = 10 * time.Minute
-	// offerTime is how long the members' new configurations must stay unchanged, so that a change on all members becomes
-	// one operation.
-	offerTime = 3 * time.Second
-	// wrongTime is how long a member must run the wrong version or configuration before its node is restarted. wrongAgain
-	// is the pause after a first failed restart; it doubles with each further one.
-	wrongTime  = 3 * time.Second
-	wrongAgain = time.Minute
-	wrongMost  = time.Hour
-	// rolloutAgain is the pause after a rollout that failed for a reason other than the configuration. It doubles with
-	// each further one.
-	rolloutAgain = 10 * time.Second
-	rolloutMost  = 10 * time.Minute
-	// manyRollouts is the number of automatic rollouts to one member within an hour that suggests a generator that
-	// writes a timestamp into the configuration. After that, only one is allowed per rolloutRest.
-	manyRollouts = 4
-	rolloutRest  = 10 * time.Minute
+	// offerDebounce is how long the members' new configurations must stay unchanged, so that a change on all members
+	// becomes one operation.
+	offerDebounce = 3 * time.Second
+	// wrongVersionDelay is how long a member must run the wrong version or configuration before its node is restarted.
+	// wrongVersionRetryDelay is the pause after a first failed restart; it doubles with each further one.
+	wrongVersionDelay         = 3 * time.Second
+	wrongVersionRetryDelay    = time.Minute
+	maxWrongVersionRetryDelay = time.Hour
+	// rolloutRetryDelay is the pause after a rollout that failed for a reason other than the configuration. It doubles
+	// with each further one.
+	rolloutRetryDelay    = 10 * time.Second
+	maxRolloutRetryDelay = 10 * time.Minute
+	// maxHourlyRollouts is the number of automatic rollouts to one member within an hour that suggests a generator that
+	// writes a timestamp into the configuration. After that, only one is allowed per rolloutCooldown.
+	maxHourlyRollouts = 4
+	rolloutCooldown   = 10 * time.Minute
 )
 
 // rolloutController rolls out new configurations automatically; it runs only while this member leads.
@@ -47,8 +47,8 @@ func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	now, peers := c.now(), c.cluster.Peers()
 	view := newPlanView(planInput{state: s, peers: peers, at: now})
 	for _, id := range s.MemberIDs() {
-		if command := view.settleTrial(id); command != nil && s.Understood(command) == nil {
-			return planAgain, control.Propose(ctx, c.cluster, command, "")
+		if command := view.trialUpdate(id); command != nil && s.Understood(command) == nil {
+			return planInterval, control.Propose(ctx, c.cluster, command, "")
 		}
 	}
 	offers := withoutUnique(s, peers, planRollout(s, peers, now))
@@ -58,7 +58,7 @@ func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	if len(offers) == 0 {
 		return 0, nil
 	}
-	if wait := offerTime - now.Sub(c.since); wait > 0 {
+	if wait := offerDebounce - now.Sub(c.since); wait > 0 {
 		return wait, nil
 	}
 	members := slices.Sorted(maps.Keys(offers))
@@ -111,10 +111,10 @@ func RolloutAfter(s *fsm.State, member string) time.Time {
 			ended = append(ended, o.Ended)
 		}
 	}
-	if len(ended) < manyRollouts || ended[0]-ended[manyRollouts-1] > time.Hour.Milliseconds() {
+	if len(ended) < maxHourlyRollouts || ended[0]-ended[maxHourlyRollouts-1] > time.Hour.Milliseconds() {
 		return time.Time{}
 	}
-	return time.UnixMilli(ended[0]).Add(rolloutRest)
+	return time.UnixMilli(ended[0]).Add(rolloutCooldown)
 }
 
 // rolloutsOfOverlay returns the rollouts since the overlay last changed, newest first.
@@ -186,7 +186,8 @@ func postponed(s *fsm.State, member, config string, now time.Time) bool {
 	}
 	tries := slices.DeleteFunc(rolloutsOfOverlay(s), func(o fsm.Operation) bool { return o.Roll.Configs[member] != config })
 	return last.Outcome == fsm.Canceled || last.Roll.Cancel && last.Outcome != fsm.Done ||
-		len(tries) > 0 && now.Sub(time.UnixMilli(last.Ended)) < backoff.Delay(rolloutAgain, rolloutMost, len(tries)-1)
+		len(tries) > 0 &&
+			now.Sub(time.UnixMilli(last.Ended)) < backoff.Delay(rolloutRetryDelay, maxRolloutRetryDelay, len(tries)-1)
 }
 
 // lastRollout returns the last rollout of a configuration to a member.
@@ -258,13 +259,13 @@ func (c *wrongVersionController) Reconcile(ctx context.Context, s *fsm.State) (t
 		if c.since[id].IsZero() {
 			c.since[id] = now
 		}
-		if now.Sub(c.since[id]) < wrongTime || now.Before(c.next[id]) {
+		if now.Sub(c.since[id]) < wrongVersionDelay || now.Before(c.next[id]) {
 			continue
 		}
 		if reason := c.cannotRoll(s, []string{id}); reason != "" {
 			continue
 		}
-		c.next[id] = now.Add(backoff.Delay(wrongAgain, wrongMost, c.tries[id]))
+		c.next[id] = now.Add(backoff.Delay(wrongVersionRetryDelay, maxWrongVersionRetryDelay, c.tries[id]))
 		c.tries[id]++
 		c.log.Info("node runs the wrong version or configuration, restarting it", "of", id, "runs", h.Runs.Tag, "wanted", h.Tag)
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)

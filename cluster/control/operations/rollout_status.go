@@ -20,8 +20,8 @@ const (
 	RolloutFailed  = "failed"  // like blocked, but because the last rollout failed or was canceled
 )
 
-// readTime is how long a live member may take to read a new overlay and report the result.
-const readTime = 10 * time.Second
+// overlayReadTimeout is how long a live member may take to read a new overlay and report the result.
+const overlayReadTimeout = 10 * time.Second
 
 // RolloutStatus says whether the nodes run the configurations that they should, and if not, why.
 type RolloutStatus struct {
@@ -132,7 +132,7 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 // readingOverlay returns the live members that have not reported on an overlay that was set a moment ago.
 func (p *planView) readingOverlay() []string {
 	set, _ := overlayEvent(p.state, "cluster.set", "cluster.overlay")
-	if p.at.Sub(time.UnixMilli(set.At)) > readTime {
+	if p.at.Sub(time.UnixMilli(set.At)) > overlayReadTimeout {
 		return nil
 	}
 	return slices.DeleteFunc(p.state.MemberIDs(), func(id string) bool {

@@ -77,7 +77,7 @@ func TestStatusOfRollout(t *testing.T) {
 		"its node is down":   {overlaid().homes("abc", has).homes("c", func(h *fsm.Home) { h.Config = "" }).down("c"), "blocked 0 0 the node of c"},
 		"canceled":           {overlaid().rollout(fsm.Canceled), "failed 50 0 rollout 50 canceled"},
 		"failed":             {overlaid().rollout(fsm.Failed), "failed 50 0 rollout 50 failed"},
-		"to be tried again":  {overlaid().rollout(fsm.Failed).later(rolloutAgain), "due 0 0"},
+		"to be tried again":  {overlaid().rollout(fsm.Failed).later(rolloutRetryDelay), "due 0 0"},
 		"discarded":          {overlaid().homes("abc", has).rollout(fsm.Failed).with(setAgain("cluster.overlay")), "applied 0 50"},
 		"replaced":           {overlaid().homes("abc", has).rollout(fsm.Failed).with(setAgain("cluster.set")), "applied 0 0"},
 		"the same mistake":   {overlaid().homes("c", refused).rollout(fsm.Failed).with(setAgain("cluster.set")), "blocked 0 0 the new configuration of c has failed"},

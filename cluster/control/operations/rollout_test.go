@@ -157,12 +157,15 @@ func TestRolloutAfter(t *testing.T) {
 		s    *fsm.State
 		rest time.Duration // remaining pause; 0: none
 	}{
-		"an operator at work":     {many(manyRollouts-1, time.Minute, func(*fsm.Operation) {}), 0},
-		"again and again":         {many(manyRollouts, time.Minute, func(*fsm.Operation) {}), rolloutRest - time.Minute},
-		"again after ten minutes": {many(manyRollouts, rolloutRest, func(*fsm.Operation) {}), 0},
-		"now and then":            {many(manyRollouts, 21*time.Minute, func(*fsm.Operation) {}), 0},
-		"they were asked for":     {many(manyRollouts, time.Minute, func(o *fsm.Operation) { o.Actor = "alice" }), 0},
-		"they did not come to it": {many(manyRollouts, time.Minute, func(o *fsm.Operation) { o.Roll.Done = nil }), 0},
+		"an operator at work": {many(maxHourlyRollouts-1, time.Minute, func(*fsm.Operation) {}), 0},
+		"again and again": {many(maxHourlyRollouts, time.Minute, func(*fsm.Operation) {}),
+			rolloutCooldown - time.Minute},
+		"again after ten minutes": {many(maxHourlyRollouts, rolloutCooldown, func(*fsm.Operation) {}), 0},
+		"now and then":            {many(maxHourlyRollouts, 21*time.Minute, func(*fsm.Operation) {}), 0},
+		"they were asked for": {many(maxHourlyRollouts, time.Minute, func(o *fsm.Operation) { o.Actor = "alice" }),
+			0},
+		"they did not come to it": {many(maxHourlyRollouts, time.Minute, func(o *fsm.Operation) { o.Roll.Done = nil }),
+			0},
 	} {
 		rest := max(RolloutAfter(c.s, "b").Sub(testNow), 0)
 		if rest != c.rest {

@@ -61,13 +61,13 @@ func (p *planView) acceptsLoss(id string) bool {
 	case roll != nil:
 		return roll.Downtime || p.op.ID != 0
 	case task != nil:
-		canDoItUnnoticed := func(other string) bool {
+		canRunWithoutLoss := func(other string) bool {
 			m := p.state.Members[other]
 			return m.HasNode() && !m.Maintenance && p.alive(other) && !p.down(other) &&
 				!p.lacksRepository(other, task.Repository) && p.unique(other) == ""
 		}
 		accepted := task.Downtime || task.Plan != ""
-		return accepted && (task.Member == id || !slices.ContainsFunc(p.state.MemberIDs(), canDoItUnnoticed))
+		return accepted && (task.Member == id || !slices.ContainsFunc(p.state.MemberIDs(), canRunWithoutLoss))
 	}
 	return p.snapshotConsent
 }
@@ -108,9 +108,9 @@ func withoutUnique(s *fsm.State, peers map[string]health.Peer, offers map[string
 	return covered
 }
 
-// reopenTime is how long an operation waits for a healthy relay to serve again, so that the operator's next command is
-// not refused. A longer outage has another cause, which the operation's result then names.
-const reopenTime = 10 * time.Second
+// reopenTimeout is how long an operation waits for a healthy relay to serve again, so that the operator's next command
+// is not refused. A longer outage has another cause, which the operation's result then names.
+const reopenTimeout = 10 * time.Second
 
 // closedRelay returns the operation's most recent part on a relay that is not serving again yet.
 func (p *planView) closedRelay() (last fsm.Part, found bool) {

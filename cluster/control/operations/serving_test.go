@@ -39,11 +39,12 @@ func TestARelayAlwaysServes(t *testing.T) {
 		w    *operationFixture
 		want string
 	}{
-		"another one serves":                {backupOfA(on, on, off), "turn chain snapshot of a"},
-		"no other one serves":               {backupOfA(on, off, off), "wait: a is needed"},
-		"the last one has not reopened":     {lastRestarted(off), "wait: a does not serve again yet"},
-		"it stays closed for other reasons": {lastRestarted(off).later(reopenTime), "done: a does not serve: it is closed"},
-		"it has reopened":                   {lastRestarted(back), "done"},
+		"another one serves":            {backupOfA(on, on, off), "turn chain snapshot of a"},
+		"no other one serves":           {backupOfA(on, off, off), "wait: a is needed"},
+		"the last one has not reopened": {lastRestarted(off), "wait: a does not serve again yet"},
+		"it stays closed for other reasons": {lastRestarted(off).later(reopenTimeout),
+			"done: a does not serve: it is closed"},
+		"it has reopened": {lastRestarted(back), "done"},
 	} {
 		if got := c.w.decide(); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

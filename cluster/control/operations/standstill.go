@@ -17,8 +17,8 @@ import (
 // Only one node at a time may be halted, whether for a stop, a backup or a local chain snapshot. This file has the
 // decisions; standstill_member.go carries them out.
 
-// takingTurns delays a decision that would halt a second node, or move production while one is halted.
-func takingTurns(in planInput, d decision) decision {
+// serializeHalts delays a decision that would halt a second node, or move production while one is halted.
+func serializeHalts(in planInput, d decision) decision {
 	p := newPlanView(in)
 	if d.turn == nil || !opstep.Of(d.turn.Step).Halts && d.turn.Step != fsm.StepHandOver || p.outage() {
 		return d
@@ -111,9 +111,9 @@ func (p *planView) starting(id string) bool {
 }
 
 // standbys returns the members that a failover could choose now, best first, excluding the holder and the given member.
-func (p *planView) standbys(besides string) (ids []string) {
+func (p *planView) standbys(except string) (ids []string) {
 	for _, c := range control.Rank(p.state, p.peers, p.at, false) {
-		if c.Fit && c.ID != besides && c.ID != p.holder {
+		if c.Fit && c.ID != except && c.ID != p.holder {
 			ids = append(ids, c.ID)
 		}
 	}
@@ -137,14 +137,15 @@ func (p *planView) expectsStandby(id string, expected func(id string) bool) bool
 const (
 	// snapshotStartDelay lets the nodes stabilize after they start.
 	snapshotStartDelay = time.Minute
-	// briefSnapshot is the duration below which a snapshot needs no finalizer key switch, and leaves the member fit.
-	briefSnapshot = time.Second
+	// briefSnapshotLimit is the duration below which a snapshot needs no finalizer key switch, and leaves the member
+	// fit.
+	briefSnapshotLimit = time.Second
 	// turnGap is the head start that each member has over the next one when a turn has ended.
 	turnGap = 2 * time.Second
-	// clockTurn is the length of clock-based turns, used when the log cannot record turns.
-	clockTurn = 20 * time.Second
-	// currentSlots is the maximum head age of a node that is following a live chain.
-	currentSlots = 10
+	// clockTurnLength is the length of clock-based turns, used when the log cannot record turns.
+	clockTurnLength = 20 * time.Second
+	// maxHeadAgeSlots is the maximum head age of a node that is following a live chain.
+	maxHeadAgeSlots = 10
 	// syncingSlots is the head age, ten minutes, beyond which a syncing node is of no use to the cluster.
 	syncingSlots = 1200
 	daySlots     = 172_800
@@ -173,14 +174,14 @@ func acceptsStandstill(m fsm.Member, own capability.Snapshots) bool {
 
 // planSnapshot decides whether a member takes its turn now.
 func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPlan {
-	brief := own.Takes < briefSnapshot
+	brief := own.Takes < briefSnapshotLimit
 	p.snapshotConsent = acceptsStandstill(p.state.Members[id], own)
 	// The only node gets a released lease back at once.
 	produces := id == p.holder || p.state.OnlyNode() == id && p.state.Lease.Holder == id && p.state.Yielded == nil
 	switch {
 	case !snapshotDue(own, p.at):
 		return snapshotPlan{}
-	case p.syncsForLong(id):
+	case p.isFarBehind(id):
 		return snapshotPlan{now: true, alone: true}
 	case p.state.OnlyNode() == id && p.snapshotConsent:
 		early := !produces || farFromOurWindows(p.state, p.slot(), 1, true)
@@ -209,9 +210,9 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 	return snapshotPlan{now: true, handoff: fit[0]}
 }
 
-// syncsForLong reports whether a member's node is catching up from far behind, and nobody is waiting for it. After an
+// isFarBehind reports whether a member's node is catching up from far behind, and nobody is waiting for it. After an
 // outage the cluster is waiting for it, unless the node needs so long that a crash would cost more than a snapshot.
-func (p *planView) syncsForLong(id string) bool {
+func (p *planView) isFarBehind(id string) bool {
 	r := p.peers[id].Report
 	_, writesSnapshot := p.state.Halted(id) // such a node also reports Working, and falls behind
 	if r.Node != "running" || !r.Working || id == p.holder || writesSnapshot {
@@ -225,7 +226,7 @@ func (p *planView) syncsForLong(id string) bool {
 // mayTakeTurn reports whether a member's node is following the chain, and nothing else in the cluster comes first.
 func (p *planView) mayTakeTurn(id string, own capability.Snapshots) bool {
 	r := p.peers[id].Report
-	return r.Fit && r.Head.Slot+currentSlots >= p.slot() && p.awaitedRelay(id) == "" &&
+	return r.Fit && r.Head.Slot+maxHeadAgeSlots >= p.slot() && p.awaitedRelay(id) == "" &&
 		p.state.MayStandStill(id, p.millis()) == nil && p.isNext(id, own.Every) && !p.nearHardFork(own.Takes)
 }
 
@@ -240,7 +241,7 @@ func (p *planView) isNext(id string, every time.Duration) bool {
 	ids := p.state.MemberIDs()
 	own, last := slices.Index(ids, id), p.state.Standstill
 	if !logsTurns(p.state, id) {
-		return int(p.at.UnixNano()/int64(min(clockTurn, every))%int64(len(ids))) == own
+		return int(p.at.UnixNano()/int64(min(clockTurnLength, every))%int64(len(ids))) == own
 	}
 	before := (own - slices.Index(ids, last.Member) - 1 + len(ids)) % len(ids)
 	return p.at.Sub(time.UnixMilli(last.Until)).Abs() >= time.Duration(before+1)*turnGap

@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	renewTurn = 4 * time.Second
-	// backFor is how long a node must have followed the chain again before its turn ends.
-	backFor = 2 * time.Second
+	turnRenewInterval = 4 * time.Second
+	// caughtUpPeriod is how long a node must have followed the chain again before its turn ends.
+	caughtUpPeriod = 2 * time.Second
 	// takeBackAttempts is enough to outlast a brief stall, or the gap that an absent producer leaves.
 	takeBackAttempts = 5
 )
@@ -49,7 +49,7 @@ func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalS
 		switch t := s.Standstill; {
 		case s.Members[m.id].Incarnation != m.incarnation || m.clockOff():
 		case t.Member == m.id && t.Active(m.now().UnixMilli()): // an earlier manager process started this turn
-			err = m.inTurn(ctx, t.Halted, func(*turn) error { m.awaitCaughtUp(ctx, backFor); return nil })
+			err = m.inTurn(ctx, t.Halted, func(*turn) error { m.awaitCaughtUp(ctx, caughtUpPeriod); return nil })
 		case snapshotDue(own, m.now()):
 			if plan = m.planView(s, fsm.Operation{}).planSnapshot(m.id, own); plan.now {
 				err = m.takeSnapshot(ctx, local, plan)
@@ -99,7 +99,7 @@ func (m *Coordinator) inTurn(ctx context.Context, halted bool, work func(*turn) 
 	working, done := context.WithCancel(ctx)
 	var renewing sync.WaitGroup
 	renewing.Go(func() {
-		for control.Sleep(working, renewTurn) {
+		for control.Sleep(working, turnRenewInterval) {
 			t.proposing <- struct{}{}
 			_ = t.propose(ctx, fsm.SetStandstill{Halted: t.halted}) // a snapshot in progress cannot be aborted
 			<-t.proposing
@@ -131,8 +131,8 @@ func (t *turn) setHalted(ctx context.Context, halted bool) error {
 // snapshot writes a local chain snapshot. If the plan names a deputy, that member produces in the meantime.
 func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, plan snapshotPlan) error {
 	deputy := plan.handoff
-	long := local.LocalSnapshots().Takes >= briefSnapshot && !plan.sole // a lone node has nobody to hand over to
-	if long {
+	slow := local.LocalSnapshots().Takes >= briefSnapshotLimit && !plan.sole // a lone node has nobody to hand over to
+	if slow {
 		// The key moves first, so that production is not moved for nothing.
 		if err := t.passKey(ctx, true); err != nil {
 			return err
@@ -144,13 +144,13 @@ func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, 
 		}
 	}
 	s, _ := t.cluster.View()
-	if long && !t.lease.Holds(s.Lease) { // refused if it has received the lease in the meantime
+	if slow && !t.lease.Holds(s.Lease) { // refused if it has received the lease in the meantime
 		if err := t.setHalted(ctx, true); err != nil {
 			return err
 		}
 	}
 	err := local.WriteSnapshot(ctx)
-	t.awaitCaughtUp(ctx, backFor)
+	t.awaitCaughtUp(ctx, caughtUpPeriod)
 	if deputy != "" && ctx.Err() == nil {
 		if err := t.takeBack(ctx, s.Lease.Epoch); err != nil {
 			t.log.Info("production stays where it went for a chain snapshot", logkey.Peer, deputy, logkey.Reason, err)
@@ -179,7 +179,7 @@ func (t *turn) takeBack(ctx context.Context, epoch uint64) error {
 		if slices.Contains(t.planView(s, fsm.Operation{}).standbys(""), t.id) {
 			err = t.handOver(ctx, t.id)
 		}
-		if err == nil || attempt == takeBackAttempts || !control.Sleep(ctx, backFor) {
+		if err == nil || attempt == takeBackAttempts || !control.Sleep(ctx, caughtUpPeriod) {
 			return err
 		}
 	}
@@ -187,11 +187,11 @@ func (t *turn) takeBack(ctx context.Context, epoch uint64) error {
 
 // handOver moves production between two windows, and waits for the outcome.
 func (t *turn) handOver(ctx context.Context, to string) error {
-	ctx, cancel := context.WithTimeout(ctx, handOverTime)
+	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	t.log.Info("moving production for a chain snapshot", logkey.Peer, to)
 	id, err := t.cluster.Propose(ctx, control.NewHandoff(to, ownHandoff, 0, t.now()), "")
-	for ; err == nil; err = clock.Sleep(ctx, freeAgain) {
+	for ; err == nil; err = clock.Sleep(ctx, stopPollInterval) {
 		s, _ := t.cluster.View()
 		switch o, _ := s.Operation(id); o.Outcome {
 		case fsm.Running:
@@ -215,7 +215,7 @@ func (m *Coordinator) whileNodeWorks(ctx context.Context, limit time.Duration) (
 func (m *Coordinator) awaitCaughtUp(ctx context.Context, steady time.Duration) {
 	ctx, cancel := m.whileNodeWorks(ctx, m.limit(0))
 	defer cancel()
-	for since := time.Now(); ctx.Err() == nil; control.Sleep(ctx, freeAgain) {
+	for since := time.Now(); ctx.Err() == nil; control.Sleep(ctx, stopPollInterval) {
 		switch n := m.node.View(); {
 		case n.State != "running":
 			return

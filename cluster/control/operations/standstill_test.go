@@ -103,7 +103,8 @@ func TestAStopWaitsItsTurn(t *testing.T) {
 		"not if its node is down":     {restart().turnOf("c", time.Second).down("b"), false},
 	} {
 		stop := decision{turn: &fsm.TurnOperation{Step: fsm.StepRestart, Members: []string{"b"}}}
-		if d := takingTurns(planInput{state: c.s, op: c.op, peers: c.peers, at: c.at}, stop); (d.turn == nil) != c.waits {
+		if d := serializeHalts(planInput{state: c.s, op: c.op, peers: c.peers, at: c.at},
+			stop); (d.turn == nil) != c.waits {
 			t.Errorf("%s: %+v", name, d)
 		}
 	}

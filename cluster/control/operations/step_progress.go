@@ -42,14 +42,14 @@ func waitsForNode(step string) bool {
 // is needed.
 func (c *stepRunner) observe(j *stepRun) progress {
 	p, n := j.progress(), c.node.View()
-	advanced := p.percent > j.mostPercent
+	advanced := p.percent > j.maxPercent
 	if waitsForNode(j.step) && !p.ended {
 		advanced = advanced || n.WorkedAt.After(j.workedAt)
 		if n.Work != "" && p.cause == "" {
 			p.text += " (" + n.Work + ")"
 		}
 	}
-	j.mostPercent, j.workedAt = max(j.mostPercent, p.percent), n.WorkedAt
+	j.maxPercent, j.workedAt = max(j.maxPercent, p.percent), n.WorkedAt
 	if p.ended || !j.extends || time.Since(j.began) < min(j.given/4, time.Minute) { // most steps finish sooner
 		return p
 	}

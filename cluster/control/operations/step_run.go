@@ -23,11 +23,11 @@ type stepRun struct {
 	given  time.Duration // time limit of the step
 	until  time.Time     // its initial deadline
 
-	began       time.Time
-	canceled    bool      // by the controller; only for Reconcile
-	extends     bool      // progress extends its limits
-	mostPercent int       // only for observe
-	workedAt    time.Time // only for observe
+	began      time.Time
+	canceled   bool      // by the controller; only for Reconcile
+	extends    bool      // progress extends its limits
+	maxPercent int       // only for observe
+	workedAt   time.Time // only for observe
 
 	resultCause fsm.Cause // reported on success; only for the work's goroutine
 	// mayDamage attributes any later data damage to this step. Only for the work's goroutine.
@@ -112,14 +112,14 @@ func (j *stepRun) ended(ctx context.Context, text string, err error) {
 		j.now.percent, j.now.cause = 100, j.resultCause
 		return
 	case ctx.Err() != nil && last != "":
-		j.now.text, j.now.fault = last, j.lateFault()+": "+last
+		j.now.text, j.now.fault = last, j.timeoutFault()+": "+last
 	case ctx.Err() != nil:
-		j.now.fault = j.lateFault()
+		j.now.fault = j.timeoutFault()
 	default:
 		j.now.text, j.now.fault = last, err.Error()
-		var long interface{ Summary() string }
-		if errors.As(err, &long) {
-			j.now.summary = long.Summary()
+		var summarizer interface{ Summary() string }
+		if errors.As(err, &summarizer) {
+			j.now.summary = summarizer.Summary()
 		}
 	}
 	j.now.stored, j.now.cause = nil, j.causeOf(err)

@@ -32,14 +32,14 @@ type stepRunner struct {
 	progressed notify.Value[struct{}] // set when the run has new progress
 }
 
-// reportEvery is the interval of progress reports.
-const reportEvery = 2 * time.Second
+// reportInterval is the interval of progress reports.
+const reportInterval = 2 * time.Second
 
-// reportNumbers is the report interval when only the numbers in a node's progress text have changed.
-const reportNumbers = 30 * time.Second
+// numbersReportInterval is the report interval when only the numbers in a node's progress text have changed.
+const numbersReportInterval = 30 * time.Second
 
-// reportPercent is the smallest progress that is reported while the text stays the same.
-const reportPercent = 5
+// minReportPercent is the smallest progress that is reported while the text stays the same.
+const minReportPercent = 5
 
 func newStepRunner(m *Coordinator, mine func(*fsm.State) (fsm.Operation, fsm.Part, bool)) *stepRunner {
 	return &stepRunner{Coordinator: m, mine: mine}
@@ -136,11 +136,12 @@ func (c *stepRunner) report(ctx context.Context) (time.Duration, error) {
 	case p.ended && c.hold("after "+j.step):
 		return control.HoldWait, nil
 	case p.ended, p.deadline != 0:
-	case p.text != c.reported.text && waitsForNode(j.step) && now.Sub(c.reportedAt) > reportNumbers:
-	case control.WithoutNumbers(p.text) == control.WithoutNumbers(c.reported.text) && p.percent-c.reported.percent < reportPercent:
+	case p.text != c.reported.text && waitsForNode(j.step) && now.Sub(c.reportedAt) > numbersReportInterval:
+	case control.WithoutNumbers(p.text) == control.WithoutNumbers(c.reported.text) &&
+		p.percent-c.reported.percent < minReportPercent:
 		return 0, nil
-	case now.Sub(c.reportedAt) < reportEvery:
-		return reportEvery - now.Sub(c.reportedAt), nil
+	case now.Sub(c.reportedAt) < reportInterval:
+		return reportInterval - now.Sub(c.reportedAt), nil
 	}
 	err := c.reportProgress(ctx, j.op, j.number, p)
 	if err != nil && !control.Refused(err) {
@@ -178,15 +179,15 @@ func (c *stepRunner) pauseAt(ctx context.Context, moment string) {
 	}
 }
 
-// freeAgain is how often a member checks whether its node may be stopped.
-const freeAgain = 200 * time.Millisecond
+// stopPollInterval is how often a member checks whether its node may be stopped.
+const stopPollInterval = 200 * time.Millisecond
 
 // runExclusive runs work that stops the node, as soon as that is allowed. Meanwhile this member reports itself unfit
 // and no other work may touch the node. An earlier operation may still be starting it. each is called before each wait.
 func (c *stepRunner) runExclusive(ctx context.Context, j *stepRun, each func(), work func() error) error {
 	for !c.stops.TryLock() {
 		j.say(0, "waits: an earlier operation is still starting the node")
-		if !control.Sleep(ctx, freeAgain) {
+		if !control.Sleep(ctx, stopPollInterval) {
 			return ctx.Err()
 		}
 	}
@@ -210,13 +211,13 @@ func (c *stepRunner) runExclusive(ctx context.Context, j *stepRun, each func(), 
 // production away again.
 func (c *stepRunner) awaitStopAllowed(ctx context.Context, j *stepRun, each func()) error {
 	for {
-		reason := c.notFree(ctx, j)
+		reason := c.stopBlockedReason(ctx, j)
 		if reason == "" {
 			return nil
 		}
 		each()
 		j.say(0, reason)
-		if !control.Sleep(ctx, freeAgain) {
+		if !control.Sleep(ctx, stopPollInterval) {
 			return ctx.Err()
 		}
 	}
@@ -226,7 +227,7 @@ func (c *stepRunner) awaitStopAllowed(ctx context.Context, j *stepRun, each func
 // is older than entry version 6, so its wording is fixed.
 const holdsReason = "waits: it holds the lease"
 
-func (c *stepRunner) notFree(ctx context.Context, j *stepRun) string {
+func (c *stepRunner) stopBlockedReason(ctx context.Context, j *stepRun) string {
 	try, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	if err := c.cluster.Barrier(try); err != nil {
@@ -273,8 +274,8 @@ func (c *stepRunner) connected() bool {
 	return !control.MissesPeers(s, c.node.View())
 }
 
-// lateFault returns the failure message for a run that exceeded its time limit.
-func (j *stepRun) lateFault() string {
+// timeoutFault returns the failure message for a run that exceeded its time limit.
+func (j *stepRun) timeoutFault() string {
 	text := fmt.Sprintf("not done within %s", j.given)
 	if j.task != nil {
 		return hint.Format(text, "allow more time with --limit or backup.step_limit")

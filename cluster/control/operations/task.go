@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// taskPlanTime is how long a backup operation waits for a fit member before it starts.
-	taskPlanTime = 10 * time.Minute
-	// calmSlots is the margin around our windows in which no standby's node is stopped: 10 s.
-	calmSlots = 20
+	// taskPlanTimeout is how long a backup operation waits for a fit member before it starts.
+	taskPlanTimeout = 10 * time.Minute
+	// windowMarginSlots is the margin around our windows in which no standby's node is stopped: 10 s.
+	windowMarginSlots = 20
 )
 
 // taskPlan is a snapshot of a backup operation, as the planner sees it.
@@ -90,7 +90,7 @@ func (p *taskPlan) turn(step string, members ...string) decision {
 	limit := time.Duration(p.task.Limit) * time.Millisecond
 	switch {
 	case step == fsm.StepValidate:
-		limit = taskPlanTime
+		limit = taskPlanTimeout
 	case opstep.Of(step).Stops:
 		limit = min(limit, fsm.MaxStopped*time.Millisecond)
 	}
@@ -116,14 +116,16 @@ func (p *taskPlan) begin() decision {
 		}
 	}
 	id, why, reason := p.choose(p.op.Kind, p.task)
-	if reason == "" && p.task.Copies == fsm.CopiesSnapshot && !farFromOurWindows(p.state, p.slot(), calmSlots, false) { // nodeos does nothing else while it writes
+	// nodeos does nothing else while it writes
+	if reason == "" && p.task.Copies == fsm.CopiesSnapshot &&
+		!farFromOurWindows(p.state, p.slot(), windowMarginSlots, false) {
 		reason = "too close to the producer's window"
 	}
 	if reason == "" && p.task.Copies == fsm.CopiesSnapshot && p.expectsStandby(id, p.alive) && !p.halfway() {
 		reason = "waiting for another standby to become fit"
 	}
 	if reason != "" {
-		return p.awaitMembers(max(p.op.Deadline, p.step.Since+taskPlanTime.Milliseconds()), p.step.Since, reason)
+		return p.awaitMembers(max(p.op.Deadline, p.step.Since+taskPlanTimeout.Milliseconds()), p.step.Since, reason)
 	}
 	d := p.turn(p.op.NextStep(), id)
 	d.turn.Why = why
@@ -133,7 +135,7 @@ func (p *taskPlan) begin() decision {
 // halfway reports whether half of the time allowed for starting has passed. From then on a backup that an operator
 // requested matters more than a standby that may never become fit.
 func (p *taskPlan) halfway() bool {
-	return p.millis() > max(p.step.Since+taskPlanTime.Milliseconds()/2, p.afterSnapshots()-fsm.PlanTime/2)
+	return p.millis() > max(p.step.Since+taskPlanTimeout.Milliseconds()/2, p.afterSnapshots()-fsm.PlanTime/2)
 }
 
 // startBlocker returns why a backup operation should not start yet even though the member is fit, namely that a later
@@ -169,28 +171,28 @@ func (p *planView) choose(kind string, t fsm.Task) (id, why, reason string) {
 		in.op.Task = &t
 		p = new(newPlanView(in))
 	}
-	var may, not []string
+	var able, reasons []string
 	for _, id := range p.weakestFirst(p.state.MemberIDs()) {
 		if t.Member != "" && t.Member != id || !p.state.Members[id].HasNode() {
 			continue
 		}
-		if why := p.unable(kind, t, id); why != "" {
-			not = append(not, control.Explain(id, why))
+		if why := p.unableReason(kind, t, id); why != "" {
+			reasons = append(reasons, control.Explain(id, why))
 			continue
 		}
-		may = append(may, id)
+		able = append(able, id)
 	}
-	slices.Sort(not)
+	slices.Sort(reasons)
 	switch {
-	case len(may) > 0:
-	case len(not) == 0:
+	case len(able) > 0:
+	case len(reasons) == 0:
 		return "", "", "there is no such member"
 	case t.Member != "":
-		return "", "", not[0]
+		return "", "", reasons[0]
 	default:
-		return "", "", "no member can do it: " + strings.Join(not, "; ")
+		return "", "", "no member can do it: " + strings.Join(reasons, "; ")
 	}
-	slices.SortStableFunc(may, func(a, b string) int {
+	slices.SortStableFunc(able, func(a, b string) int {
 		return cmp.Or(
 			cmp.Compare(slices.Index(t.Avoid, a), slices.Index(t.Avoid, b)), // the most recent failure is last
 			control.CompareBool(a == p.holder, b == p.holder),
@@ -201,19 +203,19 @@ func (p *planView) choose(kind string, t fsm.Task) (id, why, reason string) {
 	})
 	why = "named in the request"
 	if t.Member == "" {
-		why = "the least needed for production among " + strings.Join(may, ", ")
-		if len(may) == 1 {
+		why = "the least needed for production among " + strings.Join(able, ", ")
+		if len(able) == 1 {
 			why = "the only member that can do it"
 		}
-		if len(not) > 0 {
-			why += ": " + strings.Join(not, "; ")
+		if len(reasons) > 0 {
+			why += ": " + strings.Join(reasons, "; ")
 		}
 	}
-	return may[0], why, p.startBlocker(kind, t, may[0])
+	return able[0], why, p.startBlocker(kind, t, able[0])
 }
 
-// unable returns why a member cannot do a task, or "".
-func (p *planView) unable(kind string, t fsm.Task, id string) string {
+// unableReason returns why a member cannot do a task, or "".
+func (p *planView) unableReason(kind string, t fsm.Task, id string) string {
 	other, stopped := p.state.Working(id)
 	switch {
 	case p.absenceReason(id) != "":
@@ -306,7 +308,7 @@ func (p *planView) backupStopBlocker(id string) string {
 	if reason := p.withoutStandby(id); reason != "" {
 		return reason
 	}
-	if !farFromOurWindows(p.state, p.slot(), calmSlots, true) {
+	if !farFromOurWindows(p.state, p.slot(), windowMarginSlots, true) {
 		return "waiting for the end of the producer's next window"
 	}
 	return ""

@@ -33,7 +33,7 @@ func (p *taskPlan) handOverFirst() (decision, bool) {
 			tries++
 		}
 	}
-	if tries >= handOverTries || p.late() {
+	if tries >= maxHandOverTries || p.late() {
 		return p.finish(fsm.Failed, fmt.Sprintf("%s could not hand production over", id)), true
 	}
 	to := p.bestStandby()

@@ -246,7 +246,7 @@ func TestFarFromOurWindows(t *testing.T) {
 func TestNoRestoreToAHeldReader(t *testing.T) {
 	for held, want := range map[string]string{"": "", "stop_block": "is a reader that keeps its node stopped"} {
 		w := rollingAt(fsm.KindRestart, fsm.StepValidate).reader("b", held)
-		if got := w.look().unable(fsm.KindRestore, fsm.Task{Member: "b"}, "b"); got != want {
+		if got := w.look().unableReason(fsm.KindRestore, fsm.Task{Member: "b"}, "b"); got != want {
 			t.Errorf("held for %q: %q, want %q", held, got, want)
 		}
 	}

@@ -16,8 +16,8 @@ import (
 const (
 	// silenceLimit is how long a member may be silent. A restarted manager is back by then.
 	silenceLimit = time.Minute
-	// forkSilence replaces silenceLimit once others have passed a hard fork, because production is waiting.
-	forkSilence = 15 * time.Second
+	// forkSilenceLimit replaces silenceLimit once others have passed a hard fork, because production is waiting.
+	forkSilenceLimit = 15 * time.Second
 	// holderLimit is how long work may wait for production to move off its member.
 	holderLimit = 30 * time.Second
 )
@@ -30,7 +30,7 @@ func (p *planView) unavailable(id string, standbySince int64) string {
 	}
 	limit := silenceLimit
 	if p.step.Name == fsm.StepFork {
-		limit = forkSilence
+		limit = forkSilenceLimit
 	}
 	if p.at.Sub(p.peers[id].Seen) > limit && p.at.Sub(p.since) > limit {
 		return fmt.Sprintf("has not reported for %s", limit)
