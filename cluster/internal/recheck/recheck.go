@@ -14,8 +14,8 @@ const interval = 100 * time.Millisecond
 
 // For repeats a check until it passes, and returns its last error once the timeout has passed or ctx is done. The check
 // must reread the reports, and change nothing in the cluster.
-func For(ctx context.Context, patience time.Duration, check func() error) error {
-	for deadline := time.Now().Add(patience); ; {
+func For(ctx context.Context, timeout time.Duration, check func() error) error {
+	for deadline := time.Now().Add(timeout); ; {
 		err := check()
 		if err == nil || !time.Now().Before(deadline) || clock.Sleep(ctx, interval) != nil {
 			return err
