@@ -14,9 +14,9 @@ import (
 const (
 	// Step is how often a running member extends its record. Restoring a more recent snapshot may go unnoticed.
 	Step = chain.Slot(5 * time.Second / time.Millisecond / chain.SlotMillis)
-	// longestPause is the longest pause within a run. A process resumed from a memory snapshot sees a longer one.
-	longestPause = 3 * Step
-	keptRuns     = 32
+	// maxPause is the longest pause within a run. A process resumed from a memory snapshot sees a longer one.
+	maxPause = 3 * Step
+	maxRuns  = 32
 )
 
 // Run is a period in which a member ran continuously.
@@ -53,12 +53,12 @@ func (r *Record) Newest() Run {
 func (r *Record) Extend(now chain.Slot) {
 	last := r.Newest().Last
 	now = max(now, last+1)
-	if r.running && now <= last+longestPause {
+	if r.running && now <= last+maxPause {
 		r.Runs[len(r.Runs)-1].Last = now
 		return
 	}
 	r.running = true
-	r.Runs = append(r.Runs[max(0, len(r.Runs)+1-keptRuns):], Run{now, now})
+	r.Runs = append(r.Runs[max(0, len(r.Runs)+1-maxRuns):], Run{now, now})
 }
 
 // Hear records the run that another member reports; zero is ignored.
