@@ -80,7 +80,7 @@ func (c PutToken) apply(s *State, e Entry) error {
 	switch old, known := s.Tokens[t.ID]; {
 	case !isValidName(t.ID) || !isValidName(t.Name):
 		return ErrToken.with("ID %q and name %q must each have 1 to %d bytes and no control characters",
-			t.ID, t.Name, maxNamed)
+			t.ID, t.Name, maxNameLength)
 	case t.Role != RoleRead && t.Role != RoleOperate && t.Role != RoleAdmin && t.Role != RoleWorker:
 		return ErrToken.with("role %q is not %s, %s or %s", t.Role, RoleRead, RoleOperate, RoleAdmin)
 	case !isSHA256(t.Hash):
@@ -126,7 +126,7 @@ func (c PutInvite) apply(s *State, e Entry) error {
 	switch {
 	case !isValidName(n.ID) || !isValidName(n.Member):
 		return ErrInviteBad.with("ID %q and member %q must each have 1 to %d bytes and no control characters",
-			n.ID, n.Member, maxNamed)
+			n.ID, n.Member, maxNameLength)
 	case !isSHA256(n.Hash):
 		return ErrInviteBad.with("its hash must be a SHA-256 in lowercase hex")
 	case n.Expires <= e.At:
@@ -196,13 +196,14 @@ func (s *State) Admitted(member string) (at int64) {
 	return at
 }
 
-// maxNamed limits the length of ids and names, in bytes.
-const maxNamed = 128
+// maxNameLength limits the length of ids and names, in bytes.
+const maxNameLength = 128
 
 // isValidName reports whether text is a valid id or name: short, without control characters or surrounding spaces. It uses no
 // Unicode table, since those differ between Go versions.
 func isValidName(text string) bool {
-	return text != "" && len(text) <= maxNamed && strings.Trim(text, " ") == text && !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f })
+	return text != "" && len(text) <= maxNameLength && strings.Trim(text, " ") == text &&
+		!strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f })
 }
 
 func isSHA256(text string) bool {

@@ -74,7 +74,7 @@ func (c Stored) check(chain string) error {
 	case c.Files < 1 || c.Size < 0 || c.Data < 0 || c.Stored < 0 || c.HeadTime < 0:
 		return ErrBackup.with("a count, size or time is out of range: %d files, %d bytes, head time %d",
 			c.Files, c.Size, c.HeadTime)
-	case !isSHA256(c.Manifest), c.HeadID != "" && !isSHA256(c.HeadID), len(c.Version) > maxNamed:
+	case !isSHA256(c.Manifest), c.HeadID != "" && !isSHA256(c.HeadID), len(c.Version) > maxNameLength:
 		return ErrBackup.with("its manifest checksum, head block ID or version is malformed")
 	}
 	return nil
@@ -161,9 +161,9 @@ func (s *State) dropBackup(e Entry, id string) {
 // maxBackupID bounds the id of a backup, in bytes.
 const maxBackupID = 64
 
-// backupID reports whether text is a valid backup id: lowercase letters, digits and '-', since it names objects and
-// folders.
-func backupID(text string) bool {
+// isValidBackupID reports whether text is a valid backup id: lowercase letters, digits and '-', since it names objects
+// and folders.
+func isValidBackupID(text string) bool {
 	return text != "" && len(text) <= maxBackupID && text[0] != '-' && !strings.ContainsFunc(text, func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '-'
 	})

@@ -64,7 +64,7 @@ func (c PutBackup) apply(s *State, e Entry) error {
 			clip(b.ID), clip(b.Repository), o.ID, o.Task.Repository)
 	case known:
 		return nil
-	case !backupID(b.ID):
+	case !isValidBackupID(b.ID):
 		return ErrBackup.with("%q is not a valid backup ID", clip(b.ID))
 	case s.BackupRoom() <= 0:
 		return ErrCatalogue.with("it already holds %d backups, and none has failed or expired", len(s.Backups))
@@ -130,7 +130,7 @@ func (c ExpireBackup) apply(s *State, e Entry) error {
 	}
 	for _, o := range s.RunningOperations() {
 		if o.Task != nil && o.Task.Backup == c.ID {
-			return o.inTheWay()
+			return o.busyError()
 		}
 	}
 	s.noteSeries(b, e.At)

@@ -89,11 +89,12 @@ type PatchCluster struct {
 }
 
 func (c SetCluster) minVersion() uint32 {
-	return max(sinceIf(3, c.beyond()), sinceIf(5, c.Cluster.MaintenanceUntil != 0), sinceIf(6, c.Cluster.FixedLease),
+	return max(sinceIf(3, c.hasPatchOnlyFields()), sinceIf(5, c.Cluster.MaintenanceUntil != 0),
+		sinceIf(6, c.Cluster.FixedLease),
 		sinceIf(8, c.Cluster.NoProducer))
 }
 
-func (c SetCluster) beyond() bool {
+func (c SetCluster) hasPatchOnlyFields() bool {
 	n := c.Cluster
 	return n.Overlay != "" || n.Overlaid != 0 || n.Proven != nil || n.TakeOver
 }
@@ -141,7 +142,7 @@ func (c PatchCluster) apply(s *State, e Entry) error {
 	if c == (PatchCluster{}) {
 		return ErrConfig.with("no change was specified")
 	}
-	if err := mayLastUntil(e, c.Maintenance, c.Until); err != nil {
+	if err := checkMaintenanceEnd(e, c.Maintenance, c.Until); err != nil {
 		return err
 	}
 	if c.ChainID != nil {
@@ -171,7 +172,7 @@ func (s *State) changeChain(e Entry, id string) error {
 }
 
 func (c SetCluster) apply(s *State, e Entry) error {
-	if c.beyond() {
+	if c.hasPatchOnlyFields() {
 		return ErrConfig.with("overlay and take_over can only be changed with %s", PatchCluster{}.Kind())
 	}
 	n, old := c.Cluster, s.Cluster

@@ -149,8 +149,8 @@ func Since(kind string) uint32 { return kinds[kind].since }
 // minVersion returns the lowest version that can encode an entry.
 func (e Entry) minVersion() uint32 {
 	v := Since(e.Command.Kind())
-	if grown, ok := e.Command.(interface{ minVersion() uint32 }); ok { // fields were added to this kind later
-		v = max(v, grown.minVersion())
+	if versioned, ok := e.Command.(interface{ minVersion() uint32 }); ok { // fields were added to this kind later
+		v = max(v, versioned.minVersion())
 	}
 	if e.Actor != "" {
 		v = max(v, 2)
@@ -174,8 +174,8 @@ func Encode(e Entry) ([]byte, error) {
 	if e.Command == nil {
 		return nil, errors.New("fsm: an entry needs a command")
 	}
-	if long, ok := e.Command.(interface{ clipped() Command }); ok {
-		e.Command = long.clipped()
+	if clippable, ok := e.Command.(interface{ clipped() Command }); ok {
+		e.Command = clippable.clipped()
 	}
 	body, err := json.Marshal(e.Command)
 	if err != nil {

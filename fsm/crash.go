@@ -33,9 +33,9 @@ func (c NoteCrash) apply(s *State, e Entry) error {
 	}
 	s.addHistory(e, "operation.fault", c.Member, "%s %d: its node crashed after the change: %s", o.Kind, o.ID, c.Exit)
 	o.Roll = new(*o.Roll)
-	o.Roll.Crashed = withKey(o.Roll.Crashed, c.Member, cut(c.Exit, maxSaid))
+	o.Roll.Crashed = withKey(o.Roll.Crashed, c.Member, truncate(c.Exit, maxPartText))
 	s.replaceOperation(o)
-	s.judgeTrials(o)
+	s.updateTrials(o)
 	if o.Outcome != Running && o.Kind == KindRollout {
 		s.refuseAfterEnd(e, o, c.Member)
 	}
@@ -48,7 +48,7 @@ func (s *State) refuseAfterEnd(e Entry, o Operation, crashed string) {
 	for _, id := range o.Roll.Done {
 		h, exists := s.Homes[id]
 		if exists && h.Config == o.Roll.Configs[id] && (id == crashed || o.Outcome != Done) {
-			s.judgeConfig(o, id)
+			s.evaluateConfig(o, id)
 			s.revertDesired(id, o.Kind, o.ID, *o.Roll)
 		}
 	}

@@ -18,8 +18,8 @@ type subject struct {
 	keep     int
 }
 
-// longestBackoff is the number of failures after which all backoff delays stop growing.
-const longestBackoff = 8
+// maxBackoffFailures is the number of failures after which all backoff delays stop growing.
+const maxBackoffFailures = 8
 
 // subjectsOf returns the subjects that a finished operation affects. Removed members, repositories and plans have none.
 func (s *State) subjectsOf(o Operation) (list []subject) {
@@ -32,16 +32,16 @@ func (s *State) subjectsOf(o Operation) (list []subject) {
 	for id := range s.Members {
 		switch {
 		case o.Kind == KindRollout && slices.Contains(o.Roll.Members, id):
-			add(true, "rollout", id, longestBackoff)
+			add(true, "rollout", id, maxBackoffFailures)
 			add(o.Actor == "" && slices.Contains(o.Roll.Done, id), "automatic rollout", id, 4)
-			add(o.curedByRollback(id), "rolled back configuration", id, 1)
+			add(o.fixedByRollback(id), "rolled back configuration", id, 1)
 		case o.Kind == KindUpgrade && slices.Contains(o.Roll.Done, id):
 			add(true, "upgrade", id, 1)
 			add(o.Roll.Before[id].Runs.Tag != o.Roll.Upgrade.Tag, "switch", id, 2)
 		case o.Kind == KindRestore && o.Task.Member == id:
-			add(o.Task.Auto, "automatic restore", id, promptRestores)
+			add(o.Task.Auto, "automatic restore", id, maxPromptRestores)
 			add(!o.Task.Auto, "restore", id, 1)
-			add(failed, "failed restore", id, longestBackoff)
+			add(failed, "failed restore", id, maxBackoffFailures)
 		}
 	}
 	if o.Kind == KindRollout {
@@ -50,7 +50,7 @@ func (s *State) subjectsOf(o Operation) (list []subject) {
 	}
 	if t := o.Task; t != nil && s.usesRepository(t.Repository) {
 		_, planned := s.Plans[t.Plan]
-		add(o.Kind == KindSweep, "sweep", t.Repository, longestBackoff)
+		add(o.Kind == KindSweep, "sweep", t.Repository, maxBackoffFailures)
 		add(o.Kind == KindBackup && failed, "failed "+t.Copies+" backup", t.Repository, 1)
 		add(planned && o.Outcome != Done, "failed try", t.Plan, 3)
 	}

@@ -24,11 +24,11 @@ func TestDecisionsOutlastTheListOfOperations(t *testing.T) {
 	if got := len(s.Decisions); got != 1 || s.Decisions[0].ID != canceled || len(s.Operations) > maxOperations+1 {
 		t.Fatalf("got %d decisions and %d operations, want only rollout %d and a full list", got, len(s.Operations), canceled)
 	}
-	for range 3 * longestBackoff {
+	for range 3 * maxBackoffFailures {
 		s = playRollout(t, s, "failed")
 	}
 	s = afterSweeps(t, s)
-	if got := len(s.Decisions); got > longestBackoff+2 {
+	if got := len(s.Decisions); got > maxBackoffFailures+2 {
 		t.Errorf("got %d decisions, want newer rollouts to replace older ones", got)
 	}
 }
@@ -56,7 +56,7 @@ func restoreOnce(t *testing.T, s *State, prompt bool) (*State, error) {
 func TestTheBudgetOfRestoresOutlastsTheList(t *testing.T) {
 	s := withBackup(t)
 	var err error
-	for n := range promptRestores {
+	for n := range maxPromptRestores {
 		if s, err = restoreOnce(t, s, true); err != nil {
 			t.Fatalf("restore %d: got %v, want it accepted", n+1, err)
 		}
@@ -74,7 +74,7 @@ func TestAClusterAtVersion8KeepsItsRules(t *testing.T) {
 		s.Members = withKey(s.Members, id, m)
 	}
 	var prompt []bool
-	for range promptRestores {
+	for range maxPromptRestores {
 		prompt = append(prompt, s.MayRestorePromptly("b", stamp(s, nil).At))
 		s, _ = restoreOnce(t, s, prompt[len(prompt)-1]) // it fails the test if a restore is accepted and cannot begin
 	}

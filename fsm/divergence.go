@@ -40,9 +40,9 @@ func (c FenceHistory) apply(s *State, e Entry) error {
 
 // lostSpan returns the period in which the lost history may have fired jobs, and whether an outage already covers it.
 func (c FenceHistory) lostSpan(s *State, now int64) (lost Unrecorded, marked bool) {
-	// unnoticed is how long that history may have continued without the proposer before ours would show an outage, in
-	// ms.
-	const unnoticed = 90_000
+	// maxUnnoticed is how long that history may have continued without the proposer before ours would show an outage,
+	// in ms.
+	const maxUnnoticed = 90_000
 	lost.Until = now
 	firstOwn := now // the time of our first line after the common ones
 	for _, line := range slices.Backward(s.History) {
@@ -55,7 +55,7 @@ func (c FenceHistory) lostSpan(s *State, now int64) (lost Unrecorded, marked boo
 	if c.Ended == 0 || c.Ended < lost.Since { // unknown, or from a wrong clock
 		return lost, false
 	}
-	lost.Until = min(now, c.Ended+unnoticed)
+	lost.Until = min(now, c.Ended+maxUnnoticed)
 	// An outage begins at one of our entries. That entry is common to both histories if the other one continued past
 	// it, and ours had no line of its own yet, such as a restored host starting.
 	if outage := s.Unrecorded; outage.Until != 0 && outage.Since < min(firstOwn, c.Ended) {

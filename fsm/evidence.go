@@ -8,19 +8,19 @@ import "slices"
 // evidenceSince is the entry version that introduced this rule.
 const evidenceSince = 8
 
-// judgeConfig records and returns whether a rollout's configuration is refused on a member where the rollout failed. It
-// is refused if nodeos rejects it or crashes with it but not with the previous one, or if it has failed twice where the
-// previous one works.
-func (s *State) judgeConfig(o Operation, member string) (refused bool) {
+// evaluateConfig records and returns whether a rollout's configuration is refused on a member where the rollout failed.
+// It is refused if nodeos rejects it or crashes with it but not with the previous one, or if it has failed twice where
+// the previous one works.
+func (s *State) evaluateConfig(o Operation, member string) (refused bool) {
 	config := o.Roll.Configs[member]
 	failedBefore := slices.ContainsFunc(s.Remembered(), func(earlier Operation) bool {
 		return earlier.ID < o.ID && earlier.Kind == KindRollout && earlier.Roll.Configs[member] == config &&
-			earlier.curedByRollback(member)
+			earlier.fixedByRollback(member)
 	})
 	onlyNew := func(cause Cause) bool {
 		return o.partAt(StepRestart, member).Has(cause) && !o.partAt(StepUndo, member).Has(cause)
 	}
-	refused = onlyNew(CauseRejected) || failedBefore && o.curedByRollback(member) ||
+	refused = onlyNew(CauseRejected) || failedBefore && o.fixedByRollback(member) ||
 		len(o.Roll.Crashed) > 0 || onlyNew(CauseCrashed) && s.useVersion(crashSince)
 	h := s.Homes[member]
 	if refused {
@@ -32,9 +32,9 @@ func (s *State) judgeConfig(o Operation, member string) (refused bool) {
 	return refused
 }
 
-// curedByRollback reports whether a member's node failed with a rollout's configuration, and then worked with the
+// fixedByRollback reports whether a member's node failed with a rollout's configuration, and then worked with the
 // previous one.
-func (o Operation) curedByRollback(member string) bool {
+func (o Operation) fixedByRollback(member string) bool {
 	tried := o.partAt(StepRestart, member)
 	return tried.Ended != 0 && !tried.Has(CauseGivenUp) && slices.Contains(o.Roll.Undone, member)
 }
@@ -52,15 +52,16 @@ func (o Operation) partAt(name, member string) Part {
 // proveOverlay forgets the previous overlay once all nodes have the current one, even if no single rollout completed.
 // Otherwise the next mistake in any file would discard it.
 func (s *State) proveOverlay() {
-	lacksIt := func(id string) bool {
+	missingOverlay := func(id string) bool {
 		runs := s.Homes[id].Runs
 		return s.Members[id].HasNode() && (runs.Overlaid != s.Cluster.Overlaid || runs.Offers != "")
 	}
-	passedACheck := func(o Operation) bool {
+	passedCheck := func(o Operation) bool {
 		return o.Kind == KindRollout && o.Roll.OnEvidence && o.Roll.Overlaid == s.Cluster.Overlaid && len(o.Roll.Done) > 0
 	}
-	if s.Cluster.Proven != nil && slices.ContainsFunc(s.Remembered(), passedACheck) &&
-		!slices.ContainsFunc(s.MemberIDs(), lacksIt) && !slices.ContainsFunc(s.RunningOperations(), Operation.Rolling) {
+	if s.Cluster.Proven != nil && slices.ContainsFunc(s.Remembered(), passedCheck) &&
+		!slices.ContainsFunc(s.MemberIDs(), missingOverlay) &&
+		!slices.ContainsFunc(s.RunningOperations(), Operation.Rolling) {
 		s.Cluster.Proven = nil
 	}
 }

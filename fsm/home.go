@@ -111,11 +111,11 @@ func (s *State) endHomes(e Entry, o Operation) {
 	}
 	for _, id := range o.touchedMembers() {
 		_, crashed := r.Crashed[id]
-		goesBack := crashed || o.Kind == KindRollout && len(r.Crashed) > 0
-		if !slices.Contains(r.Members, id) || slices.Contains(r.Done, id) && !goesBack {
+		reverted := crashed || o.Kind == KindRollout && len(r.Crashed) > 0
+		if !slices.Contains(r.Members, id) || slices.Contains(r.Done, id) && !reverted {
 			continue
 		}
-		failed = !r.OnEvidence || s.judgeConfig(o, id) || failed
+		failed = !r.OnEvidence || s.evaluateConfig(o, id) || failed
 		if r.Upgrade == nil || !r.Upgrade.HardFork || len(r.Done) == 0 {
 			s.revertDesired(id, o.Kind, o.ID, *r)
 		}

@@ -14,8 +14,8 @@ type LostLog struct {
 
 const (
 	lostLogDoubt = "it was due in the part of the log that was lost with the majority"
-	// settleAfter is how long after it was signed a transaction can still get into a block, in ms.
-	settleAfter = 30_000
+	// inclusionWindow is how long after it was signed a transaction can still get into a block, in ms.
+	inclusionWindow = 30_000
 )
 
 // InDoubt reports whether the job's action may have taken effect through a transaction that was never recorded.
@@ -71,10 +71,10 @@ func (s *State) markInDoubt(j *Job, e Entry, reason string) {
 //
 // A cluster that is held at version 6 cannot store the marks, so it disables the affected actions instead.
 func (s *State) doubtJobs(e Entry, lost Unrecorded) {
-	examined, live, before := s.useVersion(proofSince), s.useVersion(outageSince), s.Jobs
+	canProve, live, before := s.useVersion(proofSince), s.useVersion(outageSince), s.Jobs
 	if live {
 		s.Unrecorded = s.Unrecorded.followedBy(lost)
-	} else if examined {
+	} else if canProve {
 		s.Unrecorded = lost
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.Jobs)) {
@@ -82,7 +82,7 @@ func (s *State) doubtJobs(e Entry, lost Unrecorded) {
 		j, _ := s.job(id)
 		if live {
 			j.LostSince = earliestOpenLoss(before, id, lost.Since)
-		} else if examined {
+		} else if canProve {
 			j.LostSince = s.lostSince(j)
 		}
 		j.Lost, j.Queue = LostLog{Until: max(lost.Until, j.Lost.Until)}, slices.Clone(j.Queue)
@@ -98,7 +98,7 @@ func (s *State) doubtJobs(e Entry, lost Unrecorded) {
 		}
 		switch isAction := j.Spec.Kind == JobAction; {
 		case s.useVersion(7):
-			if j.NeedsProof() && !j.InDoubt() && !examined {
+			if j.NeedsProof() && !j.InDoubt() && !canProve {
 				s.markInDoubt(&j, e, lostLogDoubt)
 			}
 			s.putJob(j)
@@ -149,7 +149,7 @@ func (c SettleFiring) apply(s *State, e Entry) error {
 	case !j.Unsettled() || c.Firing != j.NextFiring():
 		return ErrJobSettle.with("the outcome of firing %d of %q is not in doubt", c.Firing, c.ID)
 	}
-	f, open := j.Firing, j.Lost.Until+settleAfter
+	f, open := j.Firing, j.Lost.Until+inclusionWindow
 	if f.Tx != nil {
 		open = max(open, f.Tx.Expires)
 	}

@@ -93,7 +93,8 @@ func TestAFiringInDoubtSignsNothing(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	s, _ = after(t, s, reportOn(0, ReportAttempt{End: EndInDoubt, Text: "no proof"}))
-	if _, r := s.Apply(Entry{At: lostUntil + settleAfter, Command: settle(false)(s)}); !errors.Is(r.Err, ErrJobSettle) {
+	if _, r := s.Apply(Entry{At: lostUntil + inclusionWindow,
+		Command: settle(false)(s)}); !errors.Is(r.Err, ErrJobSettle) {
 		t.Errorf("not done, while a transaction may be under way: %v", r.Err)
 	}
 	if _, err := after(t, s, settle(true), settle(true)); !errors.Is(err, ErrJobSettle) {

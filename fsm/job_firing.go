@@ -237,12 +237,12 @@ func (c FireJob) apply(s *State, e Entry) error {
 	t.MayRepeat = mayRepeat
 	j.Firing = &Firing{Trigger: t, Started: e.At, Text: c.Skip}
 	s.displace(&j, e.At, t, c.Displaced)
-	examined := j.NeedsProof() && s.useVersion(proofSince)
-	if examined && j.Spec.When.After != 0 { // if this firing ends without proof, the next one needs it
+	canProve := j.NeedsProof() && s.useVersion(proofSince)
+	if canProve && j.Spec.When.After != 0 { // if this firing ends without proof, the next one needs it
 		j.Fired = fired
 	}
 	if c.Skip == "" {
-		j.cutPieces(c.LIB)
+		j.initPieces(c.LIB)
 	}
 	switch {
 	case c.Skip != "":
@@ -250,7 +250,7 @@ func (c FireJob) apply(s *State, e Entry) error {
 	case len(j.Firing.Pieces) == 0:
 		j.Firing.Text = "no new irreversible block"
 		s.endFiring(&j, e, JobResult{Outcome: JobSkipped})
-	case j.NeedsProof() && !examined:
+	case j.NeedsProof() && !canProve:
 		s.markInDoubt(&j, e, lostLogDoubt)
 	case c.On != nil:
 		if err := s.startAttempt(&j, e, 0, *c.On); err != nil {
@@ -296,8 +296,8 @@ func (c FireJob) consumeTrigger(j *Job, e Entry) (Trigger, error) {
 	return t, nil
 }
 
-// cutPieces creates a new firing's first pieces. A range continues at the cursor, however much time has passed [J5].
-func (j *Job) cutPieces(lib uint32) {
+// initPieces creates a new firing's first pieces. A range continues at the cursor, however much time has passed [J5].
+func (j *Job) initPieces(lib uint32) {
 	f, r := j.Firing, j.Spec.Range
 	if !j.Spec.HasRange() || f.Trigger.Kind == TriggerRemoval {
 		f.Pieces = []Piece{{}}
@@ -418,7 +418,7 @@ func (s *State) recordJobHealth(j *Job, e Entry, reason string) {
 	case j.Failures == 0 && j.Announced:
 		j.Announced = false
 		s.addHistory(e, "job.recovered", j.Spec.ID, "")
-	case j.Failures > 0 && !j.Announced && (j.Alarmed == 0 || e.At-j.Alarmed >= announceEvery):
+	case j.Failures > 0 && !j.Announced && (j.Alarmed == 0 || e.At-j.Alarmed >= announceInterval):
 		j.Announced, j.Alarmed = true, e.At
 		s.addHistory(e, "job.failing", j.Spec.ID, "%s", reason)
 	}

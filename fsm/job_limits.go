@@ -30,9 +30,9 @@ const (
 	maxRunner     = 64
 	maxFileFaults = 8 // per member
 
-	// announceEvery is the minimum time between a job's job.failing lines, in ms. Without it, a job that fails every
+	// announceInterval is the minimum time between a job's job.failing lines, in ms. Without it, a job that fails every
 	// other second would flush the history.
-	announceEvery = 10 * 60 * 1000
+	announceInterval = 10 * 60 * 1000
 )
 
 // Sentinel refusals for jobs.
@@ -63,9 +63,9 @@ var (
 
 // jobText truncates text until its JSON encoding has at most size bytes. Escaping can turn one byte into six.
 func jobText(text string, size int) string {
-	text = cut(text, size)
+	text = truncate(text, size)
 	for over := encodedSize(text) - size; over > 0; over = encodedSize(text) - size {
-		text = cut(text, len(text)-max(over/6, 1))
+		text = truncate(text, len(text)-max(over/6, 1))
 	}
 	return text
 }

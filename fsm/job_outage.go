@@ -34,7 +34,7 @@ func (c ConfirmLog) apply(s *State, e Entry) error {
 	}
 	if c.Outage {
 		s.doubtJobs(e, Unrecorded{Since: min(s.completeUntil(), e.At), Until: e.At})
-		if e.At < s.Continuity.At-settleAfter { // a clock was ahead; jobs must not wait until that time
+		if e.At < s.Continuity.At-inclusionWindow { // a clock was ahead; jobs must not wait until that time
 			s.endDoubtAt(e.At)
 		}
 	}
@@ -56,7 +56,7 @@ func (s *State) completeUntil() int64 {
 			}
 		}
 	}
-	if at > s.Continuity.At+2*settleAfter { // confirmations are more frequent, so a wrong clock stamped that firing
+	if at > s.Continuity.At+2*inclusionWindow { // confirmations are more frequent, so a wrong clock stamped that firing
 		return s.Continuity.At
 	}
 	return at

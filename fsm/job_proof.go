@@ -24,7 +24,7 @@ type Unrecorded struct {
 
 // followedBy returns next, merged with u if the members had no time to offer their job files in between.
 func (u Unrecorded) followedBy(next Unrecorded) Unrecorded {
-	if next.Since > u.Until+settleAfter {
+	if next.Since > u.Until+inclusionWindow {
 		return next
 	}
 	return u.joined(next)
@@ -110,14 +110,14 @@ func (s *State) markOldFile(j *Job, e Entry) {
 	case modified < s.Members[e.By].Joined && s.useVersion(foundingSince):
 		lost.Until = max(s.earliestJoin(), s.Unrecorded.Until)
 	case modified < s.Members[e.By].Joined:
-		lost.Until = max(s.earliestJoin()-settleAfter, s.Unrecorded.Until)
+		lost.Until = max(s.earliestJoin()-inclusionWindow, s.Unrecorded.Until)
 	case modified < s.Unrecorded.Until:
 		lost = s.Unrecorded
 	}
 	if when.After != 0 { // an earlier success would not hold this firing back
 		lost.Since = max(lost.Since, e.At-when.After)
 	}
-	if lost.Until > 0 && lost.Since < lost.Until+settleAfter && s.useVersion(proofSince) {
+	if lost.Until > 0 && lost.Since < lost.Until+inclusionWindow && s.useVersion(proofSince) {
 		j.Lost, j.LostSince = LostLog{Until: lost.Until}, lost.Since
 	}
 }
@@ -129,17 +129,17 @@ func (s *State) SpanOfDoubt(j Job) Unrecorded {
 	f, when := j.Firing, j.Spec.When
 	span := Unrecorded{Since: f.Started - clockMargin}
 	if f.Trigger.MayRepeat {
-		span = Unrecorded{Until: f.Started + settleAfter}
+		span = Unrecorded{Until: f.Started + inclusionWindow}
 		jobs, lost := withKey(s.Jobs, j.Spec.ID, j), Unrecorded{}
 		for _, id := range followedJobs(jobs, j.Spec.ID) { // an inherited mark may be wider than the follower's own
 			if marked := jobs[id]; marked.Lost.Until != 0 {
 				lost = lost.joined(Unrecorded{Since: marked.LostSince, Until: marked.Lost.Until})
-				span = Unrecorded{Since: max(lost.Since-clockMargin, 0), Until: lost.Until + settleAfter}
+				span = Unrecorded{Since: max(lost.Since-clockMargin, 0), Until: lost.Until + inclusionWindow}
 			}
 		}
 	}
 	if j.InDoubt() && s.VersionInUse() < outageSince { // the cause may be an outage that is later than the stored mark
-		span.Until = max(span.Until, max(f.Started, s.MajorityStarted())+settleAfter)
+		span.Until = max(span.Until, max(f.Started, s.MajorityStarted())+inclusionWindow)
 	}
 	if f.Trigger.Kind == TriggerSchedule && (when.Every != 0 || when.Cron != "" || when.After != 0 && j.Succeeded != 0) {
 		span.Since = max(span.Since, j.earliestDue(f.Trigger)-clockMargin)

@@ -59,7 +59,8 @@ func TestAFollowerHasTheSpanOfTheJobThatItFollows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := s.SpanOfDoubt(s.Jobs["k"]); got.Until != lostUntil+settleAfter || got.Until-got.Since < thirtyDays-60_000 {
+	if got := s.SpanOfDoubt(s.Jobs["k"]); got.Until != lostUntil+inclusionWindow ||
+		got.Until-got.Since < thirtyDays-60_000 {
 		t.Errorf("got %+v, want the month before %d", got, lostUntil)
 	}
 }

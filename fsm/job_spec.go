@@ -168,17 +168,17 @@ func (j JobSpec) Check() error {
 }
 
 func (w JobSchedule) check() error {
-	ways := 0
+	schedules := 0
 	for _, set := range []bool{
 		w.Every != 0, w.Cron != "", w.After != 0, w.Blocks != 0, w.AtBlock != 0, w.On != "", w.Follows != "",
 	} {
 		if set {
-			ways++
+			schedules++
 		}
 	}
 	switch {
-	case ways > 1:
-		return ErrJob.with("it has %d schedules, but can have only one", ways)
+	case schedules > 1:
+		return ErrJob.with("it has %d schedules, but can have only one", schedules)
 	case w.Every != 0 && w.Every < 1000, w.After != 0 && w.After < 1000, w.Blocks == 1:
 		return ErrJob.with("a job can fire at most once a second")
 	case w.Zone != "" && w.Cron == "":

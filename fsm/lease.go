@@ -200,7 +200,7 @@ func (s *State) mayHold(id, incarnation string) error {
 	case !ok:
 		return ErrMember.with("%q", id)
 	case !m.MaySign():
-		return m.neverSigns()
+		return m.cannotSignError()
 	case incarnation == "" || m.Incarnation != incarnation:
 		return ErrIncarnation.with("%q now has a different incarnation", id)
 	}

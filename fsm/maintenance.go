@@ -33,8 +33,8 @@ func (c EndMaintenance) apply(s *State, e Entry) error {
 	return nil
 }
 
-// mayLastUntil refuses an end time that is in the past, or that comes without turning maintenance on.
-func mayLastUntil(e Entry, on *bool, until int64) error {
+// checkMaintenanceEnd refuses an end time that is in the past, or that comes without turning maintenance on.
+func checkMaintenanceEnd(e Entry, on *bool, until int64) error {
 	switch {
 	case until == 0:
 		return nil

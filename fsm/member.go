@@ -40,8 +40,8 @@ func (m Member) HasNode() bool { return !m.Witness }
 // MaySign reports whether the member's role allows it to hold the lease.
 func (m Member) MaySign() bool { return !m.Witness && !m.Reader && !m.Relay }
 
-// neverSigns returns the error for offering the lease to a member that may not sign.
-func (m Member) neverSigns() error {
+// cannotSignError returns the error for offering the lease to a member that may not sign.
+func (m Member) cannotSignError() error {
 	if m.Relay {
 		return errNoProducer()
 	}
@@ -168,7 +168,7 @@ func (c SetMember) apply(s *State, e Entry) error {
 	if !ok {
 		return ErrMember.with("%q", c.ID)
 	}
-	if err := mayLastUntil(e, c.Maintenance, c.Until); err != nil {
+	if err := checkMaintenanceEnd(e, c.Maintenance, c.Until); err != nil {
 		return err
 	}
 	if c.Priority != nil {
@@ -203,9 +203,9 @@ func (c SetMember) apply(s *State, e Entry) error {
 	return nil
 }
 
-func (s *State) hasOtherVoter(but string) bool {
+func (s *State) hasOtherVoter(except string) bool {
 	for id, m := range s.Members {
-		if id != but && !m.Nonvoter {
+		if id != except && !m.Nonvoter {
 			return true
 		}
 	}

@@ -189,7 +189,7 @@ func (c StartOperation) apply(s *State, e Entry) error { return c.start(s, e, ""
 func (c StartOperation) start(s *State, e Entry, plan string) error {
 	o := Operation{ID: e.Index, Kind: c.Name, Parent: c.Parent, By: e.By, Actor: clip(e.Actor), Started: e.At, Outcome: Running, Deadline: c.Deadline}
 	o.Strict = c.Strict
-	if taskTurns[c.Name] != nil && c.Task != nil && c.Roll == nil && c.Handoff == nil && c.Parent == 0 {
+	if nextTaskSteps[c.Name] != nil && c.Task != nil && c.Roll == nil && c.Handoff == nil && c.Parent == 0 {
 		if c.Task.Plan != plan {
 			return ErrAsked.with("a plan's %s can only be started with %s", c.Name, FirePlan{}.Kind())
 		}
@@ -204,7 +204,7 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 		s.addHistory(e, "operation.started", o.Task.Member, "%s %d %s", o.Kind, o.ID, where)
 		return nil
 	}
-	if turns[c.Name] != nil && c.Roll != nil && c.Task == nil && c.Handoff == nil && c.Parent == 0 {
+	if nextSteps[c.Name] != nil && c.Roll != nil && c.Task == nil && c.Handoff == nil && c.Parent == 0 {
 		if err := s.startRolling(c, e, &o); err != nil {
 			return err
 		}
@@ -232,7 +232,7 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 		s.addHistory(e, "operation.started", "", "%s %d of %s", o.Kind, o.ID, strings.Join(o.Roll.Members, ", "))
 		return nil
 	}
-	if err := mayLast(e, c.Deadline); err != nil {
+	if err := checkDeadline(e, c.Deadline); err != nil {
 		return err
 	}
 	if c.Name != KindHandoff || c.Handoff == nil || c.Roll != nil || c.Task != nil || c.Queue {
@@ -258,7 +258,7 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 	case !ok:
 		return ErrMember.with("%q", h.To)
 	case !target.MaySign():
-		return target.neverSigns()
+		return target.cannotSignError()
 	case s.Yielded != nil:
 		return ErrYielded.with("since slot %d", s.Yielded.From)
 	case !s.Lease.Open() && !c.Vacant:
@@ -337,8 +337,8 @@ func (c ExpireOperation) apply(s *State, e Entry) error {
 	return s.endOperation(e, c.ID, c.Step, Expired, "step "+c.Step+" was not done in time")
 }
 
-// mayLast refuses a deadline that is too far away.
-func mayLast(e Entry, deadline int64) error {
+// checkDeadline refuses a deadline that is too far away.
+func checkDeadline(e Entry, deadline int64) error {
 	if deadline-MaxStep > e.At {
 		return ErrDeadline.with("a step can last at most %d ms", MaxStep)
 	}
@@ -346,7 +346,7 @@ func mayLast(e Entry, deadline int64) error {
 }
 
 func (s *State) moveOperation(e Entry, id uint64, from, to, assignee string, deadline int64) error {
-	if err := mayLast(e, deadline); err != nil {
+	if err := checkDeadline(e, deadline); err != nil {
 		return err
 	}
 	return s.changeOperation(id, from, func(o *Operation) {
@@ -367,7 +367,7 @@ func (s *State) endOperation(e Entry, id uint64, step string, outcome Outcome, r
 		subject = o.Handoff.To
 	}
 	if o.Rolling() {
-		s.judgeTrials(o)
+		s.updateTrials(o)
 		s.endHomes(e, o)
 	}
 	if o.Task != nil {

@@ -99,20 +99,20 @@ func (c FirePlan) clipped() Command {
 }
 
 func (p Plan) check(s *State) error {
-	ways := 0
+	schedules := 0
 	for _, is := range []bool{p.Every != 0, p.Cron != "", p.Blocks != 0} {
 		if is {
-			ways++
+			schedules++
 		}
 	}
 	t := p.Task
 	switch {
-	case !backupID(p.ID):
+	case !isValidBackupID(p.ID):
 		return ErrPlan.with("the name %q must have 1 to %d lowercase letters, digits or '-', and cannot start with '-'",
 			clip(p.ID), maxBackupID)
 	case p.Name != KindBackup && p.Name != KindVerify && p.Name != KindSweep:
 		return ErrPlan.with("the kind %q is not %s, %s or %s", clip(p.Name), KindBackup, KindVerify, KindSweep)
-	case ways != 1:
+	case schedules != 1:
 		return ErrPlan.with("it needs exactly one schedule: an interval, a cron expression or a number of blocks")
 	case p.Every < 0 || p.Every > 0 && p.Every < 1000, p.Jitter < 0 || p.Jitter > maxJitter, p.Blackout < 0 || p.Blackout > MaxStep, p.Late < 0, p.Tries < 0 || p.Tries > 16:
 		return ErrPlan.with("a value is out of range: every %d ms, jitter %d ms, blackout %d ms, late after %d ms, %d tries",
@@ -220,7 +220,7 @@ func (c FirePlan) apply(s *State, e Entry) error {
 	case c.Again && (p.Try >= s.PlanRetries(p) || last.Outcome != Failed && last.Outcome != Expired):
 		return ErrPlan.with("%q has no failed run to retry, or no tries left", c.ID)
 	case c.Start != nil && last.Outcome == Running:
-		return last.inTheWay()
+		return last.busyError()
 	case !c.Now && !c.Again && e.At < p.Due:
 		return ErrPlan.with("%q is not due for another %d ms", c.ID, p.Due-e.At)
 	case !c.Now && !c.Again && !p.hasNextDue(c):

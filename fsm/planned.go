@@ -59,7 +59,7 @@ func (c PlanHandoff) apply(s *State, e Entry) error {
 	case h.To != "" && !known:
 		return ErrMember.with("%q", clip(h.To))
 	case !target.MaySign():
-		return target.neverSigns()
+		return target.cannotSignError()
 	case h.At <= e.At:
 		return ErrPlan.with("its start time passed %d ms ago", e.At-h.At)
 	case taken, len(s.Handoffs) >= maxHandoffs:

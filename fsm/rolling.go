@@ -41,8 +41,8 @@ const (
 
 // Limits on what an operation stores.
 const (
-	maxQueued = 4   // waiting operations of one kind
-	maxSaid   = 200 // bytes of a part's text
+	maxQueued   = 4   // waiting operations of one kind
+	maxPartText = 200 // bytes of a part's text
 )
 
 // Roll is the request and progress of a rolling operation. Version 3.

@@ -33,7 +33,9 @@ var reportRules = []rule{
 	{name: "progress", on: on(restart(), "restart b"), do: report(2, "b"), check: func(s *State) bool {
 		return part(s, "b") == Part{Member: "b", Incarnation: inc("b", 0), Percent: 40, Text: "starting"} && history(s).Kind == "operation.step" && newest(&testing.T{}, s).Deadline == 71_000
 	}},
-	{name: "progress of many words", on: on(restart(), "restart b"), do: reportWith(func(c *ReportOperation) { c.Text = strings.Repeat("ä", maxSaid) }), check: func(s *State) bool { return len(part(s, "b").Text) == maxSaid }},
+	{name: "progress of many words", on: on(restart(), "restart b"),
+		do:    reportWith(func(c *ReportOperation) { c.Text = strings.Repeat("ä", maxPartText) }),
+		check: func(s *State) bool { return len(part(s, "b").Text) == maxPartText }},
 	{name: "the end", on: on(restart(), "restart b"), do: reportWith(over2), check: expectRolling(StepRestart, Running, "", through("b"), until(72_000), func(s *State, o Operation) bool {
 		_, working := s.Working("b")
 		return part(s, "b").Ended == 12_000 && o.Current().Over() && !working && len(s.Left(o)) == 2
@@ -159,8 +161,10 @@ var homeRules = []rule{
 	{name: "a stranger", on: leased, do: putHome("x", Runs{Tag: "v1.0.0"}), want: ErrMember},
 	{name: "a witness", on: leased, do: putHome("w", Runs{Tag: "v1.0.0"}), want: ErrMember},
 	{name: "a tag of many lines", on: leased, do: putHome("b", Runs{Tag: "a\nb"}), want: ErrMemberBad},
-	{name: "a long configuration", on: leased, do: putHome("b", Runs{Config: strings.Repeat("x", maxNamed+1)}), want: ErrMemberBad},
-	{name: "a long offer", on: leased, do: putHome("b", Runs{Offers: strings.Repeat("x", maxNamed+1)}), want: ErrMemberBad},
+	{name: "a long configuration", on: leased, do: putHome("b", Runs{Config: strings.Repeat("x", maxNameLength+1)}),
+		want: ErrMemberBad},
+	{name: "a long offer", on: leased, do: putHome("b", Runs{Offers: strings.Repeat("x", maxNameLength+1)}),
+		want: ErrMemberBad},
 
 	{name: "a member goes, and its home", on: withVersions, do: RemoveMember{ID: "b"}, check: func(s *State) bool { _, ok := s.Homes["b"]; return !ok && len(s.Homes) == 2 }},
 	{name: "a member goes whose node is stopped", on: on(restart(), "restart b"), do: RemoveMember{ID: "b"}, want: ErrBusy},

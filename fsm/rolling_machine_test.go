@@ -135,7 +135,7 @@ func (m *machine) soon(t *rapid.T) int64 {
 // drawTurn draws the next step of an operation, usually one that is accepted.
 func (m *machine) drawTurn(t *rapid.T) Command {
 	o := m.drawRolling(t)
-	next := turns[o.Kind][o.Current().Name]
+	next := nextSteps[o.Kind][o.Current().Name]
 	if o.Task != nil {
 		next = []string{o.NextStep()}
 	}

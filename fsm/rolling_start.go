@@ -83,7 +83,7 @@ func (u Upgrade) check() error {
 	}
 	for _, text := range []string{u.Feature, row.Code, row.Scope, row.Table, row.Key, row.Field} {
 		if text != "" && !isValidName(text) {
-			return ErrAsked.with("%q must have at most %d bytes and no control characters", clip(text), maxNamed)
+			return ErrAsked.with("%q must have at most %d bytes and no control characters", clip(text), maxNameLength)
 		}
 	}
 	switch {

@@ -321,7 +321,8 @@ var startRules = append(tagRules(), []rule{
 	{name: "rollout without a configuration", on: withVersions, do: StartOperation{Name: KindRollout, Roll: &Roll{Limit: 1}, Deadline: 70_000}, want: ErrAsked},
 	{name: "rollout without one's configuration", on: withVersions, do: rollout(func(r *Roll) { r.Configs = map[string]string{"a": "c2", "b": "c2"} }), want: ErrAsked},
 	{name: "rollout with a stranger's configuration", on: withVersions, do: rollout(func(r *Roll) { r.Members = []string{"a", "b"} }), want: ErrAsked},
-	{name: "rollout of a long hash", on: withVersions, do: rollout(func(r *Roll) { r.Configs["c"] = strings.Repeat("x", maxNamed+1) }), want: ErrAsked},
+	{name: "rollout of a long hash", on: withVersions,
+		do: rollout(func(r *Roll) { r.Configs["c"] = strings.Repeat("x", maxNameLength+1) }), want: ErrAsked},
 	{name: "rollout", on: withVersions, do: rollout(), check: expectRolling(StepValidate, Running, "")},
 
 	{name: "upgrade", on: withVersions, do: upgrade(), check: expectRolling(StepValidate, Running, "")},
@@ -335,7 +336,7 @@ var startRules = append(tagRules(), []rule{
 	{name: "upgrade at a feature of many lines", on: withVersions, do: upgrade(func(u *Upgrade) { u.Feature = "a\nb" }), want: ErrAsked},
 	{name: "upgrade at a row of no table", on: withVersions, do: upgrade(func(u *Upgrade) { u.Row = &TableRow{Code: "gov", Field: "done"} }), want: ErrAsked},
 	{name: "upgrade at a row of a long name", on: withVersions, do: upgrade(func(u *Upgrade) {
-		u.Row = &TableRow{Code: "gov", Table: "plan", Field: "done", Scope: strings.Repeat("x", maxNamed+1)}
+		u.Row = &TableRow{Code: "gov", Table: "plan", Field: "done", Scope: strings.Repeat("x", maxNameLength+1)}
 	}), want: ErrAsked},
 	{name: "upgrade at a row of a long value", on: withVersions, do: upgrade(func(u *Upgrade) {
 		u.Row = &TableRow{Code: "gov", Table: "plan", Field: "done", Value: strings.Repeat("x", maxText+1)}

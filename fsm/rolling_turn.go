@@ -6,10 +6,10 @@ import (
 	"roundtable/internal/feature/opstep"
 )
 
-// turns lists the steps that may follow each step, by the operation's kind. Every operation terminates: each member's
-// node is stopped at most once for its own step and once for its rollback, and there is such a step between any two
-// handovers.
-var turns = func() map[string]map[string][]string {
+// nextSteps lists the steps that may follow each step, by the operation's kind. Every operation terminates: each
+// member's node is stopped at most once for its own step and once for its rollback, and there is such a step between
+// any two handovers.
+var nextSteps = func() map[string]map[string][]string {
 	restart := map[string][]string{
 		StepQueued:   {StepValidate},
 		StepValidate: {StepRestart, StepHandOver},
@@ -120,7 +120,7 @@ func (c TurnOperation) apply(s *State, e Entry) error {
 	}
 	s.setDesired(o.Kind, o.ID, step, &r)
 	if c.Step == StepUndo && r.OnEvidence {
-		s.judgeConfig(o, c.Members[0])
+		s.evaluateConfig(o, c.Members[0])
 	}
 	if err := s.changeOperation(c.ID, "", func(o *Operation) {
 		o.Roll = &r
@@ -142,7 +142,7 @@ func (s *State) validateNextStep(o Operation, c TurnOperation, e Entry) error {
 	back := c.Step == StepUndo || c.Step == StepHandOver && o.Kind != KindRestart
 	other, waits := s.blocker(o)
 	switch {
-	case !slices.Contains(turns[o.Kind][now.Name], c.Step):
+	case !slices.Contains(nextSteps[o.Kind][now.Name], c.Step):
 		return ErrStep.with("step %q cannot follow %q", c.Step, now.Name)
 	case !now.Over() && e.At <= o.Deadline:
 		return ErrStep.with("step %d, %q, has not finished", c.Number, now.Name)
@@ -171,7 +171,7 @@ func (s *State) validateNextStep(o Operation, c TurnOperation, e Entry) error {
 	if c.Step == StepTakeOver && (!r.TakeOver || len(s.Left(o)) > 0) {
 		return ErrStep.with("no takeover was requested, or there are unfinished members")
 	}
-	return s.mayDo(o, c)
+	return s.checkStepMembers(o, c)
 }
 
 // checkStepOrder refuses a step that the upgrade's request does not include, and one that skips a requested step.
@@ -198,7 +198,7 @@ func (r Roll) checkStepOrder(now, step, fault string) error {
 // checkStepDeadline refuses a deadline that is too far away.
 func (s *State) checkStepDeadline(e Entry, step string, deadline int64) error {
 	if !opstep.Of(step).Waits {
-		return mayLast(e, deadline)
+		return checkDeadline(e, deadline)
 	}
 	if deadline-MaxWait > e.At {
 		return ErrDeadline.with("a wait can last at most %d ms", MaxWait)
@@ -206,8 +206,8 @@ func (s *State) checkStepDeadline(e Entry, step string, deadline int64) error {
 	return nil
 }
 
-// mayDo refuses a step that its members cannot perform.
-func (s *State) mayDo(o Operation, c TurnOperation) error {
+// checkStepMembers refuses a step that its members cannot perform.
+func (s *State) checkStepMembers(o Operation, c TurnOperation) error {
 	r := o.Roll
 	traits := opstep.Of(c.Step)
 	switch {

@@ -32,7 +32,7 @@ func TestWalks(t *testing.T) {
 		return
 	}
 	for _, kind := range []string{KindRestart, KindUpgrade, KindRollout} {
-		for from, list := range turns[kind] {
+		for from, list := range nextSteps[kind] {
 			for _, step := range append(list, from) {
 				if met[kind+": "+step] == 0 && kind+step != KindRollout+StepTakeOver { // restarts cover this step
 					t.Errorf("no walk took a %s through %s", kind, step)
@@ -144,7 +144,7 @@ func (w *walk) candidates() [][]Entry {
 			ended = append(ended, Entry{At: o.Deadline + 1, By: "a", Command: ExpireOperation{ID: o.ID, Step: now.Name}})
 			continue
 		}
-		for _, step := range turns[o.Kind][now.Name] {
+		for _, step := range nextSteps[o.Kind][now.Name] {
 			faults := []string{""}
 			if step == StepUndo || w.rand.IntN(10) == 0 {
 				faults = append(faults, "x")

@@ -82,9 +82,9 @@ func (PutWindow) Kind() string { return "round.window" }
 
 func (c PutWindow) minVersion() uint32 { return sinceIf(5, c.Window.Slots != "") }
 
-// lateWindows is how far back (a minute) a round is refused as delayed. An even older one is accepted, because it means
-// that the previous proposer's clock was ahead, and the round must not freeze until that time.
-const lateWindows = 10
+// staleRoundWindows is how far back (a minute) a round is refused as delayed. An even older one is accepted, because it
+// means that the previous proposer's clock was ahead, and the round must not freeze until that time.
+const staleRoundWindows = 10
 
 func (c PutRound) apply(s *State, e Entry) error {
 	for _, p := range slices.Sorted(maps.Keys(c.Producers)) { // sorted, because the refusal names the first one found
@@ -97,7 +97,7 @@ func (c PutRound) apply(s *State, e Entry) error {
 			return ErrRound.with("%q is not one of the cluster's producers", p)
 		}
 	}
-	if c.Window < s.Round.Window && s.Round.Window-c.Window <= lateWindows {
+	if c.Window < s.Round.Window && s.Round.Window-c.Window <= staleRoundWindows {
 		return ErrRound.with("window %d is older than the current one, %d", c.Window, s.Round.Window)
 	}
 	if c.Version != s.Round.Version || len(s.Round.Schedule) == 0 {

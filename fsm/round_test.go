@@ -37,7 +37,8 @@ var roundRules = []rule{
 	{name: "a state out of the air", on: inRound, do: PutRound{3, nil, map[string]ProducerRound{"alice": {"mining", true}}, 51}, want: ErrRound},
 	{name: "another's producer", on: inRound, do: PutRound{3, nil, map[string]ProducerRound{"carol": {Unknown, true}}, 51}, want: ErrRound},
 	{name: "late", on: inRound, do: PutRound{3, nil, nil, 49}, want: ErrRound},
-	{name: "after a wrong clock", on: inRound, do: PutRound{3, nil, nil, 50 - lateWindows - 1}, check: func(s *State) bool { return s.Round.Window == 50-lateWindows-1 }},
+	{name: "after a wrong clock", on: inRound, do: PutRound{3, nil, nil, 50 - staleRoundWindows - 1},
+		check: func(s *State) bool { return s.Round.Window == 50-staleRoundWindows-1 }},
 
 	{name: "a window", on: withoutLease, do: PutWindow{Window{"alice", 1200, 12, 12, 0, ""}}, check: func(s *State) bool { return len(s.Round.Windows) == 1 && len(s.History) == 5 }},
 	{name: "a window seen in part", on: withoutLease, do: PutWindow{Window{"alice", 1200, 5, 3, 2, ""}}, check: func(s *State) bool { return s.History[5].Kind == "round.missed" }},

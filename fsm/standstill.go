@@ -1,8 +1,8 @@
 package fsm
 
-// standstillTime is how long a turn lasts unless it is renewed, in ms, so that a member that dies blocks nothing for
+// standstillTTL is how long a turn lasts unless it is renewed, in ms, so that a member that dies blocks nothing for
 // long.
-const standstillTime = 15_000
+const standstillTTL = 15_000
 
 // Standstill is a member's turn to write a local chain snapshot, during which its node processes no blocks. There is
 // one turn at a time, and none begins while an operation needs the nodes. Version 7.
@@ -16,7 +16,7 @@ type Standstill struct {
 
 // Active reports whether the turn is in effect at the given time. A turn timestamped far in the future is not.
 func (t Standstill) Active(at int64) bool {
-	return !t.Ended && at < t.Until && t.Until-at <= 2*standstillTime
+	return !t.Ended && at < t.Until && t.Until-at <= 2*standstillTTL
 }
 
 // SetStandstill begins, renews or ends its proposer's turn. Version 7.
@@ -47,7 +47,7 @@ func (c SetStandstill) apply(s *State, e Entry) error {
 	if c.Halted && !t.Halted && (moving || s.Lease.Open() && s.Lease.Holder == e.By) {
 		return ErrHolds.with("%q", e.By)
 	}
-	t.Until, t.Halted = e.At+standstillTime, c.Halted
+	t.Until, t.Halted = e.At+standstillTTL, c.Halted
 	s.Standstill = t
 	return nil
 }
@@ -65,11 +65,11 @@ func (s *State) MayStandStill(member string, at int64) error {
 		return ErrMember.with("%q", member)
 	}
 	if s.Standstill.Active(at) {
-		return inTheWay("%q is taking a chain snapshot", s.Standstill.Member)
+		return busyError("%q is taking a chain snapshot", s.Standstill.Member)
 	}
 	for _, o := range s.RunningOperations() {
 		if o.needsNodes() && !s.waitsForHandoff(o) {
-			return o.inTheWay()
+			return o.busyError()
 		}
 	}
 	return nil

@@ -96,16 +96,16 @@ type Request struct {
 func New() *State { return &State{Members: map[string]Member{}} }
 
 // clip truncates text to maxText bytes at a rune boundary, because half a rune would not survive a raft snapshot.
-func clip(text string) string { return cut(text, maxText) }
+func clip(text string) string { return truncate(text, maxText) }
 
-func cut(text string, most int) string {
-	if len(text) <= most {
+func truncate(text string, maxBytes int) string {
+	if len(text) <= maxBytes {
 		return text
 	}
-	for most > 0 && !utf8.RuneStart(text[most]) {
-		most--
+	for maxBytes > 0 && !utf8.RuneStart(text[maxBytes]) {
+		maxBytes--
 	}
-	return text[:most]
+	return text[:maxBytes]
 }
 
 // appendBounded appends to a copy (published states share the old array) and drops the oldest elements beyond limit.

@@ -34,8 +34,8 @@ const maxTasks = 16
 // maxKeep bounds the requested lifetime of a backup, in ms: a hundred years.
 const maxKeep = 100 * 365 * 24 * MaxStep
 
-// autoRestore is the minimum time between automatic restores of a member's node, in ms.
-const autoRestore = 3_600_000
+// autoRestoreInterval is the minimum time between automatic restores of a member's node, in ms.
+const autoRestoreInterval = 3_600_000
 
 // Task is the request for a backup operation. Version 4.
 type Task struct {
@@ -81,9 +81,9 @@ const (
 	CopiesData     = "data"     // the node's data folder
 )
 
-// taskTurns maps each step to the next, by the operation's kind. Where there are two, the first is for data, the second
-// for a chain snapshot.
-var taskTurns = map[string]map[string][]string{
+// nextTaskSteps maps each step to the next, by the operation's kind. Where there are two, the first is for data, the
+// second for a chain snapshot.
+var nextTaskSteps = map[string]map[string][]string{
 	KindBackup: {
 		StepQueued: {StepValidate}, StepValidate: {StepPrepare, StepSnapshot},
 		StepPrepare: {StepCopy}, StepCopy: {StepStore}, StepSnapshot: {StepStore},
@@ -99,7 +99,7 @@ func (o Operation) usesSteps() bool { return o.Roll != nil || o.Task != nil }
 
 // NextStep returns the step after the current one of a backup operation; "" if it is the last.
 func (o Operation) NextStep() string {
-	next := taskTurns[o.Kind][o.Current().Name]
+	next := nextTaskSteps[o.Kind][o.Current().Name]
 	switch {
 	case o.Task == nil || len(next) == 0:
 		return ""
@@ -141,28 +141,28 @@ func (s *State) taskBlocker(o Operation) (Operation, bool) {
 	return Operation{}, false
 }
 
-// inTheWay returns the refusal for an operation that is blocked by this one.
-func (o Operation) inTheWay() error {
-	return inTheWay("%s %d, at step %q", o.Kind, o.ID, o.Current().Name)
+// busyError returns the refusal for an operation that is blocked by this one.
+func (o Operation) busyError() error {
+	return busyError("%s %d, at step %q", o.Kind, o.ID, o.Current().Name)
 }
 
-func inTheWay(format string, args ...any) error {
+func busyError(format string, args ...any) error {
 	return (&Refusal{ErrBusy.Rule, "another operation is under way", ErrBusy.Hint}).with(format, args...)
 }
 
-// mayLastTask refuses a deadline that is too far away.
-func mayLastTask(e Entry, step string, deadline int64) error {
-	most := int64(MaxTask)
+// checkTaskDeadline refuses a deadline that is too far away.
+func checkTaskDeadline(e Entry, step string, deadline int64) error {
+	maxDuration := int64(MaxTask)
 	switch {
 	case stepStopsNodes(step):
-		most = MaxStopped
+		maxDuration = MaxStopped
 	case step == StepQueued:
-		most = MaxWait
+		maxDuration = MaxWait
 	case step == StepValidate:
-		most = MaxStep
+		maxDuration = MaxStep
 	}
-	if deadline-most > e.At {
-		return ErrDeadline.with("step %q can last at most %d ms", step, most)
+	if deadline-maxDuration > e.At {
+		return ErrDeadline.with("step %q can last at most %d ms", step, maxDuration)
 	}
 	return nil
 }

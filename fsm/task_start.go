@@ -6,7 +6,7 @@ import "slices"
 func (s *State) startTask(c StartOperation, e Entry, o *Operation) error {
 	t := *c.Task
 	t.Cancel, t.Why = false, ""
-	if err := s.mayTask(c.Name, t, e); err != nil {
+	if err := s.mayStartTask(c.Name, t, e); err != nil {
 		return err
 	}
 	o.Task = &t
@@ -24,37 +24,37 @@ func (s *State) startTask(c StartOperation, e Entry, o *Operation) error {
 	first := StepValidate
 	switch {
 	case running >= maxTasks:
-		return inTheWay("%d operations on backups run or wait already", running)
+		return busyError("%d operations on backups run or wait already", running)
 	case waits && !c.Queue:
-		return other.inTheWay()
+		return other.busyError()
 	case waits:
 		first = StepQueued
 	case c.Queue:
-		if err := mayLastTask(e, StepQueued, o.Deadline); err != nil {
+		if err := checkTaskDeadline(e, StepQueued, o.Deadline); err != nil {
 			return err
 		}
 		o.Deadline = e.At + PlanTime // the requested deadline applied to the queue
 	}
-	if err := mayLastTask(e, first, o.Deadline); err != nil {
+	if err := checkTaskDeadline(e, first, o.Deadline); err != nil {
 		return err
 	}
 	o.Steps = []Step{{Name: first, Since: e.At}}
 	return nil
 }
 
-// mayTask returns the reason to refuse a backup operation, or nil.
-func (s *State) mayTask(kind string, t Task, e Entry) error {
+// mayStartTask returns the reason to refuse a backup operation, or nil.
+func (s *State) mayStartTask(kind string, t Task, e Entry) error {
 	if err := s.validateTaskFields(kind, t); err != nil {
 		return err
 	}
 	switch kind {
 	case KindBackup:
-		return s.mayMake(t)
+		return s.mayCreateBackup(t)
 	case KindRestore, KindVerify:
 		if err := s.mayRead(kind, t); err != nil {
 			return err
 		}
-		return s.mayRestoreNow(t, e, promptRestores)
+		return s.mayRestoreNow(t, e, maxPromptRestores)
 	}
 	if t.Backup != "" {
 		return ErrAsked.with("a %s works on a whole repository and takes no backup ID", kind)
@@ -62,11 +62,11 @@ func (s *State) mayTask(kind string, t Task, e Entry) error {
 	return nil
 }
 
-// mayMake returns the reason to refuse a new backup, or nil.
-func (s *State) mayMake(t Task) error {
+// mayCreateBackup returns the reason to refuse a new backup, or nil.
+func (s *State) mayCreateBackup(t Task) error {
 	_, known := s.Backups[t.Backup]
 	switch {
-	case !backupID(t.Backup):
+	case !isValidBackupID(t.Backup):
 		return ErrAsked.with("%q is not a valid backup ID", clip(t.Backup))
 	case known || s.wasDropped(t.Backup):
 		return ErrAsked.with("backup ID %q was already used", t.Backup)
@@ -80,7 +80,7 @@ func (s *State) mayMake(t Task) error {
 func (s *State) mayRead(kind string, t Task) error {
 	b, known := s.Backups[t.Backup]
 	switch {
-	case t.Given && (known || !backupID(t.Backup)):
+	case t.Given && (known || !isValidBackupID(t.Backup)):
 		return ErrAsked.with("%q is not a valid ID for a given snapshot", clip(t.Backup))
 	case t.Given:
 		return nil
@@ -104,18 +104,18 @@ func (s *State) mayRestoreNow(t Task, e Entry, budget int) error {
 	switch {
 	case t.Auto && e.By != t.Member:
 		return ErrAsked.with("a member can request an automatic restore only for its own node")
-	case t.Auto && s.restoredLately(t.Member, e.At) && (!t.Prompt || s.restoresOfDay(t.Member, e.At) >= budget):
+	case t.Auto && s.restoredRecently(t.Member, e.At) && (!t.Prompt || s.restoresInLastDay(t.Member, e.At) >= budget):
 		return ErrBackup.with("a restore of the node of %q was already attempted in the last hour", t.Member)
 	}
 	return nil
 }
 
-// promptRestores is the number of automatic restores in a day that need not wait. A second crash soon after a restore is
-// bad luck, but a series suggests that restoring does not help.
-const promptRestores = 3
+// maxPromptRestores is the number of automatic restores in a day that need not wait. A second crash soon after a
+// restore is bad luck, but a series suggests that restoring does not help.
+const maxPromptRestores = 3
 
-// restoresOfDay counts a member's automatic restores in the 24 hours before a time.
-func (s *State) restoresOfDay(member string, at int64) (count int) {
+// restoresInLastDay counts a member's automatic restores in the 24 hours before a time.
+func (s *State) restoresInLastDay(member string, at int64) (count int) {
 	const day = 24 * 60 * 60 * 1000
 	for _, o := range s.Remembered() {
 		if o.Kind == KindRestore && o.Task.Auto && o.Task.Member == member && at-o.Started < day {
@@ -128,17 +128,18 @@ func (s *State) restoresOfDay(member string, at int64) (count int) {
 // MayRestorePromptly reports whether a member's next automatic restore can use Task.Prompt. Before entry version 9, the
 // last restore in the budget is accepted but never starts, because its first step counts it again.
 func (s *State) MayRestorePromptly(member string, at int64) bool {
-	return s.VersionInUse() >= decisionsSince || s.restoresOfDay(member, at)+1 < promptRestores
+	return s.VersionInUse() >= decisionsSince || s.restoresInLastDay(member, at)+1 < maxPromptRestores
 }
 
-// restoredLately reports whether a member's node was restored, or the member tried an automatic restore, within the last
-// hour. A restore time in the future (the clock is behind) counts too.
-func (s *State) restoredLately(member string, at int64) bool {
-	if h := s.Homes[member]; h.Restored != 0 && at-h.Restored < autoRestore {
+// restoredRecently reports whether a member's node was restored, or the member tried an automatic restore, within the
+// last hour. A restore time in the future (the clock is behind) counts too.
+func (s *State) restoredRecently(member string, at int64) bool {
+	if h := s.Homes[member]; h.Restored != 0 && at-h.Restored < autoRestoreInterval {
 		return true
 	}
 	return slices.ContainsFunc(s.Remembered(), func(o Operation) bool {
-		return o.Kind == KindRestore && o.Task != nil && o.Task.Auto && o.Task.Member == member && o.Outcome != Running && at-o.Ended < autoRestore
+		return o.Kind == KindRestore && o.Task != nil && o.Task.Auto && o.Task.Member == member &&
+			o.Outcome != Running && at-o.Ended < autoRestoreInterval
 	})
 }
 

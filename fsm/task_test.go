@@ -171,7 +171,9 @@ var taskStartRules = []rule{
 	{name: "a restore that asks itself again", on: autoTried, do: startTask(KindRestore, by("a"), func(t *Task) { t.Auto = true }), want: ErrBackup},
 	{name: "a prompt restore within the hour", on: autoTried, check: expectTask(StepValidate, Running, "b1 done"),
 		do: startTask(KindRestore, by("a"), func(t *Task) { t.Auto, t.Prompt = true, true })},
-	{name: "a restore that asks itself again, an hour later", on: autoTried, at: autoRestore + 22_000, do: startTask(KindRestore, by("a"), func(t *Task) { t.Auto = true }), check: expectTask(StepValidate, Running, "b1 done")},
+	{name: "a restore that asks itself again, an hour later", on: autoTried, at: autoRestoreInterval + 22_000,
+		do:    startTask(KindRestore, by("a"), func(t *Task) { t.Auto = true }),
+		check: expectTask(StepValidate, Running, "b1 done")},
 	{name: "a restore that asks itself, after one that an operator asked for", on: then(restored, holding("c")), do: startTask(KindRestore, by("a"), func(t *Task) { t.Auto = true }), want: ErrBackup},
 	{name: "a restore that an operator asks for, after another one", on: then(restored, holding("c")), do: startTask(KindRestore, by("a")), check: expectTask(StepValidate, Running, "b1 done")},
 
@@ -411,7 +413,8 @@ var taskReportRules = []rule{
 	{name: "stored, of less than nothing", on: storing, do: reports(4, reportStored(stored(func(c *Stored) { c.Data = -1 }))), want: ErrBackup},
 	{name: "stored, without a manifest", on: storing, do: reports(4, reportStored(stored(func(c *Stored) { c.Manifest = "" }))), want: ErrBackup},
 	{name: "stored, with a head of many words", on: storing, do: reports(4, reportStored(stored(func(c *Stored) { c.HeadID = "x" }))), want: ErrBackup},
-	{name: "stored, by a version of many words", on: storing, do: reports(4, reportStored(stored(func(c *Stored) { c.Version = strings.Repeat("v", maxNamed+1) }))), want: ErrBackup},
+	{name: "stored, by a version of many words", on: storing, do: reports(4,
+		reportStored(stored(func(c *Stored) { c.Version = strings.Repeat("v", maxNameLength+1) }))), want: ErrBackup},
 	{name: "stored, and the catalogue has something else there", on: func(t testing.TB) *State {
 		s := *storing(t)
 		s.Backups = withKey(s.Backups, "b1", Backup{ID: "b1", State: BackupFailed, Operation: rollID})
@@ -504,7 +507,7 @@ func TestOnlyThreeAutomaticRestoresADayArePrompt(t *testing.T) {
 		want    bool
 	}{{1, true}, {2, true}, {3, true}, {4, false}, {64, true}, {65, false}, {1500, true}, {1501, true}} {
 		at := c.minutes * minute
-		err := s.mayRestoreNow(task, Entry{At: at, By: "a"}, promptRestores)
+		err := s.mayRestoreNow(task, Entry{At: at, By: "a"}, maxPromptRestores)
 		if (err == nil) != c.want {
 			t.Fatalf("after %d minutes: got error %v, want accepted %t", c.minutes, err, c.want)
 		}

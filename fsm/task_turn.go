@@ -12,7 +12,7 @@ func (s *State) turnTask(o Operation, c TurnOperation, e Entry) error {
 	case c.Step != o.NextStep() || c.Step == "" || c.Fault != "":
 		return ErrStep.with("step %q cannot follow %q", c.Step, now.Name)
 	case now.Name == StepQueued && waits:
-		return other.inTheWay()
+		return other.busyError()
 	case t.Cancel:
 		return ErrEnded.with("operation %d is being canceled", c.ID)
 	case now.hasFailed():
@@ -20,12 +20,12 @@ func (s *State) turnTask(o Operation, c TurnOperation, e Entry) error {
 	case (c.Step == StepValidate) != (len(c.Members) == 0), len(c.Members) > 1:
 		return ErrStep.with("wrong number of members (%d) for step %q", len(c.Members), c.Step)
 	}
-	if err := mayLastTask(e, c.Step, c.Deadline); err != nil {
+	if err := checkTaskDeadline(e, c.Step, c.Deadline); err != nil {
 		return err
 	}
 	step := Step{Name: c.Step, Since: e.At}
 	for _, id := range c.Members {
-		if err := s.mayWork(o, c.Step, id); err != nil {
+		if err := s.checkTaskMember(o, c.Step, id); err != nil {
 			return err
 		}
 		t.Member = id
@@ -60,7 +60,7 @@ func (s *State) turnTask(o Operation, c TurnOperation, e Entry) error {
 func (s *State) begin(o Operation, t Task, e Entry) error {
 	switch o.Kind {
 	case KindBackup:
-		if err := s.mayMake(t); err != nil {
+		if err := s.mayCreateBackup(t); err != nil {
 			return err
 		}
 		s.makeRoom(e)
@@ -71,7 +71,7 @@ func (s *State) begin(o Operation, t Task, e Entry) error {
 		if err := s.mayRead(o.Kind, t); err != nil {
 			return err
 		}
-		budget := promptRestores
+		budget := maxPromptRestores
 		if t.Auto && s.useVersion(decisionsSince) {
 			budget++ // the count now includes this restore
 		}
@@ -81,8 +81,8 @@ func (s *State) begin(o Operation, t Task, e Entry) error {
 	return nil
 }
 
-// mayWork returns the reason why a member cannot perform a step of a backup operation, or nil.
-func (s *State) mayWork(o Operation, step, id string) error {
+// checkTaskMember returns the reason why a member cannot perform a step of a backup operation, or nil.
+func (s *State) checkTaskMember(o Operation, step, id string) error {
 	m, ok := s.Members[id]
 	switch {
 	case !ok || !m.HasNode():
@@ -96,14 +96,14 @@ func (s *State) mayWork(o Operation, step, id string) error {
 		return ErrHolds.with("%q", id)
 	}
 	if handoff, ok := s.HandoffOf(id); ok && step == StepSnapshot {
-		return handoff.inTheWay()
+		return handoff.busyError()
 	}
 	for _, other := range s.RunningOperations() {
 		switch {
 		case other.ID == o.ID:
 		case stepStopsNodes(step) && other.Disruptive(),
 			o.onNode() && other.onNode() && other.Task.Member == id && other.Current().Name != StepQueued:
-			return other.inTheWay()
+			return other.busyError()
 		}
 	}
 	return nil

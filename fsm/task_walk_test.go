@@ -36,7 +36,7 @@ func TestTaskWalks(t *testing.T) {
 	if testing.Short() {
 		return
 	}
-	for kind, list := range taskTurns {
+	for kind, list := range nextTaskSteps {
 		for from, steps := range list {
 			for _, step := range append(steps, from) {
 				if met[kind+": "+step] == 0 && kind+step != KindVerify+StepQueued { // a verification never waits in the queue

@@ -127,8 +127,8 @@ func (s *State) beginTrial(id uint64, member string) {
 	}
 }
 
-// judgeTrials is called when a rolling operation ends, or a node crashes with its change.
-func (s *State) judgeTrials(o Operation) {
+// updateTrials is called when a rolling operation ends, or a node crashes with its change.
+func (s *State) updateTrials(o Operation) {
 	changed := slices.ContainsFunc(o.Roll.Done, func(id string) bool { return o.ChangedAt(id) != 0 })
 	handedOver := slices.ContainsFunc(o.Steps, func(step Step) bool { return step.Name == StepHandOver })
 	for _, id := range s.MemberIDs() {
