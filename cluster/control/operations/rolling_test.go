@@ -455,7 +455,8 @@ func TestPlanRolling(t *testing.T) {
 		"one is gone, and none is through": {forking(fsm.StepFork, everybody...).
 			gone("c", forkSilenceLimit+time.Second), "wait: fork: a, b, c (not alive)"},
 		"one is gone": {forking(fsm.StepFork, everybody...).done("a", "b").
-			ended("a", "").ended("b", "").gone("c", forkSilenceLimit+time.Second), "give up c: it has not reported for 15s"},
+			ended("a", "").ended("b", "").gone("c", forkSilenceLimit+time.Second),
+			"give up c: it has not reported for 15s"},
 		"not for long": {forking(fsm.StepFork, everybody...).done("a", "b").
 			ended("a", "").ended("b", "").gone("c", forkSilenceLimit), "wait: fork: c (not alive)"},
 		"another one is not": {forking(fsm.StepFork, everybody...).done("a").ended("a", "").
