@@ -96,7 +96,7 @@ func (h *historyCheck) conflict(req *raft.AppendEntriesRequest, committed positi
 }
 
 func missingEntryReason(committed position) string {
-	return fmt.Sprintf("the other log lacks the committed entry %d of term %d", committed.Index, committed.Term)
+	return fmt.Sprintf("the other log is missing committed entry %d of term %d", committed.Index, committed.Term)
 }
 
 // snapshotConflict is like conflict, for a raft snapshot. A snapshot has no entries to compare, but restored hosts

@@ -94,7 +94,7 @@ func readFrame(r io.Reader, v any) error {
 	}
 	n := binary.BigEndian.Uint32(size[:])
 	if n == 0 || n > maxFrame {
-		return fmt.Errorf("a frame of %d bytes, 1 to %d allowed", n, maxFrame)
+		return fmt.Errorf("frame size %d is outside the range 1 to %d", n, maxFrame)
 	}
 	var body bytes.Buffer
 	if _, err := io.CopyN(&body, r, int64(n)); err != nil { // the buffer grows only with received data

@@ -35,7 +35,7 @@ func writeHello(w io.Writer, h hello) error {
 	b := []byte{h.kind}
 	for _, s := range []string{h.from, h.to, h.group} {
 		if len(s) > maxName {
-			return fmt.Errorf("hello: a name of %d bytes", len(s))
+			return fmt.Errorf("hello: name is too long (%d bytes)", len(s))
 		}
 		b = append(append(b, byte(len(s))), s...)
 	}
@@ -51,7 +51,7 @@ func readName(r io.Reader) (string, error) {
 	}
 	n := int(b[0])
 	if n > maxName {
-		return "", fmt.Errorf("a name of %d bytes", n)
+		return "", fmt.Errorf("name is too long (%d bytes)", n)
 	}
 	_, err := io.ReadFull(r, b[:n])
 	return string(b[:n]), err
@@ -75,7 +75,7 @@ func readHello(r io.Reader) (hello, error) {
 		*s = name
 	}
 	if h.from == "" {
-		return h, errors.New("a stream without a sender")
+		return h, errors.New("the stream has no sender")
 	}
 	return h, nil
 }
