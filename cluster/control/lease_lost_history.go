@@ -16,12 +16,12 @@ import (
 // awaitsLostLease returns why a lease that is missing from the log may still be active, or "".
 func awaitsLostLease(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	if now <= s.LostLeaseEnd {
-		return "a lease of the lost history has to run out, at " + chain.Clock(s.LostLeaseEnd.UnixMilli())
+		return "waiting for a lease from the lost history to expire at " + chain.Clock(s.LostLeaseEnd.UnixMilli())
 	}
 	for _, id := range s.MemberIDs() {
 		// A later report may be on its way, and an impossible one must not stop production forever.
 		if last := unloggedSlot(s, peers[id].Report); last != 0 && now <= last+fsm.MaxLease && last <= now+2*fsm.MaxLease {
-			return fmt.Sprintf("member %s signs under a lease that this log lacks: "+
+			return fmt.Sprintf("member %s is signing under a lease that is not in this log: "+
 				"were hosts restored from VM snapshots?", id)
 		}
 	}
