@@ -130,7 +130,7 @@ func planDirty(s *fsm.State, member string, repositories []string, newest uint32
 	for _, o := range s.RunningOperations() {
 		part, ok := o.Current().Part(member)
 		if o.Task != nil && o.Kind == fsm.KindRestore && o.Task.Member == member || o.Rolling() && ok && part.Ended == 0 {
-			return fsm.Backup{}, fmt.Sprintf("%s %d works on its node", o.Kind, o.ID)
+			return fsm.Backup{}, fmt.Sprintf("%s %d is working on its node", o.Kind, o.ID)
 		}
 	}
 	if s.Cluster.ChainID == "" {

@@ -358,7 +358,7 @@ func (c *rollingMember) disarm(ctx context.Context, s *fsm.State) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	if err := c.updater.Disarm(ctx); err != nil {
-		return fmt.Errorf("cannot cancel the node's stop at a block: %w", err)
+		return fmt.Errorf("cannot cancel the node's scheduled pause: %w", err)
 	}
 	c.armed = 0
 	return nil

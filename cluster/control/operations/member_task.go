@@ -202,7 +202,7 @@ func (c *taskMember) snapshot(ctx context.Context, j *stepRun, t BackupTask) err
 		if err == nil || ctx.Err() != nil || c.node.View().Run == run {
 			return err
 		}
-		j.say(0, "starts over, because the node was restarted")
+		j.say(0, "starting over, because the node was restarted")
 		if !control.Sleep(ctx, control.RetryWait) {
 			return err
 		}

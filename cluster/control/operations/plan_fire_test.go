@@ -452,12 +452,16 @@ func TestPlanDirty(t *testing.T) {
 			s.Operations = taskAt(fsm.KindRestore, "", fsm.StepFetch, "b").listed()
 			s.Operations[0].Outcome, s.Operations[0].Task.Backup = fsm.Failed, "high"
 		}, "low", ""},
-		"none of the chain":          {func(s *fsm.State) { s.Cluster.ChainID = someStored.Manifest }, "", noBackup},
-		"a chain that is not known":  {func(s *fsm.State) { s.Cluster.ChainID = "" }, "", "the cluster's chain is not known"},
-		"it holds the lease":         {func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = "b", incB }, "", "it holds the lease"},
-		"a process before it did":    {func(s *fsm.State) { s.Lease.Holder = "b" }, "high", ""},
-		"it is being restored":       {func(s *fsm.State) { s.Operations = taskAt(fsm.KindRestore, "", fsm.StepFetch, "b").listed() }, "", "restore 50 works on its node"},
-		"it is being restarted":      {func(s *fsm.State) { s.Operations = rollingAt(fsm.KindRestart, fsm.StepRestart, "b").listed() }, "", "restart 50 works on its node"},
+		"none of the chain":         {func(s *fsm.State) { s.Cluster.ChainID = someStored.Manifest }, "", noBackup},
+		"a chain that is not known": {func(s *fsm.State) { s.Cluster.ChainID = "" }, "", "the cluster's chain is not known"},
+		"it holds the lease":        {func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = "b", incB }, "", "it holds the lease"},
+		"a process before it did":   {func(s *fsm.State) { s.Lease.Holder = "b" }, "high", ""},
+		"it is being restored": {
+			func(s *fsm.State) { s.Operations = taskAt(fsm.KindRestore, "", fsm.StepFetch, "b").listed() },
+			"", "restore 50 is working on its node"},
+		"it is being restarted": {
+			func(s *fsm.State) { s.Operations = rollingAt(fsm.KindRestart, fsm.StepRestart, "b").listed() },
+			"", "restart 50 is working on its node"},
 		"another one is":             {func(s *fsm.State) { s.Operations = rollingAt(fsm.KindRestart, fsm.StepRestart, "c").listed() }, "high", ""},
 		"a backup is made elsewhere": {func(s *fsm.State) { s.Operations = backup(fsm.CopiesData, fsm.StepStore, "c").listed() }, "high", ""},
 	} {

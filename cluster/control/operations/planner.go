@@ -133,7 +133,7 @@ func (p *planView) waitUntil(deadline int64, reason string) decision {
 func (p *planView) finish(outcome fsm.Outcome, reason string) decision {
 	if part, closed := p.closedRelay(); closed && outcome == fsm.Done {
 		if p.millis()-part.Ended < reopenTimeout.Milliseconds() && !p.late() {
-			return p.wait("%s does not serve again yet", part.Member)
+			return p.wait("%s is not serving again yet", part.Member)
 		}
 		if reason != "" {
 			reason += "; "

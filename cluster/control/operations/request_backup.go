@@ -81,7 +81,7 @@ func (m *Coordinator) Restore(ctx context.Context, r RestoreRequest, key string)
 		if b, ok := s.Backups[r.Backup]; ok && !h.Survives(b.Copies == fsm.CopiesSnapshot, b.Of.First, b.Of.Head) {
 			why := h.Needs()
 			if b.Copies == fsm.CopiesData && b.Of.First > 1 {
-				why = fmt.Sprintf("the backup begins only at block %d", b.Of.First)
+				why = fmt.Sprintf("the backup only starts at block %d", b.Of.First)
 			}
 			return 0, control.Refuse(ErrBackupRefused, fmt.Sprintf("the restore %s, and %s", h.Loss(), why),
 				"to accept that, use roundtable backup restore "+inAPI("accept_history_loss"))

@@ -76,7 +76,7 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 			}
 		}
 		if named {
-			return 0, control.Refuse(ErrUpgrade, "a hard fork must upgrade all members", "leave out --members")
+			return 0, control.Refuse(ErrUpgrade, "a hard fork must upgrade all members", "omit --members")
 		}
 	} else if err := m.admitRoll(ctx, roll, ErrUpgrade); err != nil {
 		return 0, err

@@ -289,7 +289,7 @@ func (c *snapshotRestores) finish(err error) {
 	part.Ended = o.Ended
 	switch {
 	case err == nil:
-		o.Outcome, o.Reason = fsm.Done, "the node answers; a restore begun without a majority does not wait for it to catch up"
+		o.Outcome, o.Reason = fsm.Done, "the node is up; without a majority, a restore does not wait for it to catch up"
 		part.Percent, part.Text = 100, restoredFromSnapshot
 	case errors.Is(err, errCanceled):
 		o.Outcome, o.Reason = fsm.Canceled, hint.Text(err)

@@ -152,7 +152,7 @@ func (p *rollPlan) handBack() decision {
 	case p.millis() > p.planDeadline()-fsm.PlanTime+handBackTimeout.Milliseconds():
 		return stays(cmp.Or(reason, "it was not ready in time"))
 	case reason != "":
-		return p.wait("waits to give production back to %s: %s", to, reason)
+		return p.wait("waiting to return production to %s: %s", to, reason)
 	}
 	return decision{handoff: to}
 }

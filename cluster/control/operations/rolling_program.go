@@ -23,7 +23,8 @@ func (p *rollPlan) afterProgramChecks() decision {
 		case own.CheckedFor != p.op.ID && p.millis() < p.planDeadline()-fsm.PlanTime/2:
 			return p.waitBecause("%s is checking its new program", id)
 		case own.CheckedFor == p.op.ID && own.Refusal != "":
-			return p.finish(fsm.Failed, "no node was stopped; put the previous program back on "+id+": "+own.Refusal)
+			return p.finish(fsm.Failed,
+				"no node was stopped; restore the previous nodeos binary on "+id+": "+own.Refusal)
 		}
 	}
 	return p.next()

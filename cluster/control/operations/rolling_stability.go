@@ -198,7 +198,8 @@ func (p *rollPlan) awaitStability(target string) (d decision, waits bool) {
 	}
 	own := p.peers[id].Report.Stability
 	if own.CrashedAt > p.op.Started {
-		return p.finish(fsm.Failed, fmt.Sprintf("%s is the last good node, and that of %s has crashed: %s", target, id, own.Exit)), true
+		return p.finish(fsm.Failed,
+			fmt.Sprintf("%s is the last good node, and %s's node has crashed: %s", target, id, own.Exit)), true
 	}
 	reason := "waits"
 	if left := time.UnixMilli(own.ReadyAt).Sub(p.at); own.ReadyAt != 0 && p.alive(id) {

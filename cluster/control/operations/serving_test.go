@@ -41,7 +41,7 @@ func TestARelayAlwaysServes(t *testing.T) {
 	}{
 		"another one serves":            {backupOfA(on, on, off), "turn chain snapshot of a"},
 		"no other one serves":           {backupOfA(on, off, off), "wait: a is needed"},
-		"the last one has not reopened": {lastRestarted(off), "wait: a does not serve again yet"},
+		"the last one has not reopened": {lastRestarted(off), "wait: a is not serving again yet"},
 		"it stays closed for other reasons": {lastRestarted(off).later(reopenTimeout),
 			"done: a does not serve: it is closed"},
 		"it has reopened": {lastRestarted(back), "done"},

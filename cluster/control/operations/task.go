@@ -246,7 +246,7 @@ func (p *planView) unableReason(kind string, t fsm.Task, id string) string {
 		return "is needed: " + p.indispensable(id)
 	}
 	if handoff, ok := p.state.HandoffOf(id); ok && t.Copies == fsm.CopiesSnapshot && kind == fsm.KindBackup {
-		return fmt.Sprintf("takes part in handoff %d", handoff.ID)
+		return fmt.Sprintf("is involved in handoff %d", handoff.ID)
 	}
 	return ""
 }
