@@ -1,9 +1,10 @@
-// Package gate signs a node's blocks, and nothing else does: it answers nodeos' KEOSD signature requests on a unix socket and issues a
-// signature only for a slot that this manager's applied lease permits and that it never signed before.
+// Package gate is the only component that signs a node's blocks. It answers nodeos' KEOSD signature requests on a unix
+// socket and issues a signature only for a slot that this manager's applied lease permits and that it has never signed
+// before.
 //
-// It owns the highest slot ever recorded, the finality of a closed epoch, the socket, and the reading end of nodeos' stdout (the only trusted
-// source of the slot, [S5]). It does not decide who may sign (the caller sets Permit), makes no proposals, does not start or pause a node,
-// and imports no sibling but node/k1 and chain.
+// It tracks the highest slot ever recorded, keeps closed epochs closed, and owns the socket and the read end of nodeos'
+// stdout (the only trusted source of the slot, [S5]). It does not decide who may sign (the caller sets Permit), makes
+// no proposals, does not start or pause a node, and imports no sibling package except node/k1 and chain.
 //
 // The rules are in docs/design/lease.md; tags like [S1] refer to them. Read gate.go first (permits, records, closing), then decide.go (the
 // path of a request), wait.go, pipe.go, frame.go, stdout.go, line.go and leap.go (the source of the slot),

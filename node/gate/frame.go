@@ -1,51 +1,51 @@
 package gate
 
-// maxText limits how much of a log text is kept for OnLine.
+// maxText limits how much of a log message is kept for OnLine.
 const maxText = 64 << 10
 
-// pipeBuf is the size of a full packet: only a longer text continues in the next one.
+// pipeBuf is the size of a full packet. Only a longer message continues in the next packet.
 const pipeBuf = 4096
 
-// trust says how a text on nodeos' stdout may affect the announcement.
+// trust says how a message on nodeos' stdout may affect the announced block.
 type trust int
 
 const (
 	untrusted trust = iota // no effect
-	doubtful               // may arm or void it, but not name a slot: it may continue the previous text
+	doubtful               // may arm or void it, but not name a slot: it may continue the previous message
 	trusted                // any effect: the text starts a nodeos message
 )
 
-// framer splits the packets of nodeos' stdout into log texts and decides which are trusted [S5].
+// framer splits the packets of nodeos' stdout into log messages and decides which are trusted [S5].
 //
 // An O_DIRECT pipe preserves write boundaries, and splits a long write into packets that are all full except the last.
-// nodeos ends a text in one of two ways (fact 75):
+// nodeos ends a message in one of two ways (fact 75):
 //
-//   - Two writes: the newline is a separate packet. Nothing within a text can imitate that.
-//   - One write: the newline ends the text's last packet. If that packet is full, the text may also continue.
+//   - Two writes: the newline is a separate packet. Nothing within a message can imitate that.
+//   - One write: the newline ends the message's last packet. If that packet is full, the message may also continue.
 //
 // The first log line in two writes rules out one write for the rest of the run. Anything that violates the grammar,
 // such as the mixed writes of two processes, voids the current announcement, which costs one slot at most.
 type framer struct {
-	twoWrites bool // only a lone newline ends a text
+	twoWrites bool // only a lone newline ends a message
 
-	open  bool  // a text has begun and its newline has not arrived
-	trust trust // of the open text
+	open  bool  // a message has begun and its newline has not arrived
+	trust trust // trust level of the open message
 	full  bool  // the last packet was full: the next one may continue it
-	whole bool  // the last text ended without a lone newline
+	whole bool  // the last message ended without a lone newline
 	text  []byte
 
-	// exceptions is set if the default logger shares the stream, as under Leap 5. An exception's text ends with a
-	// newline, and outsiders can trigger one. Such a text is still not trusted, but it voids nothing.
+	// exceptions is set if the default logger shares the stream, as under Leap 5. An exception message ends with a
+	// newline, and outsiders can trigger one. Such a message is still not trusted, but it voids nothing.
 	exceptions bool
 }
 
-// midText returns a framer that joins a stream midway. The first packets may be the tail of a long text that a peer
-// controls, so they are treated as such until a text ends [S5].
+// midText returns a framer that joins a stream midway. The first packets may be the tail of a long message that a peer
+// controls, so they are treated as such until a message ends [S5].
 func midText(leap5 bool) framer {
 	return framer{open: true, full: true, exceptions: leap5, twoWrites: leap5}
 }
 
-// feed processes one packet. If done is set, f.text and f.trust describe a complete text until the next call. odd
+// feed processes one packet. If done is set, f.text and f.trust describe a complete message until the next call. odd
 // means that the packet violates the grammar.
 func (f *framer) feed(p []byte) (done, odd bool) {
 	if len(p) == 1 && p[0] == '\n' {
@@ -54,7 +54,7 @@ func (f *framer) feed(p []byte) (done, odd bool) {
 	full := len(p)%pipeBuf == 0
 	switch {
 	case f.open:
-		f.trust, odd = untrusted, !f.full // a long text continues, or one directly follows another
+		f.trust, odd = untrusted, !f.full // a long message continues, or one directly follows another
 	case full:
 		f.trust, f.text = untrusted, f.text[:0]
 	case f.full:
@@ -63,7 +63,7 @@ func (f *framer) feed(p []byte) (done, odd bool) {
 		f.trust, f.text = trusted, f.text[:0]
 	}
 	if !f.full && !mayBeginLine(p) {
-		odd = true // another process wrote it, and a line of nodeos may have merged with it
+		odd = true // another process wrote it, and a nodeos line may have merged with it
 	}
 	switch {
 	case p[len(p)-1] != '\n':
@@ -77,7 +77,7 @@ func (f *framer) feed(p []byte) (done, odd bool) {
 	return done, odd
 }
 
-// mayBeginLine reports whether a packet begins with a log head, in which the function's name may be missing.
+// mayBeginLine reports whether a packet begins with a log header, in which the function's name may be missing.
 func mayBeginLine(p []byte) bool {
 	s := cutPrefix(string(p[:min(len(p), 2*headLen)]))
 	return hasHead(s) || len(s) > headMethod && s[headMethod] == ']'
@@ -88,7 +88,7 @@ func (f *framer) loneNewline() (done, odd bool) {
 	done, odd = f.open, !f.open && !f.full
 	if f.open && f.trust != untrusted {
 		f.twoWrites = f.twoWrites || hasHead(cutPrefix(string(f.text)))
-		if f.whole { // under two-write framing, the previous text had not ended
+		if f.whole { // under two-write framing, the previous message had not ended
 			f.trust, odd = untrusted, true
 		}
 	}

@@ -41,19 +41,20 @@ type Signed struct {
 type Config struct {
 	Socket      string           // path of the unix socket; created with mode 0600
 	Producers   []string         // this member's producers
-	Signer      Signer           // has or reaches the keys
+	Signer      Signer           // signs with local or remote keys
 	SignTimeout time.Duration    // limit for the signer; default 1 s
-	Patience    time.Duration    // how long a request waits for an extension of the lease [L4]; 0: it is refused at once
+	Patience    time.Duration    // how long a request waits for an extension of the lease [L4]; 0 = no wait
 	Now         func() time.Time // nil: time.Now
-	// WallShift is the shift of the wall clock in a sandbox, including Now's; nil: none.
+	// WallShift returns a sandbox's wall clock offset, including the offset in Now; nil means no offset.
 	WallShift func() time.Duration
 	// Savanna reports whether the chain has instant finality: nodeos then signs the block id, whose first 4 bytes are the block number
-	// (Spring block_state::sign), and the gate checks it [S5]. nil or unknown: false.
+	// (Spring block_state::sign), and the gate checks it [S5]. It counts as false if nil or unknown.
 	Savanna  func() bool
 	MaxAhead chain.Slot // how many slots ahead of the clock a block may be; default 12
 	Log      *slog.Logger
-	// OnLine receives every text nodeos writes to stdout, without its newline (a text may contain newlines and is cut at 64 KiB), in order,
-	// from one goroutine per Open. The callee owns the slice. If it is slow, lines are dropped and counted: nodeos never waits for it.
+	// OnLine receives every message nodeos writes to stdout, without its newline (a message may contain newlines and is
+	// truncated at 64 KiB), in order, from one goroutine per Open. The callee owns the slice. If it is slow, lines are
+	// dropped and counted: nodeos never waits for it.
 	OnLine func(line []byte)
 	// OnRefused and OnSigned are called after the request was answered, from the request's goroutine and without locks: they may call the
 	// gate. Serve waits for them.
@@ -79,11 +80,11 @@ type Gate struct {
 	cfg  Config
 	keys map[k1.PublicKey]string // the signer's keys, with the signer's name for each
 	ours map[string]bool
-	turn chan struct{} // serialises requests
+	turn chan struct{} // serializes requests
 
 	awaitData func(fd int) // tests in virtual time replace it
 
-	mu           sync.Mutex // protects the announced block, the check, the record and close together [S4]
+	mu           sync.Mutex // makes announcing, checking, recording and closing mutually exclusive [S4]
 	permit       Permit
 	newest       uint64 // highest epoch ever permitted
 	closed       uint64 // this epoch and all earlier ones never sign again [S1]
@@ -145,7 +146,7 @@ func New(cfg Config) (*Gate, error) {
 	return g, nil
 }
 
-// learn adds the signer's keys.
+// learn adds the signer's keys to g.keys.
 func (g *Gate) learn() error {
 	for _, text := range g.cfg.Signer.Keys() {
 		key, err := k1.ParsePublic(text)
@@ -166,8 +167,8 @@ func (g *Gate) holds(key k1.PublicKey) bool {
 	return g.keys[key] != ""
 }
 
-// Permit follows the committed lease. It ignores an epoch older than one already permitted, and a closed epoch never
-// opens again. The zero Permit revokes the permission.
+// Permit updates the gate to match the committed lease. It ignores an epoch older than one already permitted, and a
+// closed epoch never opens again. The zero Permit revokes the permission.
 func (g *Gate) Permit(p Permit) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -268,7 +269,8 @@ func (g *Gate) Confirm(b chain.Block, signature string) error {
 	return nil
 }
 
-// Record returns what was signed for a slot; false if nothing was, or if it is more than some 500 signed slots ago.
+// Record returns what was signed for a slot; false if nothing was, or if the slot is older than roughly the last 500
+// signed slots.
 func (g *Gate) Record(slot chain.Slot) (Signed, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -278,7 +280,8 @@ func (g *Gate) Record(slot chain.Slot) (Signed, bool) {
 	return Signed{}, false
 }
 
-// LastStarted is the slot of the newest block of ours that nodeos started in this run, according to its log; 0 if none.
+// LastStarted returns the slot of the newest block of ours that nodeos started in this run, according to its log; 0 if
+// none.
 func (g *Gate) LastStarted() chain.Slot {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -300,7 +303,8 @@ func (g *Gate) notify() {
 // open reports whether a block in the permit's range could be signed.
 func (g *Gate) open() bool { return g.sealed == "" && g.permit.Epoch > g.closed }
 
-// lastOf is the newest record of an epoch; the zero Signed if there is none. Records of old epochs may be gone, but those epochs are over.
+// lastOf returns the newest record of an epoch, or the zero Signed if there is none. Records of old epochs may be gone,
+// but those epochs are over.
 func (g *Gate) lastOf(epoch uint64) Signed {
 	for i := len(g.records) - 1; i >= 0; i-- {
 		if g.records[i].Epoch == epoch {

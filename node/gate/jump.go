@@ -5,9 +5,10 @@ import (
 	"time"
 )
 
-// CheckClocks detects a jump of the wall clock against the time since boot and seals the gate after one; it returns the first jump ever
-// detected. Each request checks the clocks itself; the manager also calls CheckClocks between requests, about once a slot and before each
-// proposal that depends on the clock, and restarts after a jump to get a new incarnation.
+// CheckClocks detects a jump of the wall clock relative to the time since boot, and seals the gate if there was one. It
+// returns the first jump ever detected. Each request checks the clocks itself; the manager also calls CheckClocks
+// between requests, about once a slot and before each proposal that depends on the clock, and restarts after a jump to
+// get a new incarnation.
 func (g *Gate) CheckClocks() time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()

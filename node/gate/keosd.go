@@ -34,7 +34,7 @@ var ErrKeosd = errors.New("keosd")
 // keosd that is not running. Timeouts are not included.
 var ErrSignerUnavailable = errors.New("the signer is unavailable")
 
-// unavailableError marks an error as ErrSignerUnavailable and keeps its text.
+// unavailableError marks an error as ErrSignerUnavailable and keeps its message.
 type unavailableError struct{ error }
 
 func (e unavailableError) Unwrap() []error { return []error{e.error, ErrSignerUnavailable} }
@@ -49,7 +49,7 @@ type KeosdSigner struct {
 	names   atomic.Pointer[[]string]
 }
 
-// NewKeosdSigner is OpenKeosd for a keosd that must answer now.
+// NewKeosdSigner is OpenKeosd for a keosd that must already be reachable.
 func NewKeosdSigner(ctx context.Context, address string, timeout time.Duration) (*KeosdSigner, error) {
 	s, err := OpenKeosd(address, timeout)
 	if err == nil {
@@ -119,7 +119,7 @@ func (s *KeosdSigner) Refresh(ctx context.Context) error {
 	return nil
 }
 
-// Keys are the public keys, EOS..., that the keosd reported last.
+// Keys returns the public keys (EOS...) that keosd last reported.
 func (s *KeosdSigner) Keys() []string { return slices.Clone(*s.names.Load()) }
 
 // Sign forwards the digest to the keosd.
@@ -167,7 +167,7 @@ func (s *KeosdSigner) call(ctx context.Context, path string, in, out any) error 
 	return nil
 }
 
-// unreached describes a request without an answer.
+// unreached builds the error for a request that got no response.
 func (s *KeosdSigner) unreached(err error) error {
 	if failed := new(url.Error); errors.As(err, &failed) {
 		err = failed.Err // without the method and the URL
@@ -189,7 +189,7 @@ func (s *KeosdSigner) unreached(err error) error {
 	return err
 }
 
-// keosdRemedies are the next steps for keosd's errors by name (Spring's exceptions.hpp and wallet_manager.cpp).
+// keosdRemedies maps keosd's error names to remedies (Spring's exceptions.hpp and wallet_manager.cpp).
 var keosdRemedies = map[string]string{
 	"wallet_locked_exception":          "unlock its wallet: cleos wallet unlock",
 	"wallet_not_available_exception":   "open and unlock its wallet: cleos wallet unlock",

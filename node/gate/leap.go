@@ -17,7 +17,7 @@ import (
 type leapLog struct {
 	active bool        // the default logger has written the version of Leap 5 to stdout
 	head   chain.Block // a block on nodeos' current branch; zero if unknown
-	breaks uint64      // how often the head was forgotten
+	breaks uint64      // how often the known head was discarded
 
 	clockSet func() bool // whether the wall clock was set since the last call
 	step     clockStep
@@ -81,7 +81,7 @@ func (l *leapLog) read(s string, main []string) (logLine, bool) {
 }
 
 // start handles `Starting block #N at <time> producer P`. nodeos read its clock for the slot after the time in the message,
-// and before the time in the line's head.
+// and before the time in the line's header.
 func (l *leapLog) start(message, written string) (logLine, bool) {
 	m := leapStart.FindStringSubmatch(message)
 	if m == nil {
@@ -142,7 +142,7 @@ func parseHead(message string) (chain.Block, bool) {
 	return chain.Block{Num: num, Slot: chain.SlotAt(at)}, numOK && atOK && at%chain.SlotMillis == 0
 }
 
-// parseMillis parses a time of nodeos' log into Unix milliseconds.
+// parseMillis parses a timestamp from nodeos' log into Unix milliseconds.
 func parseMillis(s string) (int64, bool) {
 	t, err := time.Parse(timeLayout, s)
 	return t.UnixMilli(), err == nil && len(s) == len(timeLayout) && t.UnixMilli() >= chain.EpochMillis

@@ -10,23 +10,24 @@ import (
 )
 
 const (
-	// maxSilence is how many slots nodeos may spend applying new blocks without starting one. Paused or not, it starts
-	// a block after applying others (fact 57). The unit is slots, because a window of full blocks arrives at once.
+	// maxSilence is how many slots nodeos may spend applying new blocks without starting one of its own. Paused or not,
+	// it starts a block after applying others (fact 57). The unit is slots, because a window of full blocks arrives at
+	// once.
 	maxSilence = 8
 	// newBlockAge is the maximum age in slots of a new block. A node that is catching up starts no blocks.
 	newBlockAge = 4
 	// maxBlindRequests limits consecutive requests without an announcement. A garbled line occasionally causes one.
 	maxBlindRequests = 3
-	// failureSlots is how many slots a failed signing attempt counts for. It must expire, because an unfit member never
-	// gets the lease to try again.
+	// failureSlots is how many slots a failed signing attempt is held against the node. It must expire, because an
+	// unfit member never gets the lease to try again.
 	failureSlots = 120
 	// maxQuoted limits a quoted log line, which is sent in the member's report.
 	maxQuoted = 80
 )
 
 // legibility collects evidence that the gate cannot follow the log of one nodeos run. Each item lasts until the log
-// disproves it or nodeos restarts. timer and blind also expire, unless a detour explains them, since a detour lasts as
-// long as the process.
+// disproves it or nodeos restarts. timer and blind also expire, unless they are caused by a detour (redirected stdout),
+// which lasts as long as the process.
 type legibility struct {
 	start  string // what is wrong with the newest `Starting block` line
 	timer  string // the same for `Produce block timer`

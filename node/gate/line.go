@@ -10,7 +10,7 @@ import (
 	"roundtable/node/internal/logline"
 )
 
-// A log line of nodeos has a head of fixed width (console_appender.cpp; fact 2), each part truncated or padded:
+// A nodeos log line has a fixed-width header (console_appender.cpp; fact 2), each part truncated or padded:
 //
 //	debug 2026-11-21T00:33:02.275 nodeos    producer_plugin.cpp:2086      start_block          ] Starting block ...
 //	0     6                       30        40                            70                  91
@@ -45,7 +45,7 @@ type logLine struct {
 	producer string
 	thread   string // set if a lineVoid is void only because of its thread
 	unknown  string // the message of an announcement in an unknown form
-	derived  bool   // an announcement of Leap 5: the slot is not in the line
+	derived  bool   // a Leap 5 announcement, which does not state the slot
 	oneWrite bool   // it came in one packet with its newline
 	doubt    string // why a derived slot is not certain; "" if it is
 }
@@ -58,11 +58,12 @@ func cutPrefix(s string) string {
 	return s
 }
 
-// hasHead reports whether a text without prefix has the layout of a log line.
+// hasHead reports whether a string without the prefix has the layout of a log line.
 func hasHead(s string) bool { return len(s) >= headLen && s[headEnd:headLen] == "] " }
 
-// parseLine parses a line of nodeos' producer_plugin logger. It is strict about lines that could permit a signature (main thread, level,
-// file, function, and the whole message) and lenient about those that revoke one. main has the possible names of the main thread.
+// parseLine parses a line from nodeos' producer_plugin logger. It is strict about lines that could permit a signature
+// (main thread, level, file, function, and the whole message) and lenient about those that revoke one. main lists the
+// possible names of the main thread.
 func parseLine(s string, main []string) logLine {
 	s = cutPrefix(s)
 	if !hasHead(s) {
@@ -95,10 +96,10 @@ func parseLine(s string, main []string) logLine {
 	return logLine{}
 }
 
-// trustedHead checks the head of a debug line of producer_plugin, except its thread and function.
+// trustedHead checks the header of a producer_plugin debug line, except its thread and function.
 func trustedHead(s string) bool { return headOf(s, "debug", producerFile) }
 
-// headOf checks a line's head except its thread and function. level is padded, and file ends with its colon.
+// headOf checks a line's header except its thread and function. level is padded, and file ends with its colon.
 func headOf(s, level, file string) bool {
 	if s[:headTime-1] != level || s[headTime-1] != ' ' || s[headThread-1] != ' ' || s[headFile-1] != ' ' || s[headMethod-1] != ' ' {
 		return false
@@ -157,7 +158,7 @@ func parseNum(s string) (uint32, bool) {
 	return uint32(n), err == nil && (s == "0" || s[0] >= '1' && s[0] <= '9')
 }
 
-// isName reports whether s can be an account name of the chain.
+// isName reports whether s is a valid account name.
 func isName(s string) bool {
 	if s == "" || len(s) > 13 {
 		return false
@@ -174,8 +175,8 @@ type blockPhase int
 
 const (
 	phaseNone    blockPhase = iota // no announcement in this run
-	phaseStarted                   // announced; the timer has not fired: no request can belong to it yet
-	phaseArmed                     // announced, and the timer has fired: a request belongs to this block
+	phaseStarted                   // announced; the timer has not fired, so no request can belong to it yet
+	phaseArmed                     // announced, and the timer has fired, so a request belongs to this block
 	phaseVoid                      // aborted, finished or in doubt
 )
 

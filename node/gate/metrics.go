@@ -43,7 +43,7 @@ func (c *counters) stand(open bool, sealed string) {
 // Metrics are the gate's counters since its creation, and whether it may sign.
 type Metrics struct {
 	Open        bool   // a block in the permit's range could be signed
-	Sealed      string // why the gate is sealed; "": it is not
+	Sealed      string // why the gate is sealed; "" if it is not
 	Signatures  uint64
 	Refused     map[string]uint64  // by reason; every reason is present
 	Mismatches  uint64             // blocks that did not match the record in Produced or Confirm

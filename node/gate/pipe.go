@@ -13,7 +13,7 @@ import (
 
 const (
 	pipeSize    = 1 << 20 // an O_DIRECT pipe holds one packet per page: 256 packets, 128 log lines
-	lineQueue   = 4096    // texts waiting for OnLine
+	lineQueue   = 4096    // messages waiting for OnLine
 	drainAtOnce = 64      // packets the reader takes before it releases the lock
 	drainMost   = 8192    // packets a request takes before it gives up because nodeos floods its log
 	// readPause delays reading so that packets accumulate. It can block nodeos once, at the start of a burst.
@@ -22,11 +22,11 @@ const (
 	burstMemory = time.Second
 )
 
-// run is one process of nodeos: its stdout and the block it announced there. The gate's lock protects its fields, except
+// run is one nodeos process: its stdout and the block it announced there. The gate's lock protects its fields, except
 // the channels and fd, which do not change.
 type run struct {
 	id    uint64
-	fd    int    // the reading end; valid until ended
+	fd    int    // the read end; valid until ended
 	pipe  string // its name in /proc
 	ended bool
 	frame framer
@@ -50,11 +50,11 @@ func (g *Gate) Open() (child *os.File, err error) {
 	if err := unix.Pipe2(fds[:], unix.O_DIRECT|unix.O_CLOEXEC); err != nil {
 		return nil, fmt.Errorf("packet pipe for nodeos: %w", err)
 	}
-	if err := unix.SetNonblock(fds[0], true); err != nil { // only the reading end: nodeos expects a blocking stdout
+	if err := unix.SetNonblock(fds[0], true); err != nil { // only the read end, since nodeos expects a blocking stdout
 		_, _ = unix.Close(fds[0]), unix.Close(fds[1])
 		return nil, fmt.Errorf("packet pipe for nodeos: %w", err)
 	}
-	for size := pipeSize; size > 64<<10; size /= 2 { // the system may allow less: the pipe is then smaller
+	for size := pipeSize; size > 64<<10; size /= 2 { // the system may only allow a smaller pipe
 		if _, err := unix.FcntlInt(uintptr(fds[0]), unix.F_SETPIPE_SZ, size); err == nil {
 			break
 		}
@@ -157,8 +157,8 @@ func (g *Gate) deliver(r *run) {
 // newPacketBuffer returns a buffer larger than any packet, so that one read returns one packet.
 func newPacketBuffer() []byte { return make([]byte, max(64<<10, 2*os.Getpagesize())) }
 
-// drain reads packets until the pipe is empty (true) or most packets were read (false). The reader and the request handler call it with g.mu
-// held [S8].
+// drain reads packets until the pipe is empty (true) or the packet limit is reached (false). The reader and the request
+// handler call it with g.mu held [S8].
 func (g *Gate) drain(r *run, most int) (empty bool) {
 	for i := 0; i < most; {
 		if r.ended {

@@ -39,7 +39,7 @@ var reasons = []string{
 type Refusal struct {
 	Reason string     `json:"reason"`
 	Detail string     `json:"detail,omitempty"` // human-readable
-	Slot   chain.Slot `json:"slot,omitempty"`   // the announced block's, if known
+	Slot   chain.Slot `json:"slot,omitempty"`   // the announced block's slot, if known
 	Num    uint32     `json:"num,omitempty"`
 	Digest string     `json:"digest,omitempty"` // 64 hex digits
 	Key    string     `json:"key,omitempty"`    // EOS...
@@ -51,7 +51,7 @@ func (r Refusal) Error() string { return fmt.Sprintf("signing refused: %s: %s", 
 
 const (
 	// nodeos logs each refusal. Spring then waits for the next slot, but Leap asks again at once, hundreds of times a
-	// second. From the floodStart-th refusal in a slot on, each answer waits for floodPause.
+	// second. Once a slot has floodStart refusals, each response is delayed by floodPause.
 	floodStart = 4
 	floodPause = 200 * time.Millisecond
 	// causeWindow is how long lease refusals are attributed to an earlier refusal of another kind.
@@ -61,8 +61,8 @@ const (
 // refusals tracks recent refusals. The gate's lock protects it.
 type refusals struct {
 	last  Refusal
-	slot  chain.Slot // by the clock
-	count int        // in that slot
+	slot  chain.Slot // current slot by the clock
+	count int        // refusals in that slot
 }
 
 func (m *refusals) note(r Refusal) {
@@ -87,7 +87,7 @@ func (g *Gate) LastRefusal() Refusal {
 	return g.refusals.last
 }
 
-// slowFlood delays the answer to a nodeos that repeats refused requests without a pause.
+// slowFlood delays the response to a nodeos that repeats refused requests without a pause.
 func (g *Gate) slowFlood(ctx context.Context) {
 	g.mu.Lock()
 	flood := g.refusals.count >= floodStart

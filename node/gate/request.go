@@ -34,7 +34,8 @@ var (
 //
 //	["<digest, 64 hex digits>","EOS6MRy..."]
 //
-// net/http cannot serve it: it rejects that Host with 400 [L9]. readRequest returns io.EOF if the peer closed without sending a byte.
+// net/http cannot serve it, because it rejects that Host with 400 [L9]. readRequest returns io.EOF if the peer closed
+// without sending a byte.
 func readRequest(r io.Reader) (digest [32]byte, key k1.PublicKey, err error) {
 	buf := make([]byte, maxHead+maxBody)
 	n, end := 0, -1
@@ -119,8 +120,8 @@ func readBody(body []byte) (digest [32]byte, key k1.PublicKey, err error) {
 	return digest, key, nil
 }
 
-// response is a complete HTTP response, always with `Connection: close`: nodeos then opens a new connection per block and never loses a slot
-// to one that died in between (fact 45).
+// response is a complete HTTP response, always with `Connection: close`: nodeos then opens a new connection per block
+// and never loses a slot to a stale connection (fact 45).
 func response(status int, body []byte) []byte {
 	return fmt.Appendf(nil, "HTTP/1.1 %d %s\r\nServer: roundtable\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s",
 		status, http.StatusText(status), len(body), body)

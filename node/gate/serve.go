@@ -44,7 +44,7 @@ func (g *Gate) Listen() error {
 	case info.Mode().Type() != fs.ModeSocket:
 		return fmt.Errorf("gate socket: %s exists and is not a socket; move it away", path)
 	default:
-		c, err := net.DialTimeout("unix", path, time.Second) //nolint:noctx // bounded, at the start only
+		c, err := net.DialTimeout("unix", path, time.Second) //nolint:noctx // bounded, at startup only
 		if err == nil {
 			_ = c.Close()
 			return fmt.Errorf("%w: %s; is another manager running on this home?", ErrSocketInUse, path)
@@ -69,7 +69,7 @@ func (g *Gate) Listen() error {
 }
 
 // Serve answers nodeos on the socket until ctx ends; then it returns nil, with no request or callback in progress and the socket removed;
-// records are kept. Any other end is an error.
+// records are kept. Otherwise it returns an error.
 func (g *Gate) Serve(ctx context.Context) error {
 	if err := g.Listen(); err != nil {
 		return err
@@ -131,7 +131,7 @@ func (g *Gate) serve(ctx context.Context, c *net.UnixConn, runs uint64) {
 		return
 	}
 	g.await(ctx, &q)
-	began := time.Now() // the latency is the signer's, not the log's
+	began := time.Now() // the latency excludes the wait for a lease extension
 	signature, signed, err := g.sign(ctx, q)
 	<-g.turn
 	var refused Refusal

@@ -23,7 +23,7 @@ type Signer interface {
 	Sign(ctx context.Context, digest [32]byte, key string) (string, error)
 }
 
-// Errors of the signers.
+// Errors returned by signers.
 var (
 	ErrKeyFile    = errors.New("key file")
 	ErrUnknownKey = errors.New("the signer does not hold this key")
@@ -94,7 +94,7 @@ func checkKeyFile(path string, info fs.FileInfo) error {
 	return nil
 }
 
-// Keys are the public keys, EOS..., in the order of the file.
+// Keys returns the public keys (EOS...) in file order.
 func (s *FileSigner) Keys() []string { return append([]string(nil), s.names...) }
 
 // Sign takes about 0.1 ms and ignores ctx.

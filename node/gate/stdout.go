@@ -12,7 +12,7 @@ import (
 
 // stdout describes where a requesting process writes its log. The zero value means unknown.
 type stdout struct {
-	target  string // as /proc names it
+	target  string // link target in /proc
 	packets bool   // O_DIRECT is set; it is lost if a wrapper reopens the pipe
 }
 
@@ -36,8 +36,8 @@ func pipeName(fd int) string {
 	return fmt.Sprintf("pipe:[%d]", st.Ino)
 }
 
-// detour returns why a request may have overtaken its log lines, or "" [S8]. If the requester cannot be inspected, it
-// accepts an announcement made in two writes, since a filter usually (but not always) merges those.
+// detour returns why a request may have reached the gate ahead of its log lines, or "" [S8]. If the requester cannot be
+// inspected, it accepts an announcement made in two writes, since a filter usually (but not always) merges those.
 func (r *run) detour(from stdout) string {
 	switch {
 	case from.target != "" && from.target != r.pipe:

@@ -14,7 +14,7 @@ const threadWidth = headFile - 1 - headThread
 // mainThreads returns the possible names of nodeos' main thread in a run's log, in the log's format. nodeos names it after its own
 // executable, with links resolved (logger_config.cpp: get_thread_name), so the names are those of the programs that have the run's pipe as
 // stdout: nodeos, and a wrapper script that waits for it. Call it at the run's first line: a wrapper that execs nodeos has done so by then.
-// If no such process is accessible, which requires the same user and no file capabilities, the name is "nodeos".
+// If no such process can be inspected (that requires the same user and no file capabilities), the name is "nodeos".
 func mainThreads(pipe int, adopted bool) []string {
 	names := programsOn(pipeName(pipe), adopted)
 	if len(names) == 0 {

@@ -9,9 +9,9 @@ import (
 // recheckEvery is how often a waiting request polls its connection and nodeos' log, which raise no events.
 const recheckEvery = 50 * time.Millisecond
 
-// await delays a request for up to Patience while it only lacks an extension of the open lease. After a refusal nodeos
-// sleeps until the next slot, whereas a late signature costs nothing until then [L4]. await records and decides
-// nothing, so the request is equivalent to one that arrived later [S12].
+// await delays a request for up to Patience if all it needs is an extension of the current lease. After a refusal
+// nodeos sleeps until the next slot, whereas a late signature costs nothing until then [L4]. await neither records nor
+// decides anything, so the request is equivalent to one that arrived later [S12].
 func (g *Gate) await(ctx context.Context, q *request) {
 	changed := g.Events()
 	if g.cfg.Patience <= 0 || !g.wants(q) {
@@ -34,7 +34,7 @@ func (g *Gate) await(ctx context.Context, q *request) {
 	g.count.waits.Observe(time.Since(began))
 }
 
-// wants reports whether the request would be signed if the lease reached further. If so, it ties the request to the
+// wants reports whether the request would be signed if the lease were extended. If so, it ties the request to the
 // announced block and tells the controllers, which then extend the lease.
 func (g *Gate) wants(q *request) bool {
 	savanna := g.savanna()
