@@ -12,12 +12,13 @@ type (
 	ConvertOptions = convert.Options
 	// ConvertSummary describes what Convert has done.
 	ConvertSummary = convert.Summary
-	// ConvertError is an error of Convert that has a hint.
+	// ConvertError is a Convert error with a hint.
 	ConvertError = convert.Error
 )
 
-// Convert decodes deep mind, which may be compressed, until the input ends, the stop block is irreversible or ctx ends.
-// Blocks before an error are still written. A blocked Read may outlive the call, until the caller closes r or exits.
+// Convert decodes deep-mind output, which may be compressed, until the input ends, the stop block is irreversible or
+// ctx ends. Blocks before an error are still written. A blocked Read may outlive the call, until the caller closes r or
+// exits.
 func Convert(ctx context.Context, r io.Reader, o ConvertOptions) (ConvertSummary, error) {
 	return convert.Run(ctx, r, o)
 }

@@ -1,4 +1,4 @@
-// Package reader turns the deep mind of a nodeos into blocks: files in the formats of the Firehose ecosystem, and a
+// Package reader turns nodeos' deep-mind output into blocks: files in the formats of the Firehose ecosystem, and a
 // gRPC stream.
 //
 // In a cluster the reader is a child process of a manager, which starts it with [Subcommand], and rotates the file that

@@ -16,7 +16,7 @@ func (a *Archive) adopt(ctx context.Context, found ranges) error {
 	if len(found) == 0 {
 		return nil
 	}
-	// Where we have undecided blocks, we must read the bundle to learn which of them lost.
+	// Where we have undecided blocks, we must read the bundle to learn which of them were forked out.
 	var undecided ranges
 	a.mu.Lock()
 	for number := range a.chain.entries {

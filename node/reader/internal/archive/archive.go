@@ -1,10 +1,10 @@
 // Package archive keeps the reader's blocks: on the local disk until they are final and bundled, then in a store.
 //
-// A block passes through three places. It is first appended to the journal (journal.go), without compression or fsync;
+// A block passes through three stages. It is first appended to the journal (journal.go), without compression or fsync;
 // chain.go and finality.go decide whether it is final, on a lost fork or after a gap. Every 100 final blocks become a
 // bundle in the spool (spool.go), which is uploaded when the store is reachable (upload.go). One-block files and forked
 // blocks go from the journal straight to the store. search.go fills gaps from the store. source.go serves clients from
-// all three places, caching bundles on a shelf (shelf.go).
+// the journal, the spool and the store, through a bundle cache called the shelf (shelf.go).
 //
 // The store is not trusted: identity.go checks its chain, audit.go its completeness, and conflict.go its files.
 package archive
@@ -48,14 +48,14 @@ type Archive struct {
 	journal   journal
 	spool     spool
 	cache     cache
-	conflicts map[string]conflict // by object
+	conflicts map[string]conflict // by object name
 	unsaved   bool                // a conflict is not in the checkpoint yet
 	listed    ranges              // the bundles that we have uploaded, or seen in an audit
 	audited   bool                // the whole store has been listed
 	uploads   uint64
 	finishing bool
 	appended  int   // blocks since Throttle's last check
-	warned    bool  // already warned about blocks before the first
+	warned    bool  // already warned about blocks before the first stored one
 	failed    error // ErrClosed, or why the journal cannot be trusted
 }
 
@@ -188,7 +188,7 @@ func (a *Archive) write(b *block.Block, m marks) error {
 	return c.add(e)
 }
 
-// publish tells clients and the background tasks about a change of the chain.
+// publish tells clients and the background tasks that the chain has changed.
 func (a *Archive) publish(evenIfSameSpan bool) {
 	if span := a.chain.span(); evenIfSameSpan || span != a.span.Load() {
 		a.span.Store(span)

@@ -25,7 +25,7 @@ const (
 type entry struct {
 	block.Header
 	at     position
-	size   uint32 // of the payload
+	size   uint32 // payload size
 	marks  marks
 	added  time.Time
 	cached *block.Block
@@ -126,12 +126,12 @@ func (c *chain) root() uint32 {
 	return c.branch[0].Number()
 }
 
-// horizon returns the highest number that our node has reported irreversible, even if we lack that block.
+// horizon returns the highest number that our node has reported irreversible, even if we do not have that block.
 func (c *chain) horizon() uint32 { return max(c.tip.Number(), min(c.head().LIB, c.head().Number())) }
 
 func (c *chain) stopIsFinal() bool { return c.stop != 0 && c.horizon() >= c.stop }
 
-// span is the chain as clients see it.
+// span returns the chain as clients see it.
 func (c *chain) span() block.Span {
 	s := block.Span{Final: c.tip, Head: c.tip}
 	for _, e := range slices.Backward(c.branch) {
@@ -191,7 +191,7 @@ func (c *chain) admit(h block.Header) (bool, error) {
 	return true, nil
 }
 
-// ignore checks a block at an already final height. A lost fork's block is harmless, unless its LIB makes that fork
+// ignore checks a block at an already final height. A lost fork's block can be ignored, unless its LIB makes that fork
 // final.
 func (c *chain) ignore(h block.Header) error {
 	switch {
@@ -257,7 +257,7 @@ func (c *chain) cutBranch(keep int) {
 	c.branch = slices.Delete(c.branch, keep, len(c.branch))
 }
 
-// reattach extends the branch downwards over blocks that have arrived in the gap below it.
+// reattach extends the branch downward over blocks that have arrived in the gap below it.
 func (c *chain) reattach() {
 	head := c.branch[len(c.branch)-1]
 	c.cutBranch(0)

@@ -21,8 +21,8 @@ const (
 	checkpointVersion = 1
 )
 
-// checkpoint is the chain's state at a durable journal position. The next start replays the journal from there up to
-// the first damaged record.
+// checkpoint is the chain's state at a durable journal position. On startup, the archive replays the journal from there
+// up to the first damaged record.
 type checkpoint struct {
 	Version int        `json:"version"`
 	End     position   `json:"end"`
@@ -31,9 +31,9 @@ type checkpoint struct {
 	Edges   []savedID  `json:"edges"`
 	Entries [][3]int64 `json:"entries"` // segment, offset, marks
 
-	// Explored is Archive.origin once that store has been searched for the first block.
+	// Explored is set to Archive.origin once the store has been searched for the first block.
 	Explored string `json:"explored,omitempty"`
-	// Conflicts holds that store's conflicts, by object.
+	// Conflicts holds that store's conflicts, by object name.
 	Conflicts map[string]savedConflict `json:"conflicts,omitempty"`
 }
 

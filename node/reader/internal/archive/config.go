@@ -13,7 +13,7 @@ import (
 var (
 	// ErrContradiction means that a block is incompatible with the archive's final blocks.
 	ErrContradiction = errors.New("the block contradicts a final block")
-	// ErrOtherChain means that the store has another chain's mark or blocks. Nothing more is uploaded to it.
+	// ErrOtherChain means that the store has another chain's ID marker or blocks. Nothing more is uploaded to it.
 	ErrOtherChain = storemark.ErrOtherChain
 	// ErrReopen means that an fsync failed. Only reopening the archive shows which blocks reached the disk.
 	ErrReopen = errors.New("the reader must start again to check its blocks")
@@ -24,7 +24,7 @@ var (
 // Config configures an Archive.
 type Config struct {
 	Dir       string   // the archive's own folder, created if necessary; it may be a dot folder inside a folder store
-	Store     string   // a URL of backup/store
+	Store     string   // a store URL (see package backup/store)
 	Env       []string // the store's credentials, as from store.ReadEnv
 	EnvFile   string   // the source of Env; reread when it changes
 	Suffix    string   // suffix of one-block file names (see dbin.Suffix); "" = "default"
@@ -34,12 +34,12 @@ type Config struct {
 	// PruneOneBlocks deletes the one-block files with our suffix some time after their bundle has reached the store.
 	PruneOneBlocks bool
 
-	// ChainID returns the chain's id, or "" while it is unknown. Without one, the store is judged only by its blocks.
+	// ChainID returns the chain's id, or "" while it is unknown. Without one, the store is checked only by its blocks.
 	ChainID func() string
-	// Patience is how long Finish and Throttle wait for a failing store or disk. With 0 they wait until their context
-	// ends.
+	// Patience is how long Finish and Throttle wait for a failing store or disk. If it is 0, they wait until their
+	// context ends.
 	Patience time.Duration
-	Log      *slog.Logger // nil: none
+	Log      *slog.Logger // nil = discard
 
 	// For tests.
 	openStore   func(context.Context) (backup.Store, error)
@@ -64,8 +64,8 @@ type Status struct {
 	Uploads        uint64 // files that have reached the store since Open, or were found there
 	UploadFailures uint64 // failed attempts to upload to the store or to search it
 
-	StoreError    error    // of the last attempt; nil after a success. See store.Hint.
-	DiskError     error    // of the last attempt to write a bundle; nil after a success
+	StoreError    error    // from the last attempt; nil after a success. See store.Hint.
+	DiskError     error    // from the last attempt to write a bundle; nil after a success
 	Gaps          []Range  // missing blocks, in ascending order
 	Unchecked     []Range  // blocks whose bundles are assumed to be in the store, but not yet listed
 	Conflicts     []string // files in the store that are damaged or differ from ours, each with the reason

@@ -104,7 +104,7 @@ func (a *Archive) judge(base uint32, headers []block.Header, err error) error {
 	if err == nil {
 		err = a.chain.fitsTimeline(headers[0])
 	}
-	// Only a store's first bundle may begin late.
+	// Only a store's first bundle may start mid-bundle.
 	if first := bundleOf(base).First; err == nil && headers[0].Number() > first && a.chain.bundled.contains(first) {
 		err = fmt.Errorf("%w: it begins at block %d", dbin.ErrShort, headers[0].Number())
 	}

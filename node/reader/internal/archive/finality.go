@@ -22,7 +22,7 @@ func (c *chain) settle(e *entry) error {
 			}
 		}
 	}
-	// Confirmed blocks count only as far as our own node agrees that the chain is final.
+	// Confirmed blocks are finalized only up to the height that our own node considers final.
 	for _, from := range []uint32{e.Number(), c.tip.Number() + 1} {
 		for number := from; number <= c.horizon() && !c.have.contains(number); number++ {
 			i := slices.IndexFunc(c.entries[number], func(e *entry) bool { return e.is(confirmed) && c.isFinal(e.Parent) })

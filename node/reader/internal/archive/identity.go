@@ -34,7 +34,7 @@ func (c *chain) fitsTimeline(h block.Header) error {
 }
 
 // compare checks the store's chain against the highest bundle that overlaps or touches our final blocks. If there is no
-// such bundle and the store lacks our mark, it checks the newest bundle's timestamp.
+// such bundle and the store does not have our chain ID marker, it checks the newest bundle's timestamp.
 func (a *Archive) compare(ctx context.Context, have ranges) error {
 	for _, r := range slices.Backward(have) {
 		if found, err := a.compareHighest(ctx, Range{r.First - 1, r.Last + 1}); found || err != nil {

@@ -58,7 +58,7 @@ func (c *chain) dueFiles(e *entry, oneBlocks, finishing bool) (files marks) {
 	return files &^ e.marks
 }
 
-// release forgets the entries that are no longer needed. The journal keeps them until the next checkpoint.
+// release drops the entries that are no longer needed. The journal keeps them until the next checkpoint.
 func (c *chain) release(oneBlocks bool) {
 	for number, siblings := range c.entries {
 		if c.afterStop(number) && c.have.contains(c.stop) || c.have.contains(number) && number+recent <= c.tip.Number() {
@@ -101,7 +101,7 @@ func (c *chain) dropBundles(gone ranges) {
 	c.recount()
 }
 
-// discard forgets a block whose record is damaged, which leaves a gap if it was on the chain.
+// discard drops a block whose record is damaged, which leaves a gap if it was on the chain.
 func (c *chain) discard(e *entry) {
 	if c.find(e.ID) != e {
 		return

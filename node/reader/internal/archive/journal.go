@@ -35,10 +35,10 @@ type recordHeader struct {
 	ID, Parent block.ID
 	LIB        uint32
 	Time       int64 // Unix nanoseconds
-	Added      int64 // likewise
+	Added      int64 // Unix nanoseconds
 	Marks      marks // at the time of arrival
 	Size       uint32
-	Checksum   uint32 // of the payload
+	Checksum   uint32 // payload checksum
 }
 
 var headerSize = binary.Size(recordHeader{}) + crc32.Size
@@ -50,7 +50,7 @@ type journal struct {
 	segmentSize int64 // a segment ends with the record that reaches this size
 
 	end  position
-	file *os.File // the segment of end; nil until it is written to
+	file *os.File // the segment containing end; nil until it is written to
 }
 
 func (j *journal) path(segment uint64) string {
@@ -77,7 +77,7 @@ func (j *journal) after(e *entry) position {
 	return position{e.at.Segment, end}
 }
 
-// append writes a block without syncing it. After an error the journal is as before.
+// append writes a block without syncing it. On error the journal is unchanged.
 func (j *journal) append(h block.Header, payload []byte, m marks) (*entry, error) {
 	if j.file == nil {
 		file, err := os.OpenFile(j.path(j.end.Segment), os.O_WRONLY|os.O_CREATE, 0o600)

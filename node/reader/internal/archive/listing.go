@@ -34,7 +34,7 @@ type Listing struct {
 	large map[uint32]int64 // sizes above minTransfer, by base; a store can have millions of smaller bundles
 }
 
-// File returns the bundle of a block for a Prefetcher. The size of a small one is rounded up.
+// File returns the bundle containing a block, for a Prefetcher. The size of a small one is rounded up.
 func (l Listing) File(number uint32) backup.Object {
 	return backup.Object{Name: bundleName(number), Size: max(l.large[dbin.Base(number)], minTransfer)}
 }
@@ -74,7 +74,7 @@ type lister struct {
 	pause  time.Duration // after each page
 	found  ranges
 	empty  []uint32         // the bases of empty bundles
-	large  map[uint32]int64 // as in Listing; nil if the sizes are not needed
+	large  map[uint32]int64 // same as in Listing; nil if the sizes are not needed
 }
 
 // listAll lists the whole range. It never splits a prefix, because a folder store reads the entire folder for each.

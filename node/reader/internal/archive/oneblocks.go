@@ -39,7 +39,7 @@ func (a *Archive) oneBlock(
 func (a *Archive) ancestor(
 	ctx context.Context, files *Prefetcher, listed []backup.Object, id block.ID, first uint32,
 ) (*block.Block, error) {
-	var upcoming []backup.Object // one file of each block
+	var upcoming []backup.Object // one file per block
 	for _, file := range listed {
 		number, _, ok := dbin.ParseOneBlockName(path.Base(file.Name))
 		if ok && number >= first && number < id.Number() {
@@ -53,7 +53,7 @@ func (a *Archive) ancestor(
 }
 
 // Join builds a block's bundle from one-block files, and reports whether the store now has that bundle. When two ranges
-// meet inside a bundle, each uploads its part at Finish, and the later one can join them.
+// meet inside a bundle, each uploads its part at Finish, and whichever finishes later can join them.
 func (a *Archive) Join(ctx context.Context, number uint32) (bool, error) {
 	r := bundleOf(number)
 	found, err := a.remote.survey(ctx, Range{r.First, r.Last + 1})

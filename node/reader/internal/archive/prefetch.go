@@ -80,7 +80,7 @@ func (p *Prefetcher) abandon() {
 	}
 }
 
-// Close ends the downloads.
+// Close cancels the downloads and waits for them.
 func (p *Prefetcher) Close() {
 	p.abandon()
 	p.running.Wait()

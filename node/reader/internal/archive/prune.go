@@ -42,10 +42,10 @@ func (a *Archive) pruneOneBlocks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.survey.pruned = last // also after a failure, such as a missing permission, which must not delay the uploads
+	a.survey.pruned = last // even after a failure, such as a missing permission, which must not delay the uploads
 	for _, base := range slices.Sorted(maps.Keys(files)) {
 		spare, err := a.spareFiles(ctx, s, base, files[base])
-		if dbin.IsBad(err) || errors.Is(err, backup.ErrNotFound) { // a conflict or a gap now
+		if dbin.IsBad(err) || errors.Is(err, backup.ErrNotFound) { // now recorded as a conflict or a gap
 			continue
 		} else if err != nil {
 			return err

@@ -24,14 +24,14 @@ const (
 	storePatience = 5 * time.Second // the uploader does its own retries, and reports the error meanwhile
 )
 
-// remote reads from the store, which it opens at first use: finding credentials may need the network.
+// remote reads from the store, which it opens on first use, because finding credentials may need the network.
 type remote struct {
 	open    func(context.Context) (backup.Store, error)
 	chainID func() string
 	opening semaphore
 
-	verified string      // the chain id that the mark was last compared with; guarded by opening
-	marked   atomic.Bool // the mark names our chain
+	verified string      // the chain id that the store's marker was last compared with; guarded by opening
+	marked   atomic.Bool // the store's marker matches our chain
 
 	envFile  string
 	env      []string    // the last usable content of envFile; guarded by opening
@@ -69,7 +69,7 @@ func newRemote(config Config) *remote {
 	return r
 }
 
-// store returns the store, unless it has the mark of another chain.
+// store returns the store, unless it is marked with another chain's ID.
 func (r *remote) store(ctx context.Context) (backup.Store, error) {
 	if err := r.opening.acquire(ctx); err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func (r *remote) noteError(err error) {
 	}
 }
 
-// readMark rereads the mark, which may have been written in the meantime.
+// readMark rereads the store's chain ID marker, which may have been written in the meantime.
 func (r *remote) readMark(ctx context.Context) error {
 	if err := r.opening.acquire(ctx); err != nil {
 		return err
@@ -144,7 +144,7 @@ func (r *remote) get(ctx context.Context, name string) ([]byte, error) {
 	return data, err
 }
 
-// bundle returns the file of a block's bundle.
+// bundle returns the contents of the bundle containing a block.
 func (r *remote) bundle(ctx context.Context, number uint32) ([]byte, error) {
 	data, err := r.get(ctx, bundleName(number))
 	if errors.Is(err, store.TooBig) {

@@ -33,7 +33,7 @@ type task struct {
 type failure struct {
 	err   error
 	since time.Time
-	count uint64 // of all failed attempts
+	count uint64 // total failed attempts
 }
 
 func newTask() task {
@@ -115,7 +115,7 @@ func (a *Archive) fatalError(t task) error {
 }
 
 // Finish bundles what it can, uploads the remaining blocks as one-block files, and returns when everything is in the
-// store. It works with or without Run. An error loses nothing: the next Open resumes.
+// store. It works with or without Run. No data is lost on error; the next Open resumes.
 func (a *Archive) Finish(ctx context.Context) error {
 	if err := a.Sync(); err != nil {
 		return err
@@ -193,7 +193,7 @@ func (a *Archive) farBehind() bool {
 		return false
 	}
 	blocks := a.chain.complete().size()
-	if a.config.OneBlocks && a.chain.tip.Number() != 0 { // until then uploads may wait for a comparison with the store
+	if a.config.OneBlocks && a.chain.tip.Number() != 0 { // without a final block, uploads may be on hold
 		blocks = max(blocks, len(a.pendingUploads()))
 	}
 	if blocks > maxWaitingBlocks || len(a.spool.bundles)-len(a.conflicts) > maxWaitingBundles {

@@ -27,7 +27,7 @@ type survey struct {
 	explored bool      // the bundles before our first block have been imported since that check
 	accepts  bool      // the last bundle uploads succeeded
 	probed   uint32    // our first block when a bundle was last found just before it
-	searched ranges    // the gaps of the last search
+	searched ranges    // the gaps covered by the last search
 	next     time.Time // when to search them again
 	pruned   uint32    // the last uploaded block when one-block files were last deleted
 }
@@ -156,7 +156,7 @@ func (a *Archive) check(ctx context.Context) (err error) {
 	return nil
 }
 
-// inspect reads the bundle of a block from the store, and compares it with the final blocks that we know.
+// inspect reads the bundle containing a block from the store, and compares it with the final blocks that we know.
 func (a *Archive) inspect(ctx context.Context, number uint32) (contents, error) {
 	_, e, err := a.download(ctx, number)
 	return e, err

@@ -67,7 +67,7 @@ type shelved struct {
 
 	base   uint32
 	users  int  // including its download
-	loaded bool // its download has ended
+	loaded bool // its download has finished
 	place  *list.Element
 }
 
@@ -233,7 +233,7 @@ func (s *shelf) discard(b *shelved) {
 
 func (s *shelf) discardOldest() { s.discard(s.idle.Front().Value.(*shelved)) }
 
-// close ends the downloads and frees the bundles.
+// close cancels the downloads and frees the bundles.
 func (s *shelf) close() {
 	s.cancel()
 	s.loading.Wait()

@@ -92,7 +92,7 @@ func (a *Archive) locate(number uint32) (*entry, error) {
 	return nil, block.ErrNotFound
 }
 
-// blocks yields a range of the head's branch, and ends after an error.
+// blocks yields a range of the head's branch, and stops after an error.
 func (a *Archive) blocks(ctx context.Context, r Range) iter.Seq2[*block.Block, error] {
 	return func(yield func(*block.Block, error) bool) {
 		next, stopped, ahead := r.First, false, &readAhead{last: r.Last}
@@ -192,7 +192,7 @@ func (a *Archive) loadBundle(ctx context.Context, into *unpacked, d *dbin.Decode
 	return len(data), err
 }
 
-// readHeaders reads and checks the whole bundle of a block. Without an error there is at least one header.
+// readHeaders reads and checks the whole bundle containing a block. On success there is at least one header.
 func readHeaders(r io.Reader, number uint32) (headers []block.Header, err error) {
 	for b, err := range dbin.Bundle(r, number) {
 		if err != nil {

@@ -125,7 +125,7 @@ func (a *Archive) pack(ctx context.Context) error {
 			if entries == nil {
 				break
 			}
-			// A damaged block has left a gap, and its bundle waits for that to close.
+			// A damaged block has left a gap, and its bundle must wait until the gap is filled.
 			if err := a.packBundle(entries); err != nil && !errors.Is(err, errBadRecord) {
 				return fmt.Errorf("write the bundle %s: %w", dbin.BundleName(entries[0].Number()), err)
 			}
@@ -176,7 +176,7 @@ func (a *Archive) packBundle(entries []*entry) error {
 	return nil
 }
 
-// encode writes blocks of the journal as one file.
+// encode writes blocks from the journal as one file.
 func (a *Archive) encode(w io.Writer, entries ...*entry) (err error) {
 	file := dbin.NewWriter(w)
 	defer func() { err = cmp.Or(err, file.Close()) }()
@@ -192,7 +192,8 @@ func (a *Archive) encode(w io.Writer, entries ...*entry) (err error) {
 	return nil
 }
 
-// load returns a block of the journal. After errBadRecord the entry is gone: released meanwhile, or damaged.
+// load reads a block from the journal. errBadRecord means that the entry is gone, because it was released in the
+// meantime or is damaged.
 func (a *Archive) load(e *entry) (*block.Block, error) {
 	a.mu.Lock()
 	cached := e.cached

@@ -49,7 +49,8 @@ func (a *Archive) Status() Status {
 			s.SpooledBytes += int64(c.finalEntry(number).size)
 		}
 	}
-	// Unwritten bundles count as lag only while writing fails: their blocks may have been reversible for a long time.
+	// Unwritten bundles count as lag only while writing is failing, because their blocks may have been reversible for a
+	// long time.
 	if f := a.packer.failure.Load(); f.err != nil {
 		s.Lag = max(s.Lag, now.Sub(f.since))
 	}

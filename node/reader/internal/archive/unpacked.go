@@ -14,17 +14,17 @@ import (
 // more than a copy.
 type unpacked struct {
 	dir     string
-	reserve func(size int) bool // asks for memory
+	reserve func(size int) bool // reserves memory
 
 	blocks   []*unpackedBlock // at least one, once it is filled
-	size     int              // of all blocks, compressed
+	size     int              // total compressed size
 	reserved int
 	overflow *os.File // unlinked file for blocks that did not fit in memory; usually nil
 }
 
 type unpackedBlock struct {
 	block.Header
-	size           int    // of the payload
+	size           int    // payload size
 	data           []byte // nil if it is in the overflow file
 	offset, length int    // in that file
 	shared         block.Shared[block.Block]

@@ -251,7 +251,7 @@ func (a *Archive) uploadBlock(ctx context.Context, s backup.Store, u upload, dat
 	return nil
 }
 
-// putBlockFile ensures that a store folder has an intact file of a block. If a damaged file has the same name, it uses
+// putBlockFile ensures that a store folder has an intact file for a block. If a damaged file has the same name, it uses
 // another suffix, which works because blocks are looked up by prefix.
 func (a *Archive) putBlockFile(ctx context.Context, s backup.Store, folder string, h block.Header, data []byte) error {
 	for suffix := dbin.Suffix(a.config.Suffix); ; suffix += "_again" {

@@ -24,7 +24,7 @@ var ErrTooLarge = errors.New("the block is too large for a block file")
 // ID is a block's id. Its first four bytes are the block's number.
 type ID [32]byte
 
-// ParseID reads 64 hex digits.
+// ParseID parses 64 hex digits.
 func ParseID(text string) (ID, error) {
 	var id ID
 	if len(text) != hex.EncodedLen(len(id)) {

@@ -13,7 +13,7 @@ var (
 	ErrGap = errors.New("the block is in a gap")
 )
 
-// Span is the part of the chain that a Source has. All fields are zero until it has a block.
+// Span is the part of the chain that a Source holds. All fields are zero until it has a block.
 type Span struct {
 	First uint32 // the lowest block
 	Final Header // the last irreversible block; zero if the Source has none
@@ -21,7 +21,7 @@ type Span struct {
 
 	// Earliest, if nonzero, means that the blocks from there to First may still arrive.
 	Earliest uint32
-	// Searching means that they may be in a store that has not answered yet. Otherwise they are a gap.
+	// Searching means that those earlier blocks may be in a store that has not responded yet. Otherwise they are a gap.
 	Searching bool
 }
 
@@ -33,11 +33,11 @@ func (s Span) Pending(from uint32) bool { return s.Earliest != 0 && from < s.Fir
 type Source interface {
 	// Span returns the current span, and a channel that is closed at the next change or when a gap is filled.
 	Span() (Span, <-chan struct{})
-	// ByNumber returns a block of the head's branch. The branch can change between two calls: compare Parent.
+	// ByNumber returns a block of the head's branch. The branch can change between calls, so check Parent.
 	ByNumber(ctx context.Context, number uint32) (*Block, error)
 	// ByID returns a block of any branch, including lost forks.
 	ByID(ctx context.Context, id ID) (*Block, error)
 	// Final yields the irreversible blocks in order, from a number up to Span's Final at the time of the call. It reads
-	// each bundle once, and ends after an error.
+	// each bundle once, and stops after an error.
 	Final(ctx context.Context, from uint32) iter.Seq2[*Block, error]
 }

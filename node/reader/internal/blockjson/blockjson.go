@@ -17,7 +17,7 @@ import (
 )
 
 // Append appends an encoded sf.antelope.type.v1.Block to dst as one line of JSON, without a newline. Unknown fields are
-// left out.
+// omitted.
 func Append(dst, payload []byte) ([]byte, error) {
 	e := encoder{out: dst}
 	if err := e.message(blockSchema(), payload, protowire.DefaultRecursionLimit); err != nil {
@@ -29,8 +29,8 @@ func Append(dst, payload []byte) ([]byte, error) {
 // value is one occurrence of a field on the wire.
 type value struct {
 	field  *field
-	number uint64 // of a varint
-	bytes  []byte // of a string, bytes or a message
+	number uint64 // set for a varint
+	bytes  []byte // set for a string, bytes or a message
 }
 
 type encoder struct {
@@ -46,7 +46,7 @@ func (e *encoder) message(m message, data []byte, depth int) error {
 	if err := e.collect(m, data); err != nil {
 		return err
 	}
-	// The wire format allows any order, also between the elements of different repeated fields.
+	// The wire format allows any order, even between the elements of different repeated fields.
 	values := e.values[base:]
 	slices.SortStableFunc(values, func(a, b value) int { return cmp.Compare(a.field.number, b.field.number) })
 	e.out = append(e.out, '{')

@@ -20,7 +20,7 @@ const (
 	reloadEvery = time.Second
 )
 
-// certificates provides TLS from files that the manager or an operator renews.
+// certificates provides TLS configurations from files that the manager or an operator renews.
 type certificates struct {
 	job func() *Job
 	log *slog.Logger

@@ -1,6 +1,6 @@
-// Package child is the reader's process in a cluster: it follows deep mind, archives and serves the blocks, fills gaps
-// from other readers, and reports to its manager.
+// Package child is the reader's process in a cluster: it tails the deep-mind output, archives and serves the blocks,
+// fills gaps from other readers, and reports to its manager.
 //
-// The parts fail separately. A line that cannot be understood stops only the reading, and a port in use only the
-// serving. Start with run.go.
+// The components fail independently: an unparsable line stops only reading, and a port conflict stops only serving.
+// Start with run.go.
 package child

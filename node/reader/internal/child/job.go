@@ -14,16 +14,16 @@ type Job struct {
 	Member   string
 	LogLevel slog.Level
 
-	Store          string // a URL of package store
+	Store          string // a store URL (see package store)
 	EnvFile        string // holds the store's credentials; may be empty
 	StartBlock     uint32
-	StopBlock      uint32 // 0: none
+	StopBlock      uint32 // 0 = no limit
 	OneBlocks      bool   // upload one-block files too
 	PruneOneBlocks bool   // and delete them once they are bundled
 
-	Listen     string // host:port; empty: no gRPC
+	Listen     string // host:port; empty disables gRPC
 	ChainName  string
-	MaxStreams int  // 0: the server's default
+	MaxStreams int  // 0 = the server's default
 	Open       bool // clients need no credentials
 
 	// Identity is the member's certificate, which readers use to authenticate each other. It is zero without cluster
@@ -35,7 +35,7 @@ type Job struct {
 
 	ChainID     string               // empty until the cluster knows it
 	Tokens      map[string]fsm.Token // by id
-	TokensKnown bool                 // Tokens is complete; until then unknown tokens are told to retry
+	TokensKnown bool                 // Tokens is complete; if false, clients with unknown tokens are told to retry
 	Admitted    map[string]int64     // fsm.State.Admitted, by member
 	Removed     []string             // members whose certificates are no longer accepted
 	Peers       map[string]string    // the gRPC addresses of the other readers, by member

@@ -83,7 +83,7 @@ func (l *mixedListener) run() {
 	for l.closed.Err() == nil {
 		conn, err := l.Listener.Accept()
 		if err != nil {
-			l.deliver(accepted{err: err}) // the server decides whether to go on
+			l.deliver(accepted{err: err}) // the server decides whether to continue
 			continue
 		}
 		silent <- struct{}{}

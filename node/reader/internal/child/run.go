@@ -28,7 +28,7 @@ const (
 	retryEvery  = 2 * time.Second        // for errors that only an operator or another process can fix
 	reportEvery = 250 * time.Millisecond // status report interval
 
-	// How long clients get to receive their last blocks. After an ordinary stop they can resume later.
+	// How long clients get to receive their last blocks. After a normal shutdown they can resume later.
 	drainAtStop      = 2 * time.Second
 	drainAtStopBlock = time.Minute
 )
@@ -178,7 +178,7 @@ func (c *child) open() (err error) {
 	return nil
 }
 
-// work runs the parts until ctx ends, and stops them in order: sources of blocks, streams, uploads.
+// work runs the components until ctx ends, and stops them in order: sources of blocks, streams, uploads.
 func (c *child) work(ctx context.Context) {
 	defer spawn(context.WithoutCancel(ctx), c.upload, c.archive.Audit)()
 	stopListening := spawn(ctx, c.listen)
@@ -205,7 +205,7 @@ func (c *child) work(ctx context.Context) {
 }
 
 func (c *child) upload(ctx context.Context) {
-	_ = c.archive.Run(ctx) // it retries forever, and shows its errors in its status
+	_ = c.archive.Run(ctx) // it retries forever, and reports its errors in its status
 }
 
 // awaitStopBlock returns true when all blocks up to the stop block are here and final, and false when ctx ends.

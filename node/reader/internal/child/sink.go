@@ -7,8 +7,8 @@ import (
 	"roundtable/node/reader/internal/block"
 )
 
-// sink passes blocks to the archive, and ends the process if the archive must be opened again. The manager then starts
-// a new one, which resumes at the last checkpoint.
+// sink passes blocks to the archive, and shuts the process down if the archive must be reopened. The manager then
+// starts a new one, which resumes at the last checkpoint.
 type sink struct {
 	archive *archive.Archive
 	stop    func()

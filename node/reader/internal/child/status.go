@@ -106,7 +106,7 @@ func (c *child) setState(state string) {
 	c.update(func(s *wire.Reader) { s.State, s.Error, s.Hint = state, "", "" })
 }
 
-// fail records a failure. The remedy applies unless the error has its own.
+// fail records a failure. remedy is used unless the error has its own hint.
 func (c *child) fail(err error, remedy string) {
 	remedy = cmp.Or(store.Hint(err), remedy)
 	if c.update(func(s *wire.Reader) { s.State, s.Error, s.Hint = wire.ReaderFailed, err.Error(), remedy }) {

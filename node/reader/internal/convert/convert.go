@@ -1,4 +1,4 @@
-// Package convert turns a recording or a pipe of deep mind into files and text, without a cluster.
+// Package convert turns recorded or piped deep-mind output into files and text, without a cluster.
 package convert
 
 import (
@@ -22,13 +22,13 @@ const (
 
 // Options select the blocks and the outputs. With no output, the input is only checked.
 type Options struct {
-	Name        string // of the input, for messages
+	Name        string // name of the input, for messages
 	Start, Stop uint32 // 0: no limit
 
 	JSON io.Writer // gets each accepted block as a line of JSON
 	Fire io.Writer // gets the lines that firehose-core reads
 
-	Store     string   // a URL of package store, for the files; empty: none
+	Store     string   // store URL for the block files; empty = write no files
 	Env       []string // its credentials
 	WorkDir   string   // keeps the blocks that are not yet in a bundle; a later run continues from there
 	Suffix    string
@@ -43,14 +43,14 @@ type Options struct {
 
 // Summary describes a conversion so far. A block number of 0 means none.
 type Summary struct {
-	Lines, Bytes int64  // of the decompressed input
+	Lines, Bytes int64  // size of the decompressed input
 	Blocks       int64  // between Start and Stop, including repeated ones and those of lost forks
 	First, Last  uint32 // the lowest and the highest of them
 	Final        uint32 // the last irreversible one
 
 	Uploaded   uint32 // the last block of the highest bundle in the store
 	Waiting    int    // files that have not reached the store
-	StoreError error  // of the last attempt
+	StoreError error  // from the last attempt
 
 	Warnings    []string // only ever appended to
 	Interrupted bool     // the context ended before the input did
@@ -62,7 +62,7 @@ type Error struct {
 	Hint string
 }
 
-// Error returns the cause's text.
+// Error returns the cause's message.
 func (e *Error) Error() string { return e.Err.Error() }
 
 // Unwrap returns the cause.
@@ -196,7 +196,7 @@ func (c *conversion) writeFiles(ctx context.Context, b *block.Block, first bool)
 // stopped reports whether the stop block is irreversible.
 func (c *conversion) stopped() bool { return c.Stop != 0 && c.summary.Final >= c.Stop }
 
-// gaps returns the missing blocks. With files, an earlier run or another reader may have left or filled some.
+// gaps returns the missing blocks. When writing files, an earlier run or another reader may have left or filled some.
 func (c *conversion) gaps() []span {
 	gaps := c.seen.gaps
 	if c.files != nil {
@@ -211,7 +211,7 @@ func (c *conversion) gaps() []span {
 	return wanted
 }
 
-// checkResult reports blocks that were asked for and are not in the output.
+// checkResult reports blocks that were requested and are not in the output.
 func (c *conversion) checkResult() error {
 	if gaps := c.gaps(); len(gaps) > 0 {
 		hint := "let nodeos replay these blocks from an earlier snapshot, and convert its output too"

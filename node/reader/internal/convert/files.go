@@ -57,7 +57,7 @@ func start(a *archive.Archive) func() {
 	return sync.OnceFunc(func() {
 		cancel()
 		uploads.Wait()
-		_ = a.Close() // finish has reported whether the blocks are safe
+		_ = a.Close() // finish has already reported whether the blocks are safe
 	})
 }
 

@@ -100,7 +100,7 @@ func (in *input) decode(r io.Reader) item {
 
 // tornLine is a killed nodeos' incomplete last line, joined to the next process's first line.
 type tornLine struct {
-	number    int64 // 0: none since the last block
+	number    int64 // 0 if none since the last block
 	restarted bool  // a version line has followed; without one, the input is just damaged
 }
 

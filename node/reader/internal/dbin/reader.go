@@ -19,7 +19,7 @@ var (
 	ErrDamaged = errors.New("damaged block file")
 	ErrShort   = errors.New("incomplete bundle")
 	ErrLink    = errors.New("broken parent link")
-	// ErrFormat is not damage: another program may read the file.
+	// ErrFormat is not damage: another program may be able to read the file.
 	ErrFormat = errors.New("unknown format")
 )
 
@@ -47,8 +47,8 @@ func Bundle(r io.Reader, number uint32) iter.Seq2[*block.Block, error] {
 	return new(Decoder).Bundle(r, number)
 }
 
-// Blocks yields the blocks of a file, compressed or not, and ends after an error. The checksum is at the end of the
-// file: only a caller that reads everything knows that it matched.
+// Blocks yields the blocks of a file, compressed or not, and stops after an error. The checksum is at the end of the
+// file, so only a caller that reads everything knows that it matched.
 func (d *Decoder) Blocks(r io.Reader) iter.Seq2[*block.Block, error] {
 	return func(yield func(*block.Block, error) bool) {
 		source := &watchedReader{Reader: r}

@@ -57,7 +57,7 @@ func (w *Writer) Write(b *block.Block) error {
 	return err
 }
 
-// Close ends the file. It does not close the underlying writer, and must be called only once.
+// Close finishes the file. It does not close the underlying writer, and must be called only once.
 func (w *Writer) Close() error {
 	_, err := w.encoder.Write(w.pending)
 	if err == nil {

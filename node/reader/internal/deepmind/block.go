@@ -17,7 +17,7 @@ type openBlock struct {
 	number uint32 // 0 between blocks
 	input  int64  // the size of its lines
 
-	pending      operations // of the transaction whose trace comes next
+	pending      operations // operations of the transaction whose trace comes next
 	limits       protobuf.Writer
 	implicit     transactionOps
 	traces       protobuf.Writer // each trace's fields, except those from the block's header

@@ -31,7 +31,7 @@ type contract struct {
 	plain    bool
 
 	parsed *abi.ABI      // nil unless it is in the cache
-	entry  *list.Element // likewise
+	entry  *list.Element // nil unless it is in the cache
 	round  uint64        // the last round in which it was charged
 }
 
@@ -115,7 +115,7 @@ func (c *cache) shrinkTo(weight int) {
 	}
 }
 
-// drop forgets the parsed form of an ABI, which may be nil.
+// drop evicts the parsed form of an ABI, which may be nil.
 func (c *cache) drop(k *contract) {
 	if k != nil && k.entry != nil {
 		c.recent.Remove(k.entry)

@@ -13,8 +13,8 @@ import (
 // written only once. The zero Catalog is empty.
 type Catalog struct {
 	abis    []unique.Handle[string]
-	numbers map[unique.Handle[string]]int // from 1
-	used    map[int]bool                  // by the last saved state
+	numbers map[unique.Handle[string]]int // 1-based
+	used    map[int]bool                  // ABIs used by the last saved state
 
 	size, usedSize int
 }

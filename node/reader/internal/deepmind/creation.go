@@ -23,7 +23,7 @@ var errCreations = errors.New("the CREATION_OP lines do not match the actions: l
 // creation is an action of the transaction itself, or one that another action has created.
 type creation struct {
 	kind    creationKind
-	creator uint32 // the creator's index in execution order; for a root, its own
+	creator uint32 // the creator's index in execution order; a root holds its own index
 
 	// Set by creationTree.
 	executed uint32

@@ -25,14 +25,14 @@ type Decoder struct {
 	err       error
 }
 
-// NewDecoder returns a Decoder for output that begins with a start of nodeos.
+// NewDecoder returns a Decoder for output that begins with nodeos' startup lines.
 func NewDecoder() *Decoder {
 	d := &Decoder{genesis: genesis{recording: true}}
 	d.abis.current, d.abis.actionJSON = contracts{}, d.abis.appendAction
 	return d
 }
 
-// Decode takes the next line, without its newline, and returns a block if the line accepts one. The caller owns the
+// Decode takes the next line, without its newline, and returns a block if the line completes one. The caller owns the
 // block, and may reuse the line. Lines that are not from deep mind are ignored. After an error, the Decoder returns
 // that error for every line.
 func (d *Decoder) Decode(line []byte) (*block.Block, error) {
@@ -107,7 +107,7 @@ func (d *Decoder) readOperation(kind []byte, w *words, line []byte) bool {
 	d.open.reset()
 	switch {
 	case bytes.HasPrefix(line, []byte("FEATURE_OP ACTIVATE ")):
-		// Each start of nodeos repeats all earlier activations. They belong to no block.
+		// On every startup, nodeos repeats all earlier activations. They belong to no block.
 	case d.genesis.recording:
 		d.genesis.record(w, line)
 	default:

@@ -22,7 +22,7 @@ type transactionOps struct {
 
 type transactionOp struct {
 	kind                *transactionKind
-	action              uint32 // the ABIs are those in force at this action
+	action              uint32 // the ABIs are those in effect at this action
 	fields, transaction span
 }
 
@@ -51,7 +51,7 @@ func (o *transactionOps) add(w *words, kind *transactionKind, action uint32, fro
 	o.Buf = w.unhex(o.Buf, "transaction", w.last("transaction"))
 	op.transaction = span{op.fields.to, len(o.Buf)}
 	o.list = append(o.list, op)
-	// A trial run, so that an error names this line and not a later one.
+	// A dry run, so that an error names this line and not a later one.
 	scratch.Reset()
 	w.check("transaction", kind.write(scratch, kind.transaction, op.transaction.of(o.Buf), nil))
 }

@@ -57,7 +57,7 @@ func (h *history) undoTo(count int) {
 // undoFrom undoes the changes of a block and all later ones.
 func (h *history) undoFrom(block uint32) { h.undoTo(h.countUpTo(block - 1)) }
 
-// settle forgets the ABIs that were replaced in irreversible blocks.
+// settle drops the ABIs that were replaced in irreversible blocks.
 func (h *history) settle(lib uint32) {
 	if count := h.countUpTo(lib); count > 0 {
 		h.settled = h.changes[count-1].block

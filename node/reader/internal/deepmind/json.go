@@ -93,7 +93,7 @@ func (a *abis) appendData(dst []byte, account unpack.Name, find lookup, name, da
 		if parsed == nil {
 			return dst
 		}
-		t, ok := find(parsed, unsafe.String(unsafe.SliceData(name), len(name))) // a lookup does not keep it
+		t, ok := find(parsed, unsafe.String(unsafe.SliceData(name), len(name))) // lookups do not retain the string
 		if !ok {
 			return dst
 		}

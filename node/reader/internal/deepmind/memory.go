@@ -13,7 +13,7 @@ func hasMemory(size int) bool {
 	if free, err := proc.FreeMemory(os.DirFS("/")); err == nil && free.Available+free.Swap < int64(size) {
 		return false
 	}
-	// Only an attempt shows what ulimit and the kernel's overcommit policy allow. It touches no page.
+	// Only an actual allocation shows what ulimit and the kernel's overcommit policy allow. No pages are touched.
 	trial, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	return err == nil && unix.Munmap(trial) == nil
 }

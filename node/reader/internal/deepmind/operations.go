@@ -20,8 +20,8 @@ type span struct{ from, to int }
 
 func (s span) of(buf []byte) []byte { return buf[s.from:s.to] }
 
-// operations are the state changes that nodeos prints before their trace. Most are encoded at once, as fields of a
-// TransactionTrace. Those with JSON wait for the trace, which may change the ABIs.
+// operations are the state changes that nodeos prints before the transaction's trace. Most are encoded at once, as
+// fields of a TransactionTrace. Those with JSON wait for the trace, which may change the ABIs.
 type operations struct {
 	limits    protobuf.Writer
 	plain     protobuf.Writer // features, permissions, RAM corrections and tables

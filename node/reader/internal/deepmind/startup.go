@@ -44,7 +44,7 @@ func (g *genesis) replay(b *openBlock) error {
 			return w.err
 		}
 	}
-	b.limits.Reset() // Firehose keeps only those that belong to a trace
+	b.limits.Reset() // Firehose keeps only the limit operations that belong to a trace
 	return nil
 }
 
@@ -87,7 +87,7 @@ func (d *Decoder) readDump(w *words) {
 		w.failf("no ABIDUMP START line came before: lines were lost")
 	case string(step) == "ABI":
 		account := w.parseName("account", w.next("account"))
-		// Some versions of nodeos add a surplus padding character.
+		// Some versions of nodeos add an extra padding character.
 		raw, err := base64.RawStdEncoding.AppendDecode(nil, bytes.TrimRight(w.last("ABI"), "="))
 		w.check("ABI", err)
 		d.dump.contracts.set(account, newContract(raw))

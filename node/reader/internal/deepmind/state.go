@@ -60,7 +60,7 @@ func (d *Decoder) Save(w, abis io.Writer, catalog *Catalog) error {
 	return err
 }
 
-// stateWriter leaves errors to the Flush of its writers.
+// stateWriter ignores write errors, which Flush reports later.
 type stateWriter struct {
 	out, abis *bufio.Writer
 	catalog   *Catalog
@@ -94,7 +94,7 @@ func (s stateWriter) contract(account unpack.Name, c *contract) {
 	}
 }
 
-// Load returns the Decoder that Save wrote with a catalog. It reads r to its end.
+// Load returns the Decoder that Save wrote with a catalog. It reads r until EOF.
 func Load(r io.Reader, catalog *Catalog) (*Decoder, error) {
 	data, err := io.ReadAll(r)
 	if err != nil {

@@ -127,7 +127,7 @@ func (a *actionTrace) read(r *unpack.Reader) {
 	a.ramDeltas, a.failure, a.returnValue = readPairs(r), readFailure(r), r.Bytes()
 }
 
-// sort finds the order of execution. Actions that never finished come last.
+// sort puts the actions in execution order. Actions that never finished come last.
 //
 // Firehose orders the unfinished ones with Go's unstable sort, so we must use the same sort. It is deterministic, and a
 // test fails if a new Go version changes it.

@@ -63,7 +63,7 @@ func (d *Decoder) addFailed() {
 }
 
 // writeTrace writes the fields of a trace. It applies each ABI change at the action that made it, so that actions and
-// deferred transactions get the ABIs in force at that point.
+// deferred transactions get the ABIs in effect at that point.
 func (d *Decoder) writeTrace(t *trace, deferred *transactionOps) {
 	b, out := &d.open, &d.open.traces
 	out.Hex(field.TransactionTrace_Id, t.id)

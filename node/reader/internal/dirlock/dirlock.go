@@ -13,7 +13,7 @@ import (
 // ErrLocked means that another process has the lock.
 var ErrLocked = errors.New("another reader is using it")
 
-// Lock creates a folder if necessary, and locks it until Close or the end of the process.
+// Lock creates a folder if necessary, and locks it until Close is called or the process exits.
 func Lock(dir string) (io.Closer, error) {
 	if err := durable.MkdirAll(dir); err != nil {
 		return nil, err

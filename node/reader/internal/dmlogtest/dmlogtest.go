@@ -1,5 +1,5 @@
-// Package dmlogtest generates deep mind for a chain without forks, for tests that must restart nodeos at any block or
-// need blocks of a certain size. Tests of the decoder itself use recordings.
+// Package dmlogtest generates deep-mind output for a chain without forks, for tests that must restart nodeos at any
+// block or need blocks of a certain size. Tests of the decoder itself use recordings.
 package dmlogtest
 
 import (

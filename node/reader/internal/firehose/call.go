@@ -55,7 +55,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	defer cancel(nil)
 	c := &call{ResponseWriter: w, server: s, credentials: credentials(r), address: r.RemoteAddr, cancel: cancel}
 	if err := s.admit(c, r.URL.Path); err != nil {
-		_ = s.errorWriter.Write(w, r, err) // fails only if the client has left
+		_ = s.errorWriter.Write(w, r, err) // fails only if the client has disconnected
 		return
 	}
 	defer s.finish(c)

@@ -70,7 +70,7 @@ func NewClient(cfg ClientConfig) *Client {
 	return c
 }
 
-// caller adds the token to a request. Unlike an http.Client, it follows no redirect.
+// caller adds the token to a request. Unlike an http.Client, it does not follow redirects.
 type caller struct{ *Client }
 
 func (c caller) Do(r *http.Request) (*http.Response, error) {
@@ -112,7 +112,7 @@ func (c *Client) Stream(ctx context.Context, req Request) iter.Seq2[Event, error
 			return
 		}
 		defer func() {
-			cancel() // or Close would read the rest
+			cancel() // otherwise Close would read the rest
 			_ = stream.Close()
 		}()
 		for stream.Receive() {

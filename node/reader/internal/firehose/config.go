@@ -26,11 +26,11 @@ type Config struct {
 	ChainName string
 	// TLS is nil for plaintext HTTP/2. If it asks for client certificates, it must verify them.
 	TLS *tls.Config
-	// Authorize admits a client by returning nil; the client sees the text of an error. It is called for every request
+	// Authorize admits a client by returning nil; the client sees the error message. It is called for every request
 	// except health checks, and again during a stream, so it must be fast. Nil admits everybody.
 	Authorize func(Credentials) error
-	// AskPeers asks other readers for a forked-out block that Source lacks. It returns block.ErrNotFound only if all of
-	// them do. It may be nil.
+	// AskPeers asks other readers for a forked-out block that Source does not have. It returns block.ErrNotFound only
+	// if every reader reports that. It may be nil.
 	AskPeers func(context.Context, block.ID) (*block.Block, error)
 	// Restarted means that relayers may have received the Source's blocks from an earlier process.
 	Restarted bool
@@ -47,26 +47,26 @@ type Credentials struct {
 // ErrNotReady can be wrapped by Authorize while it cannot check credentials. The client is told to retry.
 var ErrNotReady = errors.New("this reader cannot check credentials now")
 
-// Limits bound what clients can use. A zero field has its default.
+// Limits bound what clients can use. Zero fields use their defaults.
 type Limits struct {
-	Streams     int           // block streams, including relayers; DefaultStreams
-	Connections int           // twice Streams, and at least 256
-	SendTimeout time.Duration // a client that reads nothing for this long is dropped; 1 minute
-	GapTimeout  time.Duration // how long a stream waits for a missing block; 10 seconds
+	Streams     int           // block streams, including relayers; default DefaultStreams
+	Connections int           // default twice Streams, but at least 256
+	SendTimeout time.Duration // a client that reads nothing for this long is dropped; default 1 minute
+	GapTimeout  time.Duration // how long a stream waits for a missing block; default 10 seconds
 }
 
 // DefaultStreams is the default of Limits.Streams.
 const DefaultStreams = 100
 
 const (
-	minCalls        = 128      // concurrent calls of each other service, or Limits.Streams if that is more
+	minCalls        = 128      // concurrent calls to each other service, or Limits.Streams if that is more
 	maxRequest      = 16 << 10 // one message, after decompression
 	maxRequestBody  = 1 << 20  // all messages of a call; only reflection has several
 	maxHeader       = 16 << 10
 	requestTimeout  = 10 * time.Second // for the handshake, and to receive a request
 	idleTimeout     = 2 * time.Minute  // for a connection without calls
-	pingInterval    = time.Minute      // finds dead peers while no blocks flow
-	recheckInterval = 5 * time.Second  // finds credentials that expire during a stream
+	pingInterval    = time.Minute      // detects dead peers while no blocks flow
+	recheckInterval = 5 * time.Second  // detects credentials that expire during a stream
 	shutdownTimeout = time.Second      // for a last status to reach the clients
 )
 
@@ -90,7 +90,7 @@ const (
 
 var reasons = []string{ReasonCredentials, ReasonRevoked, ReasonStreams, ReasonCalls, ReasonConnections, ReasonSlow}
 
-// Status is what a Server is doing, and its counters since it started.
+// Status holds a Server's current state and its counters since it started.
 type Status struct {
 	Connections int
 	Streams     int // including relayers

@@ -43,7 +43,7 @@ func (p *position) advance(b, final block.ID) {
 	}
 }
 
-// retreat replaces the tip by its parent.
+// retreat replaces the tip with its parent.
 func (p *position) retreat(parent block.ID) {
 	p.tip = parent
 	if parent.Number() < p.start {
@@ -66,9 +66,9 @@ type cursor struct {
 //	c2:STEP:BLOCK:HEAD        BLOCK is final
 //	c3:STEP:BLOCK:HEAD:FINAL
 //
-// A block is written as NUMBER:ID. Firehose only passes HEAD through, so we use it for what the format lacks. After an
-// undo it is BLOCK's parent. While the client's first block is reversible, its id ends with a dot and that block's
-// number.
+// A block is written as NUMBER:ID. Firehose only passes HEAD through, so we use it for data that the format has no
+// field for. After an undo it is BLOCK's parent. While the client's first block is reversible, its id ends with a dot
+// and that block's number.
 //
 // The constants are those of streamingfast/bstream and streamingfast/opaque.
 const (

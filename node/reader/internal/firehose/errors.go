@@ -20,7 +20,7 @@ func errOtherChain(number uint32) error {
 		"this one; check the address, or leave the cursor out and set start_block_num", number)
 }
 
-// errPending is for a client that needs blocks before the first, which may still arrive.
+// errPending is for a client that needs blocks before our first one, which may still arrive.
 func errPending(span block.Span) error {
 	if span.Searching {
 		return errorf(connect.CodeUnavailable, "this reader does not know yet which blocks before %d its store has: "+

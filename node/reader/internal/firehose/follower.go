@@ -54,7 +54,7 @@ type follower struct {
 
 	unverified bool      // at.final is from a cursor, and is not yet known to be final here
 	finalTime  time.Time // timestamp of at.final, if the cursor had one
-	undone     bool      // the client has undone at.tip already
+	undone     bool      // the client has already undone at.tip
 	notSeen    block.ID  // a tip above the head that the Source did not have
 }
 

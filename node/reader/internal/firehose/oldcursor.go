@@ -11,8 +11,9 @@ import (
 	"roundtable/node/reader/internal/block"
 )
 
-// Earlier releases issued their own cursors, which clients have stored. The text is URL-safe base64 of: the version,
-// start, finalTime in Unix milliseconds, final, tip, block unless it equals tip, and a CRC-32 of all that.
+// Earlier releases issued their own cursors, which clients have stored. Such a cursor is the URL-safe base64 encoding
+// of: the version, start, finalTime in Unix milliseconds, final, tip, block unless it equals tip, and a CRC-32 of
+// everything before it.
 const (
 	cursorVersion = 1
 	idSize        = len(block.ID{})

@@ -36,7 +36,7 @@ func (r *relayers) leave(final uint32) {
 	}
 }
 
-// missed returns the first block that a returning relayer may lack, or noStop.
+// missed returns the first block that a returning relayer may be missing, or noStop.
 func (r *relayers) missed() uint32 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -52,8 +52,8 @@ func (r *relayers) forget() {
 	maps.DeleteFunc(r.left, func(_ uint32, at time.Time) bool { return time.Since(at) > relayerMemory })
 }
 
-// relay implements sf.bstream.v1.BlockStream/Blocks. Relayers resolve forks themselves: they get no undo, but need
-// every block of a new branch, even below their starting block.
+// relay implements sf.bstream.v1.BlockStream/Blocks. Relayers resolve forks themselves: they get no undo steps, but
+// need every block of a new branch, even below their starting block.
 func (s *Server) relay(ctx context.Context, req *bstream.BlockRequest, out *connect.ServerStream[bstream.Block]) error {
 	s.relayers.open.Add(1)
 	defer s.relayers.open.Add(-1)

@@ -87,7 +87,8 @@ func unaryHandler[Req, Res any](
 	}, options)
 }
 
-// healthChecker reports SERVING until a drain, once the Source has a block and knows where its blocks begin.
+// healthChecker reports SERVING once the Source has a block and knows where its blocks begin, until the server starts
+// draining.
 type healthChecker struct{ *Server }
 
 func serving(span block.Span) bool { return span.First != 0 && !span.Searching }
@@ -104,7 +105,7 @@ func (h healthChecker) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	if !ready {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
-	_, _ = fmt.Fprintf(w, "{\"is_ready\":%t}\n", ready) // fails only if the client has left
+	_, _ = fmt.Fprintf(w, "{\"is_ready\":%t}\n", ready) // fails only if the client has disconnected
 }
 
 func (h healthChecker) Check(_ context.Context, req *grpchealth.CheckRequest) (*grpchealth.CheckResponse, error) {

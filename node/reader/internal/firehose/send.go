@@ -26,7 +26,7 @@ const (
 type sender struct {
 	call     *call
 	buffer   *bufio.Writer
-	encoding string // as connect has negotiated it; empty for none
+	encoding string // as negotiated by connect; empty for none
 	head     []byte
 	packed   bytes.Buffer
 }

@@ -35,10 +35,10 @@ type Server struct {
 	compressors map[string]*sync.Pool // by encoding
 	packed      packedMessages
 	relayers    relayers
-	firstID     atomic.Pointer[block.ID] // once it is final
+	firstID     atomic.Pointer[block.ID] // cached once the first block is final
 	readErrors  rate.Sometimes
 
-	draining   context.Context // done from the start of Drain
+	draining   context.Context // canceled when Drain starts
 	startDrain context.CancelFunc
 	rechecking sync.RWMutex
 

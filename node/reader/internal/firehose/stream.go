@@ -30,7 +30,7 @@ func (s *Server) stream(
 	if err != nil {
 		return err
 	}
-	to, err := startResponse(ctx, out) // the headers tell the client that its start is fixed
+	to, err := startResponse(ctx, out) // the headers tell the client that its start block has been determined
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 // blockInterval is the minimum time between two blocks of an Antelope chain.
 const blockInterval = 500 * time.Millisecond
 
-// verifyChain refuses a cursor of another chain, and holds the stream while this reader is behind the cursor's final
+// verifyChain refuses a cursor from another chain, and pauses the stream while this reader is behind the cursor's final
 // block or on a fork without it.
 func (f *follower) verifyChain(ctx context.Context, span block.Span) error {
 	if !f.unverified {
@@ -26,7 +26,7 @@ func (f *follower) verifyChain(ctx context.Context, span block.Span) error {
 		f.unverified = span.Pending(theirs)
 		return nil
 	}
-	// Otherwise a cursor of a longer chain would wait for years.
+	// Otherwise a cursor from a longer chain would wait for years.
 	if theirs > ours && ours > 0 && f.tooFarAhead(span.Final) {
 		return errOtherChain(theirs)
 	}
@@ -105,8 +105,8 @@ func (f *follower) undo(ctx context.Context, span block.Span) error {
 // lostBlocks lists the blocks to undo, newest first. It keeps only their ids, since a fork can be deep.
 func (f *follower) lostBlocks(ctx context.Context, span block.Span) ([]block.ID, error) {
 	if tip := f.at.tip; tip.Number() > span.Head.Number() {
-		// Either the head went back, and then the Source has the tip, or this reader is behind. Waiting is safe in
-		// both cases, also after an error.
+		// Either the head moved backward, in which case the Source has the tip, or this reader is behind. Waiting is
+		// safe in both cases, even after an error.
 		if tip == f.notSeen {
 			return nil, errIdle
 		}
@@ -166,7 +166,7 @@ func (f *follower) findLost(ctx context.Context, span block.Span, id block.ID) (
 	return nil, err
 }
 
-// findAnywhere looks for a block in the Source, and then at other readers.
+// findAnywhere looks for a block in the Source, and then asks other readers.
 func (s *Server) findAnywhere(ctx context.Context, id block.ID) (*block.Block, error) {
 	b, err := s.cfg.Source.ByID(ctx, id)
 	if err == nil || s.cfg.AskPeers == nil {

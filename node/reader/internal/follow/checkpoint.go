@@ -18,7 +18,7 @@ import (
 
 const (
 	// checkpointName holds only a position, in the format of earlier releases, so that a downgraded reader can resume
-	// at the next start of nodeos. Those releases also stored the decoder's state and all ABIs in it.
+	// the next time nodeos starts. Those releases also stored the decoder's state and all ABIs in it.
 	checkpointName  = "checkpoint"
 	checkpointMagic = 0x52544301 // "RTC" and the format's version
 	// stateName holds the position again, an abiExtent and the decoder's state. It is written first, and is missing if
@@ -40,7 +40,8 @@ func (p position) after(other position) bool {
 	return cmp.Or(cmp.Compare(p.Piece, other.Piece), cmp.Compare(p.Offset, other.Offset)) > 0
 }
 
-// header begins both files. It has its own checksum because the manager reads it often and the rest can be large.
+// header is at the start of the checkpoint and state files. It has its own checksum because the manager reads it often
+// and the rest can be large.
 type header struct {
 	Magic    uint32
 	Position position
@@ -78,7 +79,7 @@ func (f Folder) checkpointed() position {
 	return h.Position
 }
 
-// record is the content of either file.
+// record is the content of the checkpoint or state file.
 type record struct {
 	header
 	path string
@@ -116,7 +117,7 @@ func (f Folder) writeRecord(name string, magic uint32, at position, rest []byte)
 	return durable.Write(f.path(name), append(h.encode(), rest...))
 }
 
-// load reads the checkpoint and its ABIs. Without a decoder, reading must resume at a start of nodeos.
+// load reads the checkpoint and its ABIs. Without a decoder, reading must resume at nodeos' startup lines.
 func (f Folder) load(abis *abiFile) (position, *deepmind.Decoder, error) {
 	newest, err := f.readRecord(checkpointName)
 	if err != nil {
@@ -184,7 +185,7 @@ func (f Folder) removeState() error {
 	return nil
 }
 
-// deleteBefore deletes the pieces before a number, except the newest, which the link points to.
+// deleteBefore deletes the pieces with lower numbers, except the newest, which the link points to.
 func (f Folder) deleteBefore(piece uint64) error {
 	numbers, err := f.pieces()
 	for i, number := range numbers {

@@ -24,7 +24,7 @@ type Failure struct {
 	file string
 }
 
-// Error returns the text.
+// Error returns the failure's message.
 func (f *Failure) Error() string { return f.Text }
 
 const resumeHint = "Reading then resumes at the next start of nodeos, and the gap is filled from another reader or " +

@@ -15,7 +15,7 @@ import (
 
 const pieceExtension = ".dmlog"
 
-// Folder is the path of the folder with the pieces.
+// Folder is the path of the folder that holds the pieces, the numbered files of deep-mind output.
 type Folder string
 
 // In returns the Folder of a reader whose files are in dir.
@@ -73,8 +73,8 @@ func (f Folder) linked() uint64 {
 	return pieceNumber(target)
 }
 
-// Rotate creates the next piece and points the link to it. It never reuses a piece, not even an empty one: after a
-// power loss the checkpoint may lie beyond its end.
+// Rotate creates the next piece and points the link to it. It never reuses a piece, not even an empty one, because
+// after a power loss the checkpoint may point beyond its end.
 func (f Folder) Rotate() error {
 	if err := f.rotate(); err != nil {
 		return fmt.Errorf("rotate deep mind: %w", err)

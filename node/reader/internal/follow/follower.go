@@ -58,8 +58,8 @@ type Follower struct {
 type Status struct {
 	Lines, Bytes, Blocks uint64   // read by this process
 	Backlog              int64    // bytes that have not been read
-	Failure              *Failure // nil while it reads
-	NeedsRestart         bool     // lines were lost, and it waits for the ABI dump of a starting nodeos
+	Failure              *Failure // nil while reading works
+	NeedsRestart         bool     // lines were lost, so it needs the ABI dump that nodeos prints at startup
 }
 
 // New returns a Follower that will resume at the folder's checkpoint. It creates the folder if necessary.
@@ -88,7 +88,8 @@ func (f *Follower) Status() Status {
 	return s
 }
 
-// Run reads until ctx ends. A failure shows in the status; reading resumes at the checkpoint once its cause is gone.
+// Run reads until ctx ends. A failure is reported in the status; reading resumes at the checkpoint once its cause is
+// gone.
 func (f *Follower) Run(ctx context.Context) {
 	changes := watchFolder(f.cfg.Folder, f.cfg.Log)
 	defer changes.close()

@@ -77,8 +77,8 @@ const (
 	withoutStart
 )
 
-// opening determines whether a piece begins with a start of nodeos. Some operations may precede the version line, but
-// no block does. The genesis operations belong to block 2, so the first of them also counts as a start.
+// opening determines whether a piece begins with nodeos' startup lines. Some operations may precede the version line,
+// but no block does. The genesis operations belong to block 2, so the first of them also counts as a startup line.
 func (f Folder) opening(number uint64) (opening, error) {
 	piece, err := f.open(position{Piece: number})
 	if err != nil {

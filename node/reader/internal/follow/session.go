@@ -16,12 +16,12 @@ type session struct {
 	changes *watcher
 
 	at       position
-	decoder  *deepmind.Decoder // nil until a piece begins with a start of nodeos
+	decoder  *deepmind.Decoder // nil until a piece begins with nodeos' startup lines
 	abis     *abiFile
 	torn     bool     // the last piece ended inside a line, so nodeos must have been restarted
-	midBlock bool     // the last line did not accept a block, so the decoder cannot be saved
+	midBlock bool     // the last line did not complete a block, so the decoder cannot be saved
 	pastStop bool     // the last block was after Config.Stop
-	saved    position // of the checkpoint
+	saved    position // position of the checkpoint
 	unsaved  int64    // bytes read since the checkpoint
 	idleAt   position
 	idleFrom time.Time
@@ -75,7 +75,7 @@ func (s *session) findPiece(ctx context.Context) error {
 	}
 }
 
-// examinePiece accepts the piece if it begins with a start of nodeos, and skips it if it does not.
+// examinePiece accepts the piece if it begins with nodeos' startup lines, and skips it if it does not.
 func (s *session) examinePiece(ctx context.Context, complete bool) error {
 	s.needsRestart.Store(false)
 	opening, err := s.cfg.Folder.opening(s.at.Piece)
@@ -199,7 +199,8 @@ func (s *session) confirmRecovery() error {
 	return nil
 }
 
-// checkpoint makes the blocks and the position durable, and only then frees the lines. Inside a block it does nothing.
+// checkpoint makes the blocks and the position durable, and only then deletes the processed input. Inside a block it
+// does nothing.
 func (s *session) checkpoint() error {
 	if s.midBlock || s.at == s.saved {
 		return nil
@@ -212,7 +213,7 @@ func (s *session) checkpoint() error {
 	}
 	s.saved, s.unsaved = s.at, 0
 	err := s.cfg.Folder.deleteBefore(s.at.Piece)
-	// nodeos handles no SIGHUP during a replay, so one piece can grow without limit.
+	// nodeos does not handle SIGHUP during a replay, so one piece can grow without limit.
 	if s.at.Offset >= s.cfg.CheckpointBytes {
 		err = errors.Join(err, s.cfg.Folder.punchHole(s.at))
 	}

@@ -15,7 +15,8 @@ const (
 	fastPoll = 10 * time.Millisecond // without inotify
 )
 
-// watcher waits for writes in a folder. Package watch is too slow for this: it waits until a file has settled.
+// watcher waits for writes in a folder. Package watch is too slow for this, because it waits until a file stops
+// changing.
 type watcher struct {
 	inotify *fsnotify.Watcher // nil if inotify is unavailable
 	log     *slog.Logger

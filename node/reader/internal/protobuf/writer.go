@@ -14,12 +14,12 @@ import (
 // Field is a field's number.
 type Field = protowire.Number
 
-// Writer appends fields to Buf. As in proto3, a scalar with its zero value is left out. An element of a repeated field
+// Writer appends fields to Buf. As in proto3, a scalar with its zero value is omitted. An element of a repeated field
 // must be written even if it is empty: use Element, or Begin and End.
 type Writer struct {
 	Buf []byte
 
-	tagSize int // of the latest Begin
+	tagSize int // tag size of the latest Begin
 }
 
 // Reset empties the buffer and keeps its memory.

@@ -51,7 +51,7 @@ func Reference(t testing.TB, text []byte) []*antelope.Block {
 	return blocks
 }
 
-// Diff returns how a block of ours differs from the one that the ecosystem's reader made, or "". All fields must be
+// Diff returns how our block differs from the one produced by Firehose's own reader, or "". All fields must be
 // equal, except that:
 //
 //   - JSON is compared by value;
@@ -116,7 +116,7 @@ func normalize(b *antelope.Block) {
 	})
 }
 
-// canonical sorts the keys of JSON and unifies its escapes. It returns any other text as it is.
+// canonical sorts the keys of JSON and unifies its escapes. It returns any other input unchanged.
 func canonical(text string) string {
 	if !json.Valid([]byte(text)) {
 		return text

@@ -1,4 +1,4 @@
-// Package readertest supports the reader's tests: it opens recordings of deep mind, decodes them, and compares blocks
+// Package readertest supports the reader's tests: it opens deep-mind recordings, decodes them, and compares blocks
 // with a reference.
 package readertest
 
@@ -22,7 +22,8 @@ import (
 // PublicVariable names the folder with the ecosystem's recordings and reference blocks, which are not in the project.
 const PublicVariable = "ROUNDTABLE_TEST_FIREHOSE"
 
-// PublicPath returns the path of a file in the folder that PublicVariable names. Without it, the test is skipped.
+// PublicPath returns the path of a file in the folder that PublicVariable names. If the variable is unset, the test is
+// skipped.
 func PublicPath(t testing.TB, name string) string {
 	t.Helper()
 	dir := os.Getenv(PublicVariable)

@@ -11,8 +11,8 @@ import (
 // Exception is an encoded Exception message, or nil if there is none.
 type Exception []byte
 
-// Exception reads an fc::exception. It leaves out the host, thread and time of each log message, which differ between
-// nodes. Unlike the other conversions it allocates: blocks rarely contain failures.
+// Exception reads an fc::exception. It omits the host, thread and time of each log message, which differ between
+// nodes. Unlike the other conversions it allocates, which is fine because blocks rarely contain failures.
 func (r *Reader) Exception() Exception {
 	w := protobuf.Writer{Buf: make([]byte, 0, 512)}
 	w.Int(field.Exception_Code, int64(int32(r.Int64())))

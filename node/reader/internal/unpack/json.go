@@ -11,7 +11,7 @@ import (
 // maxJSONDepth limits the nesting of skipped values; the schema bounds known ones.
 const maxJSONDepth = 32
 
-// scanner reads JSON without allocating. After its first error it has no text left and returns zeros.
+// scanner reads JSON without allocating. After its first error it has no input left and returns zeros.
 type scanner struct {
 	text []byte
 	err  error

@@ -41,7 +41,7 @@ func LegacyBlock(w *protobuf.Writer, state []byte) (block.Header, error) {
 
 	// Leap 5 ends here. Leap 3 and 4 add "validated", and Spring adds that and an optional digest.
 	if r.Len() > 0 {
-		r.Bool() // left out: it is true for a live block and false for the same block in a replay
+		r.Bool() // omitted because it is true for a live block and false for the same block in a replay
 	}
 	if r.Len() > 0 && r.Bool() {
 		w.Bytes(field.Block_ActionMrootSavanna, r.Digest())

@@ -115,8 +115,8 @@ func (r *Reader) Bool() bool {
 	return v == 1
 }
 
-// Varuint reads an integer of variable length. Like nodeos, it stops after five bytes and drops the bits above 32:
-// anybody can put such a number into a valid transaction.
+// Varuint reads an integer of variable length. Like nodeos, it stops after five bytes and drops the bits above 32,
+// because anyone can put such a number into a valid transaction.
 func (r *Reader) Varuint() uint32 {
 	var v uint32
 	for i, b := range r.data {

@@ -6,7 +6,7 @@ import (
 	"roundtable/node/reader/internal/protobuf"
 )
 
-// statuses is indexed by nodeos' numbers.
+// statuses is indexed by nodeos' status codes.
 var statuses = [...]antelope.TransactionStatus{
 	antelope.TransactionStatus_TRANSACTIONSTATUS_EXECUTED,
 	antelope.TransactionStatus_TRANSACTIONSTATUS_SOFTFAIL,

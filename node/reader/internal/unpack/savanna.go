@@ -8,7 +8,7 @@ import (
 	"roundtable/node/reader/internal/protobuf"
 )
 
-// Savanna holds the values of an ACCEPTED_BLOCK_V2 line, which Spring prints from the first transition block on.
+// Savanna holds the values of an ACCEPTED_BLOCK_V2 line, which Spring prints starting with the first transition block.
 type Savanna struct {
 	ID  block.ID
 	LIB uint32
@@ -66,7 +66,7 @@ func finalityData(w *protobuf.Writer, r *Reader) {
 	w.End(start)
 }
 
-// finalizerPolicy converts a finalizer_policy_with_string_key: nodeos has already turned the BLS keys into text.
+// finalizerPolicy converts a finalizer_policy_with_string_key: nodeos has already turned the BLS keys into strings.
 func finalizerPolicy(w *protobuf.Writer, f protobuf.Field, r *Reader) {
 	const minFinalizerSize = 1 + 8 + 1
 	start := w.Begin(f)

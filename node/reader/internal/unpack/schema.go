@@ -32,14 +32,14 @@ type property struct {
 	key    string
 	field  protobuf.Field
 	kind   valueKind
-	schema schema // of a message
+	schema schema // set for a message
 }
 
 // schema lists the properties of an object in nodeos' order, which is fastest to read but not required. Each must be
 // present: a missing value is not a zero. Other members are ignored.
 type schema []property
 
-// converter turns JSON into fields by a schema.
+// converter turns JSON into fields according to a schema.
 type converter struct {
 	scanner
 	w            *protobuf.Writer

@@ -13,7 +13,7 @@ import (
 // maxVariantDepth is the depth at which nodeos refuses JSON.
 const maxVariantDepth = 200
 
-// variantKind is the type of an fc::variant, by nodeos' numbers.
+// variantKind is the type of an fc::variant, numbered as in nodeos.
 type variantKind uint8
 
 const (

@@ -22,7 +22,7 @@ import (
 
 // Options select a store and the blocks to check.
 type Options struct {
-	Store string   // a URL of backup/store, or a folder
+	Store string   // a store URL (see package backup/store), or a folder
 	Env   []string // its credentials
 	// From and To select the bundles covering these blocks, all of which must exist. 0 means the store's first or last
 	// bundle.
@@ -35,11 +35,11 @@ type Options struct {
 const (
 	Missing    = "missing"     // there is no bundle
 	Damaged    = "damaged"     // the bundle cannot be decoded
-	Short      = "short"       // it lacks blocks
+	Short      = "short"       // the bundle is missing blocks
 	BrokenLink = "broken_link" // a block's parent is not the block before it
 	Unreadable = "unreadable"  // the store lists it but cannot deliver it
 
-	UnknownFormat = "unknown_format" // it may be intact, but this program cannot read it
+	UnknownFormat = "unknown_format" // it may be intact, but this version cannot read it
 )
 
 // Problem describes a problem with a range of blocks.
@@ -55,7 +55,7 @@ type Report struct {
 	First    uint32    `json:"first"`   // the first block of the first bundle found; 0 if there is none
 	Last     uint32    `json:"last"`    // the last block of the last one
 	Bundles  int       `json:"bundles"` // found in the range
-	Read     int       `json:"read"`    // of those, the ones whose content was examined
+	Read     int       `json:"read"`    // bundles whose content was checked
 	Problems []Problem `json:"problems"`
 }
 
@@ -113,7 +113,7 @@ type checker struct {
 	listed  archive.Listing
 	options Options
 	report  Report
-	last    block.ID // of the last intact bundle
+	last    block.ID // last block of the last intact bundle
 }
 
 func (c *checker) problem(kind string, first, last uint32, detail string) {

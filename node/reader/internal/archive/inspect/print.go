@@ -1,4 +1,4 @@
-// Package inspect shows block files and checks stores, for `roundtable reader print` and `reader check`.
+// Package inspect prints block files and checks stores, for `roundtable reader print` and `reader check`.
 package inspect
 
 import (
@@ -25,10 +25,10 @@ type Summary struct {
 	LIB          uint32    `json:"lib"`
 	Time         time.Time `json:"time"`
 	Producer     string    `json:"producer"`     // unsanitized: escape it for a terminal
-	Transactions int       `json:"transactions"` // without onblock
+	Transactions int       `json:"transactions"` // excluding onblock
 }
 
-// Summaries yields a summary of each block in a file, and ends after an error.
+// Summaries yields a summary of each block in a file, and stops after an error.
 func Summaries(r io.Reader) iter.Seq2[Summary, error] {
 	return func(yield func(Summary, error) bool) {
 		for b, err := range dbin.Blocks(r) {
