@@ -29,7 +29,7 @@ type entry struct {
 const archiveHint = "a version is a .zip, .tar, .tar.gz, .tar.zst, .tar.xz, .deb or a bare binary"
 
 // walk visits all entries of an asset in order. The first bytes determine its type, because a name may be wrong and a
-// URL may have none. A bare binary is visited as a file with the name bare.
+// URL may have none. A bare binary is visited as a file named by the bare parameter.
 func walk(f *os.File, size int64, bare string, visit func(entry) error) error {
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return damaged(err)
@@ -132,7 +132,7 @@ func walkZip(f *os.File, size int64, visit func(entry) error) error {
 	return nil
 }
 
-// maxZipIndex limits a .zip's index, which archive/zip keeps in memory. 4 MiB hold about 20,000 entries with typical
+// maxZipIndex limits a .zip's index, which archive/zip keeps in memory. 4 MiB holds about 20,000 entries with typical
 // names.
 const maxZipIndex = 4 << 20
 
@@ -151,7 +151,7 @@ func (m *limitedReaderAt) ReadAt(p []byte, at int64) (int, error) {
 }
 
 // checkZip64 refuses a .zip whose zip64 record claims too many entries: archive/zip allocates room for as many as could
-// be in a file of its size.
+// fit in a file of its size.
 func checkZip64(f io.ReaderAt, size int64) error {
 	// archive/zip looks for the end record in the last 65 KiB; the zip64 locator precedes it.
 	tail := make([]byte, min(size, 66<<10))

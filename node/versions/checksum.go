@@ -9,11 +9,11 @@ import (
 
 var (
 	sumRE  = regexp.MustCompile(`^[0-9a-fA-F]{64}$`)
-	lineRE = regexp.MustCompile(`^\\?([0-9a-fA-F]{64})(?:[ \t]+\*?(.*))?$`) // sha256sum's
+	lineRE = regexp.MustCompile(`^\\?([0-9a-fA-F]{64})(?:[ \t]+\*?(.*))?$`) // sha256sum's format
 	bsdRE  = regexp.MustCompile(`^SHA256 \((.*)\) = ([0-9a-fA-F]{64})$`)
 )
 
-// parseSum parses a requested SHA-256: 64 hex digits, optionally after "sha256:". "" stays "".
+// parseSum parses a requested SHA-256: 64 hex digits, optionally after "sha256:". An empty string is returned as is.
 func parseSum(s string) (string, error) {
 	sum := strings.TrimPrefix(strings.TrimSpace(s), "sha256:")
 	if sum == "" {
@@ -26,7 +26,7 @@ func parseSum(s string) (string, error) {
 }
 
 // findSum finds a file's SHA-256 in a checksum file: lines of sha256sum ("HEX  name"), of BSD ("SHA256 (name) = HEX"),
-// or a single HEX. "" if it is missing or ambiguous.
+// or a single HEX. It returns "" if the checksum is missing or ambiguous.
 func findSum(text, name string) string {
 	var found []string
 	lines, alone := 0, ""

@@ -56,8 +56,8 @@ type Config struct {
 	Free      func(dir string) (uint64, error) // bytes available to this user on a folder's file system; nil: statfs
 	// Reserved returns the bytes that must stay free on a folder's disk, if over 64 MiB. It may be nil.
 	Reserved func(dir string) uint64
-	Stall    time.Duration // a download without data for this long is abandoned; 0: 30 s
-	OS, Arch string        // values for {os} and {arch}; "": this machine's
+	Stall    time.Duration // a download without data for this long is aborted; 0 = 30 s
+	OS, Arch string        // values for {os} and {arch}; "" = this machine's
 	Release  string        // base URL of the API for github.com/OWNER/REPO; "": https://api.github.com
 }
 
@@ -66,7 +66,7 @@ type Config struct {
 type Home struct {
 	cfg    Config
 	dir    string
-	step   func(op string)                                  // called after each file change; tests kill the process there
+	step   func(op string)                                  // called after each file change; a crash point for tests
 	pause  func(ctx context.Context, d time.Duration) error // waits between two attempts
 	limits limits
 }
@@ -104,9 +104,9 @@ func (h *Home) link() string              { return filepath.Join(h.dir, currentN
 func (h *Home) downloads(t string) string { return filepath.Join(h.dir, downloadsName, t) }
 func (h *Home) staging(tag string) string { return h.folder(stagingPrefix + tag) }
 
-// Ensure creates what is missing: versions/genesis with its run.toml, and `current`, pointing to genesis. It may be
-// repeated, and interrupted at any point. It removes what a killed process left unfinished, except downloads, which
-// resume.
+// Ensure creates what is missing: versions/genesis with its run.toml, and `current`, pointing to genesis. It is
+// idempotent and safe to interrupt at any point. It removes what a killed process left unfinished, except downloads,
+// which resume.
 //
 // It repairs only a missing link. A link that is dangling or points to a broken version was set by a switch or an
 // operator: replacing it with genesis would run an older nodeos on newer data. In that case Ensure succeeds, Current
@@ -349,7 +349,7 @@ func (h *Home) Switch(tag string) error {
 		return err
 	}
 	defer unlock()
-	if _, err := os.Stat(h.folder(tag)); err != nil { // Remove may have been faster
+	if _, err := os.Stat(h.folder(tag)); err != nil { // Remove may have deleted it in the meantime
 		return problem(ErrUnknown, "stage it again", "the version %s was removed", tag)
 	}
 	return h.swap(tag)

@@ -12,7 +12,7 @@ import (
 )
 
 // Link installs an external folder as a version by symlinking versions/<tag> to it. It replaces neither the current
-// version nor a real folder. It may be repeated, and interrupted at any point.
+// version nor a real folder. It is idempotent and safe to interrupt at any point.
 func (h *Home) Link(tag, folder string) error {
 	if err := CheckTag(tag); err != nil {
 		return err

@@ -14,8 +14,8 @@ import (
 // lockPoll is the interval between attempts to take a lock.
 const lockPoll = 50 * time.Millisecond
 
-// lock locks the whole home while names in it change. It is a flock on the versions folder: it ends with the process
-// and leaves no file.
+// lock locks the whole home while names in it change. It is a flock on the versions folder: it is released when the
+// process exits and leaves no file.
 func (h *Home) lock() (unlock func(), err error) {
 	d, err := fsutil.LockPath(context.Background(), h.versions(), fsutil.Exclusive)
 	if err != nil {
@@ -37,8 +37,8 @@ func (h *Home) lockStage(ctx context.Context, tag string) (unlock func(), err er
 	}
 }
 
-// tryStage is lockStage without waiting: nil if another process has the lock. Unlocking removes the folder if it is
-// empty.
+// tryStage is lockStage without waiting. unlock is nil if another process has the lock. Unlocking removes the folder if
+// it is empty.
 func (h *Home) tryStage(tag string) (unlock func(), err error) {
 	dir := h.downloads(tag)
 	if err := durable.MkdirAll(dir); err != nil {

@@ -75,7 +75,8 @@ func (h *Home) release(
 var metadataSuffixes = []string{".sha256", ".sha256sum", ".sha512", ".md5", ".asc", ".sig", ".minisig", ".pem", ".txt",
 	".json"}
 
-// choose returns the asset whose name matches the pattern; without a pattern, the only one that may be a version.
+// choose returns the asset whose name matches the pattern; without a pattern, the only asset that is not a metadata
+// file.
 func choose(assets []releaseAsset, pattern string) (releaseAsset, error) {
 	var names, fit []string
 	var chosen releaseAsset

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Retain removes downloaded versions, except the newest keep of them, the current one and the needed ones, and returns
+// Retain removes downloaded versions, except the `keep` newest ones, the current one and the needed ones, and returns
 // the removed tags. It never removes a version that an operator installed.
 func (h *Home) Retain(keep int, needed ...string) (removed []string, err error) {
 	all, err := h.List()

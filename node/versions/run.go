@@ -33,7 +33,7 @@ const (
 type Version struct {
 	Tag      string
 	Dir      string // its folder
-	Binary   string // nodeos; "" only for genesis: config.toml's node.path
+	Binary   string // nodeos; "" only for genesis, which uses config.toml's node.path
 	Args     []string
 	Config   string // file with lines of config.ini, merged over the template; "" for none
 	Sidecars []Sidecar

@@ -29,7 +29,7 @@ type Asset struct {
 	Source string // its location for display, without passwords and queries
 	SHA256 string // 64 hex digits
 	By     string // source of the checksum: "request", "release", or the name of a checksum file
-	Size   int64  // bytes; 0: unknown before the download
+	Size   int64  // bytes; 0 if unknown before the download
 	How    string
 
 	url *url.URL // scheme file, http or https

@@ -29,17 +29,18 @@ const versionTimeout = 30 * time.Second
 // Request selects a version and its source.
 type Request struct {
 	Tag string
-	// Source is where to get the version if it is not installed: see docs/reference/nodeos-versions.md. "": it must be
-	// installed.
+	// Source is where to get the version if it is not installed: see docs/reference/nodeos-versions.md. If it is empty,
+	// the version must already be installed.
 	Source string
 	SHA256 string // the asset's checksum, 64 hex digits; "": taken from the release or a checksum file next to the asset
-	// Asset selects a release's asset: a name or a pattern for path.Match, with placeholders. "": the only one that may be
-	// a version.
+	// Asset selects a release's asset: a name or a pattern for path.Match, with placeholders. If it is empty, the
+	// release must have exactly one asset besides metadata files.
 	Asset string
-	// Binary is nodeos in the asset: a path, or a name in any folder. "": nodeos. It is ignored if the asset has a
-	// run.toml.
+	// Binary is nodeos in the asset: a path, or a name in any folder. The default is nodeos. It is ignored if the asset
+	// has a run.toml.
 	Binary string
-	// Checksums is a URL or a file name next to the asset; {asset} is the asset's name. "" tries the usual names.
+	// Checksums is a URL or a file name next to the asset; {asset} is the asset's name. If it is empty, the usual names
+	// are tried.
 	Checksums string
 	TokenFile string // contains the bearer token for Source's host; "": none
 	// ConnectionRetries is the number of retries without progress after a lost connection.
@@ -108,9 +109,9 @@ func (h *Home) installedTags() string {
 }
 
 // Stage installs a version unless it is already there. In both cases its binary must run and report the tag. Stage does
-// not affect a running node and may be repeated, cancelled and killed: a version is installed completely or not at all,
-// and downloads resume. Concurrent calls for the same tag wait. progress may be nil; it is called on Stage's goroutine,
-// with bytes.
+// not affect a running node and is safe to repeat, cancel or kill: a version is installed completely or not at all,
+// and downloads resume. Concurrent calls for the same tag wait. progress may be nil; it is called on Stage's goroutine
+// with byte counts.
 func (h *Home) Stage(ctx context.Context, req Request, progress func(done, total int64, text string)) (Staged, error) {
 	if err := CheckTag(req.Tag); err != nil {
 		return Staged{}, err
@@ -128,7 +129,7 @@ func (h *Home) Stage(ctx context.Context, req Request, progress func(done, total
 	defer unlock()
 	if _, err := os.Lstat(h.folder(req.Tag)); err == nil {
 		s, err := h.checkInstalled(ctx, req)
-		if err == nil { // an earlier run may have been killed before it did this
+		if err == nil { // an earlier run may have been killed before cleaning up
 			h.discard(req.Tag)
 		}
 		return s, err
@@ -364,7 +365,8 @@ func (h *Home) writeRun(dir, tag, binary string) error {
 	return nil
 }
 
-// complete checks the unpacked files and records their origin. It returns the folder that will become the version's.
+// complete checks the unpacked files and records their origin. It returns the folder that will become the version's
+// folder.
 func (h *Home) complete(ctx context.Context, staging string, req Request, s *Staged) (string, error) {
 	whole := staging
 	if _, err := os.Lstat(filepath.Join(staging, runName)); errors.Is(err, fs.ErrNotExist) {

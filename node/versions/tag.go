@@ -9,7 +9,7 @@ import (
 // Genesis is the first version of every home: config.toml's node.path.
 const Genesis = "genesis"
 
-// maxTag limits the length of a tag in bytes: it is a folder's name, and part of others.
+// maxTag limits the length of a tag in bytes: it is used as a folder name and within other names.
 const maxTag = 64
 
 var (
@@ -30,7 +30,7 @@ func CheckTag(tag string) error {
 }
 
 // normalizeVersion removes the parts of a version that a comparison ignores: the leading v, a commit (v1.2.2-04bdb089),
-// the mark of a build from changed sources (-dirty), and semantic versioning's build metadata (v1.2.2+tuned).
+// the marker for uncommitted changes (-dirty), and semantic versioning's build metadata (v1.2.2+tuned).
 func normalizeVersion(version string) string {
 	version = strings.TrimPrefix(strings.TrimSpace(version), "v")
 	version, _, _ = strings.Cut(version, "+")
@@ -38,7 +38,7 @@ func normalizeVersion(version string) string {
 }
 
 // sameVersion reports whether a binary's reported version matches the tag. Forks put a name in front of their tags,
-// but not of their versions: ce-v1.3.1wax01 on WAX, teloszero-v1.2.2 on Telos.
+// but not in front of their versions: ce-v1.3.1wax01 on WAX, teloszero-v1.2.2 on Telos.
 func sameVersion(reported, tag string) bool {
 	version := normalizeVersion(reported)
 	return version == normalizeVersion(tag) || version == normalizeVersion(forkNameRE.ReplaceAllString(tag, "$1"))

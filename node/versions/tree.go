@@ -49,8 +49,8 @@ const (
 	entrySymlink
 )
 
-// tree checks an archive entry by entry and, if root is set, unpacks it there. All writes go through root, which the
-// system confines to its folder even if a check fails.
+// tree checks an archive entry by entry and, if root is set, unpacks it there. All writes go through root, which the OS
+// confines to its folder even if a check fails.
 type tree struct {
 	ctx    context.Context
 	limits limits
