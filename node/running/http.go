@@ -82,7 +82,7 @@ func IsSocket(address string) bool {
 	return strings.HasPrefix(address, "/") || strings.HasPrefix(address, "./") || strings.HasPrefix(address, "../")
 }
 
-// address is the first of a category's addresses that this machine can connect to.
+// address returns the first of a category's addresses that this machine can connect to.
 func (n *Node) address(category string) string {
 	for _, address := range n.Listeners(category) {
 		if strings.HasPrefix(address, "unix://") {
@@ -111,7 +111,7 @@ func dialable(address string) string {
 	return net.JoinHostPort("127.0.0.1", port)
 }
 
-// Host is the Host header for requests to the address that HTTP returns; "" if that address will do.
+// Host returns the Host header for requests to the address that HTTP returns; "" if that address can be used as is.
 func (n *Node) Host() string {
 	if address := n.Endpoint("chain_ro"); address != n.HTTP() {
 		return address

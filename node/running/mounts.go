@@ -39,7 +39,7 @@ func (p Proc) ownMounts() nodedirs.Mounts {
 	return all
 }
 
-// Mount returns the mount point of the file system that holds a path of this host, and whether that file system is kept
+// Mount returns the mount point of the file system that holds a host path, and whether that file system is kept
 // in memory. The point is "" if the mounts cannot be read.
 func (p Proc) Mount(path string) (point string, volatile bool) {
 	m, _ := p.ownMounts().Of(path)

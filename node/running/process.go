@@ -13,14 +13,14 @@ import (
 // Process identifies a process regardless of its name, even after its pid is reused.
 type Process struct {
 	PID   int    `json:"pid"`
-	Start uint64 `json:"start,omitempty"` // clock ticks since boot; 0: unknown
-	Boot  string `json:"boot,omitempty"`  // the kernel's boot id; "": unknown
+	Start uint64 `json:"start,omitempty"` // clock ticks since boot; 0 if unknown
+	Boot  string `json:"boot,omitempty"`  // the kernel's boot id; "" if unknown
 }
 
 // Process identifies the node's process.
 func (n *Node) Process() Process { return Process{PID: n.PID, Start: n.start, Boot: n.boot} }
 
-// Alive reports whether a process still runs. After an error the answer is unknown.
+// Alive reports whether a process is still running. On error the result is unknown.
 func (p Proc) Alive(process Process) (bool, error) {
 	if boot := p.boot(); process.Boot != "" && boot != "" && boot != process.Boot {
 		if its, _ := p.fs().BootIDOf(process.PID); its != process.Boot {

@@ -30,7 +30,7 @@ type Node struct {
 	PID     int
 	Program string   // as invoked; for a container, the path inside it
 	Args    []string // may contain private keys: never show them
-	Env     []string // likewise
+	Env     []string // may also contain private keys
 	Dir     string   // working directory
 	UID     int
 	GID     int
@@ -42,7 +42,7 @@ type Node struct {
 	Settings   []options.Setting
 	Managed    bool // a roundtable manager runs it
 	Isolated   bool // it has its own network namespace, as in most containers
-	Edited     bool // config.ini was changed after the start
+	Edited     bool // config.ini was changed after the process started
 
 	mounted mapping
 	root    string // path to the process's root; "" if the same as ours
@@ -58,7 +58,7 @@ func (n *Node) OnHost(path string) string { return n.mounted.onHost(path) }
 // Dirs returns the config directory and the data directory as the process sees them, as arguments for OnHost and Readable.
 func (n *Node) Dirs() (config, data string) { return n.config, n.data }
 
-// Readable returns a path at which a file of the process can be read while it runs, also from a container's own layer.
+// Readable returns a path at which a file of the process can be read while it runs, even from a container's own layer.
 func (n *Node) Readable(path string) string {
 	if at := n.OnHost(path); at != "" {
 		return at
@@ -76,14 +76,14 @@ func Find() (all []Node, hidden int, err error) { return Proc(proc.Default).Find
 // At reads one process. Given a process forked by nodeos, it reads the parent nodeos.
 func At(pid int) (Node, error) { return Proc(proc.Default).At(pid) }
 
-// usualName matches the names of nodeos and its stand-in, with an optional version.
+// usualName matches the names of nodeos and its simulator, with an optional version.
 var usualName = regexp.MustCompile(`^(sim)?nodeos([-_.]?v?\d[\w.-]*)?$`)
 
 // named reports whether a process's name identifies it as a node. A copy such as nodeos-wax must also have a directory
 // argument, to distinguish it from tools such as nodeos_exporter.
 func (p Proc) named(pid int) bool {
 	args := p.args(pid)
-	if len(args) == 0 { // a kernel thread, or it has ended
+	if len(args) == 0 { // a kernel thread, or it has exited
 		return false
 	}
 	names := []string{filepath.Base(args[0]), filepath.Base(strings.TrimSuffix(p.link(pid, "exe"), deleted))}
@@ -177,7 +177,7 @@ func (p Proc) link(pid int, name string) string {
 	return to
 }
 
-// args returns the command line of a process; none if it has ended or cannot be read.
+// args returns the command line of a process; none if it has exited or cannot be read.
 func (p Proc) args(pid int) []string {
 	args, _ := p.fs().Args(pid)
 	return args

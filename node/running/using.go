@@ -42,7 +42,7 @@ func (p Proc) Using(dataDir string) ([]Node, error) {
 		}
 		n, err := p.At(pid)
 		switch {
-		case sameFolder(n.DataDir, dataDir): // also if its config.ini cannot be read
+		case sameFolder(n.DataDir, dataDir): // even if its config.ini cannot be read
 			n.Managed = p.managed(n.PID, dataDir)
 			add(n)
 		case n.mounted == nil && slices.ContainsFunc(files, inside) && (err == nil || p.exists(pid)):
