@@ -33,7 +33,7 @@ func decodeSummed(s string, n int, sum func([]byte) checksum) ([]byte, error) {
 	}
 	b, ok := base58.Decode(s)
 	if !ok {
-		return nil, errBase58 // errors never contain the text: it may be a private key
+		return nil, errBase58 // errors never contain the input, since it may be a private key
 	}
 	if len(b) != n+base58.ChecksumSize {
 		return nil, errLength

@@ -11,7 +11,7 @@ import (
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
 
-// Errors of the parsers. They never contain the input: it may be a private key.
+// Parse errors. They never contain the input, since it may be a private key.
 var (
 	ErrPrivateKey = errors.New("not a K1 private key (WIF 5... or PVT_K1_...)")
 	ErrPublicKey  = errors.New("not a K1 public key (EOS... or PUB_K1_...)")
@@ -19,10 +19,10 @@ var (
 
 const redacted = "[private key]"
 
-// PrivateKey is a signing key. Printing, formatting, logging or marshalling it gives "[private key]"; only Export reveals it. It is immutable
-// and safe for concurrent use. The zero value is not usable.
+// PrivateKey is a signing key. Printing, formatting, logging or marshaling it yields "[private key]"; only Export
+// reveals it. It is immutable and safe for concurrent use. The zero value is not usable.
 type PrivateKey struct {
-	key *secp256k1.PrivateKey // behind a pointer: printing a struct that holds a PrivateKey shows an address at most
+	key *secp256k1.PrivateKey // a pointer, so that printing a struct that holds a PrivateKey shows an address at most
 	pub PublicKey
 }
 
@@ -58,7 +58,7 @@ func fromBytes(b []byte) (*PrivateKey, error) {
 	return k, nil
 }
 
-// Generate creates a private key from 32 random bytes of r, normally crypto/rand.Reader.
+// Generate creates a private key from 32 random bytes read from r, normally crypto/rand.Reader.
 func Generate(r io.Reader) (*PrivateKey, error) {
 	var b [32]byte
 	for range 8 { // the chance of an out-of-range value is 2^-128

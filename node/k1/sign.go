@@ -21,9 +21,9 @@ const compactOffset = 27 + 4
 // Signature is a compact signature: recovery id + 31, R, S. It is comparable; the zero value is not a signature.
 type Signature struct{ data [65]byte }
 
-// Sign signs a digest deterministically: the same key and digest always give the same signature, byte-equal to keosd's.
-// Nonces follow RFC 6979 beginning with the *second* one, and the next one is used until the signature is canonical, as
-// the chain requires.
+// Sign signs a digest deterministically: the same key and digest always give the same signature, byte-identical to
+// keosd's. Nonces follow RFC 6979 beginning with the *second* one, and the next one is used until the signature is
+// canonical, as the chain requires.
 func (k *PrivateKey) Sign(digest [32]byte) Signature {
 	var secret [32]byte
 	defer clear(secret[:])
