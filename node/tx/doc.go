@@ -1,5 +1,6 @@
-// Package tx creates the chain's transactions: names, permissions and actions, their packed form, and the signature. It has no connection:
-// node.Client sends the result of Sign. It does not parse ABIs: the caller packs an action's data (see Pack).
+// Package tx creates the chain's transactions: names, permissions and actions, their packed form, and the signature. It
+// does no networking; node.Client sends the result of Sign. It does not parse ABIs: the caller packs an action's data
+// (see Pack).
 //
 //	act := tx.Action{Account: "eosio", Name: "actfinkey", Auth: []tx.Permission{{Actor: "bp", Name: "finkey"}}, Data: data}
 //	info, err := client.Info(ctx)

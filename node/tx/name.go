@@ -10,7 +10,7 @@ import (
 // Name is the name of an account, an action or a permission, as text.
 type Name string
 
-// ErrName means that a text is not a valid name.
+// ErrName means that a string is not a valid name.
 var ErrName = errors.New("not a name: up to 12 of a-z, 1-5 and dots, no dot at the end")
 
 // Value returns the name's 64 bits: 5 for each character, starting at the top.

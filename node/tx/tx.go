@@ -37,7 +37,8 @@ func Sign(info node.Info, lifetime time.Duration, key *k1.PrivateKey, actions ..
 	return t, err
 }
 
-// Unsigned is Sign without the signature. It suits node.Client.ComputeTransaction, and can never take effect.
+// Unsigned is Sign without the signature. The result is meant for node.Client.ComputeTransaction, and can never take
+// effect.
 func Unsigned(info node.Info, lifetime time.Duration, actions ...Action) (node.Transaction, error) {
 	t, _, err := build(info, lifetime, actions)
 	return t, err
@@ -66,8 +67,8 @@ func pack(expires time.Time, block []byte, actions []Action) ([]byte, error) {
 	p.Uint32(uint32(expires.Unix()))
 	p.Uint16(uint16(binary.BigEndian.Uint32(block))) // a block id begins with the block number
 	p.Raw(block[8:12])
-	p.Len(0)   // no limit of net usage
-	p.Uint8(0) // no limit of CPU time
+	p.Len(0)   // no limit on net usage
+	p.Uint8(0) // no limit on CPU time
 	p.Len(0)   // no delay
 	p.Len(0)   // no context-free actions
 	p.Len(len(actions))
@@ -85,7 +86,7 @@ func pack(expires time.Time, block []byte, actions []Action) ([]byte, error) {
 	return p.Bytes()
 }
 
-// digest is the signed hash: of the chain id, the transaction, and 32 zeros for "no context-free data".
+// digest returns the hash to sign, which covers the chain id, the transaction, and 32 zeros for "no context-free data".
 func digest(chainID, packed []byte) [32]byte {
 	h := sha256.New()
 	h.Write(chainID)
