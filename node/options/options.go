@@ -12,8 +12,8 @@ import (
 // Value. Keys may repeat.
 type Setting = nodeargs.Setting
 
-// Parse parses a config.ini. Values are returned as written: see Path. An error names the line but never shows it,
-// since it may contain a private key.
+// Parse parses a config.ini. Values are returned as written: see Path. An error gives the line number but never the
+// content, since it may contain a private key.
 func Parse(text string) ([]Setting, error) { return nodeargs.ParseINI(text) }
 
 // Args parses a command line. Abbreviated options get their full names, and an option with several values is repeated.
