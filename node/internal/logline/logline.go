@@ -1,4 +1,4 @@
-// Package logline names the messages of nodeos that production depends on. The gate and the node's parser read them,
+// Package logline names the nodeos log messages that production depends on. The gate and the node's parser read them,
 // and node.CheckProgram looks for them.
 package logline
 
