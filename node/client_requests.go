@@ -59,7 +59,7 @@ type BlockHeader struct {
 	Producer string `json:"producer"`
 }
 
-// BlockInfo is get_block_info.
+// BlockInfo is the response of get_block_info.
 type BlockInfo struct {
 	Num             uint32 `json:"block_num"`
 	ID              string `json:"id"`
@@ -132,11 +132,11 @@ func (p *Producer) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Schedules is get_producer_schedule (i-three-producers/get_producer_schedule-*.json).
+// Schedules is the response of get_producer_schedule (i-three-producers/get_producer_schedule-*.json).
 type Schedules struct {
 	Active   Schedule  `json:"active"`
-	Pending  Schedule  `json:"pending"`  // no producers: none is pending
-	Proposed *Schedule `json:"proposed"` // nil: none is proposed
+	Pending  Schedule  `json:"pending"`  // has no producers if no schedule is pending
+	Proposed *Schedule `json:"proposed"` // nil if no schedule is proposed
 }
 
 // Feature is a protocol feature of get_activated_protocol_features.
@@ -195,7 +195,7 @@ type FinalizerPolicy struct {
 	} `json:"finalizers"`
 }
 
-// FinalizerVote is a finalizer's last vote in a block's quorum certificate that this node has seen since its start.
+// FinalizerVote is a finalizer's last vote in a block's quorum certificate that this node has seen since it started.
 type FinalizerVote struct {
 	Description string `json:"description"`
 	PublicKey   string `json:"public_key"`
@@ -231,7 +231,7 @@ func (r SnapshotRequest) Wants(num uint32) bool {
 	return (num-r.Start)%r.Spacing == 0
 }
 
-// RuntimeOptions is get_runtime_options.
+// RuntimeOptions is the response of get_runtime_options.
 type RuntimeOptions struct {
 	MaxTransactionTime      int `json:"max_transaction_time"`
 	MaxIrreversibleBlockAge int `json:"max_irreversible_block_age"`
@@ -251,7 +251,7 @@ type Connection struct {
 		Agent      string `json:"agent"`
 		ChainID    string `json:"chain_id"`
 		HeadNum    uint32 `json:"fork_db_head_num"`
-		Generation int    `json:"generation"` // 0: none yet
+		Generation int    `json:"generation"` // 0 before the first handshake
 	} `json:"last_handshake"`
 	TransactionsOnly bool `json:"is_transactions_only"`
 }
@@ -259,7 +259,7 @@ type Connection struct {
 // Connected reports whether the socket is open and the handshake is done.
 func (c Connection) Connected() bool { return c.Open && !c.Connecting && c.Handshake.Generation > 0 }
 
-// Address is the peer's p2p address: the dialled one, otherwise the one the peer reported, which is not verified.
+// Address is the peer's p2p address: the dialed one, otherwise the one the peer reported, which is not verified.
 func (c Connection) Address() string {
 	if c.Peer != "" {
 		return c.Peer
@@ -268,7 +268,7 @@ func (c Connection) Address() string {
 	return addr
 }
 
-// DBSize is /v1/db_size/get, in bytes of chain-state-db-size-mb.
+// DBSize is the response of /v1/db_size/get: the usage of chain-state-db-size-mb, in bytes.
 type DBSize struct {
 	Free        uint64 `json:"free_bytes"`
 	Used        uint64 `json:"used_bytes"`
@@ -276,7 +276,7 @@ type DBSize struct {
 	Size        uint64 `json:"size"`
 }
 
-// Info requests get_info. An answer proves neither liveness nor progress.
+// Info requests get_info. A response proves neither liveness nor progress.
 func (c *Client) Info(ctx context.Context) (i Info, err error) {
 	err = c.read(ctx, "/v1/chain/get_info", nil, &i)
 	return i, err
@@ -335,8 +335,8 @@ func (c *Client) TableRows(ctx context.Context, q TableQuery) (r TableRows, err 
 	return r, err
 }
 
-// Paused reports whether production is paused, by a request or because nodeos is missing votes (facts 25, 37, 53). false does not mean that
-// the node produces.
+// Paused reports whether production is paused, by a request or because nodeos is missing votes (facts 25, 37, 53).
+// false does not mean that the node is producing.
 func (c *Client) Paused(ctx context.Context) (paused bool, err error) {
 	err = c.read(ctx, "/v1/producer/paused", nil, &paused)
 	return paused, err
@@ -360,16 +360,17 @@ func (c *Client) PauseAtBlock(ctx context.Context, num uint32) error {
 	return c.read(ctx, "/v1/producer/pause_at_block", map[string]uint32{"block_num": num}, nil)
 }
 
-// NoPauseAtBlock cancels PauseAtBlock without changing the pause flag. It sets the height that Resume sets, the highest possible one:
-// resuming and pausing again would let a block begin in between, which a pause does not stop (fact 24).
+// NoPauseAtBlock cancels PauseAtBlock without changing the pause flag. It sets the height that Resume sets, the highest
+// possible one, because resuming and pausing again would let a block begin in between, which a pause does not stop
+// (fact 24).
 func (c *Client) NoPauseAtBlock(ctx context.Context) error {
 	return c.PauseAtBlock(ctx, math.MaxUint32)
 }
 
 // CreateSnapshot creates a chain snapshot of the head. It returns when that block is irreversible, which never happens on a halted chain
-// (fact 26): only ctx limits the wait. nodeos continues after ctx ends, so the file may appear later, or remain unfinished when nodeos exits
-// (Contents.Leftovers). Concurrent requests for one head get the same response; afterwards the result is ErrSnapshotExists as long as the
-// file exists. An inconsistent response is an error.
+// (fact 26), so only ctx limits the wait. nodeos continues after ctx ends, so the file may appear later, or remain
+// unfinished when nodeos exits (Contents.Leftovers). Concurrent requests for one head get the same response; afterwards
+// the result is ErrSnapshotExists as long as the file exists. An inconsistent response is an error.
 func (c *Client) CreateSnapshot(ctx context.Context) (s Snapshot, err error) {
 	if err := c.do(ctx, "/v1/producer/create_snapshot", nil, &s, false); err != nil {
 		return Snapshot{}, err

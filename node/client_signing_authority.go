@@ -16,8 +16,8 @@ func (p Producer) Among(keys []string) (found []string) {
 	return found
 }
 
-// SignableWith reports whether keys of the form EOS... reach the producer's threshold. A key of the producer that is not
-// K1 cannot be compared, so it counts as present.
+// SignableWith reports whether the given keys (in EOS... format) meet the producer's threshold. A non-K1 producer key
+// cannot be compared, so it counts as present.
 func (p Producer) SignableWith(keys []string) bool {
 	weight := uint32(0)
 	for i, text := range p.Keys {

@@ -26,7 +26,8 @@ type Transaction struct {
 // check its effect.
 //
 // The same transaction may be sent again until it expires: ErrDuplicateTransaction means that this node already has it, in a block or
-// pending. ErrExpiredTransaction requires a newly signed one. Any other *APIError is the chain's refusal, with the reason in its Message.
+// pending. ErrExpiredTransaction requires a newly signed one. Any other *APIError means that the chain rejected it,
+// with the reason in its Message.
 func (c *Client) SendTransaction(ctx context.Context, t Transaction) (block uint32, err error) {
 	in := struct {
 		Trace       bool        `json:"return_failure_trace"` // true would answer a failed transaction with 202
@@ -41,7 +42,7 @@ func (c *Client) SendTransaction(ctx context.Context, t Transaction) (block uint
 	return answer.Processed.Block, err
 }
 
-// ComputeTransaction executes a transaction on the node and discards its effects. A refusal is an *APIError, as from
+// ComputeTransaction executes a transaction on the node and discards its effects. A rejection is an *APIError, as with
 // SendTransaction. nodeos checks the permission's link and bills CPU and NET, but does not require the signatures.
 func (c *Client) ComputeTransaction(ctx context.Context, t Transaction) error {
 	const path = "/v1/chain/compute_transaction"
@@ -73,7 +74,7 @@ type exception struct {
 	} `json:"stack"`
 }
 
-// detail returns the most specific text.
+// detail returns the most specific error message.
 func (e *exception) detail() string {
 	for _, entry := range e.Stack {
 		if entry.Format == "" {
@@ -118,8 +119,8 @@ func (c *Client) Permissions(ctx context.Context, account string) (map[string]Au
 	return all, nil
 }
 
-// checkAcceptsTransactions refuses settings with which nodeos would reject the manager's actfinkey. The command line takes
-// precedence over config.ini, and may abbreviate the option.
+// checkAcceptsTransactions rejects settings under which nodeos would reject the manager's actfinkey. The command line
+// takes precedence over config.ini, and may abbreviate the option.
 func checkAcceptsTransactions(ini []Setting, args []string) error {
 	const key = "api-accept-transactions"
 	value, _ := nodeargs.Lookup(nodeargs.Merge(ini, nodeargs.Parse(args)), key)

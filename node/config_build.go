@@ -15,13 +15,13 @@ import (
 // Fence is the mechanism that keeps a node without a lease from signing.
 type Fence string
 
-// The fences.
+// The supported fencing mechanisms.
 const (
 	FenceGate  Fence = "gate"  // nodeos has no block-signing key and asks the manager's gate
 	FencePause Fence = "pause" // nodeos has the keys (`KEY:`); the manager pauses or kills it. Weaker than FenceGate
 )
 
-// MaxSocketPath is the longest path of a unix socket: sun_path has 108 bytes including the final zero.
+// MaxSocketPath is the longest path of a unix socket: sun_path has 108 bytes including the terminating NUL.
 const MaxSocketPath = 107
 
 // Settings are the inputs for a config.ini.
@@ -31,9 +31,9 @@ type Settings struct {
 
 	HTTP      string // http-server-address, host:port on a loopback address; required
 	P2P       string // host:port of one p2p-listen-endpoint; the template's others are kept. "" keeps all
-	AgentName string // "" keeps the template's
+	AgentName string // "" keeps the template's value
 	Peers     []string
-	Producers []string // replaces the template's; none: an observer
+	Producers []string // replaces the template's producers; empty for an observer
 	Fence     Fence    // "" = FenceGate
 
 	Keys         []string // public keys the gate signs for (FenceGate)
@@ -44,16 +44,16 @@ type Settings struct {
 
 	Leap5 bool // the node is Leap 5 and signs through the gate, which needs BuildLeapLogging
 
-	DeepMind *DeepMind // for a reader, which ignores Producers and Keys; nil: no reader
+	DeepMind *DeepMind // for a reader, which ignores Producers and Keys; nil on other nodes
 
-	Extra []Setting // further settings, which replace the template's values for the same keys
+	Extra []Setting // additional settings, which replace the template's values for the same keys
 
 	// RelaysVotes turns on vote-threads unless the operator has set it. Otherwise a non-producing node drops
 	// finalizers' votes, and the producers behind it pause.
 	RelaysVotes bool
 }
 
-// Built is a finished config.ini.
+// Built is a generated config.ini.
 type Built struct {
 	Text     []byte   // contains private keys under FencePause, and BLS keys: write it with mode 0600 and never print it
 	BLSKeys  []string // public BLS keys in the template; no two members may share one (fact 36)

@@ -11,7 +11,7 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 )
 
-// DeepMind configures a reader's node, which prints what it executes, never signs and accepts no transactions.
+// DeepMind configures a reader's node, which logs everything it executes, never signs and accepts no transactions.
 type DeepMind struct {
 	File string // output path; reopened on each SIGHUP
 	// TiersUp is the result of [TiersUp] for the program. A build without that option refuses to start with it.
@@ -73,7 +73,7 @@ func (d DeepMind) check(template []Setting, args []string) error {
 	return nil
 }
 
-// sameValue compares an option's value with a wanted one. To nodeos, eos-vm-oc-enable = false means none.
+// sameValue compares an option's value with the required value. To nodeos, eos-vm-oc-enable = false means none.
 func sameValue(have, want string) bool {
 	if want == "none" && !strings.EqualFold(have, want) {
 		want = "false"
@@ -85,8 +85,8 @@ func sameValue(have, want string) bool {
 	return strings.EqualFold(have, want)
 }
 
-// WithoutDeepMind removes the options that deep mind controls from config.ini lines shared by all members, whatever
-// their role. Invalid lines are returned unchanged.
+// WithoutDeepMind removes the options that deep mind controls from the config.ini lines shared by all members, whatever
+// their role. Invalid input is returned unchanged.
 func WithoutDeepMind(lines string) string {
 	all, err := ParseINI(lines)
 	if err != nil {

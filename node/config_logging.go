@@ -41,9 +41,9 @@ var spring = []string{
 }
 
 // BuildLogging creates the logging.json that the gate needs: only producer_plugin on stdout, at debug; everything else on stderr at info,
-// without colours. addition is an operator's logging.json, may be nil: its loggers and its appenders to other destinations (gelf) are kept.
-// Its console appenders are redirected to stderr: the gate trusts stdout [S5], and the manager's log has both streams. A *ConfigError
-// describes a problem in addition and its position.
+// without colors. addition is an operator's logging.json, or nil. Its loggers and its appenders to other destinations
+// (gelf) are kept. Its console appenders are redirected to stderr, because the gate trusts stdout [S5], and the
+// manager's log has both streams. A *ConfigError describes a problem in addition and its position.
 func BuildLogging(addition []byte) ([]byte, error) {
 	c, err := newLogging(addition, "debug")
 	if err != nil {
@@ -63,8 +63,8 @@ func BuildRelayLogging(addition []byte) ([]byte, error) {
 
 // newLogging merges an operator's logging.json with the manager's. level applies to producer_plugin.
 //
-// A manager compares an adopted node's file with its own, byte for byte. So even spelling out a default, such as
-// "flush", would keep nodes from signing after a reload to or from another release.
+// A manager compares an adopted node's file with its own, byte for byte. As a result, even spelling out a default, such
+// as "flush", would keep nodes from signing after a reload to or from another release.
 func newLogging(addition []byte, level string) (*loggingConfig, error) {
 	out := loggingConfig{
 		Includes: []string{},
@@ -155,7 +155,7 @@ func (c *loggingConfig) add(text []byte, gate *logger) error {
 	return nil
 }
 
-// withoutLastCommas blanks commas before a closing bracket: nodeos accepts them, and they are a common mistake.
+// withoutLastCommas replaces trailing commas with spaces, because nodeos accepts them and they are a common mistake.
 func withoutLastCommas(text []byte) []byte {
 	out := bytes.Clone(text)
 	comma, quoted := -1, false

@@ -10,10 +10,10 @@ import (
 	"roundtable/node/options"
 )
 
-// listen returns the values of p2p-listen-endpoint and p2p-server-address. They are the template's, except that one
+// listen returns the values of p2p-listen-endpoint and p2p-server-address. They come from the template, except that one
 // endpoint gets our address: the one with our port, or else the first. It keeps its suffix (`0.0.0.0:9876:600KB/s`)
 // unless ours has one. Transaction-only endpoints are skipped, because other members' nodes need blocks. If none
-// qualifies, ours is appended. An empty ours changes nothing.
+// qualifies, ours is appended. If ours is empty, nothing changes.
 func listen(endpoints, addresses []string, ours string) (all, public []string, note string, err error) {
 	if n := max(1, len(sorted(endpoints))); len(addresses) > n {
 		return nil, nil, "", &ConfigError{Key: "p2p-server-address", Text: fmt.Sprintf("%d addresses for %d p2p-listen-endpoint", len(addresses), n), Hint: "nodeos accepts at most one per endpoint"}
@@ -51,7 +51,7 @@ func listen(endpoints, addresses []string, ours string) (all, public []string, n
 	return all, announced(endpoints, all, addresses), note, nil
 }
 
-// announced reorders the public addresses to match the changed endpoints. nodeos sorts the endpoints as text before
+// announced reorders the public addresses to match the changed endpoints. nodeos sorts the endpoints as strings before
 // pairing them with addresses (Spring's source, net_plugin.cpp), so changing one host could otherwise advertise wrong
 // addresses for the others.
 func announced(before, after, addresses []string) (public []string) {

@@ -6,7 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Setup describes a nodeos start, possibly before its config.ini is written. Its methods have no side effects.
+// Setup describes how nodeos will be started, possibly before its config.ini is written. Its methods have no side
+// effects.
 type Setup struct {
 	Program Program
 	DataDir string
@@ -24,13 +25,13 @@ func (s Setup) asArgs() (args []string) {
 // Layout returns the folders that the node would use.
 func (s Setup) Layout() Layout { return LayoutOf(os.DevNull, s.DataDir, s.asArgs()) }
 
-// Spaces is Supervisor.Spaces for this start.
+// Spaces is Supervisor.Spaces for this setup.
 func (s Setup) Spaces(statfs func(string, *unix.Statfs_t) error) []Space {
 	idle := Supervisor{cfg: Config{ConfigDir: os.DevNull, DataDir: s.DataDir, Statfs: statfs}, lastArgs: s.asArgs()}
 	return idle.Spaces()
 }
 
-// InUse returns why a supervisor would wait for another process before this start, or "".
+// InUse returns why a supervisor would wait for another process before starting this node, or "".
 func (s Setup) InUse() string {
 	if held := s.Layout().inUse(); held != nil {
 		return held.Text

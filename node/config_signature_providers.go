@@ -33,7 +33,7 @@ func (p provider) forPeers() Setting {
 }
 
 // checkProvider refuses a signature-provider that bypasses the gate. gossips means that the node advertises its address
-// to other producers; nodeos' manual configures that signing key as a signature-provider.
+// to other producers; nodeos' manual configures the key that signs those advertisements as a signature-provider.
 func (s Settings) checkProvider(value string, gossips bool) error {
 	p, ok := parseProvider(value)
 	switch {

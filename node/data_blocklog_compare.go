@@ -12,7 +12,7 @@ import (
 // maxLogHeader bounds the size of an empty block log, whose header is mostly the genesis.
 const maxLogHeader = 4 << 10
 
-// maxBlock is far more than the size of any chain's blocks.
+// maxBlock is a generous upper bound on the size of a block on any chain.
 const maxBlock = 4 << 20
 
 func indexOf(log string) string { return strings.TrimSuffix(log, ".log") + ".index" }
@@ -54,8 +54,8 @@ func unindexed(path string) bool {
 }
 
 // Supersedes reports whether another block log, or a stride of one, can be deleted without losing blocks: this layout
-// has the same blocks, or the log has at most one, or it is pruned and therefore expendable. soon is true if only its
-// newest blocks are missing here, since the node will get them from its peers.
+// has the same blocks, or the log has at most one, or it is pruned and therefore expendable. soon is true if this
+// layout is missing only the log's newest blocks, since the node will get them from its peers.
 func (l Layout) Supersedes(log string) (now, soon bool) {
 	if unindexed(log) {
 		return false, false
@@ -74,7 +74,7 @@ func (l Layout) Supersedes(log string) (now, soon bool) {
 	if c.Pruned { // a pruned log will drop them
 		return false, false
 	}
-	// A block names its predecessor, so logs that agree on one block agree on all before it.
+	// A block contains its predecessor's ID, so logs that agree on one block agree on all before it.
 	theirs := readBlock(log, head.last)
 	for _, own := range l.logFiles() {
 		if theirs != nil && !fsutil.SameFile(own, log) && bytes.Equal(readBlock(own, head.last), theirs) {

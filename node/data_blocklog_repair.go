@@ -10,20 +10,21 @@ import (
 	"slices"
 )
 
-// A kill in the middle of an append leaves blocks.log and blocks.index with different ends, and nodeos refuses to start. In the log each
-// block is followed by its own position, and the index holds the same positions, so the ends can be aligned without reading a block. A
-// pruned log ends with its number of blocks, which each append overwrites (fact 72). nodeos syncs neither file, so after a power loss both may
-// also end with zeros.
+// Killing nodeos in the middle of an append leaves blocks.log and blocks.index out of sync, and nodeos refuses to
+// start. In the log each block is followed by its own position, and the index holds the same positions, so the ends can
+// be aligned without reading a block. A pruned log ends with its number of blocks, which each append overwrites (fact
+// 72). nodeos syncs neither file, so after a power loss both may also end with zeros.
 
 // tailBlocks limits how far back to search for a block common to both files.
 const tailBlocks = 1000
 
-// cleanTailBlocks is that limit after a clean stop. A full disk interrupts one append, and nodeos then stops cleanly
-// (fact 16). Any larger difference was not caused by nodeos.
+// cleanTailBlocks replaces tailBlocks after a clean stop. A full disk interrupts one append, and nodeos then stops
+// cleanly (fact 16). Any larger difference was not caused by nodeos.
 const cleanTailBlocks = 2
 
-// JoinBlockLog aligns the ends of blocks.log and blocks.index: it adds positions missing from the index and cuts off an incomplete block,
-// which peers send again. change describes what it did, "" for nothing. Call it only while no nodeos uses the files.
+// JoinBlockLog aligns the ends of blocks.log and blocks.index: it adds positions missing from the index and truncates
+// an incomplete block, which peers will resend. change describes what it did, or is "" if nothing changed. Call it only
+// while no nodeos is using the files.
 func (l Layout) JoinBlockLog() (change string, err error) {
 	if l.logIsUnwritten() {
 		return "deleted an empty blocks.log", os.Remove(l.log())
@@ -124,14 +125,14 @@ func joinEnds(log, index *os.File, head logHead, reach int64) (change string, er
 		if err != nil {
 			return "", err
 		}
-		if logData < begin && begin < size { // cutting off a zeroed block loses nothing
+		if logData < begin && begin < size { // truncating a zeroed block loses nothing
 			reach++
 		}
 		if at, err := position(log, begin); begin > size || err != nil || at != before {
 			continue
 		}
 		if logData-begin > maxBlock {
-			return "", nil // more than an interrupted append leaves
+			return "", nil // more than an interrupted append can leave behind
 		}
 		if err := cutLog(log, index, head, n, begin); err != nil {
 			return "", err

@@ -7,7 +7,7 @@ import (
 	"roundtable/internal/lib/fsutil"
 )
 
-// ErrNotClean means that the data was not left by a clean stop: a copy of it would not start.
+// ErrNotClean means that the node did not shut down cleanly, so a copy of its data would not start.
 var ErrNotClean = errors.New("the node did not end cleanly")
 
 // Layout returns the location of the node's chain data according to the current config.ini and the arguments of the last program.
@@ -18,9 +18,9 @@ func (s *Supervisor) Layout() Layout {
 }
 
 // StoppedCleanly returns nil if the node is down and its data may be copied as a whole: it was not killed, no other process has the data
-// open, and the files exist that nodeos writes only at a clean stop and deletes at each start (fact 16). This also works for a node that an
-// earlier manager stopped. The result is valid until the next start, which the caller prevents with Stop. ErrInUse if another process has the data
-// open, otherwise ErrNotClean.
+// open, and its clean-shutdown files exist (nodeos deletes them at startup, fact 16). This also works for a node that
+// an earlier manager stopped. The result is valid until the next start, which the caller prevents with Stop. The error
+// is ErrInUse if another process has the data open, and ErrNotClean otherwise.
 func (s *Supervisor) StoppedCleanly() error {
 	st := s.Status()
 	if st.State != StateStopped && st.State != StateFailed || st.PID != 0 {
@@ -45,7 +45,7 @@ func (s *Supervisor) StoppedCleanly() error {
 	return nil
 }
 
-// occupied returns ErrInUse if another process uses the chain's files.
+// occupied returns ErrInUse if another process is using the chain's files.
 func (l Layout) occupied() error {
 	if pid, used := l.user(); used {
 		return fmt.Errorf("%w: pid %d (as seen from here) has files of %s open; stop it first", ErrInUse, pid, l.Data)

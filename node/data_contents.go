@@ -14,7 +14,8 @@ import (
 	"strings"
 )
 
-// Contents describes the chain data in a data directory, judged by file names and headers only; it does not prove that the data is valid.
+// Contents describes the chain data in a data directory, based only on file names and headers; it does not prove that
+// the data is valid.
 type Contents struct {
 	Log         bool           // blocks.log
 	Index       bool           // blocks.index; nodeos does not start without it (fact 18)
@@ -24,7 +25,7 @@ type Contents struct {
 	Memory      bool           // state/shared_memory.bin
 	ChainHead   bool           // state/chain_head.dat
 	ForkDB      bool           // blocks/reversible/fork_db.dat
-	Snapshots   []SnapshotFile // finished snapshots, by block
+	Snapshots   []SnapshotFile // finished snapshots, sorted by block
 	Leftovers   []string       // paths of snapshots whose block never became irreversible (fact 22)
 	Safety      bool           // finalizers/ is not empty
 
@@ -39,14 +40,16 @@ type SnapshotFile struct {
 	Size int64
 }
 
-// Empty reports whether there is neither a state nor a block: a plain start would begin a chain from its genesis.
+// Empty reports whether there is no state and there are no blocks, so nodeos would normally start a new chain from its
+// genesis.
 func (c Contents) Empty() bool { return !c.Memory && c.Last == 0 && !c.Unindexed }
 
-// Clean reports whether the state has the files that only a clean stop writes and each start deletes (fact 16). It is false while nodeos runs
-// and after it was killed.
+// Clean reports whether the state has the files that nodeos writes only on clean shutdown and deletes at startup (fact
+// 16). It is false while nodeos is running and after it was killed.
 func (c Contents) Clean() bool { return c.Memory && (c.ChainHead || c.closedByLeap) && c.ForkDB }
 
-// Replayable reports whether the blocks alone are sufficient: from the first one, with their index (facts 18, 19).
+// Replayable reports whether the blocks alone are enough for a replay: they start at block 1 and have an index (facts
+// 18, 19).
 func (c Contents) Replayable() bool {
 	return c.Log && c.Index && !c.Pruned && c.First == 1 && c.Last >= 1
 }
@@ -108,7 +111,7 @@ func (l Layout) Holds() (Contents, error) {
 
 var snapshotRE = regexp.MustCompile(`^snapshot-([0-9a-f]{64})\.bin$`)
 
-// numOf is the block number in the first digits of a block id.
+// numOf returns the block number encoded in the first digits of a block ID.
 func numOf(id string) uint32 {
 	num, _ := strconv.ParseUint(id[:min(len(id), 8)], 16, 32)
 	return uint32(num)
@@ -120,7 +123,8 @@ func leftover(name string) bool {
 	return strings.HasPrefix(name, ".pending-snapshot-") || strings.HasPrefix(name, ".incomplete-snapshot-")
 }
 
-// DropLeftovers deletes the unfinished snapshots of a dead nodeos and returns their paths. Never call it while nodeos runs.
+// DropLeftovers deletes the unfinished snapshots of a dead nodeos and returns their paths. Never call it while nodeos
+// is running.
 func (l Layout) DropLeftovers() (dropped []string, err error) {
 	names, err := list(l.Snapshots)
 	for _, name := range names {
@@ -163,9 +167,9 @@ func (l Layout) strides() ([]stride, error) {
 }
 
 // logHead is derived from the header of blocks.log and the length of its index. The format comes from Spring's source
-// (libraries/chain/block_log.cpp, fact 72): a version of four bytes, whose highest bit means pruned, then from version 2 on the
-// number of the first block; one index entry of eight bytes per block from that one on; a pruned log ends with the number of blocks it still
-// has.
+// (libraries/chain/block_log.cpp, fact 72): a four-byte version, whose highest bit means pruned, then from version 2 on
+// the number of the first block; one index entry of eight bytes per block starting with that block; a pruned log ends
+// with the number of blocks it still has.
 type logHead struct {
 	first, last uint32 // 0, 0 without blocks
 	begins      uint32 // the first block according to the header, also without an index

@@ -35,7 +35,8 @@ func (s Space) String() string {
 	return fmt.Sprintf("%s has %s free, and nodeos wants %s", s.Dir, meter.FormatSize(free), meter.FormatSize(least))
 }
 
-// fullDisk is the minimum if nodeos is configured not to stop: a mapped state on a full file system causes a SIGBUS.
+// fullDisk is the minimum free space if nodeos is configured not to stop, since a mapped state on a full file system
+// causes a SIGBUS.
 const fullDisk = 64 << 20
 
 // Spaces returns the file systems of the node's data with the configured threshold.
@@ -112,7 +113,7 @@ func (s *Supervisor) StateGuard() uint64 {
 	return mb << 20
 }
 
-// Settings returns all settings of the node's last start, and separately the command-line ones.
+// Settings returns all settings that the node was last started with, and separately the command-line ones.
 func (s *Supervisor) Settings() (all, args []Setting) {
 	s.mu.Lock()
 	line := nodeargs.Parse(s.lastArgs)
@@ -165,7 +166,7 @@ func forRoom(why func() string) waiting {
 // the node restarts automatically afterwards.
 func (s *Supervisor) hold(ctx context.Context, exit Exit, w waiting) {
 	s.mu.Lock()
-	seq := s.status.served // an order given meanwhile takes effect at once
+	seq := s.status.served // an order placed in the meantime takes effect immediately
 	s.mu.Unlock()
 	said := ""
 	for text := w.why(); text != "" && ctx.Err() == nil && s.peek().seq == seq; text = w.why() {

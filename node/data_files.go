@@ -12,7 +12,7 @@ import (
 // FileKind is how nodeos changes a data file.
 type FileKind string
 
-// The kinds. They are hints for copying: only the files of a stopped node are certain not to change.
+// The file kinds are only hints for copying, since only the files of a stopped node are certain not to change.
 const (
 	FileImmutable FileKind = "immutable" // a completed stride of the block log, never changed until it is deleted or archived
 	FileAppended  FileKind = "appended"  // only appended to: blocks.log and blocks.index, unless the log is pruned
@@ -29,7 +29,7 @@ type DataFile struct {
 
 // Files lists the files a node needs to resume after a stop (fact 18), sorted by name: the block log with its index and retained strides, the
 // fork database, and the whole state directory. The list is complete only after a clean stop (Supervisor.StoppedCleanly), because fork_db.dat
-// and chain_head.dat do not exist while nodeos runs. Immutable and appended files may be stored before the stop.
+// and chain_head.dat do not exist while nodeos is running. Immutable and appended files may be stored before the stop.
 //
 // An appended file can start over: with blocks-log-stride the full blocks.log is renamed to a stride and replaced by an empty one, so before
 // resuming a partly stored file, check its size and its beginning.

@@ -16,7 +16,8 @@ import (
 )
 
 // The format of safety.dat: magic number, version and number of records (8 bytes each, little endian); for each key its size and its 96 bytes,
-// the last vote, the lock, and a flag or a time; from version 1 on a CRC-32 of all that. A vote is the block's id, its slot (4 bytes) and a digest.
+// the last vote, the lock, and a flag or a time; from version 1 on a CRC-32 of everything before it. A vote is the
+// block's id, its slot (4 bytes) and a digest.
 const (
 	safetyMagic   = 0x5AFE11115AFE1111
 	safetyVersion = 1 // the newest known one
@@ -28,12 +29,12 @@ const (
 // ErrSafetyFile means that safety.dat is damaged or still being written.
 var ErrSafetyFile = errors.New("the record of votes cannot be read")
 
-// SafetyFile is where nodeos records the votes of its current and former BLS keys.
+// SafetyFile is where nodeos records the votes of its current and previous BLS keys.
 func (l Layout) SafetyFile() string { return filepath.Join(l.Finalizers, "safety.dat") }
 
 // LastVotes returns the slot of each given BLS key's last vote in the safety file, omitting keys that never voted; nil
-// if there is no file. For a newer file format it returns the slot of the file's last write. With sync, the result
-// survives a power loss.
+// if there is no file. For a newer file format it returns the slot of the file's last write. If sync is true, the
+// result survives a power loss.
 func (l Layout) LastVotes(keys []string, sync bool) (map[string]chain.Slot, error) {
 	f, err := os.Open(l.SafetyFile())
 	if errors.Is(err, fs.ErrNotExist) {

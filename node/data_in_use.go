@@ -12,7 +12,8 @@ import (
 )
 
 // user returns the process that has the chain's files open or its state locked; a pid of 0 or less is outside of this container. nodeos locks
-// shared_memory.bin while it runs: this also reveals a process of another user or container, whose open files are not visible here.
+// shared_memory.bin while it runs, which also reveals a process of another user or container, whose open files are not
+// visible here.
 func (l Layout) user() (pid int, used bool) {
 	if pid := holder(l.Blocks, l.State); pid != 0 {
 		return pid, true

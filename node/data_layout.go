@@ -9,8 +9,8 @@ import (
 	"roundtable/internal/antelope/nodedirs"
 )
 
-// Layout lists the directories of a nodeos' chain data (fact 16), as absolute paths if the data directory is one. It is derived from options
-// alone: nothing needs to exist.
+// Layout lists the directories of a nodeos' chain data (fact 16), as absolute paths if the data directory is one. It is
+// derived from options alone, so the directories need not exist.
 type Layout struct {
 	Data       string
 	Blocks     string // blocks.log, blocks.index and reversible/
@@ -25,7 +25,7 @@ type Layout struct {
 func DefaultLayout(dataDir string) Layout { return layoutOf(nodedirs.Of("", dataDir, nil)) }
 
 // LayoutOf returns the layout of a nodeos started with this config.ini and these arguments, which take precedence. An unreadable config.ini
-// counts as empty: nodeos does not start with it either.
+// counts as empty, since nodeos could not start with it anyway.
 func LayoutOf(configDir, dataDir string, args []string) Layout {
 	dirs, _ := nodedirs.Load(configDir, dataDir, args)
 	return layoutOf(dirs)

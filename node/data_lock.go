@@ -21,14 +21,14 @@ import (
 // LockName is the lock file in the data directory.
 const LockName = "roundtable.lock"
 
-// ErrLocked means that another manager uses the data directory. The error's text has its pid and a remedy.
+// ErrLocked means that another manager uses the data directory. The error message includes its pid and a remedy.
 var ErrLocked = errors.New("data directory is locked")
 
-// Lock is the manager's lock on a data directory. nodeos has no effective one: a second nodeos on a live data directory reports "dirty", and
-// a replay there destroys the first one's state (fact 11).
+// Lock is the manager's lock on a data directory. nodeos has no effective lock of its own: a second nodeos on a live
+// data directory reports "dirty", and a replay there destroys the first one's state (fact 11).
 //
-// The lock is a flock on an open file, so it ends with the manager however that dies. The file also records the child process, so that the
-// next manager can make sure that it is dead.
+// The lock is a flock on an open file, so it is released however the manager dies. The file also records the child
+// process, so that the next manager can make sure that it is dead.
 type Lock struct {
 	dir  string
 	mu   sync.Mutex
@@ -43,7 +43,8 @@ type lockNote struct {
 	Child   *process  `json:"child,omitempty"`
 }
 
-// AcquireLock locks a data directory and creates it if necessary. ErrLocked if another process holds the lock.
+// AcquireLock locks a data directory and creates it if necessary. It returns ErrLocked if another process holds the
+// lock.
 func AcquireLock(dir string) (*Lock, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("node: data directory: %w", err)
@@ -54,7 +55,7 @@ func AcquireLock(dir string) (*Lock, error) {
 		return nil, fmt.Errorf("node: lock: %w", err)
 	}
 	l := &Lock{dir: dir, file: file}
-	note, _ := l.read() // only to name the holder
+	note, _ := l.read() // only to identify the lock holder in the error
 	if err := fsutil.TryLock(file, fsutil.Exclusive); err != nil {
 		_ = file.Close()
 		if errors.Is(err, fsutil.ErrLocked) {
@@ -63,7 +64,7 @@ func AcquireLock(dir string) (*Lock, error) {
 		}
 		return nil, fmt.Errorf("node: lock %s: %w", path, err)
 	}
-	// The child's record is reliable only when read under the lock.
+	// The child's entry is reliable only when read under the lock.
 	if note, err := l.read(); err == nil {
 		l.note.Child = note.Child
 	}
@@ -132,7 +133,7 @@ func (l *Lock) Reap(ctx context.Context, stopTimeout time.Duration, log *slog.Lo
 	return clean, l.SetChild(0)
 }
 
-// waitWorking waits for a signalled process to exit, as long as it shows activity.
+// waitWorking waits for a signaled process to exit, as long as it shows activity.
 func waitWorking(ctx context.Context, fd, pid int, still time.Duration) (gone bool, err error) {
 	wait := hang.NewDetector(hang.Limits{Still: still, Whole: stopLimit}, pid, time.Now())
 	for !gone && err == nil && wait.Check(time.Time{}) == "" {
@@ -153,7 +154,7 @@ func (l *Lock) SetChild(pid int) error {
 	return l.write()
 }
 
-// Release releases the lock. The file stays: removing it would let two managers lock two files.
+// Release releases the lock. The file is kept, because removing it would let two managers lock two different files.
 func (l *Lock) Release() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 const unwrittenStateSize = 64 << 10
 
 // dropUnwrittenState deletes a state file that a killed nodeos created but never initialized (fact 81). nodeos would
-// mistake it for another build's state, which no repair deletes. Call it only while no nodeos uses the file.
+// mistake it for another build's state, which no repair deletes. Call it only while no nodeos is using the file.
 func (l Layout) dropUnwrittenState() (dropped bool, err error) {
 	if !l.stateIsUnwritten() {
 		return false, nil
@@ -25,7 +25,7 @@ func (l Layout) stateIsUnwritten() bool {
 	}
 	f, err := os.Open(l.memory())
 	if err != nil {
-		return false // nodeos will say what is wrong
+		return false // nodeos will report the problem
 	}
 	defer f.Close()
 	var magic [8]byte

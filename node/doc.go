@@ -1,13 +1,13 @@
 // Package node runs one local nodeos: the lock on its data directory, its process, its log, its HTTP API, and its
 // config.ini and logging.json.
 //
-// It does not depend on raft, leases or other members and uses node/gate only to try a nodeos (CheckProgram).
-// It never unpauses a node: every start is paused (`-x`), and only a controller calls Client.Resume.
+// It does not depend on raft, leases or other members and uses node/gate only to test a nodeos binary (CheckProgram).
+// It never unpauses a node: nodeos always starts paused (`-x`), and only a controller calls Client.Resume.
 // It never deletes chain data; at most it moves a state directory aside. It never logs a private key.
 //
 // Files are grouped by prefix:
 //
-//   - supervisor: the process, from its start to the recovery after an exit. Begin here.
+//   - supervisor: the process, from startup to crash recovery. Start here.
 //   - config: its config.ini and logging.json.
 //   - data: its folders and files.
 //   - client: its HTTP API.

@@ -20,7 +20,7 @@ import (
 // process that left the group may keep the pipe open.
 func startHelper(path string, args, env []string, stdin *os.File, line func([]byte),
 ) (c *child.Process, finish func(), err error) {
-	cmd := exec.Command(path, args...) //nolint:noctx // it is ended by signals to its group
+	cmd := exec.Command(path, args...) //nolint:noctx // it is stopped by signaling its group
 	cmd.Env = env
 	if stdin != nil {
 		cmd.Stdin = stdin
@@ -29,7 +29,7 @@ func startHelper(path string, args, env []string, stdin *os.File, line func([]by
 	return c, func() { finished(time.Second) }, err
 }
 
-// output receives the lines of a stream, each up to limit bytes; cut reports a longer one.
+// output receives the lines of a stream, each up to limit bytes; cut is true if a line was truncated.
 type output struct {
 	limit int
 	line  func(b []byte, cut bool)
@@ -76,7 +76,8 @@ func startRead(cmd *exec.Cmd, outs []output) (c *child.Process, finish func(time
 	}, nil
 }
 
-// readLines passes every line of r to take, with its newline unless it was cut to limit bytes; take must not keep the bytes.
+// readLines passes every line of r to take, with its newline unless it was truncated to limit bytes; take must not
+// retain the slice.
 func readLines(r io.Reader, limit int, take func(line []byte, cut bool)) error {
 	in := bufio.NewReaderSize(r, readBuffer)
 	var kept []byte
@@ -104,7 +105,7 @@ func readLines(r io.Reader, limit int, take func(line []byte, cut bool)) error {
 	}
 }
 
-// isClosed reports a read from a pipe that was closed during the read.
+// isClosed reports whether err means that a pipe was closed during the read.
 func isClosed(err error) bool {
 	return errors.Is(err, os.ErrClosed) || errors.Is(err, io.ErrClosedPipe)
 }
@@ -114,7 +115,7 @@ func trimEnd(b []byte) []byte { return bytes.TrimRight(b, "\r\n") }
 // helperEnv is the environment of a helper: base filtered as for nodeos, plus added.
 func helperEnv(base, added []string) []string { return slices.Concat(environment(base), added) }
 
-// exitOf describes how a child ended.
+// exitOf describes how a child exited.
 func exitOf(c *child.Process) string {
 	code, signal := c.Exit()
 	if signal != 0 {

@@ -19,11 +19,11 @@ import (
 
 // The errors of CheckProgram.
 var (
-	// ErrGateUnsupported means that the gate could not follow the trial's log.
+	// ErrGateUnsupported means that the gate could not parse the test node's log.
 	ErrGateUnsupported = errors.New("the signing gate cannot read the log of this nodeos")
-	// ErrGateUnchecked means that the trial was inconclusive.
+	// ErrGateUnchecked means that the check was inconclusive.
 	ErrGateUnchecked = errors.New("cannot tell whether this nodeos works with the signing gate")
-	// ErrCannotRun comes with ErrGateUnchecked if the program does not even print its version.
+	// ErrCannotRun accompanies ErrGateUnchecked if the binary does not even print its version.
 	ErrCannotRun = errors.New("the program does not run")
 )
 
@@ -52,11 +52,12 @@ func CheckGateOf(ctx context.Context, p Program) error {
 	return err
 }
 
-// CheckProgram finds out whether Roundtable works with a nodeos. It runs a producer and a paused standby on a new chain
-// in temporary folders, signs some blocks, refuses one, and stops the producer. The nodes listen only on loopback, and
-// no process or file is left. The program's arguments and sidecars are meant for the real chain and are left out.
+// CheckProgram tests whether Roundtable works with a nodeos binary. It runs a producer and a paused standby on a new
+// chain in temporary folders, signs some blocks, refuses one, and stops the producer. The nodes listen only on
+// loopback, and no process or file is left behind. The program's arguments and sidecars are meant for the real chain
+// and are omitted.
 //
-// The error wraps ErrGateUnsupported or ErrGateUnchecked. If the program gets its blocks signed, any other shortcomings
+// The error wraps ErrGateUnsupported or ErrGateUnchecked. As long as signing works, any other problems
 // are only warnings.
 func CheckProgram(ctx context.Context, p Program) (warnings []string, err error) {
 	limited, cancel := context.WithTimeoutCause(ctx, checkTimeout,
@@ -138,9 +139,9 @@ func (c *programCheck) refusal(ctx context.Context) error {
 		ErrGateUnsupported, c.program.Path, cmp.Or(c.producer.gate.LogProblem(), problem))
 }
 
-// exercise takes the nodes through a signature, a received block, a refusal and a stop.
+// exercise takes the nodes through signing a block, receiving a block, a refused signature and shutdown.
 func (c *programCheck) exercise(ctx context.Context) error {
-	// A wrapper around the stand-in may set its own schedule. Only the announcements can be checked then.
+	// A wrapper around the nodeos simulator may set its own schedule. Only the announcements can be checked then.
 	produces := c.producer.gate.Brief().Block.Producer == gateCheckProducer
 	if produces {
 		if err := c.await(ctx, c.standbyIsDone); err != nil {

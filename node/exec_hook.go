@@ -22,12 +22,12 @@ const (
 // HookError describes a failed hook.
 type HookError struct {
 	Path  string
-	Text  string   // how it ended, or why it did not start
+	Text  string   // how it exited, or why it failed to start
 	Lines []string // the last lines of its output, masked
-	Err   error    // the context's error if that ended the hook, or why it did not start; otherwise nil
+	Err   error    // the context's error if the hook was canceled, or why it failed to start; otherwise nil
 }
 
-// Error returns the text and the last lines.
+// Error returns the description and the last lines of output.
 func (e *HookError) Error() string {
 	s := "node: hook " + e.Path + ": " + e.Text
 	if len(e.Lines) > 0 {
@@ -39,9 +39,10 @@ func (e *HookError) Error() string {
 // Unwrap returns Err.
 func (e *HookError) Unwrap() error { return e.Err }
 
-// RunHook runs an operator's executable to completion in its own process group, with an empty stdin. Its environment is this process's
-// without ROUNDTABLE_* variables, plus env. RunHook returns the last lines of stdout and stderr, masked. Any exit code but 0 is a *HookError.
-// When ctx ends, or after ten minutes if ctx has no deadline, the whole group is killed.
+// RunHook runs an operator's executable to completion in its own process group, with an empty stdin. Its environment is
+// that of this process without ROUNDTABLE_* variables, plus env. RunHook returns the last lines of stdout and stderr,
+// masked. Any exit code but 0 is a *HookError. When ctx ends, or after ten minutes if ctx has no deadline, the whole
+// group is killed.
 func RunHook(ctx context.Context, path string, args, env []string) ([]string, error) {
 	return RunHookInput(ctx, path, args, env, nil)
 }

@@ -2,8 +2,8 @@ package node
 
 import "roundtable/internal/lib/proc"
 
-// expendableScore makes the kernel's OOM killer choose a process before any other. Less is not enough: compared with nodeos, which may
-// fill most of the memory, all other processes are small.
+// expendableScore makes the kernel's OOM killer choose a process before any other. A lower score is not enough, because
+// compared with nodeos, which may fill most of the memory, all other processes are small.
 const expendableScore = 1000
 
 // Expendable makes a process the first one that is killed when memory runs out. Otherwise it inherits the protection that the systemd unit

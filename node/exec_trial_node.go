@@ -15,7 +15,7 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 )
 
-// TrialConfig configures Trial.
+// TrialConfig configures Trial, a test run of a temporary node.
 type TrialConfig struct {
 	Program  Program   // used without sidecars; trialArgs drops arguments that reach outside Dir
 	Dir      string    // scratch folder: the chain's files are in Dir/data, config.ini is written to Dir/config
@@ -30,7 +30,7 @@ type TrialConfig struct {
 	Log         *slog.Logger  // nodeos' output and the trial's progress; nil = discard
 }
 
-// ErrTrial means that nodeos did not start or did not exit cleanly. The text has the reason.
+// ErrTrial means that nodeos failed to start or to exit cleanly. The message includes the reason.
 var ErrTrial = errors.New("nodeos does not run on it")
 
 const (
@@ -40,18 +40,20 @@ const (
 
 // Trial verifies that a chain can be started from the data in a scratch folder: it starts nodeos without producers, keys or peers, waits
 // until HTTP answers, requests get_info and stops it, which must be a clean exit. This takes as long as nodeos needs, hours for a replay;
-// when ctx ends, nodeos is killed. No process is left when Trial returns. Like every start, it changes the data in Dir/data.
+// when ctx ends, nodeos is killed. No process is left when Trial returns. Like any run of nodeos, it modifies the data
+// in Dir/data.
 //
-// An empty p2p-listen-endpoint disables p2p: nodeos then does not listen (Spring's source, net_plugin.cpp; not recorded). max-clients = 0
-// would mean no limit. There are no outgoing connections either. The process has a low priority, so that it does not take CPU time from a
-// signing node.
+// An empty p2p-listen-endpoint disables p2p: nodeos then does not listen (Spring's source, net_plugin.cpp; not
+// observed). max-clients = 0 would mean no limit. There are no outgoing connections either. The process has a low
+// priority, so that it does not take CPU time from a signing node.
 func Trial(ctx context.Context, cfg TrialConfig) (Info, error) {
 	info, _, err := cfg.run(ctx)
 	return info, err
 }
 
-// ReadsState reports whether a program can load the state that cfg.Program writes. Both start on a new chain in the empty scratch folder: the
-// format depends on the build alone, so this takes seconds and little memory. An error means that the answer is unknown.
+// ReadsState reports whether a program can load the state that cfg.Program writes. Both start on a new chain in the
+// empty scratch folder: the format depends on the build alone, so this takes seconds and little memory. An error means
+// that the answer is unknown.
 func ReadsState(ctx context.Context, cfg TrialConfig, program Program) (bool, error) {
 	if _, err := Trial(ctx, cfg); err != nil {
 		return false, err
@@ -76,7 +78,7 @@ func (cfg TrialConfig) run(ctx context.Context) (Info, *Exit, error) {
 	}
 }
 
-// once is one attempt; exit is nil if nodeos was never started.
+// once makes one attempt; exit is nil if nodeos was never started.
 func (cfg TrialConfig) once(ctx context.Context) (info Info, exit *Exit, err error) {
 	addr, err := freePort(ctx)
 	if err != nil {

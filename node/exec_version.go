@@ -59,7 +59,7 @@ func ReadVersion(ctx context.Context, path string) (Version, error) {
 	return ParseVersion(string(out))
 }
 
-// ask returns what nodeos prints for a flag that makes it exit at once. env is as in Program.
+// ask returns what nodeos prints for a flag that makes it exit immediately. env is as in Program.
 func ask(ctx context.Context, path, flag string, env []string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -92,7 +92,7 @@ func ask(ctx context.Context, path, flag string, env []string) ([]byte, error) {
 	return nil, fmt.Errorf("node: %s %s: %s", path, flag, exitOf(c))
 }
 
-// String is the tag: v1.2.2, or v1.3.0-rc1.
+// String returns the tag: v1.2.2, or v1.3.0-rc1.
 func (v Version) String() string {
 	s := fmt.Sprintf("v%d.%d.%d%s", v.Major, v.Minor, v.Patch, v.Build)
 	if v.Pre != "" {

@@ -33,7 +33,7 @@ const (
 
 var volumeID = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
-// ErrVolume means that a driver failed or violated its contract. The text has details.
+// ErrVolume means that a driver failed or violated its contract. The message has details.
 var ErrVolume = errors.New("volume driver failed")
 
 // Take creates the image and returns its folder, which exists. After any error call Release, because there may be leftovers.

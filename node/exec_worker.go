@@ -31,8 +31,8 @@ type WorkerConfig struct {
 	// nil = empty.
 	Stdin io.Reader
 
-	// Line receives each line of stdout without its newline, from one goroutine and never after RunWorker has returned; it must not keep the
-	// bytes. A slow Line blocks the worker's writes. nil = discard.
+	// Line receives each line of stdout without its newline, from one goroutine and never after RunWorker has returned;
+	// it must not retain the slice. A slow Line blocks the worker's writes. nil = discard.
 	Line func([]byte)
 
 	// Said likewise receives each line of stderr, truncated if long. If nil, only the error carries the last lines.
@@ -45,14 +45,14 @@ type WorkerConfig struct {
 // WorkerError describes a failed worker.
 type WorkerError struct {
 	Path   string
-	Text   string         // how it ended, or why it did not start
+	Text   string         // how it exited, or why it failed to start
 	Code   int            // exit code, -1 if killed by a signal or never started
 	Signal syscall.Signal // 0 if it exited
 	Lines  []string       // the last lines of stderr, masked
-	Err    error          // the context's error if that ended the worker, or why it did not start; otherwise nil
+	Err    error          // the context's error if the worker was canceled, or why it failed to start; otherwise nil
 }
 
-// Error returns the text and the last lines.
+// Error returns the description and the last lines of stderr.
 func (e *WorkerError) Error() string {
 	s := "node: worker " + e.Path + ": " + e.Text
 	if len(e.Lines) > 0 {
@@ -66,7 +66,8 @@ func (e *WorkerError) Unwrap() error { return e.Err }
 
 // RunWorker runs one of Roundtable's own programs to completion, in its own process group, which dies with this process. Any exit code but 0
 // is a *WorkerError, and so is a line of more than 1 MiB on stdout, which Line does not receive. When ctx ends the worker gets SIGTERM, and
-// its whole group SIGKILL after Patience; the error then wraps ctx's, but a worker that still succeeds returns no error.
+// its whole group SIGKILL after Patience; the error then wraps ctx.Err(), but a worker that still succeeds returns no
+// error.
 func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 	fail := func(err error) error {
 		return &WorkerError{Path: cfg.Path, Text: err.Error(), Code: -1, Err: err}
@@ -75,7 +76,7 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 		return fail(err)
 	}
 	setDefault(&cfg.Patience, workerPatience)
-	cmd := exec.Command(cfg.Path, cfg.Args...) //nolint:noctx // it is ended by signals, SIGTERM first
+	cmd := exec.Command(cfg.Path, cfg.Args...) //nolint:noctx // it is stopped by signals, SIGTERM first
 	cmd.Env, cmd.Stdin = helperEnv(nil, cfg.Env), cfg.Stdin
 	cmd.WaitDelay = time.Second // applies to Stdin
 

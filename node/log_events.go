@@ -57,8 +57,8 @@ type Event struct {
 	Message      string // masked; the first line of a multi-line message
 }
 
-// ParseEvent returns the event in a line of nodeos' log, if any. The line's head may be missing, colored, or follow the
-// prefix of another logger.
+// ParseEvent returns the event in a line of nodeos' log, if any. The line's header (level, time and source) may be
+// missing, colored, or follow the prefix of another logger.
 func ParseEvent(line string) (Event, bool) {
 	l, ok := ParseLogLine(line)
 	if !ok {
@@ -165,7 +165,7 @@ func (t *times) event(l *LogLine) (Event, bool) {
 }
 
 // refusal splits the rest of `Not producing block because` into the reason and the slot. Most reasons end with `, block <time>`; those about
-// votes continue with the times of the votes, and those about watermarks name no block: slot 0.
+// votes continue with the times of the votes, and those about watermarks name no block, so the slot is 0.
 func (t *times) refusal(m string) (reason string, slot chain.Slot) {
 	if i := len(m) - len(timeLayout) - len(", block "); i >= 0 && m[i:i+len(", block ")] == ", block " {
 		if milli, ok := t.parse(m[i+len(", block "):]); ok {

@@ -14,7 +14,7 @@ type message struct {
 	lost   bool // a line was dropped, so drop the rest too
 }
 
-// ownLines start a new message although they have no log format.
+// ownLines start a new message although they are not in nodeos' log format.
 var ownLines = []string{
 	"APPBASE: ", "CHAINBASE: ", "appbase: ", "Database dirty flag set", "Caught application loop exception",
 	"Dynamic exception type:", "std::exception::what:", "Invalid ", "DMLOG ",

@@ -21,7 +21,7 @@ type record struct {
 	at     time.Time // when it was read
 	stream string
 	text   string
-	line   LogLine // of the message's first line, if that had nodeos' format
+	line   LogLine // the message's parsed first line, if it was in nodeos' format
 	level  slog.Level
 	more   bool // it continues a message
 }

@@ -48,7 +48,7 @@ func (t *times) line(s string, l *LogLine) bool {
 	return ok
 }
 
-// Column offsets in a line's head (fact 2).
+// Column offsets in a line's header (fact 2).
 const (
 	atTime    = 6
 	atThread  = atTime + len(timeLayout) + 1
@@ -59,8 +59,8 @@ const (
 	spaces    = "                              " // width of the file:line column
 )
 
-// columns is the fast path for lines whose head has fixed columns, as nearly all do. words handles the rest, and would
-// parse these identically.
+// columns is the fast path for lines whose header has fixed columns, as nearly all do. words handles the rest, and
+// would parse these identically.
 func (t *times) columns(s string, l *LogLine) bool {
 	if len(s) < atMessage || s[atTime-1] != ' ' || s[atThread-1] != ' ' || s[atFile-1] != ' ' || s[atClosing-1:atMessage] != " ] " ||
 		s[atThread] == ' ' || s[atFunc] <= ' ' {
@@ -156,7 +156,7 @@ func closing(s string) int {
 	}
 }
 
-// word cuts the first space-delimited word off s.
+// word splits s after its first space-delimited word.
 func word(s string) (first, rest string) {
 	s = skipSpaces(s)
 	if i := strings.IndexByte(s, ' '); i >= 0 {
@@ -192,7 +192,7 @@ func digits(s string) (int, bool) {
 // consecutive lines usually share.
 type times struct {
 	minute string // the last minute parsed, "2026-11-21T00:33:"
-	start  int64  // of that minute, in Unix milliseconds
+	start  int64  // start of that minute, in Unix milliseconds
 }
 
 func (t *times) parse(s string) (unixMilli int64, ok bool) {

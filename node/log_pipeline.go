@@ -66,7 +66,7 @@ type LogStats struct {
 	Events    uint64
 }
 
-// NewPipeline starts a pipeline; Close ends it.
+// NewPipeline starts a pipeline; Close stops it.
 func NewPipeline(cfg PipelineConfig) *Pipeline {
 	if cfg.Lines <= 0 {
 		cfg.Lines = 200
@@ -85,7 +85,8 @@ func NewPipeline(cfg PipelineConfig) *Pipeline {
 	return p
 }
 
-// Close flushes queued lines for up to two seconds and ends the pipeline. Later lines only reach the ring.
+// Close flushes queued lines for up to two seconds and stops the pipeline. Later lines only reach the recent-lines
+// buffer.
 func (p *Pipeline) Close() {
 	p.mu.Lock()
 	if !p.closed {
@@ -99,8 +100,9 @@ func (p *Pipeline) Close() {
 	}
 }
 
-// SidecarLine consumes one line of a sidecar and does not keep the bytes. It is not a line of nodeos: it never triggers an event and is not
-// among the last lines, which explain an exit. It never blocks: a line that does not fit into the queue is dropped.
+// SidecarLine consumes one line of a sidecar and does not retain b. Unlike nodeos' own lines, it never triggers an
+// event and is not among the last lines, which explain an exit. It never blocks: a line that does not fit into the
+// queue is dropped.
 func (p *Pipeline) SidecarLine(name string, b []byte) {
 	text := redact.Output(strings.TrimRight(string(b), "\r\n"))
 	if text == "" {
@@ -155,7 +157,7 @@ func (p *Pipeline) keep(text string, lines int) {
 	p.last = append(slices.Delete(p.last, 0, old), piece{append(free, text...), lines})
 }
 
-// Lines returns the last n lines, oldest first, masked and cut to 2 KiB each; n <= 0 returns all that are kept.
+// Lines returns the last n lines, oldest first, masked and truncated to 2 KiB each; n <= 0 returns all that are kept.
 func (p *Pipeline) Lines(n int) []string {
 	lines := p.since(0)
 	if n > 0 && len(lines) > n {

@@ -22,8 +22,8 @@ type stream struct {
 	mu       sync.Mutex
 	times    times
 	message  message
-	producer string    // of the last block
-	at       time.Time // of the last lines
+	producer string    // producer of the last block
+	at       time.Time // when the last lines were read
 	parsed   LogLine   // the current line
 	counted  tally
 	other    []byte                     // scratch buffer for consume
@@ -91,7 +91,7 @@ func (p *Pipeline) Read(name string, r io.Reader) error {
 	}
 }
 
-// Line consumes one line, with or without its newline, and does not keep the bytes. Only OnEvent can block it.
+// Line consumes one line, with or without its newline, and does not retain b. Only OnEvent can block it.
 func (p *Pipeline) Line(name string, b []byte) {
 	s := p.stream(name)
 	s.mu.Lock()

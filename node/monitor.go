@@ -25,7 +25,7 @@ type MonitorConfig struct {
 	// Poll is the interval of get_info; 0 = 250 ms. If the pipeline reports blocks (Event), each one triggers a request instead, and the
 	// interval triples.
 	Poll       time.Duration
-	Slow       time.Duration // interval for paused, connections and finalizers' votes; 0 = 2 s. It also limits how soon a stuck main thread is detected
+	Slow       time.Duration // interval for pause state, peers, votes and stuck-thread detection; 0 = 2 s
 	Rare       time.Duration // interval for schedule, finality and state size; 0 = 10 s
 	StallSlots int           // 0 = 6
 	MaxGap     uint32        // longest gap OnBlock fills; 0 = 240 blocks (two minutes)
@@ -42,7 +42,7 @@ type MonitorConfig struct {
 	// is shorter than Slow, but several in a row can exceed it. nil = none.
 	Waits func() uint64
 
-	// CaughtUp reports whether the node is known to have caught up since its start. If so, late blocks do not mark it
+	// CaughtUp reports whether the node is known to have caught up since it started. If so, late blocks do not mark it
 	// as syncing. nil = only the clock decides.
 	CaughtUp func() bool
 
@@ -60,7 +60,7 @@ type Monitor struct {
 	view   notify.Value[*View]
 	turned notify.Value[struct{}] // signals view changes other than a new head
 
-	mu      sync.Mutex // serialises publishing
+	mu      sync.Mutex // serializes publishing
 	process State
 
 	doubted chain.Block // the head that triggered an early request for the schedule; only for runFast
@@ -106,7 +106,8 @@ func (m *Monitor) Turned() <-chan struct{} {
 	return turned
 }
 
-// Poke requests paused, connections and schedule at once, for example after a Pause, Resume or Connect. It does not block.
+// Poke refreshes the pause state, connections and schedule immediately, for example after a Pause, Resume or Connect.
+// It does not block.
 func (m *Monitor) Poke() {
 	select {
 	case m.poke <- struct{}{}:
@@ -246,7 +247,7 @@ func (m *Monitor) watch() (up bool, changed <-chan struct{}) {
 	return up, changed
 }
 
-// down clears everything that only a running node can report. stuck means that the node is only too slow to answer.
+// down clears everything that only a running node can report. stuck means that the node is merely too slow to respond.
 func (m *Monitor) down(stuck bool) {
 	m.update(func(v *View) {
 		v.Running, v.Stuck, v.Stalled = false, stuck, false
@@ -347,7 +348,7 @@ func (m *Monitor) ask(ctx context.Context, call func(context.Context) error) (fi
 	return err == nil, stuck
 }
 
-// pollSlow requests paused and connections; it returns false if further requests are pointless.
+// pollSlow requests the pause state and connections; it returns false if further requests are pointless.
 func (m *Monitor) pollSlow(ctx context.Context) bool {
 	var paused bool
 	fine, stuck := m.ask(ctx, func(ctx context.Context) (err error) { paused, err = m.cfg.Client.Paused(ctx); return err })

@@ -7,7 +7,7 @@ import (
 
 const (
 	followBack = 1024 // block numbers whose ids are remembered
-	followStep = 32   // blocks requested per call, which limits the load of a syncing node
+	followStep = 32   // blocks requested per call, which limits the load on a syncing node
 )
 
 // follower reports each block of the best chain in order, and a number again if a fork switch replaced its block. It is not safe for concurrent use.

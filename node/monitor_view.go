@@ -31,7 +31,7 @@ type View struct {
 	PausedSince time.Time // when Paused got its current value; zero while unknown
 	Stalled     bool      // unpaused, but StallSlots of its own slots passed without a new head (fact 12)
 	Stuck       bool      // get_info answers, but the main thread timed out
-	Syncing     bool      // others produce on this chain, too, and the head is an old block that has just arrived
+	Syncing     bool      // the chain has other producers, and the head is an old block that has just arrived
 
 	PeersKnown    bool
 	Peers         int // connected, handshake done
@@ -39,7 +39,7 @@ type View struct {
 	PeerHead      uint32 // highest head that a connected peer reported in its handshake; not verified
 	ScheduleKnown bool
 	Schedule      Schedule // active
-	Pending       Schedule // no producers: none is pending
+	Pending       Schedule // has no producers if no schedule is pending
 	Savanna       bool     // instant finality is active
 	Votes         Votes    // zero without Savanna
 	DB            DBSize   // zero without db_size_api_plugin
@@ -113,10 +113,11 @@ const (
 	syncSilent = 20 * time.Second                                        // a node that syncs or looks for peers receives something new within this time
 )
 
-// syncing reports whether the node is still catching up with a chain that others produce, too. Members are compared with the best head among
-// them: if all of them start from the same old snapshot, only the clock reveals it, and nodeos would produce on the old head, because it runs
-// with enable-stale-production. An old head without a successor for syncSilent is the head of a halted chain, on which production must
-// continue. If all slots are ours, the head is always current.
+// syncing reports whether the node is still catching up with a chain that has other producers. Members are compared
+// with the best head among them, so if all of them start from the same old snapshot, only the clock reveals it, and
+// nodeos would produce on the old head, because it runs with enable-stale-production. An old head without a successor
+// for syncSilent is the head of a halted chain, on which production must continue. If all slots are ours, the head is
+// always current.
 func (v *View) syncing(ours []string, now time.Time) bool {
 	return !chain.Gapless(v.Schedule.Names(), func(p string) bool { return slices.Contains(ours, p) }) &&
 		v.Lag(v.HeadAt) > oldBlock && now.Sub(v.HeadAt) < syncSilent

@@ -10,12 +10,12 @@ import (
 	"roundtable/chain"
 )
 
-// Votes shows how our finalizer and the others vote, according to the quorum certificates in the local node's chain. While nothing becomes
-// final there are no new certificates, even if finalizers vote.
+// Votes shows how our finalizer and the others vote, according to the quorum certificates in the local node's chain.
+// While finality is stalled there are no new certificates, even if finalizers vote.
 type Votes struct {
 	Key       string     // active public BLS key of our finalizer, whose description is one of our producers; "": not in the policy
-	Next      string     // its key in a pending policy, if different; "": none
-	Own       chain.Slot // newest block it voted for; 0: none since the node started
+	Next      string     // its key in a pending policy, if different; otherwise ""
+	Own       chain.Slot // newest block it voted for; 0 if none since the node started
 	Others    chain.Slot // newest block that another finalizer voted for
 	HasOthers bool       // the policy has other finalizers
 }
@@ -95,8 +95,8 @@ type VotePause int
 // The kinds of pause for missing votes.
 const (
 	NoVotePause  VotePause = iota
-	OwnVotes               // only our finalizer's: the chain itself is fine
-	OthersVotes            // everyone else's: this node may be isolated, and its blocks would be lost
+	OwnVotes               // only our finalizer's votes are missing; the chain itself is fine
+	OthersVotes            // everyone else's votes are missing; this node may be isolated, and its blocks would be lost
 	OwnAndOthers           // both
 )
 

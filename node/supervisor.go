@@ -17,7 +17,7 @@ import (
 	"roundtable/notify"
 )
 
-// Errors of Start and Restart; the text contains the exit and a hint.
+// Errors returned by Start and Restart. The message describes the exit and includes a hint.
 var (
 	ErrExited    = errors.New("nodeos ended")      // it exited before HTTP answered; the supervisor may keep trying
 	ErrFailed    = errors.New("nodeos stays down") // the crash budget is used up
@@ -31,19 +31,22 @@ type Recover string
 
 // The recovery policies.
 const (
-	// RecoverReplay restarts nodeos once with --replay-blockchain if the blocks are complete from the first one on (fact 19), or if there are
-	// none and the arguments name a genesis. Otherwise a replay would be refused or begin another chain, and RecoverStay applies.
+	// RecoverReplay restarts nodeos once with --replay-blockchain if the blocks are complete from block 1 onward (fact
+	// 19), or if there are none and the arguments name a genesis. Otherwise a replay would be refused or start a
+	// different chain, and RecoverStay applies.
 	RecoverReplay Recover = "replay"
 	// RecoverStay leaves the data as it is, in StateFailed with LastExit.Damaged(): the caller chooses between a replay (Start with
-	// --replay-blockchain) and a restore. Plain starts go on at the longest delay, and fail until the data is repaired (fact 10).
+	// --replay-blockchain) and a restore. Normal restarts continue at the maximum delay, and fail until the data is
+	// repaired (fact 10).
 	RecoverStay Recover = "stay"
 	// RecoverNone treats it like any other exit.
 	RecoverNone Recover = "none"
 )
 
-// Config configures a Supervisor. ConfigDir, DataDir and Pipeline are required, Ready unless Client is set, and Program unless Path is set.
+// Config configures a Supervisor. ConfigDir, DataDir and Pipeline are required, as are either Ready or Client, and
+// either Program or Path.
 type Config struct {
-	ConfigDir string // must contain config.ini at each start: otherwise nodeos creates a default one that listens on 0.0.0.0
+	ConfigDir string // must contain config.ini at startup, or nodeos creates one that listens on 0.0.0.0
 	DataDir   string // locked by New
 
 	// Program selects the program before each start, including restarts after a crash. An error, or arguments that CheckArgs refuses, counts
@@ -61,7 +64,7 @@ type Config struct {
 	Ended func()
 
 	// Stdout is called before each start and returns the write end of nodeos' stdout (the gate's packet pipe); the supervisor closes its copy
-	// after the start. nil = a pipe into Pipeline.
+	// once nodeos has started. nil = a pipe into Pipeline.
 	Stdout func() (*os.File, error)
 
 	// Keeper starts nodeos, so that it can outlive this process; nil = nodeos is our own child.
@@ -86,10 +89,11 @@ type Config struct {
 	StopDelay func() time.Duration
 
 	Recover Recover // "" = RecoverReplay
-	// Rescue is called by Run's goroutine, before any replay, after an exit that the node's data may have caused. again means that it
-	// replaced the data and the node can start at once; wait is the reason why it cannot do so yet, and Rescue is called again later.
+	// Rescue is called by Run's goroutine, before any replay, after an exit that the node's data may have caused. If
+	// again is true, it replaced the data and the node can start immediately. A non-empty wait says why it cannot
+	// replace the data yet; Rescue is then called again later.
 	Rescue func(e Exit) (again bool, wait string)
-	Statfs func(dir string, st *unix.Statfs_t) error // nil = the system's
+	Statfs func(dir string, st *unix.Statfs_t) error // nil = the real system call
 	Nice   bool                                      // nice 19 and the idle I/O class for nodeos: never for a node that may sign
 
 	Log *slog.Logger     // nil = discard
@@ -99,7 +103,7 @@ type Config struct {
 // Supervisor controls one nodeos process. Run does the work; the other methods only place an order and, except for Status, Watch, Kill and
 // Reload, wait until it is carried out. They are safe for concurrent use.
 //
-// Each start is paused (`--pause-on-startup`), also after a crash: the supervisor never resumes production.
+// The node always starts paused (`--pause-on-startup`), even after a crash; the supervisor never resumes production.
 type Supervisor struct {
 	cfg  Config
 	lock *Lock
@@ -113,7 +117,7 @@ type Supervisor struct {
 	status   Status
 	child    nodeProcess
 	exits    []time.Time // unexpected exits within the budget's window
-	rebuilds int         // consecutive rebuilds that did not last for that window
+	rebuilds int         // consecutive rebuilds after which the node exited within that window
 	tuning   Tuning
 
 	lastArgs []string // arguments of the last program
@@ -125,7 +129,7 @@ type Supervisor struct {
 	fulls    int             // consecutive exits for a full disk
 }
 
-// order is the latest request.
+// order is the latest request to start, stop or restart the node.
 type order struct {
 	seq     uint64   // sequence number
 	restart uint64   // counts Restarts
@@ -180,7 +184,7 @@ func setDefault(d *time.Duration, v time.Duration) {
 	}
 }
 
-// Close releases the lock; only for a Supervisor whose Run was never called or has returned.
+// Close releases the lock. Call it only on a Supervisor whose Run was never called or has returned.
 func (s *Supervisor) Close() error { return s.lock.Release() }
 
 // Status returns the current status. It never blocks.
@@ -197,8 +201,8 @@ func (s *Supervisor) Watch() (Status, <-chan struct{}) {
 // Start requests a running node, with args for this start only, and waits until HTTP answers. It resets the crash budget. It returns
 // ErrExited, ErrFailed, ErrOvertaken, ErrClosed or the context's error; in the last case the start continues. A running node is left alone.
 //
-// If a node with args exits before it is up, it stays down (StateFailed): a plain start after an incomplete --snapshot or a failed
-// --genesis-json would begin another chain. A replay is the exception.
+// If a node with args exits before it is up, it stays down (StateFailed), because a normal start after an incomplete
+// --snapshot or a failed --genesis-json would start a different chain. A replay is the exception.
 func (s *Supervisor) Start(ctx context.Context, args ...string) error {
 	if err := CheckArgs(args); err != nil {
 		return err
@@ -214,8 +218,8 @@ func (s *Supervisor) Start(ctx context.Context, args ...string) error {
 	return s.await(ctx, func(st Status) bool { return st.served >= seq }, s.isUp)
 }
 
-// Stop requests a stopped node and waits for it: SIGTERM, then SIGKILL after StopTimeout without activity. It returns ErrClosed, ErrOvertaken
-// or the context's error; in the last case the stop continues.
+// Stop stops the node and waits for it to exit: SIGTERM, then SIGKILL after StopTimeout without activity. It returns
+// ErrClosed, ErrOvertaken or the context's error; in the last case the stop continues.
 func (s *Supervisor) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	seq := s.put(func(o *order) { o.up, o.args = false, nil })
@@ -241,8 +245,9 @@ func (s *Supervisor) Restart(ctx context.Context, args ...string) error {
 	return s.await(ctx, func(st Status) bool { return st.restart >= n }, s.isUp)
 }
 
-// Kill sends SIGKILL to the node's process group at once. The exit is Suspect and counts in the budget; the node restarts unless Stop was
-// requested. Kill is for a fence that must take effect and for the second signal at shutdown.
+// Kill sends SIGKILL to the node's process group at once. The exit is Suspect and counts against the crash budget; the
+// node restarts unless Stop was requested. Kill is meant for enforcing the fence, and for the second signal at
+// shutdown.
 func (s *Supervisor) Kill() {
 	s.mu.Lock()
 	c := s.child

@@ -16,13 +16,13 @@ import (
 
 // Kept describes the node that an earlier manager left running.
 type Kept struct {
-	Program Program // what a new start would run or, if unknown, what is running
-	Moved   bool    // its folders differ from those of a new start
+	Program Program // what a restart would run or, if unknown, what is running
+	Moved   bool    // its folders differ from those that a restart would use
 	// StartedWith reports whether it runs Program with this config.ini and logging.json.
 	StartedWith func(config, logging []byte) bool
 }
 
-// adopt takes over an earlier manager's node as is, even if a new start would differ [L10].
+// adopt takes over an earlier manager's node as is, even if a restart would configure it differently [L10].
 func (s *Supervisor) adopt(ctx context.Context, kept *keeper.Process, o order) running {
 	r := running{nodeProcess: kept, args: kept.Node.Args[1:]}
 	s.set(func(st *Status) {
@@ -86,8 +86,8 @@ func (s *Supervisor) keep(ctx context.Context, n keeper.Node, o order) error {
 	return nil
 }
 
-// setupDigest fingerprints a start with these files, excluding one-off arguments. If a release computes it differently,
-// a reload to that release triggers a rollout.
+// setupDigest fingerprints the program and these configuration files, excluding one-off arguments. If a release
+// computes it differently, a reload to that release triggers a rollout.
 func (s *Supervisor) setupDigest(config, logging []byte) string {
 	env := slices.Sorted(slices.Values(environment(s.program.Env)))
 	all := fmt.Appendf(nil, "%q %q %q %q %q %q", s.program.Tag, s.program.Path, s.args(plan{}), env, config, logging)

@@ -21,14 +21,16 @@ type nodeProcess interface {
 	Kill()
 }
 
-// startChild starts a helper in its own process group. It dies with this process, and the rest of its group with it.
+// startChild starts a helper in its own process group. The helper dies with this process, and takes the rest of its
+// group with it.
 func startChild(cmd *exec.Cmd) (*child.Process, error) {
 	return startExplained(cmd, func() (*child.Process, error) {
 		return child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL})
 	})
 }
 
-// startNode starts nodeos. If its parent dies, it writes its state and exits [L10], unless it is only a trial.
+// startNode starts nodeos. If its parent dies, it writes its state and exits [L10], unless it is a temporary Trial
+// node.
 func (s *Supervisor) startNode(cmd *exec.Cmd, setup string, stdout, stderr *os.File) (nodeProcess, error) {
 	cmd.Stdout, cmd.Stderr = stdout, stderr
 	if s.cfg.Nice {

@@ -18,15 +18,15 @@ type Cause string
 const (
 	CauseClean          Cause = "clean"           // code 0
 	CauseStopBlock      Cause = "stop_block"      // code 0 or 254: it reached the block of terminate-at-block
-	CauseDiskFull       Cause = "disk_full"       // code 0, too: resource_monitor stopped it (fact 15)
+	CauseDiskFull       Cause = "disk_full"       // also code 0: resource_monitor stopped it (fact 15)
 	CauseOutOfMemory    Cause = "out_of_memory"   // code 0 or 1: chain-state-db-size-mb is too small
 	CauseNoMemory       Cause = "no_memory"       // code 254: the host is out of memory
 	CauseDirty          Cause = "dirty"           // code 2 and its message: replay needed
-	CauseInUse          Cause = "in_use"          // the same, but another process has the data open: the data is fine (fact 11)
+	CauseInUse          Cause = "in_use"          // like CauseDirty, but only because another process has the data open (fact 11)
 	CauseManagement     Cause = "management"      // code 5: --print-build-info and the like
 	CauseConfig         Cause = "config_error"    // code 254, with a message about an option
 	CausePortInUse      Cause = "port_in_use"     // code 254
-	CauseNoAddress      Cause = "no_address"      // code 254: the host lacks a configured listen address
+	CauseNoAddress      Cause = "no_address"      // code 254: a listen address does not exist on this host
 	CauseBadSigner      Cause = "bad_signer"      // code 254: a signature-provider does not parse or match
 	CauseCorruptState   Cause = "corrupt_state"   // code 254: state/shared_memory.bin or state/chain_head.dat
 	CauseOtherBuild     Cause = "other_build"     // code 254: the state was written by a build with another format
@@ -46,17 +46,17 @@ const (
 	CauseStartTimeout   Cause = "start_timeout"   // no output for too long before HTTP came up (fact 21); killed
 	CauseStopTimeout    Cause = "stop_timeout"    // SIGTERM had no effect in time; killed
 	CauseCannotStart    Cause = "cannot_start"    // no process was created
-	CauseVotesLost      Cause = "votes_lost"      // likewise: the node's vote record is missing or was replaced
-	CauseNoChain        Cause = "no_chain"        // likewise: nodeos would start its default chain
-	CauseNoConfig       Cause = "no_config"       // likewise: the node has no configuration yet
-	CauseSignerAway     Cause = "signer_away"     // likewise: an external signer's keys are not known yet
-	CauseNotMounted     Cause = "not_mounted"     // likewise: a file system with the node's data is missing
+	CauseVotesLost      Cause = "votes_lost"      // not started: the node's vote record is missing or was replaced
+	CauseNoChain        Cause = "no_chain"        // not started: nodeos would start its default chain
+	CauseNoConfig       Cause = "no_config"       // not started: the node has no configuration yet
+	CauseSignerAway     Cause = "signer_away"     // not started: an external signer's keys are not known yet
+	CauseNotMounted     Cause = "not_mounted"     // not started: a file system with the node's data is missing
 	CauseUnknown        Cause = "unknown"
 
 	causeOversized Cause = "state_too_large" // code 254: the state file outgrew the host's memory (fact 80)
 )
 
-// Exit describes the end of a nodeos process.
+// Exit describes how a nodeos process exited.
 type Exit struct {
 	Cause   Cause          `json:"cause"`
 	Code    int            `json:"code"`   // exit code, -1 if killed by a signal or never started
@@ -70,12 +70,12 @@ type Exit struct {
 
 	up      bool          // the node had come up
 	upFor   time.Duration // uptime
-	rebuilt time.Duration // time spent on a snapshot or a replay; 0 after a plain start
+	rebuilt time.Duration // time spent on a snapshot or a replay; 0 after a normal start
 	held    *HeldError    // why no process was created
 }
 
 // HeldError is returned by Config.Prepare for a node that must not start yet. The supervisor keeps the node down, which does not use up the
-// crash budget, and starts it when the reason is gone.
+// crash budget, and starts it once the condition clears.
 type HeldError struct {
 	Cause Cause
 	Text  string        // the reason
@@ -99,20 +99,21 @@ func (e Exit) String() string {
 	return s
 }
 
-// AtStart reports whether the start itself failed, before the node was up: no process was created, or nodeos refused to start. Code 254 alone
-// is not enough: nodeos exits with it for any exception, even after days.
+// AtStart reports whether the node failed during startup: no process was created, or nodeos refused to start. Code 254
+// alone is not enough: nodeos exits with it for any exception, even after days.
 func (e Exit) AtStart() bool {
 	return e.Cause == CauseCannotStart || e.Cause == CauseVotesLost || e.Cause == CauseNoChain || e.Code == 254 && !e.up
 }
 
-// Dirty reports that nodeos found its database dirty: exit code 2 with the matching message, while no other process had the data open. A
-// second nodeos on a live data directory exits in the same way, because the flag is set while the first one runs. Roundtable's lock on the
-// directory, which excludes other managers, and a check for processes that have the chain's files open or locked distinguish that case:
-// CauseInUse. A configuration error is code 254 and never dirty.
+// Dirty reports whether nodeos found its database dirty: exit code 2 with the matching message, while no other process
+// had the data open. A second nodeos on a live data directory exits in the same way, because the flag is set while the
+// first one runs. Roundtable's lock on the directory, which excludes other managers, and a check for processes that
+// have the chain's files open or locked distinguish that case: CauseInUse. A configuration error is code 254 and never
+// dirty.
 func (e Exit) Dirty() bool { return e.Cause == CauseDirty && e.Code == 2 }
 
-// Damaged reports that nodeos cannot load its data, and that replacing the data may help. All three repairs require it:
-// the rebuild from a chain snapshot, the replay and the automatic restore.
+// Damaged reports whether nodeos cannot load its data, so that replacing the data may help. All three repairs require
+// it: the rebuild from a chain snapshot, the replay and the automatic restore.
 func (e Exit) Damaged() bool {
 	switch e.Cause {
 	case CauseDirty, CauseCorruptState, CauseCorruptBlocks, CauseOtherBuild, CauseReplayRequired, CauseReplayRefused,
@@ -126,13 +127,13 @@ func (e Exit) Damaged() bool {
 // crash budget, since it may not help either.
 func (e Exit) relapsed() bool { return e.Cause == CauseTornHistory && e.up && e.rebuilt > 0 }
 
-// StateMayBeSound reports that the fault lies with the program, the host or the block log. A replay would delete the
+// StateMayBeSound reports whether the fault lies with the program, the host or the block log. A replay would delete the
 // state, which the other repairs only set aside.
 func (e Exit) StateMayBeSound() bool {
 	return e.Cause == CauseOtherBuild || e.Cause == CauseCorruptBlocks || e.Cause == causeOversized
 }
 
-// External reports that the host or one of its users stopped the node or kept it from starting. Such an exit says
+// External reports whether the host or one of its users stopped the node or kept it from starting. Such an exit says
 // nothing about the node's version or configuration.
 func (e Exit) External() bool {
 	switch e.Cause {
@@ -248,7 +249,7 @@ var (
 	cannotMapState  = regexp.MustCompile(`interprocess_exception.*Cannot allocate memory|Failed to (map|mlock) database`)
 )
 
-// outOfMemoryLines are last lines of a nodeos that ran out of memory and left its state dirty.
+// outOfMemoryLines are the final log lines of a nodeos that ran out of memory and left its state dirty.
 var outOfMemoryLines = []string{"database memory exhausted", "std::bad_alloc - memory exhausted"}
 
 // classify determines the cause of an exit from its code or signal and the output of that run.
@@ -300,7 +301,7 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 	return cause, detail, false
 }
 
-// lastWords is lastError or, without one, a last line that comes from the loader or a wrapper.
+// lastWords is lastError or, failing that, the last line if it comes from the loader or a wrapper.
 func lastWords(lines []string) string {
 	if text := lastError(lines); text != "" || len(lines) == 0 {
 		return text
@@ -311,7 +312,8 @@ func lastWords(lines []string) string {
 	return lines[len(lines)-1]
 }
 
-// lastError is the most specific line about a failed start: the exception's message, otherwise the last error line.
+// lastError returns the most specific line about a failed start: the exception's message, otherwise the last error
+// line.
 func lastError(lines []string) string {
 	for i := len(lines) - 1; i >= 0; i-- {
 		if what, ok := strings.CutPrefix(lines[i], "std::exception::what: "); ok {
@@ -328,8 +330,9 @@ func lastError(lines []string) string {
 	return ""
 }
 
-// reason is the message in line i. An exception begins with its exceptionTitle, such as "3190000 block_log_exception: Block log exception",
-// which is less specific than the lines after it: each function it passed through adds a message, indented context, and its source location.
+// reason returns the message in line i. An exception begins with its exceptionTitle, such as "3190000
+// block_log_exception: Block log exception", which is less specific than the lines after it: each function it passed
+// through adds a message, indented context, and its source location.
 func reason(lines []string, i int) string {
 	l, ok := ParseLogLine(lines[i])
 	if !ok {
@@ -375,7 +378,7 @@ func withoutSource(message string) string {
 // exceptionTitle matches the first line of an exception: its code, its type, and the type's description.
 var exceptionTitle = regexp.MustCompile(`^\d+ \w+: `)
 
-// settled corrects a cause that only applies to a failed start.
+// settled resets a startup-only cause to CauseUnknown if the node had already come up.
 func (e Exit) settled() Exit {
 	if e.up && e.Code == 254 && (e.Cause == CauseConfig || e.Cause == CauseStopBlock) {
 		e.Cause = CauseUnknown

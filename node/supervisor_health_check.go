@@ -18,16 +18,17 @@ const (
 	proofHalted = 20 * time.Second // more than three missed windows
 )
 
-// Proof checks that a node has recovered after a start: it runs and answers, its head is within two slots of the best known one, it has the
-// required p2p peers, and five consecutive blocks arrived at the pace of a live chain, not of a node that is catching up. It is fed with a
+// Proof is the health check for a node that was just started. It passes if the node is running and responding, its head
+// is within two slots of the best known one, it has the required p2p peers, and five consecutive blocks arrived at the
+// pace of a live chain, not of a node that is catching up. It consumes a
 // Monitor's views, has no clock of its own, and is not safe for concurrent use. The zero Proof is ready for use.
 //
 // A block counts if it arrived no later than 750 ms after its own timestamp or, because clocks differ, if the time since the first counted
 // block matches the difference of their slots, give or take 750 ms. Blocks of a live chain are sent 37 to 450 ms before their timestamps
 // (fact 29), so two of them may arrive 0.9 s apart; a missed slot shifts time and slot equally and does no harm; and the full blocks of a
-// busy chain, which arrive up to twelve slots early, are in time as well. Blocks fetched from a peer arrive as fast as they can be applied:
-// they are late, and each comes half a second earlier relative to the first than its slot requires, so the third one restarts the count. A
-// fork switch or a stopped node restarts it as well.
+// busy chain, which arrive up to twelve slots early, are on time as well. Blocks fetched from a peer arrive as fast as
+// they can be applied: they are late, and each comes half a second earlier relative to the first than its slot
+// requires, so the third one restarts the count. A fork switch or a stopped node restarts it as well.
 type Proof struct {
 	Blocks int // required blocks; 0 = 5
 	Peers  int // required p2p peers; 0 = none
@@ -41,8 +42,9 @@ type Proof struct {
 // proofStuck is how long a lagging node's head may stall before its peers are suspected.
 const proofStuck = 20 * time.Second
 
-// See evaluates the node's current view and the best head of the other members (no slot: none is known). It returns whether the node has
-// recovered and, if not, its progress or what is missing. Repeating the same view is harmless and reveals a halted chain.
+// See evaluates the node's current view and the best head of the other members (slot 0 if unknown). It returns whether
+// the node has recovered and, if not, its progress or what is missing. Repeating the same view is harmless and reveals
+// a halted chain.
 func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, progress string) {
 	want := cmp.Or(p.Blocks, proofBlocks)
 	if !v.Running {
@@ -113,15 +115,15 @@ type ProveConfig struct {
 	}
 	Best     func() chain.Block // the best head of the other members; nil = none is known
 	Proof    Proof              // the requirements
-	Progress func(text string)  // receives each new text of See; may be nil
-	Now      func() time.Time   // the Monitor's; nil = time.Now
+	Progress func(text string)  // receives each new progress message from See; may be nil
+	Now      func() time.Time   // the Monitor's clock; nil = time.Now
 
-	// Counted is like Progress, with the number of blocks that have arrived in time and the number required.
+	// Counted is like Progress, with the number of blocks that have arrived on time and the number required.
 	Counted func(blocks, required int, text string)
 }
 
-// Prove waits until the node has recovered. If ctx ends first, the error wraps ctx's and names what was missing. The caller must make sure
-// that the right process answers: Supervisor.Start and Restart return when it does.
+// Prove waits until the node has recovered. If ctx ends first, the error wraps ctx.Err() and says what was missing. The
+// caller must make sure that the right process answers: Supervisor.Start and Restart return when it does.
 func Prove(ctx context.Context, cfg ProveConfig) error {
 	if cfg.Now == nil {
 		cfg.Now = time.Now

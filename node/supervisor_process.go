@@ -46,7 +46,7 @@ func (p process) open() (int, error) {
 	return fd, nil
 }
 
-// waitPidfd waits up to timeout for the end of all threads of a process, which need not be a child.
+// waitPidfd waits up to timeout for all threads of a process to exit; it need not be a child.
 func waitPidfd(ctx context.Context, fd int, timeout time.Duration) (gone bool, err error) {
 	for deadline := time.Now().Add(timeout); ; {
 		left := min(time.Until(deadline), 50*time.Millisecond)
@@ -66,9 +66,9 @@ func waitPidfd(ctx context.Context, fd int, timeout time.Duration) (gone bool, e
 	}
 }
 
-// holder returns the pid of another process that has a file under one of the directories open for writing, as every nodeos has its
-// blocks.log; 0 if there is none. Processes that only read, such as a backup worker or a copy, do not matter. Only processes with a readable
-// /proc/pid/fd are visible: those of the same user, or all for root.
+// holder returns the pid of another process that has a file under one of the directories open for writing, as every
+// nodeos does with its blocks.log; 0 if there is none. Processes that only read, such as a backup worker or a copy, do
+// not matter. Only processes with a readable /proc/pid/fd are visible: those of the same user, or all for root.
 func holder(dirs ...string) int {
 	var inside []string
 	for _, dir := range dirs {

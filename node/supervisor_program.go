@@ -11,14 +11,14 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// Program is what one start runs: the nodeos binary, additional arguments, and its sidecars.
+// Program describes what to run: the nodeos binary, additional arguments, and its sidecars.
 type Program struct {
 	Tag      string    // the caller's name for this version; opaque here, reported by Status
 	Path     string    // nodeos; looked up in PATH if it contains no slash
 	Args     []string  // after --config-dir, --data-dir, -e, --pause-on-startup; must pass CheckArgs
 	Env      []string  // nil = this process's; JOURNAL_STREAM (fact 4) and ROUNDTABLE_* are removed
 	Sidecars []Sidecar // started and stopped with nodeos
-	Home     string    // the manager's home; trials run in or next to it if the temporary folder is noexec
+	Home     string    // the manager's home; temporary nodes run in or next to it if the temporary folder is noexec
 
 	// Launch, if set, replaces Args for this start. It is called after Config.Prepare, when the layout is final and no
 	// other process uses the data. Its error is treated like Prepare's.

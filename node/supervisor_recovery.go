@@ -41,7 +41,7 @@ func (s *Supervisor) waitOrRescue(ctx context.Context, exit Exit) bool {
 	return again || wait != ""
 }
 
-// plan is how the next run differs from a plain one.
+// plan is how the next run differs from a normal one.
 type plan struct {
 	args   []string
 	replay bool
@@ -60,8 +60,8 @@ func (s *Supervisor) takeArgs(o order, p *plan) {
 	s.mu.Unlock()
 }
 
-// recovery plans the start after an unexpected exit: a plain one, later, or a replay at once. failure says why damaged data
-// is not replayed.
+// recovery plans the restart after an unexpected exit: either a delayed normal start or an immediate replay. failure
+// says why damaged data is not replayed.
 func (s *Supervisor) recovery(p plan, exit Exit) (next plan, failure string) {
 	damage := "its data cannot be loaded"
 	if exit.Dirty() {
@@ -100,8 +100,8 @@ const (
 	replayFlag       = "--" + replayOption
 )
 
-// pause counts an exit in the crash budget and waits for the next start. The node is marked failed if failure is set or
-// the budget is used up. It is restarted even then, because most causes are temporary.
+// pause counts an exit against the crash budget and waits for the next start. The node is marked failed if failure is
+// set or the budget is used up. It is restarted even then, because most causes are temporary.
 func (s *Supervisor) pause(ctx context.Context, exit Exit, failure string) {
 	s.mu.Lock()
 	budget := s.tuning.Budget

@@ -9,7 +9,7 @@ import (
 // Budget spaces out the restarts of a node that exits on its own.
 type Budget struct {
 	Exits  int           // after this many unexpected exits ...
-	Window time.Duration // ... within this time, the node is failed and retried at the maximum delay
+	Window time.Duration // ... within this time, the node is marked failed and retried at the maximum delay
 	Min    time.Duration // delay before the first restart; doubled for each further exit in the window
 	Max    time.Duration // maximum delay
 }
@@ -48,7 +48,7 @@ func (b Budget) next(exits []time.Time, now time.Time) (kept []time.Time, pause 
 const longestRebuildDelay = 24 * time.Hour
 
 // afterRebuilds returns the delay after n consecutive short-lived rebuilds, or 0 within the budget. On a mainnet one
-// rebuild outlasts Window, so next would never slow such a loop down.
+// rebuild outlasts Window, so Budget.next would never slow such a loop down.
 func (b Budget) afterRebuilds(n int, took time.Duration) time.Duration {
 	allowed := max(b.Exits-1, 1) // the first exit came before any rebuild
 	if n < allowed {

@@ -49,7 +49,7 @@ func (s *Supervisor) launch(ctx context.Context, o order, p plan) (running, erro
 	return running{nodeProcess: c, args: s.args(p), drained: drained}, nil
 }
 
-// run supervises one process of nodeos until it has exited, or is left to the keeper.
+// run supervises one nodeos process until it has exited, or is left to the keeper.
 func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	mark := s.cfg.Pipeline.mark()
 	ups := s.cfg.Pipeline.httpUps.Load()
@@ -89,7 +89,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 		return Exit{Asked: true}
 	}
 
-	select { // its last lines; helper processes were killed with its group
+	select { // wait for its last lines; helper processes were killed with its group
 	case <-c.drained:
 	case <-time.After(2 * time.Second):
 	}
@@ -207,7 +207,7 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 	if err != nil {
 		return nil, nil, err
 	}
-	cmd := exec.Command(s.program.Path, args...) //nolint:noctx // it is ended by the SIGTERM ladder, never by a context's SIGKILL
+	cmd := exec.Command(s.program.Path, args...) //nolint:noctx // a context would use SIGKILL
 	cmd.Env = environment(s.program.Env)
 
 	var ours, theirs []*os.File // the read ends, and the ends for the child
@@ -251,7 +251,7 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 	return c, s.drain(ours), nil
 }
 
-// drain reads the pipes to their ends. Their order determines their names: stderr, stdout.
+// drain reads the pipes until EOF. Their order determines their names: stderr, stdout.
 func (s *Supervisor) drain(pipes []*os.File) chan struct{} {
 	drained := make(chan struct{})
 	left := make(chan struct{}, len(pipes))
@@ -297,7 +297,7 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 	go func() { defer close(readyDone); s.untilReady(readyCtx, ups, ready) }()
 	defer func() { cancel(); <-readyDone }()
 
-	// Detects a hanging start and, after SIGTERM, a hanging stop.
+	// Detects a hang during startup or, after SIGTERM, during shutdown.
 	limits := hang.Limits{Still: still, Busy: spinning * t.StartTimeout, Silent: t.StartLimit}
 	wait := hang.NewDetector(limits, c.PID(), time.Now())
 	tick := time.NewTicker(pollInterval(still))
@@ -415,7 +415,7 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 	}
 }
 
-// spinning limits how long a start may use CPU without other progress, in multiples of StartTimeout.
+// spinning limits how long a starting node may use CPU without other progress, in multiples of StartTimeout.
 const spinning = 5
 
 // pollInterval returns the polling interval for a given inactivity limit.
@@ -459,7 +459,7 @@ func CheckArgs(args []string) error {
 	return nil
 }
 
-// checkArgs checks each word separately, even one that nodeos would treat as a value, so that the result does not
+// checkArgs checks each argument separately, even one that nodeos would treat as a value, so that the result does not
 // depend on which options take values in this build.
 func checkArgs(args []string) error {
 	for _, word := range args {

@@ -15,10 +15,10 @@ import (
 
 const (
 	sidecarPatience = 5 * time.Second
-	sidecarKilled   = 2 * time.Second // limit after SIGKILL: a stuck disk must not keep the node from stopping
+	sidecarKilled   = 2 * time.Second // wait after SIGKILL; a stuck disk must not keep the node from stopping
 )
 
-// SidecarStop is the longest time that a stop waits for the sidecars before the node gets SIGTERM.
+// SidecarStop is the longest time to wait for the sidecars to exit before the node gets SIGTERM.
 const SidecarStop = sidecarPatience + sidecarKilled
 
 // SidecarStatus is the state of one sidecar.
@@ -27,24 +27,24 @@ type SidecarStatus struct {
 	State    State  `json:"state"` // starting, running, backoff, failed (tried again at the longest delay), stopped
 	PID      int    `json:"pid,omitempty"`
 	Restarts int    `json:"restarts"`
-	Reason   string `json:"reason,omitempty"` // how it last ended
+	Reason   string `json:"reason,omitempty"` // how it last exited
 }
 
 // sidecars are the processes that accompany one run of the node. They start once the node is up and stop before it gets
 // SIGTERM. One that exits is restarted with the budget's delays. A failing sidecar never stops the node.
 type sidecars struct {
 	stop  context.CancelFunc
-	ended chan struct{} // closed when all have ended, or survived SIGKILL for too long
+	ended chan struct{} // closed when all have exited, or survived SIGKILL for too long
 }
 
-// noSidecars returns a set that has already ended.
+// noSidecars returns a set that has already exited.
 func noSidecars() *sidecars {
 	c := &sidecars{stop: func() {}, ended: make(chan struct{})}
 	close(c.ended)
 	return c
 }
 
-// startSidecars starts the current program's sidecars after the previous ones have ended.
+// startSidecars starts the current program's sidecars after the previous ones have exited.
 func (s *Supervisor) startSidecars(last *sidecars) *sidecars {
 	list, env := s.program.Sidecars, s.program.Env
 	if len(list) == 0 {

@@ -12,7 +12,7 @@ import (
 // times the signal kills it, leaving a dirty database.
 func (s *Supervisor) ReloadIfSafe() bool {
 	s.mu.Lock()
-	defer s.mu.Unlock() // a stop changes the state before it sends SIGTERM
+	defer s.mu.Unlock() // stopping the node changes the state before it sends SIGTERM
 	if s.status.State != StateRunning || s.child == nil || !catches(s.status.PID, syscall.SIGHUP) {
 		return false
 	}

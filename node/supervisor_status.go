@@ -11,7 +11,7 @@ type State string
 // The states of a Supervisor.
 const (
 	StateStopped  State = "stopped"  // stopped on request
-	StateStarting State = "starting" // the process runs, HTTP does not answer yet (replay can take hours)
+	StateStarting State = "starting" // the process is running, but HTTP is not up yet (replay can take hours)
 	StateRunning  State = "running"  // HTTP answers
 	StateStopping State = "stopping" // SIGTERM was sent
 	StateBackoff  State = "backoff"  // exited unexpectedly; the next start is at Next
@@ -21,13 +21,13 @@ const (
 // Status is a snapshot of a Supervisor. It is immutable; do not change what LastExit points to.
 type Status struct {
 	State     State     `json:"state"`
-	Since     time.Time `json:"since"`         // start of State
+	Since     time.Time `json:"since"`         // when the node entered State
 	PID       int       `json:"pid,omitempty"` // 0 without a process
 	Tag       string    `json:"tag,omitempty"` // of the current or last Program
 	Path      string    `json:"path,omitempty"`
 	StartedAt time.Time `json:"started_at"` // start of the current or last process
 	Starts    int       `json:"starts"`     // total number of started processes
-	Restarts  int       `json:"restarts"`   // those after an unexpected exit
+	Restarts  int       `json:"restarts"`   // starts that followed an unexpected exit
 	Replaying bool      `json:"replaying"`  // the recovery started this run with --replay-blockchain
 	LastExit  *Exit     `json:"last_exit,omitempty"`
 	Reason    string    `json:"reason,omitempty"` // why it is down or in backoff
@@ -53,7 +53,7 @@ func isCrash(e Exit) bool {
 	return died && !e.Asked && e.Cause != CauseStopBlock && !e.forFullDisk()
 }
 
-// String is the status as JSON, for logs and tests.
+// String returns the status as JSON, for logs and tests.
 func (s Status) String() string {
 	b, _ := json.Marshal(s)
 	return string(b)

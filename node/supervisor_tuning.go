@@ -4,8 +4,8 @@ import "time"
 
 // Tuning holds the Supervisor settings that may change while it runs.
 type Tuning struct {
-	StartTimeout time.Duration // limit for a start without output or activity; 0 = 60 s (fact 21)
-	StartLimit   time.Duration // limit for a start with activity but without output; 0 = 6 h
+	StartTimeout time.Duration // limit for startup without output or activity; 0 = 60 s (fact 21)
+	StartLimit   time.Duration // limit for startup with activity but without output; 0 = 6 h
 	StopTimeout  time.Duration // time without activity between SIGTERM and SIGKILL; 0 = 60 s
 	StopLimit    time.Duration // maximum time between SIGTERM and SIGKILL, regardless of activity; 0 = 1 h
 	Budget       Budget        // for the node, and separately for each sidecar
@@ -22,7 +22,8 @@ func (t Tuning) withDefaults() Tuning {
 	return t
 }
 
-// Tune replaces the whole tuning; zero fields get their defaults. A stop or a restart delay in progress keeps its old values.
+// Tune replaces the whole tuning; zero fields get their defaults. A shutdown or restart delay in progress keeps its old
+// values.
 func (s *Supervisor) Tune(t Tuning) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
