@@ -1,7 +1,7 @@
 package gate
 
-// maxText limits how much of a log message is kept for OnLine.
-const maxText = 64 << 10
+// maxMessageSize limits how much of a log message is kept for OnLine.
+const maxMessageSize = 64 << 10
 
 // pipeBuf is the size of a full packet. Only a longer message continues in the next packet.
 const pipeBuf = 4096
@@ -39,9 +39,9 @@ type framer struct {
 	exceptions bool
 }
 
-// midText returns a framer that joins a stream midway. The first packets may be the tail of a long message that a peer
-// controls, so they are treated as such until a message ends [S5].
-func midText(leap5 bool) framer {
+// midStreamFramer returns a framer that joins a stream midway. The first packets may be the tail of a long message that
+// a peer controls, so they are treated as such until a message ends [S5].
+func midStreamFramer(leap5 bool) framer {
 	return framer{open: true, full: true, exceptions: leap5, twoWrites: leap5}
 }
 
@@ -73,7 +73,7 @@ func (f *framer) feed(p []byte) (done, odd bool) {
 		f.trust, odd = untrusted, odd || !f.exceptions
 	}
 	f.open, f.full = !done, full
-	f.text = append(f.text, p[:min(len(p), maxText-len(f.text))]...)
+	f.text = append(f.text, p[:min(len(p), maxMessageSize-len(f.text))]...)
 	return done, odd
 }
 

@@ -65,8 +65,8 @@ type Config struct {
 const (
 	defaultMaxAhead    = 12
 	defaultSignTimeout = time.Second
-	signerDue          = 400 * time.Millisecond // a signer that takes longer counts as failed, whatever SignTimeout allows
-	keptRecords        = 512                    // number of signed slots to remember: more than two rounds of 21 producers
+	signerDeadline     = 400 * time.Millisecond // a slower signer counts as failed, regardless of SignTimeout
+	maxRecords         = 512                    // signed slots to remember: more than two rounds of 21 producers
 )
 
 // ErrConfig is wrapped by New's errors.
@@ -89,7 +89,7 @@ type Gate struct {
 	newest       uint64 // highest epoch ever permitted
 	closed       uint64 // this epoch and all earlier ones never sign again [S1]
 	sealed       string
-	records      []*Signed               // ascending by slot and by epoch; the newest keptRecords
+	records      []*Signed               // ascending by slot and by epoch; the newest maxRecords
 	answers      map[chain.Slot][]string // signatures issued for the slots in records
 	confirmed    chain.Block             // newest block accepted by Confirm
 	highest      chain.Slot
@@ -128,7 +128,7 @@ func New(cfg Config) (*Gate, error) {
 		}
 		g.ours[p] = true
 	}
-	if err := g.learn(); err != nil {
+	if err := g.loadKeys(); err != nil {
 		return nil, err
 	}
 	if g.cfg.Now == nil {
@@ -146,8 +146,8 @@ func New(cfg Config) (*Gate, error) {
 	return g, nil
 }
 
-// learn adds the signer's keys to g.keys.
-func (g *Gate) learn() error {
+// loadKeys adds the signer's keys to g.keys.
+func (g *Gate) loadKeys() error {
 	for _, text := range g.cfg.Signer.Keys() {
 		key, err := k1.ParsePublic(text)
 		if err != nil {
@@ -158,11 +158,11 @@ func (g *Gate) learn() error {
 	return nil
 }
 
-// holds reports whether the signer has the key. A signer may gain keys while the gate runs. Like all access to g.keys,
+// hasKey reports whether the signer has the key. A signer may gain keys while the gate runs. Like all access to g.keys,
 // it requires g.turn.
-func (g *Gate) holds(key k1.PublicKey) bool {
+func (g *Gate) hasKey(key k1.PublicKey) bool {
 	if g.keys[key] == "" {
-		_ = g.learn() // invalid keys count as missing
+		_ = g.loadKeys() // invalid keys count as missing
 	}
 	return g.keys[key] != ""
 }
@@ -224,7 +224,7 @@ func (g *Gate) Produced(num uint32, id string, slot chain.Slot) error {
 	r := g.recordOf(slot)
 	var err error
 	switch {
-	case r == nil && len(g.records) == keptRecords && slot < g.records[0].Slot:
+	case r == nil && len(g.records) == maxRecords && slot < g.records[0].Slot:
 		return nil // no longer remembered
 	case r == nil:
 		err = fmt.Errorf("%w: slot %d was never signed here", ErrMismatch, slot)
@@ -296,7 +296,7 @@ func (g *Gate) Events() <-chan struct{} {
 }
 
 func (g *Gate) notify() {
-	g.count.stand(g.open(), g.sealed)
+	g.count.setSigningState(g.open(), g.sealed)
 	g.changed.Store(struct{}{})
 }
 

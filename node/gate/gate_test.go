@@ -265,17 +265,17 @@ func TestManyRecords(t *testing.T) {
 	g := newGate(t, nil)
 	openNode(t, g)
 	g.mu.Lock()
-	for i := range chain.Slot(keptRecords + 20) {
+	for i := range chain.Slot(maxRecords + 20) {
 		g.record(Signed{Epoch: 1, Slot: base + i}, request{})
 	}
 	g.mu.Unlock()
-	if _, ok := g.Record(base + 5); ok || len(g.records) != keptRecords {
+	if _, ok := g.Record(base + 5); ok || len(g.records) != maxRecords {
 		t.Error("records are never forgotten")
 	}
 	if err := g.Produced(7, "b81842dd9cb39c0d", base+5); err != nil {
 		t.Errorf("a forgotten slot: %v", err)
 	}
-	if last := g.Close(1); last.Slot != base+keptRecords+19 {
+	if last := g.Close(1); last.Slot != base+maxRecords+19 {
 		t.Errorf("Close: %+v", last)
 	}
 }

@@ -22,9 +22,9 @@ import (
 )
 
 const (
-	keosdSignPath = "/v1/wallet/sign_digest"
-	keosdKeysPath = "/v1/wallet/get_public_keys"
-	keosdAnswer   = 64 << 10
+	keosdSignPath        = "/v1/wallet/sign_digest"
+	keosdKeysPath        = "/v1/wallet/get_public_keys"
+	maxKeosdResponseSize = 64 << 10
 )
 
 // ErrKeosd is wrapped by every error about reaching a keosd.
@@ -151,15 +151,15 @@ func (s *KeosdSigner) call(ctx context.Context, path string, in, out any) error 
 	}
 	resp, err := s.client.Do(req)
 	if err != nil {
-		return s.unreached(err)
+		return s.transportError(err)
 	}
 	defer func() { _ = resp.Body.Close() }()
-	answer, err := io.ReadAll(io.LimitReader(resp.Body, keosdAnswer))
+	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxKeosdResponseSize))
 	if err != nil {
-		return s.unreached(err)
+		return s.transportError(err)
 	}
 	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusCreated {
-		return s.refused(resp.StatusCode, answer)
+		return s.responseError(resp.StatusCode, answer)
 	}
 	if err := json.Unmarshal(answer, out); err != nil {
 		return fmt.Errorf("%w: %s: its answer is not understood; is it a keosd?", ErrKeosd, s.where)
@@ -167,8 +167,8 @@ func (s *KeosdSigner) call(ctx context.Context, path string, in, out any) error 
 	return nil
 }
 
-// unreached builds the error for a request that got no response.
-func (s *KeosdSigner) unreached(err error) error {
+// transportError builds the error for a request that got no response.
+func (s *KeosdSigner) transportError(err error) error {
 	if failed := new(url.Error); errors.As(err, &failed) {
 		err = failed.Err // without the method and the URL
 	}
@@ -196,8 +196,8 @@ var keosdRemedies = map[string]string{
 	"wallet_missing_pub_key_exception": "unlock the wallet that has the key, or import the key: cleos wallet import",
 }
 
-// refused describes an error response. It quotes only a known exception name, since the rest is untrusted.
-func (s *KeosdSigner) refused(status int, answer []byte) error {
+// responseError describes an error response. It quotes only a known exception name, since the rest is untrusted.
+func (s *KeosdSigner) responseError(status int, answer []byte) error {
 	var e struct {
 		Error struct{ Name string }
 	}

@@ -61,7 +61,7 @@ func (l *leapLog) read(s string, main []string) (logLine, bool) {
 	case !l.active:
 		l.active = writtenBy("info ", "main.cpp:", "main") && leapVersion.MatchString(message)
 	case strings.HasPrefix(message, logline.ForkSwitch):
-		l.forget()
+		l.forgetHead()
 		return logLine{kind: lineVoid}, true
 	case strings.HasPrefix(message, logline.Starting) && writtenBy("debug", producerFile, "start_block"):
 		return l.start(message, s[headTime:headThread-1])
@@ -73,7 +73,7 @@ func (l *leapLog) read(s string, main []string) (logLine, bool) {
 			if head, ok := parseHead(message); ok && writtenBy("info ", producerFile, report.method) {
 				l.head = head
 			} else {
-				l.forget()
+				l.forgetHead()
 			}
 		}
 	}
@@ -125,8 +125,8 @@ func (l *leapLog) drained() {
 	}
 }
 
-// forget is called when nodeos may have left the branch of the known head.
-func (l *leapLog) forget() {
+// forgetHead is called when nodeos may have left the branch of the known head.
+func (l *leapLog) forgetHead() {
 	l.head = chain.Block{}
 	l.breaks++
 }

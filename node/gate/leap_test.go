@@ -78,7 +78,7 @@ func (n *leapNode) setClock() {
 func (n *leapNode) settle() {
 	n.g.mu.Lock()
 	defer n.g.mu.Unlock()
-	n.g.drain(n.g.run, drainMost)
+	n.g.drain(n.g.run, maxDrainPackets)
 }
 
 func TestLeapSlot(t *testing.T) {

@@ -10,14 +10,15 @@ import (
 )
 
 const (
-	// maxSilence is how many slots nodeos may spend applying new blocks without starting one of its own. Paused or not,
-	// it starts a block after applying others (fact 57). The unit is slots, because a window of full blocks arrives at
-	// once.
-	maxSilence = 8
+	// maxSilentSlots is how many slots nodeos may spend applying new blocks without starting one of its own. Paused or
+	// not, it starts a block after applying others (fact 57). The unit is slots, because a window of full blocks
+	// arrives at once.
+	maxSilentSlots = 8
 	// newBlockAge is the maximum age in slots of a new block. A node that is catching up starts no blocks.
 	newBlockAge = 4
-	// maxBlindRequests limits consecutive requests without an announcement. A garbled line occasionally causes one.
-	maxBlindRequests = 3
+	// maxUnannouncedRequests limits consecutive requests without an announcement. A garbled line occasionally causes
+	// one.
+	maxUnannouncedRequests = 3
 	// failureSlots is how many slots a failed signing attempt is held against the node. It must expire, because an
 	// unfit member never gets the lease to try again.
 	failureSlots = 120
@@ -25,23 +26,23 @@ const (
 	maxQuoted = 80
 )
 
-// legibility collects evidence that the gate cannot follow the log of one nodeos run. Each item lasts until the log
-// disproves it or nodeos restarts. timer and blind also expire, unless they are caused by a detour (redirected stdout),
-// which lasts as long as the process.
-type legibility struct {
-	start  string // what is wrong with the newest `Starting block` line
-	timer  string // the same for `Produce block timer`
-	blind  int    // consecutive requests without a matching announcement
-	detour string // what was wrong with the last such request's stdout, if anything
+// logHealth collects evidence that the gate cannot follow the log of one nodeos run. Each item lasts until the log
+// disproves it or nodeos restarts. timer and unannounced also expire, unless they are caused by a detour (redirected
+// stdout), which lasts as long as the process.
+type logHealth struct {
+	start       string // what is wrong with the newest `Starting block` line
+	timer       string // the same for `Produce block timer`
+	unannounced int    // consecutive requests without a matching announcement
+	detour      string // what was wrong with the last such request's stdout, if anything
 
-	failedAt chain.Slot // clock slot when timer or blind was last set
+	failedAt chain.Slot // clock slot when timer or unannounced was last set
 
 	// The clock slots at which nodeos applied the first and last new block with no `Starting block` line since.
 	silentFrom, silentTo chain.Slot
 }
 
 // read updates the evidence from a trusted line.
-func (l *legibility) read(line logLine, now chain.Slot) {
+func (l *logHealth) read(line logLine, now chain.Slot) {
 	switch {
 	case line.kind == lineStart:
 		l.start, l.silentFrom, l.silentTo = "", 0, 0
@@ -64,18 +65,18 @@ func quote(message string) string {
 }
 
 // problem returns why no block of this run can be signed, or "".
-func (l *legibility) problem(now chain.Slot) string {
-	failedLately := now < l.failedAt+failureSlots
+func (l *logHealth) problem(now chain.Slot) string {
+	failedRecently := now < l.failedAt+failureSlots
 	switch {
-	case l.detour != "" && (l.blind >= maxBlindRequests || l.blind > 0 && l.start != ""):
+	case l.detour != "" && (l.unannounced >= maxUnannouncedRequests || l.unannounced > 0 && l.start != ""):
 		return l.detour
 	case l.start != "":
 		return l.start
-	case l.timer != "" && failedLately:
+	case l.timer != "" && failedRecently:
 		return l.timer
-	case l.blind >= maxBlindRequests && failedLately:
+	case l.unannounced >= maxUnannouncedRequests && failedRecently:
 		return "it asks for signatures without announcing the block"
-	case l.silentTo-l.silentFrom >= maxSilence:
+	case l.silentTo-l.silentFrom >= maxSilentSlots:
 		return `it follows the chain without writing "Starting block" lines`
 	}
 	return ""

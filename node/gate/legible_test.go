@@ -33,9 +33,9 @@ func TestLogProblem(t *testing.T) {
 		{"another timer line", func(_ *Gate, n *fakeNode) {
 			n.say(line("operator()", "Produce block timer for #27"), startLine(27, slot, "eosio"))
 		}, `unknown line "Produce block timer`},
-		{"silent", func(g *Gate, _ *fakeNode) { follow(g, maxSilence) }, `without writing "Starting block"`},
-		{"silent for a moment", func(g *Gate, _ *fakeNode) { follow(g, maxSilence-1) }, ""},
-		{"speaks again", func(g *Gate, n *fakeNode) { follow(g, maxSilence); n.announce(27, slot) }, ""},
+		{"silent", func(g *Gate, _ *fakeNode) { follow(g, maxSilentSlots) }, `without writing "Starting block"`},
+		{"silent for a moment", func(g *Gate, _ *fakeNode) { follow(g, maxSilentSlots-1) }, ""},
+		{"speaks again", func(g *Gate, n *fakeNode) { follow(g, maxSilentSlots); n.announce(27, slot) }, ""},
 		{"silent while it catches up", func(g *Gate, _ *fakeNode) {
 			for range 100 {
 				now = now.Add(time.Second)
@@ -55,14 +55,14 @@ func TestLogProblem(t *testing.T) {
 		}, ""},
 		{"no timer line", func(g *Gate, n *fakeNode) {
 			g.Permit(Permit{Epoch: 1, First: 1, Last: slot})
-			for range maxBlindRequests {
+			for range maxUnannouncedRequests {
 				n.say(startLine(27, slot, "eosio"))
 				n.ask("a")
 			}
 		}, "without announcing the block"},
 		{"no timer line, a while ago", func(g *Gate, n *fakeNode) {
 			g.Permit(Permit{Epoch: 1, First: 1, Last: slot})
-			for range maxBlindRequests {
+			for range maxUnannouncedRequests {
 				n.say(startLine(27, slot, "eosio"))
 				n.ask("a")
 			}
@@ -76,7 +76,7 @@ func TestLogProblem(t *testing.T) {
 		{"requests that piled up while the manager stalled", func(g *Gate, n *fakeNode) {
 			g.Permit(Permit{Epoch: 1, First: 1, Last: slot})
 			n.say(startLine(27, slot, "other"))
-			for range maxBlindRequests {
+			for range maxUnannouncedRequests {
 				abandoned := func() error { return errHungUp }
 				q := request{run: 1, key: public(t, devPublic), stdout: n.stdout, hungUp: abandoned}
 				if _, _, err := g.sign(t.Context(), q); err == nil {
@@ -125,10 +125,10 @@ func TestAFloodOfRefusalsIsSlowed(t *testing.T) {
 	g := newGate(t, func(c *Config) { c.Now = func() time.Time { return now } })
 	defer serveGate(t, g)()
 	request := nodeosRequest(g.cfg.Socket, digestOf("a"), g.cfg.Signer.Keys()[0])
-	for range floodStart + 1 {
+	for range floodThreshold + 1 {
 		exchange(t, g, request)
 	}
-	if took := time.Since(now); took < 2*floodPause {
-		t.Errorf("%d refusals in one slot took %s", floodStart+1, took)
+	if took := time.Since(now); took < 2*floodDelay {
+		t.Errorf("%d refusals in one slot took %s", floodThreshold+1, took)
 	}
 }

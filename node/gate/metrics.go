@@ -12,14 +12,14 @@ type counters struct {
 	signatures, mismatches, oddities, dropped atomic.Uint64
 	refused                                   meter.Tally
 	latency, waits                            *meter.Histogram
-	standing                                  atomic.Pointer[standing] // set by notify
+	signingState                              atomic.Pointer[signingState] // set by notify
 
 	lastRequest time.Time // protected by g.mu, like the next field
 	lastReason  string
 }
 
-// standing records whether the gate may sign.
-type standing struct {
+// signingState records whether the gate may sign.
+type signingState struct {
 	open   bool
 	sealed string
 }
@@ -27,16 +27,16 @@ type standing struct {
 func (c *counters) begin() {
 	c.latency = meter.NewHistogram(meter.Latencies)
 	c.waits = meter.NewHistogram(meter.Latencies)
-	c.standing.Store(&standing{})
+	c.signingState.Store(&signingState{})
 	for _, reason := range reasons {
 		c.refused.Add(reason, 0)
 	}
 }
 
-// stand publishes the gate's standing if it has changed.
-func (c *counters) stand(open bool, sealed string) {
-	if now := c.standing.Load(); now.open != open || now.sealed != sealed {
-		c.standing.Store(&standing{open, sealed})
+// setSigningState publishes the gate's standing if it has changed.
+func (c *counters) setSigningState(open bool, sealed string) {
+	if now := c.signingState.Load(); now.open != open || now.sealed != sealed {
+		c.signingState.Store(&signingState{open, sealed})
 	}
 }
 
@@ -55,7 +55,7 @@ type Metrics struct {
 
 // Metrics returns the counters without taking a lock, so that an exporter cannot delay a signature.
 func (g *Gate) Metrics() Metrics {
-	now := g.count.standing.Load()
+	now := g.count.signingState.Load()
 	return Metrics{
 		Open: now.open, Sealed: now.sealed, Signatures: g.count.signatures.Load(), Refused: g.count.refused.Read(),
 		Mismatches: g.count.mismatches.Load(), Oddities: g.count.oddities.Load(), Dropped: g.count.dropped.Load(), SignSeconds: g.count.latency.Read(),

@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	pipeSize    = 1 << 20 // an O_DIRECT pipe holds one packet per page: 256 packets, 128 log lines
-	lineQueue   = 4096    // messages waiting for OnLine
-	drainAtOnce = 64      // packets the reader takes before it releases the lock
-	drainMost   = 8192    // packets a request takes before it gives up because nodeos floods its log
+	pipeSize        = 1 << 20 // an O_DIRECT pipe holds one packet per page: 256 packets, 128 log lines
+	lineQueueSize   = 4096    // messages waiting for OnLine
+	drainBatchSize  = 64      // packets the reader takes before it releases the lock
+	maxDrainPackets = 8192    // packets a request takes before it gives up because nodeos floods its log
 	// readPause delays reading so that packets accumulate. It can block nodeos once, at the start of a burst.
 	readPause = 5 * time.Millisecond
-	// burstMemory is how long the reader skips that pause after a burst: long enough to cover the next block's burst.
-	burstMemory = time.Second
+	// burstWindow is how long the reader skips that pause after a burst: long enough to cover the next block's burst.
+	burstWindow = time.Second
 )
 
 // run is one nodeos process: its stdout and the block it announced there. The gate's lock protects its fields, except
@@ -33,7 +33,7 @@ type run struct {
 	main  []string // possible names of nodeos' main thread in this run's log; nil before the first line
 	other string   // thread of the last announcement that did not come from the main thread, "" if there was none
 	block *announced
-	log   legibility
+	log   logHealth
 	leap  leapLog
 	watch clockWatch // valid until ended
 	lines chan []byte
@@ -66,12 +66,12 @@ func (g *Gate) Open() (child *os.File, err error) {
 // Adopt is Open for a nodeos that is already running. It takes exclusive ownership of the non-blocking read end of its
 // stdout. leap5 says whether it is Leap 5.
 func (g *Gate) Adopt(fd int, leap5 bool) {
-	g.begin(&run{fd: fd, adopted: true, frame: midText(leap5), leap: leapLog{active: leap5, step: stepUnread}})
+	g.begin(&run{fd: fd, adopted: true, frame: midStreamFramer(leap5), leap: leapLog{active: leap5, step: stepUnread}})
 }
 
 // begin initializes a run and makes it the current one.
 func (g *Gate) begin(r *run) {
-	r.block, r.lines, r.watch = &announced{}, make(chan []byte, lineQueue), watchClock()
+	r.block, r.lines, r.watch = &announced{}, make(chan []byte, lineQueueSize), watchClock()
 	r.delivered, r.pipe = make(chan struct{}), pipeName(r.fd)
 	r.leap.clockSet = r.watch.wasSet
 	g.mu.Lock()
@@ -107,7 +107,7 @@ func (g *Gate) read(r *run) {
 	var burst time.Time
 	for ended := false; !ended; {
 		g.awaitData(r.fd)
-		if time.Since(burst) > burstMemory { // a burst would fill the pipe again during each pause
+		if time.Since(burst) > burstWindow { // a burst would fill the pipe again during each pause
 			<-time.After(readPause)
 		}
 		for empty := false; !empty; {
@@ -141,7 +141,7 @@ func awaitData(fd int) {
 func (g *Gate) drainBatch(r *run) (empty, ended bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	empty = g.drain(r, drainAtOnce)
+	empty = g.drain(r, drainBatchSize)
 	return empty, r.ended
 }
 
@@ -159,8 +159,8 @@ func newPacketBuffer() []byte { return make([]byte, max(64<<10, 2*os.Getpagesize
 
 // drain reads packets until the pipe is empty (true) or the packet limit is reached (false). The reader and the request
 // handler call it with g.mu held [S8].
-func (g *Gate) drain(r *run, most int) (empty bool) {
-	for i := 0; i < most; {
+func (g *Gate) drain(r *run, maxPackets int) (empty bool) {
+	for i := 0; i < maxPackets; {
 		if r.ended {
 			return true
 		}
@@ -186,7 +186,7 @@ func (g *Gate) packet(r *run, p []byte) {
 	done, odd := r.frame.feed(p)
 	if odd {
 		r.block.void()
-		r.leap.forget() // the garbled line may have been about a fork switch
+		r.leap.forgetHead() // the garbled line may have been about a fork switch
 		if g.count.oddities.Add(1) == 1 {
 			g.cfg.Log.Warn("nodeos' stdout contains more than log lines; the announced block is not trusted", "run", r.id)
 		}

@@ -71,7 +71,7 @@ func gateAgainstModel(t *testing.T, openNode func(testing.TB, *Gate) *fakeNode) 
 		slots := rapid.Custom(func(t *rapid.T) chain.Slot { return base + chain.Slot(rapid.IntRange(0, 16).Draw(t, "slot")) - 2 })
 		settle := func() { // the clock may only move while it is not being read
 			g.mu.Lock()
-			g.drain(g.run, drainMost)
+			g.drain(g.run, maxDrainPackets)
 			g.mu.Unlock()
 		}
 		void := func() {
@@ -99,7 +99,7 @@ func gateAgainstModel(t *testing.T, openNode func(testing.TB, *Gate) *fakeNode) 
 		wake := func(patient bool) {
 			current := !w.gone && w.starts == m.starts
 			waits := current && m.lacksExtension(w.text, clock())
-			if got := g.wants(&w.request); got != waits {
+			if got := g.needsExtension(&w.request); got != waits {
 				rt.Fatalf("waits %v, the model says %v: %+v", got, waits, m)
 			}
 			if waits {

@@ -51,9 +51,9 @@ func (r Refusal) Error() string { return fmt.Sprintf("signing refused: %s: %s", 
 
 const (
 	// nodeos logs each refusal. Spring then waits for the next slot, but Leap asks again at once, hundreds of times a
-	// second. Once a slot has floodStart refusals, each response is delayed by floodPause.
-	floodStart = 4
-	floodPause = 200 * time.Millisecond
+	// second. Once a slot has floodThreshold refusals, each response is delayed by floodDelay.
+	floodThreshold = 4
+	floodDelay     = 200 * time.Millisecond
 	// causeWindow is how long lease refusals are attributed to an earlier refusal of another kind.
 	causeWindow = time.Minute
 )
@@ -87,14 +87,14 @@ func (g *Gate) LastRefusal() Refusal {
 	return g.refusals.last
 }
 
-// slowFlood delays the response to a nodeos that repeats refused requests without a pause.
-func (g *Gate) slowFlood(ctx context.Context) {
+// throttleFlood delays the response to a nodeos that repeats refused requests without a pause.
+func (g *Gate) throttleFlood(ctx context.Context) {
 	g.mu.Lock()
-	flood := g.refusals.count >= floodStart
+	flood := g.refusals.count >= floodThreshold
 	g.mu.Unlock()
 	if flood {
 		select {
-		case <-time.After(floodPause):
+		case <-time.After(floodDelay):
 		case <-ctx.Done():
 		}
 	}

@@ -20,8 +20,8 @@ const (
 )
 
 var (
-	errRequest = errors.New("bad request")
-	headEndsAt = []byte("\r\n\r\n")
+	errRequest       = errors.New("bad request")
+	headerTerminator = []byte("\r\n\r\n")
 )
 
 // readRequest reads the only kind of request that nodeos sends (facts 40 and 47):
@@ -45,7 +45,7 @@ func readRequest(r io.Reader) (digest [32]byte, key k1.PublicKey, err error) {
 		}
 		m, err := r.Read(buf[n:])
 		n += m
-		end = bytes.Index(buf[:n], headEndsAt)
+		end = bytes.Index(buf[:n], headerTerminator)
 		if end < 0 && err != nil {
 			if n == 0 && errors.Is(err, io.EOF) {
 				return digest, key, io.EOF
@@ -60,7 +60,7 @@ func readRequest(r io.Reader) (digest [32]byte, key k1.PublicKey, err error) {
 	if err != nil {
 		return digest, key, err
 	}
-	start := end + len(headEndsAt)
+	start := end + len(headerTerminator)
 	if n > start+length {
 		return digest, key, fmt.Errorf("%w: more data than its Content-Length", errRequest)
 	}

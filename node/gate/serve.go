@@ -19,10 +19,10 @@ import (
 )
 
 const (
-	maxSocketPath  = 107             // sun_path
-	requestTimeout = 2 * time.Second // for a request that nodeos sends in one piece
-	answerTimeout  = time.Second
-	maxConnections = 16 // nodeos uses one
+	maxSocketPath   = 107             // sun_path
+	requestTimeout  = 2 * time.Second // for a request that nodeos sends in one piece
+	responseTimeout = time.Second
+	maxConnections  = 16 // nodeos uses one
 )
 
 // ErrSocketInUse is returned by Listen if a live process is listening on the socket, probably another manager.
@@ -136,7 +136,7 @@ func (g *Gate) serve(ctx context.Context, c *net.UnixConn, runs uint64) {
 	<-g.turn
 	var refused Refusal
 	if errors.As(err, &refused) {
-		g.slowFlood(ctx)
+		g.throttleFlood(ctx)
 		g.answer(c, response(http.StatusInternalServerError, refused.body()))
 	} else {
 		g.answer(c, response(http.StatusCreated, []byte(`"`+signature+`"`)))
@@ -165,7 +165,7 @@ func (g *Gate) refuse(c *net.UnixConn, q request, why error) {
 
 // answer sends the response and closes the connection. If nodeos is gone, the slot still counts as signed [S4].
 func (g *Gate) answer(c *net.UnixConn, b []byte) {
-	_ = c.SetWriteDeadline(time.Now().Add(answerTimeout)) // a failure also shows in the write
+	_ = c.SetWriteDeadline(time.Now().Add(responseTimeout)) // a failure also shows in the write
 	if _, err := c.Write(b); err != nil {
 		g.cfg.Log.Warn("the node did not read the gate's answer", logkey.Err, err)
 	}

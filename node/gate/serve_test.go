@@ -220,7 +220,7 @@ func TestSlowOnLineNeverBlocksTheNode(t *testing.T) {
 	stuck := make(chan struct{})
 	g := newGate(t, func(c *Config) { c.OnLine = func([]byte) { <-stuck } })
 	n := openNode(t, g)
-	for range lineQueue + 600 {
+	for range lineQueueSize + 600 {
 		n.say("x")
 	}
 	g.Permit(Permit{1, base, base + 9})

@@ -16,7 +16,7 @@ const threadWidth = headFile - 1 - headThread
 // stdout: nodeos, and a wrapper script that waits for it. Call it at the run's first line: a wrapper that execs nodeos has done so by then.
 // If no such process can be inspected (that requires the same user and no file capabilities), the name is "nodeos".
 func mainThreads(pipe int, adopted bool) []string {
-	names := programsOn(pipeName(pipe), adopted)
+	names := programsWithStdout(pipeName(pipe), adopted)
 	if len(names) == 0 {
 		names = []string{"nodeos"}
 	}
@@ -31,8 +31,8 @@ func threadField(name string) string {
 	return name[:min(len(name), threadWidth)] + strings.Repeat(" ", max(0, threadWidth-len(name)))
 }
 
-// programsOn lists the file names of the programs whose stdout is the given file in /proc.
-func programsOn(stdout string, adopted bool) (names []string) {
+// programsWithStdout lists the file names of the programs whose stdout is the given file in /proc.
+func programsWithStdout(stdout string, adopted bool) (names []string) {
 	pids, _ := proc.Default.PIDs()
 	for _, pid := range pids {
 		if target, err := proc.Default.Link(pid, "fd/1"); err != nil || target != stdout {

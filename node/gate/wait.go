@@ -6,21 +6,21 @@ import (
 	"time"
 )
 
-// recheckEvery is how often a waiting request polls its connection and nodeos' log, which raise no events.
-const recheckEvery = 50 * time.Millisecond
+// recheckInterval is how often a waiting request polls its connection and nodeos' log, which raise no events.
+const recheckInterval = 50 * time.Millisecond
 
 // await delays a request for up to Patience if all it needs is an extension of the current lease. After a refusal
 // nodeos sleeps until the next slot, whereas a late signature costs nothing until then [L4]. await neither records nor
 // decides anything, so the request is equivalent to one that arrived later [S12].
 func (g *Gate) await(ctx context.Context, q *request) {
 	changed := g.Events()
-	if g.cfg.Patience <= 0 || !g.wants(q) {
+	if g.cfg.Patience <= 0 || !g.needsExtension(q) {
 		return
 	}
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, g.cfg.Patience)
 	defer cancel()
-	recheck := time.NewTicker(recheckEvery)
+	recheck := time.NewTicker(recheckInterval)
 	defer recheck.Stop()
 	for waiting := true; waiting; {
 		select {
@@ -29,20 +29,20 @@ func (g *Gate) await(ctx context.Context, q *request) {
 		case <-ctx.Done():
 		}
 		changed = g.Events()
-		waiting = ctx.Err() == nil && g.wants(q)
+		waiting = ctx.Err() == nil && g.needsExtension(q)
 	}
 	g.count.waits.Observe(time.Since(began))
 }
 
-// wants reports whether the request would be signed if the lease were extended. If so, it ties the request to the
-// announced block and tells the controllers, which then extend the lease.
-func (g *Gate) wants(q *request) bool {
+// needsExtension reports whether the request would be signed if the lease were extended. If so, it ties the request to
+// the announced block and tells the controllers, which then extend the lease.
+func (g *Gate) needsExtension(q *request) bool {
 	savanna := g.savanna()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	endless := g.permit
-	endless.Last = math.MaxUint64
-	if reason, _ := g.check(*q, endless, savanna); reason != "" || g.run.block.slot <= g.permit.Last {
+	unboundedPermit := g.permit
+	unboundedPermit.Last = math.MaxUint64
+	if reason, _ := g.check(*q, unboundedPermit, savanna); reason != "" || g.run.block.slot <= g.permit.Last {
 		return false
 	}
 	if q.awaited == nil {

@@ -118,7 +118,7 @@ func TestWaitingRequestIsCheckedAgain(t *testing.T) {
 		"seal":                  {func(s *scene) { s.g.Seal("an alarm") }, ReasonSealed, 0},
 		"lost permit":           {func(s *scene) { s.g.Permit(Permit{}) }, ReasonNoLease, 0},
 		"shutdown":              {func(s *scene) { s.shutDown() }, ReasonOutOfRange, 0},
-		"abandoned":             {func(s *scene) { s.hungUp.Store(true) }, ReasonOutOfRange, recheckEvery},
+		"abandoned":             {func(s *scene) { s.hungUp.Store(true) }, ReasonOutOfRange, recheckInterval},
 		"abandoned, extension":  {func(s *scene) { s.hungUp.Store(true); extend(s) }, ReasonClientGone, 0},
 		"aborted, extension":    {func(s *scene) { s.say(abortLine()); extend(s) }, ReasonStaleLine, 0},
 		"next block, extension": {func(s *scene) { s.announce(7, base+2); extend(s) }, ReasonStaleLine, 0},
@@ -189,7 +189,7 @@ func TestWaitOnTheSocket(t *testing.T) {
 	}
 	_ = waiting(base + 1).Close()
 	second := waiting(base + 2)
-	time.Sleep(recheckEvery)
+	time.Sleep(recheckInterval)
 	extended := time.Now()
 	g.Permit(Permit{1, base, base + 2})
 	if status, body := readAnswer(t, second); status != http.StatusCreated {
@@ -215,8 +215,8 @@ func TestSignerFailureIsReportedWhenItHappens(t *testing.T) {
 		reported time.Duration // 0: never
 		reason   string
 	}{
-		"in time": {signerDue - time.Millisecond, nil, 0, ""},
-		"late":    {2 * signerDue, nil, signerDue, ""},
+		"in time": {signerDeadline - time.Millisecond, nil, 0, ""},
+		"late":    {2 * signerDeadline, nil, signerDeadline, ""},
 		"fails":   {2 * time.Millisecond, errors.New("locked"), 2 * time.Millisecond, ReasonSignerError},
 	} {
 		t.Run(name, func(t *testing.T) {
