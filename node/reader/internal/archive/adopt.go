@@ -44,17 +44,17 @@ func (a *Archive) adopt(ctx context.Context, found ranges) error {
 	return a.Sync()
 }
 
-// maxRefused is how many bad bundles of a gap are skipped before the rest is accepted unchecked.
-const maxRefused = 4
+// maxSkippedBundles is how many bad bundles of a gap are skipped before the rest is accepted unchecked.
+const maxSkippedBundles = 4
 
 // adoptRange reads only the bundles at both ends of a range. An unreadable bundle in a gap stays missing, since another
 // source may fill it. Elsewhere it is accepted like the unread ones in between, so that clients get an error for its
 // blocks instead of a stream that skips them.
 func (a *Archive) adoptRange(ctx context.Context, r Range) error {
-	patience := 0
+	skipsLeft := 0
 	a.mu.Lock()
 	if a.chain.inGap(r.First) {
-		patience = maxRefused
+		skipsLeft = maxSkippedBundles
 	}
 	a.mu.Unlock()
 
@@ -74,7 +74,7 @@ func (a *Archive) adoptRange(ctx context.Context, r Range) error {
 		if err == nil {
 			whole = whole && e.first.Number() == bundle.First
 		} else {
-			whole, patience = whole && patience <= 0, patience-1
+			whole, skipsLeft = whole && skipsLeft <= 0, skipsLeft-1
 		}
 		switch belowTip := bundle.Last < a.span.Load().Final.Number(); { // the tip must be in the journal
 		case whole && top != nil:
@@ -105,8 +105,8 @@ func (a *Archive) adoptBundles(r Range, parent, last block.ID) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	c := &a.chain
-	if err := c.agrees(parent, last); err != nil {
-		return a.refuseLocked(bundleName(r.Last), err)
+	if err := c.checkFinalIDs(parent, last); err != nil {
+		return a.recordConflictLocked(bundleName(r.Last), err)
 	}
 	for e := range c.all() {
 		if r.contains(e.Number()) && !e.is(final) {
@@ -114,10 +114,10 @@ func (a *Archive) adoptBundles(r Range, parent, last block.ID) error {
 		}
 	}
 	c.addBundles(r, parent, last)
-	c.due = true
+	c.workPending = true
 	defer a.publish(true)
 	if err := c.finalize(c.find(parent)); err != nil {
-		return a.refuseLocked(bundleName(r.Last), err)
+		return a.recordConflictLocked(bundleName(r.Last), err)
 	}
 	return nil
 }

@@ -150,7 +150,7 @@ func (a *Archive) admit(h block.Header, m marks) (bool, error) {
 		}
 		return c.admit(h)
 	}
-	if err := c.agrees(h.ID, h.Parent); err != nil {
+	if err := c.checkFinalIDs(h.ID, h.Parent); err != nil {
 		return false, fmt.Errorf("block %d: %w: %w", number, ErrContradiction, err)
 	}
 	return c.inGap(number), nil
@@ -165,7 +165,7 @@ func (a *Archive) write(b *block.Block, m marks) error {
 	defer a.publish(b.Number() < c.root())
 	if known := c.find(b.ID); known != nil { // our node's block from before the gap, now confirmed
 		known.marks |= confirmed
-		return c.settle(known)
+		return c.updateFinality(known)
 	}
 	payload := b.Payload
 	if c.afterStop(b.Number()) {
@@ -193,8 +193,8 @@ func (a *Archive) publish(evenIfSameSpan bool) {
 	if span := a.chain.span(); evenIfSameSpan || span != a.span.Load() {
 		a.span.Store(span)
 	}
-	if a.chain.due {
-		a.chain.due = false
+	if a.chain.workPending {
+		a.chain.workPending = false
 		a.packer.wake()
 		a.uploader.wake()
 	}

@@ -20,7 +20,7 @@ func (a *Archive) Audit(ctx context.Context) {
 		_, progressed := a.progress.Watch()
 		if err := a.audit(ctx); err != nil && ctx.Err() == nil {
 			a.log.Debug("cannot list the store", logkey.Err, err) // the blocks stay unchecked
-			_ = clock.Sleep(ctx, lastRetry)
+			_ = clock.Sleep(ctx, maxRetryDelay)
 		}
 		select {
 		case <-progressed:
@@ -63,7 +63,7 @@ func (a *Archive) audit(ctx context.Context) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, base := range l.empty {
-		_ = a.refuseLocked(bundleName(base), ErrEmpty)
+		_ = a.recordConflictLocked(bundleName(base), ErrEmpty)
 	}
 	for _, r := range l.found {
 		a.listed.add(r)

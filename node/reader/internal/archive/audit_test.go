@@ -41,7 +41,7 @@ func TestDamageShowsUntilItIsRepaired(t *testing.T) {
 			equal(t, "the conflict that "+finder+" has found", a.Status().FirstConflict, name)
 
 			s.objects[name] = intact
-			time.Sleep(maxRecheck)
+			time.Sleep(maxRecheckInterval)
 			catchUp(t, a)
 			equal(t, "conflicts after the repair", a.Status().Conflicts, nil)
 		})

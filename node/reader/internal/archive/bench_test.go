@@ -24,7 +24,7 @@ func BenchmarkMainNetStore(b *testing.B) {
 	must(b, err)
 	defer func() { must(b, a.Close()) }()
 	feed(b, a, mainChain(head, head+10))
-	must(b, a.attempt(b.Context(), a.uploader, a.exchange))
+	must(b, a.attempt(b.Context(), a.uploader, a.syncWithStore))
 	requests := s.requests.Load()
 
 	l, err := net.Listen("tcp", "127.0.0.1:0")

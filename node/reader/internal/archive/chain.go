@@ -50,9 +50,9 @@ type chain struct {
 
 	firstKnown bool // the store has been searched for blocks before ours
 
-	stray block.ID // the last ignored block known to be on a lost fork
-	split uint32   // upper bound on where that fork diverged
-	due   bool     // something may have become ready to be bundled or uploaded
+	stray       block.ID // the last ignored block known to be on a lost fork
+	split       uint32   // upper bound on where that fork diverged
+	workPending bool     // something may have become ready to be bundled or uploaded
 }
 
 func (c *chain) find(id block.ID) *entry {
@@ -93,8 +93,8 @@ func (c *chain) isFinal(id block.ID) bool {
 	return ok && ours == id
 }
 
-// agrees returns an error if the final chain has a different block at one of these ids' heights.
-func (c *chain) agrees(ids ...block.ID) error {
+// checkFinalIDs returns an error if the final chain has a different block at one of these ids' heights.
+func (c *chain) checkFinalIDs(ids ...block.ID) error {
 	for _, id := range ids {
 		if ours, ok := c.finalID(id.Number()); ok && ours != id {
 			return fmt.Errorf("block %d is %s here, not %s", id.Number(), ours, id)
@@ -126,10 +126,13 @@ func (c *chain) root() uint32 {
 	return c.branch[0].Number()
 }
 
-// horizon returns the highest number that our node has reported irreversible, even if we do not have that block.
-func (c *chain) horizon() uint32 { return max(c.tip.Number(), min(c.head().LIB, c.head().Number())) }
+// highestIrreversible returns the highest number that our node has reported irreversible, even if we do not have that
+// block.
+func (c *chain) highestIrreversible() uint32 {
+	return max(c.tip.Number(), min(c.head().LIB, c.head().Number()))
+}
 
-func (c *chain) stopIsFinal() bool { return c.stop != 0 && c.horizon() >= c.stop }
+func (c *chain) stopIsFinal() bool { return c.stop != 0 && c.highestIrreversible() >= c.stop }
 
 // span returns the chain as clients see it.
 func (c *chain) span() block.Span {
@@ -149,8 +152,8 @@ func (c *chain) span() block.Span {
 	return s
 }
 
-// past returns the numbers below the branch that the archive should have.
-func (c *chain) past() Range {
+// expectedRange returns the numbers below the branch that the archive should have.
+func (c *chain) expectedRange() Range {
 	r := Range{First: c.root(), Last: c.root() - 1}
 	if len(c.have) > 0 {
 		r.First = c.have[0].First
@@ -164,10 +167,10 @@ func (c *chain) past() Range {
 	return r
 }
 
-func (c *chain) gaps() ranges { return c.have.missing(c.past()) }
+func (c *chain) gaps() ranges { return c.have.missing(c.expectedRange()) }
 
 func (c *chain) inGap(number uint32) bool {
-	return c.past().contains(number) && !c.have.contains(number)
+	return c.expectedRange().contains(number) && !c.have.contains(number)
 }
 
 // admit reports whether a block from our own node is new.
@@ -185,7 +188,7 @@ func (c *chain) admit(h block.Header) (bool, error) {
 		return false, c.ignore(h)
 	}
 	_, bottom := c.pathTo(h)
-	if err := c.agrees(bottom); err != nil {
+	if err := c.checkFinalIDs(bottom); err != nil {
 		return false, contradiction(number, err)
 	}
 	return true, nil
@@ -196,9 +199,9 @@ func (c *chain) admit(h block.Header) (bool, error) {
 func (c *chain) ignore(h block.Header) error {
 	switch {
 	case h.Parent == c.stray:
-	case c.agrees(h.Parent) != nil:
+	case c.checkFinalIDs(h.Parent) != nil:
 		c.split = h.Parent.Number()
-	case c.agrees(h.ID) != nil:
+	case c.checkFinalIDs(h.ID) != nil:
 		c.split = h.Number()
 	default:
 		return nil
@@ -233,7 +236,7 @@ func (c *chain) add(e *entry) error {
 	case len(c.branch) > 0 && e.ID == c.branch[0].Parent:
 		c.reattach()
 	}
-	return c.settle(e)
+	return c.updateFinality(e)
 }
 
 func (c *chain) setHead(e *entry) {
@@ -242,7 +245,7 @@ func (c *chain) setHead(e *entry) {
 	if fork := c.find(bottom); fork != nil && fork.is(onBranch) {
 		keep = int(fork.Number()-c.root()) + 1
 	}
-	c.cutBranch(keep)
+	c.truncateBranch(keep)
 	slices.Reverse(path)
 	c.branch = append(append(c.branch, path...), e)
 	for _, e := range c.branch[keep:] {
@@ -250,7 +253,7 @@ func (c *chain) setHead(e *entry) {
 	}
 }
 
-func (c *chain) cutBranch(keep int) {
+func (c *chain) truncateBranch(keep int) {
 	for _, e := range c.branch[keep:] {
 		e.marks &^= onBranch
 	}
@@ -260,6 +263,6 @@ func (c *chain) cutBranch(keep int) {
 // reattach extends the branch downward over blocks that have arrived in the gap below it.
 func (c *chain) reattach() {
 	head := c.branch[len(c.branch)-1]
-	c.cutBranch(0)
+	c.truncateBranch(0)
 	c.setHead(head)
 }

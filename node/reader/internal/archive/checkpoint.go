@@ -97,7 +97,7 @@ func (a *Archive) snapshot() checkpoint {
 	if c.firstKnown {
 		saved.Explored, saved.Conflicts = a.origin(), map[string]savedConflict{}
 		for name, conflict := range a.conflicts {
-			saved.Conflicts[name] = savedConflict{conflict.err.Error(), conflict.lacks}
+			saved.Conflicts[name] = savedConflict{conflict.err.Error(), conflict.missingFile}
 		}
 	}
 	if c.tip.Number() != 0 {
@@ -142,7 +142,7 @@ func (a *Archive) recover() error {
 			// hole would make the forks inside it look old. Without a checkpoint, a hole may be a pruned segment.
 			next, _ := slices.BinarySearch(segments, at.Segment+1)
 			if saved.Version != 0 || next == len(segments) {
-				return a.journal.cut(at)
+				return a.journal.truncateAt(at)
 			}
 			at = position{Segment: segments[next]}
 			continue
@@ -185,7 +185,7 @@ func (a *Archive) restore(saved checkpoint) error {
 	c := &a.chain
 	c.bundled, c.firstKnown = saved.Bundled, saved.Explored == a.origin()
 	for name, s := range saved.Conflicts { // kept until the files are rechecked
-		a.conflicts[name] = conflict{err: errors.New(s.Error), lacks: s.Lacks}
+		a.conflicts[name] = conflict{err: errors.New(s.Error), missingFile: s.Lacks}
 	}
 	if t := saved.Tip; t != nil {
 		c.tip = block.Header{ID: block.ID(t.ID), Parent: block.ID(t.Parent), LIB: t.LIB, Time: t.Time}

@@ -16,8 +16,8 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// maxRecheck is the longest interval between rereads of a damaged file.
-const maxRecheck = 5 * time.Minute
+// maxRecheckInterval is the longest interval between rereads of a damaged file.
+const maxRecheckInterval = 5 * time.Minute
 
 // ErrEmpty reports a file whose listed size is 0.
 var ErrEmpty = fmt.Errorf("%w: it is empty", dbin.ErrDamaged)
@@ -26,8 +26,8 @@ var ErrEmpty = fmt.Errorf("%w: it is empty", dbin.ErrDamaged)
 type conflict struct {
 	err         error
 	first, seen time.Time
-	// lacks names a one-block file whose block the bundle must contain, for ids that the chain no longer holds.
-	lacks string
+	// missingFile names a one-block file whose block the bundle must contain, for ids that the chain no longer holds.
+	missingFile string
 }
 
 // savedConflict is a conflict in a checkpoint.
@@ -38,7 +38,7 @@ type savedConflict struct {
 
 // isFresh reports whether a file was found damaged too recently to be worth downloading again.
 func (c conflict) isFresh() bool {
-	return dbin.IsBad(c.err) && time.Since(c.seen) < min(max(c.seen.Sub(c.first)/4, searchInterval), maxRecheck)
+	return dbin.IsBad(c.err) && time.Since(c.seen) < min(max(c.seen.Sub(c.first)/4, searchInterval), maxRecheckInterval)
 }
 
 // bundleName returns the object name of a block's bundle.
@@ -58,18 +58,18 @@ func (a *Archive) conflicting() (blocks ranges) {
 	return blocks
 }
 
-// refuse records a conflict for a file that is unreadable or belongs to another chain, and returns it.
-func (a *Archive) refuse(name string, cause error) error {
+// recordConflict records a conflict for a file that is unreadable or belongs to another chain, and returns it.
+func (a *Archive) recordConflict(name string, cause error) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.refuseLocked(name, cause)
+	return a.recordConflictLocked(name, cause)
 }
 
-func (a *Archive) refuseLocked(name string, cause error) (err error) {
+func (a *Archive) recordConflictLocked(name string, cause error) (err error) {
 	switch {
 	case errors.Is(cause, dbin.ErrFormat):
 		err = fmt.Errorf("%s: %w; keep it, because another program or a newer Roundtable may read it", name, cause)
-	case errors.Is(cause, errTimeline):
+	case errors.Is(cause, errTimeMismatch):
 		err = fmt.Errorf("%s: %w; give each chain a store of its own", name, cause)
 	case dbin.IsBad(cause):
 		err = fmt.Errorf("%s: %w; move it out of the store, so that it can be written again", name, cause)
@@ -90,8 +90,8 @@ func (a *Archive) refuseLocked(name string, cause error) (err error) {
 	return err
 }
 
-// judge compares the result of reading a stored bundle with our chain, and records or clears its conflict.
-func (a *Archive) judge(base uint32, headers []block.Header, err error) error {
+// checkStoredBundle compares the result of reading a stored bundle with our chain, and records or clears its conflict.
+func (a *Archive) checkStoredBundle(base uint32, headers []block.Header, err error) error {
 	if err != nil && !dbin.IsBad(err) {
 		return err
 	}
@@ -99,7 +99,7 @@ func (a *Archive) judge(base uint32, headers []block.Header, err error) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for i := 0; i < len(headers) && err == nil; i++ {
-		err = a.chain.agrees(headers[i].Parent, headers[i].ID)
+		err = a.chain.checkFinalIDs(headers[i].Parent, headers[i].ID)
 	}
 	if err == nil {
 		err = a.chain.fitsTimeline(headers[0])
@@ -108,17 +108,18 @@ func (a *Archive) judge(base uint32, headers []block.Header, err error) error {
 	if first := bundleOf(base).First; err == nil && headers[0].Number() > first && a.chain.bundled.contains(first) {
 		err = fmt.Errorf("%w: it begins at block %d", dbin.ErrShort, headers[0].Number())
 	}
-	if lacks := a.conflicts[name].lacks; err == nil && lacks != "" && !hasBlockOf(headers, lacks) {
-		err = errLacks(lacks)
+	if missingFile := a.conflicts[name].missingFile; err == nil && missingFile != "" &&
+		!hasBlockOf(headers, missingFile) {
+		err = errMissingBlock(missingFile)
 	}
 	if err != nil {
-		return a.refuseLocked(name, err)
+		return a.recordConflictLocked(name, err)
 	}
 	delete(a.conflicts, name)
 	return nil
 }
 
-func errLacks(file string) error {
+func errMissingBlock(file string) error {
 	return fmt.Errorf("%w: it lacks the block of %s", dbin.ErrDamaged, file)
 }
 
@@ -132,22 +133,23 @@ func hasBlockOf(headers []block.Header, file string) bool {
 // readBlockFile reads a one-block file or a forked block from the store, and records or clears its conflict.
 func (a *Archive) readBlockFile(ctx context.Context, name string) (*block.Block, error) {
 	data, err := a.remote.get(ctx, name)
-	return a.judgeBlockFile(name, data, err)
+	return a.checkBlockFile(name, data, err)
 }
 
-// judgeBlockFile is readBlockFile for the result of a download.
-func (a *Archive) judgeBlockFile(name string, data []byte, err error) (found *block.Block, _ error) {
+// checkBlockFile is readBlockFile for the result of a download.
+func (a *Archive) checkBlockFile(name string, data []byte, err error) (found *block.Block, _ error) {
 	if err == nil {
 		for b, err := range dbin.Blocks(bytes.NewReader(data)) {
 			if err != nil {
-				return nil, a.refuse(name, err)
+				return nil, a.recordConflict(name, err)
 			}
 			if hasBlockOf([]block.Header{b.Header}, name) {
 				found = b
 			}
 		}
 		if found == nil {
-			return nil, a.refuse(name, fmt.Errorf("%w: it lacks the block that its name refers to", dbin.ErrDamaged))
+			return nil, a.recordConflict(name, fmt.Errorf("%w: it lacks the block that its name refers to",
+				dbin.ErrDamaged))
 		}
 	}
 	if err == nil || errors.Is(err, backup.ErrNotFound) {

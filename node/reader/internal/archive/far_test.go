@@ -39,7 +39,7 @@ func TestBundlesAreUploadedInParallel(t *testing.T) {
 			equal(t, "attempts", s.requests.Load(), want)
 		}
 		s.setAway(false)
-		wantRoundTrips(t, 8, func() { must(t, a.exchange(t.Context())) })
+		wantRoundTrips(t, 8, func() { must(t, a.syncWithStore(t.Context())) })
 		s.wantBundles(t, mainChain(2, 3399))
 	})
 }
@@ -117,7 +117,7 @@ func TestAStuckUploadHoldsBackTheSpool(t *testing.T) {
 		catchUp(t, a)
 		feed(t, a, mainChain(111, 3410))
 		must(t, a.pack(t.Context()))
-		wantError(t, "uploads", a.exchange(t.Context()), errAway)
+		wantError(t, "uploads", a.syncWithStore(t.Context()), errAway)
 		s.wantBundles(t, mainChain(2, 99), mainChain(200, 100*parallelTransfers+99))
 
 		must(t, a.audit(t.Context()))

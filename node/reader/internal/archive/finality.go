@@ -8,10 +8,10 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// settle applies the rules of finality after a block was added.
-func (c *chain) settle(e *entry) error {
+// updateFinality applies the rules of finality after a block was added.
+func (c *chain) updateFinality(e *entry) error {
 	if !e.is(onBranch) {
-		if err := c.finalize(c.provenBy(e)); err != nil {
+		if err := c.finalize(c.finalizedBy(e)); err != nil {
 			return err
 		}
 	}
@@ -24,7 +24,7 @@ func (c *chain) settle(e *entry) error {
 	}
 	// Confirmed blocks are finalized only up to the height that our own node considers final.
 	for _, from := range []uint32{e.Number(), c.tip.Number() + 1} {
-		for number := from; number <= c.horizon() && !c.have.contains(number); number++ {
+		for number := from; number <= c.highestIrreversible() && !c.have.contains(number); number++ {
 			i := slices.IndexFunc(c.entries[number], func(e *entry) bool { return e.is(confirmed) && c.isFinal(e.Parent) })
 			if i < 0 {
 				break
@@ -47,8 +47,9 @@ func (c *chain) trimBranch() {
 	if len(c.branch) == 0 {
 		return
 	}
-	if root := c.branch[0]; c.agrees(root.Parent, root.ID) != nil || root.is(headerOnly) && c.have.contains(c.stop) {
-		c.cutBranch(0)
+	if root := c.branch[0]; c.checkFinalIDs(root.Parent, root.ID) != nil ||
+		root.is(headerOnly) && c.have.contains(c.stop) {
+		c.truncateBranch(0)
 	}
 }
 
@@ -57,8 +58,8 @@ func (c *chain) covered(h block.Header) uint32 {
 	return min(h.LIB, h.Number(), cmp.Or(c.stop, dbin.MaxNumber))
 }
 
-// provenBy returns the highest block that a block in a gap proves to be final, or nil.
-func (c *chain) provenBy(e *entry) *entry {
+// finalizedBy returns the highest block that a block in a gap proves to be final, or nil.
+func (c *chain) finalizedBy(e *entry) *entry {
 	if c.isFinal(e.ID) {
 		return e
 	}
@@ -79,7 +80,7 @@ func (c *chain) provenBy(e *entry) *entry {
 func (c *chain) finalize(top *entry) error {
 	var path []*entry
 	for e := top; e != nil && !c.have.contains(e.Number()); e = c.find(e.Parent) {
-		if err := c.agrees(e.ID, e.Parent); err != nil {
+		if err := c.checkFinalIDs(e.ID, e.Parent); err != nil {
 			return contradiction(e.Number(), err)
 		}
 		path = append(path, e)
@@ -88,10 +89,11 @@ func (c *chain) finalize(top *entry) error {
 		return nil
 	}
 	first := path[len(path)-1].Number()
-	c.due = c.due || !c.have.contains(first-1) || first < c.tip.Number() // next to a gap, which the store may fill
+	// Next to a gap, which the store may fill.
+	c.workPending = c.workPending || !c.have.contains(first-1) || first < c.tip.Number()
 	for _, e := range path {
 		e.marks = e.marks&^onBranch | final
-		c.due = c.due || e.Number() == bundleOf(e.Number()).Last || len(c.entries[e.Number()]) > 1
+		c.workPending = c.workPending || e.Number() == bundleOf(e.Number()).Last || len(c.entries[e.Number()]) > 1
 	}
 	c.have.add(Range{first, top.Number()})
 	if top.Number() > c.tip.Number() {

@@ -244,7 +244,7 @@ func catchUp(t tester, a *Archive) {
 	for range 2 {
 		a.survey.next = time.Time{}
 		must(t, a.attempt(t.Context(), a.packer, a.pack))
-		must(t, a.attempt(t.Context(), a.uploader, a.exchange))
+		must(t, a.attempt(t.Context(), a.uploader, a.syncWithStore))
 	}
 }
 

@@ -14,8 +14,8 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// errTimeline means that a block's time rules out our chain.
-var errTimeline = fmt.Errorf("%w: it belongs to another chain", dbin.ErrLink)
+// errTimeMismatch means that a block's time rules out our chain.
+var errTimeMismatch = fmt.Errorf("%w: it belongs to another chain", dbin.ErrLink)
 
 // fitsTimeline fails if a block cannot be on our chain, because there are fewer slots than blocks between it and our
 // last final block. This distinguishes chains even if their block ranges do not touch.
@@ -29,7 +29,7 @@ func (c *chain) fitsTimeline(h block.Header) error {
 		high.Time.Sub(low.Time)+tolerance >= time.Duration(high.Number()-low.Number())*slot {
 		return nil
 	}
-	return fmt.Errorf("%w: its block %d is from %s, and our block %d from %s", errTimeline,
+	return fmt.Errorf("%w: its block %d is from %s, and our block %d from %s", errTimeMismatch,
 		h.Number(), h.Time.UTC().Format(time.RFC3339), c.tip.Number(), c.tip.Time.UTC().Format(time.RFC3339))
 }
 
@@ -58,7 +58,7 @@ func (a *Archive) compareHighest(ctx context.Context, r Range) (found bool, err 
 		return false, err
 	}
 	switch _, err = a.inspect(ctx, near.found.last()); {
-	case errors.Is(err, errTimeline) && !a.remote.marked.Load():
+	case errors.Is(err, errTimeMismatch) && !a.remote.marked.Load():
 		return true, fmt.Errorf("%w: %w", ErrOtherChain, err)
 	case dbin.IsBad(err), errors.Is(err, backup.ErrNotFound):
 		return true, nil

@@ -10,9 +10,9 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// recent is how many blocks below the tip stay in the journal even when bundled, so that clients near the head never
-// depend on the store.
-const recent = 2 * dbin.BundleSize
+// keptRecentBlocks is how many blocks below the tip stay in the journal even when bundled, so that clients near the
+// head never depend on the store.
+const keptRecentBlocks = 2 * dbin.BundleSize
 
 // all yields the entries in no particular order.
 func (c *chain) all() iter.Seq[*entry] {
@@ -31,8 +31,8 @@ func inJournalOrder(a, b *entry) int {
 	return cmp.Or(cmp.Compare(a.at.Segment, b.at.Segment), cmp.Compare(a.at.Offset, b.at.Offset))
 }
 
-// complete returns the blocks that are ready to be bundled.
-func (c *chain) complete() (ready ranges) {
+// readyToBundle returns the blocks that are ready to be bundled.
+func (c *chain) readyToBundle() (ready ranges) {
 	for _, r := range c.have.without(c.bundled) {
 		if r = r.wholeBundles(); r.First <= r.Last {
 			ready = append(ready, r)
@@ -41,18 +41,18 @@ func (c *chain) complete() (ready ranges) {
 	return ready
 }
 
-// lost reports whether a different block is final at the entry's height.
-func (c *chain) lost(e *entry) bool { return !e.is(final) && c.have.contains(e.Number()) }
+// isForkedOut reports whether a different block is final at the entry's height.
+func (c *chain) isForkedOut(e *entry) bool { return !e.is(final) && c.have.contains(e.Number()) }
 
-// dueFiles returns the uploads that a block still needs, as the marks inOneBlock and inForked.
-func (c *chain) dueFiles(e *entry, oneBlocks, finishing bool) (files marks) {
+// neededUploads returns the uploads that a block still needs, as the marks inOneBlock and inForked.
+func (c *chain) neededUploads(e *entry, oneBlocks, finishing bool) (files marks) {
 	if e.is(headerOnly) || e.is(filled) && !e.is(final|onBranch) {
 		return 0
 	}
-	if c.lost(e) {
+	if c.isForkedOut(e) {
 		files |= inForked
 	}
-	if oneBlocks || finishing && !c.lost(e) && !c.bundled.contains(e.Number()) {
+	if oneBlocks || finishing && !c.isForkedOut(e) && !c.bundled.contains(e.Number()) {
 		files |= inOneBlock
 	}
 	return files &^ e.marks
@@ -61,10 +61,11 @@ func (c *chain) dueFiles(e *entry, oneBlocks, finishing bool) (files marks) {
 // release drops the entries that are no longer needed. The journal keeps them until the next checkpoint.
 func (c *chain) release(oneBlocks bool) {
 	for number, siblings := range c.entries {
-		if c.afterStop(number) && c.have.contains(c.stop) || c.have.contains(number) && number+recent <= c.tip.Number() {
+		if c.afterStop(number) && c.have.contains(c.stop) ||
+			c.have.contains(number) && number+keptRecentBlocks <= c.tip.Number() {
 			for _, e := range slices.Clone(siblings) {
-				if c.dueFiles(e, oneBlocks, false) == 0 &&
-					(e.is(headerOnly) || c.lost(e) || c.bundled.contains(number)) {
+				if c.neededUploads(e, oneBlocks, false) == 0 &&
+					(e.is(headerOnly) || c.isForkedOut(e) || c.bundled.contains(number)) {
 					c.remove(e)
 				}
 			}
@@ -109,7 +110,7 @@ func (c *chain) discard(e *entry) {
 	c.remove(e)
 	switch {
 	case e.Header == c.head() && e.is(onBranch):
-		c.cutBranch(len(c.branch) - 1)
+		c.truncateBranch(len(c.branch) - 1)
 	case e.is(onBranch):
 		c.reattach()
 	}
@@ -124,5 +125,5 @@ func (c *chain) recount() {
 			c.have.add(Range{number, number})
 		}
 	}
-	c.due = true
+	c.workPending = true
 }

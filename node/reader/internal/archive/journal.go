@@ -171,8 +171,8 @@ func (j *journal) sync(from uint64) error {
 	return durable.Sync(j.dir)
 }
 
-// cut truncates the journal at a position.
-func (j *journal) cut(at position) error {
+// truncateAt truncates the journal at a position.
+func (j *journal) truncateAt(at position) error {
 	j.end = at
 	if err := j.prune(func(segment uint64) bool { return segment > at.Segment }); err != nil {
 		return err

@@ -51,7 +51,7 @@ func (s *largeStore) List(ctx context.Context, prefix string) iter.Seq2[backup.O
 		s.request()
 		count := 0
 		if digits, ok := strings.CutPrefix(prefix, dbin.Bundles); ok {
-			for _, r := range s.blocks.within(ranges{blocksNamed(digits)}) {
+			for _, r := range s.blocks.within(ranges{blocksWithPrefix(digits)}) {
 				for number := r.First; number <= r.Last; number = bundleOf(number).Last + 1 {
 					if count++; count > pageSize && count%pageSize == 1 {
 						s.request()
@@ -112,7 +112,7 @@ func TestAStoreOfAMainNet(t *testing.T) {
 		}
 		wantError(t, "an old block", errorOfNumber(t, a, 500), block.ErrGap)
 		for _, start := range []string{"the first start", "a restart"} {
-			must(t, a.attempt(t.Context(), a.uploader, a.exchange))
+			must(t, a.attempt(t.Context(), a.uploader, a.syncWithStore))
 			wantSpan(t, a, block.First, head+8, head+10)
 			requests := s.requests.Swap(0)
 			if t.Logf("%s: %d requests", start, requests); requests > 100 {

@@ -96,7 +96,7 @@ func (l *lister) scan(ctx context.Context, in order, enough int) (all bool, err 
 	var visit func([]string) (bool, error)
 	visit = func(list []string) (bool, error) {
 		for _, prefix := range in(list) {
-			covered := ranges{blocksNamed(prefix)}.within(ranges{l.wanted})
+			covered := ranges{blocksWithPrefix(prefix)}.within(ranges{l.wanted})
 			if len(covered) == 0 {
 				continue
 			}
@@ -108,7 +108,7 @@ func (l *lister) scan(ctx context.Context, in order, enough int) (all bool, err 
 			} else if complete {
 				continue
 			}
-			if all, err := visit(longer(prefix)); !all {
+			if all, err := visit(splitPrefix(prefix)); !all {
 				return false, err
 			}
 		}
@@ -167,15 +167,15 @@ func prefixes(r Range) []string {
 	return slices.Compact([]string{fmt.Sprintf("%0*d", digits, first), fmt.Sprintf("%0*d", digits, last)})
 }
 
-func longer(prefix string) (list []string) {
+func splitPrefix(prefix string) (list []string) {
 	for _, digit := range "0123456789" {
 		list = append(list, prefix+string(digit))
 	}
 	return list
 }
 
-// blocksNamed returns the blocks whose bundle names have the prefix. It is empty above the highest block number.
-func blocksNamed(prefix string) Range {
+// blocksWithPrefix returns the blocks whose bundle names have the prefix. It is empty above the highest block number.
+func blocksWithPrefix(prefix string) Range {
 	pad := func(digit string) uint64 {
 		n, _ := strconv.ParseUint(prefix+strings.Repeat(digit, nameDigits-len(prefix)), 10, 64) // only digits
 		return n

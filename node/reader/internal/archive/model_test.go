@@ -87,17 +87,17 @@ func (w *world) Reread(t *rapid.T) {
 	}
 }
 
-// past draws some of the node's irreversible blocks.
-func (w *world) past(t *rapid.T) []*block.Block {
+// expectedRange draws some of the node's irreversible blocks.
+func (w *world) expectedRange(t *rapid.T) []*block.Block {
 	blocks := w.chain[:w.lib-1]
 	from := rapid.IntRange(0, len(blocks)).Draw(t, "from")
 	return blocks[from:rapid.IntRange(from, len(blocks)).Draw(t, "to")]
 }
 
-func (w *world) Replay(t *rapid.T) { feed(t, w.archive, w.past(t)) }
+func (w *world) Replay(t *rapid.T) { feed(t, w.archive, w.expectedRange(t)) }
 
 func (w *world) Fill(t *rapid.T) {
-	for _, b := range w.past(t) {
+	for _, b := range w.expectedRange(t) {
 		must(t, w.archive.Fill(b))
 	}
 }

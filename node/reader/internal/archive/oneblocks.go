@@ -24,7 +24,7 @@ func (a *Archive) oneBlock(
 			continue
 		}
 		data, err := get(file)
-		switch b, err := a.judgeBlockFile(file.Name, data, err); {
+		switch b, err := a.checkBlockFile(file.Name, data, err); {
 		case errors.Is(err, backup.ErrNotFound): // a merger deletes one-block files
 		case dbin.IsBad(err):
 			failure = err

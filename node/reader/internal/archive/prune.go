@@ -28,9 +28,9 @@ func (a *Archive) pruneOneBlocks(ctx context.Context) error {
 		return nil
 	}
 	a.mu.Lock()
-	due := a.chain.bundled.without(a.spool.blocks()).without(a.conflicting())
+	eligible := a.chain.bundled.without(a.spool.blocks()).without(a.conflicting())
 	a.mu.Unlock()
-	last := due.last()
+	last := eligible.last()
 	if last == a.survey.pruned || last <= keptOneBlocks+block.First {
 		return nil
 	}
@@ -38,13 +38,13 @@ func (a *Archive) pruneOneBlocks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	files, err := a.prunable(ctx, s, due.within(ranges{{block.First, last - keptOneBlocks}}))
+	files, err := a.prunable(ctx, s, eligible.within(ranges{{block.First, last - keptOneBlocks}}))
 	if err != nil {
 		return err
 	}
 	a.survey.pruned = last // even after a failure, such as a missing permission, which must not delay the uploads
 	for _, base := range slices.Sorted(maps.Keys(files)) {
-		spare, err := a.spareFiles(ctx, s, base, files[base])
+		redundant, err := a.redundantFiles(ctx, s, base, files[base])
 		if dbin.IsBad(err) || errors.Is(err, backup.ErrNotFound) { // now recorded as a conflict or a gap
 			continue
 		} else if err != nil {
@@ -52,7 +52,7 @@ func (a *Archive) pruneOneBlocks(ctx context.Context) error {
 		}
 		group, ctx := errgroup.WithContext(ctx)
 		group.SetLimit(parallelUploads)
-		for _, name := range spare {
+		for _, name := range redundant {
 			group.Go(func() error { return s.Delete(ctx, name) })
 		}
 		if err := group.Wait(); err != nil {
@@ -106,14 +106,16 @@ func (a *Archive) ownOneBlocks(
 	return files, nil
 }
 
-// spareFiles returns a bundle's one-block files, after verifying that the store has another copy of each.
-func (a *Archive) spareFiles(ctx context.Context, s backup.Store, base uint32, files filesByNumber) ([]string, error) {
+// redundantFiles returns a bundle's one-block files, after verifying that the store has another copy of each.
+func (a *Archive) redundantFiles(
+	ctx context.Context, s backup.Store, base uint32, files filesByNumber,
+) ([]string, error) {
 	bundle, err := a.inspect(ctx, base)
 	if err != nil {
 		return nil, err
 	}
 	bundled := func(name string) bool { return hasBlockOf(bundle.all, name) }
-	var spare []string
+	var redundant []string
 	for _, siblings := range files {
 		for _, name := range siblings {
 			if !bundled(name) {
@@ -121,10 +123,10 @@ func (a *Archive) spareFiles(ctx context.Context, s backup.Store, base uint32, f
 					return nil, err
 				}
 			}
-			spare = append(spare, name)
+			redundant = append(redundant, name)
 		}
 	}
-	return spare, nil
+	return redundant, nil
 }
 
 // keepFork ensures that a one-block file missing from its bundle is saved as a forked block. replaced means that the
@@ -136,9 +138,9 @@ func (a *Archive) keepFork(ctx context.Context, s backup.Store, name string, rep
 		number, _, _ := dbin.ParseOneBlockName(path.Base(name))
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		err = a.refuseLocked(bundleName(number), errLacks(name))
+		err = a.recordConflictLocked(bundleName(number), errMissingBlock(name))
 		c := a.conflicts[bundleName(number)]
-		c.lacks = name
+		c.missingFile = name
 		a.conflicts[bundleName(number)] = c
 		return err
 	case !missing && !dbin.IsBad(err):

@@ -12,8 +12,8 @@ type readAhead struct {
 	last uint32 // the last block that the client may need
 
 	// The shelf's lock guards these, because other clients can reclaim the memory.
-	window  int        // in bundles
-	ordered []*shelved // in ascending order
+	window     int             // in bundles
+	prefetched []*cachedBundle // in ascending order
 }
 
 func (s *shelf) window(r *readAhead) int {
@@ -23,7 +23,7 @@ func (s *shelf) window(r *readAhead) int {
 }
 
 // resize adapts a client's window to the bundle that it has reached.
-func (s *shelf) resize(r *readAhead, b *shelved, waited bool) {
+func (s *shelf) resize(r *readAhead, b *cachedBundle, waited bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if waited { // grow only for a client that outpaces the store
@@ -32,15 +32,16 @@ func (s *shelf) resize(r *readAhead, b *shelved, waited bool) {
 	r.window = min(r.window, maxAheadBundles, max(maxAheadBytes/(b.size+1), 1))
 }
 
-// order prefetches and holds a bundle for a client. It reports false if the client has used up its share of memory.
-func (s *shelf) order(r *readAhead, base uint32) bool {
+// prefetchFor prefetches and holds a bundle for a client. It reports false if the client has used up its share of
+// memory.
+func (s *shelf) prefetchFor(r *readAhead, base uint32) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if n := len(r.ordered); n > 0 && base <= r.ordered[n-1].base {
+	if n := len(r.prefetched); n > 0 && base <= r.prefetched[n-1].base {
 		return true
 	}
-	for s.reserved-s.idleSize+(s.underway+1)*s.lastSize > s.aheadLimit {
-		if !s.revoke(s.sizeOf(r.ordered) + s.lastSize) {
+	for s.reserved-s.idleSize+(s.activeDownloads+1)*s.lastSize > s.aheadLimit {
+		if !s.revoke(s.sizeOf(r.prefetched) + s.lastSize) {
 			return false
 		}
 	}
@@ -50,7 +51,7 @@ func (s *shelf) order(r *readAhead, base uint32) bool {
 		}
 		s.load(base, s.ahead, s.expected)
 	}
-	r.ordered, s.streams[r] = append(r.ordered, s.hold(base)), true
+	r.prefetched, s.streams[r] = append(r.prefetched, s.hold(base)), true
 	return true
 }
 
@@ -59,8 +60,8 @@ func (s *shelf) order(r *readAhead, base uint32) bool {
 func (s *shelf) revoke(floor int) bool {
 	var largest *readAhead
 	for r := range s.streams {
-		if last := len(r.ordered) - 1; last >= 0 && r.ordered[last].loaded {
-			if rest := s.sizeOf(r.ordered[:last]); rest >= floor {
+		if last := len(r.prefetched) - 1; last >= 0 && r.prefetched[last].loaded {
+			if rest := s.sizeOf(r.prefetched[:last]); rest >= floor {
 				largest, floor = r, rest
 			}
 		}
@@ -68,14 +69,14 @@ func (s *shelf) revoke(floor int) bool {
 	if largest == nil {
 		return false
 	}
-	last := len(largest.ordered) - 1
-	s.drop(largest.ordered[last])
-	largest.ordered, largest.window = slices.Delete(largest.ordered, last, last+1), last
+	last := len(largest.prefetched) - 1
+	s.drop(largest.prefetched[last])
+	largest.prefetched, largest.window = slices.Delete(largest.prefetched, last, last+1), last
 	return true
 }
 
 // sizeOf sums the bundles' sizes, estimating those still downloading. The caller holds s.mu.
-func (s *shelf) sizeOf(bundles []*shelved) (size int) {
+func (s *shelf) sizeOf(bundles []*cachedBundle) (size int) {
 	for _, b := range bundles {
 		if b.loaded {
 			size += b.size
@@ -90,11 +91,11 @@ func (s *shelf) sizeOf(bundles []*shelved) (size int) {
 func (s *shelf) release(r *readAhead, number uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(r.ordered) > 0 && r.ordered[0].base <= number {
-		s.drop(r.ordered[0])
-		r.ordered = slices.Delete(r.ordered, 0, 1)
+	for len(r.prefetched) > 0 && r.prefetched[0].base <= number {
+		s.drop(r.prefetched[0])
+		r.prefetched = slices.Delete(r.prefetched, 0, 1)
 	}
-	if len(r.ordered) == 0 {
+	if len(r.prefetched) == 0 {
 		delete(s.streams, r)
 	}
 }

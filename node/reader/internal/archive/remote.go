@@ -21,7 +21,7 @@ const (
 	// MaxBundle is the size of the largest compressed bundle that is read from a store.
 	MaxBundle = 4 << 30
 
-	storePatience = 5 * time.Second // the uploader does its own retries, and reports the error meanwhile
+	storeRetryTimeout = 5 * time.Second // the uploader does its own retries, and reports the error meanwhile
 )
 
 // remote reads from the store, which it opens on first use, because finding credentials may need the network.
@@ -63,7 +63,8 @@ func newRemote(config Config) *remote {
 	}
 	if r.open == nil {
 		r.open = func(ctx context.Context) (backup.Store, error) {
-			return store.Open(ctx, config.Store, store.Options{Env: r.env, Patience: storePatience, MaxObject: MaxBundle})
+			return store.Open(ctx, config.Store,
+				store.Options{Env: r.env, Patience: storeRetryTimeout, MaxObject: MaxBundle})
 		}
 	}
 	return r

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	firstRetry = time.Second
-	lastRetry  = 30 * time.Second
+	minRetryDelay = time.Second
+	maxRetryDelay = 30 * time.Second
 
 	// Throttle blocks when the backlog exceeds these limits.
 	maxWaitingBlocks  = 1000
@@ -54,13 +54,13 @@ func (t task) lastError() error { return t.failure.Load().err }
 func (a *Archive) Run(ctx context.Context) error {
 	var group sync.WaitGroup
 	group.Go(func() { a.repeat(ctx, a.packer, a.pack) })
-	group.Go(func() { a.repeat(ctx, a.uploader, a.exchange) })
+	group.Go(func() { a.repeat(ctx, a.uploader, a.syncWithStore) })
 	group.Wait()
 	return nil
 }
 
 func (a *Archive) repeat(ctx context.Context, t task, work func(context.Context) error) {
-	retry := backoff.Backoff{First: firstRetry, Max: lastRetry}
+	retry := backoff.Backoff{First: minRetryDelay, Max: maxRetryDelay}
 	for ctx.Err() == nil {
 		if err := a.attempt(ctx, t, work); err != nil {
 			_ = clock.Sleep(ctx, retry.Next())
@@ -127,7 +127,7 @@ func (a *Archive) Finish(ctx context.Context) error {
 		a.setFinishing(finishing)
 		err := a.retryTask(ctx, a.uploader, func(ctx context.Context) error {
 			a.survey.next = time.Time{}
-			return a.exchange(ctx)
+			return a.syncWithStore(ctx)
 		})
 		a.setFinishing(false)
 		if err != nil {
@@ -155,7 +155,7 @@ func (a *Archive) setFinishing(finishing bool) {
 
 // retryTask repeats a task's work until it succeeds.
 func (a *Archive) retryTask(ctx context.Context, t task, work func(context.Context) error) error {
-	retry := backoff.Backoff{First: firstRetry, Max: lastRetry}
+	retry := backoff.Backoff{First: minRetryDelay, Max: maxRetryDelay}
 	for a.attempt(ctx, t, work) != nil {
 		if err := a.fatalError(t); err != nil {
 			return err
@@ -192,7 +192,7 @@ func (a *Archive) farBehind() bool {
 	if a.appended < maxWaitingBlocks/10 { // counting is expensive
 		return false
 	}
-	blocks := a.chain.complete().size()
+	blocks := a.chain.readyToBundle().size()
 	if a.config.OneBlocks && a.chain.tip.Number() != 0 { // without a final block, uploads may be on hold
 		blocks = max(blocks, len(a.pendingUploads()))
 	}

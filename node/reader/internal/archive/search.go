@@ -19,17 +19,17 @@ const searchInterval = 15 * time.Second
 
 // survey is what the uploader knows about the store.
 type survey struct {
-	doubt atomic.Uint32 // a block whose bundle was not found in the store, or 0
+	missingBlock atomic.Uint32 // a block whose bundle was not found in the store, or 0
 
-	checked  bool      // the expected bundles have been checked
-	empty    bool      // the store had no bundles at that check
-	compared bool      // nothing suggests that the store holds another chain
-	explored bool      // the bundles before our first block have been imported since that check
-	accepts  bool      // the last bundle uploads succeeded
-	probed   uint32    // our first block when a bundle was last found just before it
-	searched ranges    // the gaps covered by the last search
-	next     time.Time // when to search them again
-	pruned   uint32    // the last uploaded block when one-block files were last deleted
+	checked          bool      // the expected bundles have been checked
+	empty            bool      // the store had no bundles at that check
+	compared         bool      // nothing suggests that the store holds another chain
+	explored         bool      // the bundles before our first block have been imported since that check
+	uploadsSucceeded bool      // the last bundle uploads succeeded
+	probed           uint32    // our first block when a bundle was last found just before it
+	searched         ranges    // the gaps covered by the last search
+	next             time.Time // when to search them again
+	pruned           uint32    // the last uploaded block when one-block files were last deleted
 }
 
 // contents holds a bundle's headers. first and last are zero if it could not be read.
@@ -42,16 +42,16 @@ type contents struct {
 // is uploaded to a non-empty store until we have a final block to compare it with.
 func (a *Archive) search(ctx context.Context) (ready bool, err error) {
 	v := &a.survey
-	due := !time.Now().Before(v.next)
-	if due && v.checked {
+	searchDue := !time.Now().Before(v.next)
+	if searchDue && v.checked {
 		if err := a.recheck(ctx); err != nil {
 			return false, err
 		}
 	}
-	if due && v.doubt.Load() != 0 || errors.Is(a.uploader.lastError(), ErrOtherChain) {
+	if searchDue && v.missingBlock.Load() != 0 || errors.Is(a.uploader.lastError(), ErrOtherChain) {
 		v.checked = false
 	}
-	if due && v.checked {
+	if searchDue && v.checked {
 		if err := a.probe(ctx); err != nil {
 			return false, err
 		}
@@ -64,7 +64,7 @@ func (a *Archive) search(ctx context.Context) (ready bool, err error) {
 	}
 	a.mu.Lock()
 	c := &a.chain
-	horizon, finishing := min(c.horizon(), c.past().Last), a.finishing
+	horizon, finishing := min(c.highestIrreversible(), c.expectedRange().Last), a.finishing
 	hasFinal, have := c.tip.Number() != 0, slices.Clone(c.have)
 	wanted := c.gaps()
 	if !v.explored && c.start == 0 && hasFinal {
@@ -78,13 +78,13 @@ func (a *Archive) search(ctx context.Context) (ready bool, err error) {
 		}
 		v.compared = true
 	}
-	if due || fresh {
+	if searchDue || fresh {
 		if err := a.claim(ctx); err != nil {
 			return false, err
 		}
 	}
 	wanted = wanted.within(ranges{{block.First, horizon}})
-	if due || fresh || len(wanted.without(v.searched)) > 0 {
+	if searchDue || fresh || len(wanted.without(v.searched)) > 0 {
 		for _, gap := range slices.Backward(wanted) {
 			if err := a.searchGap(ctx, gap); err != nil {
 				return false, err
@@ -129,9 +129,9 @@ func (a *Archive) check(ctx context.Context) (err error) {
 	}
 	a.mu.Unlock()
 
-	doubt, gone := v.doubt.Load(), expected
+	missingBlock, gone := v.missingBlock.Load(), expected
 	if len(expected) > 0 && !v.empty {
-		split := max(dbin.Base(doubt), expected[0].First)
+		split := max(dbin.Base(missingBlock), expected[0].First)
 		for _, part := range []Range{{expected[0].First, split - 1}, {split, expected.last()}} {
 			if part.First > part.Last {
 				continue
@@ -143,7 +143,7 @@ func (a *Archive) check(ctx context.Context) (err error) {
 			gone = gone.without(found)
 		}
 	}
-	v.doubt.CompareAndSwap(doubt, 0)
+	v.missingBlock.CompareAndSwap(missingBlock, 0)
 	v.checked, v.compared, v.explored = true, false, false
 
 	a.mu.Lock()
@@ -174,7 +174,7 @@ func (a *Archive) download(ctx context.Context, number uint32) ([]byte, contents
 	var headers []block.Header
 	data, err := a.remote.bundle(ctx, number)
 	if errors.Is(err, backup.ErrNotFound) && expected {
-		a.survey.doubt.Store(max(number, block.First))
+		a.survey.missingBlock.Store(max(number, block.First))
 		a.mu.Lock() // parallel uploads may get here together
 		a.survey.checked = false
 		a.mu.Unlock()
@@ -182,7 +182,7 @@ func (a *Archive) download(ctx context.Context, number uint32) ([]byte, contents
 	if err == nil {
 		headers, err = readHeaders(bytes.NewReader(data), number)
 	}
-	if err := a.judge(number, headers, err); err != nil {
+	if err := a.checkStoredBundle(number, headers, err); err != nil {
 		return nil, contents{}, err
 	}
 	return data, contents{headers, headers[0], headers[len(headers)-1]}, nil

@@ -43,24 +43,24 @@ type shelf struct {
 	cancel  context.CancelFunc
 	loading sync.WaitGroup
 
-	mu       sync.Mutex
-	bundles  map[uint32]*shelved // by base, including those still downloading
-	idle     list.List           // of *shelved that nobody has borrowed, oldest first
-	idleSize int
-	reserved int   // memory of all bundles
-	underway int   // downloads in progress
-	lastSize int   // size of the most recently unpacked bundle
-	expected int64 // estimated download size: the largest recent one
+	mu              sync.Mutex
+	bundles         map[uint32]*cachedBundle // by base, including those still downloading
+	idle            list.List                // of *shelved that nobody has borrowed, oldest first
+	idleSize        int
+	reserved        int   // memory of all bundles
+	activeDownloads int   // downloads in progress
+	lastSize        int   // size of the most recently unpacked bundle
+	expected        int64 // estimated download size: the largest recent one
 
 	streams   map[*readAhead]bool // clients with prefetched bundles
-	lingering map[*shelved]bool
+	lingering map[*cachedBundle]bool
 }
 
 // loader downloads a bundle and unpacks it. It returns the size of the download.
 type loader func(ctx context.Context, into *unpacked, d *dbin.Decoder, base uint32) (int, error)
 
-// shelved is a bundle on the shelf. unpacked and err are set when ready is closed.
-type shelved struct {
+// cachedBundle is a bundle on the shelf. unpacked and err are set when ready is closed.
+type cachedBundle struct {
 	unpacked
 	err   error
 	ready chan struct{}
@@ -73,17 +73,17 @@ type shelved struct {
 
 func newShelf(dir string, fetch loader) *shelf {
 	s := &shelf{
-		dir: dir, capacity: shelfBytes, fetch: fetch, bundles: map[uint32]*shelved{}, expected: downloadBytes / 8,
+		dir: dir, capacity: shelfBytes, fetch: fetch, bundles: map[uint32]*cachedBundle{}, expected: downloadBytes / 8,
 		wanted: weighted.NewWeighted(downloadBytes), ahead: weighted.NewWeighted(downloadBytes),
-		aheadLimit: aheadBytes, streams: map[*readAhead]bool{}, lingering: map[*shelved]bool{},
+		aheadLimit: aheadBytes, streams: map[*readAhead]bool{}, lingering: map[*cachedBundle]bool{},
 	}
 	s.decoders.New = func() any { return &dbin.Decoder{Reuse: true} }
 	s.open, s.cancel = context.WithCancel(context.Background())
 	return s
 }
 
-// borrow returns a bundle and whether it had to wait. The caller must call giveBack.
-func (s *shelf) borrow(ctx context.Context, base uint32) (_ *shelved, waited bool, err error) {
+// borrow returns a bundle and whether it had to wait. The caller must call releaseBundle.
+func (s *shelf) borrow(ctx context.Context, base uint32) (_ *cachedBundle, waited bool, err error) {
 	b, err := s.claim(ctx, base)
 	if err != nil {
 		return nil, false, err
@@ -100,14 +100,14 @@ func (s *shelf) borrow(ctx context.Context, base uint32) (_ *shelved, waited boo
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		s.giveBack(b)
+		s.releaseBundle(b)
 		return nil, waited, err
 	}
 	return b, waited, nil
 }
 
 // claim makes the caller a user of a bundle, and starts its download if necessary.
-func (s *shelf) claim(ctx context.Context, base uint32) (*shelved, error) {
+func (s *shelf) claim(ctx context.Context, base uint32) (*cachedBundle, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.bundles[base] == nil {
@@ -127,8 +127,8 @@ func (s *shelf) claim(ctx context.Context, base uint32) (*shelved, error) {
 	return s.hold(base), nil
 }
 
-// linger holds a borrowed bundle for a while if it has an overflow file, since giveBack would discard it at once.
-func (s *shelf) linger(b *shelved) {
+// linger holds a borrowed bundle for a while if it has an overflow file, since releaseBundle would discard it at once.
+func (s *shelf) linger(b *cachedBundle) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if b.reserved == b.size || s.lingering[b] || len(s.lingering) == lingerBundles {
@@ -144,7 +144,7 @@ func (s *shelf) linger(b *shelved) {
 }
 
 // hold adds a user to a bundle. The caller holds s.mu.
-func (s *shelf) hold(base uint32) *shelved {
+func (s *shelf) hold(base uint32) *cachedBundle {
 	b := s.bundles[base]
 	s.take(b)
 	b.users++
@@ -169,9 +169,10 @@ func (s *shelf) reserve(size int) bool {
 
 // load downloads and unpacks a bundle in the background, and then releases its weight. The caller holds s.mu.
 func (s *shelf) load(base uint32, room *weighted.Weighted, weight int64) {
-	b := &shelved{unpacked: unpacked{dir: s.dir, reserve: s.reserve}, base: base, users: 1, ready: make(chan struct{})}
+	b := &cachedBundle{unpacked: unpacked{dir: s.dir, reserve: s.reserve}, base: base, users: 1,
+		ready: make(chan struct{})}
 	s.bundles[base] = b
-	s.underway++
+	s.activeDownloads++
 	s.loading.Go(func() {
 		var size int
 		decoder := s.decoders.Get().(*dbin.Decoder)
@@ -179,7 +180,7 @@ func (s *shelf) load(base uint32, room *weighted.Weighted, weight int64) {
 		s.decoders.Put(decoder)
 		s.mu.Lock()
 		s.expected = min(max(int64(size), s.expected*3/4, minDownload), downloadBytes)
-		s.underway--
+		s.activeDownloads--
 		b.loaded = true
 		if b.err == nil {
 			s.lastSize = b.size
@@ -189,18 +190,18 @@ func (s *shelf) load(base uint32, room *weighted.Weighted, weight int64) {
 		s.mu.Unlock()
 		room.Release(weight)
 		close(b.ready)
-		s.giveBack(b)
+		s.releaseBundle(b)
 	})
 }
 
-func (s *shelf) giveBack(b *shelved) {
+func (s *shelf) releaseBundle(b *cachedBundle) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.drop(b)
 }
 
 // drop removes a user from a bundle. The caller holds s.mu.
-func (s *shelf) drop(b *shelved) {
+func (s *shelf) drop(b *cachedBundle) {
 	if b.users--; b.users > 0 || b.err != nil {
 		return
 	}
@@ -217,21 +218,21 @@ func (s *shelf) drop(b *shelved) {
 }
 
 // take removes a bundle from the idle list, if it is there.
-func (s *shelf) take(b *shelved) {
+func (s *shelf) take(b *cachedBundle) {
 	if b.place != nil {
 		s.idle.Remove(b.place)
 		b.place, s.idleSize = nil, s.idleSize-b.size
 	}
 }
 
-func (s *shelf) discard(b *shelved) {
+func (s *shelf) discard(b *cachedBundle) {
 	s.take(b)
 	delete(s.bundles, b.base)
 	s.reserved -= b.reserved
 	b.close()
 }
 
-func (s *shelf) discardOldest() { s.discard(s.idle.Front().Value.(*shelved)) }
+func (s *shelf) discardOldest() { s.discard(s.idle.Front().Value.(*cachedBundle)) }
 
 // close cancels the downloads and frees the bundles.
 func (s *shelf) close() {

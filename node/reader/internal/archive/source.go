@@ -44,7 +44,8 @@ func (a *Archive) ByID(ctx context.Context, id block.ID) (*block.Block, error) {
 	c := &a.chain
 	e := c.find(id)
 	local := e != nil && !e.is(headerOnly) && (!e.is(filled) || e.is(final|onBranch))
-	bundled, inGap := c.bundled.contains(number) && c.agrees(id) == nil, c.inGap(number) || c.span().Pending(number)
+	bundled := c.bundled.contains(number) && c.checkFinalIDs(id) == nil
+	inGap := c.inGap(number) || c.span().Pending(number)
 	a.mu.Unlock()
 
 	if local {
@@ -130,14 +131,14 @@ func (a *Archive) readBundle(ctx context.Context, from uint32, ahead *readAhead,
 	bundle, waited, err := a.shelf.borrow(ctx, dbin.Base(from))
 	a.shelf.release(ahead, from)
 	if errors.Is(err, backup.ErrNotFound) {
-		a.survey.doubt.Store(from)
+		a.survey.missingBlock.Store(from)
 		a.uploader.wake()
 		return fmt.Errorf("%w: the store does not have %s", block.ErrGap, dbin.BundleName(from))
 	}
 	if err != nil {
 		return fmt.Errorf("block %d: %w", from, err)
 	}
-	defer a.shelf.giveBack(bundle)
+	defer a.shelf.releaseBundle(bundle)
 	a.shelf.resize(ahead, bundle, waited)
 	if from == ahead.last {
 		a.shelf.linger(bundle)
@@ -164,7 +165,7 @@ func (a *Archive) downloadAhead(number uint32, ahead *readAhead) {
 		if number = bundleOf(number).Last + 1; number > ahead.last {
 			return
 		}
-		if e, err := a.locate(number); e != nil || err != nil || !a.shelf.order(ahead, number) {
+		if e, err := a.locate(number); e != nil || err != nil || !a.shelf.prefetchFor(ahead, number) {
 			return
 		}
 	}
@@ -187,7 +188,7 @@ func (a *Archive) loadBundle(ctx context.Context, into *unpacked, d *dbin.Decode
 		err = into.fill(d.Bundle(bytes.NewReader(data), base))
 	}
 	if stored {
-		err = a.judge(base, into.headers(), err)
+		err = a.checkStoredBundle(base, into.headers(), err)
 	}
 	return len(data), err
 }

@@ -142,7 +142,7 @@ func (a *Archive) pack(ctx context.Context) error {
 func (a *Archive) nextBundle() (entries []*entry) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	ready := a.chain.complete()
+	ready := a.chain.readyToBundle()
 	if len(ready) == 0 {
 		return nil
 	}

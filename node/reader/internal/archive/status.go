@@ -43,7 +43,7 @@ func (a *Archive) Status() Status {
 			s.Conflicts = append(s.Conflicts, err.Error())
 		}
 	}
-	for _, r := range c.complete() {
+	for _, r := range c.readyToBundle() {
 		s.SpooledFiles += int(r.Last-r.First)/dbin.BundleSize + 1
 		for number := r.First; number <= r.Last; number++ {
 			s.SpooledBytes += int64(c.finalEntry(number).size)

@@ -60,14 +60,14 @@ func TestTheStoreIsAwayForAnHour(t *testing.T) {
 		must(t, errorOfNumber(t, a, 50))
 
 		s.setAway(false)
-		time.Sleep(lastRetry)
+		time.Sleep(maxRetryDelay)
 		synctest.Wait()
 		status := a.Status()
 		must(t, status.StoreError)
 		equal(t, "spooled files, lag, uploaded", []int{status.SpooledFiles, int(status.Lag), int(status.Uploaded)},
 			[]int{0, 0, 7199})
 		equal(t, "uploads", status.Uploads, 72+60*perMinute)
-		if status.UploadFailures < uint64(time.Hour/lastRetry) {
+		if status.UploadFailures < uint64(time.Hour/maxRetryDelay) {
 			t.Errorf("%d failures in an hour", status.UploadFailures)
 		}
 		equal(t, "bundles", len(s.names(dbin.Bundles)), 72)

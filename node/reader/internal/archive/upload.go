@@ -28,8 +28,8 @@ const (
 	uploadBatch     = 500      // blocks uploaded between checks of the spool
 )
 
-// exchange syncs the archive and the store in both directions.
-func (a *Archive) exchange(ctx context.Context) error {
+// syncWithStore syncs the archive and the store in both directions.
+func (a *Archive) syncWithStore(ctx context.Context) error {
 	for {
 		if ready, err := a.search(ctx); err != nil || !ready {
 			return err
@@ -61,7 +61,7 @@ func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 	if len(waiting) == 0 {
 		return 0, nil
 	}
-	if !a.survey.accepts { // retry a failing bundle alone, so that it is not left behind
+	if !a.survey.uploadsSucceeded { // retry a failing bundle alone, so that it is not left behind
 		waiting = waiting[:1]
 	}
 	group, failed := errgroup.WithContext(ctx)
@@ -95,7 +95,7 @@ func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 		})
 	}
 	err = cmp.Or(group.Wait(), err)
-	a.survey.accepts = err == nil
+	a.survey.uploadsSucceeded = err == nil
 	return len(waiting), err
 }
 
@@ -130,7 +130,7 @@ func (a *Archive) uploadBundle(ctx context.Context, base uint32, awaitTurn func(
 	}
 	ours, err := readHeaders(bytes.NewReader(data), base)
 	if err != nil {
-		return a.setAside(base, err)
+		return a.quarantine(base, err)
 	}
 	s, err := a.remote.store(ctx)
 	if err != nil {
@@ -145,7 +145,7 @@ func (a *Archive) uploadBundle(ctx context.Context, base uint32, awaitTurn func(
 		case err != nil:
 			return err
 		case theirs.last.ID != ours[len(ours)-1].ID: // this id covers all earlier blocks
-			return a.refuse(bundleName(base), fmt.Errorf("block %d is %s here, not %s",
+			return a.recordConflict(bundleName(base), fmt.Errorf("block %d is %s here, not %s",
 				theirs.last.Number(), ours[len(ours)-1].ID, theirs.last.ID))
 		}
 	} else if err != nil {
@@ -163,8 +163,8 @@ func (a *Archive) uploadBundle(ctx context.Context, base uint32, awaitTurn func(
 	return nil
 }
 
-// setAside removes a damaged bundle from the spool. It is rebuilt from the journal, or becomes a gap.
-func (a *Archive) setAside(base uint32, cause error) error {
+// quarantine removes a damaged bundle from the spool. It is rebuilt from the journal, or becomes a gap.
+func (a *Archive) quarantine(base uint32, cause error) error {
 	path := a.spool.path(base)
 	a.log.Error("a bundle on the reader's disk is damaged and must be rebuilt", "file", path, logkey.Err, cause)
 	a.mu.Lock()
@@ -185,31 +185,31 @@ type upload struct {
 }
 
 // pendingUploads returns the blocks waiting to be uploaded as one-block files or forked blocks, unordered.
-func (a *Archive) pendingUploads() (due []upload) {
+func (a *Archive) pendingUploads() (pendingFiles []upload) {
 	for e := range a.chain.all() {
-		if files := a.chain.dueFiles(e, a.config.OneBlocks, a.finishing); files != 0 {
-			due = append(due, upload{e, files})
+		if files := a.chain.neededUploads(e, a.config.OneBlocks, a.finishing); files != 0 {
+			pendingFiles = append(pendingFiles, upload{e, files})
 		}
 	}
-	return due
+	return pendingFiles
 }
 
 // uploadBlocks uploads a batch of one-block files and forked blocks.
 func (a *Archive) uploadBlocks(ctx context.Context) (count int, err error) {
 	a.mu.Lock()
-	due := a.pendingUploads()
+	pendingFiles := a.pendingUploads()
 	a.mu.Unlock()
-	if len(due) == 0 {
+	if len(pendingFiles) == 0 {
 		return 0, nil
 	}
-	slices.SortFunc(due, func(a, b upload) int { return inJournalOrder(a.entry, b.entry) })
+	slices.SortFunc(pendingFiles, func(a, b upload) int { return inJournalOrder(a.entry, b.entry) })
 	s, err := a.remote.store(ctx)
 	if err != nil {
 		return 0, err
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	room := weighted.NewWeighted(uploadBytes)
-	for _, u := range due[:min(len(due), uploadBatch)] {
+	for _, u := range pendingFiles[:min(len(pendingFiles), uploadBatch)] {
 		weight := min(max(int64(u.size), uploadBytes/parallelUploads), uploadBytes)
 		if err = room.Acquire(ctx, weight); err != nil {
 			break
@@ -229,10 +229,10 @@ func (a *Archive) uploadBlocks(ctx context.Context) (count int, err error) {
 	if err := cmp.Or(group.Wait(), err); err != nil {
 		return 0, err
 	}
-	if len(due) >= uploadBatch { // after an outage, do not wait for the next bundle to sync
+	if len(pendingFiles) >= uploadBatch { // after an outage, do not wait for the next bundle to sync
 		err = a.Sync()
 	}
-	return len(due), err
+	return len(pendingFiles), err
 }
 
 func (a *Archive) uploadBlock(ctx context.Context, s backup.Store, u upload, data []byte) error {

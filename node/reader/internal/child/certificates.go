@@ -16,8 +16,8 @@ const (
 	// memberServerName is the TLS server name that readers use with each other. It selects the member's certificate,
 	// which they can verify, even if clients get a different one.
 	memberServerName = "member.roundtable.invalid"
-	// reloadEvery limits how often handshakes cause the files to be read.
-	reloadEvery = time.Second
+	// reloadInterval limits how often handshakes cause the files to be read.
+	reloadInterval = time.Second
 )
 
 // certificates provides TLS configurations from files that the manager or an operator renews.
@@ -37,7 +37,7 @@ type certificates struct {
 func (c *certificates) load() (member *security.CertManager, public *tls.Certificate, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if time.Since(c.loaded) < reloadEvery {
+	if time.Since(c.loaded) < reloadInterval {
 		return c.member, c.public, nil
 	}
 	switch err := errors.Join(c.loadMember(), c.loadPublic()); {

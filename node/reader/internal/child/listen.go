@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	tlsHandshake  = 0x16 // the first byte that a TLS client sends
-	firstByteWait = 5 * time.Second
-	maxSilent     = 256 // connections that have not sent their first byte
+	tlsHandshake     = 0x16 // the first byte that a TLS client sends
+	firstByteTimeout = 5 * time.Second
+	maxSilentConns   = 256 // connections that have not sent their first byte
 )
 
 // listen serves gRPC until the server is drained, and retries while it cannot listen.
@@ -34,7 +34,7 @@ func (c *child) listen(ctx context.Context) {
 		if c.update(func(s *wire.Reader) { s.ListenError = err.Error() }) {
 			c.log.Error("cannot serve gRPC: reading goes on", logkey.Err, err)
 		}
-		if clock.Sleep(ctx, retryEvery) != nil {
+		if clock.Sleep(ctx, retryInterval) != nil {
 			return
 		}
 	}
@@ -79,7 +79,7 @@ func newMixedListener(inner net.Listener, config *tls.Config) *mixedListener {
 }
 
 func (l *mixedListener) run() {
-	silent := make(chan struct{}, maxSilent)
+	silent := make(chan struct{}, maxSilentConns)
 	for l.closed.Err() == nil {
 		conn, err := l.Listener.Accept()
 		if err != nil {
@@ -99,7 +99,7 @@ func (l *mixedListener) run() {
 // classify returns nil if the client sends nothing.
 func (l *mixedListener) classify(conn net.Conn) net.Conn {
 	peeked := &peekedConn{conn, bufio.NewReaderSize(conn, 0)}
-	_ = conn.SetReadDeadline(time.Now().Add(firstByteWait)) // fails only if the read does
+	_ = conn.SetReadDeadline(time.Now().Add(firstByteTimeout)) // fails only if the read does
 	first, err := peeked.reader.Peek(1)
 	_ = conn.SetReadDeadline(time.Time{})
 	switch {

@@ -19,13 +19,13 @@ import (
 
 // Backoff between failed attempts to fill gaps.
 const (
-	firstFillPause = 500 * time.Millisecond
-	lastFillPause  = 10 * time.Second
+	minFillDelay = 500 * time.Millisecond
+	maxFillDelay = 10 * time.Second
 )
 
 // fillGaps fetches missing blocks from other readers until ctx ends.
 func (c *child) fillGaps(ctx context.Context) {
-	pause := backoff.Backoff{First: firstFillPause, Max: lastFillPause}
+	pause := backoff.Backoff{First: minFillDelay, Max: maxFillDelay}
 	for clock.Sleep(ctx, pause.Next()) == nil {
 		problem := strings.Join(c.fillFromAll(ctx), "; ")
 		if ctx.Err() != nil {

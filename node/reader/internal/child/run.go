@@ -25,12 +25,12 @@ import (
 )
 
 const (
-	retryEvery  = 2 * time.Second        // for errors that only an operator or another process can fix
-	reportEvery = 250 * time.Millisecond // status report interval
+	retryInterval  = 2 * time.Second        // for errors that only an operator or another process can fix
+	reportInterval = 250 * time.Millisecond // status report interval
 
 	// How long clients get to receive their last blocks. After a normal shutdown they can resume later.
-	drainAtStop      = 2 * time.Second
-	drainAtStopBlock = time.Minute
+	shutdownDrainTimeout  = 2 * time.Second
+	stopBlockDrainTimeout = time.Minute
 )
 
 // child is the reader process. Its components are assigned before opened is set, and never change afterwards.
@@ -81,7 +81,7 @@ func (c *child) run(ctx context.Context, stdin io.Reader, stdout, stderr io.Writ
 	}()
 	c.setState(wire.ReaderStarting)
 	stopReporting := spawn(context.WithoutCancel(ctx), func(ctx context.Context) { c.report(ctx, stdout) })
-	if !c.openPatiently(ctx) {
+	if !c.openWithRetry(ctx) {
 		stopReporting()
 		return nil
 	}
@@ -123,8 +123,8 @@ func (c *child) receiveJobs(jobs *json.Decoder) {
 	}
 }
 
-// openPatiently retries instead of exiting, so that the cause stays in the status. It returns false if ctx ends first.
-func (c *child) openPatiently(ctx context.Context) bool {
+// openWithRetry retries instead of exiting, so that the cause stays in the status. It returns false if ctx ends first.
+func (c *child) openWithRetry(ctx context.Context) bool {
 	for {
 		err := c.open()
 		if err == nil {
@@ -134,7 +134,7 @@ func (c *child) openPatiently(ctx context.Context) bool {
 		}
 		c.fail(err, "check the disk and the permissions. If "+c.blocksDir()+" is damaged, set reader.start_block "+
 			"and move the folder away: the blocks that are not in the store are then a gap, which is filled")
-		if clock.Sleep(ctx, retryEvery) != nil {
+		if clock.Sleep(ctx, retryInterval) != nil {
 			return false
 		}
 	}
@@ -187,11 +187,11 @@ func (c *child) work(ctx context.Context) {
 	c.setState(wire.ReaderStopping)
 	stopReading()
 
-	drainCtx, patience := context.WithoutCancel(ctx), drainAtStop
+	drainCtx, drainTimeout := context.WithoutCancel(ctx), shutdownDrainTimeout
 	if complete {
-		drainCtx, patience = ctx, drainAtStopBlock
+		drainCtx, drainTimeout = ctx, stopBlockDrainTimeout
 	}
-	drainCtx, cancel := context.WithTimeout(drainCtx, patience)
+	drainCtx, cancel := context.WithTimeout(drainCtx, drainTimeout)
 	defer cancel()
 	if err := c.server.Drain(drainCtx); err != nil {
 		c.log.Warn("some clients did not get their last blocks", logkey.Err, err)
@@ -218,7 +218,7 @@ func (c *child) awaitStopBlock(ctx context.Context) bool {
 		if s := c.archive.Status(); s.StopFinal && len(s.Gaps) == 0 {
 			return true
 		}
-		if clock.Sleep(ctx, reportEvery) != nil {
+		if clock.Sleep(ctx, reportInterval) != nil {
 			return false
 		}
 	}
@@ -237,6 +237,6 @@ func (c *child) finish(ctx context.Context) {
 			return
 		}
 		c.fail(fmt.Errorf("cannot upload the last files: %w", err), "examine the store with: roundtable reader check")
-		_ = clock.Sleep(ctx, retryEvery)
+		_ = clock.Sleep(ctx, retryInterval)
 	}
 }

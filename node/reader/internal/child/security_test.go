@@ -162,7 +162,7 @@ func TestRenewedCertificatesAreUsed(t *testing.T) {
 		}
 
 		must(t, os.WriteFile(security.InHome(home).Cert, []byte("half written"), 0o600))
-		for range 2 * reloadEvery / reportEvery {
+		for range 2 * reloadInterval / reportInterval {
 			if !trusted(first) {
 				t.Fatal("it has dropped the last good certificate")
 			}

@@ -29,7 +29,7 @@ func (c *child) report(ctx context.Context, stdout io.Writer) {
 		}
 		select {
 		case <-changed:
-		case <-time.After(reportEvery):
+		case <-time.After(reportInterval):
 		case <-ctx.Done():
 		}
 	}

@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	progressEvery = 200 * time.Millisecond
+	progressInterval = 200 * time.Millisecond
 	// readAhead is how many blocks the decoder may be ahead of the outputs, which work in parallel with it.
 	readAhead = 8
-	// throttleEvery is the interval, in blocks, at which reading waits for a lagging store.
-	throttleEvery = 100
+	// throttleInterval is the interval, in blocks, at which reading waits for a lagging store.
+	throttleInterval = 100
 )
 
 // Options select the blocks and the outputs. With no output, the input is only checked.
@@ -114,7 +114,7 @@ func Run(ctx context.Context, r io.Reader, o Options) (Summary, error) {
 func (c *conversion) read(ctx context.Context, r io.Reader) error {
 	in := startInput(r, c.Name)
 	defer in.stop()
-	ticker := time.NewTicker(progressEvery)
+	ticker := time.NewTicker(progressInterval)
 	defer ticker.Stop()
 	interrupt, graceOver := ctx.Done(), (<-chan time.Time)(nil)
 	for !c.stopped() {
@@ -185,7 +185,7 @@ func (c *conversion) writeFiles(ctx context.Context, b *block.Block, first bool)
 	case first && b.Number() <= earlier.last:
 		c.warn("skipping %s, which an earlier run has converted (its state is in %s)", earlier, c.WorkDir)
 	}
-	if b.Number()%throttleEvery == 0 {
+	if b.Number()%throttleInterval == 0 {
 		if err := c.await(func() error { return c.files.throttle(ctx) }); err != nil {
 			return err
 		}
@@ -245,22 +245,22 @@ func (c *conversion) checkBundles(ctx context.Context) error {
 		return errorf("run this again, and let nodeos run until the stop block is irreversible",
 			"the bundles up to block %d are not complete: %s ends before that block is irreversible", last, c.Name)
 	}
-	var seams []uint32
+	var sharedBundles []uint32
 	if first, _ := dbin.Bounds(c.Start); first < c.Start {
-		seams = append(seams, first)
+		sharedBundles = append(sharedBundles, first)
 	}
-	if first, last := dbin.Bounds(c.Stop); c.Stop != 0 && last > c.Stop && !slices.Contains(seams, first) {
-		seams = append(seams, first)
+	if first, last := dbin.Bounds(c.Stop); c.Stop != 0 && last > c.Stop && !slices.Contains(sharedBundles, first) {
+		sharedBundles = append(sharedBundles, first)
 	}
-	for _, seam := range seams {
+	for _, sharedBundle := range sharedBundles {
 		if c.summary.Interrupted {
 			break
 		}
-		joined, err := c.files.archive.Join(ctx, seam)
+		joined, err := c.files.archive.Join(ctx, sharedBundle)
 		if err != nil {
 			return c.files.uploadError(err)
 		}
-		if first, last := dbin.Bounds(seam); !joined {
+		if first, last := dbin.Bounds(sharedBundle); !joined {
 			c.warn("the range has only a part of %s, so their bundle is missing until a run has converted the rest",
 				span{first, last})
 		}
@@ -272,7 +272,7 @@ func (c *conversion) checkBundles(ctx context.Context) error {
 func (c *conversion) await(f func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- f() }()
-	ticker := time.NewTicker(progressEvery)
+	ticker := time.NewTicker(progressInterval)
 	defer ticker.Stop()
 	for {
 		select {

@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	storePatience = 2 * time.Minute  // how long to retry a failing store
-	lastUploads   = 30 * time.Second // upload time allowed after an interrupt
-	probePatience = 5 * time.Second
+	storeRetryTimeout  = 2 * time.Minute  // how long to retry a failing store
+	finalUploadTimeout = 30 * time.Second // upload time allowed after an interrupt
+	probeTimeout       = 5 * time.Second
 
 	// stateFolder holds the archive, inside a work folder that may contain other files.
 	stateFolder = "reader-state"
@@ -39,7 +39,7 @@ func openFiles(ctx context.Context, o Options) (*fileOutput, error) {
 	}
 	a, err := archive.Open(archive.Config{
 		Dir: filepath.Join(o.WorkDir, stateFolder), Store: o.Store, Env: o.Env, Suffix: o.Suffix,
-		Start: o.Start, Stop: o.Stop, OneBlocks: o.OneBlocks, Patience: storePatience,
+		Start: o.Start, Stop: o.Stop, OneBlocks: o.OneBlocks, Patience: storeRetryTimeout,
 	})
 	if err != nil {
 		return nil, errorf("check that folder, or name another with --work-dir",
@@ -63,7 +63,7 @@ func start(a *archive.Archive) func() {
 
 // probe detects a mistyped store URL before any input is consumed; the archive would just keep retrying.
 func probe(ctx context.Context, o Options) error {
-	bucket, err := store.Open(ctx, o.Store, store.Options{Env: o.Env, Patience: probePatience})
+	bucket, err := store.Open(ctx, o.Store, store.Options{Env: o.Env, Patience: probeTimeout})
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (f *fileOutput) throttle(ctx context.Context) error {
 func (f *fileOutput) finish(ctx context.Context) error {
 	limited, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(lastUploads, cancel) })()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(finalUploadTimeout, cancel) })()
 	if err := errors.Join(f.archive.Sync(), f.archive.Finish(limited)); err != nil {
 		if cause := f.archive.Status().StoreError; limited.Err() != nil && cause != nil {
 			err = cause // without "context canceled"

@@ -76,7 +76,7 @@ func (in *input) decode(r io.Reader) item {
 			return next
 		}
 		found = found || isDeepMind(line)
-		if next.block, err = decoder.Decode(torn.mend(line, next.lines)); err != nil {
+		if next.block, err = decoder.Decode(torn.strip(line, next.lines)); err != nil {
 			next.err = errorf(badLineHint, "%s, line %d: %w", in.name, next.lines, err)
 			return next
 		}
@@ -104,8 +104,8 @@ type tornLine struct {
 	restarted bool  // a version line has followed; without one, the input is just damaged
 }
 
-// mend strips a torn line from the start of line. No deep-mind field can contain the prefix.
-func (t *tornLine) mend(line []byte, number int64) []byte {
+// strip strips a torn line from the start of line. No deep-mind field can contain the prefix.
+func (t *tornLine) strip(line []byte, number int64) []byte {
 	if isDeepMind(line) {
 		if i := bytes.Index(line[1:], []byte(linePrefix)); i >= 0 {
 			line, *t = line[1+i:], tornLine{number: number}

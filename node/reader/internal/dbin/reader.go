@@ -51,7 +51,7 @@ func Bundle(r io.Reader, number uint32) iter.Seq2[*block.Block, error] {
 // file, so only a caller that reads everything knows that it matched.
 func (d *Decoder) Blocks(r io.Reader) iter.Seq2[*block.Block, error] {
 	return func(yield func(*block.Block, error) bool) {
-		source := &watchedReader{Reader: r}
+		source := &errorTrackingReader{Reader: r}
 		switch err := d.readFile(source, func(b *block.Block) bool { return yield(b, nil) }); {
 		case err == nil:
 		case source.err != nil:
@@ -112,13 +112,13 @@ func IsBad(err error) bool {
 	return errors.Is(err, ErrDamaged) || errors.Is(err, ErrShort) || errors.Is(err, ErrLink) || errors.Is(err, ErrFormat)
 }
 
-// watchedReader distinguishes a failing disk from a damaged file.
-type watchedReader struct {
+// errorTrackingReader distinguishes a failing disk from a damaged file.
+type errorTrackingReader struct {
 	io.Reader
 	err error
 }
 
-func (w *watchedReader) Read(p []byte) (int, error) {
+func (w *errorTrackingReader) Read(p []byte) (int, error) {
 	n, err := w.Reader.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
 		w.err = err
@@ -150,19 +150,19 @@ func (d *Decoder) readFile(source io.Reader, yield func(*block.Block) bool) erro
 		return err
 	}
 	var length [4]byte
-	var spare []byte
+	var reusable []byte
 	for count := 1; ; count++ {
 		if _, err := io.ReadFull(r, length[:]); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
 			return err
 		}
-		data, err := readBytes(r, spare, binary.BigEndian.Uint32(length[:]))
+		data, err := readBytes(r, reusable, binary.BigEndian.Uint32(length[:]))
 		if err != nil {
 			return err
 		}
 		if d.Reuse {
-			spare = data
+			reusable = data
 		}
 		b, err := parseEnvelope(data)
 		if errors.Is(err, ErrFormat) {
@@ -207,12 +207,12 @@ func readHeader(r io.Reader) error {
 	return nil
 }
 
-// readBytes fills spare, and then allocates as the data arrives, so that a damaged length costs little memory.
-func readBytes(r io.Reader, spare []byte, length uint32) ([]byte, error) {
+// readBytes fills reusable, and then allocates as the data arrives, so that a damaged length costs little memory.
+func readBytes(r io.Reader, reusable []byte, length uint32) ([]byte, error) {
 	if length > maxMessage {
 		return nil, fmt.Errorf("an entry claims to have %d bytes, and the limit is %d", length, maxMessage)
 	}
-	data := spare[:0]
+	data := reusable[:0]
 	for len(data) < int(length) {
 		step := min(int(length)-len(data), max(3*len(data), 4<<20))
 		data = slices.Grow(data, step)

@@ -39,7 +39,7 @@ type traceEnd struct {
 
 // reset empties the block. It keeps the buffers, unless they have grown unusually large.
 func (b *openBlock) reset() {
-	if b.input > keptBuffer || max(cap(b.traces.Buf), cap(b.scratch.Buf), cap(b.binary)) > keptBuffer {
+	if b.input > maxKeptBuffer || max(cap(b.traces.Buf), cap(b.scratch.Buf), cap(b.binary)) > maxKeptBuffer {
 		*b = openBlock{}
 		return
 	}
@@ -74,7 +74,7 @@ func (d *Decoder) discardBlock() {
 func (d *Decoder) startBlock(w *words) {
 	number := w.uint32("block number")
 	switch {
-	case !d.versioned:
+	case !d.sawVersion:
 		w.failf("%w", errNoVersion)
 	case d.dump != nil:
 		w.failf("the list of ABIs has no ABIDUMP END line: lines were lost")
@@ -83,7 +83,7 @@ func (d *Decoder) startBlock(w *words) {
 	case d.head != 0 && number-1 > d.head:
 		w.failf("block %d follows block %d: lines were lost, and with them any changes of ABIs; "+
 			"replay from a snapshot at or before block %[2]d", number, d.head)
-	case number <= d.abis.settled:
+	case number <= d.abis.lastFinalChange:
 		w.failf("block %d replaces an irreversible block: the lines are out of order", number)
 	}
 	if !w.end() {
@@ -104,7 +104,7 @@ func (d *Decoder) startBlock(w *words) {
 // expectOpen reads a block number, which must be that of the open block.
 func (d *Decoder) expectOpen(w *words) {
 	switch number := w.uint32("block number"); {
-	case !d.versioned:
+	case !d.sawVersion:
 		w.failf("%w", errNoVersion)
 	case d.open.number == 0:
 		w.failf("block %d was not started: lines were lost", number)
@@ -168,7 +168,7 @@ func (d *Decoder) accept(w *words, header block.Header) *block.Block {
 		w.failf("block %d is larger than protobuf's limit of 2 GiB", b.number)
 	}
 	d.head, d.headID = b.number, header.ID
-	d.abis.settle(min(header.LIB, b.number))
+	d.abis.pruneFinal(min(header.LIB, b.number))
 	if header.LIB >= block.First {
 		d.genesis = genesis{}
 	}

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// maxABI is the size of the largest ABI that is parsed. nodeos refuses a transaction of half that by default.
-	maxABI = 2 << 20
+	// maxABISize is the size of the largest ABI that is parsed. nodeos refuses a transaction of half that by default.
+	maxABISize = 2 << 20
 
 	// The other limits apply to an ABI's weight: its size plus the memory that it takes when parsed.
 	cacheWeight = 64 << 20
@@ -37,7 +37,7 @@ type contract struct {
 
 // newContract returns nil for an empty ABI.
 func newContract(raw []byte) *contract {
-	if len(raw) == 0 || len(raw) > maxABI {
+	if len(raw) == 0 || len(raw) > maxABISize {
 		return nil
 	}
 	return &contract{raw: unique.Make(string(raw))}
@@ -57,11 +57,11 @@ func (k *contract) nodeos() *contract {
 // not, and a charged ABI stays cached until the end of the round. A round ends with the block, or when its ABIs would
 // overflow the cache.
 type cache struct {
-	recent list.List // of *contract, newest first
-	weight int
-	credit int64
-	round  uint64
-	paid   int // the weight of this round's ABIs
+	recent      list.List // of *contract, newest first
+	weight      int
+	credit      int64
+	round       uint64
+	roundWeight int // the weight of this round's ABIs
 }
 
 func (c *cache) startBlock() {
@@ -69,7 +69,7 @@ func (c *cache) startBlock() {
 	c.startRound()
 }
 
-func (c *cache) startRound() { c.round, c.paid = c.round+1, 0 }
+func (c *cache) startRound() { c.round, c.roundWeight = c.round+1, 0 }
 
 // get returns the parsed ABI, or nil if it is missing, broken, or over the block's budget.
 func (c *cache) get(k *contract) *abi.ABI {
@@ -89,11 +89,11 @@ func (c *cache) get(k *contract) *abi.ABI {
 	if parsed == nil {
 		parsed = k.parse()
 	}
-	if c.paid+k.weight > cacheWeight {
+	if c.roundWeight+k.weight > cacheWeight {
 		c.startRound()
 	}
 	c.credit -= int64(k.weight)
-	c.paid += k.weight
+	c.roundWeight += k.weight
 	k.round = c.round
 	c.keep(k, parsed)
 	return parsed

@@ -22,12 +22,12 @@ type Catalog struct {
 // ReadCatalog reads the data that Save wrote to its abis writer.
 func ReadCatalog(r io.Reader) (*Catalog, error) {
 	c, in := new(Catalog), bufio.NewReader(r)
-	for buffer := make([]byte, maxABI); ; {
+	for buffer := make([]byte, maxABISize); ; {
 		size, err := binary.ReadUvarint(in)
 		switch {
 		case errors.Is(err, io.EOF):
 			return c, nil
-		case err == nil && size > maxABI:
+		case err == nil && size > maxABISize:
 			err = fmt.Errorf("an ABI has %d bytes", size)
 		case err == nil:
 			_, err = io.ReadFull(in, buffer[:size])

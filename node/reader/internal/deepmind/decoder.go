@@ -15,14 +15,14 @@ var errNoVersion = errors.New("no DEEP_MIND_VERSION line came before: the input 
 
 // Decoder assembles deep-mind lines into blocks. It is not safe for concurrent use.
 type Decoder struct {
-	versioned bool     // a supported version line was seen
-	head      uint32   // the block that nodeos builds on; 0 if unknown
-	headID    block.ID // zero if unknown
-	genesis   genesis
-	dump      *dump // not nil while nodeos lists its ABIs
-	abis      abis
-	open      openBlock
-	err       error
+	sawVersion bool     // a supported version line was seen
+	head       uint32   // the block that nodeos builds on; 0 if unknown
+	headID     block.ID // zero if unknown
+	genesis    genesis
+	dump       *dump // not nil while nodeos lists its ABIs
+	abis       abis
+	open       openBlock
+	err        error
 }
 
 // NewDecoder returns a Decoder for output that begins with nodeos' startup lines.

@@ -19,10 +19,10 @@ func (all contracts) set(account unpack.Name, c *contract) {
 
 // history holds the current ABIs, and can undo the changes of reversible blocks.
 type history struct {
-	current contracts
-	changes []change // oldest first
-	settled uint32   // the last block with an irreversible change
-	cache   cache
+	current         contracts
+	changes         []change // oldest first
+	lastFinalChange uint32   // the last block with an irreversible change
+	cache           cache
 }
 
 type change struct {
@@ -57,10 +57,10 @@ func (h *history) undoTo(count int) {
 // undoFrom undoes the changes of a block and all later ones.
 func (h *history) undoFrom(block uint32) { h.undoTo(h.countUpTo(block - 1)) }
 
-// settle drops the ABIs that were replaced in irreversible blocks.
-func (h *history) settle(lib uint32) {
+// pruneFinal drops the ABIs that were replaced in irreversible blocks.
+func (h *history) pruneFinal(lib uint32) {
 	if count := h.countUpTo(lib); count > 0 {
-		h.settled = h.changes[count-1].block
+		h.lastFinalChange = h.changes[count-1].block
 		for _, c := range h.changes[:count] {
 			h.cache.drop(c.previous)
 		}
@@ -82,8 +82,8 @@ func (h *history) countUpTo(block uint32) int {
 // restart loads the ABIs that nodeos dumps at startup. That node may have reversible blocks, so the changes leading up
 // to its head are kept, unless there is a gap between that head and the last block seen.
 func (h *history) restart(d *dump, last uint32) {
-	if d.head > last || d.head < h.settled {
-		h.changes, h.settled = nil, 0
+	if d.head > last || d.head < h.lastFinalChange {
+		h.changes, h.lastFinalChange = nil, 0
 	}
 	h.undoTo(h.countUpTo(d.head))
 	h.cache.shrinkTo(0)

@@ -14,6 +14,6 @@ func hasMemory(size int) bool {
 		return false
 	}
 	// Only an actual allocation shows what ulimit and the kernel's overcommit policy allow. No pages are touched.
-	trial, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
-	return err == nil && unix.Munmap(trial) == nil
+	mapping, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	return err == nil && unix.Munmap(mapping) == nil
 }

@@ -16,10 +16,10 @@ const (
 	maxOtherLine = 64 << 20
 
 	minBuffer = 256 << 10
-	// keptBuffer is the largest buffer that outlives the line or block that needed it.
-	keptBuffer = 8 << 20
-	// spareMemory must be free in addition to a larger buffer: Go extends its heap in steps of this size.
-	spareMemory = 64 << 20
+	// maxKeptBuffer is the largest buffer that outlives the line or block that needed it.
+	maxKeptBuffer = 8 << 20
+	// memoryHeadroom must be free in addition to a larger buffer: Go extends its heap in steps of this size.
+	memoryHeadroom = 64 << 20
 )
 
 // ErrNoMemory means that a line may be valid, but is too long for the available memory.
@@ -111,9 +111,10 @@ func (s *Scanner) fill() error {
 func (s *Scanner) makeRoom() error {
 	rest := s.Rest()
 	switch {
-	case len(rest) == cap(s.buf), cap(s.buf) > keptBuffer && len(rest) < cap(s.buf)/4:
+	case len(rest) == cap(s.buf), cap(s.buf) > maxKeptBuffer && len(rest) < cap(s.buf)/4:
 		size := min(max(2*len(rest), minBuffer), s.maxLine+1)
-		if size > keptBuffer && !s.hasMemory(size+max(size/2, spareMemory)) { // also leave room for the decoded hex
+		if size > maxKeptBuffer && !s.hasMemory(size+max(size/2, memoryHeadroom)) {
+			// Also leave room for the decoded hex.
 			return fmt.Errorf("%w: it has no newline within %d MiB, which is the limit here",
 				ErrNoMemory, len(rest)>>20)
 		}

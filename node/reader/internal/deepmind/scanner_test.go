@@ -46,7 +46,7 @@ func TestScannerReturnsTheLinesBeforeAnError(t *testing.T) {
 }
 
 func TestScannerLimitsALineAndReleasesItsBuffer(t *testing.T) {
-	const limit = keptBuffer + minBuffer/2
+	const limit = maxKeptBuffer + minBuffer/2
 	longest := strings.Repeat("x", limit) + "\n"
 	s := NewScanner(strings.NewReader(longest + "short\n" + "y" + longest))
 	s.maxLine = limit

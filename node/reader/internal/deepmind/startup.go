@@ -11,8 +11,8 @@ import (
 const (
 	// genesisLine is the first line of a node that starts from the genesis state.
 	genesisLine = "RLIMIT_OP CONFIG INS "
-	// maxGenesis is far more than the 5 KB that nodeos prints.
-	maxGenesis = 1 << 20
+	// maxGenesisSize is far more than the 5 KB that nodeos prints.
+	maxGenesisSize = 1 << 20
 )
 
 // versions are the version lines without their minor number. Early builds of Leap 3 had another name, or none.
@@ -26,7 +26,7 @@ type genesis struct {
 }
 
 func (g *genesis) record(w *words, line []byte) {
-	if len(g.lines)+len(line) > maxGenesis {
+	if len(g.lines)+len(line) > maxGenesisSize {
 		w.failf("too many operations before the first block: the input must begin with a start of nodeos")
 		return
 	}
@@ -62,7 +62,7 @@ func (d *Decoder) readVersion(w *words) {
 		return
 	}
 	d.discardBlock()
-	d.versioned, d.dump = true, nil
+	d.sawVersion, d.dump = true, nil
 }
 
 func supported(version string) bool {
@@ -77,7 +77,7 @@ func supported(version string) bool {
 func (d *Decoder) readDump(w *words) {
 	step := w.next("step")
 	switch {
-	case !d.versioned:
+	case !d.sawVersion:
 		w.failf("%w", errNoVersion)
 	case string(step) == "START":
 		d.discardBlock()

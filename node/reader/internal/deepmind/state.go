@@ -38,12 +38,12 @@ func (d *Decoder) Save(w, abis io.Writer, catalog *Catalog) error {
 	s := stateWriter{out: bufio.NewWriter(io.MultiWriter(w, sum)), abis: bufio.NewWriter(abis), catalog: catalog}
 	catalog.startCount()
 	s.raw(stateMagic)
-	s.flag(d.versioned)
+	s.flag(d.sawVersion)
 	s.number(uint64(d.head))
 	s.raw(string(d.headID[:]))
 	s.flag(d.genesis.recording)
 	s.blob(string(d.genesis.lines))
-	s.number(uint64(d.abis.settled))
+	s.number(uint64(d.abis.lastFinalChange))
 	s.number(uint64(len(d.abis.current)))
 	for _, account := range slices.Sorted(maps.Keys(d.abis.current)) {
 		s.contract(account, d.abis.current[account])
@@ -114,10 +114,10 @@ func Load(r io.Reader, catalog *Catalog) (*Decoder, error) {
 	}
 	const minEntrySize = 9
 	s, d := stateReader{Reader: unpack.NewReader(fields), abis: slices.Clip(catalog.abis), inline: inline}, NewDecoder()
-	d.versioned, d.head = s.Bool(), s.Varuint()
+	d.sawVersion, d.head = s.Bool(), s.Varuint()
 	copy(d.headID[:], s.Digest())
 	d.genesis = genesis{recording: s.Bool(), lines: bytes.Clone(s.Bytes())}
-	d.abis.settled = s.Varuint()
+	d.abis.lastFinalChange = s.Varuint()
 	for range s.Count(minEntrySize) {
 		d.abis.current.set(s.Name(), s.contract())
 	}

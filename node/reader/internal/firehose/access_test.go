@@ -51,7 +51,7 @@ func TestEveryMethodButHealthNeedsCredentials(t *testing.T) {
 func TestTokenHeaders(t *testing.T) {
 	r := serve(t, Config{Source: newMemory(newChain("main", 5, 0)[2:]...), Authorize: tokenOrMember})
 	info := connect.NewClient[pbfirehose.InfoRequest, pbfirehose.InfoResponse](
-		caller{r.Client}, r.url+infoPath, connect.WithGRPC())
+		authClient{r.Client}, r.url+infoPath, connect.WithGRPC())
 	for header, want := range map[string]string{
 		"authorization: Bearer good": "",
 		"authorization: bearer good": "",

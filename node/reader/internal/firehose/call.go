@@ -61,7 +61,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	defer s.finish(c)
 	c.stalled = time.AfterFunc(time.Hour, c.drop)
 	c.stalled.Stop()
-	if c.route.dialog {
+	if c.route.bidirectional {
 		c.control(func(rc *http.ResponseController) error { return rc.SetReadDeadline(time.Time{}) })
 	}
 	// A handler that waits for a request does not watch its context.

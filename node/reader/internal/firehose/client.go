@@ -64,16 +64,16 @@ func NewClient(cfg ClientConfig) *Client {
 	if cfg.Compress {
 		options = append(options, connect.WithAcceptCompression("zstd", zstdReaders(maxResponse), newZstdWriter))
 	}
-	c.stream = connect.NewClient[pbfirehose.Request, pbfirehose.Response](caller{c}, c.url+streamPath, options...)
+	c.stream = connect.NewClient[pbfirehose.Request, pbfirehose.Response](authClient{c}, c.url+streamPath, options...)
 	c.fetch = connect.NewClient[pbfirehose.SingleBlockRequest, pbfirehose.SingleBlockResponse](
-		caller{c}, c.url+fetchPath, options...)
+		authClient{c}, c.url+fetchPath, options...)
 	return c
 }
 
-// caller adds the token to a request. Unlike an http.Client, it does not follow redirects.
-type caller struct{ *Client }
+// authClient adds the token to a request. Unlike an http.Client, it does not follow redirects.
+type authClient struct{ *Client }
 
-func (c caller) Do(r *http.Request) (*http.Response, error) {
+func (c authClient) Do(r *http.Request) (*http.Response, error) {
 	if c.cfg.Token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.cfg.Token)
 	}

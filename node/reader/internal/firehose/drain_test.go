@@ -24,7 +24,7 @@ func TestDrain(t *testing.T) {
 		health(grpchealth.StatusNotServing)
 		m.add(c[2:100]...)
 		health(grpchealth.StatusServing)
-		reflection := grpcreflect.NewClient(caller{r.Client}, r.url, connect.WithGRPC()).NewStream(t.Context())
+		reflection := grpcreflect.NewClient(authClient{r.Client}, r.url, connect.WithGRPC()).NewStream(t.Context())
 		defer reflection.Close() //nolint:errcheck // the server has ended it
 		time.Sleep(2 * requestTimeout)
 		if _, err := reflection.ListServices(); err != nil {
@@ -76,7 +76,7 @@ func TestDrainGivesUpOnAStuckClient(t *testing.T) {
 
 // watchHealth returns a function that checks the next state.
 func watchHealth(t *testing.T, c *Client) func(grpchealth.Status) {
-	stream, err := connect.NewClient[emptypb.Empty, wrapperspb.Int32Value](caller{c}, c.url+healthWatchPath,
+	stream, err := connect.NewClient[emptypb.Empty, wrapperspb.Int32Value](authClient{c}, c.url+healthWatchPath,
 		connect.WithGRPC()).CallServerStream(t.Context(), connect.NewRequest(&emptypb.Empty{}))
 	if err != nil {
 		t.Fatal(err)

@@ -51,9 +51,9 @@ func errTransforms() error {
 	return errorf(connect.CodeUnimplemented, "this reader has no transforms: leave them out and filter in the client")
 }
 
-// forClient turns the result of a call into its gRPC status. A Source's error can name paths and buckets, so it goes
-// only to the log.
-func (s *Server) forClient(ctx context.Context, err error) error {
+// toClientError turns the result of a call into its gRPC status. A Source's error can name paths and buckets, so it
+// goes only to the log.
+func (s *Server) toClientError(ctx context.Context, err error) error {
 	var coded *connect.Error
 	switch {
 	case err == nil:

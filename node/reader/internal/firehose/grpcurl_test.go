@@ -25,7 +25,7 @@ type reflectBy struct {
 
 func (r reflectBy) Do(req *http.Request) (*http.Response, error) {
 	req.URL.Path = "/grpc.reflection." + r.version + ".ServerReflection/" + reflectMethod
-	return caller{r.client}.Do(req)
+	return authClient{r.client}.Do(req)
 }
 
 func TestReflectionDescribesServicesAndPayload(t *testing.T) {

@@ -100,7 +100,7 @@ func (l *pipeListener) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 func unary[Res, Req any](
 	ctx context.Context, c *Client, path string, req *Req, o ...connect.ClientOption,
 ) (*Res, error) {
-	res, err := connect.NewClient[Req, Res](caller{c}, c.url+path, append(o, connect.WithGRPC())...).
+	res, err := connect.NewClient[Req, Res](authClient{c}, c.url+path, append(o, connect.WithGRPC())...).
 		CallUnary(ctx, connect.NewRequest(req))
 	if err != nil {
 		return nil, err

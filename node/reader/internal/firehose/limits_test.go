@@ -140,7 +140,7 @@ func TestLimitsOfStreamsAndConnections(t *testing.T) {
 func TestLimitOfCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := serveInBubble(t, Config{Source: newMemory()})
-		watcher := connect.NewClient[emptypb.Empty, emptypb.Empty](caller{r.Client}, r.url+healthWatchPath,
+		watcher := connect.NewClient[emptypb.Empty, emptypb.Empty](authClient{r.Client}, r.url+healthWatchPath,
 			connect.WithGRPC())
 		for i := range minCalls + 1 {
 			stream, err := watcher.CallServerStream(t.Context(), connect.NewRequest(&emptypb.Empty{}))
@@ -215,7 +215,7 @@ func TestClientsShareALargeBlock(t *testing.T) {
 					t.Fatal(err)
 				}
 				req.Header = http.Header{"Content-Type": {"application/grpc"}, "Grpc-Accept-Encoding": {encoding}}
-				res, err := caller{r.client(t, own)}.Do(req)
+				res, err := authClient{r.client(t, own)}.Do(req)
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -14,8 +14,8 @@ import (
 	"roundtable/node/reader/internal/pb/field"
 )
 
-// relayerMemory is how long a relayer can be disconnected and still get the blocks it missed.
-const relayerMemory = 10 * time.Minute
+// relayerRetention is how long a relayer can be disconnected and still get the blocks it missed.
+const relayerRetention = 10 * time.Minute
 
 // relayers remembers where relayers left off. A reconnecting relayer asks only for new blocks, and stalls at a gap
 // unless it finds the missing blocks in one-block files. It ignores duplicates.
@@ -49,7 +49,7 @@ func (r *relayers) missed() uint32 {
 }
 
 func (r *relayers) forget() {
-	maps.DeleteFunc(r.left, func(_ uint32, at time.Time) bool { return time.Since(at) > relayerMemory })
+	maps.DeleteFunc(r.left, func(_ uint32, at time.Time) bool { return time.Since(at) > relayerRetention })
 }
 
 // relay implements sf.bstream.v1.BlockStream/Blocks. Relayers resolve forks themselves: they get no undo steps, but

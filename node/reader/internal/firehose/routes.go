@@ -37,10 +37,10 @@ var services = []string{
 
 // route is one gRPC method.
 type route struct {
-	handler http.Handler
-	quota   *quota
-	public  bool // needs no credentials
-	dialog  bool // the client may send requests at any time
+	handler       http.Handler
+	quota         *quota
+	public        bool // needs no credentials
+	bidirectional bool // the client may send requests at any time
 }
 
 func (s *Server) newRoutes() map[string]route {
@@ -48,7 +48,7 @@ func (s *Server) newRoutes() map[string]route {
 		connect.WithReadMaxBytes(maxRequest),
 		connect.WithCompression("gzip", gzipReaders(maxRequest), newGzipWriter),
 		connect.WithCompression("zstd", zstdReaders(maxRequest), newZstdWriter),
-		connect.WithCompressMinBytes(compressMin),
+		connect.WithCompressMinBytes(minCompressSize),
 	)
 	// Separate quotas, so that long calls and those without credentials cannot crowd out the others.
 	calls := func() *quota { return &quota{limit: max(minCalls, s.limits.Streams)} }
@@ -63,8 +63,8 @@ func (s *Server) newRoutes() map[string]route {
 		infoPath:                  {handler: unaryHandler(s, infoPath, s.info, options), quota: calls()},
 		healthCheckPath:           {handler: health, quota: calls(), public: true},
 		healthWatchPath:           {handler: health, quota: calls(), public: true},
-		v1Path + reflectMethod:    {handler: v1, quota: reflections, dialog: true},
-		alphaPath + reflectMethod: {handler: alpha, quota: reflections, dialog: true},
+		v1Path + reflectMethod:    {handler: v1, quota: reflections, bidirectional: true},
+		alphaPath + reflectMethod: {handler: alpha, quota: reflections, bidirectional: true},
 	}
 }
 
@@ -74,7 +74,7 @@ func streamHandler[Req, Res any](
 ) http.Handler {
 	return connect.NewServerStreamHandlerSimple(path,
 		func(ctx context.Context, req *Req, out *connect.ServerStream[Res]) error {
-			return s.forClient(ctx, serve(ctx, req, out))
+			return s.toClientError(ctx, serve(ctx, req, out))
 		}, options)
 }
 
@@ -83,7 +83,7 @@ func unaryHandler[Req, Res any](
 ) http.Handler {
 	return connect.NewUnaryHandlerSimple(path, func(ctx context.Context, req *Req) (*Res, error) {
 		res, err := serve(ctx, req)
-		return res, s.forClient(ctx, err)
+		return res, s.toClientError(ctx, err)
 	}, options)
 }
 

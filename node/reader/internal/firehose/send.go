@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	sendBuffer  = 64 << 10
-	compressMin = 1 << 10
+	sendBuffer      = 64 << 10
+	minCompressSize = 1 << 10
 )
 
 // sender writes the responses that contain a block, because connect would copy the payload for each client and flush
@@ -52,7 +52,7 @@ func (s *sender) send(rest proto.Message, field protowire.Number, b *block.Block
 		return err
 	}
 	switch size := len(b.Payload); {
-	case s.encoding == "" || size < compressMin:
+	case s.encoding == "" || size < minCompressSize:
 		return s.writeFrame(0, s.head, b.Payload)
 	case size < block.Large:
 		s.packed.Reset()

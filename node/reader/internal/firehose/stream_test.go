@@ -136,7 +136,8 @@ func TestSourceErrorIsNeitherNotFoundNorShown(t *testing.T) {
 // relayer reads sf.bstream.v1.BlockStream. The function that it returns checks the next blocks.
 func relayer(t *testing.T, c *Client, burst int64) func(...*block.Block) {
 	t.Helper()
-	stream, err := connect.NewClient[bstream.BlockRequest, bstream.Block](caller{c}, c.url+relayPath, connect.WithGRPC()).
+	stream, err := connect.NewClient[bstream.BlockRequest, bstream.Block](authClient{c}, c.url+relayPath,
+		connect.WithGRPC()).
 		CallServerStream(t.Context(), connect.NewRequest(&bstream.BlockRequest{Burst: burst, Requester: "test"}))
 	if err != nil {
 		t.Fatal(err)
@@ -191,7 +192,7 @@ func TestRelayerGetsWhatItMissedDuringARestart(t *testing.T) {
 		m.add(c[101:131]...)
 		relayer(t, r.Client, 0)(c[98-recentBlocks : 131]...)
 
-		time.Sleep(2 * relayerMemory)
+		time.Sleep(2 * relayerRetention)
 		newcomer := relayer(t, r.Client, 0)
 		m.add(c[131])
 		newcomer(c[131])

@@ -58,8 +58,8 @@ func badCheckpoint(path string, cause error) *Failure {
 	}
 }
 
-// refused describes a block that the sink rejected. Its last line begins at the position.
-func refused(path string, at position, number uint32, cause error) *Failure {
+// rejectedBlock describes a block that the sink rejected. Its last line begins at the position.
+func rejectedBlock(path string, at position, number uint32, cause error) *Failure {
 	failure := &Failure{
 		Text: fmt.Sprintf("%s, line %d: cannot keep block %d: %v", path, at.Line+1, number, cause),
 		Hint: "the reader keeps the lines and tries again. If the disk is full, make room. If the node is on the " +

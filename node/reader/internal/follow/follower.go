@@ -18,12 +18,12 @@ import (
 
 const (
 	defaultCheckpointBytes = 64 << 20
-	// idleCheckpoint is how long the input must be idle before an early checkpoint. The manager measures the backlog
-	// from the checkpoint, and would otherwise never see it empty.
-	idleCheckpoint = 5 * time.Second
+	// idleCheckpointDelay is how long the input must be idle before an early checkpoint. The manager measures the
+	// backlog from the checkpoint, and would otherwise never see it empty.
+	idleCheckpointDelay = 5 * time.Second
 
-	firstRetry = time.Second
-	lastRetry  = time.Minute
+	minRetryDelay = time.Second
+	maxRetryDelay = time.Minute
 )
 
 // Sink receives the blocks. After a crash, those since the last checkpoint are delivered again.
@@ -93,7 +93,7 @@ func (f *Follower) Status() Status {
 func (f *Follower) Run(ctx context.Context) {
 	changes := watchFolder(f.cfg.Folder, f.cfg.Log)
 	defer changes.close()
-	retry := backoff.Backoff{First: firstRetry, Max: lastRetry}
+	retry := backoff.Backoff{First: minRetryDelay, Max: maxRetryDelay}
 	for ctx.Err() == nil {
 		s := &session{Follower: f, changes: changes}
 		err := s.run(ctx)
@@ -111,14 +111,14 @@ func (f *Follower) Run(ctx context.Context) {
 			f.cfg.Folder.saveFailure(failure)
 		}
 		_ = clock.Sleep(ctx, retry.Next())
-		for statErr == nil && stillThere(failure.file, culprit) && ctx.Err() == nil {
-			_ = clock.Sleep(ctx, firstRetry)
+		for statErr == nil && isSameFile(failure.file, culprit) && ctx.Err() == nil {
+			_ = clock.Sleep(ctx, minRetryDelay)
 		}
 	}
 }
 
-// stillThere reports whether a file has been neither removed nor replaced.
-func stillThere(path string, before os.FileInfo) bool {
+// isSameFile reports whether a file has been neither removed nor replaced.
+func isSameFile(path string, before os.FileInfo) bool {
 	now, err := os.Stat(path)
 	return err == nil && os.SameFile(before, now)
 }

@@ -109,10 +109,10 @@ func TestOpening(t *testing.T) {
 		"":                               undecided,
 		"DMLOG FEATURE_OP ACTIVATE 00\n": undecided,
 		"DMLOG DEEP_MIND_VERSION spring": undecided,
-		"DMLOG FEATURE_OP ACTIVATE 00\nDMLOG DEEP_MIND_VERSION spring 1 0\n": withStart,
-		"DMLOG RLIMIT_OP CONFIG INS {}\n":                                    withStart,
-		"DMLOG RLIMIT_OP CONFIG UPD {}\nDMLOG START_BLOCK 5\n":               withoutStart,
-		"DMLOG FEATURE_OP\x00":                                               withoutStart,
+		"DMLOG FEATURE_OP ACTIVATE 00\nDMLOG DEEP_MIND_VERSION spring 1 0\n": withStartupLines,
+		"DMLOG RLIMIT_OP CONFIG INS {}\n":                                    withStartupLines,
+		"DMLOG RLIMIT_OP CONFIG UPD {}\nDMLOG START_BLOCK 5\n":               withoutStartupLines,
+		"DMLOG FEATURE_OP\x00":                                               withoutStartupLines,
 	} {
 		f.piece([]byte(lines))
 		if got, err := f.folder.opening(f.folder.linked()); err != nil || got != want {

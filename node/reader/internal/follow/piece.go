@@ -73,8 +73,8 @@ type opening int
 
 const (
 	undecided opening = iota
-	withStart
-	withoutStart
+	withStartupLines
+	withoutStartupLines
 )
 
 // opening determines whether a piece begins with nodeos' startup lines. Some operations may precede the version line,
@@ -95,10 +95,10 @@ func (f Folder) opening(number uint64) (opening, error) {
 		case errors.Is(err, io.EOF) && !piece.zeros:
 			return undecided, nil
 		case err != nil, bytes.HasPrefix(line, []byte("DMLOG START_BLOCK ")):
-			return withoutStart, nil
+			return withoutStartupLines, nil
 		case bytes.HasPrefix(line, []byte("DMLOG DEEP_MIND_VERSION ")),
 			bytes.HasPrefix(line, []byte("DMLOG RLIMIT_OP CONFIG INS ")):
-			return withStart, nil
+			return withStartupLines, nil
 		}
 	}
 }

@@ -82,11 +82,11 @@ func (s *session) examinePiece(ctx context.Context, complete bool) error {
 	switch {
 	case err != nil:
 		return err
-	case opening == withStart:
+	case opening == withStartupLines:
 		if s.torn = false; s.decoder == nil {
 			s.decoder, s.midBlock = deepmind.NewDecoder(), true
 		}
-	case opening == withoutStart:
+	case opening == withoutStartupLines:
 		return s.skipPiece("lines before it are lost, and it does not begin with a start of nodeos")
 	case complete: // nodeos wrote no block to it
 		s.at.Piece++
@@ -149,7 +149,7 @@ func (s *session) decode(ctx context.Context, line []byte, end position) error {
 	}
 	if b != nil {
 		if err := s.cfg.Sink.Append(b); err != nil {
-			return refused(s.cfg.Folder.piece(s.at.Piece), s.at, b.Number(), err)
+			return rejectedBlock(s.cfg.Folder.piece(s.at.Piece), s.at, b.Number(), err)
 		}
 	}
 	size := end.Offset - s.at.Offset
@@ -181,7 +181,7 @@ func (s *session) idle(ctx context.Context) (err error) {
 	}
 	if s.failure.Load() != nil {
 		err = s.confirmRecovery()
-	} else if time.Since(s.idleFrom) >= idleCheckpoint {
+	} else if time.Since(s.idleFrom) >= idleCheckpointDelay {
 		err = s.checkpoint()
 	}
 	if err != nil {

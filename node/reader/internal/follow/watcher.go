@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	slowPoll = time.Second           // in case inotify misses a change, as on a network file system
-	fastPoll = 10 * time.Millisecond // without inotify
+	slowPollInterval = time.Second           // in case inotify misses a change, as on a network file system
+	fastPollInterval = 10 * time.Millisecond // without inotify
 )
 
 // watcher waits for writes in a folder. Package watch is too slow for this, because it waits until a file stops
@@ -39,9 +39,9 @@ func watchFolder(folder Folder, log *slog.Logger) *watcher {
 func (w *watcher) wait(ctx context.Context) error {
 	var events <-chan fsnotify.Event
 	var overflows <-chan error
-	poll := fastPoll
+	poll := fastPollInterval
 	if w.inotify != nil {
-		events, overflows, poll = w.inotify.Events, w.inotify.Errors, slowPoll
+		events, overflows, poll = w.inotify.Events, w.inotify.Errors, slowPollInterval
 	}
 	select {
 	case <-events:
