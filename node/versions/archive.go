@@ -32,12 +32,12 @@ const archiveHint = "a version is a .zip, .tar, .tar.gz, .tar.zst, .tar.xz, .deb
 // URL may have none. A bare binary is visited as a file named by the bare parameter.
 func walk(f *os.File, size int64, bare string, visit func(entry) error) error {
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return damaged(err)
+		return damagedArchive(err)
 	}
 	r := bufio.NewReaderSize(f, 64<<10)
 	head, err := r.Peek(512)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return damaged(err)
+		return damagedArchive(err)
 	}
 	switch {
 	case bytes.HasPrefix(head, []byte("PK\x03\x04")), bytes.HasPrefix(head, []byte("PK\x05\x06")):
@@ -50,8 +50,8 @@ func walk(f *os.File, size int64, bare string, visit func(entry) error) error {
 	return walkTar(r, visit)
 }
 
-// damaged returns the Problem for an unreadable archive. Errors from visit are passed through.
-func damaged(err error) error {
+// damagedArchive returns the Problem for an unreadable archive. Errors from visit are passed through.
+func damagedArchive(err error) error {
 	var p *Problem
 	if err == nil || errors.As(err, &p) {
 		return err
@@ -65,7 +65,7 @@ func damaged(err error) error {
 func walkTar(r io.Reader, visit func(entry) error) error {
 	plain, err := inflate.Open(r, inflate.Memory)
 	if err != nil {
-		return damaged(err)
+		return damagedArchive(err)
 	}
 	defer plain.Close()
 	t := tar.NewReader(plain)
@@ -78,7 +78,7 @@ func walkTar(r io.Reader, visit func(entry) error) error {
 			return nil
 		}
 		if err != nil && !errors.Is(err, tar.ErrInsecurePath) { // visit checks the names
-			return damaged(err)
+			return damagedArchive(err)
 		}
 		e := entry{name: h.Name, mode: h.FileInfo().Mode(), body: t}
 		switch h.Typeflag {
@@ -105,21 +105,21 @@ func walkZip(f *os.File, size int64, visit func(entry) error) error {
 	index := &limitedReaderAt{f, maxZipIndex}
 	z, err := zip.NewReader(index, size)
 	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
-		return damaged(err)
+		return damagedArchive(err)
 	}
 	index.left = math.MaxInt64
 	for _, part := range z.File {
 		e := entry{name: part.Name, mode: part.Mode()}
 		body, err := part.Open()
 		if err != nil {
-			return damaged(err)
+			return damagedArchive(err)
 		}
 		e.body = body
 		if e.mode.Type() == fs.ModeSymlink {
 			target, err := io.ReadAll(io.LimitReader(body, maxName+1))
 			if err != nil {
 				_ = body.Close()
-				return damaged(err)
+				return damagedArchive(err)
 			}
 			e.link = string(target)
 		}
@@ -156,7 +156,7 @@ func checkZip64(f io.ReaderAt, size int64) error {
 	// archive/zip looks for the end record in the last 65 KiB; the zip64 locator precedes it.
 	tail := make([]byte, min(size, 66<<10))
 	if _, err := f.ReadAt(tail, size-int64(len(tail))); err != nil {
-		return damaged(err)
+		return damagedArchive(err)
 	}
 	for i := range len(tail) - 20 {
 		if !bytes.HasPrefix(tail[i:], []byte("PK\x06\x07")) || !bytes.HasPrefix(tail[i+20:], []byte("PK\x05\x06")) {
@@ -183,7 +183,7 @@ func visitError(err error) error {
 	if errors.As(err, &path) || errors.As(err, &link) || errors.Is(err, errInterrupted) {
 		return err
 	}
-	return damaged(err)
+	return damagedArchive(err)
 }
 
 // arMagic starts a .deb, which is an ar archive: each member follows a header of 60 bytes.
@@ -192,23 +192,23 @@ const arMagic = "!<arch>\n"
 // walkDeb visits the data of a Debian package; its scripts are neither read nor run.
 func walkDeb(r *bufio.Reader, visit func(entry) error) error {
 	if _, err := r.Discard(len(arMagic)); err != nil {
-		return damaged(err)
+		return damagedArchive(err)
 	}
 	for {
 		var head [60]byte
 		if _, err := io.ReadFull(r, head[:]); err != nil {
-			return damaged(errors.Join(errors.New("a .deb without data.tar"), err))
+			return damagedArchive(errors.Join(errors.New("a .deb without data.tar"), err))
 		}
 		size, err := strconv.ParseInt(strings.TrimSpace(string(head[48:58])), 10, 64)
 		if err != nil || size < 0 || string(head[58:]) != "`\n" {
-			return damaged(errors.New("a .deb with a malformed member header"))
+			return damagedArchive(errors.New("a .deb with a malformed member header"))
 		}
 		name := strings.TrimRight(strings.TrimSpace(string(head[:16])), "/")
 		if strings.HasPrefix(name, "data.tar") {
 			return walkTar(io.LimitReader(r, size), visit)
 		}
 		if _, err := io.CopyN(io.Discard, r, size+size%2); err != nil {
-			return damaged(err)
+			return damagedArchive(err)
 		}
 	}
 }

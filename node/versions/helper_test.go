@@ -267,7 +267,8 @@ func expectNoLeftovers(t testing.TB, h *Home) {
 	t.Helper()
 	for _, n := range names(t, h.dir) {
 		for part := range strings.SplitSeq(n, "/") {
-			if strings.HasPrefix(part, stagingPrefix) || strings.HasPrefix(part, removedPrefix) || strings.HasPrefix(part, freshPrefix) || part == freshLink ||
+			if strings.HasPrefix(part, stagingPrefix) || strings.HasPrefix(part, removedPrefix) ||
+				strings.HasPrefix(part, tempLinkPrefix) || part == tempLinkName ||
 				part == partName || part == noteName || strings.HasPrefix(part, ".run.toml.") || strings.HasPrefix(part, ".asset") {
 				t.Errorf("left behind: %s", n)
 			}

@@ -27,10 +27,10 @@ const (
 	currentName   = "current"
 	downloadsName = "downloads"
 
-	stagingPrefix = ".staging-"    // versions/.staging-<tag>: not complete yet
-	removedPrefix = ".removed-"    // versions/.removed-<tag>: being deleted
-	freshPrefix   = ".fresh-"      // versions/.fresh-<tag>: a link to another folder, before it is renamed
-	freshLink     = ".current.new" // the link before it is renamed
+	stagingPrefix  = ".staging-"    // versions/.staging-<tag>: not complete yet
+	removedPrefix  = ".removed-"    // versions/.removed-<tag>: being deleted
+	tempLinkPrefix = ".fresh-"      // versions/.fresh-<tag>: a link to another folder, before it is renamed
+	tempLinkName   = ".current.new" // the link before it is renamed
 )
 
 // genesisText is the run.toml of genesis.
@@ -130,7 +130,7 @@ func (h *Home) Ensure() error {
 		return homeError(h.versions(), err)
 	}
 	h.step("sync versions")
-	if err := h.tidy(); err != nil {
+	if err := h.removeLeftovers(); err != nil {
 		return err
 	}
 	if _, err := os.Lstat(h.link()); errors.Is(err, fs.ErrNotExist) {
@@ -141,8 +141,8 @@ func (h *Home) Ensure() error {
 	return nil
 }
 
-// tidy removes the leftovers of killed processes; the folders of running ones are locked and stay.
-func (h *Home) tidy() error {
+// removeLeftovers removes the leftovers of killed processes; the folders of running ones are locked and stay.
+func (h *Home) removeLeftovers() error {
 	entries, err := os.ReadDir(h.versions())
 	if err != nil {
 		return homeError(h.versions(), err)
@@ -150,7 +150,7 @@ func (h *Home) tidy() error {
 	var rest []string
 	for _, e := range entries {
 		if tag, ok := strings.CutPrefix(e.Name(), stagingPrefix); ok && CheckTag(tag) == nil {
-			unlock, err := h.tryStage(tag)
+			unlock, err := h.tryLockStage(tag)
 			if err != nil {
 				return err
 			}
@@ -164,12 +164,12 @@ func (h *Home) tidy() error {
 			}
 			h.step("remove " + e.Name())
 		}
-		if strings.HasPrefix(e.Name(), removedPrefix) || strings.HasPrefix(e.Name(), freshPrefix) {
+		if strings.HasPrefix(e.Name(), removedPrefix) || strings.HasPrefix(e.Name(), tempLinkPrefix) {
 			rest = append(rest, h.folder(e.Name()))
 		}
 	}
-	if _, err := os.Lstat(filepath.Join(h.dir, freshLink)); err == nil {
-		rest = append(rest, filepath.Join(h.dir, freshLink))
+	if _, err := os.Lstat(filepath.Join(h.dir, tempLinkName)); err == nil {
+		rest = append(rest, filepath.Join(h.dir, tempLinkName))
 	}
 	if left, err := filepath.Glob(filepath.Join(h.folder(Genesis), "."+runName+".*")); err == nil {
 		rest = append(rest, left...) // temporary files of durable.Create
@@ -358,15 +358,15 @@ func (h *Home) Switch(tag string) error {
 // swap points the link to a version. The caller holds the lock. The link is relative, because a home may be moved or
 // mounted elsewhere.
 func (h *Home) swap(tag string) error {
-	fresh := filepath.Join(h.dir, freshLink)
+	fresh := filepath.Join(h.dir, tempLinkName)
 	if err := os.Remove(fresh); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return homeError(fresh, err)
 	}
-	h.step("remove " + freshLink)
+	h.step("remove " + tempLinkName)
 	if err := os.Symlink(filepath.Join(versionsName, tag), fresh); err != nil {
 		return homeError(fresh, err)
 	}
-	h.step("symlink " + freshLink)
+	h.step("symlink " + tempLinkName)
 	if err := os.Rename(fresh, h.link()); err != nil {
 		_ = os.Remove(fresh)
 		if info, stat := os.Lstat(h.link()); stat == nil && info.IsDir() {
@@ -374,7 +374,7 @@ func (h *Home) swap(tag string) error {
 		}
 		return homeError(h.link(), err)
 	}
-	h.step("rename " + freshLink)
+	h.step("rename " + tempLinkName)
 	if err := durable.Sync(h.dir); err != nil {
 		return homeError(h.dir, err)
 	}

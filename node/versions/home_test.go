@@ -42,7 +42,7 @@ func TestEnsureRepairs(t *testing.T) {
 	write(t, filepath.Join(h.folder(stagingPrefix+"v1.2.3"), "half"), nil, 0o600)
 	write(t, filepath.Join(h.folder(removedPrefix+"v1.2.3"), "half"), nil, 0o600)
 	write(t, filepath.Join(h.downloads("v1.2.4"), partName), nil, 0o600)
-	if err := os.Symlink("versions/v1.2.3", filepath.Join(h.dir, freshLink)); err != nil {
+	if err := os.Symlink("versions/v1.2.3", filepath.Join(h.dir, tempLinkName)); err != nil {
 		t.Fatal(err)
 	}
 	if err := h.Ensure(); err != nil {
@@ -293,10 +293,10 @@ func TestLock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if second, err := h.tryStage("v1.2.2"); second != nil || err != nil {
+	if second, err := h.tryLockStage("v1.2.2"); second != nil || err != nil {
 		t.Fatal("locked twice", err)
 	}
-	other, err := h.tryStage("v1.2.3")
+	other, err := h.tryLockStage("v1.2.3")
 	if other == nil || err != nil {
 		t.Fatal("another tag is not locked", err)
 	}
@@ -307,7 +307,7 @@ func TestLock(t *testing.T) {
 		t.Fatal(err)
 	}
 	first()
-	second, err := h.tryStage("v1.2.2")
+	second, err := h.tryLockStage("v1.2.2")
 	if second == nil || err != nil {
 		t.Fatal(err)
 	}

@@ -40,7 +40,7 @@ func (h *Home) Link(tag, folder string) error {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return homeError(h.folder(tag), err)
 	}
-	fresh := h.folder(freshPrefix + tag) // not the staging folder, which another process may be using
+	fresh := h.folder(tempLinkPrefix + tag) // not the staging folder, which another process may be using
 	if err := os.RemoveAll(fresh); err != nil {
 		return homeError(fresh, err)
 	}

@@ -11,8 +11,8 @@ import (
 	"roundtable/internal/lib/fsutil"
 )
 
-// lockPoll is the interval between attempts to take a lock.
-const lockPoll = 50 * time.Millisecond
+// lockPollInterval is the interval between attempts to take a lock.
+const lockPollInterval = 50 * time.Millisecond
 
 // lock locks the whole home while names in it change. It is a flock on the versions folder: it is released when the
 // process exits and leaves no file.
@@ -27,19 +27,19 @@ func (h *Home) lock() (unlock func(), err error) {
 // lockStage locks a tag's download folder while that version is staged.
 func (h *Home) lockStage(ctx context.Context, tag string) (unlock func(), err error) {
 	for {
-		unlock, err := h.tryStage(tag)
+		unlock, err := h.tryLockStage(tag)
 		if unlock != nil || err != nil {
 			return unlock, err
 		}
-		if err := download.Pause(ctx, lockPoll); err != nil {
+		if err := download.Pause(ctx, lockPollInterval); err != nil {
 			return nil, err
 		}
 	}
 }
 
-// tryStage is lockStage without waiting. unlock is nil if another process has the lock. Unlocking removes the folder if
-// it is empty.
-func (h *Home) tryStage(tag string) (unlock func(), err error) {
+// tryLockStage is lockStage without waiting. unlock is nil if another process has the lock. Unlocking removes the
+// folder if it is empty.
+func (h *Home) tryLockStage(tag string) (unlock func(), err error) {
 	dir := h.downloads(tag)
 	if err := durable.MkdirAll(dir); err != nil {
 		return nil, homeError(dir, err)

@@ -64,7 +64,7 @@ func (h *Home) release(
 			usable = append(usable, a)
 		}
 	}
-	chosen, err := choose(usable, fill(req.Asset, req.Tag, h.cfg.OS, h.cfg.Arch))
+	chosen, err := selectAsset(usable, expandPlaceholders(req.Asset, req.Tag, h.cfg.OS, h.cfg.Arch))
 	if err != nil {
 		return Asset{}, nil, err
 	}
@@ -75,9 +75,9 @@ func (h *Home) release(
 var metadataSuffixes = []string{".sha256", ".sha256sum", ".sha512", ".md5", ".asc", ".sig", ".minisig", ".pem", ".txt",
 	".json"}
 
-// choose returns the asset whose name matches the pattern; without a pattern, the only asset that is not a metadata
-// file.
-func choose(assets []releaseAsset, pattern string) (releaseAsset, error) {
+// selectAsset returns the asset whose name matches the pattern; without a pattern, the only asset that is not a
+// metadata file.
+func selectAsset(assets []releaseAsset, pattern string) (releaseAsset, error) {
 	var names, fit []string
 	var chosen releaseAsset
 	if err := CheckAsset(pattern); err != nil {
@@ -87,15 +87,15 @@ func choose(assets []releaseAsset, pattern string) (releaseAsset, error) {
 		names = append(names, a.Name)
 		ok := pattern == a.Name
 		if !ok {
-			about := strings.HasPrefix(strings.ToUpper(a.Name), "SHA256SUM")
+			isMetadata := strings.HasPrefix(strings.ToUpper(a.Name), "SHA256SUM")
 			for _, e := range metadataSuffixes {
-				about = about || strings.HasSuffix(a.Name, e)
+				isMetadata = isMetadata || strings.HasSuffix(a.Name, e)
 			}
 			var err error
 			if ok, err = path.Match(pattern, a.Name); err != nil {
 				return chosen, CheckAsset(pattern)
 			}
-			ok = !about && (ok || pattern == "")
+			ok = !isMetadata && (ok || pattern == "")
 		}
 		if ok {
 			fit = append(fit, a.Name)

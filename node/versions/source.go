@@ -47,7 +47,7 @@ const sourceHint = "a source is file:///FOLDER/nodeos-{version}.tar.gz, https://
 
 // locate parses a source.
 func (h *Home) locate(source, tag string) (location, error) {
-	filled := fill(source, tag, h.cfg.OS, h.cfg.Arch)
+	filled := expandPlaceholders(source, tag, h.cfg.OS, h.cfg.Arch)
 	bad := func(why string) (location, error) {
 		return location{}, problem(ErrSource, sourceHint, "the source %s", why)
 	}
@@ -101,9 +101,9 @@ func (h *Home) resolve(ctx context.Context, c *download.Client, req Request) (As
 		return Asset{}, err
 	}
 	var a Asset
-	var beside []releaseAsset // files next to the asset, if known
+	var siblings []releaseAsset // files next to the asset, if known
 	if p.how == HowRelease {
-		if a, beside, err = h.release(ctx, c, p, req); err != nil {
+		if a, siblings, err = h.release(ctx, c, p, req); err != nil {
 			return a, err
 		}
 	} else {
@@ -122,7 +122,7 @@ func (h *Home) resolve(ctx context.Context, c *download.Client, req Request) (As
 	case want != "":
 		a.SHA256, a.By = want, "request"
 	case a.SHA256 == "":
-		a.SHA256, a.By, err = h.publishedChecksum(ctx, c, a, beside, req)
+		a.SHA256, a.By, err = h.publishedChecksum(ctx, c, a, siblings, req)
 	}
 	return a, err
 }
@@ -146,10 +146,10 @@ func checkLocalAsset(a Asset) error {
 
 // publishedChecksum finds the asset's checksum in a file next to it, or in the file named by the request.
 func (h *Home) publishedChecksum(
-	ctx context.Context, c *download.Client, a Asset, beside []releaseAsset, req Request,
+	ctx context.Context, c *download.Client, a Asset, siblings []releaseAsset, req Request,
 ) (sum, by string, err error) {
 	var tried []string
-	for _, from := range h.checksumFiles(a, beside, req) {
+	for _, from := range h.checksumFiles(a, siblings, req) {
 		tried = append(tried, path.Base(urlmask.Mask(from.url.String())))
 		text, err := fetchSmall(ctx, c, from.request())
 		if errors.Is(err, ErrMissing) && req.Checksums == "" {
@@ -179,10 +179,10 @@ func (h *Home) publishedChecksum(
 var sumNames = []string{"%s.sha256", "%s.sha256sum", "SHA256SUMS", "SHA256SUMS.txt", "sha256sums.txt", "sha256sum.txt", "checksums.txt"}
 
 // checksumFiles lists the checksum files to try, in order.
-func (h *Home) checksumFiles(a Asset, beside []releaseAsset, req Request) []Asset {
+func (h *Home) checksumFiles(a Asset, siblings []releaseAsset, req Request) []Asset {
 	var names []string
 	if req.Checksums != "" {
-		name := fill(strings.ReplaceAll(req.Checksums, "{asset}", a.Name), req.Tag, h.cfg.OS, h.cfg.Arch)
+		name := expandPlaceholders(strings.ReplaceAll(req.Checksums, "{asset}", a.Name), req.Tag, h.cfg.OS, h.cfg.Arch)
 		if u, err := url.Parse(name); err == nil && u.IsAbs() {
 			return []Asset{{Name: path.Base(u.Path), How: HowURL, url: u}}
 		}
@@ -195,12 +195,12 @@ func (h *Home) checksumFiles(a Asset, beside []releaseAsset, req Request) []Asse
 	var list []Asset
 	if a.How == HowRelease {
 		for _, n := range names {
-			i := slices.IndexFunc(beside, func(r releaseAsset) bool {
+			i := slices.IndexFunc(siblings, func(r releaseAsset) bool {
 				ok, _ := path.Match(n, r.Name)
 				return ok || strings.EqualFold(n, r.Name)
 			})
 			if i >= 0 {
-				list = append(list, beside[i].asset())
+				list = append(list, siblings[i].asset())
 			}
 		}
 		return list

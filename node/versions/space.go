@@ -14,8 +14,8 @@ const (
 	unpackedTenths = 22
 )
 
-// unpacked is the assumed unpacked size of an archive.
-func unpacked(size int64) int64 { return size * unpackedTenths / 10 }
+// estimateUnpackedSize is the assumed unpacked size of an archive.
+func estimateUnpackedSize(size int64) int64 { return size * unpackedTenths / 10 }
 
 // checkSpace returns ErrNoSpace unless need bytes plus the reserve are free.
 func (h *Home) checkSpace(what string, need int64) error {

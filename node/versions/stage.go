@@ -72,7 +72,7 @@ func (h *Home) Resolve(ctx context.Context, req Request) (Asset, error) {
 		return Asset{}, err
 	}
 	defer c.Close()
-	return withEitherVersion(req, func(req Request) (Asset, error) { return h.resolve(ctx, c, req) })
+	return withVersionFallback(req, func(req Request) (Asset, error) { return h.resolve(ctx, c, req) })
 }
 
 // check refuses a request that cannot be downloaded.
@@ -137,7 +137,7 @@ func (h *Home) Stage(ctx context.Context, req Request, progress func(done, total
 	if err := h.check(req); err != nil {
 		return Staged{}, err
 	}
-	return withEitherVersion(req, func(req Request) (Staged, error) {
+	return withVersionFallback(req, func(req Request) (Staged, error) {
 		return h.install(ctx, req, report(progress).throttled())
 	})
 }
@@ -199,7 +199,7 @@ func (h *Home) queryVersion(ctx context.Context, binary, tag string) (string, er
 			break
 		}
 		// A process forked while the binary was being written keeps it open until it execs: golang.org/issue/22315.
-		if err := download.Pause(ctx, lockPoll); err != nil {
+		if err := download.Pause(ctx, lockPollInterval); err != nil {
 			return "", err
 		}
 		reported, err = h.cfg.Version(ctx, binary)
@@ -251,7 +251,9 @@ func (h *Home) install(ctx context.Context, req Request, report report) (s Stage
 	}
 	archive, size, err := c.Fetch(ctx, download.File{
 		Request: asset.request(), SHA256: asset.SHA256, By: asset.By, Dir: h.downloads(req.Tag), Most: h.limits.asset, Report: report, Step: h.step,
-		Room: func(missing, size int64) error { return h.checkSpace("fetching "+asset.Source, missing+unpacked(size)) },
+		Room: func(missing, size int64) error {
+			return h.checkSpace("fetching "+asset.Source, missing+estimateUnpackedSize(size))
+		},
 	})
 	if err != nil {
 		return s, err

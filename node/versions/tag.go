@@ -52,15 +52,15 @@ func mismatchHint(reported, tag string) string {
 	return "if it is the one that you want, call the version " + reported + "; a build of your own can be " + reported + "+NAME"
 }
 
-// fill replaces the placeholders in a source, an asset's pattern or the like: {tag}, {version} (the tag without v),
-// {os}, {arch}.
-func fill(pattern, tag, system, arch string) string {
+// expandPlaceholders replaces the placeholders in a source, an asset's pattern or the like: {tag}, {version} (the tag
+// without v), {os}, {arch}.
+func expandPlaceholders(pattern, tag, system, arch string) string {
 	return strings.NewReplacer("{tag}", tag, "{version}", strings.TrimPrefix(tag, "v"), "{os}", system, "{arch}", arch).Replace(pattern)
 }
 
-// withEitherVersion retries a failed lookup with the fork's name stripped from {version}: WAX's packages for the tag
+// withVersionFallback retries a failed lookup with the fork's name stripped from {version}: WAX's packages for the tag
 // ce-v1.3.1wax01 are named after 1.3.1wax01. A mirror may use either.
-func withEitherVersion[T any](req Request, lookup func(Request) (T, error)) (T, error) {
+func withVersionFallback[T any](req Request, lookup func(Request) (T, error)) (T, error) {
 	result, err := lookup(req)
 	notFound := errors.Is(err, ErrMissing) || errors.Is(err, ErrSource) || errors.Is(err, ErrNoChecksum)
 	usesVersion := strings.Contains(req.Source+req.Asset+req.Checksums, "{version}")

@@ -16,8 +16,8 @@ import (
 
 // Limits for names, in bytes.
 const (
-	maxName = 1024
-	maxPart = 255
+	maxName          = 1024
+	maxNameComponent = 255
 )
 
 // limits are the maximum sizes of an asset and its contents.
@@ -90,7 +90,7 @@ func cleanName(name string) (string, error) {
 		switch {
 		case part == "..":
 			return "", refuse("%.200q in the archive points outside it", name)
-		case len(part) > maxPart:
+		case len(part) > maxNameComponent:
 			return "", refuse("a name of %d bytes in the archive", len(part))
 		case part != "" && part != ".":
 			parts = append(parts, part)
@@ -280,7 +280,7 @@ func (t *tree) file(name string, e entry) (err error) {
 			return nil
 		}
 		if err != nil {
-			return damaged(err)
+			return damagedArchive(err)
 		}
 	}
 }
