@@ -29,15 +29,15 @@ func (n *Node) Endpoint(category string) string {
 	if err != nil || strings.HasPrefix(address, "unix://") {
 		return address
 	}
-	return net.JoinHostPort(numeric(name), port)
+	return net.JoinHostPort(resolveIP(name), port)
 }
 
-// numeric returns the IP address of a host, or the host itself if it cannot be resolved.
-func numeric(host string) string {
+// resolveIP returns the IP address of a host, or the host itself if it cannot be resolved.
+func resolveIP(host string) string {
 	if net.ParseIP(host) != nil {
 		return host
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), lookupTime)
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
 	for _, network := range []string{"ip4", "ip6"} {
 		if ips, err := net.DefaultResolver.LookupIP(ctx, network, host); err == nil && len(ips) > 0 {
@@ -47,7 +47,7 @@ func numeric(host string) string {
 	return host
 }
 
-const lookupTime = 3 * time.Second
+const lookupTimeout = 3 * time.Second
 
 // Listeners returns the addresses that serve a category of the node's API, as they are configured. The path of a unix
 // socket is returned as "unix:///path/on/this/host".
@@ -57,8 +57,8 @@ func (n *Node) Listeners(category string) (all []string) {
 			all = append(all, "unix://"+file)
 		}
 	}
-	switch given, said := nodeargs.Lookup(n.Settings, "http-server-address"); {
-	case !said:
+	switch given, isSet := nodeargs.Lookup(n.Settings, "http-server-address"); {
+	case !isSet:
 		all = append(all, defaultHTTP)
 	case given != "" && given != "http-category-address":
 		all = append(all, given)

@@ -23,7 +23,7 @@ func (n *Node) Process() Process { return Process{PID: n.PID, Start: n.start, Bo
 // Alive reports whether a process is still running. On error the result is unknown.
 func (p Proc) Alive(process Process) (bool, error) {
 	if boot := p.boot(); process.Boot != "" && boot != "" && boot != process.Boot {
-		if its, _ := p.fs().BootIDOf(process.PID); its != process.Boot {
+		if processBoot, _ := p.fs().BootIDOf(process.PID); processBoot != process.Boot {
 			return false, nil
 		}
 	}
@@ -60,12 +60,12 @@ func (p Proc) pids() ([]int, error) {
 	return slices.DeleteFunc(pids, func(pid int) bool { return pid == self }), nil
 }
 
-// unforked returns the process that pid was forked from, or pid itself. The compiler processes of EOS VM OC are
+// forkOrigin returns the process that pid was forked from, or pid itself. The compiler processes of EOS VM OC are
 // forks of nodeos and keep its command line.
-func (p Proc) unforked(pid int) int {
+func (p Proc) forkOrigin(pid int) int {
 	args := p.args(pid)
-	const deepest = 8
-	for range deepest {
+	const maxDepth = 8
+	for range maxDepth {
 		parent := p.Parent(pid)
 		if parent == 0 || len(args) == 0 || !slices.Equal(args, p.args(parent)) {
 			break
@@ -75,8 +75,8 @@ func (p Proc) unforked(pid int) int {
 	return pid
 }
 
-// compiler reports whether a process is one of EOS VM OC's. They can outlive their node for a moment.
-func (p Proc) compiler(pid int) bool {
+// isCompiler reports whether a process is one of EOS VM OC's. They can outlive their node for a moment.
+func (p Proc) isCompiler(pid int) bool {
 	s, _ := p.fs().Stat(pid)
 	return slices.Contains([]string{"oc-monitor", "oc-trampoline", "oc-compile"}, s.Name)
 }

@@ -76,23 +76,23 @@ func Find() (all []Node, hidden int, err error) { return Proc(proc.Default).Find
 // At reads one process. Given a process forked by nodeos, it reads the parent nodeos.
 func At(pid int) (Node, error) { return Proc(proc.Default).At(pid) }
 
-// usualName matches the names of nodeos and its simulator, with an optional version.
-var usualName = regexp.MustCompile(`^(sim)?nodeos([-_.]?v?\d[\w.-]*)?$`)
+// nodeosNameRE matches the names of nodeos and its simulator, with an optional version.
+var nodeosNameRE = regexp.MustCompile(`^(sim)?nodeos([-_.]?v?\d[\w.-]*)?$`)
 
-// named reports whether a process's name identifies it as a node. A copy such as nodeos-wax must also have a directory
-// argument, to distinguish it from tools such as nodeos_exporter.
-func (p Proc) named(pid int) bool {
+// hasNodeosName reports whether a process's name identifies it as a node. A copy such as nodeos-wax must also have a
+// directory argument, to distinguish it from tools such as nodeos_exporter.
+func (p Proc) hasNodeosName(pid int) bool {
 	args := p.args(pid)
 	if len(args) == 0 { // a kernel thread, or it has exited
 		return false
 	}
-	names := []string{filepath.Base(args[0]), filepath.Base(strings.TrimSuffix(p.link(pid, "exe"), deleted))}
+	names := []string{filepath.Base(args[0]), filepath.Base(strings.TrimSuffix(p.link(pid, "exe"), deletedSuffix))}
 	return slices.ContainsFunc(names, func(name string) bool {
-		return usualName.MatchString(name) || strings.Contains(name, "nodeos") && namesFolder(args[1:])
+		return nodeosNameRE.MatchString(name) || strings.Contains(name, "nodeos") && hasDirArg(args[1:])
 	})
 }
 
-func namesFolder(args []string) bool {
+func hasDirArg(args []string) bool {
 	given := nodeargs.Parse(args)
 	return given.Value("data-dir") != "" || given.Value("config-dir") != ""
 }
@@ -100,8 +100,8 @@ func namesFolder(args []string) bool {
 // isNode reports whether a process is a nodeos: by its name, or by its arguments and the files that it writes.
 func (p Proc) isNode(pid int) bool {
 	args := p.args(pid)
-	found := p.named(pid) || len(args) > 0 && namesFolder(args[1:]) && len(p.chainFiles(pid)) > 0
-	return found && p.unforked(pid) == pid && !p.compiler(pid)
+	found := p.hasNodeosName(pid) || len(args) > 0 && hasDirArg(args[1:]) && len(p.chainFiles(pid)) > 0
+	return found && p.forkOrigin(pid) == pid && !p.isCompiler(pid)
 }
 
 // Find is the package-level [Find] for this /proc.
@@ -126,14 +126,14 @@ func (p Proc) Find() (all []Node, hidden int, err error) {
 	return all, hidden, nil
 }
 
-// deleted is the suffix that /proc adds to a replaced executable's path.
-const deleted = " (deleted)"
+// deletedSuffix is the suffix that /proc adds to a replaced executable's path.
+const deletedSuffix = " (deleted)"
 
-const asRoot = "run this as root"
+const runAsRootHint = "run this as root"
 
 // At is the package-level [At] for this /proc.
 func (p Proc) At(pid int) (Node, error) {
-	pid = p.unforked(pid)
+	pid = p.forkOrigin(pid)
 	n := Node{PID: pid}
 	args := p.args(pid)
 	if len(args) == 0 {
@@ -143,7 +143,8 @@ func (p Proc) At(pid int) (Node, error) {
 	var err error
 	if n.Dir, err = os.Readlink(p.path(pid, "cwd")); err != nil {
 		if errors.Is(err, fs.ErrPermission) {
-			return n, hint.With(fmt.Errorf("running: process %d belongs to another user: %w", pid, fs.ErrPermission), asRoot)
+			return n, hint.With(fmt.Errorf("running: process %d belongs to another user: %w", pid, fs.ErrPermission),
+				runAsRootHint)
 		}
 		return n, fmt.Errorf("running: process %d: %w", pid, err)
 	}
@@ -159,7 +160,7 @@ func (p Proc) At(pid int) (Node, error) {
 	n.mounted = p.mounts(pid)
 	n.Isolated = p.link(pid, "ns/net") != p.link(0, "ns/net")
 	n.Program = p.program(&n, args[0])
-	err = p.configured(&n)
+	err = p.readConfig(&n)
 	return n, err
 }
 
@@ -185,17 +186,17 @@ func (p Proc) args(pid int) []string {
 
 // program returns the path that the process was invoked by, if that is still an executable, or else its actual
 // executable.
-func (p Proc) program(n *Node, called string) string {
+func (p Proc) program(n *Node, invokedAs string) string {
 	exe, _ := os.Readlink(p.path(n.PID, "exe"))
-	exe = strings.TrimSuffix(exe, deleted)
+	exe = strings.TrimSuffix(exe, deletedSuffix)
 	if n.mounted != nil {
-		return cmp.Or(exe, called)
+		return cmp.Or(exe, invokedAs)
 	}
-	candidates := []string{called}
-	if !strings.Contains(called, "/") {
+	candidates := []string{invokedAs}
+	if !strings.Contains(invokedAs, "/") {
 		candidates = nil
 		for dir := range strings.SplitSeq(n.env("PATH"), ":") {
-			candidates = append(candidates, filepath.Join(dir, called))
+			candidates = append(candidates, filepath.Join(dir, invokedAs))
 		}
 	}
 	for _, c := range candidates {
@@ -206,7 +207,7 @@ func (p Proc) program(n *Node, called string) string {
 			return c
 		}
 	}
-	return cmp.Or(exe, called)
+	return cmp.Or(exe, invokedAs)
 }
 
 // env returns an environment variable of the process, or "".
@@ -233,8 +234,8 @@ func (n *Node) home(p Proc) string {
 	return "/"
 }
 
-// configured finds config.ini and the data directory, and reads the settings.
-func (p Proc) configured(n *Node) error {
+// readConfig finds config.ini and the data directory, and reads the settings.
+func (p Proc) readConfig(n *Node) error {
 	startup := nodedirs.Startup{Args: nodeargs.Parse(n.Args), WorkDir: n.Dir, Home: n.home(p)}
 	n.config, n.data = startup.ConfigDir(), startup.DataDir()
 	config := startup.ConfigFile()
@@ -246,7 +247,7 @@ func (p Proc) configured(n *Node) error {
 	n.ConfigFile, n.DataDir = n.OnHost(config), n.OnHost(n.data)
 	text, err := textfile.Read(readable)
 	if errors.Is(err, fs.ErrPermission) {
-		return hint.With(fmt.Errorf("running: %s: %w", config, fs.ErrPermission), asRoot)
+		return hint.With(fmt.Errorf("running: %s: %w", config, fs.ErrPermission), runAsRootHint)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) { // it may have been removed
 		return fmt.Errorf("running: config.ini of process %d: %w", n.PID, err)
 	}
@@ -258,7 +259,7 @@ func (p Proc) configured(n *Node) error {
 		return fmt.Errorf("running: %s, %w", config, errors.Unwrap(err))
 	}
 	n.Settings = nodeargs.Merge(fromFile, startup.Args)
-	n.Managed = p.managed(n.PID, n.DataDir)
+	n.Managed = p.isManaged(n.PID, n.DataDir)
 	return nil
 }
 

@@ -34,16 +34,16 @@ func (p Proc) Using(dataDir string) ([]Node, error) {
 			all = append(all, n)
 		}
 	}
-	unknown := func(pid int) Node { return Node{PID: pid, DataDir: dataDir, Managed: p.managed(pid, dataDir)} }
+	unknown := func(pid int) Node { return Node{PID: pid, DataDir: dataDir, Managed: p.isManaged(pid, dataDir)} }
 	for _, pid := range pids {
 		files := p.chainFiles(pid)
-		if len(files) == 0 && !p.named(pid) || p.compiler(pid) {
+		if len(files) == 0 && !p.hasNodeosName(pid) || p.isCompiler(pid) {
 			continue
 		}
 		n, err := p.At(pid)
 		switch {
 		case sameFolder(n.DataDir, dataDir): // even if its config.ini cannot be read
-			n.Managed = p.managed(n.PID, dataDir)
+			n.Managed = p.isManaged(n.PID, dataDir)
 			add(n)
 		case n.mounted == nil && slices.ContainsFunc(files, inside) && (err == nil || p.exists(pid)):
 			add(unknown(pid))
@@ -52,7 +52,7 @@ func (p Proc) Using(dataDir string) ([]Node, error) {
 	// Unlike /proc, the lock reveals processes of other users and containers.
 	pid, locked, err := fsutil.RecordLockHolder(filepath.Join(dataDir, "state", stateFile))
 	if locked {
-		add(unknown(p.unforked(pid)))
+		add(unknown(p.forkOrigin(pid)))
 	}
 	return all, err
 }
@@ -73,8 +73,8 @@ func (p Proc) chainFiles(pid int) (files []string) {
 	return files
 }
 
-// managed reports whether a process is the manager that has locked a data directory, or one of its children.
-func (p Proc) managed(pid int, dataDir string) bool {
+// isManaged reports whether a process is the manager that has locked a data directory, or one of its children.
+func (p Proc) isManaged(pid int, dataDir string) bool {
 	if dataDir == "" || pid <= 0 {
 		return false
 	}
