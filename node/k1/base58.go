@@ -8,8 +8,8 @@ import (
 	"roundtable/internal/antelope/base58"
 )
 
-// maxText limits the input of a parser; the longest form, a signature, has about 101 characters.
-const maxText = 128
+// maxEncodedLen limits the input of a parser; the longest form, a signature, has about 101 characters.
+const maxEncodedLen = 128
 
 var (
 	errBase58   = errors.New("not base58")
@@ -26,9 +26,9 @@ func wifSum(data []byte) checksum {
 	return checksum(second[:])
 }
 
-// decodeSummed decodes base58 text of exactly n data bytes followed by their checksum.
-func decodeSummed(s string, n int, sum func([]byte) checksum) ([]byte, error) {
-	if len(s) > maxText {
+// decodeWithChecksum decodes base58 text of exactly n data bytes followed by their checksum.
+func decodeWithChecksum(s string, n int, sum func([]byte) checksum) ([]byte, error) {
+	if len(s) > maxEncodedLen {
 		return nil, errLength
 	}
 	b, ok := base58.Decode(s)
@@ -44,10 +44,10 @@ func decodeSummed(s string, n int, sum func([]byte) checksum) ([]byte, error) {
 	return b[:n], nil
 }
 
-func modern(data []byte) checksum { return base58.Checksum(data, "K1") }
-func legacy(data []byte) checksum { return base58.Checksum(data, "") }
+func k1Checksum(data []byte) checksum     { return base58.Checksum(data, "K1") }
+func legacyChecksum(data []byte) checksum { return base58.Checksum(data, "") }
 
-func encodeSummed(data []byte, sum func([]byte) checksum) string {
+func encodeWithChecksum(data []byte, sum func([]byte) checksum) string {
 	check := sum(data)
 	return string(base58.Append(nil, slices.Concat(data, check[:])))
 }

@@ -34,8 +34,8 @@ func ParsePrivate(s string) (*PrivateKey, error) {
 	var b []byte
 	var err error
 	if rest, ok := strings.CutPrefix(s, "PVT_K1_"); ok {
-		b, err = decodeSummed(rest, 32, modern)
-	} else if b, err = decodeSummed(s, 33, wifSum); err == nil {
+		b, err = decodeWithChecksum(rest, 32, k1Checksum)
+	} else if b, err = decodeWithChecksum(s, 33, wifSum); err == nil {
 		if b[0] != 0x80 {
 			err = errors.New("wrong version byte")
 		}
@@ -77,7 +77,7 @@ func (k *PrivateKey) Public() PublicKey { return k.pub }
 
 // Export returns the key as WIF (5...), for key files and a demo's configuration. Never log it.
 func (k *PrivateKey) Export() string {
-	return encodeSummed(append([]byte{0x80}, k.key.Serialize()...), wifSum)
+	return encodeWithChecksum(append([]byte{0x80}, k.key.Serialize()...), wifSum)
 }
 
 // String does not reveal the key.
@@ -100,9 +100,9 @@ func ParsePublic(s string) (PublicKey, error) {
 	var b []byte
 	var err error
 	if rest, ok := strings.CutPrefix(s, "PUB_K1_"); ok {
-		b, err = decodeSummed(rest, 33, modern)
+		b, err = decodeWithChecksum(rest, 33, k1Checksum)
 	} else if rest, ok := strings.CutPrefix(s, "EOS"); ok {
-		b, err = decodeSummed(rest, 33, legacy)
+		b, err = decodeWithChecksum(rest, 33, legacyChecksum)
 	} else {
 		err = errors.New("unknown prefix")
 	}
@@ -119,13 +119,13 @@ func ParsePublic(s string) (PublicKey, error) {
 func (p PublicKey) IsZero() bool { return p == PublicKey{} }
 
 // String returns the legacy form EOS..., which nodeos sends to its signature provider.
-func (p PublicKey) String() string { return "EOS" + encodeSummed(p.data[:], legacy) }
+func (p PublicKey) String() string { return "EOS" + encodeWithChecksum(p.data[:], legacyChecksum) }
 
 // Bytes returns the 33 bytes of the compressed point.
 func (p PublicKey) Bytes() []byte { return bytes.Clone(p.data[:]) }
 
 // Modern returns the form PUB_K1_....
-func (p PublicKey) Modern() string { return "PUB_K1_" + encodeSummed(p.data[:], modern) }
+func (p PublicKey) Modern() string { return "PUB_K1_" + encodeWithChecksum(p.data[:], k1Checksum) }
 
 // MarshalText returns the legacy form.
 func (p PublicKey) MarshalText() ([]byte, error) { return []byte(p.String()), nil }

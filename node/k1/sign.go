@@ -112,7 +112,7 @@ func ParseSignature(s string) (Signature, error) {
 	if !ok {
 		return Signature{}, fmt.Errorf("%w: unknown prefix", ErrSignature)
 	}
-	b, err := decodeSummed(rest, 65, modern)
+	b, err := decodeWithChecksum(rest, 65, k1Checksum)
 	if err != nil {
 		return Signature{}, fmt.Errorf("%w: %w", ErrSignature, err)
 	}
@@ -120,7 +120,7 @@ func ParseSignature(s string) (Signature, error) {
 }
 
 // String returns the form SIG_K1_....
-func (s Signature) String() string { return "SIG_K1_" + encodeSummed(s.data[:], modern) }
+func (s Signature) String() string { return "SIG_K1_" + encodeWithChecksum(s.data[:], k1Checksum) }
 
 // MarshalText returns SIG_K1_....
 func (s Signature) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
