@@ -23,7 +23,7 @@ func (t *Time) UnmarshalJSON(b []byte) error {
 	if err := json.Unmarshal(b, &s); err != nil {
 		return err
 	}
-	milli, ok := new(times).parse(s)
+	milli, ok := new(timeParser).parse(s)
 	if !ok {
 		return fmt.Errorf("node: %q is not a nodeos timestamp", s)
 	}

@@ -119,12 +119,14 @@ func Build(s Settings) (Built, error) {
 	}
 	var b Built
 	var out []Setting
-	var peers, plugged, endpoints, addresses, categories []string
-	owned := s.owned()
+	var peers, loaded, endpoints, addresses, categories []string
+	owned := s.managedSettings()
 	for _, t := range template {
 		switch t.Key {
 		case "plugin":
-			plugged = append(plugged, strings.FieldsFunc(t.Value, func(r rune) bool { return strings.ContainsRune(" \t,", r) })...)
+			loaded = append(loaded, strings.FieldsFunc(t.Value, func(r rune) bool {
+				return strings.ContainsRune(" \t,", r)
+			})...)
 			continue
 		case "p2p-peer-address":
 			peers = append(peers, t.Value)
@@ -158,15 +160,15 @@ func Build(s Settings) (Built, error) {
 		}
 		out = append(out, t)
 	}
-	plugged = union(plugged, plugins)
+	loaded = union(loaded, plugins)
 	if len(categories) > 0 {
-		if categories, err = split(categories, s.HTTP, plugged); err != nil {
+		if categories, err = categoryAddresses(categories, s.HTTP, loaded); err != nil {
 			return Built{}, err
 		}
 		owned[0].Value = byCategory
 	}
 	out = append(out, owned...)
-	endpoints, addresses, note, err := listen(endpoints, addresses, s.P2P)
+	endpoints, addresses, note, err := p2pEndpoints(endpoints, addresses, s.P2P)
 	if err != nil {
 		return Built{}, err
 	}
@@ -187,7 +189,7 @@ func Build(s Settings) (Built, error) {
 		values []string
 	}{
 		{"http-category-address", categories}, {"p2p-listen-endpoint", endpoints}, {"p2p-server-address", addresses},
-		{"plugin", plugged}, {"p2p-peer-address", peers},
+		{"plugin", loaded}, {"p2p-peer-address", peers},
 	} {
 		for _, v := range l.values {
 			out = append(out, Setting{Key: l.key, Value: v})
@@ -207,8 +209,8 @@ func Build(s Settings) (Built, error) {
 	return b, nil
 }
 
-// owned lists the settings that replace the template's.
-func (s Settings) owned() []Setting {
+// managedSettings lists the settings that replace the template's.
+func (s Settings) managedSettings() []Setting {
 	all := []Setting{
 		{Key: "http-server-address", Value: s.HTTP},
 		{Key: "pause-on-startup", Value: "true"},
@@ -252,7 +254,7 @@ func (s Settings) check(template []Setting) error {
 			Hint: "1 to 2000; without a limit a hanging signer hangs nodeos' main thread"}
 	}
 	deepMind := nodeargs.Parse(s.Args).Has("deep-mind")
-	gossips := slices.ContainsFunc(template, func(t Setting) bool { return t.Key == "p2p-bp-gossip-endpoint" })
+	gossipEnabled := slices.ContainsFunc(template, func(t Setting) bool { return t.Key == "p2p-bp-gossip-endpoint" })
 	categories := slices.ContainsFunc(template, func(t Setting) bool { return t.Key == "http-category-address" })
 	signers := 0
 	for _, t := range slices.Concat(template, s.Extra) {
@@ -263,7 +265,7 @@ func (s Settings) check(template []Setting) error {
 		}
 		switch t.Key {
 		case "signature-provider":
-			if err := s.checkProvider(t.Value, gossips); err != nil {
+			if err := s.checkProvider(t.Value, gossipEnabled); err != nil {
 				return err
 			}
 			if !strings.HasPrefix(t.Value, "PUB_BLS_") {

@@ -129,7 +129,7 @@ func TestCatches(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	if !catches(os.Getpid(), syscall.SIGTERM) || catches(cmd.Process.Pid, syscall.SIGHUP) {
+	if !hasSignalHandler(os.Getpid(), syscall.SIGTERM) || hasSignalHandler(cmd.Process.Pid, syscall.SIGHUP) {
 		t.Error("a Go program catches SIGTERM, and sleep does not catch SIGHUP")
 	}
 	if exit := new(exec.ExitError); cmd.Process.Kill() != nil || !errors.As(cmd.Wait(), &exit) {
@@ -148,8 +148,8 @@ func TestCycleStartsNoStoppedNode(t *testing.T) {
 	if err := r.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	stopped := r.peek()
-	if r.Cycle(); r.peek().seq != stopped.seq {
+	stopped := r.currentOrder()
+	if r.Cycle(); r.currentOrder().seq != stopped.seq {
 		t.Error("it gave an order to a stopped node")
 	}
 }

@@ -12,9 +12,9 @@ import (
 // byCategory is the http-server-address of a node whose API is split over several addresses.
 const byCategory = "http-category-address"
 
-// split returns the values of http-category-address: the template's, plus every category at the manager's own address.
-// It rejects anything nodeos would refuse at startup, and private categories reachable from other hosts.
-func split(theirs []string, ours string, plugins []string) ([]string, error) {
+// categoryAddresses returns the values of http-category-address: the template's, plus every category at the manager's
+// own address. It rejects anything nodeos would refuse at startup, and private categories reachable from other hosts.
+func categoryAddresses(theirs []string, ours string, plugins []string) ([]string, error) {
 	hosts := map[string]string{} // by port: nodeos allows one host each
 	host, port, _ := net.SplitHostPort(ours)
 	hosts[port] = host

@@ -10,8 +10,8 @@ import (
 // Layer is a part of a config.ini; Name identifies it in messages.
 type Layer struct{ Name, Text string }
 
-// added lists the repeatable settings that may come from several sources. They accumulate across layers.
-var added = []string{"plugin", "p2p-peer-address", "signature-provider"}
+// accumulatingKeys lists the repeatable settings that may come from several sources. They accumulate across layers.
+var accumulatingKeys = []string{"plugin", "p2p-peer-address", "signature-provider"}
 
 // Lay merges layers of a config.ini: a later layer replaces all earlier settings with the same key, except plugin, p2p-peer-address and
 // signature-provider, which accumulate. Comments are dropped. A *ConfigError names the layer.
@@ -23,10 +23,11 @@ func Lay(layers ...Layer) (string, error) {
 			return "", &ConfigError{Key: l.Name, Text: errors.Unwrap(err).Error()}
 		}
 		all = slices.DeleteFunc(all, func(s Setting) bool {
-			return !slices.Contains(added, s.Key) && slices.ContainsFunc(over, func(o Setting) bool { return o.Key == s.Key })
+			return !slices.Contains(accumulatingKeys, s.Key) &&
+				slices.ContainsFunc(over, func(o Setting) bool { return o.Key == s.Key })
 		})
 		for _, s := range over {
-			if !slices.Contains(added, s.Key) || !slices.Contains(all, s) {
+			if !slices.Contains(accumulatingKeys, s.Key) || !slices.Contains(all, s) {
 				all = append(all, s)
 			}
 		}

@@ -33,8 +33,8 @@ type logger struct {
 // gateLogger writes `Starting block #N` and is the only logger on stdout.
 const gateLogger = "producer_plugin"
 
-// spring lists nodeos' named loggers. Any logger missing from logging.json would keep its own appenders.
-var spring = []string{
+// nodeosLoggers lists nodeos' named loggers. Any logger missing from logging.json would keep its own appenders.
+var nodeosLoggers = []string{
 	"default", "net_plugin_impl", "http_plugin", "vote", "state_history", "trace_api", "transaction_success_tracing",
 	"transaction_failure_tracing", "transaction_trace_success", "transaction_trace_failure", "transient_trx_success_tracing",
 	"transient_trx_failure_tracing",
@@ -73,7 +73,7 @@ func newLogging(addition []byte, level string) (*loggingConfig, error) {
 			{Name: "stderr", Type: "console", Enabled: new(true), Args: map[string]any{"stream": "std_error", "level_colors": []any{}}},
 		},
 	}
-	for _, name := range spring {
+	for _, name := range nodeosLoggers {
 		out.Loggers = append(out.Loggers, logger{Name: name, Level: "info", Enabled: new(true), Appenders: []string{"stderr"}})
 	}
 	gate := logger{Name: gateLogger, Level: level, Enabled: new(true), Appenders: []string{"stdout"}}
@@ -100,7 +100,7 @@ func (c *loggingConfig) add(text []byte, gate *logger) error {
 		return &ConfigError{Key: "logging.json", Text: fmt.Sprintf(format, a...), Hint: "see nodeos' own logging.json for the format"}
 	}
 	var in loggingConfig
-	if err := json.NewDecoder(bytes.NewReader(withoutLastCommas(text))).Decode(&in); err != nil {
+	if err := json.NewDecoder(bytes.NewReader(withoutTrailingCommas(text))).Decode(&in); err != nil {
 		return refuse("%s", jsonProblem(text, err))
 	}
 	if len(in.Includes) > 0 {
@@ -155,8 +155,9 @@ func (c *loggingConfig) add(text []byte, gate *logger) error {
 	return nil
 }
 
-// withoutLastCommas replaces trailing commas with spaces, because nodeos accepts them and they are a common mistake.
-func withoutLastCommas(text []byte) []byte {
+// withoutTrailingCommas replaces trailing commas with spaces, because nodeos accepts them and they are a common
+// mistake.
+func withoutTrailingCommas(text []byte) []byte {
 	out := bytes.Clone(text)
 	comma, quoted := -1, false
 	for i := 0; i < len(out); i++ {

@@ -9,11 +9,11 @@ import (
 // if the version cannot be read. The gate normally reads the version from the log, but an adopted node logged it long
 // ago.
 func IsLeap5(ctx context.Context, p Program) bool {
-	out, err := ask(ctx, p.Path, "--full-version", p.Env)
-	return err == nil && namesLeap5(out)
+	out, err := runWithFlag(ctx, p.Path, "--full-version", p.Env)
+	return err == nil && isLeap5Version(out)
 }
 
-func namesLeap5(version []byte) bool {
+func isLeap5Version(version []byte) bool {
 	v, err := ParseVersion(string(version))
 	return err == nil && v.Major == 5 && v.Minor == 0
 }

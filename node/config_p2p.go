@@ -10,12 +10,12 @@ import (
 	"roundtable/node/options"
 )
 
-// listen returns the values of p2p-listen-endpoint and p2p-server-address. They come from the template, except that one
-// endpoint gets our address: the one with our port, or else the first. It keeps its suffix (`0.0.0.0:9876:600KB/s`)
-// unless ours has one. Transaction-only endpoints are skipped, because other members' nodes need blocks. If none
-// qualifies, ours is appended. If ours is empty, nothing changes.
-func listen(endpoints, addresses []string, ours string) (all, public []string, note string, err error) {
-	if n := max(1, len(sorted(endpoints))); len(addresses) > n {
+// p2pEndpoints returns the values of p2p-listen-endpoint and p2p-server-address. They come from the template, except
+// that one endpoint gets our address: the one with our port, or else the first. It keeps its suffix
+// (`0.0.0.0:9876:600KB/s`) unless ours has one. Transaction-only endpoints are skipped, because other members' nodes
+// need blocks. If none qualifies, ours is appended. If ours is empty, nothing changes.
+func p2pEndpoints(endpoints, addresses []string, ours string) (all, public []string, note string, err error) {
+	if n := max(1, len(sortedUnique(endpoints))); len(addresses) > n {
 		return nil, nil, "", &ConfigError{Key: "p2p-server-address", Text: fmt.Sprintf("%d addresses for %d p2p-listen-endpoint", len(addresses), n), Hint: "nodeos accepts at most one per endpoint"}
 	}
 	all = slices.Clone(endpoints)
@@ -48,35 +48,35 @@ func listen(endpoints, addresses []string, ours string) (all, public []string, n
 	if len(endpoints) == 0 {
 		return all, addresses, note, nil
 	}
-	return all, announced(endpoints, all, addresses), note, nil
+	return all, advertisedAddresses(endpoints, all, addresses), note, nil
 }
 
-// announced reorders the public addresses to match the changed endpoints. nodeos sorts the endpoints as strings before
-// pairing them with addresses (Spring's source, net_plugin.cpp), so changing one host could otherwise advertise wrong
-// addresses for the others.
-func announced(before, after, addresses []string) (public []string) {
-	said := map[string]string{}
-	for i, e := range sorted(before) {
+// advertisedAddresses reorders the public addresses to match the changed endpoints. nodeos sorts the endpoints as
+// strings before pairing them with addresses (Spring's source, net_plugin.cpp), so changing one host could otherwise
+// advertise wrong addresses for the others.
+func advertisedAddresses(before, after, addresses []string) (public []string) {
+	addressOf := map[string]string{}
+	for i, e := range sortedUnique(before) {
 		if i < len(addresses) {
-			said[after[slices.Index(before, e)]] = addresses[i]
+			addressOf[after[slices.Index(before, e)]] = addresses[i]
 		}
 	}
-	for _, e := range sorted(after) {
-		if len(said) == 0 {
+	for _, e := range sortedUnique(after) {
+		if len(addressOf) == 0 {
 			break
 		}
-		address, ok := said[e]
+		address, ok := addressOf[e]
 		if !ok {
-			address = ownAddress(e)
+			address = defaultAdvertisedAddress(e)
 		}
-		delete(said, e)
+		delete(addressOf, e)
 		public = append(public, address)
 	}
 	return public
 }
 
-// ownAddress returns what nodeos advertises for an endpoint without a public address.
-func ownAddress(endpoint string) string {
+// defaultAdvertisedAddress returns what nodeos advertises for an endpoint without a public address.
+func defaultAdvertisedAddress(endpoint string) string {
 	host, port, rest := options.SplitEndpoint(endpoint)
 	if host == "" || host == "0.0.0.0" || host == "[::]" {
 		if name, err := os.Hostname(); err == nil {
@@ -92,4 +92,4 @@ func ownAddress(endpoint string) string {
 	return address
 }
 
-func sorted(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
+func sortedUnique(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }

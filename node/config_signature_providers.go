@@ -32,9 +32,10 @@ func (p provider) forPeers() Setting {
 	return Setting{Key: "peer-private-key", Value: `["` + p.public + `","` + p.data + `"]`}
 }
 
-// checkProvider refuses a signature-provider that bypasses the gate. gossips means that the node advertises its address
-// to other producers; nodeos' manual configures the key that signs those advertisements as a signature-provider.
-func (s Settings) checkProvider(value string, gossips bool) error {
+// checkProvider refuses a signature-provider that bypasses the gate. gossipEnabled means that the node advertises its
+// address to other producers; nodeos' manual configures the key that signs those advertisements as a
+// signature-provider.
+func (s Settings) checkProvider(value string, gossipEnabled bool) error {
 	p, ok := parseProvider(value)
 	switch {
 	case !ok:
@@ -46,7 +47,7 @@ func (s Settings) checkProvider(value string, gossips bool) error {
 		return nil
 	case s.Fence == FencePause:
 		return nil
-	case gossips && p.kind == "KEY":
+	case gossipEnabled && p.kind == "KEY":
 		return s.checkPeerKey(p)
 	}
 	return &ConfigError{Key: "signature-provider", Text: fmt.Sprintf("%s=%s:*** would bypass the gate to sign blocks", Mask(p.public), Mask(p.kind)),

@@ -12,13 +12,13 @@ import (
 // maxLogHeader bounds the size of an empty block log, whose header is mostly the genesis.
 const maxLogHeader = 4 << 10
 
-// maxBlock is a generous upper bound on the size of a block on any chain.
-const maxBlock = 4 << 20
+// maxBlockSize is a generous upper bound on the size of a block on any chain.
+const maxBlockSize = 4 << 20
 
 func indexOf(log string) string { return strings.TrimSuffix(log, ".log") + ".index" }
 
-// unindexed reports whether a block log may contain blocks that its header and its index do not account for.
-func unindexed(path string) bool {
+// hasUnindexedBlocks reports whether a block log may contain blocks that its header and its index do not account for.
+func hasUnindexedBlocks(path string) bool {
 	log, err := os.Open(path)
 	if err != nil {
 		return true
@@ -50,14 +50,14 @@ func unindexed(path string) bool {
 		return true
 	}
 	indexed, err := position(index, size.Size())
-	return err != nil || indexed != last || last <= 0 || end-last > maxBlock
+	return err != nil || indexed != last || last <= 0 || end-last > maxBlockSize
 }
 
 // Supersedes reports whether another block log, or a stride of one, can be deleted without losing blocks: this layout
 // has the same blocks, or the log has at most one, or it is pruned and therefore expendable. soon is true if this
 // layout is missing only the log's newest blocks, since the node will get them from its peers.
 func (l Layout) Supersedes(log string) (now, soon bool) {
-	if unindexed(log) {
+	if hasUnindexedBlocks(log) {
 		return false, false
 	}
 	head, _ := readLogHead(log) // an empty file has no header
@@ -110,7 +110,7 @@ func readBlock(path string, num uint32) []byte {
 		return nil
 	}
 	defer func() { _ = index.Close() }()
-	entry := 8 * int64(num-head.begins+1)
+	entry := 8 * int64(num-head.headerFirst+1)
 	begin, err := position(index, entry)
 	info, serr := log.Stat()
 	if err != nil || serr != nil {
@@ -122,7 +122,7 @@ func readBlock(path string, num uint32) []byte {
 			return nil
 		}
 	}
-	if begin <= 0 || end <= begin || end-begin <= 8 || end-begin > maxBlock {
+	if begin <= 0 || end <= begin || end-begin <= 8 || end-begin > maxBlockSize {
 		return nil
 	}
 	block := make([]byte, end-begin-8) // excluding the trailing position

@@ -11,8 +11,8 @@ import (
 // TestJoinNeverCutsMuch: an index that is far too short is no reason to cut the log down to it.
 func TestJoinNeverCutsMuch(t *testing.T) {
 	for name, tc := range map[string]struct{ blocks, size, torn int }{
-		"a whole log":         {tailBlocks + 10, 20, 0},
-		"a long log, cut off": {10, maxBlock / 4, 3},
+		"a whole log":         {maxTailBlocks + 10, 20, 0},
+		"a long log, cut off": {10, maxBlockSize / 4, 3},
 	} {
 		log, index := logHeader(3, 1), []byte(nil)
 		for range tc.blocks {

@@ -15,12 +15,12 @@ import (
 // be aligned without reading a block. A pruned log ends with its number of blocks, which each append overwrites (fact
 // 72). nodeos syncs neither file, so after a power loss both may also end with zeros.
 
-// tailBlocks limits how far back to search for a block common to both files.
-const tailBlocks = 1000
+// maxTailBlocks limits how far back to search for a block common to both files.
+const maxTailBlocks = 1000
 
-// cleanTailBlocks replaces tailBlocks after a clean stop. A full disk interrupts one append, and nodeos then stops
-// cleanly (fact 16). Any larger difference was not caused by nodeos.
-const cleanTailBlocks = 2
+// maxCleanTailBlocks replaces maxTailBlocks after a clean stop. A full disk interrupts one append, and nodeos then
+// stops cleanly (fact 16). Any larger difference was not caused by nodeos.
+const maxCleanTailBlocks = 2
 
 // JoinBlockLog aligns the ends of blocks.log and blocks.index: it adds positions missing from the index and truncates
 // an incomplete block, which peers will resend. change describes what it did, or is "" if nothing changed. Call it only
@@ -37,9 +37,9 @@ func (l Layout) JoinBlockLog() (change string, err error) {
 	if err != nil {
 		return "", err
 	}
-	reach := int64(tailBlocks)
+	maxLookback := int64(maxTailBlocks)
 	if c.Clean() {
-		reach = cleanTailBlocks
+		maxLookback = maxCleanTailBlocks
 	}
 	log, err := os.OpenFile(l.log(), os.O_RDWR, 0)
 	if err != nil {
@@ -51,7 +51,7 @@ func (l Layout) JoinBlockLog() (change string, err error) {
 		return "", fmt.Errorf("node: repairing the block log: %w", err)
 	}
 	defer func() { err = errors.Join(err, index.Close()) }()
-	change, err = joinEnds(log, index, head, reach)
+	change, err = alignEnds(log, index, head, maxLookback)
 	if err != nil {
 		return "", fmt.Errorf("node: repairing the block log: %w", err)
 	}
@@ -69,7 +69,7 @@ func (l Layout) logIsUnwritten() bool {
 	return errors.Is(err, os.ErrNotExist) || err == nil && index.Size() == 0
 }
 
-func joinEnds(log, index *os.File, head logHead, reach int64) (change string, err error) {
+func alignEnds(log, index *os.File, head logHead, maxLookback int64) (change string, err error) {
 	size, err := log.Seek(0, io.SeekEnd)
 	if err != nil {
 		return "", err
@@ -91,15 +91,15 @@ func joinEnds(log, index *os.File, head logHead, reach int64) (change string, er
 	}
 
 	end := size - head.countSize()
-	missing, found := blocksAfter(log, last, end, reach+lost)
-	if int64(len(missing)) == reach+lost {
+	missing, found := blocksAfter(log, last, end, maxLookback+lost)
+	if int64(len(missing)) == maxLookback+lost {
 		return "", nil // the log is intact; the index is outdated or belongs to another log
 	}
 	whole := found
 	// The index no longer marks the end of the last complete block, so search for it. Positions end in zero bytes.
-	for at := min(size, logData+7); !found && lost > 0 && at > max(last, logData-maxBlock); at-- {
+	for at := min(size, logData+7); !found && lost > 0 && at > max(last, logData-maxBlockSize); at-- {
 		end = at
-		missing, found = blocksAfter(log, last, end, reach+lost)
+		missing, found = blocksAfter(log, last, end, maxLookback+lost)
 	}
 	if found && (len(missing) > 0 || lost > 0) {
 		added := int64(len(missing))
@@ -110,13 +110,13 @@ func joinEnds(log, index *os.File, head logHead, reach int64) (change string, er
 		if whole {
 			return change, errors.Join(index.Truncate(8*(entries+added)), index.Sync())
 		}
-		return fmt.Sprintf("%s, %d bytes cut off", change, size-end), cutLog(log, index, head, entries+added, end)
+		return fmt.Sprintf("%s, %d bytes cut off", change, size-end), truncateLog(log, index, head, entries+added, end)
 	} else if found {
 		return "", nil
 	}
 
 	// The last block is incomplete: truncate the log to the end of the block before it.
-	for n := entries - 1; n >= max(1, entries-reach); n-- {
+	for n := entries - 1; n >= max(1, entries-maxLookback); n-- {
 		begin, err := position(index, 8*(n+1))
 		if err != nil {
 			return "", err
@@ -126,15 +126,15 @@ func joinEnds(log, index *os.File, head logHead, reach int64) (change string, er
 			return "", err
 		}
 		if logData < begin && begin < size { // truncating a zeroed block loses nothing
-			reach++
+			maxLookback++
 		}
 		if at, err := position(log, begin); begin > size || err != nil || at != before {
 			continue
 		}
-		if logData-begin > maxBlock {
+		if logData-begin > maxBlockSize {
 			return "", nil // more than an interrupted append can leave behind
 		}
-		if err := cutLog(log, index, head, n, begin); err != nil {
+		if err := truncateLog(log, index, head, n, begin); err != nil {
 			return "", err
 		}
 		return fmt.Sprintf("%d bytes and %d blocks cut off", size-begin, entries+lost-n), nil
@@ -159,8 +159,8 @@ func blocksAfter(log *os.File, last, end, limit int64) (positions []int64, found
 	return positions, found
 }
 
-// cutLog truncates the index to entries and the log to end.
-func cutLog(log, index *os.File, head logHead, entries, end int64) error {
+// truncateLog truncates the index to entries and the log to end.
+func truncateLog(log, index *os.File, head logHead, entries, end int64) error {
 	if head.pruned {
 		count, err := unprunedBlocks(log, index, entries)
 		if err != nil {

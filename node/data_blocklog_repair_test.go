@@ -117,7 +117,7 @@ func TestJoinAPrunedBlockLog(t *testing.T) {
 }
 
 func TestJoinBlockLogAfterAPowerLoss(t *testing.T) {
-	const blocks, size = 3 * tailBlocks, 200
+	const blocks, size = 3 * maxTailBlocks, 200
 	le := binary.LittleEndian
 	build := func(flags uint32, blocks int) (log, index []byte) {
 		log = logHeader(3|flags, 1)

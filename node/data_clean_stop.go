@@ -27,7 +27,7 @@ func (s *Supervisor) StoppedCleanly() error {
 		return fmt.Errorf("node: %w: it is %s", ErrNotClean, st.State)
 	}
 	layout := s.Layout()
-	if err := layout.occupied(); err != nil {
+	if err := layout.checkUnused(); err != nil {
 		return err
 	}
 	if e := st.LastExit; e != nil && e.Suspect {
@@ -45,16 +45,16 @@ func (s *Supervisor) StoppedCleanly() error {
 	return nil
 }
 
-// occupied returns ErrInUse if another process is using the chain's files.
-func (l Layout) occupied() error {
-	if pid, used := l.user(); used {
+// checkUnused returns ErrInUse if another process is using the chain's files.
+func (l Layout) checkUnused() error {
+	if pid, used := l.usingProcess(); used {
 		return fmt.Errorf("%w: pid %d (as seen from here) has files of %s open; stop it first", ErrInUse, pid, l.Data)
 	}
 	return nil
 }
 
-// locker returns the process that holds a POSIX lock on a file; a pid of 0 or less is outside this container.
-func locker(path string) (pid int, held bool) {
+// lockHolderPID returns the process that holds a POSIX lock on a file; a pid of 0 or less is outside this container.
+func lockHolderPID(path string) (pid int, held bool) {
 	pid, held, _ = fsutil.RecordLockHolder(path)
 	return pid, held
 }

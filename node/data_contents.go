@@ -61,16 +61,16 @@ func Holds(dir string) (Contents, error) { return DefaultLayout(dir).Holds() }
 func (l Layout) Holds() (Contents, error) {
 	var c Contents
 	var errs []error
-	there := func(path string) bool {
+	isFile := func(path string) bool {
 		info, err := os.Stat(path)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			errs = append(errs, err)
 		}
 		return err == nil && info.Mode().IsRegular()
 	}
-	c.Log, c.Index, c.Memory = there(l.log()), there(l.index()), there(l.memory())
-	c.ChainHead, c.ForkDB = there(l.chainHead()), there(l.forkDB())
-	c.Unindexed, c.closedByLeap = c.Log && unindexed(l.log()), c.Memory && closedByLeap(l.memory())
+	c.Log, c.Index, c.Memory = isFile(l.log()), isFile(l.index()), isFile(l.memory())
+	c.ChainHead, c.ForkDB = isFile(l.chainHead()), isFile(l.forkDB())
+	c.Unindexed, c.closedByLeap = c.Log && hasUnindexedBlocks(l.log()), c.Memory && closedByLeap(l.memory())
 
 	strides, err := l.strides()
 	errs = append(errs, err)
@@ -90,7 +90,7 @@ func (l Layout) Holds() (Contents, error) {
 	errs = append(errs, err)
 	for _, name := range names {
 		path := filepath.Join(l.Snapshots, name)
-		if leftover(name) {
+		if isUnfinishedSnapshot(name) {
 			c.Leftovers = append(c.Leftovers, path)
 		} else if m := snapshotRE.FindStringSubmatch(name); m != nil {
 			s := SnapshotFile{Path: path, ID: m[1], Num: numOf(m[1])}
@@ -117,9 +117,9 @@ func numOf(id string) uint32 {
 	return uint32(num)
 }
 
-// leftover reports whether name is an unfinished snapshot, in progress or abandoned in a crash. nodeos never deletes
-// those (fact 22).
-func leftover(name string) bool {
+// isUnfinishedSnapshot reports whether name is an unfinished snapshot, in progress or abandoned in a crash. nodeos
+// never deletes those (fact 22).
+func isUnfinishedSnapshot(name string) bool {
 	return strings.HasPrefix(name, ".pending-snapshot-") || strings.HasPrefix(name, ".incomplete-snapshot-")
 }
 
@@ -128,7 +128,7 @@ func leftover(name string) bool {
 func (l Layout) DropLeftovers() (dropped []string, err error) {
 	names, err := list(l.Snapshots)
 	for _, name := range names {
-		if path := filepath.Join(l.Snapshots, name); leftover(name) {
+		if path := filepath.Join(l.Snapshots, name); isUnfinishedSnapshot(name) {
 			if rerr := os.Remove(path); rerr != nil {
 				err = errors.Join(err, rerr)
 				continue
@@ -172,7 +172,7 @@ func (l Layout) strides() ([]stride, error) {
 // with the number of blocks it still has.
 type logHead struct {
 	first, last uint32 // 0, 0 without blocks
-	begins      uint32 // the first block according to the header, also without an index
+	headerFirst uint32 // the first block according to the header, also without an index
 	pruned      bool
 }
 
@@ -209,7 +209,7 @@ func readLogHead(path string) (logHead, error) {
 	if version == 1 {
 		first = 1
 	}
-	h.begins = first
+	h.headerFirst = first
 	index, err := os.Stat(indexOf(path))
 	if err != nil || index.Size() < 8 {
 		return h, nil

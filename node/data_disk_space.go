@@ -35,23 +35,23 @@ func (s Space) String() string {
 	return fmt.Sprintf("%s has %s free, and nodeos wants %s", s.Dir, meter.FormatSize(free), meter.FormatSize(least))
 }
 
-// fullDisk is the minimum free space if nodeos is configured not to stop, since a mapped state on a full file system
-// causes a SIGBUS.
-const fullDisk = 64 << 20
+// minFreeBytes is the minimum free space if nodeos is configured not to stop, since a mapped state on a full file
+// system causes a SIGBUS.
+const minFreeBytes = 64 << 20
 
 // Spaces returns the file systems of the node's data with the configured threshold.
 func (s *Supervisor) Spaces() (all []Space) {
-	return s.spacesOf(s.monitored()...)
+	return s.spacesOf(s.monitoredDirs()...)
 }
 
-// monitored returns the folders whose disks nodeos watches.
-func (s *Supervisor) monitored() []string {
+// monitoredDirs returns the folders whose disks nodeos watches.
+func (s *Supervisor) monitoredDirs() []string {
 	return nodedirs.Of(s.cfg.ConfigDir, s.cfg.DataDir, s.settings("")).Monitored()
 }
 
 // spacesOf returns the distinct file systems of dirs, skipping missing folders.
 func (s *Supervisor) spacesOf(dirs ...string) (all []Space) {
-	percent, absolute, ends := uint64(90), uint64(0), true
+	percent, absolute, shutsDown := uint64(90), uint64(0), true
 	for _, set := range s.settings("resource-monitor-") {
 		n, _ := strconv.ParseUint(set.Value, 10, 32)
 		switch set.Key {
@@ -61,7 +61,7 @@ func (s *Supervisor) spacesOf(dirs ...string) (all []Space) {
 			absolute = n << 30
 		case "resource-monitor-not-shutdown-on-threshold-exceeded":
 			on, ok := nodeargs.Bool(set.Value)
-			ends = ok && !on
+			shutsDown = ok && !on
 		}
 	}
 	var seen []unix.Fsid
@@ -75,8 +75,8 @@ func (s *Supervisor) spacesOf(dirs ...string) (all []Space) {
 		if absolute > 0 {
 			one.Least = absolute
 		}
-		if !ends {
-			one.Least = min(one.Least, fullDisk)
+		if !shutsDown {
+			one.Least = min(one.Least, minFreeBytes)
 		}
 		all = append(all, one)
 	}
@@ -86,7 +86,7 @@ func (s *Supervisor) spacesOf(dirs ...string) (all []Space) {
 // Reserved returns the free bytes that nodeos requires on dir's disk, or 0 if it has no data there.
 func (s *Supervisor) Reserved(dir string) uint64 {
 	var watched []string
-	for _, own := range s.monitored() {
+	for _, own := range s.monitoredDirs() {
 		watched = append(watched, fsutil.NearestExisting(own)) // nodeos creates them
 	}
 	for _, one := range s.spacesOf(watched...) {
@@ -129,8 +129,8 @@ func (s *Supervisor) settings(prefix string) []Setting {
 	return slices.DeleteFunc(all, func(set Setting) bool { return !strings.HasPrefix(set.Key, prefix) })
 }
 
-// full describes the file system that is too full for the node, "" if there is none.
-func (s *Supervisor) full() string {
+// fullDiskReason describes the file system that is too full for the node, "" if there is none.
+func (s *Supervisor) fullDiskReason() string {
 	for _, one := range s.Spaces() {
 		if one.Tight() {
 			return "the disk is full: " + one.String()
@@ -139,17 +139,17 @@ func (s *Supervisor) full() string {
 	return ""
 }
 
-// forFullDisk reports whether a full disk caused the exit, whether nodeos or the manager failed to write.
-func (e Exit) forFullDisk() bool {
+// causedByFullDisk reports whether a full disk caused the exit, whether nodeos or the manager failed to write.
+func (e Exit) causedByFullDisk() bool {
 	noSpace := func(line string) bool { return strings.Contains(strings.ToLower(line), unix.ENOSPC.Error()) }
 	return e.Cause == CauseDiskFull || e.Cause == CauseSIGBUS || noSpace(e.Detail) || slices.ContainsFunc(e.Lines, noSpace)
 }
 
-// holdPoll is the interval for rechecking why a node is held back.
-const holdPoll = 2 * time.Second
+// holdPollInterval is the interval for rechecking why a node is held back.
+const holdPollInterval = 2 * time.Second
 
-// waiting describes a condition that delays a node's automatic start.
-type waiting struct {
+// holdCondition describes a condition that delays a node's automatic start.
+type holdCondition struct {
 	cause  Cause         // for the hint
 	log    string        // log message
 	suffix string        // appended to Status.Reason
@@ -157,26 +157,28 @@ type waiting struct {
 	gone   func(context.Context)
 }
 
-// forRoom waits for free space.
-func forRoom(why func() string) waiting {
-	return waiting{CauseDiskFull, "node is not started before there is room", "; it restarts when there is room", why, nil}
+// waitForSpace waits for free space.
+func waitForSpace(why func() string) holdCondition {
+	return holdCondition{CauseDiskFull, "node is not started before there is room",
+		"; it restarts when there is room", why, nil}
 }
 
 // hold keeps the node down until the condition clears or a new order arrives. It does not use up the crash budget, and
 // the node restarts automatically afterwards.
-func (s *Supervisor) hold(ctx context.Context, exit Exit, w waiting) {
+func (s *Supervisor) hold(ctx context.Context, exit Exit, w holdCondition) {
 	s.mu.Lock()
 	seq := s.status.served // an order placed in the meantime takes effect immediately
 	s.mu.Unlock()
-	said := ""
-	for text := w.why(); text != "" && ctx.Err() == nil && s.peek().seq == seq; text = w.why() {
-		if said == "" {
+	lastReason := ""
+	for text := w.why(); text != "" && ctx.Err() == nil && s.currentOrder().seq == seq; text = w.why() {
+		if lastReason == "" {
 			s.log.Error(w.log, "reason", text, "last", exit.String())
 		}
-		if text != said {
-			said = text
+		if text != lastReason {
+			lastReason = text
 			s.set(func(st *Status) {
-				st.State, st.served, st.Hint, st.Next = StateBackoff, seq, w.cause.hint(), s.cfg.Now().Add(holdPoll)
+				st.State, st.served, st.Hint, st.Next = StateBackoff, seq, w.cause.hint(),
+					s.cfg.Now().Add(holdPollInterval)
 				st.Reason = text + w.suffix
 			})
 		}
@@ -184,10 +186,11 @@ func (s *Supervisor) hold(ctx context.Context, exit Exit, w waiting) {
 	}
 }
 
-// idleUntil waits for an order other than seq, or until gone returns. If gone is nil, it waits at most holdPoll.
+// idleUntil waits for an order other than seq, or until gone returns. If gone is nil, it waits at most
+// holdPollInterval.
 func (s *Supervisor) idleUntil(ctx context.Context, seq uint64, gone func(context.Context)) {
 	if gone == nil {
-		s.idle(ctx, seq, holdPoll)
+		s.idle(ctx, seq, holdPollInterval)
 		return
 	}
 	watch, cancel := context.WithCancel(ctx)
@@ -201,12 +204,12 @@ func (s *Supervisor) idleUntil(ctx context.Context, seq uint64, gone func(contex
 // backOffFullDisk waits longer each time nodeos reports a full disk that Spaces does not show.
 func (s *Supervisor) backOffFullDisk(ctx context.Context, exit Exit) {
 	if exit.Ran > time.Minute {
-		s.fulls = 0
+		s.fullDiskExits = 0
 	}
-	s.fulls++
-	b := s.tuned().Budget
-	until := time.Now().Add(backoff.Delay(b.Min, b.Max, s.fulls))
-	s.hold(ctx, exit, forRoom(func() string {
+	s.fullDiskExits++
+	b := s.currentTuning().Budget
+	until := time.Now().Add(backoff.Delay(b.Min, b.Max, s.fullDiskExits))
+	s.hold(ctx, exit, waitForSpace(func() string {
 		if !time.Now().Before(until) {
 			return ""
 		}

@@ -24,9 +24,12 @@ func TestSpaces(t *testing.T) {
 		{"resource-monitor-space-absolute-gb = 3", nil, func(s Space) bool { return s.Least == 3<<30 }},
 		{"resource-monitor-space-absolute-gb = 3", []string{"--resource-monitor-space-absolute-gb=4000000"}, func(s Space) bool { return s.Tight() }},
 		{"resource-monitor-space-absolute-gb = 3", []string{"--resource-monitor-space-absolute-gb", "5"}, func(s Space) bool { return s.Least == 5<<30 }},
-		{"resource-monitor-not-shutdown-on-threshold-exceeded = true", nil, func(s Space) bool { return s.Least == fullDisk }},
-		{"resource-monitor-not-shutdown-on-threshold-exceeded = No", nil, func(s Space) bool { return s.Least > fullDisk }},
-		{"", []string{"--resource-monitor-not-shutdown-on-threshold-exceeded"}, func(s Space) bool { return s.Least == fullDisk }},
+		{"resource-monitor-not-shutdown-on-threshold-exceeded = true", nil,
+			func(s Space) bool { return s.Least == minFreeBytes }},
+		{"resource-monitor-not-shutdown-on-threshold-exceeded = No", nil,
+			func(s Space) bool { return s.Least > minFreeBytes }},
+		{"", []string{"--resource-monitor-not-shutdown-on-threshold-exceeded"},
+			func(s Space) bool { return s.Least == minFreeBytes }},
 	} {
 		if err := durable.Write(dir+"/config/config.ini", []byte(c.ini+"\n")); err != nil {
 			t.Fatal(err)

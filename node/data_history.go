@@ -15,7 +15,7 @@ func HistoryOf(n nodehistory.Node) nodehistory.History {
 	c, err := l.Holds()
 	head, _ := readLogHead(l.log()) // an unreadable header leaves the beginning unknown
 	return n.Read(nodehistory.Blocks{
-		First: cmp.Or(c.First, head.begins), Last: c.Last, Pruned: c.Pruned, Unknown: c.Unindexed || err != nil,
+		First: cmp.Or(c.First, head.headerFirst), Last: c.Last, Pruned: c.Pruned, Unknown: c.Unindexed || err != nil,
 	})
 }
 

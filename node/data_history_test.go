@@ -53,7 +53,7 @@ func TestATornHistoryRightAfterARebuildWaitsItsTurn(t *testing.T) {
 		t.Error("got no rescue of a torn history, want one")
 	}
 	exit.rebuilt = time.Minute
-	if next, _ := s.recovery(plan{}, exit); s.waitOrRescue(t.Context(), exit) || next.replay {
+	if next, _ := s.planRecovery(plan{}, exit); s.waitOrRescue(t.Context(), exit) || next.replay {
 		t.Error("got another rebuild at once, want a pause first")
 	}
 }

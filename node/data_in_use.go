@@ -11,14 +11,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// user returns the process that has the chain's files open or its state locked; a pid of 0 or less is outside of this container. nodeos locks
-// shared_memory.bin while it runs, which also reveals a process of another user or container, whose open files are not
-// visible here.
-func (l Layout) user() (pid int, used bool) {
-	if pid := holder(l.Blocks, l.State); pid != 0 {
+// usingProcess returns the process that has the chain's files open or its state locked; a pid of 0 or less is outside
+// of this container. nodeos locks shared_memory.bin while it runs, which also reveals a process of another user or
+// container, whose open files are not visible here.
+func (l Layout) usingProcess() (pid int, used bool) {
+	if pid := writerPID(l.Blocks, l.State); pid != 0 {
 		return pid, true
 	}
-	return locker(l.memory())
+	return lockHolderPID(l.memory())
 }
 
 // ReservationName is a file in the data directory. While a process holds a POSIX lock on it, a supervisor does not
@@ -29,7 +29,7 @@ const ReservationName = "roundtable.reserved"
 func (l Layout) reserved() *HeldError {
 	file := filepath.Join(l.Data, ReservationName)
 	why := func() string {
-		if _, held := locker(file); held {
+		if _, held := lockHolderPID(file); held {
 			return "roundtable attach is stopping the old nodeos"
 		}
 		return ""
@@ -43,7 +43,7 @@ func (l Layout) reserved() *HeldError {
 
 // inUse returns why the node must wait for another nodeos using its data, or nil.
 func (l Layout) inUse() *HeldError {
-	pid, used := l.user()
+	pid, used := l.usingProcess()
 	if !used {
 		return l.reserved()
 	}
@@ -54,7 +54,7 @@ func (l Layout) inUse() *HeldError {
 		}
 		return usedBy(pid)
 	}, Gone: func(ctx context.Context) {
-		if pid <= 0 || awaitEnd(ctx, pid) != nil {
+		if pid <= 0 || awaitExit(ctx, pid) != nil {
 			awaitUnlocked(ctx, l.memory())
 		}
 		ended.Store(ctx.Err() == nil)
@@ -68,15 +68,15 @@ func usedBy(pid int) string {
 	return fmt.Sprintf("its data is in use by nodeos, pid %d", pid)
 }
 
-// lockPoll is the interval for polling an invisible process's lock. A blocking wait would steal the lock from the next
-// nodeos.
-const lockPoll = 50 * time.Millisecond
+// lockPollInterval is the interval for polling an invisible process's lock. A blocking wait would steal the lock from
+// the next nodeos.
+const lockPollInterval = 50 * time.Millisecond
 
 // awaitUnlocked waits until no process has a file locked.
 func awaitUnlocked(ctx context.Context, file string) {
-	ticker := time.NewTicker(lockPoll)
+	ticker := time.NewTicker(lockPollInterval)
 	defer ticker.Stop()
-	for held := true; held; _, held = locker(file) {
+	for held := true; held; _, held = lockHolderPID(file) {
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
@@ -85,8 +85,8 @@ func awaitUnlocked(ctx context.Context, file string) {
 	}
 }
 
-// awaitEnd waits for any process to exit, child or not. It fails if it cannot wait or ctx ends.
-func awaitEnd(ctx context.Context, pid int) error {
+// awaitExit waits for any process to exit, child or not. It fails if it cannot wait or ctx ends.
+func awaitExit(ctx context.Context, pid int) error {
 	fd, err := unix.PidfdOpen(pid, unix.PIDFD_NONBLOCK)
 	if err != nil { // it just exited, or belongs to another container
 		return err

@@ -86,7 +86,7 @@ func TestAwaitFreeByTheLock(t *testing.T) {
 	select {
 	case <-free:
 		t.Fatal("the lock is held")
-	case <-time.After(3 * lockPoll):
+	case <-time.After(3 * lockPollInterval):
 	}
 	end()
 	<-free

@@ -205,21 +205,21 @@ func TestOccupied(t *testing.T) {
 	for role, file := range map[string]string{"": "", "reader": l.log(), "holder": l.log(), "locker": l.memory()} {
 		t.Run(role, func(t *testing.T) {
 			if role == "" {
-				if err := l.occupied(); err != nil {
+				if err := l.checkUnused(); err != nil {
 					t.Error(err)
 				}
 				return
 			}
 			other, end := occupy(t, role, file, nil)
-			pid, held := locker(l.memory())
+			pid, held := lockHolderPID(l.memory())
 			if held != (role == "locker") || held && pid != other {
 				t.Error(pid, held)
 			}
-			if err := l.occupied(); errors.Is(err, ErrInUse) == (role == "reader") {
+			if err := l.checkUnused(); errors.Is(err, ErrInUse) == (role == "reader") {
 				t.Error(err)
 			}
 			end()
-			if _, held := locker(l.memory()); held {
+			if _, held := lockHolderPID(l.memory()); held {
 				t.Error("the lock goes with its process")
 			}
 		})

@@ -33,11 +33,11 @@ type Lock struct {
 	dir  string
 	mu   sync.Mutex
 	file *os.File
-	note lockNote
+	note lockContent
 }
 
-// lockNote is the content of the lock file.
-type lockNote struct {
+// lockContent is the content of the lock file.
+type lockContent struct {
 	Manager process   `json:"manager"`
 	Since   time.Time `json:"since"`
 	Child   *process  `json:"child,omitempty"`
@@ -117,7 +117,7 @@ func (l *Lock) Reap(ctx context.Context, stopTimeout time.Duration, log *slog.Lo
 	if err == nil && !gone {
 		log.Warn("a node of an earlier manager is still alive, stopping it", "pid", child.PID)
 		_ = unix.PidfdSendSignal(fd, unix.SIGTERM, nil, 0)
-		if gone, err = waitWorking(ctx, fd, child.PID, stopTimeout); err == nil && !gone {
+		if gone, err = waitWhileActive(ctx, fd, child.PID, stopTimeout); err == nil && !gone {
 			clean = false
 			log.Warn("node of an earlier manager does not stop, killing it", "pid", child.PID, "after", stopTimeout)
 			_ = unix.PidfdSendSignal(fd, unix.SIGKILL, nil, 0)
@@ -133,11 +133,11 @@ func (l *Lock) Reap(ctx context.Context, stopTimeout time.Duration, log *slog.Lo
 	return clean, l.SetChild(0)
 }
 
-// waitWorking waits for a signaled process to exit, as long as it shows activity.
-func waitWorking(ctx context.Context, fd, pid int, still time.Duration) (gone bool, err error) {
-	wait := hang.NewDetector(hang.Limits{Still: still, Whole: stopLimit}, pid, time.Now())
+// waitWhileActive waits for a signaled process to exit, as long as it shows activity.
+func waitWhileActive(ctx context.Context, fd, pid int, idleTimeout time.Duration) (gone bool, err error) {
+	wait := hang.NewDetector(hang.Limits{Still: idleTimeout, Whole: defaultStopLimit}, pid, time.Now())
 	for !gone && err == nil && wait.Check(time.Time{}) == "" {
-		gone, err = waitPidfd(ctx, fd, pollInterval(still))
+		gone, err = waitPidfd(ctx, fd, pollInterval(idleTimeout))
 	}
 	return gone, err
 }
@@ -166,7 +166,7 @@ func (l *Lock) Release() error {
 	return err
 }
 
-func (l *Lock) read() (note lockNote, err error) {
+func (l *Lock) read() (note lockContent, err error) {
 	b, err := io.ReadAll(io.NewSectionReader(l.file, 0, 64<<10))
 	if err != nil {
 		return note, err

@@ -47,17 +47,17 @@ func (l Layout) protectForeignFiles(args []string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	stranger := slices.IndexFunc(names, func(name string) bool {
+	foreignIndex := slices.IndexFunc(names, func(name string) bool {
 		info, err := os.Lstat(filepath.Join(l.State, name))
 		empty := err == nil && info.Mode().IsRegular() && info.Size() == 0
 		return !empty && !IsStateFile(name) && name != "lost+found"
 	})
 	switch {
-	case stranger < 0:
+	case foreignIndex < 0:
 		return args, nil
 	case line.Has(hardReplayOption):
 		return nil, fmt.Errorf("%s would delete %s: move that out of the state directory",
-			hardReplayFlag, filepath.Join(l.State, names[stranger]))
+			hardReplayFlag, filepath.Join(l.State, names[foreignIndex]))
 	}
 	for _, name := range names {
 		if IsStateFile(name) {

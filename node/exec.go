@@ -25,7 +25,7 @@ func startHelper(path string, args, env []string, stdin *os.File, line func([]by
 	if stdin != nil {
 		cmd.Stdin = stdin
 	}
-	c, finished, err := startRead(cmd, []output{{limit: lineKept, line: func(b []byte, _ bool) { line(b) }}})
+	c, finished, err := startRead(cmd, []output{{limit: maxLineSize, line: func(b []byte, _ bool) { line(b) }}})
 	return c, func() { finished(time.Second) }, err
 }
 
@@ -66,8 +66,8 @@ func startRead(cmd *exec.Cmd, outs []output) (c *child.Process, finish func(time
 	}
 	drained := make(chan struct{})
 	go func() { readers.Wait(); close(drained) }()
-	return c, func(patience time.Duration) bool {
-		all := within(drained, patience)
+	return c, func(timeout time.Duration) bool {
+		all := closedWithin(drained, timeout)
 		for _, f := range ours {
 			_ = f.Close()
 		}
@@ -79,7 +79,7 @@ func startRead(cmd *exec.Cmd, outs []output) (c *child.Process, finish func(time
 // readLines passes every line of r to take, with its newline unless it was truncated to limit bytes; take must not
 // retain the slice.
 func readLines(r io.Reader, limit int, take func(line []byte, cut bool)) error {
-	in := bufio.NewReaderSize(r, readBuffer)
+	in := bufio.NewReaderSize(r, readBufferSize)
 	var kept []byte
 	cut := false
 	for {

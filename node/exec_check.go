@@ -35,10 +35,10 @@ func (cannotRunError) Is(target error) bool {
 }
 
 const (
-	checkTimeout  = time.Minute // a check takes about two seconds on an idle machine
-	checkStopTime = 10 * time.Second
-	checkPoll     = 20 * time.Millisecond
-	checkBlocks   = 12 // the standby must log its lines within this many blocks
+	checkTimeout      = time.Minute // a check takes about two seconds on an idle machine
+	checkStopTimeout  = 10 * time.Second
+	checkPollInterval = 20 * time.Millisecond
+	maxCheckBlocks    = 12 // the standby must log its lines within this many blocks
 )
 
 // CheckGate is CheckProgram for a path, without the warnings.
@@ -63,11 +63,11 @@ func CheckProgram(ctx context.Context, p Program) (warnings []string, err error)
 	limited, cancel := context.WithTimeoutCause(ctx, checkTimeout,
 		fmt.Errorf("it did not finish within %s; try again when the machine is less busy", checkTimeout))
 	defer cancel()
-	version, versionErr := ask(limited, p.Path, "--full-version", p.Env)
+	version, versionErr := runWithFlag(limited, p.Path, "--full-version", p.Env)
 	if errors.Is(versionErr, context.DeadlineExceeded) && ctx.Err() == nil {
 		return nil, cannotRunError{fmt.Errorf(`%s does not answer --full-version; a wrapper must pass on "$@"`, p.Path)}
 	}
-	c := programCheck{checkChain: checkChain{program: p, leap5: namesLeap5(version)}}
+	c := programCheck{checkChain: checkChain{program: p, leap5: isLeap5Version(version)}}
 	switch err = c.run(limited); {
 	case err == nil || errors.Is(err, ErrGateUnsupported):
 		return c.warnings, err
@@ -115,11 +115,11 @@ func (c *programCheck) warn(format string, args ...any) {
 
 // await returns once the producer's gate meets a condition, or the producer has exited after a block.
 func (c *programCheck) await(ctx context.Context, met func(gate.Status) bool) error {
-	for clock.Sleep(ctx, checkPoll) == nil {
+	for clock.Sleep(ctx, checkPollInterval) == nil {
 		exited, status := !c.producer.child.Running(), c.producer.gate.Brief()
 		switch {
 		case c.producer.gate.LogProblem() != "":
-			return c.refusal(ctx)
+			return c.unsupportedError(ctx)
 		case exited && status.Signatures == 0:
 			return fmt.Errorf("it ended before its first block (%s); it must start on an empty data directory, and a "+
 				"wrapper script must pass on its arguments and exec it", c.producer.exit())
@@ -130,9 +130,9 @@ func (c *programCheck) await(ctx context.Context, met func(gate.Status) bool) er
 	return context.Cause(ctx)
 }
 
-// refusal describes the gate's problem. It first waits for a signing request, which reveals whether a log filter is the
-// cause.
-func (c *programCheck) refusal(ctx context.Context) error {
+// unsupportedError describes the gate's problem. It first waits for a signing request, which reveals whether a log
+// filter is the cause.
+func (c *programCheck) unsupportedError(ctx context.Context) error {
 	problem := c.producer.gate.LogProblem()
 	_ = clock.Sleep(ctx, 2*chain.SlotMillis*time.Millisecond)
 	return fmt.Errorf("%w (%s): %s; use a tested version, and do not redirect its output",
@@ -172,7 +172,7 @@ func (c *programCheck) exercise(ctx context.Context) error {
 
 func (c *programCheck) standbyIsDone(producer gate.Status) bool {
 	complete := c.standby.reported(EventReceived) && c.standby.reported(EventNotProducing) && c.standbyFollows()
-	return producer.Signatures >= checkBlocks || producer.Signatures > 0 && (complete || !c.standby.child.Running())
+	return producer.Signatures >= maxCheckBlocks || producer.Signatures > 0 && (complete || !c.standby.child.Running())
 }
 
 // standbyFollows reports whether the standby has started a block on top of one that it received (fact 57).
@@ -190,8 +190,8 @@ func (c *programCheck) checkLines() {
 		c.warn("it writes nothing to stderr, where the manager expects its log; remove any redirection")
 	}
 	c.require(c.producer.reported(EventProduced), logline.Produced, "to compare blocks with signatures")
-	c.require(c.producer.toldGate(logline.Returned), logline.Returned, "to know that a block is finished")
-	c.require(c.producer.toldGate(logline.Aborting), logline.Aborting, "to know that a block was dropped")
+	c.require(c.producer.gateSaw(logline.Returned), logline.Returned, "to know that a block is finished")
+	c.require(c.producer.gateSaw(logline.Aborting), logline.Aborting, "to know that a block was dropped")
 	received := c.standby.reported(EventReceived)
 	if !received && !c.standbyFollows() {
 		why := "received no block"

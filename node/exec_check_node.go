@@ -201,8 +201,8 @@ func (n *checkNode) reported(kind EventKind) bool {
 	})
 }
 
-// toldGate reports whether a message on stdout starts with prefix.
-func (n *checkNode) toldGate(prefix string) bool {
+// gateSaw reports whether a message on stdout starts with prefix.
+func (n *checkNode) gateSaw(prefix string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return slices.ContainsFunc(n.stdout, func(line string) bool {
@@ -213,7 +213,7 @@ func (n *checkNode) toldGate(prefix string) bool {
 
 // exit describes how the node exited.
 func (n *checkNode) exit() string {
-	if why := lastWords(strings.Split(n.stderr(), "\n")); why != "" {
+	if why := finalErrorLine(strings.Split(n.stderr(), "\n")); why != "" {
 		return exitOf(n.child) + ": " + redact.Output(why) + trialdir.Note(n.trialDir)
 	}
 	return exitOf(n.child)
@@ -224,13 +224,13 @@ func (n *checkNode) stop(ctx context.Context) string {
 	if !n.child.Running() {
 		return "it exited by itself after a few blocks (" + n.exit() + ")"
 	}
-	ctx, cancel := context.WithTimeout(ctx, checkStopTime)
+	ctx, cancel := context.WithTimeout(ctx, checkStopTimeout)
 	defer cancel()
 	_ = n.process.Signal(syscall.SIGTERM)
 	select {
 	case <-n.child.Done():
 	case <-ctx.Done():
-		return fmt.Sprintf("it did not stop within %s of SIGTERM, so each stop may end in a rebuild", checkStopTime)
+		return fmt.Sprintf("it did not stop within %s of SIGTERM, so each stop may end in a rebuild", checkStopTimeout)
 	}
 	_ = n.gate.Flush(ctx)
 	if c, err := DefaultLayout(filepath.Join(n.trialDir, "data")).Holds(); err != nil || !c.Clean() {

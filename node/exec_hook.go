@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	hookLimit = 10 * time.Minute // if the context has no deadline
-	hookLines = 20               // last lines of its output to keep
-	hookLine  = 1 << 10          // bytes kept per line
+	defaultHookTimeout = 10 * time.Minute // if the context has no deadline
+	maxHookLines       = 20               // last lines of its output to keep
+	maxHookLineSize    = 1 << 10          // bytes kept per line
 )
 
 // HookError describes a failed hook.
@@ -51,7 +51,7 @@ func RunHook(ctx context.Context, path string, args, env []string) ([]string, er
 func RunHookInput(ctx context.Context, path string, args, env []string, input []byte) ([]string, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, hookLimit)
+		ctx, cancel = context.WithTimeout(ctx, defaultHookTimeout)
 		defer cancel()
 	}
 	if err := ctx.Err(); err != nil {

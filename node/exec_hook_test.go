@@ -29,7 +29,8 @@ func TestHook(t *testing.T) {
 
 	_, err = hook(t.Context(), "refuses")
 	var e *HookError
-	if !errors.As(err, &e) || e.Text != "exit code 7" || len(e.Lines) != hookLines || e.Lines[hookLines-2] != "reason 99" || e.Err != nil {
+	if !errors.As(err, &e) || e.Text != "exit code 7" || len(e.Lines) != maxHookLines ||
+		e.Lines[maxHookLines-2] != "reason 99" || e.Err != nil {
 		t.Errorf("%+v", e)
 	}
 	if text := err.Error(); strings.Contains(text, "5KQ") || !strings.Contains(text, "output: ") || strings.Contains(text, "reason 9 ") {
@@ -37,7 +38,8 @@ func TestHook(t *testing.T) {
 	}
 
 	lines, err = hook(t.Context(), "flood")
-	if err != nil || len(lines) != hookLines || lines[hookLines-1] != "the end" || len(lines[0]) != hookLine {
+	if err != nil || len(lines) != maxHookLines || lines[maxHookLines-1] != "the end" ||
+		len(lines[0]) != maxHookLineSize {
 		t.Error(len(lines), err)
 	}
 

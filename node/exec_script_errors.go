@@ -22,9 +22,9 @@ func firstLine(path string) []byte {
 	return line
 }
 
-// checkLineEnds refuses a script with Windows line endings. It would fail with a misleading error about another file,
-// or run with a carriage return after every command.
-func checkLineEnds(path string) error {
+// checkLineEndings refuses a script with Windows line endings. It would fail with a misleading error about another
+// file, or run with a carriage return after every command.
+func checkLineEndings(path string) error {
 	if line := firstLine(path); bytes.HasPrefix(line, []byte("#!")) && bytes.HasSuffix(line, []byte("\r")) {
 		return fmt.Errorf("%s has Windows line endings (CRLF); convert it with dos2unix", path)
 	}

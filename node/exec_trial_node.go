@@ -34,8 +34,8 @@ type TrialConfig struct {
 var ErrTrial = errors.New("nodeos does not run on it")
 
 const (
-	trialStop  = time.Minute
-	trialPorts = 3 // attempts, since another process may take the port before nodeos does
+	trialStopTimeout = time.Minute
+	maxPortAttempts  = 3 // attempts, since another process may take the port before nodeos does
 )
 
 // Trial verifies that a chain can be started from the data in a scratch folder: it starts nodeos without producers, keys or peers, waits
@@ -69,10 +69,10 @@ func ReadsState(ctx context.Context, cfg TrialConfig, program Program) (bool, er
 // run performs Trial; exit describes a nodeos that failed to start.
 func (cfg TrialConfig) run(ctx context.Context) (Info, *Exit, error) {
 	cfg.Program.Sidecars, cfg.Program.Args = nil, withoutMapMode(trialArgs(cfg.Program.Args))
-	setDefault(&cfg.StopTimeout, trialStop)
+	setDefault(&cfg.StopTimeout, trialStopTimeout)
 	for i := 1; ; i++ {
 		info, exit, err := cfg.once(ctx)
-		if exit == nil || exit.Cause != CausePortInUse || i == trialPorts || ctx.Err() != nil {
+		if exit == nil || exit.Cause != CausePortInUse || i == maxPortAttempts || ctx.Err() != nil {
 			return info, exit, err
 		}
 	}
@@ -136,7 +136,9 @@ func (cfg TrialConfig) once(ctx context.Context) (info Info, exit *Exit, err err
 
 // trialArgs removes arguments that a trial must not have, with their values: the real node's file locations, ports, peers, plugins and keys.
 func trialArgs(args []string) []string {
-	return nodeargs.Parse(args).Without(func(o nodeargs.Option) bool { return o.Name != "" && notForTrial(o.Name) }).Args()
+	return nodeargs.Parse(args).Without(func(o nodeargs.Option) bool {
+		return o.Name != "" && forbiddenInTrial(o.Name)
+	}).Args()
 }
 
 // withoutMapMode removes the real node's database-map-mode. With heap or locked, even a trial on an empty chain would
@@ -145,8 +147,9 @@ func withoutMapMode(args []string) []string {
 	return nodeargs.Parse(args).Without(func(o nodeargs.Option) bool { return o.Is("database-map-mode") }).Args()
 }
 
-// notForTrial reports whether an option is forbidden in a trial. nodeos accepts abbreviations, so prefixes count too.
-func notForTrial(name string) bool {
+// forbiddenInTrial reports whether an option is forbidden in a trial. nodeos accepts abbreviations, so prefixes count
+// too.
+func forbiddenInTrial(name string) bool {
 	for _, begin := range []string{"p2p-", "http-", "state-history-", "trace-", "deep-mind", "blocks-", "block-log-", "peer-", "prometheus-"} {
 		if strings.HasPrefix(name, begin) || strings.HasPrefix(begin, name) {
 			return true
@@ -182,7 +185,7 @@ func (cfg TrialConfig) configure(dir, addr string) error {
 		all = append(all, Setting{Key: "chain-state-db-size-mb", Value: strconv.Itoa(cfg.StateMB)})
 	}
 	for _, set := range cfg.Settings {
-		if notForTrial(set.Key) || set.Key == "chain-state-db-size-mb" {
+		if forbiddenInTrial(set.Key) || set.Key == "chain-state-db-size-mb" {
 			return &ConfigError{Key: set.Key, Text: "is not allowed in a trial"}
 		}
 		all = append(all, set)

@@ -52,15 +52,15 @@ func ParseVersion(s string) (Version, error) {
 // ReadVersion runs `path --full-version` for up to ten seconds in its own process group: leftover processes in the group are killed, and
 // those that left it are not waited for.
 func ReadVersion(ctx context.Context, path string) (Version, error) {
-	out, err := ask(ctx, path, "--full-version", nil)
+	out, err := runWithFlag(ctx, path, "--full-version", nil)
 	if err != nil {
 		return Version{}, err
 	}
 	return ParseVersion(string(out))
 }
 
-// ask returns what nodeos prints for a flag that makes it exit immediately. env is as in Program.
-func ask(ctx context.Context, path, flag string, env []string) ([]byte, error) {
+// runWithFlag returns what nodeos prints for a flag that makes it exit immediately. env is as in Program.
+func runWithFlag(ctx context.Context, path, flag string, env []string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	if err := ctx.Err(); err != nil {
@@ -79,7 +79,7 @@ func ask(ctx context.Context, path, flag string, env []string) ([]byte, error) {
 	case <-c.Done():
 	case <-ctx.Done():
 		_ = c.SignalGroup(syscall.SIGTERM) // a wrapper that drops the flag has started a node on the default folder
-		within(c.Done(), time.Second)
+		closedWithin(c.Done(), time.Second)
 		c.Kill()
 		<-c.Done()
 	}

@@ -27,8 +27,8 @@ type Volume struct {
 }
 
 const (
-	volumeLimit = 10 * time.Minute // if the context has no deadline
-	volumeLines = 1000             // last lines of stdout to keep
+	defaultVolumeTimeout = 10 * time.Minute // if the context has no deadline
+	maxVolumeLines       = 1000             // last lines of stdout to keep
 )
 
 var volumeID = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
@@ -69,12 +69,12 @@ func (v Volume) run(ctx context.Context, args ...string) (lines []string, err er
 	}
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, volumeLimit)
+		ctx, cancel = context.WithTimeout(ctx, defaultVolumeTimeout)
 		defer cancel()
 	}
 	err = RunWorker(ctx, WorkerConfig{Path: v.Path, Args: args, Env: v.Env, Line: func(b []byte) {
 		if text := strings.TrimSpace(string(b)); text != "" {
-			if lines = append(lines, text); len(lines) > volumeLines {
+			if lines = append(lines, text); len(lines) > maxVolumeLines {
 				lines = append(lines[:0], lines[1:]...)
 			}
 		}

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	workerLine     = 1 << 20          // maximum length of a line on stdout
-	workerPatience = 10 * time.Second // time between SIGTERM and SIGKILL
-	workerDrain    = 10 * time.Second // how long to wait for a dead worker's last lines
+	maxWorkerLineSize  = 1 << 20          // maximum length of a line on stdout
+	workerStopTimeout  = 10 * time.Second // time between SIGTERM and SIGKILL
+	workerDrainTimeout = 10 * time.Second // how long to wait for a dead worker's last lines
 )
 
 // WorkerConfig configures RunWorker.
@@ -75,15 +75,15 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 	if err := ctx.Err(); err != nil {
 		return fail(err)
 	}
-	setDefault(&cfg.Patience, workerPatience)
+	setDefault(&cfg.Patience, workerStopTimeout)
 	cmd := exec.Command(cfg.Path, cfg.Args...) //nolint:noctx // it is stopped by signals, SIGTERM first
 	cmd.Env, cmd.Stdin = helperEnv(nil, cfg.Env), cfg.Stdin
 	cmd.WaitDelay = time.Second // applies to Stdin
 
-	var said []string // owned by stderr's reader until finish
-	tooLong := false  // owned by stdout's reader
+	var stderrLines []string // owned by stderr's reader until finish
+	tooLong := false         // owned by stdout's reader
 	c, finish, err := startRead(cmd, []output{
-		{limit: workerLine, line: func(b []byte, cut bool) {
+		{limit: maxWorkerLineSize, line: func(b []byte, cut bool) {
 			switch {
 			case cut:
 				tooLong = true
@@ -91,8 +91,8 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 				cfg.Line(trimEnd(b))
 			}
 		}},
-		{limit: lineKept, line: func(b []byte, _ bool) {
-			if said = lastLines(said, b); cfg.Said != nil {
+		{limit: maxLineSize, line: func(b []byte, _ bool) {
+			if stderrLines = lastLines(stderrLines, b); cfg.Said != nil {
 				cfg.Said(trimEnd(b))
 			}
 		}},
@@ -102,22 +102,22 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 	}
 	_ = Expendable(c.PID())
 	if cfg.Nice {
-		lowPriority(c.PID())
+		lowerPriority(c.PID())
 	}
 	killed := false
 	select {
 	case <-c.Done():
 	case <-ctx.Done():
 		_ = c.Signal(syscall.SIGTERM)
-		if !within(c.Done(), cfg.Patience) {
+		if !closedWithin(c.Done(), cfg.Patience) {
 			killed = true
 			c.Kill()
 			<-c.Done()
 		}
 	}
-	all := finish(workerDrain)
+	all := finish(workerDrainTimeout)
 	code, signal := c.Exit()
-	e := &WorkerError{Path: cfg.Path, Text: exitOf(c), Code: code, Signal: signal, Lines: said}
+	e := &WorkerError{Path: cfg.Path, Text: exitOf(c), Code: code, Signal: signal, Lines: stderrLines}
 	switch {
 	case code != 0 && ctx.Err() != nil:
 		if e.Err = ctx.Err(); killed {
@@ -126,7 +126,7 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 		e.Text += ": " + e.Err.Error()
 	case code != 0:
 	case tooLong:
-		e.Text = fmt.Sprintf("a line of its output is longer than %d bytes", workerLine)
+		e.Text = fmt.Sprintf("a line of its output is longer than %d bytes", maxWorkerLineSize)
 	case !all:
 		e.Text = "its output was not read to the end: another process holds the pipe"
 	default:
@@ -135,9 +135,9 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 	return e
 }
 
-// lowPriority gives all threads of a process group, and their future children, nice 19 and the idle I/O class. A failure (an unusual kernel,
-// a seccomp filter) is ignored.
-func lowPriority(pgid int) {
+// lowerPriority gives all threads of a process group, and their future children, nice 19 and the idle I/O class. A
+// failure (an unusual kernel, a seccomp filter) is ignored.
+func lowerPriority(pgid int) {
 	_ = unix.Setpriority(unix.PRIO_PGRP, pgid, 19)
 	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, proc.IOPrioWhoGroup, uintptr(pgid),
 		proc.IOPrioClassIdle<<proc.IOPrioClassShift)
@@ -146,7 +146,7 @@ func lowPriority(pgid int) {
 // lastLines appends a masked, truncated line and keeps only the most recent ones.
 func lastLines(lines []string, b []byte) []string {
 	text := redact.Output(string(trimEnd(b)))
-	if lines = append(lines, text[:min(len(text), hookLine)]); len(lines) > hookLines {
+	if lines = append(lines, text[:min(len(text), maxHookLineSize)]); len(lines) > maxHookLines {
 		lines = append(lines[:0], lines[1:]...)
 	}
 	return lines

@@ -30,11 +30,12 @@ func TestWorker(t *testing.T) {
 	line := func(s string) { got = append(got, s) }
 
 	cfg := workerConfig("echo", line)
-	cfg.Stdin = bytes.NewReader(fmt.Appendf(nil, "one\ntwo\r\n%s\nlast", strings.Repeat("y", workerLine-1)))
+	cfg.Stdin = bytes.NewReader(fmt.Appendf(nil, "one\ntwo\r\n%s\nlast", strings.Repeat("y", maxWorkerLineSize-1)))
 	if err := RunWorker(t.Context(), cfg); err != nil {
 		t.Fatal(err)
 	}
-	if len(got) != 5 || !strings.HasSuffix(got[0], " now ") || got[1] != "one" || got[2] != "two" || len(got[3]) != workerLine-1 || got[4] != "last" {
+	if len(got) != 5 || !strings.HasSuffix(got[0], " now ") || got[1] != "one" || got[2] != "two" ||
+		len(got[3]) != maxWorkerLineSize-1 || got[4] != "last" {
 		t.Errorf("%.100q", got)
 	}
 

@@ -67,12 +67,12 @@ func ParseEvent(line string) (Event, bool) {
 			l.Message = message
 		}
 	}
-	return new(times).event(&l)
+	return new(timeParser).event(&l)
 }
 
 // event returns the event in a parsed line, if any. Most lines have none or concern a block, so it matches prefixes
 // first and searches the whole message only where necessary.
-func (t *times) event(l *LogLine) (Event, bool) {
+func (t *timeParser) event(l *LogLine) (Event, bool) {
 	e := Event{Time: l.Time, Level: l.Level, Message: l.Message}
 	m := l.Message
 	switch {
@@ -84,7 +84,7 @@ func (t *times) event(l *LogLine) (Event, bool) {
 		return e, t.block(m[len(logline.Received):], &e)
 	case strings.HasPrefix(m, logline.NotProducing):
 		e.Kind = EventNotProducing
-		e.Reason, e.Block.Slot = t.refusal(m[len(logline.NotProducing):])
+		e.Reason, e.Block.Slot = t.parseNotProducing(m[len(logline.NotProducing):])
 	case strings.HasPrefix(m, "Producer paused"):
 		e.Kind = EventPaused
 	case strings.HasPrefix(m, "Producer resumed"):
@@ -164,9 +164,10 @@ func (t *times) event(l *LogLine) (Event, bool) {
 	return e, true
 }
 
-// refusal splits the rest of `Not producing block because` into the reason and the slot. Most reasons end with `, block <time>`; those about
-// votes continue with the times of the votes, and those about watermarks name no block, so the slot is 0.
-func (t *times) refusal(m string) (reason string, slot chain.Slot) {
+// parseNotProducing splits the rest of `Not producing block because` into the reason and the slot. Most reasons end
+// with `, block <time>`; those about votes continue with the times of the votes, and those about watermarks name no
+// block, so the slot is 0.
+func (t *timeParser) parseNotProducing(m string) (reason string, slot chain.Slot) {
 	if i := len(m) - len(timeLayout) - len(", block "); i >= 0 && m[i:i+len(", block ")] == ", block " {
 		if milli, ok := t.parse(m[i+len(", block "):]); ok {
 			return m[:i], chain.SlotAt(milli)
@@ -186,7 +187,7 @@ func (t *times) refusal(m string) (reason string, slot chain.Slot) {
 }
 
 // block parses `<16 hex>... #<num> @ <time> signed by <producer> [trxs: n, lib: n, ... latency: n ms]`.
-func (t *times) block(m string, e *Event) bool {
+func (t *timeParser) block(m string, e *Event) bool {
 	const id, stamp, signed = 16, len(timeLayout), " signed by "
 	if len(m) < id+len("... #") || m[id:id+len("... #")] != "... #" {
 		return false

@@ -7,15 +7,15 @@ import (
 
 // message tracks the message that nodeos is writing, to decide which following lines belong to it (fact 3).
 type message struct {
-	level  slog.Level // in the manager's log
-	begun  bool
-	loose  bool // unformatted lines may follow: exceptions, and appbase's own output
-	wanted bool // this level is enabled in the manager's log
-	lost   bool // a line was dropped, so drop the rest too
+	level             slog.Level // in the manager's log
+	begun             bool
+	allowsUnformatted bool // unformatted lines may follow: exceptions, and appbase's own output
+	wanted            bool // this level is enabled in the manager's log
+	lost              bool // a line was dropped, so drop the rest too
 }
 
-// ownLines start a new message although they are not in nodeos' log format.
-var ownLines = []string{
+// messageStartPrefixes start a new message although they are not in nodeos' log format.
+var messageStartPrefixes = []string{
 	"APPBASE: ", "CHAINBASE: ", "appbase: ", "Database dirty flag set", "Caught application loop exception",
 	"Dynamic exception type:", "std::exception::what:", "Invalid ", "DMLOG ",
 }
@@ -27,22 +27,22 @@ func unformatted(text string) (m message, known bool) {
 		m.level = slog.LevelDebug
 		return m, true
 	}
-	if startsWithAny(text, ownLines) {
-		m.level, m.loose = slog.LevelWarn, true
+	if startsWithAny(text, messageStartPrefixes) {
+		m.level, m.allowsUnformatted = slog.LevelWarn, true
 		return m, true
 	}
 	return m, text == ""
 }
 
-// takes reports whether an unformatted line continues this message.
-func (m *message) takes(text string) bool {
+// continuedBy reports whether an unformatted line continues this message.
+func (m *message) continuedBy(text string) bool {
 	if !m.begun {
 		return false
 	}
 	if text == "" || text[0] == ' ' || text[0] == '\t' || text[0] == '}' || text[0] == ']' {
 		return true
 	}
-	return m.loose && !startsWithAny(text, ownLines[:5])
+	return m.allowsUnformatted && !startsWithAny(text, messageStartPrefixes[:5])
 }
 
 // noisyLines are logged as debug; docs/reference/log.md lists them. Block lines are just as frequent, but operators

@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	messageFor = time.Second            // a longer gap between lines ends a message
-	joinFor    = 200 * time.Millisecond // minimum wait for more lines, rounded up to joinPulse
-	joinPulse  = 500 * time.Millisecond
-	missEvery  = 10 * time.Second // how often dropped lines are reported
+	maxMessageGap      = time.Second            // a longer gap between lines ends a message
+	joinDelay          = 200 * time.Millisecond // minimum wait for more lines, rounded up to joinTick
+	joinTick           = 500 * time.Millisecond
+	dropReportInterval = 10 * time.Second // how often dropped lines are reported
 )
 
 // record is a masked line on its way to slog.
@@ -26,8 +26,8 @@ type record struct {
 	more   bool // it continues a message
 }
 
-// sideLine is a masked line of a sidecar.
-type sideLine struct{ name, text string }
+// sidecarLogLine is a masked line of a sidecar.
+type sidecarLogLine struct{ name, text string }
 
 // write joins lines into messages and passes them to slog, where it may block.
 func (p *Pipeline) write() {
@@ -41,12 +41,12 @@ func (p *Pipeline) write() {
 	var missed uint64
 	var reported time.Time
 	report := func() {
-		if n := p.dropped.Load(); n > missed && time.Since(reported) > missEvery {
+		if n := p.dropped.Load(); n > missed && time.Since(reported) > dropReportInterval {
 			p.cfg.Log.Warn("lines are missing here: this log is written too slowly", "lines", n-missed)
 			missed, reported = n, time.Now()
 		}
 	}
-	timer := time.NewTimer(joinFor)
+	timer := time.NewTimer(joinDelay)
 	timer.Stop()
 	for {
 		select {
@@ -54,12 +54,12 @@ func (p *Pipeline) write() {
 			if !ok {
 				flush()
 				for len(p.side) > 0 {
-					p.emitSide(<-p.side)
+					p.emitSidecar(<-p.side)
 				}
 				return
 			}
 			if m, found := open[r.stream]; found && r.more {
-				if len(m.text)+len(r.text) < recordKept {
+				if len(m.text)+len(r.text) < maxMessageSize {
 					m.text += "\n" + r.text
 					open[r.stream] = m
 				}
@@ -68,9 +68,9 @@ func (p *Pipeline) write() {
 			p.emit(open, r.stream)
 			report()
 			open[r.stream] = r
-			timer.Reset(joinFor + clock.UntilTick(time.Now().Add(joinFor), joinPulse))
+			timer.Reset(joinDelay + clock.UntilTick(time.Now().Add(joinDelay), joinTick))
 		case l := <-p.side:
-			p.emitSide(l)
+			p.emitSidecar(l)
 		case <-timer.C:
 			flush()
 			report()
@@ -78,7 +78,9 @@ func (p *Pipeline) write() {
 	}
 }
 
-func (p *Pipeline) emitSide(l sideLine) { p.cfg.Sidecar.Info(l.text, logkey.Part, "sidecar "+l.name) }
+func (p *Pipeline) emitSidecar(l sidecarLogLine) {
+	p.cfg.Sidecar.Info(l.text, logkey.Part, "sidecar "+l.name)
+}
 
 func (p *Pipeline) emit(open map[string]record, stream string) {
 	m, found := open[stream]

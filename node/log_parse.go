@@ -29,22 +29,22 @@ const (
 // with or without the `<6>` prefix that nodeos writes under systemd (fact 4). It returns false for anything else.
 func ParseLogLine(s string) (LogLine, bool) {
 	var l LogLine
-	if ok := new(times).line(s, &l); !ok {
+	if ok := new(timeParser).line(s, &l); !ok {
 		return LogLine{}, false
 	}
 	return l, true
 }
 
 // line is ParseLogLine with timestamp caching. If it returns false, l must not be used.
-func (t *times) line(s string, l *LogLine) bool {
+func (t *timeParser) line(s string, l *LogLine) bool {
 	if len(s) > 3 && s[0] == '<' && s[1] >= '0' && s[1] <= '9' && s[2] == '>' {
 		s = s[3:]
 	}
-	if t.columns(s, l) {
+	if t.parseColumns(s, l) {
 		return true
 	}
 	var ok bool
-	*l, ok = t.words(s)
+	*l, ok = t.parseWords(s)
 	return ok
 }
 
@@ -59,9 +59,9 @@ const (
 	spaces    = "                              " // width of the file:line column
 )
 
-// columns is the fast path for lines whose header has fixed columns, as nearly all do. words handles the rest, and
-// would parse these identically.
-func (t *times) columns(s string, l *LogLine) bool {
+// parseColumns is the fast path for lines whose header has fixed columns, as nearly all do. parseWords handles the
+// rest, and would parse these identically.
+func (t *timeParser) parseColumns(s string, l *LogLine) bool {
 	if len(s) < atMessage || s[atTime-1] != ' ' || s[atThread-1] != ' ' || s[atFile-1] != ' ' || s[atClosing-1:atMessage] != " ] " ||
 		s[atThread] == ' ' || s[atFunc] <= ' ' {
 		return false
@@ -109,8 +109,8 @@ func levelNamed(name string) (slog.Level, bool) {
 	return 0, false
 }
 
-// words parses a line word by word, for older versions and for names that overflow their column.
-func (t *times) words(s string) (l LogLine, ok bool) {
+// parseWords parses a line word by word, for older versions and for names that overflow their column.
+func (t *timeParser) parseWords(s string) (l LogLine, ok bool) {
 	name, rest := word(s)
 	if l.Level, ok = levelNamed(name); !ok {
 		return LogLine{}, false
@@ -131,7 +131,7 @@ func (t *times) words(s string) (l LogLine, ok bool) {
 		return LogLine{}, false
 	}
 	l.File = where[:colon]
-	end := closing(rest)
+	end := closingBracket(rest)
 	if end < 0 {
 		return LogLine{}, false
 	}
@@ -140,9 +140,9 @@ func (t *times) words(s string) (l LogLine, ok bool) {
 	return l, l.Func != ""
 }
 
-// closing returns the index of the bracket between the function and the message. It must stand alone, since
+// closingBracket returns the index of the bracket between the function and the message. It must stand alone, since
 // `operator[]` has one too.
-func closing(s string) int {
+func closingBracket(s string) int {
 	for from := 0; ; {
 		i := strings.IndexByte(s[from:], ']')
 		if i < 0 {
@@ -188,14 +188,14 @@ func digits(s string) (int, bool) {
 	return n, true
 }
 
-// times parses nodeos' timestamps, which are UTC without a zone: 2026-11-21T00:33:01.270. It caches the minute, which
-// consecutive lines usually share.
-type times struct {
+// timeParser parses nodeos' timestamps, which are UTC without a zone: 2026-11-21T00:33:01.270. It caches the minute,
+// which consecutive lines usually share.
+type timeParser struct {
 	minute string // the last minute parsed, "2026-11-21T00:33:"
 	start  int64  // start of that minute, in Unix milliseconds
 }
 
-func (t *times) parse(s string) (unixMilli int64, ok bool) {
+func (t *timeParser) parse(s string) (unixMilli int64, ok bool) {
 	const minute = len("2026-11-21T00:33:")
 	if len(s) != minute+len("01.270") || s[minute+2] != '.' {
 		return 0, false

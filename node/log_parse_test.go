@@ -17,7 +17,7 @@ func slotOf(t testing.TB, s string) chain.Slot {
 	return chain.SlotAt(must[time.Time](t)(time.Parse(timeLayout, s)).UnixMilli())
 }
 
-func eventOf(l LogLine) (Event, bool) { return new(times).event(&l) }
+func eventOf(l LogLine) (Event, bool) { return new(timeParser).event(&l) }
 
 func TestParseLogLine(t *testing.T) {
 	for _, c := range []struct {
@@ -118,7 +118,7 @@ func FuzzParseLogLine(f *testing.F) {
 			f.Add(strings.TrimSuffix(line, "\n"))
 		}
 	}
-	shared := new(times) // as in a pipeline: it remembers the last line
+	shared := new(timeParser) // as in a pipeline: it remembers the last line
 	f.Fuzz(func(t *testing.T, s string) {
 		s = Mask(s)
 		var l LogLine

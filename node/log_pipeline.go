@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	readBuffer   = 32 << 10 // bytes read from nodeos at once
-	lineKept     = 16 << 10 // bytes kept per line; the rest is counted and discarded
-	ringKept     = 2 << 10  // bytes kept per line in the recent-lines buffer
-	ownedAtOnce  = 4 << 10  // allocation size for event strings
-	recordKept   = 32 << 10 // bytes of a multi-line message
-	recordQueue  = 512      // lines waiting for slog
-	troubleQueue = 2048     // extra room for warnings and errors, so that a flood cannot displace them
-	sideQueue    = 128      // lines of all sidecars waiting for slog, separate so that a flood does not displace nodeos' lines
+	readBufferSize    = 32 << 10 // bytes read from nodeos at once
+	maxLineSize       = 16 << 10 // bytes kept per line; the rest is counted and discarded
+	maxRecentLineSize = 2 << 10  // bytes kept per line in the recent-lines buffer
+	eventChunkSize    = 4 << 10  // allocation size for event strings
+	maxMessageSize    = 32 << 10 // bytes of a multi-line message
+	recordQueueSize   = 512      // lines waiting for slog
+	warningQueueSize  = 2048     // extra room for warnings and errors, so that a flood cannot displace them
+	sidecarQueueSize  = 128      // sidecar lines waiting for slog; separate so a flood cannot displace nodeos' lines
 )
 
 // PipelineConfig configures a Pipeline.
@@ -39,12 +39,12 @@ type PipelineConfig struct {
 type Pipeline struct {
 	cfg   PipelineConfig
 	queue chan record
-	side  chan sideLine
+	side  chan sidecarLogLine
 	done  chan struct{}
 
 	mu      sync.Mutex // protects the fields below
 	streams map[string]*stream
-	last    []piece
+	last    []lineBatch
 	held    int    // lines in last
 	next    uint64 // number of lines so far
 	closed  bool
@@ -78,7 +78,8 @@ func NewPipeline(cfg PipelineConfig) *Pipeline {
 		cfg.Sidecar = cfg.Log
 	}
 	p := &Pipeline{
-		cfg: cfg, queue: make(chan record, recordQueue+troubleQueue), side: make(chan sideLine, sideQueue), done: make(chan struct{}),
+		cfg: cfg, queue: make(chan record, recordQueueSize+warningQueueSize),
+		side: make(chan sidecarLogLine, sidecarQueueSize), done: make(chan struct{}),
 		streams: map[string]*stream{},
 	}
 	go p.write()
@@ -109,7 +110,7 @@ func (p *Pipeline) SidecarLine(name string, b []byte) {
 		return
 	}
 	select {
-	case p.side <- sideLine{name, text}:
+	case p.side <- sidecarLogLine{name, text}:
 	default:
 		p.dropped.Add(1)
 	}
@@ -122,7 +123,7 @@ func (p *Pipeline) send(r record) bool {
 	if p.closed {
 		return true
 	}
-	if r.level < slog.LevelWarn && len(p.queue) >= recordQueue {
+	if r.level < slog.LevelWarn && len(p.queue) >= recordQueueSize {
 		return false
 	}
 	select {
@@ -133,8 +134,8 @@ func (p *Pipeline) send(r record) bool {
 	}
 }
 
-// piece holds the lines of one read: masked, truncated and newline-separated.
-type piece struct {
+// lineBatch holds the lines of one read: masked, truncated and newline-separated.
+type lineBatch struct {
 	text  []byte
 	lines int
 }
@@ -151,10 +152,10 @@ func (p *Pipeline) keep(text string, lines int) {
 		old++
 	}
 	var free []byte
-	if old > 0 && cap(p.last[0].text) < 2*len(text)+ringKept { // do not pin a large buffer for one line
+	if old > 0 && cap(p.last[0].text) < 2*len(text)+maxRecentLineSize { // do not pin a large buffer for one line
 		free = p.last[0].text[:0]
 	}
-	p.last = append(slices.Delete(p.last, 0, old), piece{append(free, text...), lines})
+	p.last = append(slices.Delete(p.last, 0, old), lineBatch{append(free, text...), lines})
 }
 
 // Lines returns the last n lines, oldest first, masked and truncated to 2 KiB each; n <= 0 returns all that are kept.

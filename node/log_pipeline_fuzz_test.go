@@ -19,13 +19,13 @@ func plainly(text string) (events []Event, last, logged []string, stats LogStats
 	for text != "" {
 		var line string
 		line, text, _ = strings.Cut(text, "\n")
-		if line = strings.TrimRight(line, "\r"); len(line) > lineKept {
-			line = line[:lineKept]
+		if line = strings.TrimRight(line, "\r"); len(line) > maxLineSize {
+			line = line[:maxLineSize]
 			stats.Truncated++
 		}
 		line = Mask(line)
 		stats.Lines++
-		last = append(last, line[:min(len(line), ringKept)])
+		last = append(last, line[:min(len(line), maxRecentLineSize)])
 		l, parsed := plainLine(line)
 		e, found := Event{Kind: EventDirty, Level: slog.LevelError, Message: line}, line == "Database dirty flag set"
 		level, said := "none", line
@@ -39,9 +39,9 @@ func plainly(text string) (events []Event, last, logged []string, stats LogStats
 			stats.Events++
 			events = append(events, e)
 		}
-		if parsed || !m.takes(line) {
+		if parsed || !m.continuedBy(line) {
 			known := true
-			if m = (message{begun: true, level: levelOf(&l), loose: l.Level >= slog.LevelWarn}); !parsed {
+			if m = (message{begun: true, level: levelOf(&l), allowsUnformatted: l.Level >= slog.LevelWarn}); !parsed {
 				m, known = unformatted(line)
 			}
 			if !known {
@@ -63,9 +63,10 @@ func FuzzPipeline(f *testing.F) {
 	}
 	key := must[[]byte](f)(os.ReadFile("testdata/exits/key-mismatch.txt"))
 	f.Add(key, uint16(100))
-	f.Add([]byte(infoLine+strings.Repeat("x", ringKept)+"\r\n\n\r\n"+warnLine+"\n    {}\nDatabase dirty flag set\n"+strings.Repeat("KEY:a ", 3000)), uint16(1))
+	f.Add([]byte(infoLine+strings.Repeat("x", maxRecentLineSize)+"\r\n\n\r\n"+warnLine+
+		"\n    {}\nDatabase dirty flag set\n"+strings.Repeat("KEY:a ", 3000)), uint16(1))
 	f.Fuzz(func(t *testing.T, text []byte, cut uint16) {
-		if bytes.Count(text, []byte("\n")) >= recordQueue {
+		if bytes.Count(text, []byte("\n")) >= recordQueueSize {
 			t.Skip("more than the log's queue holds")
 		}
 		events, last, logged, stats := plainly(string(text))
@@ -105,7 +106,7 @@ func FuzzPipeline(f *testing.F) {
 			if lines := p.Lines(0); !slices.Equal(lines, last) {
 				t.Errorf("%s: last lines %q, want %q", name, lines, last)
 			}
-			if a, b := strings.Join(said, "\n"), strings.Join(logged, "\n"); a != b && len(a) < recordKept {
+			if a, b := strings.Join(said, "\n"), strings.Join(logged, "\n"); a != b && len(a) < maxMessageSize {
 				t.Errorf("%s: logged %q, want %q", name, a, b)
 			}
 			if s := p.Stats(); fmt.Sprint(s) != fmt.Sprint(stats) {

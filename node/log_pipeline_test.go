@@ -138,7 +138,7 @@ func TestPipelineReadsOnBehindABlockedSink(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
-	if s := p.Stats(); s.Lines != lines || s.Dropped < lines-recordQueue-2 {
+	if s := p.Stats(); s.Lines != lines || s.Dropped < lines-recordQueueSize-2 {
 		t.Errorf("%+v", s)
 	}
 	close(c.block)
@@ -162,7 +162,7 @@ func TestPipelineLongLine(t *testing.T) {
 		t.Errorf("a line of %d bytes allocated %d", size, used)
 	}
 	lines := p.Lines(0)
-	if len(lines) != 2 || len(lines[0]) != ringKept || lines[1] != "next" {
+	if len(lines) != 2 || len(lines[0]) != maxRecentLineSize || lines[1] != "next" {
 		t.Errorf("%d lines", len(lines))
 	}
 	if s := p.Stats(); s.Truncated != 1 || s.Lines != 2 {

@@ -20,7 +20,7 @@ type stream struct {
 	name     string
 
 	mu       sync.Mutex
-	times    times
+	times    timeParser
 	message  message
 	producer string    // producer of the last block
 	at       time.Time // when the last lines were read
@@ -62,7 +62,7 @@ func (p *Pipeline) stream(name string) *stream {
 // at the end of r, also if r was closed during the read.
 func (p *Pipeline) Read(name string, r io.Reader) error {
 	s := p.stream(name)
-	buffer := make([]byte, readBuffer)
+	buffer := make([]byte, readBufferSize)
 	kept := 0     // bytes of an unfinished line, at the beginning of buffer
 	skip := false // the rest of a line that was too long
 	for {
@@ -76,7 +76,7 @@ func (p *Pipeline) Read(name string, r io.Reader) error {
 			}
 		}
 		lines := bytes.LastIndexByte(text, '\n') + 1
-		if tooLong := len(text)-lines > lineKept; tooLong || err != nil {
+		if tooLong := len(text)-lines > maxLineSize; tooLong || err != nil {
 			lines, skip = len(text), tooLong
 		}
 		s.consume(text[:lines])
@@ -97,12 +97,12 @@ func (p *Pipeline) Line(name string, b []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.begin()
-	s.end(s.line(view(b[:min(len(b), lineKept+1)]), true), 1)
+	s.end(s.line(unsafeString(b[:min(len(b), maxLineSize+1)]), true), 1)
 }
 
-// view returns b as a string without copying, since most lines are only inspected. It is valid until the next read;
-// own, log and keep copy what must outlive that.
-func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+// unsafeString returns b as a string without copying, since most lines are only inspected. It is valid until the next
+// read; copyString, log and keep copy what must outlive that.
+func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // consume processes complete lines.
 func (s *stream) consume(b []byte) {
@@ -112,7 +112,7 @@ func (s *stream) consume(b []byte) {
 	if len(b) == 0 {
 		return
 	}
-	text := strings.TrimSuffix(view(b), "\n")
+	text := strings.TrimSuffix(unsafeString(b), "\n")
 	suspect := redact.MayHoldKey(text)
 	other, differs := s.other[:0], false // the masked or truncated text, if different
 	lines := 0
@@ -132,7 +132,7 @@ func (s *stream) consume(b []byte) {
 		from += end + 1
 	}
 	if differs {
-		text, s.other = view(other[:len(other)-1]), other
+		text, s.other = unsafeString(other[:len(other)-1]), other
 	}
 	s.end(text, lines)
 }
@@ -140,7 +140,7 @@ func (s *stream) consume(b []byte) {
 func (s *stream) begin() {
 	now := time.Now()
 	s.pipeline.activity.Store(now.UnixNano())
-	if now.Sub(s.at) > messageFor {
+	if now.Sub(s.at) > maxMessageGap {
 		s.message = message{}
 	}
 	s.at = now
@@ -167,9 +167,9 @@ func (s *stream) line(text string, suspect bool) (kept string) {
 	for len(text) > 0 && (text[len(text)-1] == '\n' || text[len(text)-1] == '\r') {
 		text = text[:len(text)-1]
 	}
-	if len(text) > lineKept {
+	if len(text) > maxLineSize {
 		s.counted.truncated++
-		text = text[:lineKept]
+		text = text[:maxLineSize]
 	}
 	if suspect {
 		text = Mask(text)
@@ -180,16 +180,16 @@ func (s *stream) line(text string, suspect bool) (kept string) {
 	} else {
 		s.counted.lines[len(logLevels)-1]++
 	}
-	s.notice(parsed, text)
+	s.emitEvent(parsed, text)
 	s.log(parsed, text)
-	return text[:min(len(text), ringKept)]
+	return text[:min(len(text), maxRecentLineSize)]
 }
 
-// own copies an event's text into a shared chunk to save allocations.
-func (s *stream) own(text string) string {
+// copyString copies an event's text into a shared chunk to save allocations.
+func (s *stream) copyString(text string) string {
 	if s.owned.Cap()-s.owned.Len() < len(text) {
 		s.owned = strings.Builder{}
-		s.owned.Grow(max(len(text), ownedAtOnce))
+		s.owned.Grow(max(len(text), eventChunkSize))
 	}
 	s.owned.WriteString(text)
 	all := s.owned.String()
@@ -202,15 +202,15 @@ func (s *stream) keepEvent(e *Event) {
 		if e.Producer != s.producer {
 			s.producer = strings.Clone(e.Producer)
 		}
-		e.Producer, e.Block.ID, e.Message = s.producer, s.own(e.Block.ID), ""
+		e.Producer, e.Block.ID, e.Message = s.producer, s.copyString(e.Block.ID), ""
 		return
 	}
-	s.parsed.Message = s.own(s.parsed.Message)
+	s.parsed.Message = s.copyString(s.parsed.Message)
 	*e, _ = s.times.event(&s.parsed)
 }
 
-// notice counts and passes on the line's event, if it has one.
-func (s *stream) notice(parsed bool, text string) {
+// emitEvent counts and passes on the line's event, if it has one.
+func (s *stream) emitEvent(parsed bool, text string) {
 	var e Event
 	var ok bool
 	if parsed {
@@ -235,11 +235,12 @@ func (s *stream) notice(parsed bool, text string) {
 
 // log queues a line for the manager's log if its message's level is enabled.
 func (s *stream) log(parsed bool, text string) {
-	more := !parsed && s.message.takes(text)
+	more := !parsed && s.message.continuedBy(text)
 	if !more {
 		known := parsed
 		if parsed {
-			s.message = message{begun: true, level: levelOf(&s.parsed), loose: s.parsed.Level >= slog.LevelWarn}
+			s.message = message{begun: true, level: levelOf(&s.parsed),
+				allowsUnformatted: s.parsed.Level >= slog.LevelWarn}
 		} else {
 			s.message, known = unformatted(text)
 		}

@@ -50,7 +50,8 @@ func TestPipelineReadsPieces(t *testing.T) {
 
 // TestPipelineCutsLines at the same length wherever a read ends.
 func TestPipelineCutsLines(t *testing.T) {
-	for _, length := range []int{lineKept - 1, lineKept, lineKept + 1, readBuffer - 1, readBuffer, readBuffer + 1, 3 * readBuffer} {
+	for _, length := range []int{maxLineSize - 1, maxLineSize, maxLineSize + 1, readBufferSize - 1, readBufferSize,
+		readBufferSize + 1, 3 * readBufferSize} {
 		text := strings.Repeat("x", length) + "\nnext\n"
 		for name, r := range map[string]io.Reader{"whole": strings.NewReader(text), "halves": iotest.HalfReader(strings.NewReader(text))} {
 			c := &catcher{}
@@ -59,8 +60,9 @@ func TestPipelineCutsLines(t *testing.T) {
 				t.Fatal(err)
 			}
 			p.Close()
-			want := []string{"INFO " + text[:min(length, lineKept)], "INFO next"}
-			if s := p.Stats(); !slices.Equal(c.got, want) || s.Lines != 2 || s.Truncated == 1 != (length > lineKept) {
+			want := []string{"INFO " + text[:min(length, maxLineSize)], "INFO next"}
+			if s := p.Stats(); !slices.Equal(c.got, want) || s.Lines != 2 ||
+				s.Truncated == 1 != (length > maxLineSize) {
 				t.Errorf("%d, %s: %d messages, %+v", length, name, len(c.got), s)
 			}
 		}
@@ -71,14 +73,14 @@ func TestPipelineCutsLines(t *testing.T) {
 func TestPipelineKeepsTrouble(t *testing.T) {
 	c := &catcher{block: make(chan struct{})}
 	p := NewPipeline(PipelineConfig{Log: slog.New(c)})
-	for i := range 2 * recordQueue {
+	for i := range 2 * recordQueueSize {
 		p.Line("stderr", fmt.Appendf(nil, infoLine+"flood %d", i))
 	}
 	for i := range 50 {
 		p.Line("stderr", fmt.Appendf(nil, warnLine+"trouble %d", i))
 		p.Line("stderr", []byte("    its context"))
 	}
-	if s := p.Stats(); s.Dropped < recordQueue-2 || s.Dropped > recordQueue {
+	if s := p.Stats(); s.Dropped < recordQueueSize-2 || s.Dropped > recordQueueSize {
 		t.Errorf("%+v", s)
 	}
 	close(c.block)

@@ -63,7 +63,7 @@ type Monitor struct {
 	mu      sync.Mutex // serializes publishing
 	process State
 
-	doubted chain.Block // the head that triggered an early request for the schedule; only for runFast
+	recheckedHead chain.Block // the head that triggered an early request for the schedule; only for runFast
 }
 
 // NewMonitor creates a Monitor; it sends no requests before Run.
@@ -151,7 +151,7 @@ func (m *Monitor) update(change func(*View)) {
 	next := *old
 	change(&next)
 	next.Syncing = next.Running && next.syncing(m.cfg.Producers, m.cfg.Now()) && !m.cfg.CaughtUp()
-	next.judge(m.process)
+	next.setHealth(m.process)
 	if next.Healthy != old.Healthy || next.Reason != old.Reason {
 		m.cfg.Log.Info("node health", "healthy", next.Healthy, "reason", next.Reason, "head", next.Head.Num)
 	}
@@ -242,13 +242,14 @@ func (m *Monitor) watch() (up bool, changed <-chan struct{}) {
 	m.mu.Unlock()
 	up = st.State == StateRunning
 	if !up {
-		m.down(false)
+		m.markDown(false)
 	}
 	return up, changed
 }
 
-// down clears everything that only a running node can report. stuck means that the node is merely too slow to respond.
-func (m *Monitor) down(stuck bool) {
+// markDown clears everything that only a running node can report. stuck means that the node is merely too slow to
+// respond.
+func (m *Monitor) markDown(stuck bool) {
 	m.update(func(v *View) {
 		v.Running, v.Stuck, v.Stalled = false, stuck, false
 		v.PausedKnown, v.Paused, v.PausedSince = false, false, time.Time{}
@@ -264,7 +265,7 @@ func (m *Monitor) pollHead(ctx context.Context, f *follower) {
 		return
 	}
 	if err != nil {
-		m.down(errors.Is(err, context.DeadlineExceeded)) // before Spring 1.1, get_info needs the main thread
+		m.markDown(errors.Is(err, context.DeadlineExceeded)) // before Spring 1.1, get_info needs the main thread
 		return
 	}
 	answered(info.Head())
@@ -292,8 +293,8 @@ func (m *Monitor) pollHead(ctx context.Context, f *follower) {
 		v.LIBSlot = chain.SlotAt(info.LIBTime.UnixMilli())
 		v.Stalled = v.PausedKnown && !v.Paused && stalled(v.Schedule.Names(), m.cfg.Producers, v.Head.Slot, v.PausedSince, now, m.cfg.StallSlots)
 	})
-	if after, _ := m.View(); fresh || !irreversible && after.Head != m.doubted && after.outdated(now) {
-		m.doubted = after.Head
+	if after, _ := m.View(); fresh || !irreversible && after.Head != m.recheckedHead && after.scheduleOutdated(now) {
+		m.recheckedHead = after.Head
 		m.Poke()
 	}
 	if m.cfg.OnBlock == nil {
@@ -334,9 +335,10 @@ func (m *Monitor) runSlow(ctx context.Context) {
 	}
 }
 
-// ask sends a request that needs the main thread. fine is false after an error; stuck means that it timed out, so that
-// further requests are pointless. A timeout while the gate blocked the main thread says nothing about the node.
-func (m *Monitor) ask(ctx context.Context, call func(context.Context) error) (fine, stuck bool) {
+// queryMainThread sends a request that needs the main thread. ok is false after an error; stuck means that it timed
+// out, so that further requests are pointless. A timeout while the gate blocked the main thread says nothing about the
+// node.
+func (m *Monitor) queryMainThread(ctx context.Context, call func(context.Context) error) (ok, stuck bool) {
 	asking, cancel := context.WithTimeout(ctx, max(m.cfg.Slow, time.Second))
 	defer cancel()
 	waits := m.cfg.Waits()
@@ -351,11 +353,14 @@ func (m *Monitor) ask(ctx context.Context, call func(context.Context) error) (fi
 // pollSlow requests the pause state and connections; it returns false if further requests are pointless.
 func (m *Monitor) pollSlow(ctx context.Context) bool {
 	var paused bool
-	fine, stuck := m.ask(ctx, func(ctx context.Context) (err error) { paused, err = m.cfg.Client.Paused(ctx); return err })
+	ok, stuck := m.queryMainThread(ctx, func(ctx context.Context) (err error) {
+		paused, err = m.cfg.Client.Paused(ctx)
+		return err
+	})
 	if stuck {
 		return false
 	}
-	if now := m.cfg.Now(); fine {
+	if now := m.cfg.Now(); ok {
 		m.update(func(v *View) {
 			if v.Running && (!v.PausedKnown || v.Paused != paused) {
 				v.PausedKnown, v.Paused, v.PausedSince = true, paused, now
@@ -363,8 +368,11 @@ func (m *Monitor) pollSlow(ctx context.Context) bool {
 		})
 	}
 	var all []Connection
-	fine, stuck = m.ask(ctx, func(ctx context.Context) (err error) { all, err = m.cfg.Client.Connections(ctx); return err })
-	if !fine {
+	ok, stuck = m.queryMainThread(ctx, func(ctx context.Context) (err error) {
+		all, err = m.cfg.Client.Connections(ctx)
+		return err
+	})
+	if !ok {
 		return !stuck
 	}
 	var addrs []string
@@ -387,8 +395,11 @@ func (m *Monitor) pollSlow(ctx context.Context) bool {
 // pollRare requests schedule, finality and state size.
 func (m *Monitor) pollRare(ctx context.Context) {
 	var s Schedules
-	fine, stuck := m.ask(ctx, func(ctx context.Context) (err error) { s, err = m.cfg.Client.Schedule(ctx); return err })
-	if fine {
+	ok, stuck := m.queryMainThread(ctx, func(ctx context.Context) (err error) {
+		s, err = m.cfg.Client.Schedule(ctx)
+		return err
+	})
+	if ok {
 		m.update(func(v *View) { v.ScheduleKnown, v.Schedule, v.Pending = true, s.Active, s.Pending })
 	}
 	if stuck {
@@ -398,7 +409,10 @@ func (m *Monitor) pollRare(ctx context.Context) {
 		return
 	}
 	var d DBSize
-	if fine, _ = m.ask(ctx, func(ctx context.Context) (err error) { d, err = m.cfg.Client.DBSize(ctx); return err }); fine {
+	if ok, _ = m.queryMainThread(ctx, func(ctx context.Context) (err error) {
+		d, err = m.cfg.Client.DBSize(ctx)
+		return err
+	}); ok {
 		m.update(func(v *View) { v.DB = d })
 	}
 }

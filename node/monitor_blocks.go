@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	followBack = 1024 // block numbers whose ids are remembered
-	followStep = 32   // blocks requested per call, which limits the load on a syncing node
+	maxRememberedBlocks = 1024 // block numbers whose ids are remembered
+	maxBlocksPerCall    = 32   // blocks requested per call, which limits the load on a syncing node
 )
 
 // follower reports each block of the best chain in order, and a number again if a fork switch replaced its block. It is not safe for concurrent use.
@@ -21,8 +21,8 @@ type follower struct {
 	skipped uint64
 }
 
-// follow reports blocks up to the head. It returns after at most followStep blocks or at the first error, and the next call continues from
-// there. The first call reports all blocks requested before the first head.
+// follow reports blocks up to the head. It returns after at most maxBlocksPerCall blocks or at the first error, and the
+// next call continues from there. The first call reports all blocks requested before the first head.
 func (f *follower) follow(ctx context.Context, head Info) error {
 	if f.seen == nil {
 		f.seen = map[uint32]string{}
@@ -31,7 +31,7 @@ func (f *follower) follow(ctx context.Context, head Info) error {
 		f.tip = head.HeadNum // the current head is known, and so are all blocks before it
 		return nil
 	}
-	steps := uint32(followStep)
+	steps := uint32(maxBlocksPerCall)
 	if f.tip == 0 {
 		first := max(head.HeadNum-min(head.HeadNum, f.back), min(head.Earliest, head.HeadNum), 1)
 		f.tip, steps = first-1, max(steps, f.back+1)
@@ -78,7 +78,7 @@ func (f *follower) follow(ctx context.Context, head Info) error {
 			delete(f.seen, n)
 		}
 		f.seen[b.Num] = b.ID
-		delete(f.seen, b.Num-followBack)
+		delete(f.seen, b.Num-maxRememberedBlocks)
 		f.report(b)
 	}
 	return nil

@@ -100,7 +100,7 @@ func TestFollowerSkipsLongGaps(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if n != 101 || f.skipped != 4900 || calls != 4 || len(f.seen) > followBack {
+	if n != 101 || f.skipped != 4900 || calls != 4 || len(f.seen) > maxRememberedBlocks {
 		t.Errorf("%d reports, %d skipped, %d calls", n, f.skipped, calls)
 	}
 	_, err := f.get(t.Context(), 0)

@@ -55,7 +55,7 @@ func TestMonitorSeesASync(t *testing.T) {
 		t.Errorf("%+v", *v)
 	}
 	mu.Lock()
-	now = now.Add(syncSilent)
+	now = now.Add(maxSyncSilence)
 	mu.Unlock()
 	b.until("given up on", func(v *View) bool { return v.Healthy })
 	b.api.set(func() { b.api.chain.grow() })

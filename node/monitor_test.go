@@ -238,7 +238,10 @@ func TestMonitorExcusesTheGatesWaits(t *testing.T) {
 		waits   uint64
 		healthy bool
 	}{{2, true}, {0, false}, {1, false}} {
-		m.ask(t.Context(), func(context.Context) error { waits.Add(c.waits); return context.DeadlineExceeded })
+		m.queryMainThread(t.Context(), func(context.Context) error {
+			waits.Add(c.waits)
+			return context.DeadlineExceeded
+		})
 		if v, _ := m.View(); v.Healthy != c.healthy {
 			t.Errorf("a timeout during %d waits: healthy %v", c.waits, v.Healthy)
 		}
@@ -311,7 +314,7 @@ func TestOutdatedSchedule(t *testing.T) {
 		{"the chain has stood for long, or is synced", 10, "b", false},
 	} {
 		v := &View{Schedule: Schedule{Producers: []Producer{{Name: "a"}, {Name: "b"}}}, Head: chain.Block{Slot: c.head}, HeadProducer: c.producer}
-		if got := v.outdated(time.UnixMilli(now.UnixMilli() + 100)); got != c.want {
+		if got := v.scheduleOutdated(time.UnixMilli(now.UnixMilli() + 100)); got != c.want {
 			t.Errorf("%s: %v", c.name, got)
 		}
 	}

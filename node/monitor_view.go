@@ -78,11 +78,11 @@ func (v *View) Lag(now time.Time) time.Duration {
 	return now.Sub(time.UnixMilli(v.Head.Slot.UnixMilli()))
 }
 
-// outdated reports whether the schedule may have changed since it was requested: the head's producer does not match it, or slots passed
-// without a block, which may belong to another producer by now.
-func (v *View) outdated(now time.Time) bool {
+// scheduleOutdated reports whether the schedule may have changed since it was requested: the head's producer does not
+// match it, or slots passed without a block, which may belong to another producer by now.
+func (v *View) scheduleOutdated(now time.Time) bool {
 	names, lag := v.Schedule.Names(), v.Lag(now)
-	if len(names) == 0 || lag > oldBlock { // the node is syncing, or the schedule belongs to a newer head
+	if len(names) == 0 || lag > maxLiveBlockAge { // the node is syncing, or the schedule belongs to a newer head
 		return false
 	}
 	return names[v.Head.Slot.Owner(len(names))] != v.HeadProducer || lag > 2*chain.SlotMillis*time.Millisecond
@@ -109,22 +109,24 @@ func stalled(schedule []string, ours []string, head chain.Slot, since, now time.
 }
 
 const (
-	oldBlock   = chain.WindowSlots * chain.SlotMillis * time.Millisecond // a block that arrives this late does not come from a live chain
-	syncSilent = 20 * time.Second                                        // a node that syncs or looks for peers receives something new within this time
+	// A block that arrives this late does not come from a live chain.
+	maxLiveBlockAge = chain.WindowSlots * chain.SlotMillis * time.Millisecond
+	// A node that is syncing or looking for peers receives something new within this time.
+	maxSyncSilence = 20 * time.Second
 )
 
 // syncing reports whether the node is still catching up with a chain that has other producers. Members are compared
 // with the best head among them, so if all of them start from the same old snapshot, only the clock reveals it, and
 // nodeos would produce on the old head, because it runs with enable-stale-production. An old head without a successor
-// for syncSilent is the head of a halted chain, on which production must continue. If all slots are ours, the head is
-// always current.
+// for maxSyncSilence is the head of a halted chain, on which production must continue. If all slots are ours, the head
+// is always current.
 func (v *View) syncing(ours []string, now time.Time) bool {
 	return !chain.Gapless(v.Schedule.Names(), func(p string) bool { return slices.Contains(ours, p) }) &&
-		v.Lag(v.HeadAt) > oldBlock && now.Sub(v.HeadAt) < syncSilent
+		v.Lag(v.HeadAt) > maxLiveBlockAge && now.Sub(v.HeadAt) < maxSyncSilence
 }
 
-// judge sets Healthy and Reason.
-func (v *View) judge(process State) {
+// setHealth sets Healthy and Reason.
+func (v *View) setHealth(process State) {
 	v.Healthy, v.Reason = false, ""
 	switch {
 	case !v.Running && process == StateBackoff:

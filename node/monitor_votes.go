@@ -120,13 +120,16 @@ func (v *View) VotePause() VotePause { return pauseOf(v.LastNotProducing) }
 func (m *Monitor) pollVotes(ctx context.Context) (stuck bool) {
 	var f Finalizers
 	var err error
-	fine, stuck := m.ask(ctx, func(ctx context.Context) error { f, err = m.cfg.Client.FinalizerInfo(ctx); return err })
+	ok, stuck := m.queryMainThread(ctx, func(ctx context.Context) error {
+		f, err = m.cfg.Client.FinalizerInfo(ctx)
+		return err
+	})
 	m.update(func(v *View) {
-		if fine {
+		if ok {
 			v.Savanna, v.Votes = f.Active != nil, votesOf(f, m.cfg.Producers, m.cfg.Finalizer)
 		}
 		v.Voters = nil
-		if v.Running && (fine || errors.Is(err, ErrUnknownEndpoint) && !v.Savanna) { // Leap has no such endpoint
+		if v.Running && (ok || errors.Is(err, ErrUnknownEndpoint) && !v.Savanna) { // Leap has no such endpoint
 			v.Voters = votersOf(f)
 		}
 	})

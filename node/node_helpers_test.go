@@ -269,7 +269,7 @@ func fakeWorker() int {
 		fmt.Fprintln(os.Stderr, "no permission")
 		return 7
 	case "long":
-		fmt.Println(strings.Repeat("x", workerLine+10))
+		fmt.Println(strings.Repeat("x", maxWorkerLineSize+10))
 		fmt.Println("after it")
 	case "flood":
 		for i := range 20000 {

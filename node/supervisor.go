@@ -123,10 +123,10 @@ type Supervisor struct {
 	lastArgs []string // arguments of the last program
 
 	// State of the current or last start; only Run's goroutine uses it.
-	program  Program
-	sidecars *sidecars
-	kept     *keeper.Process // the node of an earlier manager, until it is adopted
-	fulls    int             // consecutive exits for a full disk
+	program       Program
+	sidecars      *sidecars
+	kept          *keeper.Process // the node of an earlier manager, until it is adopted
+	fullDiskExits int             // consecutive exits for a full disk
 }
 
 // order is the latest request to start, stop or restart the node.
@@ -154,7 +154,7 @@ func New(cfg Config) (*Supervisor, error) {
 	}
 	setDefault(&cfg.ReplayTimeout, 30*time.Minute)
 	setDefault(&cfg.TermEvery, 5*time.Second)
-	setDefault(&cfg.Patience, sidecarPatience)
+	setDefault(&cfg.Patience, sidecarStopTimeout)
 	if cfg.Recover == "" {
 		cfg.Recover = RecoverReplay
 	}
@@ -212,7 +212,7 @@ func (s *Supervisor) Start(ctx context.Context, args ...string) error {
 	seq := s.order.seq
 	if !running {
 		s.exits, s.rebuilds = nil, 0
-		seq = s.put(func(o *order) { o.up, o.args = true, args })
+		seq = s.placeOrder(func(o *order) { o.up, o.args = true, args })
 	}
 	s.mu.Unlock()
 	return s.await(ctx, func(st Status) bool { return st.served >= seq }, s.isUp)
@@ -222,10 +222,10 @@ func (s *Supervisor) Start(ctx context.Context, args ...string) error {
 // ErrClosed, ErrOvertaken or the context's error; in the last case the stop continues.
 func (s *Supervisor) Stop(ctx context.Context) error {
 	s.mu.Lock()
-	seq := s.put(func(o *order) { o.up, o.args = false, nil })
+	seq := s.placeOrder(func(o *order) { o.up, o.args = false, nil })
 	s.mu.Unlock()
 	return s.await(ctx, func(st Status) bool { return st.served >= seq }, func(st Status) (bool, error) {
-		if st.State != StateStopped && s.peek().up {
+		if st.State != StateStopped && s.currentOrder().up {
 			return false, ErrOvertaken
 		}
 		return st.State == StateStopped, nil
@@ -240,7 +240,7 @@ func (s *Supervisor) Restart(ctx context.Context, args ...string) error {
 	s.mu.Lock()
 	s.exits, s.rebuilds = nil, 0
 	var n uint64
-	s.put(func(o *order) { o.restart++; n = o.restart; o.up, o.args = true, args })
+	s.placeOrder(func(o *order) { o.restart++; n = o.restart; o.up, o.args = true, args })
 	s.mu.Unlock()
 	return s.await(ctx, func(st Status) bool { return st.restart >= n }, s.isUp)
 }
@@ -267,8 +267,8 @@ func (s *Supervisor) Reload() {
 	}
 }
 
-// put changes the order under s.mu and wakes Run.
-func (s *Supervisor) put(change func(*order)) uint64 {
+// placeOrder changes the order under s.mu and wakes Run.
+func (s *Supervisor) placeOrder(change func(*order)) uint64 {
 	change(&s.order)
 	s.order.seq++
 	select {
@@ -278,7 +278,7 @@ func (s *Supervisor) put(change func(*order)) uint64 {
 	return s.order.seq
 }
 
-func (s *Supervisor) peek() order {
+func (s *Supervisor) currentOrder() order {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.order
@@ -350,7 +350,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	}
 	var p plan
 	for ctx.Err() == nil {
-		o := s.peek()
+		o := s.currentOrder()
 		if !o.up && s.kept == nil {
 			<-s.sidecars.ended
 			s.set(func(st *Status) {
@@ -367,13 +367,14 @@ func (s *Supervisor) Run(ctx context.Context) error {
 			continue
 		}
 		if exit.held != nil { // retry with the same plan
-			s.hold(ctx, exit, waiting{cause: exit.Cause, log: "node is held back", why: exit.held.Why, gone: exit.held.Gone})
+			s.hold(ctx, exit, holdCondition{cause: exit.Cause, log: "node is held back", why: exit.held.Why,
+				gone: exit.held.Gone})
 			continue
 		}
 		if exit.Cause == CauseStopBlock {
 			p = plan{}
 			s.log.Info("node has reached its stop block and stays down until it is told to start", "last", exit.Detail, "hint", exit.Hint())
-			s.down(ctx, s.Status().served, exit, exit.String())
+			s.markDown(ctx, s.Status().served, exit, exit.String())
 			continue
 		}
 		once := len(p.args) > 0 && !p.replay && !exit.up
@@ -381,7 +382,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 			p = plan{}
 			continue
 		}
-		next, text := s.recovery(p, exit)
+		next, text := s.planRecovery(p, exit)
 		switch p = next; {
 		case next.replay:
 		case once:
@@ -401,7 +402,7 @@ func (s *Supervisor) reapOrphan(ctx context.Context) error {
 	if s.lock.Orphan() != 0 {
 		s.set(func(st *Status) { st.State = StateStopping })
 	}
-	_, err := s.lock.Reap(ctx, s.tuned().StopTimeout, s.log)
+	_, err := s.lock.Reap(ctx, s.currentTuning().StopTimeout, s.log)
 	return err
 }
 
@@ -413,7 +414,7 @@ func (s *Supervisor) idle(ctx context.Context, seq uint64, d time.Duration) {
 		defer t.Stop()
 		timeout = t.C
 	}
-	for s.peek().seq == seq {
+	for s.currentOrder().seq == seq {
 		select {
 		case <-s.wake:
 		case <-timeout:

@@ -70,7 +70,7 @@ func (s *Supervisor) keep(ctx context.Context, n keeper.Node, o order) error {
 	}
 	managed := nodeargs.Managed(s.cfg.ConfigDir, s.cfg.DataDir)
 	own := min(1+len(managed), len(n.Args)) // where the program's own arguments begin
-	if err := s.choose(ctx); err != nil {
+	if err := s.selectProgram(ctx); err != nil {
 		s.log.Warn("the running node could not be started again now", logkey.Err, err)
 		s.program = Program{Path: n.Path, Args: n.Args[own:], Env: n.Env}
 	}

@@ -49,7 +49,7 @@ func (s *Supervisor) startNode(cmd *exec.Cmd, setup string, stdout, stderr *os.F
 
 // startExplained calls start and explains the common reasons why a program cannot run.
 func startExplained[P any](cmd *exec.Cmd, start func() (P, error)) (p P, err error) {
-	if err := checkLineEnds(cmd.Path); err != nil {
+	if err := checkLineEndings(cmd.Path); err != nil {
 		return p, err
 	}
 	if p, err = start(); err != nil {

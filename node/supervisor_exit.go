@@ -22,7 +22,7 @@ const (
 	CauseOutOfMemory    Cause = "out_of_memory"   // code 0 or 1: chain-state-db-size-mb is too small
 	CauseNoMemory       Cause = "no_memory"       // code 254: the host is out of memory
 	CauseDirty          Cause = "dirty"           // code 2 and its message: replay needed
-	CauseInUse          Cause = "in_use"          // like CauseDirty, but only because another process has the data open (fact 11)
+	CauseInUse          Cause = "in_use"          // code 2, but the data is fine: another process has it open (fact 11)
 	CauseManagement     Cause = "management"      // code 5: --print-build-info and the like
 	CauseConfig         Cause = "config_error"    // code 254, with a message about an option
 	CausePortInUse      Cause = "port_in_use"     // code 254
@@ -123,9 +123,9 @@ func (e Exit) Damaged() bool {
 	return e.Cause == CauseStartTimeout && e.Suspect // fact 21
 }
 
-// relapsed reports damage that appeared after a rebuild had brought the node up. The next rebuild is subject to the
-// crash budget, since it may not help either.
-func (e Exit) relapsed() bool { return e.Cause == CauseTornHistory && e.up && e.rebuilt > 0 }
+// damagedAfterRebuild reports damage that appeared after a rebuild had brought the node up. The next rebuild is subject
+// to the crash budget, since it may not help either.
+func (e Exit) damagedAfterRebuild() bool { return e.Cause == CauseTornHistory && e.up && e.rebuilt > 0 }
 
 // StateMayBeSound reports whether the fault lies with the program, the host or the block log. A replay would delete the
 // state, which the other repairs only set aside.
@@ -140,7 +140,7 @@ func (e Exit) External() bool {
 	case CauseKilled, CauseTerminated, CauseClean, CauseInUse, CauseNoAddress, CauseSignerAway:
 		return true
 	}
-	return e.forFullDisk()
+	return e.causedByFullDisk()
 }
 
 // Hint is the suggested remedy, "" if none is known.
@@ -181,8 +181,8 @@ var hints = map[Cause]string{
 	CauseCannotStart:    "check the program's path, permissions and arguments: node.path and node.args, or run.toml of the version",
 }
 
-// exitMarks distinguish the causes of one exit code by the last lines; the first match wins.
-var exitMarks = []struct {
+// exitPatterns distinguish the causes of one exit code by the last lines; the first match wins.
+var exitPatterns = []struct {
 	code  int
 	text  string
 	cause Cause
@@ -236,17 +236,17 @@ var exitMarks = []struct {
 	{254, "Specified genesis file", CauseGenesis},
 }
 
-// aboutAnOption matches nodeos' option parser errors and invalid-value exceptions.
-var aboutAnOption = regexp.MustCompile(
+// optionErrorRE matches nodeos' option parser errors and invalid-value exceptions.
+var optionErrorRE = regexp.MustCompile(
 	`Unknown option|program_options|option '|unable to find plugin|name_type_exception|plugin_config_exception`)
 
-// opensForkDB matches the exception context that Leap logs when reading fork_db.dat fails.
-var opensForkDB = regexp.MustCompile(`^ +\{"fork_db_dat":`)
+// forkDBErrorRE matches the exception context that Leap logs when reading fork_db.dat fails.
+var forkDBErrorRE = regexp.MustCompile(`^ +\{"fork_db_dat":`)
 
 // Together, these indicate a state that would fit in memory if rebuilt with the configured size.
 var (
-	keepsLargerFile = regexp.MustCompile(`^CHAINBASE: .* will not be shrunk`)
-	cannotMapState  = regexp.MustCompile(`interprocess_exception.*Cannot allocate memory|Failed to (map|mlock) database`)
+	notShrunkRE = regexp.MustCompile(`^CHAINBASE: .* will not be shrunk`)
+	mapErrorRE  = regexp.MustCompile(`interprocess_exception.*Cannot allocate memory|Failed to (map|mlock) database`)
 )
 
 // outOfMemoryLines are the final log lines of a nodeos that ran out of memory and left its state dirty.
@@ -274,24 +274,25 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 		cause = CauseClean
 	case code == 5:
 		cause = CauseManagement
-	case code == 254 && slices.ContainsFunc(lines, aboutAnOption.MatchString):
+	case code == 254 && slices.ContainsFunc(lines, optionErrorRE.MatchString):
 		cause, detail = CauseConfig, lastError(lines)
-	case code == 254 && slices.ContainsFunc(lines, opensForkDB.MatchString):
+	case code == 254 && slices.ContainsFunc(lines, forkDBErrorRE.MatchString):
 		cause, detail = CauseReplayRequired, "fork_db.dat: "+lastError(lines)
 	default:
-		cause, detail = CauseUnknown, lastWords(lines)
+		cause, detail = CauseUnknown, finalErrorLine(lines)
 	}
-	for _, m := range exitMarks {
+	for _, m := range exitPatterns {
 		if m.code != code {
 			continue
 		}
 		for i := len(lines) - 1; i >= 0; i-- {
 			if strings.Contains(lines[i], m.text) && !strings.HasPrefix(lines[i], "  ") { // indented lines are an exception's context
-				if m.cause == CauseTornHistory && (Exit{Lines: lines}).forFullDisk() { // the state history is intact
+				if m.cause == CauseTornHistory && (Exit{Lines: lines}).causedByFullDisk() {
+					// The state history is intact.
 					return CauseDiskFull, reason(lines, i), false
 				}
-				if m.cause == CauseNoMemory && slices.ContainsFunc(lines, keepsLargerFile.MatchString) &&
-					slices.ContainsFunc(lines, cannotMapState.MatchString) {
+				if m.cause == CauseNoMemory && slices.ContainsFunc(lines, notShrunkRE.MatchString) &&
+					slices.ContainsFunc(lines, mapErrorRE.MatchString) {
 					return causeOversized, "the state's file is larger than configured, and does not fit into memory", false
 				}
 				return m.cause, reason(lines, i), m.cause == CauseDirty || slices.ContainsFunc(outOfMemoryLines, func(words string) bool { return strings.Contains(lines[i], words) })
@@ -301,8 +302,8 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 	return cause, detail, false
 }
 
-// lastWords is lastError or, failing that, the last line if it comes from the loader or a wrapper.
-func lastWords(lines []string) string {
+// finalErrorLine is lastError or, failing that, the last line if it comes from the loader or a wrapper.
+func finalErrorLine(lines []string) string {
 	if text := lastError(lines); text != "" || len(lines) == 0 {
 		return text
 	}
@@ -378,8 +379,8 @@ func withoutSource(message string) string {
 // exceptionTitle matches the first line of an exception: its code, its type, and the type's description.
 var exceptionTitle = regexp.MustCompile(`^\d+ \w+: `)
 
-// settled resets a startup-only cause to CauseUnknown if the node had already come up.
-func (e Exit) settled() Exit {
+// withCorrectedCause resets a startup-only cause to CauseUnknown if the node had already come up.
+func (e Exit) withCorrectedCause() Exit {
 	if e.up && e.Code == 254 && (e.Cause == CauseConfig || e.Cause == CauseStopBlock) {
 		e.Cause = CauseUnknown
 	}

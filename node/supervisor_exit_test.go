@@ -123,7 +123,7 @@ func TestExitCausesWithoutLines(t *testing.T) {
 // TestExceptionAfterDays: nodeos exits with 254 for any exception, so that code indicates a configuration error only at startup.
 func TestExceptionAfterDays(t *testing.T) {
 	for _, up := range []bool{false, true} {
-		e := Exit{Code: 254, Cause: CauseConfig, up: up}.settled()
+		e := Exit{Code: 254, Cause: CauseConfig, up: up}.withCorrectedCause()
 		if e.AtStart() == up || (e.Cause == CauseConfig) == up {
 			t.Errorf("up %v: at its start %v, %s", up, e.AtStart(), e.Cause)
 		}

@@ -10,12 +10,13 @@ import (
 )
 
 const (
-	proofBlocks = 5                      // consecutive blocks
-	proofBehind = 2                      // slots the head may be behind the best one
-	proofSlack  = 750 * time.Millisecond // tolerance for a block's arrival
-	proofJump   = 6                      // largest difference in height between observed heads that still counts as consecutive: blocks may arrive faster than they are polled
-	proofSilent = 13 * chain.SlotMillis * time.Millisecond
-	proofHalted = 20 * time.Second // more than three missed windows
+	proofBlocks           = 5                      // consecutive blocks
+	proofMaxSlotsBehind   = 2                      // slots the head may be behind the best one
+	proofArrivalTolerance = 750 * time.Millisecond // tolerance for a block's arrival
+	// Heads up to this many blocks apart count as consecutive, since blocks may arrive faster than they are polled.
+	proofMaxHeightJump  = 6
+	proofSilenceTimeout = 13 * chain.SlotMillis * time.Millisecond
+	proofHaltedAfter    = 20 * time.Second // more than three missed windows
 )
 
 // Proof is the health check for a node that was just started. It passes if the node is running and responding, its head
@@ -33,14 +34,14 @@ type Proof struct {
 	Blocks int // required blocks; 0 = 5
 	Peers  int // required p2p peers; 0 = none
 
-	base, last  chain.Block // the head before the first counted block, and the last head
-	since, came time.Time   // their arrival times
-	count       int
-	why         string // why the count restarted, "" if it did not
+	base, last         chain.Block // the head before the first counted block, and the last head
+	since, lastArrival time.Time   // their arrival times
+	count              int
+	why                string // why the count restarted, "" if it did not
 }
 
-// proofStuck is how long a lagging node's head may stall before its peers are suspected.
-const proofStuck = 20 * time.Second
+// proofStuckAfter is how long a lagging node's head may stall before its peers are suspected.
+const proofStuckAfter = 20 * time.Second
 
 // See evaluates the node's current view and the best head of the other members (slot 0 if unknown). It returns whether
 // the node has recovered and, if not, its progress or what is missing. Repeating the same view is harmless and reveals
@@ -51,16 +52,16 @@ func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, prog
 		p.start(chain.Block{}, now, "")
 		return false, v.Reason
 	}
-	near := v.Head.Slot+proofBehind >= best.Slot
+	near := v.Head.Slot+proofMaxSlotsBehind >= best.Slot
 	if v.Head != p.last {
 		p.head(v.Head, v.HeadAt, near)
 	}
-	silent := now.Sub(p.came)
-	stands := best.Slot != 0 && v.Head.Slot == best.Slot && v.Lag(now) >= proofHalted
+	silent := now.Sub(p.lastArrival)
+	chainHalted := best.Slot != 0 && v.Head.Slot == best.Slot && v.Lag(now) >= proofHaltedAfter
 	switch {
 	case !v.Healthy:
 		return false, v.Reason
-	case !near && silent > proofStuck:
+	case !near && silent > proofStuckAfter:
 		return false, fmt.Sprintf("its head #%d is %d slots behind the best, and no peer sends block %d",
 			v.Head.Num, best.Slot-v.Head.Slot, v.Head.Num+1)
 	case !near:
@@ -69,9 +70,9 @@ func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, prog
 		return false, "p2p peers not known yet"
 	case v.Peers < p.Peers:
 		return false, fmt.Sprintf("%d of %d p2p peers", v.Peers, p.Peers)
-	case stands && silent >= proofBlocks*chain.SlotMillis*time.Millisecond: // a restart may revive the chain
+	case chainHalted && silent >= proofBlocks*chain.SlotMillis*time.Millisecond: // a restart may revive the chain
 		return true, fmt.Sprintf("back at #%d, where the chain has halted", v.Head.Num)
-	case silent >= proofSilent:
+	case silent >= proofSilenceTimeout:
 		return false, fmt.Sprintf("no block for %s: the chain has stopped at #%d, or this node receives no blocks", silent.Truncate(time.Second), v.Head.Num)
 	case p.count == 0 && p.why != "":
 		return false, fmt.Sprintf("block 0 of %d: %s", want, p.why)
@@ -84,7 +85,7 @@ func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, prog
 // head handles a new head.
 func (p *Proof) head(b chain.Block, at time.Time, near bool) {
 	last := p.last
-	p.last, p.came = b, at
+	p.last, p.lastArrival = b, at
 	late := at.Sub(time.UnixMilli(b.Slot.UnixMilli()))
 	drift := at.Sub(p.since) - time.Duration(b.Slot-p.base.Slot)*chain.SlotMillis*time.Millisecond
 	switch {
@@ -94,9 +95,9 @@ func (p *Proof) head(b chain.Block, at time.Time, near bool) {
 		p.start(b, at, "it is catching up")
 	case b.Num <= last.Num || b.Slot <= last.Slot:
 		p.start(b, at, "a fork switch")
-	case b.Num > last.Num+proofJump, late > proofSlack && drift < -proofSlack:
+	case b.Num > last.Num+proofMaxHeightJump, late > proofArrivalTolerance && drift < -proofArrivalTolerance:
 		p.start(b, at, "blocks come in a burst, it is catching up")
-	case late > proofSlack && drift > proofSlack:
+	case late > proofArrivalTolerance && drift > proofArrivalTolerance:
 		p.start(b, at, "the last block came late")
 	default:
 		p.count++
@@ -105,7 +106,7 @@ func (p *Proof) head(b chain.Block, at time.Time, near bool) {
 
 // start restarts the count after a head.
 func (p *Proof) start(b chain.Block, at time.Time, why string) {
-	p.base, p.last, p.since, p.came, p.count, p.why = b, b, at, at, 0, why
+	p.base, p.last, p.since, p.lastArrival, p.count, p.why = b, b, at, at, 0, why
 }
 
 // ProveConfig configures Prove.

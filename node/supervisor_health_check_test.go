@@ -140,9 +140,9 @@ func TestProofWhereverItBegins(t *testing.T) {
 func TestProofNamesTheBlockThatNoPeerSends(t *testing.T) {
 	var p Proof
 	head, best := chain.Block{Slot: proofSlot, Num: 7}, chain.Block{Slot: proofSlot + 900, Num: 907}
-	for _, waited := range []time.Duration{0, proofStuck, proofStuck + time.Second} {
+	for _, waited := range []time.Duration{0, proofStuckAfter, proofStuckAfter + time.Second} {
 		_, got := p.See(healthy(head, proofTime), best, proofTime.Add(waited))
-		if want := waited > proofStuck; strings.Contains(got, "no peer sends block 8") != want {
+		if want := waited > proofStuckAfter; strings.Contains(got, "no peer sends block 8") != want {
 			t.Errorf("after %s: got %q, want the peers to be blamed: %t", waited, got, want)
 		}
 	}

@@ -39,7 +39,7 @@ func (p process) open() (int, error) {
 		return -1, fmt.Errorf("node: pidfd_open %d: %w", p.PID, err)
 	}
 	now := processOf(p.PID)
-	if its, _ := proc.Default.BootIDOf(p.PID); now.Start != p.Start || now.Boot != p.Boot && its != p.Boot {
+	if bootID, _ := proc.Default.BootIDOf(p.PID); now.Start != p.Start || now.Boot != p.Boot && bootID != p.Boot {
 		_ = unix.Close(fd)
 		return -1, nil
 	}
@@ -66,10 +66,10 @@ func waitPidfd(ctx context.Context, fd int, timeout time.Duration) (gone bool, e
 	}
 }
 
-// holder returns the pid of another process that has a file under one of the directories open for writing, as every
+// writerPID returns the pid of another process that has a file under one of the directories open for writing, as every
 // nodeos does with its blocks.log; 0 if there is none. Processes that only read, such as a backup worker or a copy, do
 // not matter. Only processes with a readable /proc/pid/fd are visible: those of the same user, or all for root.
-func holder(dirs ...string) int {
+func writerPID(dirs ...string) int {
 	var inside []string
 	for _, dir := range dirs {
 		abs, err := filepath.Abs(dir)

@@ -33,8 +33,8 @@ type Sidecar struct {
 	Env  []string // added to the node's own environment
 }
 
-// choose selects the program for the next start. Only Run's goroutine calls it and reads s.program.
-func (s *Supervisor) choose(ctx context.Context) error {
+// selectProgram selects the program for the next start. Only Run's goroutine calls it and reads s.program.
+func (s *Supervisor) selectProgram(ctx context.Context) error {
 	p, err := s.cfg.Program(ctx)
 	if err != nil {
 		return fmt.Errorf("program: %w", err)

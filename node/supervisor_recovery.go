@@ -16,9 +16,9 @@ import (
 // waitOrRescue handles exits that neither a replay nor another configuration can fix: a full disk, and data that Rescue
 // replaces. It reports whether the node may start again.
 func (s *Supervisor) waitOrRescue(ctx context.Context, exit Exit) bool {
-	if exit.forFullDisk() {
-		if s.full() != "" {
-			s.hold(ctx, exit, forRoom(s.full))
+	if exit.causedByFullDisk() {
+		if s.fullDiskReason() != "" {
+			s.hold(ctx, exit, waitForSpace(s.fullDiskReason))
 			return true
 		}
 		if exit.Cause == CauseDiskFull {
@@ -26,12 +26,12 @@ func (s *Supervisor) waitOrRescue(ctx context.Context, exit Exit) bool {
 			return true
 		}
 	}
-	if s.cfg.Rescue == nil || exit.relapsed() {
+	if s.cfg.Rescue == nil || exit.damagedAfterRebuild() {
 		return false
 	}
 	again, wait := s.cfg.Rescue(exit)
 	if wait != "" {
-		s.hold(ctx, exit, forRoom(func() string {
+		s.hold(ctx, exit, waitForSpace(func() string {
 			if again, wait = s.cfg.Rescue(exit); again {
 				return ""
 			}
@@ -60,15 +60,15 @@ func (s *Supervisor) takeArgs(o order, p *plan) {
 	s.mu.Unlock()
 }
 
-// recovery plans the restart after an unexpected exit: either a delayed normal start or an immediate replay. failure
-// says why damaged data is not replayed.
-func (s *Supervisor) recovery(p plan, exit Exit) (next plan, failure string) {
+// planRecovery plans the restart after an unexpected exit: either a delayed normal start or an immediate replay.
+// failure says why damaged data is not replayed.
+func (s *Supervisor) planRecovery(p plan, exit Exit) (next plan, failure string) {
 	damage := "its data cannot be loaded"
 	if exit.Dirty() {
 		damage = "its state is dirty"
 	}
 	switch {
-	case !exit.Damaged() || exit.relapsed() || s.cfg.Recover == RecoverNone:
+	case !exit.Damaged() || exit.damagedAfterRebuild() || s.cfg.Recover == RecoverNone:
 		return plan{}, ""
 	case s.cfg.Recover == RecoverStay:
 		return plan{}, damage
@@ -81,7 +81,7 @@ func (s *Supervisor) recovery(p plan, exit Exit) (next plan, failure string) {
 	switch {
 	case err != nil:
 		return plan{}, err.Error()
-	case !c.Replayable() && (c.Log || !namesGenesis(s.program.Args)):
+	case !c.Replayable() && (c.Log || !hasGenesisArg(s.program.Args)):
 		return plan{}, damage + ", and some blocks needed for a replay are missing"
 	case !HistoryOf(nodehistory.Load(s.cfg.ConfigDir, s.cfg.DataDir, "", s.program.Args)).AllowsReplay():
 		return plan{}, damage + ", and a replay from block 1 would not continue its history"
@@ -90,7 +90,7 @@ func (s *Supervisor) recovery(p plan, exit Exit) (next plan, failure string) {
 	return plan{args: []string{replayFlag}, replay: true}, ""
 }
 
-func namesGenesis(args []string) bool {
+func hasGenesisArg(args []string) bool {
 	return nodeargs.Parse(args).Has("genesis-json", "genesis-timestamp")
 }
 
@@ -147,11 +147,11 @@ func (s *Supervisor) giveUp(ctx context.Context, exit Exit, text string) {
 	s.mu.Lock()
 	seq := s.status.served // an order given meanwhile takes effect at once
 	s.mu.Unlock()
-	s.down(ctx, seq, exit, text+": "+exit.String())
+	s.markDown(ctx, seq, exit, text+": "+exit.String())
 }
 
-// down waits for an order other than seq.
-func (s *Supervisor) down(ctx context.Context, seq uint64, exit Exit, reason string) {
+// markDown waits for an order other than seq.
+func (s *Supervisor) markDown(ctx context.Context, seq uint64, exit Exit, reason string) {
 	s.set(func(st *Status) { st.State, st.served, st.Reason, st.Hint = StateFailed, seq, reason, exit.Hint() })
 	s.idle(ctx, seq, 0)
 }

@@ -44,8 +44,8 @@ func (b Budget) next(exits []time.Time, now time.Time) (kept []time.Time, pause 
 	return kept, backoff.Delay(b.Min, b.Max, len(kept)-1), true
 }
 
-// longestRebuildDelay is the longest pause between two rebuilds of a node that does not stay up.
-const longestRebuildDelay = 24 * time.Hour
+// maxRebuildDelay is the longest pause between two rebuilds of a node that does not stay up.
+const maxRebuildDelay = 24 * time.Hour
 
 // afterRebuilds returns the delay after n consecutive short-lived rebuilds, or 0 within the budget. On a mainnet one
 // rebuild outlasts Window, so Budget.next would never slow such a loop down.
@@ -54,5 +54,5 @@ func (b Budget) afterRebuilds(n int, took time.Duration) time.Duration {
 	if n < allowed {
 		return 0
 	}
-	return backoff.Delay(max(b.Max, 2*took), longestRebuildDelay, n-allowed)
+	return backoff.Delay(max(b.Max, 2*took), maxRebuildDelay, n-allowed)
 }

@@ -149,7 +149,10 @@ func TestKilledBeforeItWasUp(t *testing.T) {
 	started := make(chan error, 1)
 	go func() { started <- r.Start(t.Context(), "--snapshot", snap.Path) }()
 	memory := r.cfg.DataDir + "/state/shared_memory.bin"
-	poll.True(t, 10*time.Second, "nodeos has locked its state", func() bool { _, held := locker(memory); return held })
+	poll.True(t, 10*time.Second, "nodeos has locked its state", func() bool {
+		_, held := lockHolderPID(memory)
+		return held
+	})
 	r.Kill()
 	if err := <-started; !errors.Is(err, ErrFailed) {
 		t.Fatal(err)

@@ -79,7 +79,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	s.mu.Lock()
 	s.child = c
 	s.mu.Unlock()
-	s.notePID(c.PID())
+	s.recordPID(c.PID())
 
 	forced, asked, up := s.supervise(ctx, c, o, ups)
 	select {
@@ -100,7 +100,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	if s.cfg.Ended != nil {
 		s.cfg.Ended()
 	}
-	code, signal := fromShell(c.Exit())
+	code, signal := decodeShellExit(c.Exit())
 	exit := Exit{Code: code, Signal: signal, At: s.cfg.Now(), Ran: time.Since(begun), Asked: asked, up: up}
 	if st := s.Status(); st.State == StateRunning {
 		exit.upFor = exit.At.Sub(st.Since)
@@ -127,7 +127,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 
 // ended publishes an exit.
 func (s *Supervisor) ended(exit Exit) Exit {
-	exit = exit.settled()
+	exit = exit.withCorrectedCause()
 	s.mu.Lock()
 	s.child = nil
 	s.countRebuild(exit)
@@ -159,7 +159,7 @@ func (s *Supervisor) args(p plan) []string {
 
 // prepare chooses the program and writes its files. It returns their setupDigest.
 func (s *Supervisor) prepare(ctx context.Context) (setup string, err error) {
-	if err := s.choose(ctx); err != nil {
+	if err := s.selectProgram(ctx); err != nil {
 		return "", err
 	}
 	if s.cfg.Prepare != nil {
@@ -245,7 +245,7 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 		return nil, nil, err
 	}
 	if s.cfg.Nice {
-		lowPriority(c.PID())
+		lowerPriority(c.PID())
 		_ = Expendable(c.PID())
 	}
 	return c, s.drain(ours), nil
@@ -286,21 +286,21 @@ func environment(env []string) []string {
 // supervise watches a running child until it has exited, and runs its sidecars while it is up. forced is the cause if the supervisor killed
 // it; up reports that HTTP answered.
 func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint64) (forced Cause, asked, up bool) {
-	t := s.tuned()
-	still := t.StartTimeout
+	t := s.currentTuning()
+	idleTimeout := t.StartTimeout
 	if c.rebuilds() {
-		still = max(still, s.cfg.ReplayTimeout)
+		idleTimeout = max(idleTimeout, s.cfg.ReplayTimeout)
 	}
 	readyCtx, cancel := context.WithCancel(context.Background())
 	ready := make(chan struct{})
 	readyDone := make(chan struct{})
-	go func() { defer close(readyDone); s.untilReady(readyCtx, ups, ready) }()
+	go func() { defer close(readyDone); s.pollUntilReady(readyCtx, ups, ready) }()
 	defer func() { cancel(); <-readyDone }()
 
 	// Detects a hang during startup or, after SIGTERM, during shutdown.
-	limits := hang.Limits{Still: still, Busy: spinning * t.StartTimeout, Silent: t.StartLimit}
+	limits := hang.Limits{Still: idleTimeout, Busy: maxBusyFactor * t.StartTimeout, Silent: t.StartLimit}
 	wait := hang.NewDetector(limits, c.PID(), time.Now())
-	tick := time.NewTicker(pollInterval(still))
+	tick := time.NewTicker(pollInterval(idleTimeout))
 	defer tick.Stop()
 	again := time.NewTicker(s.cfg.TermEvery)
 	again.Stop()
@@ -308,10 +308,10 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 	ctxDone := ctx.Done()
 	defer func() { s.sidecars.stop() }()
 	var delayed <-chan time.Time
-	var alone <-chan struct{}
+	var sidecarsExited <-chan struct{}
 	ending := false
 	end := func() {
-		ending, t = true, s.tuned()
+		ending, t = true, s.currentTuning()
 		s.log.Info("stopping the node", "pid", c.PID(), "timeout", t.StopTimeout, "limit", t.StopLimit)
 		_ = c.Signal(syscall.SIGTERM)
 		again.Reset(s.cfg.TermEvery)
@@ -321,7 +321,7 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 	leave := func() {
 		delayed = nil
 		s.sidecars.stop()
-		alone = s.sidecars.ended
+		sidecarsExited = s.sidecars.ended
 	}
 	stop := func() {
 		if asked {
@@ -332,7 +332,7 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 		if !ending {
 			tick.Stop()
 		}
-		cur, wait := s.peek(), time.Duration(0)
+		cur, wait := s.currentOrder(), time.Duration(0)
 		if s.cfg.StopDelay != nil && up {
 			wait = s.cfg.StopDelay()
 		}
@@ -353,8 +353,8 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 			return forced, asked, up
 		case <-delayed:
 			leave()
-		case <-alone:
-			alone = nil
+		case <-sidecarsExited:
+			sidecarsExited = nil
 			if !ending {
 				end()
 			}
@@ -394,7 +394,7 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 				end()
 			}
 		case <-s.wake:
-			cur := s.peek()
+			cur := s.currentOrder()
 			if !cur.up || cur.restart != o.restart {
 				stop()
 			} else {
@@ -415,18 +415,18 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 	}
 }
 
-// spinning limits how long a starting node may use CPU without other progress, in multiples of StartTimeout.
-const spinning = 5
+// maxBusyFactor limits how long a starting node may use CPU without other progress, in multiples of StartTimeout.
+const maxBusyFactor = 5
 
 // pollInterval returns the polling interval for a given inactivity limit.
-func pollInterval(still time.Duration) time.Duration {
-	return min(time.Second, max(still/4, 10*time.Millisecond))
+func pollInterval(idleTimeout time.Duration) time.Duration {
+	return min(time.Second, max(idleTimeout/4, 10*time.Millisecond))
 }
 
-// untilReady closes ready once HTTP answers. The answer may come from another process on the same port, in which case nodeos is about to exit
-// with 254. So it only counts after nodeos' own line `start listening on ... for API categories` or, if an operator disabled that line, if it
-// persists for two seconds.
-func (s *Supervisor) untilReady(ctx context.Context, ups uint64, ready chan struct{}) {
+// pollUntilReady closes ready once HTTP answers. The answer may come from another process on the same port, in which
+// case nodeos is about to exit with 254. So it only counts after nodeos' own line `start listening on ... for API
+// categories` or, if an operator disabled that line, if it persists for two seconds.
+func (s *Supervisor) pollUntilReady(ctx context.Context, ups uint64, ready chan struct{}) {
 	var first time.Time
 	delays := backoff.Backoff{First: 25 * time.Millisecond, Max: 200 * time.Millisecond}
 	for {
@@ -473,7 +473,7 @@ func checkArgs(args []string) error {
 		case o.MayBe(ownedArgs...) || written == "--":
 			return fmt.Errorf("argument %s is refused: %w", written, ErrOwned)
 		case o.MayBe("delete-all-blocks"):
-			return fmt.Errorf("argument %s is refused: %w", written, deletesBlocks{})
+			return fmt.Errorf("argument %s is refused: %w", written, deletesBlocksError{})
 		}
 	}
 	return nil
@@ -482,11 +482,11 @@ func checkArgs(args []string) error {
 // ErrOwned means that only the manager may set an option.
 var ErrOwned = errors.New("the manager sets this itself; use the config template or the manager's own settings")
 
-// deletesBlocks is the ErrOwned of --delete-all-blocks.
-type deletesBlocks struct{}
+// deletesBlocksError is the ErrOwned of --delete-all-blocks.
+type deletesBlocksError struct{}
 
-func (deletesBlocks) Unwrap() error { return ErrOwned }
-func (deletesBlocks) Error() string {
+func (deletesBlocksError) Unwrap() error { return ErrOwned }
+func (deletesBlocksError) Error() string {
 	return "it would delete the chain at every start; to start over, use roundtable backup restore --snapshot"
 }
 

@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	sidecarPatience = 5 * time.Second
-	sidecarKilled   = 2 * time.Second // wait after SIGKILL; a stuck disk must not keep the node from stopping
+	sidecarStopTimeout = 5 * time.Second
+	sidecarKillTimeout = 2 * time.Second // wait after SIGKILL; a stuck disk must not keep the node from stopping
 )
 
 // SidecarStop is the longest time to wait for the sidecars to exit before the node gets SIGTERM.
-const SidecarStop = sidecarPatience + sidecarKilled
+const SidecarStop = sidecarStopTimeout + sidecarKillTimeout
 
 // SidecarStatus is the state of one sidecar.
 type SidecarStatus struct {
@@ -62,15 +62,15 @@ func (s *Supervisor) startSidecars(last *sidecars) *sidecars {
 		s.set(func(st *Status) { st.Sidecars = all })
 		var wg sync.WaitGroup
 		for i, sc := range list {
-			wg.Go(func() { s.keepSidecar(ctx, i, sc, env) })
+			wg.Go(func() { s.superviseSidecar(ctx, i, sc, env) })
 		}
 		wg.Wait()
 	}()
 	return c
 }
 
-// keepSidecar runs a sidecar until ctx ends.
-func (s *Supervisor) keepSidecar(ctx context.Context, i int, sc Sidecar, env []string) {
+// superviseSidecar runs a sidecar until ctx ends.
+func (s *Supervisor) superviseSidecar(ctx context.Context, i int, sc Sidecar, env []string) {
 	log := s.log.With("sidecar", sc.Name)
 	defer s.setSidecar(i, func(st *SidecarStatus) { st.State, st.PID = StateStopped, 0 })
 	var exits []time.Time
@@ -84,7 +84,7 @@ func (s *Supervisor) keepSidecar(ctx context.Context, i int, sc Sidecar, env []s
 		}
 		var wait time.Duration
 		var ok bool
-		budget := s.tuned().Budget
+		budget := s.currentTuning().Budget
 		exits, wait, ok = budget.next(exits, s.cfg.Now())
 		state := StateBackoff
 		if ok {
@@ -118,10 +118,10 @@ func (s *Supervisor) runSidecar(ctx context.Context, i int, sc Sidecar, env []st
 	}
 	s.setSidecar(i, func(st *SidecarStatus) { st.State = StateStopping })
 	_ = c.Signal(syscall.SIGTERM)
-	if !within(c.Done(), s.cfg.Patience) {
+	if !closedWithin(c.Done(), s.cfg.Patience) {
 		log.Warn("sidecar does not stop, killing it", "pid", c.PID(), "after", s.cfg.Patience)
 		c.Kill()
-		if !within(c.Done(), sidecarKilled) {
+		if !closedWithin(c.Done(), sidecarKillTimeout) {
 			log.Error("sidecar survives SIGKILL", "pid", c.PID())
 			return "", nil
 		}
@@ -130,8 +130,8 @@ func (s *Supervisor) runSidecar(ctx context.Context, i int, sc Sidecar, env []st
 	return "", nil
 }
 
-// within reports whether done is closed in time.
-func within(done <-chan struct{}, d time.Duration) bool {
+// closedWithin reports whether done is closed in time.
+func closedWithin(done <-chan struct{}, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

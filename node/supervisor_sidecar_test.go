@@ -220,7 +220,7 @@ func TestTuneTheBudget(t *testing.T) {
 	if st := r.until("failed", isState(StateFailed)); st.Starts != 2 {
 		t.Error(st)
 	}
-	if got := r.tuned(); got.StopTimeout != time.Minute || got.Budget.Window != 10*time.Minute {
+	if got := r.currentTuning(); got.StopTimeout != time.Minute || got.Budget.Window != 10*time.Minute {
 		t.Errorf("zero fields want their defaults: %+v", got)
 	}
 }
@@ -229,14 +229,14 @@ func TestTuneTheBudget(t *testing.T) {
 func TestSidecarFloodPushesNothingOut(t *testing.T) {
 	c := &catcher{block: make(chan struct{})}
 	p := NewPipeline(PipelineConfig{Log: slog.New(c)})
-	for range 10 * sideQueue {
+	for range 10 * sidecarQueueSize {
 		p.SidecarLine("x", []byte("flood\n"))
 	}
 	before := p.Stats().Dropped
-	if before < 8*sideQueue {
+	if before < 8*sidecarQueueSize {
 		t.Errorf("%d dropped", before)
 	}
-	for range recordQueue / 2 {
+	for range recordQueueSize / 2 {
 		p.Line("stderr", []byte("info  2026-11-21T00:34:32.241 nodeos    main.cpp:158                  main                 ] nodeos started"))
 	}
 	p.SidecarLine("x", []byte("signature-provider = A=KEY:5KQwrPbwdL6PhXujxW37FSSQZ1JiwsST4cqQzDeyXtP79zkvFD3"))
@@ -256,7 +256,7 @@ func TestSidecarFloodPushesNothingOut(t *testing.T) {
 			own++
 		}
 	}
-	if own != recordQueue/2 {
-		t.Errorf("%d of %d lines of nodeos", own, recordQueue/2)
+	if own != recordQueueSize/2 {
+		t.Errorf("%d of %d lines of nodeos", own, recordQueueSize/2)
 	}
 }

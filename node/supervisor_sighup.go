@@ -13,15 +13,15 @@ import (
 func (s *Supervisor) ReloadIfSafe() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock() // stopping the node changes the state before it sends SIGTERM
-	if s.status.State != StateRunning || s.child == nil || !catches(s.status.PID, syscall.SIGHUP) {
+	if s.status.State != StateRunning || s.child == nil || !hasSignalHandler(s.status.PID, syscall.SIGHUP) {
 		return false
 	}
 	_ = s.child.Signal(syscall.SIGHUP)
 	return true
 }
 
-// catches reports whether a process is known to have a handler for a signal.
-func catches(pid int, sig syscall.Signal) bool {
+// hasSignalHandler reports whether a process is known to have a handler for a signal.
+func hasSignalHandler(pid int, sig syscall.Signal) bool {
 	caught, err := proc.Default.Catches(pid, sig)
 	return err == nil && caught
 }
@@ -32,6 +32,6 @@ func (s *Supervisor) Cycle() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if state := s.status.State; s.order.up && s.child != nil && (state == StateRunning || state == StateStarting) {
-		s.put(func(o *order) { o.restart++ })
+		s.placeOrder(func(o *order) { o.restart++ })
 	}
 }

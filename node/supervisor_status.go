@@ -50,7 +50,7 @@ type Status struct {
 // for a full disk or at a stop block.
 func isCrash(e Exit) bool {
 	died := e.up || e.Signal != 0 || e.Cause == CauseUnknown && !e.AtStart() || e.Suspect && !e.Damaged()
-	return died && !e.Asked && e.Cause != CauseStopBlock && !e.forFullDisk()
+	return died && !e.Asked && e.Cause != CauseStopBlock && !e.causedByFullDisk()
 }
 
 // String returns the status as JSON, for logs and tests.

@@ -11,12 +11,12 @@ type Tuning struct {
 	Budget       Budget        // for the node, and separately for each sidecar
 }
 
-const stopLimit = time.Hour
+const defaultStopLimit = time.Hour
 
 func (t Tuning) withDefaults() Tuning {
 	setDefault(&t.StartTimeout, time.Minute)
 	setDefault(&t.StopTimeout, time.Minute)
-	setDefault(&t.StopLimit, stopLimit)
+	setDefault(&t.StopLimit, defaultStopLimit)
 	setDefault(&t.StartLimit, 6*time.Hour)
 	t.Budget = t.Budget.withDefaults()
 	return t
@@ -30,7 +30,7 @@ func (s *Supervisor) Tune(t Tuning) {
 	s.tuning = t.withDefaults()
 }
 
-func (s *Supervisor) tuned() Tuning {
+func (s *Supervisor) currentTuning() Tuning {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.tuning

@@ -44,21 +44,21 @@ func wrapperProblem(child, found int) string {
 func (s *Supervisor) locate(c nodeProcess) int {
 	pid := nodeproc.Find(c.PID())
 	if pid != 0 && pid != s.Status().PID {
-		s.notePID(pid)
+		s.recordPID(pid)
 	}
 	return pid
 }
 
-// notePID publishes the node's pid, and records it so that a later manager can stop the node if the keeper dies.
-func (s *Supervisor) notePID(pid int) {
+// recordPID publishes the node's pid, and records it so that a later manager can stop the node if the keeper dies.
+func (s *Supervisor) recordPID(pid int) {
 	if err := s.lock.SetChild(pid); err != nil {
 		s.log.Warn("lock file", "err", err)
 	}
 	s.set(func(st *Status) { st.PID = pid })
 }
 
-// fromShell decodes the exit code with which a shell reports that its command died of a signal.
-func fromShell(code int, signal syscall.Signal) (int, syscall.Signal) {
+// decodeShellExit decodes the exit code with which a shell reports that its command died of a signal.
+func decodeShellExit(code int, signal syscall.Signal) (int, syscall.Signal) {
 	if sig := syscall.Signal(code - 128); sig > 0 && sig <= syscall.SIGSYS {
 		return -1, sig
 	}
