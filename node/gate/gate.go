@@ -259,7 +259,8 @@ func (g *Gate) Confirm(b chain.Block, signature string) error {
 	}
 	if r.Num != b.Num || !slices.Contains(g.answers[b.Slot], signature) {
 		g.count.mismatches.Add(1)
-		return fmt.Errorf("%w: block %d %s in slot %d carries a signature that this gate did not give; it was asked for block %d", ErrMismatch, b.Num, b.ID, b.Slot, r.Num)
+		return fmt.Errorf("%w: block %d %s in slot %d carries a signature that this gate did not issue; "+
+			"it was asked for block %d", ErrMismatch, b.Num, b.ID, b.Slot, r.Num)
 	}
 	r.ID = b.ID // overrides the id from the log
 	if b.Slot > g.confirmed.Slot {

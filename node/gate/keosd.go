@@ -162,7 +162,7 @@ func (s *KeosdSigner) call(ctx context.Context, path string, in, out any) error 
 		return s.responseError(resp.StatusCode, answer)
 	}
 	if err := json.Unmarshal(answer, out); err != nil {
-		return fmt.Errorf("%w: %s: its answer is not understood; is it a keosd?", ErrKeosd, s.where)
+		return fmt.Errorf("%w: %s: its response cannot be parsed; is it a keosd?", ErrKeosd, s.where)
 	}
 	return nil
 }

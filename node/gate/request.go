@@ -41,7 +41,7 @@ func readRequest(r io.Reader) (digest [32]byte, key k1.PublicKey, err error) {
 	n, end := 0, -1
 	for end < 0 {
 		if n >= maxHead {
-			return digest, key, fmt.Errorf("%w: its head is longer than %d bytes", errRequest, maxHead)
+			return digest, key, fmt.Errorf("%w: its header is longer than %d bytes", errRequest, maxHead)
 		}
 		m, err := r.Read(buf[n:])
 		n += m
@@ -54,7 +54,7 @@ func readRequest(r io.Reader) (digest [32]byte, key k1.PublicKey, err error) {
 		}
 	}
 	if end > maxHead {
-		return digest, key, fmt.Errorf("%w: its head is longer than %d bytes", errRequest, maxHead)
+		return digest, key, fmt.Errorf("%w: its header is longer than %d bytes", errRequest, maxHead)
 	}
 	length, err := readHead(string(buf[:end]))
 	if err != nil {
@@ -94,7 +94,7 @@ func readHead(head string) (length int, err error) {
 			}
 			length = int(n)
 		case "transfer-encoding", "expect", "upgrade":
-			return 0, fmt.Errorf("%w: header %s is not served here", errRequest, strings.ToLower(name))
+			return 0, fmt.Errorf("%w: header %s is not supported", errRequest, strings.ToLower(name))
 		}
 	}
 	if length < 0 {
