@@ -175,7 +175,7 @@ func (a *Archive) readCheckpoint() (saved checkpoint, err error) {
 			path, err)
 	}
 	if saved.Version != checkpointVersion {
-		return saved, fmt.Errorf("%s has version %d, and this program reads version %d: upgrade Roundtable",
+		return saved, fmt.Errorf("%s has version %d, but this release reads version %d: upgrade Roundtable",
 			path, saved.Version, checkpointVersion)
 	}
 	return saved, nil

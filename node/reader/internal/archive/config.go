@@ -16,7 +16,7 @@ var (
 	// ErrOtherChain means that the store has another chain's ID marker or blocks. Nothing more is uploaded to it.
 	ErrOtherChain = storemark.ErrOtherChain
 	// ErrReopen means that an fsync failed. Only reopening the archive shows which blocks reached the disk.
-	ErrReopen = errors.New("the reader must start again to check its blocks")
+	ErrReopen = errors.New("the reader must restart to check its blocks")
 	// ErrClosed is returned after Close.
 	ErrClosed = errors.New("the archive is closed")
 )

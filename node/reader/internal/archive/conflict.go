@@ -120,7 +120,7 @@ func (a *Archive) checkStoredBundle(base uint32, headers []block.Header, err err
 }
 
 func errMissingBlock(file string) error {
-	return fmt.Errorf("%w: it lacks the block of %s", dbin.ErrDamaged, file)
+	return fmt.Errorf("%w: it is missing the block in %s", dbin.ErrDamaged, file)
 }
 
 // hasBlockOf reports whether headers include the block of a one-block file.
@@ -148,7 +148,7 @@ func (a *Archive) checkBlockFile(name string, data []byte, err error) (found *bl
 			}
 		}
 		if found == nil {
-			return nil, a.recordConflict(name, fmt.Errorf("%w: it lacks the block that its name refers to",
+			return nil, a.recordConflict(name, fmt.Errorf("%w: it does not contain the block in its name",
 				dbin.ErrDamaged))
 		}
 	}

@@ -63,7 +63,7 @@ func (c *child) run(ctx context.Context, stdin io.Reader, stdout, stderr io.Writ
 		return fmt.Errorf("cannot read the job: %w", err)
 	}
 	if job.Dir == "" {
-		return errors.New("the job names no folder")
+		return errors.New("the job does not specify a folder")
 	}
 	c.job.Store(job)
 	c.log = slog.New(slog.NewJSONHandler(stderr, &slog.HandlerOptions{Level: job.LogLevel}))

@@ -216,7 +216,7 @@ func (c *conversion) checkResult() error {
 	if gaps := c.gaps(); len(gaps) > 0 {
 		hint := "let nodeos replay these blocks from an earlier snapshot, and convert its output too"
 		if c.files != nil {
-			hint += ". To go on without those blocks, delete " + c.WorkDir
+			hint += ". To continue without those blocks, delete " + c.WorkDir
 		}
 		return errorf(hint, "there is a gap: %s", listSpans(gaps))
 	}
@@ -261,7 +261,7 @@ func (c *conversion) checkBundles(ctx context.Context) error {
 			return c.files.uploadError(err)
 		}
 		if first, last := dbin.Bounds(sharedBundle); !joined {
-			c.warn("the range has only a part of %s, so their bundle is missing until a run has converted the rest",
+			c.warn("the range has only a part of %s, so that bundle is missing until another run converts the rest",
 				span{first, last})
 		}
 	}

@@ -88,7 +88,7 @@ func (in *input) decode(r io.Reader) item {
 				next.block, next.err = nil, errorf(badLineHint, "%s, line %d: two lines are joined", in.name, torn.number)
 				return next
 			}
-			next.warning = fmt.Sprintf("%s, line %d: nodeos was killed inside this line, and started again",
+			next.warning = fmt.Sprintf("%s, line %d: nodeos was killed in the middle of this line and restarted",
 				in.name, torn.number)
 			torn = tornLine{}
 		}

@@ -195,7 +195,7 @@ func readHeader(r io.Reader) error {
 		}
 		size = uint32(binary.BigEndian.Uint16(length[:]))
 	default:
-		return fmt.Errorf("%w: it has dbin version %d, and this program reads 0 and 1", ErrFormat, version)
+		return fmt.Errorf("%w: it has dbin version %d, but only 0 and 1 are supported", ErrFormat, version)
 	}
 	content, err := readBytes(r, nil, size)
 	if err != nil {

@@ -10,8 +10,9 @@ import (
 
 const prefix = "DMLOG "
 
-var errNoVersion = errors.New("no DEEP_MIND_VERSION line came before: the input must begin with a start of nodeos, " +
-	"which prints the version and the ABIs")
+var errNoVersion = errors.New("no DEEP_MIND_VERSION line came before: " +
+	"the input must begin with nodeos' startup lines, " +
+	"which contain the version and the ABIs")
 
 // Decoder assembles deep-mind lines into blocks. It is not safe for concurrent use.
 type Decoder struct {

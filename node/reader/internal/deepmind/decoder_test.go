@@ -56,7 +56,7 @@ func TestVersions(t *testing.T) {
 	for _, line := range []string{"START_BLOCK 5", "APPLIED_TRANSACTION 5 00", "ABIDUMP END"} {
 		s := &script{}
 		s.line("%s", line)
-		checkLastLineFails(t, s, "must begin with a start of nodeos")
+		checkLastLineFails(t, s, "must begin with nodeos' startup lines")
 	}
 }
 

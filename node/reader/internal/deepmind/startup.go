@@ -27,7 +27,7 @@ type genesis struct {
 
 func (g *genesis) record(w *words, line []byte) {
 	if len(g.lines)+len(line) > maxGenesisSize {
-		w.failf("too many operations before the first block: the input must begin with a start of nodeos")
+		w.failf("too many operations before the first block: the input must begin with nodeos' startup lines")
 		return
 	}
 	g.lines = append(append(g.lines, line...), '\n')

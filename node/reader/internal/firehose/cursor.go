@@ -177,5 +177,5 @@ func parseFirehoseCursor(text string) (c cursor, err error) {
 
 func errBadCursor() error {
 	return errorf(connect.CodeInvalidArgument, "the cursor is damaged or is not from a Firehose server of an Antelope "+
-		"chain: send one exactly as you received it, or leave it out and set start_block_num")
+		"chain: send one exactly as you received it, or omit it and set start_block_num")
 }

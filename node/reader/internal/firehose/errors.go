@@ -17,7 +17,7 @@ func errorf(code connect.Code, format string, args ...any) error {
 
 func errOtherChain(number uint32) error {
 	return errorf(connect.CodeInvalidArgument, "the cursor is from another chain: its final block %d does not fit "+
-		"this one; check the address, or leave the cursor out and set start_block_num", number)
+		"this one; check the address, or omit the cursor and set start_block_num", number)
 }
 
 // errPending is for a client that needs blocks before our first one, which may still arrive.

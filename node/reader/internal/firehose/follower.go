@@ -156,7 +156,7 @@ func (f *follower) forward(ctx context.Context, span block.Span) error {
 		case err != nil:
 			return err
 		case b.Number() != f.at.next():
-			return fmt.Errorf("the source gave block %d in place of %d", b.Number(), f.at.next())
+			return fmt.Errorf("the source returned block %d instead of %d", b.Number(), f.at.next())
 		case !f.links(b):
 			return f.undo(ctx, span)
 		}
@@ -167,7 +167,7 @@ func (f *follower) forward(ctx context.Context, span block.Span) error {
 			return err
 		}
 	}
-	return fmt.Errorf("the source did not give its final block %d", f.at.next())
+	return fmt.Errorf("the source did not return its final block %d", f.at.next())
 }
 
 func (f *follower) links(b *block.Block) bool { return f.at.empty() || b.Parent == f.at.tip }

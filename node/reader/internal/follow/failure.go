@@ -27,17 +27,17 @@ type Failure struct {
 // Error returns the failure's message.
 func (f *Failure) Error() string { return f.Text }
 
-const resumeHint = "Reading then resumes at the next start of nodeos, and the gap is filled from another reader or " +
+const resumeHint = "Reading then resumes the next time nodeos starts, and the gap is filled from another reader or " +
 	"by a replay"
 
-const tooLargeHint = "to go on after this block, set reader.max_replay = 0, and move the file out of its folder. " +
-	"Reading then resumes at the next start of nodeos, and the blocks until then stay a gap"
+const tooLargeHint = "to continue after this block, set reader.max_replay = 0, and move the file out of its folder. " +
+	"Reading then resumes the next time nodeos starts, and the skipped blocks remain a gap"
 
 // badLine describes the line that begins at a position.
 func badLine(path string, at position, cause error) *Failure {
 	failure := &Failure{
 		Text: fmt.Sprintf("%s, line %d (at byte %d): %v", path, at.Line+1, at.Offset, cause),
-		Hint: "if nodeos is newer than this program, upgrade Roundtable: no line is lost. If the file is damaged, " +
+		Hint: "if nodeos is newer than this release, upgrade Roundtable: no line is lost. If the file is damaged, " +
 			"move it out of its folder. " + resumeHint,
 		At: at, file: path,
 	}
@@ -53,7 +53,7 @@ func badLine(path string, at position, cause error) *Failure {
 func badCheckpoint(path string, cause error) *Failure {
 	return &Failure{
 		Text: fmt.Sprintf("cannot use %s: %v", path, cause),
-		Hint: "after a downgrade, go back to the later release. Otherwise delete the file. " + resumeHint,
+		Hint: "if you downgraded, upgrade to the later release again. Otherwise delete the file. " + resumeHint,
 		file: path,
 	}
 }

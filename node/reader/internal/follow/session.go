@@ -87,7 +87,7 @@ func (s *session) examinePiece(ctx context.Context, complete bool) error {
 			s.decoder, s.midBlock = deepmind.NewDecoder(), true
 		}
 	case opening == withoutStartupLines:
-		return s.skipPiece("lines before it are lost, and it does not begin with a start of nodeos")
+		return s.skipPiece("lines before it are lost, and it does not begin with nodeos' startup lines")
 	case complete: // nodeos wrote no block to it
 		s.at.Piece++
 	default:

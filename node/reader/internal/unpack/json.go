@@ -102,7 +102,7 @@ func (s *scanner) string() []byte {
 			return content
 		}
 	}
-	s.fail(errors.New("a string has no end"))
+	s.fail(errors.New("a string is not terminated"))
 	return nil
 }
 
