@@ -26,7 +26,8 @@ func (h *Home) client(req Request) (*download.Client, error) {
 		if p.how != HowFile {
 			cfg.Origin = download.Origin(p.url)
 			if ip := net.ParseIP(p.url.Hostname()); p.url.Scheme != "https" && p.url.Hostname() != "localhost" && (ip == nil || !ip.IsLoopback()) {
-				return nil, problem(ErrSource, "use https://, or remove the token", "the token is not sent to %s, where everybody could read it", cfg.Origin)
+				return nil, problem(ErrSource, "use https://, or remove the token",
+					"the token is not sent to %s, where anyone could read it", cfg.Origin)
 			}
 		}
 	}
@@ -35,7 +36,7 @@ func (h *Home) client(req Request) (*download.Client, error) {
 
 func readToken(name string) (string, error) {
 	if err := redact.CheckPath(name); err != nil {
-		return "", problem(ErrSource, "name a file that holds the token", "upgrade.token_file").Because(err)
+		return "", problem(ErrSource, "specify a file that holds the token", "upgrade.token_file").Because(err)
 	}
 	b, err := readSmall(name)
 	if err == nil {

@@ -54,7 +54,8 @@ func (t *tree) binary(want string) (string, error) {
 	case 1:
 		return all[0], nil
 	}
-	return "", problem(ErrNoBinary, "name one of them by its path", "the archive has %d files called %s: %s", len(all), want, strings.Join(all[:min(len(all), 10)], ", "))
+	return "", problem(ErrNoBinary, "specify one of them by its path", "the archive has %d files called %s: %s",
+		len(all), want, strings.Join(all[:min(len(all), 10)], ", "))
 }
 
 // sampleFiles lists the archive's first files, executables first.

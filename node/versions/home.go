@@ -78,7 +78,7 @@ func Open(cfg Config) (*Home, error) {
 		return nil, problem(ErrHome, "use an absolute path for the home", "home %s", cfg.Dir).Because(err)
 	}
 	if cfg.Version == nil {
-		return nil, problem(ErrHome, "this is a bug in Roundtable", "no way to ask a binary for its version")
+		return nil, problem(ErrHome, "this is a bug in Roundtable", "Config.Version is not set")
 	}
 	if cfg.Transport == nil {
 		if t, ok := http.DefaultTransport.(*http.Transport); ok {

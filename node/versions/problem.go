@@ -23,7 +23,7 @@ var (
 	ErrNoSpace    = download.ErrNoSpace
 	ErrArchive    = errors.New("the archive cannot be read")
 	ErrUnsafe     = errors.New("the archive is not safe")
-	ErrNoBinary   = errors.New("the archive lacks the binary")
+	ErrNoBinary   = errors.New("the archive does not contain the binary")
 	ErrBinary     = errors.New("the binary cannot be run")
 	ErrLies       = errors.New("the binary reports a different version")
 )

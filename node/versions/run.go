@@ -97,7 +97,7 @@ func parseRun(name string, text []byte) (runFile, error) {
 		return r, problem(ErrRunFile, hint, "%s: %s: %s", name, key, fmt.Sprintf(format, args...))
 	}
 	if r.Name != "" && CheckTag(r.Name) != nil {
-		return bad("name", "leave it out, or write the folder's name", "%.80q is not a valid tag", r.Name)
+		return bad("name", "omit it, or use the folder's name", "%.80q is not a valid tag", r.Name)
 	}
 	if hint := checkArgs(r.Node.Args); hint != "" {
 		return bad("node.args", hint, "cannot be passed to a process")
@@ -179,7 +179,8 @@ func load(dir, tag string) (Version, error) {
 	}
 	defer func() { _ = root.Close() }()
 	if r.Name != "" && r.Name != tag {
-		return v, problem(ErrRunFile, "name must be the folder's, or be left out", "%s: name = %q: the folder is %s", name, r.Name, tag)
+		return v, problem(ErrRunFile, "`name` must match the folder's name, or be omitted",
+			"%s: name = %q: the folder is %s", name, r.Name, tag)
 	}
 	if r.Node.Binary == "" && tag != Genesis {
 		return v, problem(ErrRunFile, "binary = \"nodeos\" is the file nodeos beside run.toml; only genesis takes config.toml's node.path", "%s: node.binary: is missing", name)

@@ -168,7 +168,7 @@ func (h *Home) publishedChecksum(
 			return "", "", err
 		}
 	}
-	hint := "name the asset's SHA-256 (sha256sum FILE), or the file that has it"
+	hint := "specify the asset's SHA-256 (sha256sum FILE), or a file that contains it"
 	if len(tried) == 0 {
 		return "", "", problem(ErrNoChecksum, hint, "no checksum file was found next to %s", a.Source)
 	}

@@ -183,7 +183,7 @@ func TestNoSpace(t *testing.T) {
 	}
 	enough := uint64(reserve + (1<<20)*32/10)
 	h, err := stage(enough - 1)
-	wantKind(t, err, ErrNoSpace, "fetching", "MiB", "free some room")
+	wantKind(t, err, ErrNoSpace, "fetching", "MiB", "free some space")
 	wantClean(t, h)
 	h, err = stage(enough, reserve+(1<<20)-1)
 	wantKind(t, err, ErrNoSpace, "unpacking", "needs 65.0 MiB")
