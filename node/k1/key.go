@@ -69,7 +69,7 @@ func Generate(r io.Reader) (*PrivateKey, error) {
 			return k, nil
 		}
 	}
-	return nil, errors.New("generate key: the source of randomness gives no usable key")
+	return nil, errors.New("generate key: the random source produced no usable key")
 }
 
 // Public returns the matching public key.

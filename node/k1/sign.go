@@ -12,7 +12,7 @@ import (
 // Errors about signatures.
 var (
 	ErrSignature = errors.New("not a K1 signature (SIG_K1_...)")
-	ErrRecover   = errors.New("no key can have made this signature")
+	ErrRecover   = errors.New("no public key can be recovered from this signature")
 )
 
 // compactOffset is added to the recovery id in a compact signature's first byte: 27, and 4 for a compressed key.
