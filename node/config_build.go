@@ -180,7 +180,7 @@ func Build(s Settings) (Built, error) {
 		_, address, _ := strings.Cut(t.Value, ",")
 		both := t.Key == "p2p-auto-bp-peer" && slices.Contains(peers, address)
 		if both {
-			b.replace(t.Key, fmt.Sprintf("%q is left out: it is also a p2p-peer-address", t.Value))
+			b.replace(t.Key, fmt.Sprintf("%q is omitted because it is also a p2p-peer-address", t.Value))
 		}
 		return both
 	})
@@ -251,7 +251,7 @@ func (s Settings) check(template []Setting) error {
 	}
 	if s.SignerMillis < 0 || s.SignerMillis > 2000 {
 		return &ConfigError{Key: "keosd-provider-timeout", Text: fmt.Sprintf("%d ms", s.SignerMillis),
-			Hint: "1 to 2000; without a limit a hanging signer hangs nodeos' main thread"}
+			Hint: "1 to 2000; without a limit, a stuck signer blocks nodeos' main thread"}
 	}
 	deepMind := nodeargs.Parse(s.Args).Has("deep-mind")
 	gossipEnabled := slices.ContainsFunc(template, func(t Setting) bool { return t.Key == "p2p-bp-gossip-endpoint" })
@@ -290,10 +290,12 @@ func (s Settings) check(template []Setting) error {
 			return &ConfigError{Key: t.Key, Text: "nodeos does not accept it in a config.ini",
 				Hint: "remove the line; [bootstrap] in config.toml sets a node's initial data"}
 		case "replay-blockchain", "hard-replay-blockchain", "truncate-at-block", "delete-all-blocks", "delete-state-history":
-			return &ConfigError{Key: t.Key, Text: "it is meant for one start, and nodeos does not accept it in a config.ini",
+			return &ConfigError{Key: t.Key, Text: "it is a one-time option, " +
+				"and nodeos does not accept it in a config.ini",
 				Hint: "remove the line"}
 		case "logconf":
-			return &ConfigError{Key: t.Key, Text: "the manager owns logging.json: the gate reads nodeos' slot lines from it", Hint: "give additions in the logging template"}
+			return &ConfigError{Key: t.Key, Text: "the manager owns logging.json: " +
+				"the gate reads nodeos' slot lines from it", Hint: "put additions in the logging template"}
 		}
 	}
 	if s.Fence == FenceGate && len(s.Keys) > 0 {

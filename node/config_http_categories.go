@@ -42,7 +42,7 @@ func categoryAddresses(theirs []string, ours string, plugins []string) ([]string
 			if address := net.JoinHostPort(other, port); address == ours {
 				hint = "the manager itself uses that port for the node: use another port, or change node.http"
 			}
-			return nil, refuse(value, "has the port of "+net.JoinHostPort(other, port), hint)
+			return nil, refuse(value, "uses the same port as "+net.JoinHostPort(other, port), hint)
 		}
 		hosts[port] = host
 		if nodeargs.Categories[i].Private && !onLoopback(host) {

@@ -104,7 +104,7 @@ func (c *loggingConfig) add(text []byte, gate *logger) error {
 		return refuse("%s", jsonProblem(text, err))
 	}
 	if len(in.Includes) > 0 {
-		return refuse("includes are not followed")
+		return refuse("includes are not supported")
 	}
 	alias := map[string]string{} // the operator's names for appenders that Roundtable defines
 	refusedAppenders := map[string]string{}

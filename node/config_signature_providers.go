@@ -65,7 +65,7 @@ func (s Settings) checkPeerKey(p provider) error {
 	}
 	for _, key := range s.Keys {
 		if signs, err := k1.ParsePublic(key); err == nil && signs == public {
-			return &ConfigError{Key: "signature-provider", Text: p.public + " signs blocks, and [signer] has it already",
+			return &ConfigError{Key: "signature-provider", Text: p.public + " signs blocks, and is already in [signer]",
 				Hint: "remove the line; for p2p-bp-gossip-endpoint make another key, and register that with regpeerkey"}
 		}
 	}

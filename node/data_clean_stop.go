@@ -8,7 +8,7 @@ import (
 )
 
 // ErrNotClean means that the node did not shut down cleanly, so a copy of its data would not start.
-var ErrNotClean = errors.New("the node did not end cleanly")
+var ErrNotClean = errors.New("the node did not shut down cleanly")
 
 // Layout returns the location of the node's chain data according to the current config.ini and the arguments of the last program.
 func (s *Supervisor) Layout() Layout {
@@ -40,7 +40,8 @@ func (s *Supervisor) StoppedCleanly() error {
 	case !c.Memory:
 		return fmt.Errorf("node: %w: there is no state in %s", ErrNotClean, layout.State)
 	case !c.Clean():
-		return fmt.Errorf("node: %w: fork_db.dat or chain_head.dat is missing, which a clean stop writes", ErrNotClean)
+		return fmt.Errorf("node: %w: fork_db.dat or chain_head.dat is missing, which nodeos writes on clean shutdown",
+			ErrNotClean)
 	}
 	return nil
 }

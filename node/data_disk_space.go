@@ -32,7 +32,7 @@ func (s Space) Tight() bool { return s.Free < s.Least }
 // String formats the space for display.
 func (s Space) String() string {
 	free, least := int64(min(s.Free, math.MaxInt64)), int64(min(s.Least, math.MaxInt64))
-	return fmt.Sprintf("%s has %s free, and nodeos wants %s", s.Dir, meter.FormatSize(free), meter.FormatSize(least))
+	return fmt.Sprintf("%s has %s free, and nodeos requires %s", s.Dir, meter.FormatSize(free), meter.FormatSize(least))
 }
 
 // minFreeBytes is the minimum free space if nodeos is configured not to stop, since a mapped state on a full file
@@ -160,7 +160,7 @@ type holdCondition struct {
 // waitForSpace waits for free space.
 func waitForSpace(why func() string) holdCondition {
 	return holdCondition{CauseDiskFull, "node is not started before there is room",
-		"; it restarts when there is room", why, nil}
+		"; it restarts when there is enough space", why, nil}
 }
 
 // hold keeps the node down until the condition clears or a new order arrives. It does not use up the crash budget, and

@@ -58,7 +58,7 @@ func TestSupervisorWaitsForRoom(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.until("waiting for room", func(s Status) bool {
-		return s.State == StateBackoff && strings.Contains(s.Reason, " free, and nodeos wants 3.8 PiB")
+		return s.State == StateBackoff && strings.Contains(s.Reason, " free, and nodeos requires 3.8 PiB")
 	})
 	setMode(t, r.dir, "ok")
 	if err := os.WriteFile(ini, text, 0o600); err != nil {

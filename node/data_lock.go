@@ -128,7 +128,8 @@ func (l *Lock) Reap(ctx context.Context, stopTimeout time.Duration, log *slog.Lo
 		return false, fmt.Errorf("node: waiting for the earlier node, pid %d: %w", child.PID, err)
 	}
 	if !gone {
-		return false, fmt.Errorf("node: the earlier node, pid %d, survives SIGKILL (a stuck disk?); nothing is started on its data", child.PID)
+		return false, fmt.Errorf("node: the earlier node, pid %d, survived SIGKILL (a stuck disk?), "+
+			"so no node will be started on its data", child.PID)
 	}
 	return clean, l.SetChild(0)
 }

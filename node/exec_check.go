@@ -72,7 +72,7 @@ func CheckProgram(ctx context.Context, p Program) (warnings []string, err error)
 	case err == nil || errors.Is(err, ErrGateUnsupported):
 		return c.warnings, err
 	case ctx.Err() == nil && c.producer != nil && c.producer.gate.Brief().Signatures > 0:
-		return append(c.warnings, "it produces, but the rest is unknown: "+err.Error()), nil
+		return append(c.warnings, "it produces blocks, but the rest is unknown: "+err.Error()), nil
 	case ctx.Err() == nil && versionErr != nil:
 		return nil, cannotRunError{fmt.Errorf("%s does not run: %w", p.Path, err)}
 	}
@@ -121,7 +121,7 @@ func (c *programCheck) await(ctx context.Context, met func(gate.Status) bool) er
 		case c.producer.gate.LogProblem() != "":
 			return c.unsupportedError(ctx)
 		case exited && status.Signatures == 0:
-			return fmt.Errorf("it ended before its first block (%s); it must start on an empty data directory, and a "+
+			return fmt.Errorf("it exited before its first block (%s); it must start on an empty data directory, and a "+
 				"wrapper script must pass on its arguments and exec it", c.producer.exit())
 		case exited || met(status):
 			return nil

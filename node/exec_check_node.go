@@ -230,11 +230,12 @@ func (n *checkNode) stop(ctx context.Context) string {
 	select {
 	case <-n.child.Done():
 	case <-ctx.Done():
-		return fmt.Sprintf("it did not stop within %s of SIGTERM, so each stop may end in a rebuild", checkStopTimeout)
+		return fmt.Sprintf("it did not stop within %s of SIGTERM, so every stop may require a rebuild",
+			checkStopTimeout)
 	}
 	_ = n.gate.Flush(ctx)
 	if c, err := DefaultLayout(filepath.Join(n.trialDir, "data")).Holds(); err != nil || !c.Clean() {
-		return "SIGTERM left no clean state (" + exitOf(n.child) + "), so each stop may end in a rebuild"
+		return "SIGTERM left no clean state (" + exitOf(n.child) + "), so every stop may require a rebuild"
 	}
 	return ""
 }

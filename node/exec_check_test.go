@@ -41,7 +41,7 @@ func TestCheckGateJudgesByTheLog(t *testing.T) {
 		{"missing library", `echo "libatomic.so.1: cannot open" >&2; exit 127`, ErrGateUnchecked, "exit code 127: libatomic"},
 		{"arguments dropped", `exec sleep 600`, ErrCannotRun, `pass on "$@"`},
 		{"no version either", `exit 126`, ErrCannotRun, "exit code 126"},
-		{"not a nodeos", `exit 0`, ErrGateUnchecked, "ended before its first block"},
+		{"not a nodeos", `exit 0`, ErrGateUnchecked, "exited before its first block"},
 	} {
 		program := wrapperScript(t, strings.ReplaceAll(c.script, "SIM", sim)) // before any test forks: ETXTBSY
 		t.Run(c.name, func(t *testing.T) {

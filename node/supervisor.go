@@ -21,7 +21,7 @@ import (
 var (
 	ErrExited    = errors.New("nodeos ended")      // it exited before HTTP answered; the supervisor may keep trying
 	ErrFailed    = errors.New("nodeos stays down") // the crash budget is used up
-	ErrClosed    = errors.New("supervisor has ended")
+	ErrClosed    = errors.New("supervisor has shut down")
 	ErrOvertaken = errors.New("a later request superseded this one") // a Stop arrived during a Start, or a Start during a Stop
 	ErrInUse     = errors.New("data directory is in use by another nodeos")
 )

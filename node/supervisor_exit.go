@@ -149,28 +149,36 @@ func (e Exit) Hint() string { return e.Cause.hint() }
 func (c Cause) hint() string { return hints[c] }
 
 var hints = map[Cause]string{
-	CauseStopBlock:      "to go on, raise or remove terminate-at-block in the config template or node.args, then start the node",
-	CauseDiskFull:       "free space on the file system of nodeos' data, or prune its block log; see the manual, Save disk space",
-	CauseOutOfMemory:    "the state database is full: raise chain-state-db-size-mb, with the command that roundtable status gives",
-	causeOversized:      "nodeos never shrinks its state's file: add swap, or run roundtable backup restore --snapshot FILE",
-	CauseNoMemory:       "the host has no memory left for nodeos: add memory or swap, or use database-map-mode = mapped",
-	CauseDirty:          "the state needs --replay-blockchain or a chain snapshot",
-	CauseInUse:          "another nodeos uses this data: the node starts when that one ends; never start a replay while it runs",
-	CauseConfig:         "the config template or node.args is wrong: the message names the option",
-	CausePortInUse:      "another process listens there: stop it, or change node.http or node.p2p",
-	CauseNoAddress:      "this host does not have that address: bring its interface or VPN up, or change node.p2p",
-	CauseBadSigner:      "a signature-provider line of the config template is malformed",
-	CauseCorruptState:   "the state is damaged: restore a chain snapshot (roundtable backup restore --snapshot), or start with --replay-blockchain",
-	CauseOtherBuild:     "this build of nodeos cannot read the state that another build wrote: it has to start from a chain snapshot, which \"roundtable upgrade TAG --snapshot\" makes first; or go back to the previous version",
+	CauseStopBlock: "to continue, raise or remove terminate-at-block in the config template or node.args, " +
+		"then start the node",
+	CauseDiskFull: "free space on the file system of nodeos' data, or prune its block log; see the manual, " +
+		"Save disk space",
+	CauseOutOfMemory: "the state database is full: raise chain-state-db-size-mb, " +
+		"with the command that roundtable status gives",
+	causeOversized: "nodeos never shrinks its state file: add swap, " +
+		"or run roundtable backup restore --snapshot FILE",
+	CauseNoMemory: "the host has no memory left for nodeos: add memory or swap, or use database-map-mode = mapped",
+	CauseDirty:    "the state needs --replay-blockchain or a chain snapshot",
+	CauseInUse: "another nodeos uses this data: the node starts once that process exits; " +
+		"never start a replay while it runs",
+	CauseConfig:    "the config template or node.args is wrong: the message names the option",
+	CausePortInUse: "another process listens there: stop it, or change node.http or node.p2p",
+	CauseNoAddress: "this host does not have that address: bring its interface or VPN up, or change node.p2p",
+	CauseBadSigner: "a signature-provider line of the config template is malformed",
+	CauseCorruptState: "the state is damaged: restore a chain snapshot (roundtable backup restore --snapshot), " +
+		"or start with --replay-blockchain",
+	CauseOtherBuild: "this build of nodeos cannot read the state that another build wrote: " +
+		"it has to start from a chain snapshot, which \"roundtable upgrade TAG --snapshot\" makes first; " +
+		"or downgrade to the previous version",
 	CauseCorruptBlocks:  "blocks.log or blocks.index is damaged: repair it with spring-util block-log, or restore a backup",
 	CauseTornHistory:    "the state history does not continue at the state's block: rebuild the state from a chain snapshot within it",
 	CauseReplayRequired: "start with --replay-blockchain, or restore a chain snapshot (roundtable backup restore --snapshot)",
 	CauseReplayRefused:  "blocks.log does not begin at block 1: restore a chain snapshot (roundtable backup restore --snapshot)",
 	CauseBadSnapshot:    "the snapshot is missing, damaged, or of a version that this nodeos cannot read: use another one",
-	CauseGenesis:        "remove --genesis-json, or give this chain's genesis file",
+	CauseGenesis:        "remove --genesis-json, or supply this chain's genesis file",
 	CauseSafetyFile:     "finalizers/safety.dat is damaged; never copy one from another machine, ask before removing it",
 	CauseKilled:         "if nobody sent SIGKILL, look for the kernel's OOM killer in dmesg",
-	CauseSIGBUS:         "most likely the file system of the state is full",
+	CauseSIGBUS:         "most likely the file system that holds the state is full",
 	CauseSIGSEGV:        "the state may be damaged: restore a chain snapshot (roundtable backup restore --snapshot), or start with --replay-blockchain",
 	CauseStartTimeout:   "shared_memory.bin may be truncated: start with --replay-blockchain, or raise the start timeout",
 	CauseStopTimeout:    "it had to be killed, so the next start replays; raise node.stop_timeout",
@@ -293,7 +301,8 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 				}
 				if m.cause == CauseNoMemory && slices.ContainsFunc(lines, notShrunkRE.MatchString) &&
 					slices.ContainsFunc(lines, mapErrorRE.MatchString) {
-					return causeOversized, "the state's file is larger than configured, and does not fit into memory", false
+					return causeOversized, "the state file is larger than configured, " +
+						"and does not fit into memory", false
 				}
 				return m.cause, reason(lines, i), m.cause == CauseDirty || slices.ContainsFunc(outOfMemoryLines, func(words string) bool { return strings.Contains(lines[i], words) })
 			}

@@ -96,9 +96,9 @@ func (p *Proof) head(b chain.Block, at time.Time, near bool) {
 	case b.Num <= last.Num || b.Slot <= last.Slot:
 		p.start(b, at, "a fork switch")
 	case b.Num > last.Num+proofMaxHeightJump, late > proofArrivalTolerance && drift < -proofArrivalTolerance:
-		p.start(b, at, "blocks come in a burst, it is catching up")
+		p.start(b, at, "blocks are arriving in a burst, so it is catching up")
 	case late > proofArrivalTolerance && drift > proofArrivalTolerance:
-		p.start(b, at, "the last block came late")
+		p.start(b, at, "the last block arrived late")
 	default:
 		p.count++
 	}

@@ -104,14 +104,17 @@ func TestProofOfBlocks(t *testing.T) {
 		{"our clock is fast", moved(punctual(slots(8, 20)...), 3*time.Second), 6, ""},
 		{"our clock is fast, and slots are missed", moved(punctual(9, 10, 11, 24, 26, 27), 3*time.Second), 6, ""},
 		{"full blocks come up to twelve slots early", append(burst(0, 11, -500*ms, 20*ms), burst(12, 23, 5500*ms, 20*ms)...), 6, ""},
-		{"catching up", burst(0, 60, time.Minute, 20*ms), 0, "block 0 of 5: blocks come in a burst, it is catching up"},
-		{"catching up by a fast clock", moved(burst(0, 60, time.Minute, 20*ms), time.Second), 0, "blocks come in a burst"},
+		{"catching up", burst(0, 60, time.Minute, 20*ms), 0,
+			"block 0 of 5: blocks are arriving in a burst, so it is catching up"},
+		{"catching up by a fast clock", moved(burst(0, 60, time.Minute, 20*ms), time.Second), 0,
+			"blocks are arriving in a burst"},
 		{"catching up at twice the pace", burst(0, 60, time.Minute, 250*ms), 0, ""},
 		{"catching up in leaps", []came{{slot: 0, at: 0}, {slot: 20, num: 120, at: 10 * time.Second}, {slot: 40, num: 140, at: 20 * time.Second}}, 0, "burst"},
 		{"caught up", append(burst(0, 38, 19500*ms, 10*ms), punctual(slots(41, 50)...)...), 44, ""},
 		{"a fork switch", append(append(punctual(0, 1, 2, 3), came{slot: 4, num: 104, at: 1900 * ms}), punctual(slots(5, 8)...)...), 0, "block 4 of 5"},
 		{"a fork switch's other branch is longer", append(append(punctual(0, 1, 2, 3), came{slot: 4, num: 104, at: 1900 * ms}), punctual(slots(5, 9)...)...), 10, ""},
-		{"late by a fast clock", append(moved(punctual(0, 1, 2), 3*time.Second), came{slot: 3, at: 5500 * ms}), 0, "block 0 of 5: the last block came late"},
+		{"late by a fast clock", append(moved(punctual(0, 1, 2), 3*time.Second), came{slot: 3, at: 5500 * ms}), 0,
+			"block 0 of 5: the last block arrived late"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			proved, text := feed(&Proof{}, c.blocks)
