@@ -134,7 +134,7 @@ func (e *episode) followHints() bool {
 			return true
 		}
 		hint := hintOf(a)
-		if strings.Contains(a.Text, "if the cause lay elsewhere") && slices.ContainsFunc(e.steps, isFlawedUpgrade) {
+		if strings.Contains(a.Text, "if the cause was elsewhere") && slices.ContainsFunc(e.steps, isFlawedUpgrade) {
 			hint = "roundtable rollout --wait" // as the alert's text advises
 		}
 		if hint == "roundtable rollout" && strings.Contains(a.Text, "roundtable rollout --yes") {

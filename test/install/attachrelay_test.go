@@ -78,7 +78,7 @@ func TestAttachAnAPINode(t *testing.T) {
 		}
 	}
 
-	m.expect(read(t, "relays.md", "## Attach running nodes").take("", 0)+" --yes 2>&1", "is synced, and serves")
+	m.expect(read(t, "relays.md", "## Attach running nodes").take("", 0)+" --yes 2>&1", "is synced and serving")
 	m.until("the member serves", "roundtable status", `serving +m1`)
 	expectSamePaths("after attach")
 	m.run("roundtable restart m1 --yes --wait")

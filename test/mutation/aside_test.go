@@ -61,13 +61,13 @@ var _ = register(
 	},
 	mutant{
 		name: "start: the log is cut to any index", guard: onlyCopy, file: "node/data_blocklog_repair.go",
-		edits: []string{"if logData-begin > maxBlock {", "if false {"},
+		edits: []string{"if logData-begin > maxBlockSize {", "if false {"},
 		pkg:   "node", by: []string{"TestJoinNeverCutsMuch"},
 		world: "an old blocks.index costs all blocks after it",
 	},
 	mutant{
 		name: "start: a replay empties the state's folder", guard: onlyCopy, file: "node/data_state_files.go",
-		edits: []string{"case stranger < 0:", "case true:"},
+		edits: []string{"case foreignIndex < 0:", "case true:"},
 		pkg:   "node", by: []string{"TestReplaySparesOtherFiles"},
 		world: "nodeos deletes whatever is beside its state",
 	},

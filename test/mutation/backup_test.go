@@ -184,7 +184,7 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "restore: automatic, again and again", guard: wayBack, file: "fsm/task_start.go",
-		edits: []string{"case t.Auto && s.restoredLately(t.Member, e.At) && (!t.Prompt || s.restoresOfDay(t.Member, e.At) >= budget):", "case false:"},
+		edits: []string{"case t.Auto && s.restoredRecently(t.Member, e.At) && (!t.Prompt || s.restoresInLastDay(t.Member, e.At) >= budget):", "case false:"},
 		pkg:   "fsm", by: []string{"TestRules", "TestGolden"},
 		world: "a node that cannot start for another reason is restored for ever",
 	},

@@ -21,7 +21,7 @@ var _ = register(
 	},
 	mutant{
 		name: "updater: offers a configuration without the key", guard: keyStays, file: "manager/nodeupdate/watch.go",
-		edits: []string{"err = u.checkRemovedKeys(here)", "_ = u.checkRemovedKeys(here)"},
+		edits: []string{"err = u.checkRemovedKeys(local)", "_ = u.checkRemovedKeys(local)"},
 		pkg:   "manager/nodeupdate", by: []string{"TestATemplateWithoutTheNodesKey"},
 		world: "a new nodeos.ini ends our vote",
 	},
@@ -33,7 +33,7 @@ var _ = register(
 	},
 	mutant{
 		name: "updater: frees a key while its node is down", guard: oneVoter, file: "manager/nodeupdate/broughtkeys.go",
-		edits: []string{"if unanswered != nil || ", "if unanswered == nil && "},
+		edits: []string{"if sampleErr != nil || ", "if sampleErr == nil && "},
 		pkg:   "manager/nodeupdate", by: []string{"TestResetFreesNoKeyWhileTheNodeIsDown"},
 		world: "finalizer reset starts a second voter beside the old producer",
 	},

@@ -58,7 +58,7 @@ var gateMutants = []mutant{
 	},
 	{
 		name: "gate: the request handler does not read the pipe", guard: drainInside, file: "node/gate/decide.go",
-		edits: []string{"empty = g.drain(g.run, drainMost)", "empty = true"},
+		edits: []string{"empty = g.drain(g.run, maxDrainPackets)", "empty = true"},
 		pkg:   "node/gate", by: []string{"TestRequestReadsTheNewestLine", "TestGateAgainstModel", "TestLineSequences"},
 		world: "the gate decides by the line of the block before: a refused slot, or a digest of this block signed for the slot of the last",
 	},
@@ -76,7 +76,7 @@ var gateMutants = []mutant{
 	},
 	{
 		name: "manager: the incarnation is the member's, not the process's", guard: incarnation, file: "manager/manager.go",
-		edits: []string{"incarnation: drawIncarnation()}", `incarnation: hex.EncodeToString([]byte((c.Manager.ID + "0123456789abcdef")[:16]))}`},
+		edits: []string{"incarnation: newIncarnation()}", `incarnation: hex.EncodeToString([]byte((c.Manager.ID + "0123456789abcdef")[:16]))}`},
 		pkg:   "test/wiring", by: []string{"TestEveryStartIsAnIncarnation"},
 		world: "a manager that was killed comes back within its range with an empty gate and signs what its predecessor signed",
 	},

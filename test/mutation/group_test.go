@@ -171,13 +171,13 @@ var _ = register(
 	},
 	mutant{
 		name: "election: no least patience", guard: holderElects, file: "cluster/propose_extension.go",
-		edits: []string{"leastPatience(c.cfg.LeaderLease))", "0)"},
+		edits: []string{"minCommitTimeout(c.cfg.LeaderLease))", "0)"},
 		pkg:   "cluster", by: []string{"TestVirtualHolderSparesTheLeader"},
 		world: "every slow write costs an election",
 	},
 	mutant{
 		name: "election: waits for the former leader's answer", guard: holderElects, file: "cluster/propose_extension.go",
-		edits: []string{"cancel(errOvertaken)", "_ = errOvertaken"},
+		edits: []string{"cancel(errNoLongerNeeded)", "_ = errNoLongerNeeded"},
 		pkg:   "cluster", by: []string{"TestVirtualHolderReplacesTheLeader"},
 		world: "the extension comes half a second after the election, and a slot is lost",
 	},

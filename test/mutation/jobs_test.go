@@ -77,7 +77,7 @@ var _ = register(
 	},
 	mutant{
 		name: "job: a held cluster takes the contract's word", guard: jobDoubted, file: jobActions + "/proof.go",
-		edits: []string{"if leadsToAction(state, job.Spec.ID) {", "if false {"},
+		edits: []string{"if triggersAction(state, job.Spec.ID) {", "if false {"},
 		pkg:   jobActions, by: []string{"TestTheContractsWordDoesNotClearAFollower"},
 		world: "as above, before the upgrade is finalized",
 	},
@@ -137,7 +137,7 @@ var _ = register(
 	},
 	mutant{
 		name: "job: a search with a hole lets a transaction expire", guard: jobActsOnce,
-		file: "manager/internal/jobs/action/settle.go", edits: []string{"case d.expired() && d.lacks != 0:", "case false:"},
+		file: "manager/internal/jobs/action/settle.go", edits: []string{"case d.expired() && d.firstMissing != 0:", "case false:"},
 		pkg: "manager/internal/jobs/action", by: []string{"TestANodeWithoutABlockLog"},
 		world: "a node without a block log misses the block with the transfer, and sends it again",
 	},

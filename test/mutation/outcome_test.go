@@ -20,7 +20,7 @@ var _ = register(
 	inControl(byOutcome, "holder: gives way to a member that did no better", "lease_lost_blocks.go",
 		"lost[id] < lost", "lost[id] <= lost", "TestPlanGiveWay", "a shared fault moves the lease in every round"),
 	inControl(byOutcome, "holder: believes one standby", "lease_lost_blocks.go",
-		"len(lacking) < 2 &&", "len(lacking) < 1 &&", "TestPlanUndelivered", "a standby that gets no blocks takes over"),
+		"len(missing) < 2 &&", "len(missing) < 1 &&", "TestPlanUndelivered", "a standby that gets no blocks takes over"),
 	caughtIn("test/sim", "TestAHolderGivesWayWithinItsWindow", byOutcome, "holder: does not act on the outcome",
 		"cluster/control/lease_release.go", "return in.outcome", `return ""`, "its blocks reach nobody, and it keeps the lease"),
 	inControl(byOutcome, "member: takes a minority's fork for the chain", "chain_isolation.go",

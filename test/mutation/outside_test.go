@@ -16,7 +16,7 @@ var _ = register(
 	},
 	mutant{
 		name: "member: forgets an outside block before the round is over", guard: outsideWait, file: "cluster/control/lease_outside_producer.go",
-		edits: []string{"until := b.block.Slot + roundOf(n.Schedule) + settleSlots", "until := b.block.Slot + settleSlots"},
+		edits: []string{"until := b.block.Slot + roundOf(n.Schedule) + countDelaySlots", "until := b.block.Slot + countDelaySlots"},
 		pkg:   "cluster/control", by: []string{"TestReportOfAnOutsideProducer"},
 		world: "the gap between two windows of the old producer is taken for its end",
 	},
@@ -64,7 +64,7 @@ var _ = register(
 	},
 	mutant{
 		name: "leader: grants the gap after a yield", guard: givenAway, file: "cluster/control/lease.go",
-		edits: []string{"givenAway(s, max(l.Last+1, in.now)):", "max(l.Last+1, in.now) >= s.Yielded.From:"},
+		edits: []string{"isYielded(s, max(l.Last+1, in.now)):", "max(l.Last+1, in.now) >= s.Yielded.From:"},
 		pkg:   "test/sim", by: []string{"TestYieldGrantsNothing"},
 		world: "grants and releases fill the history within seconds",
 	},

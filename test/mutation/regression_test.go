@@ -7,7 +7,7 @@ const plantedRegression = "regressions that the fast tier must catch"
 var _ = register(
 	mutant{
 		name: "regression: the manager's gate does not wait", guard: plantedRegression,
-		file: "manager/localnode/node.go", edits: []string{" Patience: patience,", ""},
+		file: "manager/localnode/node.go", edits: []string{"Patience: leaseWaitTimeout,", ""},
 		pkg: "manager/localnode", by: []string{"TestTheGateWaitsForAnExtension"},
 		world: "each election and each late extension costs slots [L4]",
 	},
@@ -36,7 +36,7 @@ type manager struct {`,
 	},
 	mutant{
 		name: "regression: the leader stays the holder", guard: plantedRegression,
-		file: "cluster/control/controller_manager.go", edits: []string{"start(&apartLeader{Manager: m})", ""},
+		file: "cluster/control/controller_manager.go", edits: []string{"start(&separationLeader{Manager: m})", ""},
 		pkg: "test/sim", by: []string{"TestWhatAFaultCosts"},
 		world: "the death of a holder needs an election, and costs 3 or 4 slots [L14]",
 	},

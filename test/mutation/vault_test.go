@@ -25,7 +25,7 @@ var vaultMutants = []mutant{
 	},
 	{
 		name: "backup: a restore is done with the former data", guard: wayBack, file: "manager/nodebackup/restore.go",
-		edits: []string{"if err := b.data.UndoInterrupted(); err != nil { // no node starts on half-moved data\n\t\treturn err\n\t}\n", ""},
+		edits: []string{"if err := b.data.UndoInterrupted(); err != nil { // never start a node on half-moved data\n\t\treturn err\n\t}\n", ""},
 		pkg:   "manager/nodebackup", by: []string{"TestARenameThatFails"},
 		world: "an operator who restored a member is told that it runs with the backup, and it runs with what was to be replaced",
 	},
