@@ -65,8 +65,12 @@ func (r Rehearsal) Run(ctx context.Context) error {
 			trialdir.Note(dir),
 		"correct node.config_template or node.args",
 	}
+	masked := strings.Split(output, "\n")
+	for i, line := range masked {
+		masked[i] = node.Mask(line) // it may hide all that follows a secret
+	}
 	// The trial has its own values for folders and ports, so an error about those says nothing about the node.
-	why := nodeargs.FindRejection(node.Mask(output))
+	why := nodeargs.FindRejection(strings.Join(masked, "\n"))
 	if why == nil || !why.Unknown && namesExternalResource(why.Option) {
 		return problem
 	}

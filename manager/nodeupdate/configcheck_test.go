@@ -25,7 +25,8 @@ func TestStageTriesTheConfiguration(t *testing.T) {
 	t.Parallel()
 	const (
 		line      = "net-threads = 3\n"
-		unknown   = "std::exception::what: Unknown option 'net-threads' inside the config file x"
+		options   = "Non-default options: net-threads = 3, signature-provider = ***\n" // nodeos logs these first
+		unknown   = options + "std::exception::what: Unknown option 'net-threads' inside the config file x"
 		objection = "3110006 plugin_config_exception: Incorrect plugin configuration\nnet-threads 3 is too few"
 		template  = "nodeos rejects node.config_template: unknown option net-threads (hint: remove"
 		unchecked = "configuration not checked"
