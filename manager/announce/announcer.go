@@ -13,9 +13,11 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
+	"roundtable/clock"
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/feature/alert"
 	"roundtable/internal/lib/panics"
 	"roundtable/logkey"
 	"roundtable/meter"
@@ -90,13 +92,11 @@ func (a *Announcer) Run(ctx context.Context, alerts func() []wire.Alert) error {
 	l := &loop{Announcer: a, alerts: alerts, results: make(chan result), receivers: map[string]*receiver{}}
 	defer l.sending.Wait()
 	defer panics.Recover(ctx)
-	ticker := time.NewTicker(tickInterval)
-	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-ticker.C:
+		case <-time.After(clock.NextTick(tickInterval)):
 			l.tick(ctx)
 		case r := <-l.results:
 			l.finish(r)
@@ -161,11 +161,12 @@ func (l *loop) maySend(r *receiver, due []notification, in input) bool {
 	if in.heartbeatWaits {
 		wait = max(l.config.Notify.HeartbeatInterval.D(), heartbeatRetry)
 	}
-	if slices.ContainsFunc(due, func(n notification) bool { return n.event.isOutage() }) {
+	if slices.ContainsFunc(due, func(n notification) bool { return alert.Of(n.event.Code).Outage }) {
 		wait = min(wait, maxOutageRetry)
 	}
 	contended := r.problem != nil && in.others.failing
-	return len(due) > 0 && r.ready(in.now, wait) && (!contended || in.others.isTurn(in.now, retryTurn))
+	backingOff := r.failures > 0 && in.now.Sub(r.failedAt) < r.wait(wait)
+	return len(due) > 0 && !r.busy && !backingOff && (!contended || in.others.isTurn(in.now, retryTurn))
 }
 
 // findProblem does not wait for a message to fail if a receiver's file is unusable.

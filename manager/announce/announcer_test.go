@@ -41,6 +41,7 @@ type member struct {
 	settings    atomic.Pointer[config.Config]
 	stop        func()
 	partitioned bool // from the other members
+	deaf        bool // it hears no peer, but they hear it
 	refused     bool // the chat refuses it
 	hangs       bool // the chat never answers it
 	up          bool
@@ -96,7 +97,7 @@ func (w *world) start(id string) {
 				if o.legacy != nil {
 					peers[other] = health.Peer{Alive: true, Report: *o.legacy}
 				}
-				if !o.up || other != id && (m.partitioned || o.partitioned) {
+				if !o.up || other != id && (m.deaf || m.partitioned || o.partitioned) {
 					continue
 				}
 				tells, ids := o.Told()

@@ -82,7 +82,7 @@ func (p *plan) addBegins() {
 		case !a.Gone.IsZero() && (!a.expires() || a.isTooBrief(p.in) && !p.log[a.key].Unsure):
 		case alert.Of(a.Alert.Code).Routine && a.expires() && p.followsFailover(a):
 			p.log.put(a.key, entry{Alert: new(a.Alert)}, now) // the failover's message covers the missed slots
-		case p.holds(a, p.sorted, now):
+		case p.holds(a, p.causesFor(a), now):
 			a.heldAt = now
 		default:
 			p.beginWithEffects(a, since)
@@ -91,23 +91,31 @@ func (p *plan) addBegins() {
 }
 
 func (p *plan) beginWithEffects(a *trackedAlert, since time.Time) {
-	if cause := causeOf(a, p.sorted, p.in.now); cause != nil && !cause.expires() {
+	if cause := causeOf(a, p.causesFor(a), p.in.now); cause != nil && !cause.expires() {
 		p.begin(a, cause.Alert.Code, since)
 		return
 	}
 	p.begin(a, "", since)
 	for _, effect := range p.sorted {
-		if effect.unsent() && effect.Gone.IsZero() && causeOf(effect, p.sorted, p.in.now) == a {
+		if effect.unsent() && effect.Gone.IsZero() && causeOf(effect, p.causesFor(effect), p.in.now) == a {
 			p.begin(effect, a.Alert.Code, since)
 		}
 	}
+}
+
+// causesFor returns the alerts that may explain one. What only a peer observes must not hide what this member does:
+// that peer may be the one that is cut off.
+func (p *plan) causesFor(effect *trackedAlert) []*trackedAlert {
+	return slices.DeleteFunc(slices.Clone(p.sorted), func(a *trackedAlert) bool {
+		return effect.isLocal(p.in.now) && !a.isLocal(p.in.now)
+	})
 }
 
 // isStillExplained reports whether an alert that was sent as a consequence may remain one. A cause that gets no end
 // explains it only for a while.
 func (p *plan) isStillExplained(a *trackedAlert) bool {
 	observed := a.seenAt.Equal(p.in.now)
-	return !observed || a.expires() || slices.ContainsFunc(p.sorted, func(cause *trackedAlert) bool {
+	return !observed || a.expires() || slices.ContainsFunc(p.causesFor(a), func(cause *trackedAlert) bool {
 		explains := cause.Alert.Code == p.log[a.key].Cause || alert.Covers(cause.Alert, a.Alert)
 		lasts := !cause.expires() || p.in.now.Sub(a.Began) < failoverWindow
 		return explains && lasts && !cause.Closed && !cause.endListed
@@ -163,9 +171,4 @@ func (p *plan) addEnds(sending bool) {
 	}
 }
 
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

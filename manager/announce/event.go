@@ -158,9 +158,6 @@ func worstFirst(events []Event) []Event {
 	return sorted
 }
 
-// isOutage reports whether the event says that production is out.
-func (e Event) isOutage() bool { return e.State == Begins && alert.Of(e.Code).Outage }
-
 func (e Event) isEndedBy(later Event) bool { return later.State == Ended && later.Key == e.Key }
 
 // sortKey orders events by severity. A failover comes before the alerts that it explains.

@@ -112,17 +112,18 @@ func (t *tracker) readLine(e fsm.Event, line cursor, in input) {
 }
 
 // presumeQuorumAlert covers a member that reported a lost quorum while it was alone, and died before the others were
-// back. They never got its log, so they send the alert and its end if no live member has.
+// back. They never got its log, so they resolve the alert unless a live member has logged it.
 func (t *tracker) presumeQuorumAlert(in input) {
 	e := t.quorumLost
 	if e == nil || in.startingUp || in.now.Sub(time.UnixMilli(e.At)) < failoverWindow {
 		return
 	}
 	t.quorumLost = nil
-	lost := wire.Alert{Code: wire.AlertNoLeader, Severity: wire.Critical, Since: wire.FormatMillis(e.Since), Text: "quorum lost"}
+	lost := wire.Alert{Code: wire.AlertNoLeader, Severity: wire.Critical, Text: "quorum lost"}
+	lost.Since = wire.FormatMillis(e.Since)
 	wasDue := time.Duration(e.Until-e.Since)*time.Millisecond >= minAlertAge+noLeaderDelay
-	if key := keyOf(lost); wasDue && in.someAbsent && !in.yielded && t.log[key].Alert == nil && t.log[key].Time.UnixMilli() < e.Since {
-		t.log.put(key, entry{Alert: &lost, Unsure: true}, in.now)
+	if wasDue && in.someAbsent && !in.yielded && t.log[keyOf(lost)].Time.UnixMilli() < e.Since {
+		t.log.put(keyOf(lost), entry{Alert: &lost}, in.now)
 	}
 }
 

@@ -1,9 +1,6 @@
 package announce
 
 import (
-	"cmp"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -11,8 +8,8 @@ import (
 )
 
 const (
-	maxClosed  = 64  // resolved alerts that the log remembers, for members that were away
-	maxEntries = 512 // accepted from peers
+	keepResolved = 72 * time.Hour // so that a member that was away does not resolve the alert again
+	maxEntries   = 512            // accepted from peers
 
 	// An alert's key is its code, member and subject. The other keys begin with a dot.
 	productionKey = ".production"
@@ -24,6 +21,9 @@ type entry struct {
 	// At orders the entries for a key, in Unix ms. It exceeds that of the entry it replaced, whatever the clocks say.
 	At   int64     `json:"at"`
 	Time time.Time `json:"time"` // of the message; never in this member's future
+
+	// Tried is the time of this member's last attempt to replace the entry. A failed one may still have arrived.
+	Tried time.Time `json:"tried,omitzero"`
 
 	Alert *wire.Alert `json:"alert,omitempty"` // nil once it is resolved
 	Cause string      `json:"cause,omitempty"` // the code of the alert under which it was listed
@@ -42,34 +42,36 @@ type sentLog map[string]entry
 
 // put replaces the entry for a key.
 func (l sentLog) put(key string, e entry, now time.Time) {
-	e.At, e.Time = max(now.UnixMilli(), l[key].At+1), now
+	e.At, e.Time, e.Tried = max(now.UnixMilli(), l[key].At+1), now, time.Time{}
 	l[key] = e
 }
 
-// merge takes the later entries from another log.
+// merge takes the later entries from another log. If this member's attempt may have arrived after one of them, the
+// receiver's state is unknown.
 func (l sentLog) merge(other sentLog, now time.Time) {
 	for key, e := range other {
 		own, known := l[key]
-		if e.At > own.At && (known || len(l) < maxEntries) || e.At == own.At && own.Unsure && !e.Unsure {
-			if e.Time.After(now) {
-				e.Time = now
-			}
-			l[key] = e
+		later := e.At > own.At || e.At == own.At && own.Unsure && !e.Unsure
+		if !later || !known && len(l) >= maxEntries {
+			continue
+		}
+		e.Tried = time.Time{}
+		if l[key] = e; own.Tried.After(e.Time) {
+			own.Unsure = own.Alert != nil
+			l.put(key, own, now)
 		}
 	}
 }
 
-// prune forgets the oldest resolved alerts.
-func (l sentLog) prune() {
-	if len(l) <= maxClosed {
-		return
-	}
-	closed := slices.DeleteFunc(slices.Collect(maps.Keys(l)), func(key string) bool {
-		return l[key].Alert != nil || strings.HasPrefix(key, ".")
-	})
-	slices.SortFunc(closed, func(a, b string) int { return cmp.Or(cmp.Compare(l[b].At, l[a].At), cmp.Compare(a, b)) })
-	for _, key := range closed[min(len(closed), maxClosed):] {
-		delete(l, key)
+// tidy forgets old resolved alerts, and corrects times from a clock that was ahead.
+func (l sentLog) tidy(now time.Time) {
+	for key, e := range l {
+		if e.Time.After(now) {
+			e.Time = now
+			l[key] = e
+		} else if e.Alert == nil && !strings.HasPrefix(key, ".") && now.Sub(e.Time) > keepResolved {
+			delete(l, key)
+		}
 	}
 }
 
@@ -81,18 +83,18 @@ type notification struct {
 	since time.Time // when it became due
 }
 
-// noteAttempt records what a message may change even if it seems to fail, or if the manager dies while sending it. Its
-// alerts' entries become the latest, because the message may arrive after one that this member has not heard of.
+// noteAttempt records what a message may change even if it seems to fail, or if the manager dies while sending it.
 func (l sentLog) noteAttempt(list []notification, says production, now time.Time) {
 	for _, n := range list {
-		if e := l[n.key]; e.Alert != nil {
-			e.At = max(now.UnixMilli(), e.At+1)
-			l[n.key] = e
-		} else if n.entry.Alert != nil {
+		if n.entry.Alert != nil && l[n.key].Alert == nil {
 			l.put(n.key, entry{Alert: n.entry.Alert, Cause: n.entry.Cause, Unsure: true}, now)
 		}
+		if e := l[n.key]; e.Alert != nil {
+			e.Tried = now
+			l[n.key] = e
+		}
 	}
-	if says == producing {
+	if says == producing && l[productionKey].Production != producing {
 		l.put(productionKey, entry{Production: producing}, now)
 	}
 }

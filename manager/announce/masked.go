@@ -40,7 +40,9 @@ func mayGoOn(sent wire.Alert, in input) bool {
 }
 
 // mayBeOpen reports whether any member may have sent an alert's start, and not its end.
-func (t *tracker) mayBeOpen(a *trackedAlert) bool { return t.log[a.key].Alert != nil || a.WasDue && !a.Closed }
+func (t *tracker) mayBeOpen(a *trackedAlert) bool {
+	return t.log[a.key].Alert != nil || a.WasDue && !a.Closed
+}
 
 // isLowered reports whether an alert that was sent goes on with a severity below the filter's. A reload starts its grace
 // period again, and planned work lowers it too. One that stays lower for longer than both is over.
@@ -66,6 +68,9 @@ func (a *trackedAlert) open(now time.Time) bool {
 	return !a.Closed && !a.endListed && (a.Gone.IsZero() || now.Sub(a.Gone) < failoverWindow)
 }
 
+// isLocal reports whether this member has recently observed the alert itself.
+func (a *trackedAlert) isLocal(now time.Time) bool { return now.Sub(a.seenAt) < failoverWindow }
+
 // causeOf returns the open alert at the start of the chain that explains another one, or nil.
 func causeOf(effect *trackedAlert, among []*trackedAlert, now time.Time) (cause *trackedAlert) {
 	for range among { // no chain is longer
@@ -81,7 +86,7 @@ func causeOf(effect *trackedAlert, among []*trackedAlert, now time.Time) (cause 
 // inOutage reports whether the operator has been told of an outage that is still open.
 func (t *tracker) inOutage(now time.Time) bool {
 	for _, a := range t.alerts {
-		if !a.unsent() && a.open(now) && alert.Of(a.Alert.Code).Outage {
+		if !a.unsent() && a.open(now) && a.isLocal(now) && alert.Of(a.Alert.Code).Outage {
 			return true
 		}
 	}

@@ -110,3 +110,40 @@ func TestAnAlertKeepsItsKeyWhenItNamesAnotherMember(t *testing.T) {
 		w.want("m1, begins state_full m1")
 	})
 }
+
+// makeDeaf blocks m3's inbound traffic. Its peers hear it, and it alone believes that the quorum is lost.
+func (w *world) makeDeaf() {
+	w.members["m3"].deaf = true
+	w.members["m3"].alerts = []wire.Alert{{Code: wire.AlertNoLeader, Severity: wire.Critical}}
+}
+
+func TestOneMembersOutageHidesNothingFromTheOthers(t *testing.T) {
+	simulate(t, 3, func(t *testing.T, w *world) {
+		w.change(w.makeDeaf, 5*time.Minute)
+		w.want("m3, begins no_leader")
+		w.change(func() { w.failover("m2", "m1") }, time.Minute)
+		w.want("m1, happened failover m2")
+		w.change(func() { w.raise("no_holder", wire.Critical, "") }, time.Minute)
+		w.want("m1, begins no_holder")
+	})
+}
+
+func TestFailedRetriesOfADeafMemberCauseNoStorm(t *testing.T) {
+	simulate(t, 3, func(t *testing.T, w *world) {
+		w.change(func() { w.members["m3"].refused = true }, 0)
+		w.change(w.makeDeaf, time.Hour)
+		w.change(func() { w.members["m3"].alerts = nil }, time.Hour)
+		w.want("m1, begins no_leader", "m1, ended no_leader")
+	})
+}
+
+func TestEnablingNotificationsReplaysNothing(t *testing.T) {
+	simulate(t, 1, func(_ *testing.T, w *world) {
+		on := w.members["m1"].settings.Load()
+		w.configure("m1", func(n *config.Notify) { n.WebhookFile = "" })
+		time.Sleep(time.Minute)
+		w.change(func() { w.failover("m3", "m2") }, 6*time.Hour)
+		w.change(func() { w.members["m1"].settings.Store(on) }, time.Minute)
+		w.want()
+	})
+}

@@ -1,6 +1,7 @@
 package announce
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -52,7 +53,8 @@ func headline(s *status.Snapshot, alerts []wire.Alert, troubled bool) string {
 		return doing + " on " + strings.Join(members, ", ") + "."
 	}
 	holder, schedule := s.State.Lease.Holder, s.State.Round.Schedule
-	window := latestWindow(s)
+	byStart := func(a, b wire.Window) int { return cmp.Compare(a.First, b.First) }
+	window := slices.MaxFunc(append([]wire.Window{{}}, s.Round().Windows...), byStart) // the latest, if any
 	missed := window.Missed > 0 && window.Signed == 0
 	missedInLease := missed && window.First >= s.State.Lease.First
 	missedAfterLease := missed && window.First >= s.State.Lease.Last
@@ -76,15 +78,6 @@ func headline(s *status.Snapshot, alerts []wire.Alert, troubled bool) string {
 		return productionUnknown
 	}
 	return yes("Producing", holder)
-}
-
-func latestWindow(s *status.Snapshot) (latest wire.Window) {
-	for _, w := range s.Round().Windows {
-		if w.First > latest.First {
-			latest = w
-		}
-	}
-	return latest
 }
 
 func hostOf(s *fsm.State, id string) string {

@@ -63,11 +63,6 @@ func (r *receiver) wait(longest time.Duration) time.Duration {
 	return max(min(backoff.Delay(firstRetry, maxRetry, r.failures-1), longest), r.retryAfter)
 }
 
-// ready reports whether the receiver is neither busy nor backing off.
-func (r *receiver) ready(now time.Time, longestWait time.Duration) bool {
-	return !r.busy && (r.failures == 0 || now.Sub(r.failedAt) >= r.wait(longestWait))
-}
-
 // result is the outcome of one send.
 type result struct {
 	to      *receiver

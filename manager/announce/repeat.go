@@ -39,7 +39,7 @@ func (p *plan) addRepeats() {
 // correctionDue reports whether an open critical alert must be sent again to say that production is out, and since when.
 func (p *plan) correctionDue(a *trackedAlert) (since time.Time, needed bool) {
 	last, outage := p.log[productionKey], alert.Of(a.Alert.Code).Outage
-	if p.production == producing || p.production == unknown && !outage {
+	if p.production == producing || !outage && (p.production == unknown || p.in.yielded) {
 		return since, false
 	}
 	began := latest(a.activeSince, p.productionSince)

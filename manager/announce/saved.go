@@ -5,8 +5,12 @@ import (
 	"errors"
 	"maps"
 	"os"
+	"slices"
 	"time"
 )
+
+// maxAbsence is how long notifications may have been off before the history of that time is skipped.
+const maxAbsence = time.Hour
 
 var errFailedEarlier = errors.New("the last attempt before the manager's restart failed")
 
@@ -31,34 +35,31 @@ type savedState struct {
 func load(file, name string, now time.Time) *receiver {
 	var f savedFile
 	if text, err := os.ReadFile(file); err != nil || json.Unmarshal(text, &f) != nil {
-		return restore(name, savedState{}, now)
+		f = savedFile{}
 	}
-	if f.Receivers == nil {
-		return restore(name, f.savedState, now)
+	if f.Receivers != nil {
+		f.savedState = f.Receivers[name]
 	}
-	return restore(name, f.Receivers[name], now)
+	return restore(name, f.savedState, now)
 }
 
 // restore returns a receiver with a saved state. The peers' logs will show what they have sent since.
 func restore(name string, s savedState, now time.Time) *receiver {
 	t := newTracker()
-	t.log.merge(s.Log, now)
-	if s.History != nil {
+	maps.Copy(t.log, s.Log)
+	if s.History != nil && now.Sub(s.Time) < maxAbsence {
 		t.cursor, t.hasCursor = *s.History, true
 	}
-	for key, a := range s.Alerts {
+	for _, a := range s.Alerts {
 		if a == nil {
 			continue
 		}
-		if a.key, t.alerts[key] = key, a; s.Log == nil && a.BeginSent && !a.Closed {
-			t.log.put(key, entry{Alert: new(a.Alert)}, a.Began)
+		a.key = keyOf(a.Alert) // an older version's key may differ
+		if t.alerts[a.key] = a; s.Log == nil && a.BeginSent && !a.Closed {
+			t.log.put(a.key, entry{Alert: new(a.Alert)}, a.Began)
 		}
 	}
-	for _, h := range s.Pending {
-		if h != nil {
-			t.pending = append(t.pending, h)
-		}
-	}
+	t.pending = slices.DeleteFunc(s.Pending, func(h *historyEvent) bool { return h == nil })
 	r := &receiver{name: name, tracker: t}
 	if s.Failing {
 		r.problem = errFailedEarlier

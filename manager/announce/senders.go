@@ -65,10 +65,10 @@ func findSenders(name, self string, peers map[string]health.Peer, now time.Time)
 }
 
 func (s *senders) add(r receiverReport, p health.Peer, ranksBefore bool, now time.Time) {
-	if s.logs = append(s.logs, r.Log); !p.Alive && now.Sub(p.Seen) > promotionDelay {
+	if !p.Alive && now.Sub(p.Seen) > promotionDelay {
 		return
 	}
-	if s.active = append(s.active, r.Active...); p.Report.Leaving {
+	if s.logs, s.active = append(s.logs, r.Log), append(s.active, r.Active...); p.Report.Leaving {
 		return
 	}
 	s.count++

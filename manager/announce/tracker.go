@@ -84,7 +84,7 @@ func (t *tracker) update(in input) []notification {
 	for _, log := range in.others.logs {
 		t.log.merge(log, in.now)
 	}
-	t.log.prune()
+	t.log.tidy(in.now)
 	if in.production != t.production {
 		t.production, t.productionSince = in.production, in.now
 	}
