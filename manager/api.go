@@ -16,7 +16,7 @@ import (
 	"roundtable/manager/nodeupdate"
 )
 
-// listenAPI binds the API's port early, so that a port in use fails the start before the node is started.
+// listenAPI binds the API's port early, so that a port conflict aborts startup before the node is launched.
 func (m *manager) listenAPI(ctx context.Context) (err error) {
 	if m.listener, err = listen(ctx, "manager.api", m.cfg.Manager.API); err != nil {
 		return err
@@ -84,7 +84,7 @@ func (m *manager) apiConfig() api.Config {
 	return conf
 }
 
-// requireRules refuses a configuration that package api would accept, but with a safety rule disabled.
+// requireRules rejects a configuration that package api would accept but that leaves a safety rule disabled.
 func requireRules(c api.Config) error {
 	return capability.Require("api.Config", map[string]bool{
 		"Cluster.Barrier": capability.Has[control.Cluster](c.Cluster), // changes are never checked against stale state

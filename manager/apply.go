@@ -7,10 +7,11 @@ import (
 	"roundtable/config"
 )
 
-// config is the configuration in force. Code that uses a live key must call it each time; the other keys are as in m.cfg.
+// config returns the current configuration. Code that uses a live key must call it each time; all other keys match
+// m.cfg.
 func (m *manager) config() *config.Config { return m.reload.Current() }
 
-// apply implements reloader.onLive: it passes changed live keys to the parts that do not call config.
+// apply implements reloader.onLive: it passes changed live keys to the components that do not call m.config.
 func (m *manager) apply(old, now *config.Config) {
 	if m.opts.Level != nil {
 		m.opts.Level.Set(now.Level())

@@ -43,7 +43,7 @@ const alarmWait = 10 * time.Second
 // maxAlarms limits the queue of alarms.
 const maxAlarms = 8
 
-// Alarm adds a line to the history without waiting, because the caller still has a request to answer.
+// Alarm adds an alarm to the history without waiting, because the caller still has a request to answer.
 func (a authority) Alarm(name, subject, text string) {
 	a.raiseAlarm(fsm.RaiseAlarm{Name: name, Subject: subject, Text: text})
 }

@@ -27,7 +27,7 @@ import (
 
 // The functions in this file run a manager's checks from another process. They are read-only.
 
-// Runs reports whether a manager is running in a home.
+// Runs reports whether a manager is running in the home directory.
 func Runs(ctx context.Context, c *config.Config) bool {
 	if conn, err := new(net.Dialer).DialContext(ctx, "unix", c.APISocket()); err == nil {
 		conn.Close()
@@ -41,15 +41,15 @@ func Runs(ctx context.Context, c *config.Config) bool {
 	return fsutil.TryLock(f, fsutil.Exclusive) != nil
 }
 
-// CheckRaftFolder returns an error if a manager could not resume, found or join a cluster. No manager may be running in
-// the home.
+// CheckRaftFolder returns an error if a manager could not resume, create or join a cluster. No manager may be running
+// in the home.
 func CheckRaftFolder(c *config.Config) error {
 	founds, err := mayFound(c.Manager.Home)
 	if err != nil {
 		return err
 	}
 	dir := c.RaftDir()
-	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) { // MayStart would create it
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) { // MayStart would create the folder
 		if dir, err = os.MkdirTemp("", "roundtable-raft-"); err != nil {
 			return err
 		}
@@ -58,9 +58,10 @@ func CheckRaftFolder(c *config.Config) error {
 	return cluster.MayStart(dir, founds, c.Manager.Join)
 }
 
-// Verdict is the result of checking a job or the last resort. It is good if Problem, Warning and Unchecked are empty.
+// Verdict is the result of checking a job or the last resort. The check passed if Problem, Warning and Unchecked are
+// empty.
 type Verdict struct {
-	Subject   string // the job, or its file if that is refused
+	Subject   string // the job, or its file name if the file was rejected
 	Passed    string // what was verified
 	Problem   string
 	Warning   string
@@ -135,7 +136,7 @@ func actionsText(job fsm.JobSpec) string {
 
 // JobPaths returns the paths that a home's job files need to read and write.
 func JobPaths(c *config.Config) (reads, writes []string) {
-	files, _ := spec.Read(c.Jobs.Dir) // CheckJobs reports the refused ones
+	files, _ := spec.Read(c.Jobs.Dir) // CheckJobs reports rejected files
 	for _, job := range runnableHere(c, files) {
 		for _, file := range spec.KeyFiles(job.Spec) {
 			reads = append(reads, spec.Path(c.Jobs.Dir, file))

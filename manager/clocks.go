@@ -42,7 +42,7 @@ type clocks struct {
 	jumped time.Duration
 }
 
-// check returns the first jump ever detected; 0 if there was none.
+// check returns the first jump ever detected, or 0.
 func (c *clocks) check() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()

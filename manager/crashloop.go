@@ -16,11 +16,12 @@ import (
 const (
 	loopCrashes = 3
 	loopPeriod  = 15 * time.Minute
-	loopEnds    = 5 * time.Minute // after the last crash
+	loopEnds    = 5 * time.Minute // the alert clears this long after the last crash
 	newVersion  = 24 * time.Hour  // an upgrade this recent is the likely cause
 )
 
-// crashLoopFeature reports a manager or node that keeps crashing. They restart too fast to trigger other alerts.
+// crashLoopFeature reports a manager or node that keeps crashing. The process restarts too quickly to trigger other
+// alerts.
 func (m *manager) crashLoopFeature() feature {
 	var ofManager, ofNode notify.Value[[]time.Time]
 	run := func(ctx context.Context) {

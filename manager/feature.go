@@ -15,7 +15,7 @@ import (
 // after its context ends. Every goroutine that a feature starts must defer panics.Recover.
 type feature struct {
 	Name string // for the log and the alert
-	// Essential makes a panic end the process. Any other feature is stopped instead, and raises an alert.
+	// Essential makes a panic terminate the process. Any other feature is stopped instead, and raises an alert.
 	Essential bool
 
 	// Open is called when startup reaches Stage; an error aborts startup. If it returns a loop, the loop runs until
@@ -30,7 +30,7 @@ type feature struct {
 	RunWithNode func(context.Context)
 	// Run runs on every member while the cluster is open.
 	Run func(context.Context)
-	// Lead runs while this member leads. since is when it had applied all entries of earlier leaders.
+	// Lead runs while this member is the raft leader. since is when it finished applying earlier leaders' entries.
 	Lead func(ctx context.Context, since time.Time)
 
 	// Report sets the callbacks that feed this member's gossip reports, each wrapped by guarded. It is called once,
@@ -91,7 +91,7 @@ func (m *manager) listFeatures() []feature {
 	return all
 }
 
-// dutyFeatures returns the features that depend on what the cluster is for: producing, or serving.
+// dutyFeatures returns the features that depend on whether the cluster produces blocks or only serves clients.
 func (m *manager) dutyFeatures() []feature {
 	if m.cfg.Cluster.NoProducer {
 		m.beforeStandstill = m.drain
@@ -129,7 +129,7 @@ func (m *manager) openFeature(ctx context.Context, f feature) (err error) {
 		result := make(chan error, 1)
 		f.guard.run(ctx, func(ctx context.Context) { result <- loop(ctx) })
 		if f.guard.stopped() {
-			<-ctx.Done() // an earlier return would end the process
+			<-ctx.Done() // returning earlier would terminate the process
 			return nil
 		}
 		return <-result

@@ -9,8 +9,8 @@ import (
 	"roundtable/logkey"
 )
 
-// firstStartFeature records when a member created by init --start first becomes ready. From then on, init leaves its
-// home alone.
+// firstStartFeature records when a member created by init --start first becomes ready. From then on, init no longer
+// modifies its home.
 func (m *manager) firstStartFeature() feature {
 	run := func(ctx context.Context) error {
 		for home := m.cfg.Manager.Home; firststart.Pending(home) && clock.Sleep(ctx, time.Second) == nil; {

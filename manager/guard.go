@@ -14,10 +14,10 @@ import (
 	"roundtable/internal/lib/panics"
 )
 
-// guard catches the panics of one feature. After the first one it ends the feature's loops and skips its callbacks:
-// their state may be broken, and a lock may be held for good.
+// guard catches the panics of one feature. After the first one it cancels the feature's loops and skips its callbacks,
+// because their state may be corrupt and a lock may never be released.
 type guard struct {
-	alive   context.Context // ends at the first panic
+	alive   context.Context // canceled at the first panic
 	onPanic panics.Handler
 }
 
@@ -32,7 +32,7 @@ func newGuard(report panics.Handler) *guard {
 
 func (g *guard) stopped() bool { return g.alive.Err() != nil }
 
-// catching returns a context for which panics.Recover stops the feature.
+// catching returns a context in which panics.Recover stops the feature.
 func (g *guard) catching(ctx context.Context) context.Context {
 	return panics.WithHandler(ctx, g.onPanic)
 }
@@ -47,7 +47,7 @@ func (g *guard) call(f func()) {
 }
 
 // run runs a loop until it returns or the feature stops. It does not wait for the loop of a stopped feature, which may
-// be waiting for the goroutine that panicked, and would keep this member from leading again.
+// be waiting for the goroutine that panicked, and would keep this member from becoming leader again.
 func (g *guard) run(ctx context.Context, loop func(context.Context)) {
 	ctx, cancel := context.WithCancel(g.catching(ctx))
 	defer cancel()
@@ -89,8 +89,9 @@ func (g *guard) extension(e api.Extension) api.Extension {
 
 var errPanicked = errors.New("the feature has panicked")
 
-// handler catches the panics of goroutines that a request starts. The server catches those of the handler itself, which
-// fail only the request. A stopped feature keeps its routes, so that an operator can still read and change its state.
+// handler catches the panics of goroutines that a request starts. Panics in the handler itself are caught by the server
+// and fail only the request. A stopped feature keeps its routes, so that an operator can still read and change its
+// state.
 func (g *guard) handler(handle api.Handler) api.Handler {
 	return func(r *api.Request) (api.Response, error) {
 		var panicked atomic.Bool

@@ -6,17 +6,18 @@ import (
 	"time"
 )
 
-// EnvHold is an environment variable for sandboxes only: the path of a file that contains a step of an operation, such as "stop". While the
-// file exists, a manager that reaches this step waits and creates a file of the same name with the suffix ".held", so that a test can end a
-// process exactly there.
+// EnvHold is an environment variable for sandboxes only: the path of a file that names an operation step, such as
+// "stop". While the file exists, a manager that reaches this step waits and creates a file of the same name with the
+// suffix ".held", so that a test can kill a process at exactly that point.
 const EnvHold = "ROUNDTABLE_SANDBOX_HOLD"
 
-// EnvClock is an environment variable for sandboxes only: the path of a file with which the drill moves this manager's wall clock (package clock).
+// EnvClock is an environment variable for sandboxes only: the path of a file that drills use to shift this manager's
+// wall clock (package clock).
 const EnvClock = "ROUNDTABLE_SANDBOX_CLOCK"
 
-// EnvStall is an environment variable for sandboxes only: the path of a file. While the file exists, writes of the raft log, of term and
-// vote, and of the canary block, like on a disk that does not respond. If the file contains a duration, each write
-// takes that long.
+// EnvStall is an environment variable for sandboxes only: the path of a file. While the file exists, writes to the raft
+// log, the term and vote, and the canary all hang, as on an unresponsive disk. If the file contains a duration, each
+// write takes that long.
 const EnvStall = "ROUNDTABLE_SANDBOX_STALL"
 
 const stallPoll = 10 * time.Millisecond

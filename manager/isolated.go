@@ -7,8 +7,8 @@ import (
 	"roundtable/logkey"
 )
 
-// isolate lets a relay start although its raft folder cannot be used, because serving needs no cluster. It returns the
-// error for any other member, which has nothing to do without one.
+// isolate lets a relay start even if its raft folder is unusable, because it can serve without a cluster. For any other
+// member it returns the error, because that member is useless without one.
 func (m *manager) isolate(err error) error {
 	if err == nil || !m.record().Relay {
 		return err

@@ -11,8 +11,8 @@ import (
 	"roundtable/manager/internal/jobs/command"
 )
 
-// RunJobHelper must be the first call in the main function of a program that runs a manager. A manager runs the
-// commands of jobs through copies of its own program; in such a copy, RunJobHelper does not return.
+// RunJobHelper must be the first call in the main function of a program that runs a manager. A manager runs job
+// commands by re-executing its own binary; in such a child process, RunJobHelper does not return.
 func RunJobHelper() { command.Main() }
 
 // jobsFeature runs the cluster's jobs.

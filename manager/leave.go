@@ -24,7 +24,7 @@ func (m *manager) handOffAtStop(context.Context) error {
 	return nil
 }
 
-// stepAside hands production over. If there is no leader, or its answer is lost, the lease expires at worst, so the
+// stepAside hands production over. If there is no leader, or its response is lost, the lease simply expires, so the
 // shutdown still counts as clean.
 func (m *manager) stepAside(ctx context.Context) error {
 	err := m.control.StepAside(ctx)
@@ -69,7 +69,8 @@ func (m *manager) handOffForReload(ctx context.Context) error {
 	return nil
 }
 
-// warnOfLostMajority warns if stopping costs the majority. A signal cannot be refused.
+// warnOfLostMajority warns if stopping this member loses the quorum. It can only warn, because a signal cannot be
+// refused.
 func (m *manager) warnOfLostMajority(context.Context) error {
 	if risk := m.status.Snapshot().StopRisk(m.cfg.Manager.ID); risk != "" {
 		m.log.Warn("stopping this member loses the majority", logkey.Reason, risk)
@@ -78,7 +79,7 @@ func (m *manager) warnOfLostMajority(context.Context) error {
 }
 
 // stopDelay returns how long the node keeps running after this member reports "not ready". It is 0 unless production
-// has certainly moved elsewhere, because slots may depend on the node's restart.
+// has definitely moved elsewhere, because slots may depend on the node's restart.
 func (m *manager) stopDelay() time.Duration {
 	if !m.mayDelay.Load() || m.service.drained.Load() || !m.announcesNodeStop() {
 		return 0
@@ -89,8 +90,8 @@ func (m *manager) stopDelay() time.Duration {
 	return m.config().Manager.StopDelay.D()
 }
 
-// leave tells load balancers that this manager is stopping, and waits manager.stop_delay. Production is handed over at
-// once.
+// leave tells load balancers that this manager is stopping, and waits for manager.stop_delay. Production is handed over
+// at once.
 func (m *manager) leave(ctx context.Context) error {
 	delay := m.config().Manager.StopDelay.D()
 	if delay <= 0 || m.local == nil || !m.sendClientsAway(ctx) {

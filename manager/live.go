@@ -13,7 +13,8 @@ import (
 // Live reports a running manager's condition to the supervisor of its process. It is safe for concurrent use.
 type Live struct{ m *manager }
 
-// Stuck is the longest allowed time between a controller's passes. A pass takes a few seconds at most.
+// Stuck is the longest allowed time between iterations of a controller's loop. An iteration takes a few seconds at
+// most.
 const Stuck = 20 * time.Second
 
 // Check returns nil if the manager is alive: the disk and raft's main loop respond, and every controller is running. It
@@ -26,8 +27,8 @@ func (l Live) Check(ctx context.Context) error {
 	return l.m.cluster.Alive(ctx)
 }
 
-// StopBound is the time limit for a clean shutdown under the current configuration, excluding time in which the node
-// makes progress.
+// StopBound is the time limit for a clean shutdown under the current configuration, not counting time during which the
+// node is making progress.
 func (l Live) StopBound() time.Duration { return StopBound(stopTime(l.m.config())) }
 
 // Line describes in one line what this manager is doing. It never blocks.
@@ -79,8 +80,8 @@ func stopTime(c *config.Config) time.Duration {
 	return c.Manager.StopDelay.D() + c.Node.StopTimeout.D()
 }
 
-// StopBound is the time limit for a clean shutdown, excluding time in which the node makes progress. Exceeding it
-// indicates a fault.
+// StopBound is the time limit for a clean shutdown, not counting time during which the node is making progress.
+// Exceeding it indicates a fault.
 func StopBound(stopNode time.Duration) time.Duration {
 	const smallerParts = 10 * time.Second
 	return closeAPI + closeLease + control.PassKeyTime + closeControl + closeGroup + stopNode + afterNodeStop + smallerParts

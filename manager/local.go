@@ -19,7 +19,7 @@ import (
 	"roundtable/node"
 )
 
-// local is this manager's node with the components that choose its program and data.
+// local is this manager's node with the components that choose its binary and data.
 type local struct {
 	*localnode.Node
 	update *nodeupdate.Updater
@@ -61,7 +61,7 @@ func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now 
 		Program: l.backup.Program, Prepare: l.update.Prepare, Rescue: l.backup.Rescue, Recover: l.backup.Recover(),
 		Peers: l.update.Peers, Finalizers: l.update.Finalizers, Ended: l.update.NoteVotes, Unrecorded: l.update.Unrecorded,
 		Keeper: link, Adopt: l.update.Adopt,
-		// A crash must not trigger replacing the node's data: a new source in [bootstrap] waits for a reload.
+		// A crash must not trigger replacing the node's data: a new [bootstrap] source takes effect only on a reload.
 		Down: !keeper.NodeSurvivedCrash(link) && l.backup.WantsBootstrap(),
 	}
 	if reader != nil {

@@ -39,7 +39,7 @@ import (
 	"roundtable/security"
 )
 
-// Limits for closing each part. A clean stop of the lease holder is a handoff.
+// Timeouts for closing each component. When the lease holder shuts down cleanly, it performs a handoff.
 const (
 	closeAPI     = 5 * time.Second
 	closeLease   = 10 * time.Second
@@ -47,29 +47,30 @@ const (
 	closeGroup   = 5 * time.Second
 
 	closeNotifications = 2 * time.Second
-	afterNodeStop      = node.SidecarStop + 5*time.Second // in addition to the node's own limits
+	afterNodeStop      = node.SidecarStop + 5*time.Second // in addition to the node's own timeouts
 )
 
 // Options are settings that are not part of the configuration.
 type Options struct {
 	Version string
 	Log     *slog.Logger
-	Level   *slog.LevelVar // Log's level, which follows manager.log_level; nil: fixed
+	Level   *slog.LevelVar // Log's level, which tracks manager.log_level; nil if it is fixed
 	Now     func() time.Time
-	Ready   func(Live)   // called once, when the API is up and the controllers run
-	Keeper  *keeper.Link // lets the node outlive this process; nil: it ends with it
+	Ready   func(Live)   // called once, when the API is up and the controllers are running
+	Keeper  *keeper.Link // lets the node outlive this process; if nil, they exit together
 
 	features []feature // added by tests
 }
 
-// Run runs a manager until ctx ends, then closes it in order: a lease holder hands production over first. If hurry ends (a second signal),
-// closing is shortened. Run returns nil after an orderly stop; it returns an error if a part failed to open, or if the process must exit
-// non-zero because it can no longer keep its place in the group.
+// Run runs a manager until ctx is done, then shuts it down in order; a lease holder hands production over first.
+// Canceling hurry (on a second signal) shortens the shutdown. Run returns nil after an orderly shutdown. It returns an
+// error if a component failed to open, or if the process must exit non-zero because it can no longer stay in the raft
+// group.
 func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	var shifted *clock.Clock // nil: the machine's clock
+	var shifted *clock.Clock // nil means the system clock
 	if path := os.Getenv(EnvClock); c.Sandbox && path != "" {
 		if shifted, err = clock.Open(path); err != nil {
 			return fmt.Errorf("manager: %w", err)
@@ -88,7 +89,7 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 	defer func() {
 		if errors.Is(err, errFatal) {
 			m.stopSaving()
-			return // this process can no longer be relied on: its exit ends raft and the gate
+			return // this process can no longer be trusted; exiting stops raft and the gate
 		}
 		err = errors.Join(err, m.stack.close(hurry))
 	}()
@@ -122,16 +123,16 @@ func (m *manager) problems() health.Problems {
 var errFatal = errors.New("manager: fatal")
 
 type manager struct {
-	cfg         *config.Config // as at startup; config returns the current one
+	cfg         *config.Config // as of startup; config returns the current one
 	reload      *reloader
 	opts        Options
 	log         *slog.Logger
 	recent      *support.Log
-	stopSaving  func() // saves the last lines of recent
+	stopSaving  func() // flushes the last lines of m.recent
 	stack       *stack
 	clock       *clock.Clock // nil except in a sandbox
 	incarnation string       // identifies this process
-	founds      bool         // the home is permitted to found the cluster
+	founds      bool         // this home is permitted to create the cluster
 	fatal       chan error
 	local       *local           // nil for a witness
 	reading     *reading.Reading // nil except for a reader
@@ -151,7 +152,7 @@ type manager struct {
 	isolatedBy  error             // why the raft folder is unusable, or nil
 	keptNode    bool              // the previous manager left its node running
 	service     service
-	// beforeStandstill moves the node's vote or clients to other members.
+	// beforeStandstill moves the node's finalizer duty or clients to other members before the node stalls or stops.
 	beforeStandstill func(context.Context)
 	passKeyOnce      sync.Once
 	mayDelay         atomic.Bool // the cluster is open, and the node does not stop with this manager
@@ -159,7 +160,7 @@ type manager struct {
 	shared atomic.Pointer[sharedconf.Summary] // for this member's report
 }
 
-// fail ends the process.
+// fail terminates the process.
 func (m *manager) fail(err error) {
 	select {
 	case m.fatal <- err:
@@ -176,8 +177,8 @@ func (m *manager) giveUp(err error) {
 	m.fail(err)
 }
 
-// onRecordRefused ends the process if the cluster rejects its record. If the reason is a finalizer key, it stops only the node, and an operator can
-// remove the key.
+// onRecordRefused terminates the process if the cluster rejects this member's record. If the cause is a finalizer key,
+// it stops only the node, so that an operator can remove the key.
 func (m *manager) onRecordRefused(err error) {
 	if errors.Is(err, fsm.ErrFinalizer) && m.local != nil {
 		if s, _ := m.cluster.View(); m.local.update.Clash(s) {
@@ -187,7 +188,7 @@ func (m *manager) onRecordRefused(err error) {
 	m.giveUp(err)
 }
 
-// open opens the parts in order; the node starts paused. They are closed in reverse order.
+// open opens the components in order; the node starts paused. They are closed in reverse order.
 func (m *manager) open(ctx context.Context) error {
 	m.log.Info("starting", "version", m.opts.Version, "config", m.cfg)
 	m.keptNode = m.opts.Keeper.Kept() != nil
@@ -223,7 +224,7 @@ func (m *manager) checkConfig(context.Context) error {
 	return checkAdvertised(c.GossipAddr())
 }
 
-// openHome locks the home, and checks before the node starts that its raft data permits a start.
+// openHome locks the home, and checks before the node starts that its raft data is usable.
 func (m *manager) openHome(context.Context) error {
 	c := m.cfg
 	if err := os.MkdirAll(c.Manager.Home, 0o700); err != nil {
@@ -258,7 +259,7 @@ func (m *manager) openNode(ctx context.Context) (err error) {
 	return err
 }
 
-// record returns this member's record for the log.
+// record returns this member's record for the raft log.
 func (m *manager) record() fsm.Member {
 	c := m.cfg
 	record := fsm.Member{
@@ -278,7 +279,7 @@ func (m *manager) record() fsm.Member {
 	return record
 }
 
-// openControl creates the controllers of the lease, and starts watching the clocks.
+// openControl creates the lease controllers, and starts watching the clocks.
 func (m *manager) openControl(context.Context) (err error) {
 	c := m.cfg
 	check := (&clocks{jumps: clock.NewJumps(m.clock.Shift)}).check
@@ -334,7 +335,7 @@ func (m *manager) startNode(context.Context) error {
 	return nil
 }
 
-// openOperations creates this member's part in operations, and starts following the configuration.
+// openOperations creates this member's operations coordinator, and starts watching the configuration.
 func (m *manager) openOperations(context.Context) (err error) {
 	conf := operations.Config{
 		ID: m.cfg.Manager.ID, Incarnation: m.incarnation, Cluster: m.cluster, Lease: m.control,
@@ -372,12 +373,12 @@ func (m *manager) startControllers(context.Context) error {
 // passOwnKey moves the active finalizer key away from this member, whose node is about to stop.
 func (m *manager) passOwnKey(ctx context.Context) { m.control.PassKey(ctx, m.cfg.Manager.ID) }
 
-// background runs f in a goroutine until the stack closes it; if f ends before that, the process ends.
+// background runs f in a goroutine until the stack closes it; if f returns before that, the process exits.
 func (m *manager) background(name string, bound time.Duration, f func(context.Context) error) {
 	m.pushBackground(name, func() time.Duration { return bound }, f)
 }
 
-// pushBackground is background with a limit that is determined when the part is closed.
+// pushBackground is background with a timeout that is computed at close time.
 func (m *manager) pushBackground(name string, bound func() time.Duration, f func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -465,7 +466,7 @@ func checkAdvertised(addr string) error {
 	return nil
 }
 
-// listen listens on addr. key is its name in the configuration, for errors.
+// listen listens on addr. key is its configuration key, for error messages.
 func listen(ctx context.Context, key, addr string) (net.Listener, error) {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
 	if err != nil {
@@ -474,7 +475,7 @@ func listen(ctx context.Context, key, addr string) (net.Listener, error) {
 	return l, nil
 }
 
-// homeLock excludes a second manager from the same home.
+// homeLock is the lock file that keeps a second manager out of the same home.
 const homeLock = "manager.lock"
 
 func lockHome(home string) (unlock func() error, err error) {

@@ -48,7 +48,7 @@ func (m *manager) checkNode(s *status.Snapshot, alerts *status.Alerts) {
 	m.checkProgram(s, alerts)
 }
 
-// checkBucketRules reports the lifecycle rules that destroy backups, which are given by repository.
+// checkBucketRules reports lifecycle rules that destroy backups. rules is keyed by repository.
 func checkBucketRules(s *status.Snapshot, alerts *status.Alerts, rules map[string]deletion.Finding) {
 	for _, name := range slices.Sorted(maps.Keys(rules)) {
 		alerts.Add(alertBucketRule, "the bucket of repository %s has a harmful rule", name).
@@ -56,7 +56,7 @@ func checkBucketRules(s *status.Snapshot, alerts *status.Alerts, rules map[strin
 	}
 }
 
-// checkProgram reports a program that was replaced while the node runs.
+// checkProgram reports a nodeos binary that was replaced while the node was running.
 func (m *manager) checkProgram(s *status.Snapshot, alerts *status.Alerts) {
 	path, differs := m.local.Supervisor.Replaced(), m.local.update.Stability().Replaced
 	if path == "" && !differs {
@@ -85,7 +85,7 @@ func (m *manager) checkProgram(s *status.Snapshot, alerts *status.Alerts) {
 // firstSnapshotTime is how long a node may take to write its first chain snapshot before the alert becomes a warning.
 const firstSnapshotTime = 30 * time.Minute
 
-// checkRecovery reports a node that a crash would leave down.
+// checkRecovery reports a node that could not recover from a crash.
 func (m *manager) checkRecovery(s *status.Snapshot, alerts *status.Alerts) {
 	obstacle := m.local.backup.RecoveryObstacle()
 	if obstacle == "" {

@@ -9,16 +9,16 @@ import (
 	"roundtable/durable"
 )
 
-// foundFile permits a home to found the cluster, once: init writes it for one member, and its manager deletes it when the cluster exists.
-// Without it an empty raft folder means lost data.
+// foundFile is a one-time permission to create the cluster. init writes it for one member, whose manager deletes it
+// once the cluster exists. Without the file, an empty raft folder means that data was lost.
 const foundFile = "found"
 
-// PermitFounding permits a home to found the cluster.
+// PermitFounding allows the member in home to create the cluster.
 func PermitFounding(home string) error {
 	return durable.Write(filepath.Join(home, foundFile), []byte("The permission to found the cluster, once. The manager deletes it when the cluster exists. Never copy it to a member of one.\n"))
 }
 
-// mayFound reports whether a home has the permission.
+// mayFound reports whether the member in home may create the cluster.
 func mayFound(home string) (bool, error) {
 	_, err := os.Stat(filepath.Join(home, foundFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -27,7 +27,7 @@ func mayFound(home string) (bool, error) {
 	return err == nil, err
 }
 
-// markFounded durably revokes the permission to found.
+// markFounded durably revokes the permission to create the cluster.
 func markFounded(home string) error {
 	if err := os.Remove(filepath.Join(home, foundFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

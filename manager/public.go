@@ -26,12 +26,12 @@ import (
 	"roundtable/publicapi"
 )
 
-// closePublic limits the shutdown of the public API.
+// closePublic is the shutdown timeout for the public API.
 const closePublic = 5 * time.Second
 
 func (m *manager) hasPublicAPI() bool { return m.cfg.PublicAPI.Listen != "" && m.cfg.HasNode() }
 
-// publicFeature serves nodeos' API to everybody, if that is configured.
+// publicFeature serves nodeos' API to the public, if configured.
 func (m *manager) publicFeature() feature {
 	if !m.hasPublicAPI() {
 		return feature{Name: "public api"}
@@ -96,7 +96,8 @@ func (m *manager) newPublic() *publicapi.Server {
 	return publicapi.New(conf)
 }
 
-// producesSoon reports whether a member holds the lease, and one of our windows is under way or at most a window away.
+// producesSoon reports whether a member holds the lease, and one of our windows is in progress or at most one window
+// away.
 func producesSoon(s *fsm.State, member string, now chain.Slot) bool {
 	if !s.Lease.Open() || s.Lease.Holder != member {
 		return false
@@ -159,8 +160,8 @@ func (m *manager) publicMetrics(s *publicapi.Server) *api.PublicAPI {
 	}
 }
 
-// substitutes returns the members that may answer a request for this one. A node that is only being spared while it
-// produces still serves other requests, so a substitute only has to match it on this path.
+// substitutes returns the members that may answer a request on this one's behalf. A node that is only being shielded
+// while it produces still serves other requests, so a substitute only has to match it on this path.
 func (m *manager) substitutes(path string, producing bool) []offer.Substitute {
 	others := m.otherMembers(m.service.verdict.Load().chain)
 	if len(others) == 0 {

@@ -15,11 +15,11 @@ import (
 const (
 	refusalsPeriod = 5 * time.Minute
 	refusalsEvery  = 5 * time.Second
-	// manyRefusals within refusalsPeriod raise the alert. A node crash alone fails a few requests.
+	// manyRefusals is how many rejected requests within refusalsPeriod raise the alert. A node crash alone fails a few.
 	manyRefusals = 10
 )
 
-// overloadOutcomes are the refusals that more capacity or a higher limit would have avoided.
+// overloadOutcomes are the rejections that more capacity or a higher limit would have avoided.
 var overloadOutcomes = []struct{ outcome, text string }{
 	{"timeout", "waited longer than public_api.timeout"},
 	{"connections", "exceeded public_api.max_connections"},
@@ -43,7 +43,7 @@ func (l *refusalLog) add(counts map[string]uint64) {
 	l.samples.Store(append(old[:len(old):len(old)], counts))
 }
 
-// recent returns the number of refusals in the period, and their causes.
+// recent returns the number of rejected requests in the period, and their causes.
 func (l *refusalLog) recent() (total uint64, causes []string) {
 	samples := l.samples.Load()
 	if len(samples) == 0 {

@@ -23,7 +23,7 @@ import (
 // reachEvery is how often a member checks its connectivity to the other members and the chain.
 const reachEvery = 3 * time.Second
 
-// reachFeature reports what this member could still provide if another host died.
+// reachFeature reports this member's connectivity, which determines what it could still provide if another host died.
 func (m *manager) reachFeature() feature {
 	type sample struct {
 		health.Reach
@@ -60,7 +60,7 @@ func (m *manager) reachFeature() feature {
 }
 
 // unreached returns the members that have failed two probes in a row. Followers do not talk to each other, so a
-// firewall between them would otherwise show only when the leader dies.
+// firewall between them would otherwise go unnoticed until the leader dies.
 func (m *manager) unreached(ctx context.Context, failures map[string]int) (ids []string) {
 	s, _ := m.cluster.View()
 	for _, id := range s.MemberIDs() {
@@ -83,7 +83,7 @@ func (m *manager) hasCAKey() *bool {
 	return new(errors.Join(keyErr, bundleErr, err) == nil)
 }
 
-// announcedAddress returns the address that nodeos gives to its peers when it listens on an endpoint.
+// announcedAddress returns the address that nodeos advertises to its peers when it listens on an endpoint.
 func announcedAddress(endpoint string) string {
 	host, port, _ := options.SplitEndpoint(endpoint)
 	if name, err := os.Hostname(); err == nil && (host == "" || host == "0.0.0.0" || host == "[::]") {

@@ -18,9 +18,9 @@ import (
 // peers answer. Package hostloss draws the conclusions.
 
 const (
-	reportedPeers = 2 // outside peers in a report
-	// manyPeers exceeds any relay's number of producers and any producer's number of relays, so some of that many peers
-	// lead to the chain.
+	reportedPeers = 2 // maximum outside peers in a report
+	// manyPeers exceeds both a relay's number of producers and a producer's number of relays, so a node with that many
+	// peers has some that lead to the rest of the chain.
 	manyPeers = 5
 	// fullTime is how long a node still counts as full after a connection frees up. Refused peers redial by then.
 	fullTime = reconnectTime
@@ -35,7 +35,7 @@ type linkInput struct {
 	others       []memberAddress
 }
 
-// answer says who is at an address that the node dials.
+// answer identifies who responds at an address that the node dials.
 type answer int
 
 const (
@@ -48,7 +48,7 @@ const (
 type linkWatch struct {
 	started   time.Time
 	answers   map[string]answer // from the latest sample
-	replaced  map[string]answer // from before the addresses changed; nil once the change is settled
+	replaced  map[string]answer // from before the addresses changed; nil once the change is resolved
 	hasDialed bool              // an outside peer has answered at a configured address
 	fullAt    time.Time
 }
@@ -83,7 +83,7 @@ func (w *linkWatch) sample(in linkInput) *health.Links {
 }
 
 // misdialed returns one of the new addresses if they replaced a working peer and none of them answers; otherwise "". A
-// node with many working peers can spare one.
+// node with many working peers can afford to lose one.
 func misdialed(before, now map[string]answer) (address string) {
 	working := slices.DeleteFunc(slices.Collect(maps.Values(now)), func(who answer) bool { return who != byOutsider })
 	if len(working) >= manyPeers {
@@ -139,8 +139,8 @@ func (in linkInput) answerAt(address string) answer {
 	return byNobody
 }
 
-// clients returns the number of incoming connections and the configured limit, or 0 for none. nodeos' default limit, on
-// a relay started by an older manager, needs no warning: a restart lifts it.
+// clients returns the number of incoming connections and the configured limit, or 0 if none is set. nodeos' default
+// limit, on a relay started by an older manager, needs no warning because a restart lifts it.
 func (in linkInput) clients() (count, limit int) {
 	for _, c := range in.connections {
 		if c.Peer == "" && c.Open { // with or without a handshake, as nodeos counts them
@@ -148,14 +148,14 @@ func (in linkInput) clients() (count, limit int) {
 		}
 	}
 	if text, found := nodeargs.Lookup(in.settings, "max-clients"); found {
-		limit, _ = strconv.Atoi(text) // nodeos has accepted it
+		limit, _ = strconv.Atoi(text) // nodeos has already validated it
 	}
 	return count, limit
 }
 
 func carriesBlocks(c node.Connection) bool { return c.Connected() && !c.TransactionsOnly }
 
-// fulfills reports whether a connection leads to a peer that the node dials. If two nodes dial each other, nodeos may
+// fulfills reports whether connection c leads to the peer that dial targets. If two nodes dial each other, nodeos may
 // keep either connection.
 func fulfills(c, dial node.Connection) bool {
 	if dial.Peer == "" || c.Peer != "" {

@@ -17,8 +17,8 @@ import (
 	"roundtable/fsm"
 )
 
-// Recovery locks a home so that its member can continue alone from its raft folder (docs/design/cluster.md). It is not
-// safe for concurrent use.
+// Recovery locks a home so that its member can rebuild the cluster alone from its raft folder (docs/design/cluster.md).
+// It is not safe for concurrent use.
 type Recovery struct {
 	*cluster.Recovery
 	cfg    *config.Config
@@ -45,7 +45,8 @@ func (r *Recovery) Close() error { return errors.Join(r.Recovery.Close(), r.unlo
 // maxAhead is how far the newest entry may be ahead of this machine's clock.
 const maxAhead = 2 * time.Second
 
-// Check returns why the cluster cannot continue without the lost members, or nil: every other member must be named, so that exactly one continues.
+// Check returns why the cluster cannot continue without the lost members, or nil. Every other member must be listed as
+// lost, so that exactly one survives.
 func (r *Recovery) Check(lost []string) error {
 	f, self := r.Found(), r.cfg.Manager.ID
 	known := f.Members()
@@ -92,8 +93,8 @@ type Answer struct {
 const answerTime = 2 * time.Second
 
 // Answering probes every known address of the lost members: raft, API and p2p, including those in raft's configuration.
-// A member that answers is not lost, but silence proves nothing. In a cluster without a producer only raft counts: a
-// relay may keep serving if it stays out of the old group.
+// A member that answers is not lost, but a lack of response proves nothing. In a cluster without a producer only raft
+// counts, because a relay may keep serving if it stays out of the old group.
 func (r *Recovery) Answering(ctx context.Context, lost []string) []Answer {
 	f := r.Found()
 	var asked []Answer
@@ -132,14 +133,14 @@ func (r *Recovery) Answering(ctx context.Context, lost []string) []Answer {
 	return list
 }
 
-// Beyond is the last slot that the lost members may have signed, according to this machine's clock and the folder: a lease ends at most
-// MaxLease slots ahead.
+// Beyond returns the last slot that the lost members may have signed, based on this machine's clock and the raft
+// folder. A lease ends at most MaxLease slots in the future.
 func (r *Recovery) Beyond() chain.Slot {
 	s := r.Found().State
 	return max(chain.SlotAt(r.now().UnixMilli())+fsm.MaxLease, s.Lease.Last, s.LastBlock.Slot, s.After.Slot)
 }
 
-// Go makes this member the only one, and returns the location of the raft folder's backup.
+// Go performs the recovery, making this the only member. It returns the location of the raft folder's backup.
 func (r *Recovery) Go(lost []string) (saved string, err error) {
 	how := fsm.Recovery{By: r.cfg.Manager.ID, Lost: lost, At: r.now().UnixMilli(), Beyond: r.Beyond()}
 	return r.Run(how, r.cfg.RaftAddr(), r.now())

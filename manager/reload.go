@@ -15,21 +15,22 @@ import (
 	"roundtable/watch"
 )
 
-// reloader follows config.toml while the manager runs. It reads and checks the file as a whole, with the environment and flags from the start
-// taking precedence. An invalid file is refused completely: the log and an alarm name the problem, and the previous configuration stays in
-// force. In a valid file the class of each key determines when it takes effect (config.Class):
+// reloader watches config.toml while the manager runs. It reads and validates the file as a whole, with the startup
+// environment and flags taking precedence. An invalid file is rejected entirely: the log and an alarm report the
+// problem, and the previous configuration stays in effect. In a valid file, each key's class determines when it takes
+// effect (config.Class):
 //
-//   - live: now is replaced, and onLive called;
-//   - node: now is replaced, and onNode called, which has it rolled out to the node;
+//   - live: the current configuration is replaced, and onLive is called;
+//   - node: likewise, but onNode is called, which rolls the change out to the node;
 //   - manager: it takes effect at this manager's next start, and Pending lists it.
 //
-// It is level-triggered: it compares the file with the configuration in force, regardless of earlier events.
+// It is level-triggered: it compares the file with the current configuration, regardless of earlier events.
 type reloader struct {
-	started *config.Config                // as at startup; manager-class keys stay fixed for the life of the process
-	now     atomic.Pointer[config.Config] // the configuration in force
+	started *config.Config                // as of startup; manager-class keys stay fixed for the life of the process
+	now     atomic.Pointer[config.Config] // the configuration in effect
 	waiting atomic.Pointer[[]string]      // keys waiting for the next start
 	ok      atomic.Bool                   // health.Report.ConfigOK
-	invalid atomic.Bool                   // the file was refused
+	invalid atomic.Bool                   // the file was rejected
 	lacking atomic.Bool                   // a file for backup operations is missing
 	onLive  func(old, now *config.Config) // called by run's goroutine
 	onNode  func(now *config.Config)      // likewise
@@ -48,21 +49,21 @@ func newConfigReloader(c *config.Config, onLive func(old, now *config.Config), o
 	return r
 }
 
-// Current is the configuration in force: the one from startup, with the live and node keys from the current file. It must not be modified. It
-// is safe for concurrent use.
+// Current returns the configuration in effect: the one from startup, with the live and node keys from the current file.
+// It must not be modified. It is safe for concurrent use.
 func (r *reloader) Current() *config.Config { return r.now.Load() }
 
-// Pending are the changed keys that take effect at this manager's next start. It is safe for concurrent use.
+// Pending returns the changed keys that take effect at this manager's next start. It is safe for concurrent use.
 func (r *reloader) Pending() []string { return *r.waiting.Load() }
 
-// An invalid file is read again before it is refused, because it may be incomplete; then it is retried periodically, because the problem may
-// be another file that it names.
+// An invalid file is reread before it is rejected, because it may be half written. It is then retried periodically,
+// because the problem may be in another file that it references.
 const (
 	reloadAgain = 2 * time.Second
 	reloadEvery = time.Minute
 )
 
-// run follows the file until ctx ends. It ignores a configuration without a file.
+// run watches the file until ctx is done. It ignores a configuration without a file.
 func (r *reloader) run(ctx context.Context) error {
 	r.reportMissing()
 	if r.started.File() == "" {
@@ -79,7 +80,7 @@ func (r *reloader) run(ctx context.Context) error {
 		select {
 		case _, open := <-changes:
 			if !open {
-				return nil // ctx has ended
+				return nil // ctx is done
 			}
 		case <-again:
 			last = true
@@ -136,7 +137,7 @@ func (r *reloader) reload() error {
 	return nil
 }
 
-// reportMissing warns once about each resource that backups need but lack. This does not prevent startup, because
+// reportMissing warns once about each missing resource that backups need. This does not prevent startup, because
 // nothing else needs them.
 func (r *reloader) reportMissing() {
 	err := r.now.Load().Missing()
@@ -171,7 +172,7 @@ func (r *reloader) reportPending(keys []string) {
 	r.log.Info("changed configuration waits for this manager's next start", "keys", words(keys))
 }
 
-// wrongKeys is how many problems of a refused file are reported at once.
+// wrongKeys is the maximum number of problems reported at once for a rejected file.
 const wrongKeys = 5
 
 // refuse reports an invalid file, once per problem.

@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/feature/alert"
 )
 
-// waitingSettingsAlert names the changed keys that this manager does not use yet, with one alert for each section.
+// waitingSettingsAlert lists the changed keys that have not taken effect yet, with one alert for each section.
 func (m *manager) waitingSettingsAlert(api.Config) api.Extension {
 	check := func(s *status.Snapshot, alerts *status.Alerts) {
 		sections := map[string][]string{}

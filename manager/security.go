@@ -69,7 +69,7 @@ func (m *manager) client() *http.Client {
 	return &http.Client{Transport: m.keeper.Transport(m.memberAt)}
 }
 
-// memberAt returns the member whose API has an address.
+// memberAt returns the member whose API is at address.
 func (m *manager) memberAt(address string) (member string, ok bool) {
 	state, _ := m.cluster.View()
 	for id, record := range state.Members {
@@ -80,7 +80,7 @@ func (m *manager) memberAt(address string) (member string, ok bool) {
 	return "", false
 }
 
-// askWait is the timeout for one member to sign.
+// askWait is the timeout for a signing request to one member.
 const askWait = 5 * time.Second
 
 // askCertificate requests a signature from another member that has the CA's key.

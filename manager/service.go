@@ -27,7 +27,7 @@ const (
 	serviceEvery = 250 * time.Millisecond
 	// yieldTime is how long public requests are kept off a signing node after its main thread was too busy.
 	yieldTime = 2 * time.Second
-	// adoptTime limits the wait for the supervisor to take over a running node.
+	// adoptTime is how long to wait for the supervisor to adopt a running node.
 	adoptTime = time.Second
 	// syncMarkFile stores a syncMark.
 	syncMarkFile = "synced.json"
@@ -41,9 +41,9 @@ type service struct {
 	offer     atomic.Pointer[offer.Offer]
 	verdict   notify.Value[verdict]
 	returned  atomic.Bool // see followReturn
-	drained   atomic.Bool // clients were sent to other members for a standstill
+	drained   atomic.Bool // clients were sent to other members before the node stalls or stops
 	leaving   atomic.Bool // likewise, for the manager's shutdown
-	mustLeave atomic.Bool // keep leaving even if no member covers for this one
+	mustLeave atomic.Bool // keep shutting down even if no other member can take the clients
 }
 
 // verdict extends serving.Verdict with facts that only the manager knows.
@@ -51,13 +51,13 @@ type verdict struct {
 	serving.Verdict
 	yields bool   // the node is kept free for production
 	strays bool   // the node is on another chain
-	chain  string // the id of the chain that clients expect; "": unknown
+	chain  string // the chain ID that clients expect; "" if unknown
 }
 
-// syncMark is what the next manager must know before it has a majority.
+// syncMark is the persisted state that the next manager needs before it has a quorum.
 type syncMark struct {
 	serving.Mark
-	Chain string `json:"chain,omitempty"` // the cluster's
+	Chain string `json:"chain,omitempty"` // the cluster's chain ID
 }
 
 func (m *manager) hasClients() bool { return m.record().Relay || m.hasPublicAPI() }
@@ -66,7 +66,7 @@ func (m *manager) hasClients() bool { return m.record().Relay || m.hasPublicAPI(
 func (m *manager) serviceFeature() feature {
 	f := feature{Name: "service", Essential: true, Report: m.reportService}
 	m.service.verdict.Store(verdict{Verdict: serving.Verdict{Problem: "its manager is starting"}})
-	m.service.offer.Store(&offer.Offer{}) // nil would look like an older version, which may have clients
+	m.service.offer.Store(&offer.Offer{}) // nil would look like an older release, which may have clients
 	if m.hasClients() {
 		f.Stage, f.CloseTime, f.Open = afterNode, time.Second, m.openService
 	}
@@ -176,7 +176,8 @@ func (w *serviceWatcher) sample() {
 	}
 }
 
-// followChain notes the cluster's chain. Until this manager has joined, the state may be older than the stored mark.
+// followChain records the cluster's chain ID. Until this manager has joined, the cluster state may be older than the
+// stored syncMark.
 func (w *serviceWatcher) followChain() {
 	if !w.hasCluster.Load() {
 		return

@@ -11,10 +11,11 @@ import (
 	"roundtable/node"
 )
 
-// offerEvery is how often the files behind an offer are read again while the node's process stays the same.
+// offerEvery is how often the files that determine an offer are reread while the node's process is unchanged.
 const offerEvery = time.Minute
 
-// offerReader works out what this member offers, even while the node is down and others must stand in.
+// offerReader determines which API features this member offers, even while the node is down and others must substitute
+// for it.
 type offerReader struct {
 	state   node.State
 	readAt  time.Time

@@ -10,13 +10,13 @@ import (
 	"roundtable/clock"
 )
 
-// reconnectTime is how long peers get to come back to a restarted node. nodeos dials a lost peer every 30 s.
+// reconnectTime is how long peers get to reconnect to a restarted node. nodeos redials a lost peer every 30 s.
 const reconnectTime = 35 * time.Second
 
-// returnWatch works out whether the peers of a relay have come back. The zero value is ready for use.
+// returnWatch tracks whether a relay's peers have reconnected. The zero value is ready for use.
 type returnWatch struct {
-	served   time.Duration // serving time since the wait began; otherwise peers may be unable to connect
-	lastTick time.Time     // zero while the node does not serve
+	served   time.Duration // time spent serving since the wait began; peers may be unable to connect at other times
+	lastTick time.Time     // zero while the node is not serving
 	returned bool
 	// lastSeen holds the expected peers. It is nil while they are unknown, as in a new manager: a producer that depends
 	// on the node may not have dialed it yet.
@@ -40,7 +40,7 @@ func (w *returnWatch) tick(now time.Time) {
 	w.lastTick = now
 }
 
-// observe takes the result of listing the node's peers. It reports whether they are back, or have had time to dial.
+// observe takes the result of listing the node's peers. It reports whether they have reconnected, or have had time to.
 func (w *returnWatch) observe(now time.Time, connected []string, err error) bool {
 	w.returned = w.returned || w.served >= reconnectTime || err == nil && w.areAllIn(connected)
 	switch {
@@ -61,7 +61,7 @@ func (w *returnWatch) areAllIn(connected []string) bool {
 	return w.lastSeen != nil
 }
 
-// remember keeps expecting a lost peer until it has had time to dial again.
+// remember keeps expecting a lost peer until it has had time to redial.
 func (w *returnWatch) remember(now time.Time, connected []string) {
 	if w.lastSeen == nil {
 		w.lastSeen = map[string]time.Time{}
@@ -72,7 +72,8 @@ func (w *returnWatch) remember(now time.Time, connected []string) {
 	maps.DeleteFunc(w.lastSeen, func(_ string, seen time.Time) bool { return now.Sub(seen) >= reconnectTime })
 }
 
-// followReturn notes when load balancers and peers have come back to a relay. Until then no other relay takes its turn.
+// followReturn detects when load balancers and peers have reconnected to a relay. No other relay may go out of service
+// before that.
 func (m *manager) followReturn(ctx context.Context) {
 	var watch returnWatch
 	var listed time.Time

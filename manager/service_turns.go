@@ -12,8 +12,8 @@ func (m *manager) turnsClientsAway() bool {
 	return m.service.leaving.Load() || m.service.drained.Load()
 }
 
-// drain reports "not ready" before a standstill, then waits until load balancers have had time to notice and the node
-// has answered its last request. A node that no member covers for serves until it stops.
+// drain reports "not ready" before the node stalls or stops, then waits until load balancers have had time to notice
+// and the node has answered its last request. If no other member can take its clients, the node serves until it stops.
 func (m *manager) drain(ctx context.Context) {
 	if v := m.service.verdict.Load(); v.Problem != "" || !v.Covered {
 		return
@@ -28,8 +28,8 @@ func (m *manager) drain(ctx context.Context) {
 	}
 }
 
-// returnToService resumes serving when the standstill is over, or when the covering member stops serving. An operation
-// that is stuck without a majority must not keep the last node out of service.
+// returnToService resumes serving when the node's interruption is over, or when the covering member stops serving. An
+// operation that is stuck without a quorum must not keep the last node out of service.
 func (m *manager) returnToService(covered bool) {
 	if !covered && !m.service.mustLeave.Load() {
 		m.service.leaving.Store(false)
@@ -48,8 +48,8 @@ func (m *manager) announcesNodeStop() bool {
 	return m.service.verdict.Load().Covered || m.config().StopDelayIsSet() || !m.hasClients()
 }
 
-// sendClientsAway begins the shutdown, unless this member must serve to the end, and reports whether it did. It does
-// not wait for another relay's peers: the supervisor could time out and kill the node.
+// sendClientsAway starts turning clients away for shutdown, unless this member must serve until it exits, and reports
+// whether it did. It does not wait for another relay's peers, because the supervisor could time out and kill the node.
 func (m *manager) sendClientsAway(ctx context.Context) bool {
 	insists := !m.hasClients() || m.config().StopDelayIsSet() && !m.opts.Keeper.KeepsNode()
 	v := m.service.verdict.Load()

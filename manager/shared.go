@@ -57,19 +57,19 @@ const (
 	lastProbeInterval  = 10 * time.Minute
 )
 
-// credentialProbe distinguishes per-host credentials from stale ones by trying them whenever another member's differ.
-// If all members have the same credentials, it sends no requests.
+// credentialProbe distinguishes per-host credentials from stale ones by testing them whenever they differ from another
+// member's. If all members have the same credentials, it sends no requests.
 type credentialProbe struct {
-	isRefused func(context.Context) (bool, error) // an error leaves the last verdict in place
+	isRefused func(context.Context) (bool, error) // on error, the previous result stands
 
 	digests []sharedconf.Digest // of all members, when last seen
 	tries   int
 	next    time.Time
-	refused atomic.Uint32 // the digest of the credentials that were refused
+	refused atomic.Uint32 // digest of the rejected credentials
 	running sync.WaitGroup
 }
 
-// judge returns what to report for the credentials, and starts a probe if one is due. It does not block.
+// judge returns the digest to report for the credentials, and starts a probe if one is due. It does not block.
 func (p *credentialProbe) judge(
 	ctx context.Context, own sharedconf.Digest, others []sharedconf.Digest, now time.Time,
 ) sharedconf.Digest {

@@ -50,7 +50,7 @@ func summarizeJobs(summary *sharedconf.Summary, dir string, s *fsm.State) {
 			complete = complete && !job.HasProgram
 			continue
 		}
-		// Later arguments may be a host's own credentials or data.
+		// Later arguments may be host-specific credentials or data.
 		if paths := scriptsOf(files[i], dir); len(paths) > 0 {
 			text, err := fields.ReadProgram(paths[0])
 			isProgram := paths[0] == files[i].Command.Run[0] // an argument need not be a file

@@ -10,8 +10,8 @@ import (
 	"roundtable/manager/nodebackup"
 )
 
-// agreedRetention applies keep rules only while the members agree on them. Otherwise an election would decide whose
-// rules count.
+// agreedRetention applies retention rules only while all members agree on them. Otherwise the outcome would depend on
+// which member is the leader.
 type agreedRetention struct {
 	*nodebackup.Runner
 	m *manager
@@ -37,9 +37,9 @@ func (r agreedRetention) Expired(repository string, list []fsm.Backup, at time.T
 // firstVersionWithSummary is the first entry version whose members report their settings.
 const firstVersionWithSummary = 10
 
-// rulesAgree reports whether the other members agree with our keep rules. For a member that is down, its last report
-// counts. If it has none, another member's confirmation is needed instead, so that a dead host cannot cause the store
-// to fill up.
+// rulesAgree reports whether the other members agree with our retention rules. For a member that is down, its last
+// report counts. If it has none, another member's confirmation is needed instead, so that a dead host cannot cause the
+// store to fill up.
 func rulesAgree(repository string, own sharedconf.Digest, others []health.Peer) bool {
 	unheard, confirmed := false, false
 	for _, p := range others {

@@ -11,8 +11,8 @@ import (
 	"roundtable/logkey"
 )
 
-// stack closes opened parts in reverse order. Each part has a name for the log and its own time limit; a part that fails or exceeds it does
-// not prevent the next from closing. Close is idempotent.
+// stack closes components in the reverse order of opening. Each has a name for the log and its own timeout; one that
+// fails or times out does not prevent the next from closing. Closing is idempotent.
 type stack struct {
 	log   *slog.Logger
 	mu    sync.Mutex
@@ -29,14 +29,14 @@ func (s *stack) push(name string, bound time.Duration, f func(context.Context) e
 	s.pushBound(name, func() time.Duration { return bound }, f)
 }
 
-// pushBound is push with a limit that is determined when the part is closed.
+// pushBound is push with a timeout that is computed at close time.
 func (s *stack) pushBound(name string, bound func() time.Duration, f func(context.Context) error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.parts = append(s.parts, part{name, bound, f})
 }
 
-// close closes all parts. Once ctx has ended, each remaining part gets only a short timeout.
+// close closes all parts. Once ctx is done, each remaining part gets only a short timeout.
 func (s *stack) close(ctx context.Context) error {
 	var all error
 	for {

@@ -12,7 +12,7 @@ import (
 
 const alertFeatureStopped = "feature_stopped"
 
-// onPanic returns what the manager does after a feature's panic, besides stopping the feature.
+// onPanic returns the handler that runs after a feature panics, in addition to stopping the feature.
 func (m *manager) onPanic(f feature) panics.Handler {
 	return func(value any, stack []byte) {
 		m.log.Error("a feature has panicked", "feature", f.Name, "panic", fmt.Sprint(value), "stack", string(stack))

@@ -11,10 +11,10 @@ import (
 	"roundtable/manager/internal/support"
 )
 
-// closeLog is how long a manager that exits waits for its last lines to be saved.
+// closeLog is how long an exiting manager waits for its last log lines to be saved.
 const closeLog = 2 * time.Second
 
-// saveLog loads the log of earlier runs and saves that of this one until stop is called. The home must be locked.
+// saveLog loads the log of earlier runs and saves this run's log until stop is called. The home must be locked.
 func (m *manager) saveLog() (stop func()) {
 	saved, err := m.recent.Load(m.cfg.Manager.Home)
 	if err != nil {
@@ -30,7 +30,7 @@ func (m *manager) saveLog() (stop func()) {
 		cancel()
 		select {
 		case <-done:
-		case <-time.After(closeLog): // the disk hangs
+		case <-time.After(closeLog): // the disk is hung
 		}
 	}
 }
@@ -38,7 +38,7 @@ func (m *manager) saveLog() (stop func()) {
 // Saved is the bug-report data that a stopped manager left in its home, with secrets redacted.
 type Saved struct{ log *support.Log }
 
-// ReadSaved reads the home of a configuration, which need not be valid.
+// ReadSaved reads the saved data from c's home. c need not be valid.
 func ReadSaved(c *config.Config) (Saved, error) {
 	log := support.NewLog(func() *config.Config { return c })
 	last, err := log.Load(c.Manager.Home)
@@ -56,7 +56,7 @@ func (s Saved) Logs(after int64, last int, since time.Time, level, source string
 	return s.log.Page(support.Query{After: after, Last: last, Since: since, Level: level, Source: source})
 }
 
-// HideSecrets makes this process hide a member's secrets in the output of the programs and servers that it calls.
+// HideSecrets makes this process redact a member's secrets from the output of the programs and servers that it calls.
 func HideSecrets(c *config.Config) { support.HideSecrets(func() *config.Config { return c }) }
 
 // RedactJSON hides anything that looks like a secret in a JSON document.

@@ -19,7 +19,7 @@ import (
 // tokensFile holds the hashes of init's initial tokens until the founder has added them to the cluster's state.
 const tokensFile = "tokens.json"
 
-// seedEvery is the interval between attempts to add them.
+// seedEvery is the interval between attempts to add the initial tokens.
 const seedEvery = time.Second
 
 // actorInit is the actor that the history shows for the initial tokens.
@@ -50,8 +50,8 @@ func firstTokens(home string) ([]fsm.Token, error) {
 	return list, nil
 }
 
-// seedTokens adds the initial tokens to the state and removes their file. Adding a token is idempotent, so it may be
-// interrupted at any point.
+// seedTokens adds the initial tokens to the state and removes their file. Adding a token is idempotent, so seeding can
+// safely be interrupted at any point.
 func (m *manager) seedTokens() {
 	home := m.cfg.Manager.Home
 	list, err := firstTokens(home)
