@@ -62,7 +62,7 @@ func newService(self string, local Node, now func() time.Time) *service {
 type question struct {
 	num      uint32
 	at       time.Time
-	estimate bool // a future time gets an estimate
+	estimate bool // return an estimate for a future time
 }
 
 var timeLayouts = []string{
@@ -89,7 +89,7 @@ func parseQuestion(query url.Values) (question, error) {
 		}
 		return question{num: uint32(num)}, nil
 	}
-	// The program's own messages write a time as "2026-01-02 15:04:05 UTC".
+	// Roundtable's own messages format times as "2026-01-02 15:04:05 UTC".
 	text := strings.TrimSuffix(query.Get("at"), " UTC")
 	if date := len(time.DateOnly); len(text) > date && text[date] == ' ' {
 		text = text[:date] + "T" + text[date+1:]
@@ -196,7 +196,7 @@ func (s *service) explain(q question, info node.Info, err error) error {
 	return e
 }
 
-// unavailable has the status 503, so that a client asks the next member.
+// unavailable returns a 503 error, so that the client tries the next member.
 func (s *service) unavailable(cause error) error {
 	return &wire.Error{
 		Status: http.StatusServiceUnavailable, Code: wire.CodeBlockUnavailable,

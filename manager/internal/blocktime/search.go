@@ -1,6 +1,6 @@
 // Package blocktime finds the block at a time, and the time of a block, through a node's API.
 //
-// A slot has at most one block. So a block that is k slots from the wanted one is at most k numbers from it, and
+// A slot has at most one block. So a block that is k slots from the target is at most k block numbers from it, and
 // exactly k if no slot between them was missed. That narrows the search much faster than bisection.
 package blocktime
 
@@ -41,7 +41,7 @@ type Found struct {
 	Next  *node.BlockInfo // the one after it, if the slot was missed
 }
 
-// Search finds the block of a slot in the chain that info describes. It fails for a slot outside the node's blocks.
+// Search finds the block at slot in the chain that info describes. It fails for a slot outside the node's blocks.
 func Search(ctx context.Context, blocks Blocks, info node.Info, slot chain.Slot) (Found, error) {
 	head := node.BlockInfo{Num: info.HeadNum, ID: info.HeadID, Time: info.HeadTime, Producer: info.HeadProducer}
 	switch {
