@@ -1,4 +1,4 @@
-// Package jobs assembles the parts of jobs for one member: its job files (spec), the leader's planner (schedule), the
+// Package jobs wires up the job subsystem for one member: its job files (spec), the leader's planner (schedule), the
 // runner with its executors (runner, action, command), the routes (jobapi), and the alerts and metrics (monitor).
 package jobs
 
@@ -26,13 +26,13 @@ import (
 	"roundtable/node"
 )
 
-// Config is what jobs need from their manager.
+// Config holds the dependencies that the manager provides.
 type Config struct {
 	Settings    func() *config.Config // returns the current settings
 	Incarnation string
 	Cluster     schedule.Cluster
-	Clock       func() (off bool, apart time.Duration) // as control.Manager.Clock
-	FollowedBy  func(member string) bool               // as cluster.Cluster.FollowedBy
+	Clock       func() (off bool, apart time.Duration) // see control.Manager.Clock
+	FollowedBy  func(member string) bool               // see cluster.Cluster.FollowedBy
 
 	Node      *node.Client    // nil on a witness
 	BlockKeys func() []string // the public keys with which this member signs blocks; nil on a witness
@@ -42,7 +42,7 @@ type Config struct {
 	Log  *slog.Logger
 }
 
-// Jobs is one member's part in jobs.
+// Jobs is one member's job subsystem.
 type Jobs struct {
 	cfg     Config
 	logs    runner.Logs
@@ -52,7 +52,7 @@ type Jobs struct {
 	actions *action.Sender // nil on a witness
 }
 
-// New connects the parts, without starting anything or touching a file.
+// New wires up the components, without starting anything or touching a file.
 func New(cfg Config) *Jobs {
 	c := cfg.Settings()
 	logs := runner.Logs(filepath.Join(c.Manager.Home, "jobs", "logs"))
@@ -93,7 +93,8 @@ func newCommands(c *config.Config, lookup func(string) (spec.Job, bool), g func(
 	return command.New(command.Config{Lookup: lookup, Guard: g, Temp: temp, Check: c.CheckProgram})
 }
 
-// CheckCommand plans a job's command as a manager with this configuration and these jobs would. It returns the program.
+// CheckCommand validates a job's command the way a manager with this configuration and these jobs would. It returns the
+// path of the program.
 func CheckCommand(c *config.Config, job spec.Job, all []fsm.JobSpec) (program string, err error) {
 	commands := newCommands(c, nil, func() command.Guard { return guard(c, c.Jobs.Dir, all) })
 	return commands.Check(*job.Command, filepath.Join(workDir(c), job.Spec.ID))
@@ -117,7 +118,7 @@ func (j *Jobs) firstDue(job fsm.JobSpec) (int64, error) {
 	return schedule.FirstDue(job, now, head)
 }
 
-// Run follows this member's job files and runs its attempts until ctx ends.
+// Run watches this member's job files and runs its attempts until ctx ends.
 func (j *Jobs) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -135,7 +136,7 @@ func (j *Jobs) Run(ctx context.Context) {
 	j.runner.Run(ctx)
 }
 
-// Lead schedules runs and assigns their attempts while this member leads.
+// Lead schedules runs and assigns their attempts while this member is the leader.
 func (j *Jobs) Lead(ctx context.Context, since time.Time) {
 	c := j.cfg
 	schedule.Lead(ctx, schedule.Config{

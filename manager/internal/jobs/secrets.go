@@ -21,7 +21,7 @@ import (
 	"roundtable/textfile"
 )
 
-// hostSecrets are credential locations that no setting names, including those of the host's other instances.
+// hostSecrets are credential locations that no setting refers to, including those of the host's other instances.
 var hostSecrets = []string{
 	instance.Default.EnvironmentFile(), "/run/credentials", "/run/secrets", "/var/run/secrets",
 	instance.HomesDir, instance.EnvironmentDir,
@@ -85,8 +85,8 @@ func nodeFiles(c *config.Config) []string {
 	if !c.HasNode() {
 		return []string{c.Node.DataDir}
 	}
-	template, _ := textfile.Read(c.Node.ConfigTemplate) // there may be none
-	next, _ := nodeargs.ParseINI(string(template))      // a node does not start with an invalid one
+	template, _ := textfile.Read(c.Node.ConfigTemplate) // the template is optional
+	next, _ := nodeargs.ParseINI(string(template))      // a node cannot start with an invalid template anyway
 	current, _ := nodedirs.Load(c.Node.ConfigDir, c.Node.DataDir, c.Node.Args)
 	planned := nodedirs.Of(c.Node.ConfigDir, c.Node.DataDir, nodeargs.Merge(next, nodeargs.Parse(c.Node.Args)))
 	files := append(current.Real(), planned.Real()...)
@@ -96,7 +96,7 @@ func nodeFiles(c *config.Config) []string {
 	return files
 }
 
-// credentials returns the files with credentials that an environment names.
+// credentials returns the credential files that env refers to.
 func credentials(env []string) (files []string) {
 	for _, entry := range env {
 		if name, value, _ := strings.Cut(entry, "="); slices.Contains(credentialFiles, name) {
