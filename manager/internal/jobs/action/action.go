@@ -4,8 +4,9 @@
 // a transaction, every attempt sends exactly those bytes. The log drops them only after irreversible blocks have been
 // searched, without gaps, past their expiry.
 //
-// A node without a block log forgets a block when it becomes irreversible, so its blocks are read ahead (recent.go). A
-// run that might duplicate one from a lost log signs nothing until the chain or the operator clears it (proof.go).
+// A node without a block log forgets a block when it becomes irreversible, so its blocks are cached in advance
+// (recent.go). A run that might repeat one recorded in a lost raft log signs nothing until the chain or the operator
+// clears it (proof.go).
 package action
 
 import (
@@ -26,7 +27,7 @@ const (
 	pollEvery = 500 * time.Millisecond
 	// resendEvery is well above the block time, because nodeos blocks accounts whose transactions keep failing.
 	resendEvery = 3 * time.Second
-	// nodePatience is how long a node may be unusable before the attempt yields to another member.
+	// nodePatience is how long a node may be unusable before the attempt is left to another member.
 	nodePatience = 15 * time.Second
 )
 
@@ -84,7 +85,7 @@ func New(cfg Config) *Sender { return &Sender{cfg: cfg, recent: recent{node: cfg
 // ErrLater matches the errors that end an attempt with "later".
 var ErrLater = errors.New("later")
 
-// later makes an error match ErrLater, and keeps its text.
+// later wraps an error so that it matches ErrLater, without changing its message.
 type later struct{ error }
 
 func (later) Is(target error) bool { return target == ErrLater }
@@ -97,10 +98,10 @@ type ending struct {
 
 func (e ending) Error() string { return e.text }
 
-// ErrRefusedNow matches the result of a check whose dry run was refused for a possibly temporary reason.
+// ErrRefusedNow matches the result of a check whose dry run was rejected for a possibly temporary reason.
 var ErrRefusedNow = errors.New("a run would fail now")
 
-// ErrUnchecked means that the node did not answer, so that a job is neither accepted nor refused.
+// ErrUnchecked means that the node did not respond, so the job could be neither accepted nor rejected.
 var ErrUnchecked = errors.New("cannot check the action against the chain")
 
 // Problem is an error in a job's definition, key or account.

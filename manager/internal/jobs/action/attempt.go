@@ -124,7 +124,7 @@ func (r *run) signAndCommit(ctx context.Context) (fsm.Transaction, error) {
 				return t, nil
 			}
 		}
-		// Another job signed the same action at the same block. A later block yields different bytes.
+		// Another job signed the same action with the same reference block. A later block yields different bytes.
 		if !errors.Is(err, fsm.ErrJobStale) && !errors.Is(err, node.ErrDuplicateTransaction) {
 			return fsm.Transaction{}, classify(job.Spec, err)
 		}
@@ -157,8 +157,8 @@ func lastBlock(job fsm.Job) uint32 {
 	return 0
 }
 
-// caughtUp waits until a block is irreversible on this node. A node that is behind the job's last success could
-// reproduce that run's bytes, and would test the action against outdated state.
+// caughtUp waits until a block is irreversible on this node. A node that has not reached the job's last successful run
+// could produce the same transaction again, and would test the action against outdated state.
 func (r *run) caughtUp(ctx context.Context, block uint32) (node.Info, error) {
 	for began := time.Now(); ; {
 		info, err := r.cfg.Node.Info(ctx)
@@ -181,7 +181,7 @@ func (s *Sender) dryRun(ctx context.Context, info node.Info, actions []tx.Action
 	return asRefusal(s.cfg.Node.ComputeTransaction(ctx, unsigned))
 }
 
-// commit proposes a signed transaction until the local state holds one, and returns that one.
+// commit proposes a signed transaction until the local state holds one, and returns the stored transaction.
 func (r *run) commit(ctx context.Context, signed node.Transaction, lib uint32) (fsm.Transaction, error) {
 	packed, err := hex.DecodeString(signed.Packed)
 	if err != nil {
@@ -205,8 +205,9 @@ func (r *run) commit(ctx context.Context, signed node.Transaction, lib uint32) (
 	return *committed, nil
 }
 
-// propose retries a command until the run in the local state satisfies wanted, and returns its transaction. Only the
-// state counts, because a proposal's outcome may be unknown. repeated is the error that a duplicate gets.
+// propose retries a command until the run in the local state satisfies the wanted predicate, and returns its
+// transaction. Only the state counts, because a proposal's outcome may be unknown. repeated is the error returned for a
+// duplicate proposal.
 func (r *run) propose(
 	ctx context.Context, cmd fsm.Command, repeated error, wanted func(*fsm.Firing) bool,
 ) (*fsm.Transaction, error) {
@@ -241,7 +242,7 @@ func (r *run) hold(ctx context.Context, step string) error {
 
 func (r *run) progress(format string, args ...any) {
 	r.steps++
-	// Such a report is always valid.
+	// A progress report is always valid.
 	_ = r.attempt.Report(wire.WorkReport{Progress: r.steps, Message: fmt.Sprintf(format, args...)})
 }
 
@@ -250,7 +251,7 @@ func (r *run) log(format string, args ...any) {
 	_, _ = fmt.Fprintf(r.attempt.Log, format+"\n", args...)
 }
 
-// refusedError is the chain's refusal of a transaction.
+// refusedError means that the chain rejected a transaction.
 type refusedError struct{ *node.APIError }
 
 func (e refusedError) Error() string {
@@ -259,7 +260,7 @@ func (e refusedError) Error() string {
 
 func (e refusedError) Unwrap() error { return e.APIError }
 
-// asRefusal distinguishes the chain's refusals from failures to reach it.
+// asRefusal distinguishes rejections by the chain from failures to reach it.
 func asRefusal(err error) error {
 	answer, ok := errors.AsType[*node.APIError](err)
 	if ok && answer.Name != "" && !errors.Is(err, node.ErrUnknownEndpoint) {
@@ -268,7 +269,7 @@ func asRefusal(err error) error {
 	return err
 }
 
-// classify turns a refusal listed under not_yet into "later", by matching the chain's error text.
+// classify turns a rejection listed under `not_yet` into "later", by matching the chain's error text.
 func classify(spec fsm.JobSpec, err error) error {
 	var refused refusedError
 	if !errors.As(err, &refused) {

@@ -42,7 +42,7 @@ func (s *Sender) Check(ctx context.Context, job fsm.JobSpec) error {
 		return &Problem{refused.Error(), "link each permission to its action with: cleos set action permission"}
 	case refused.Name == "missing_auth_exception":
 		return &Problem{refused.Error(), "correct the account in data, or add a permission of the account that is named"}
-	case len(d.open) == 0: // any contract refuses an action without its data
+	case len(d.open) == 0: // every contract rejects an action that has no data
 		return fmt.Errorf("%w: %w", ErrRefusedNow, refused)
 	}
 	return nil

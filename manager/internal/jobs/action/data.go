@@ -28,7 +28,7 @@ const (
 type draft struct {
 	specs []fsm.ActionSpec
 	types []abi.Type
-	open  []int // the actions whose data a program supplies
+	open  []int // indexes of the actions whose data the job's program supplies
 }
 
 // draft reads the contracts' ABIs.
@@ -65,12 +65,12 @@ func (r *run) actions(ctx context.Context, job fsm.JobSpec) (draft, []tx.Action,
 	return d, actions, err
 }
 
-// fill parses the open actions' data from a program's output: one JSON value each, or one list. The error is an ending
-// if the program requested one instead.
+// fill parses the missing action data from a program's output: one JSON value per action, or a single list. If the
+// program asked to end the attempt instead, the error is an ending.
 func (d draft) fill(output []byte) error {
 	values, err := jsonValues(output)
 	if err == nil && len(values) == 1 {
-		// If the action has a field named skip or later, this is its data.
+		// If the action itself has a field named "skip" or "later", the value is action data.
 		if answer, ok := requestedEnding(values[0]); ok && (len(d.open) > 1 || !d.fits(d.open[0], values[0])) {
 			return answer
 		}
@@ -127,7 +127,7 @@ func requestedEnding(value []byte) (ending, bool) {
 	return ending{fsm.EndLater, cmp.Or(answer.Message, "the command asked for a later attempt")}, true
 }
 
-// encode returns the actions. One that is still open has no data.
+// encode returns the packed actions. An action whose data has not been supplied yet is left empty.
 func (d draft) encode() ([]tx.Action, error) {
 	var actions []tx.Action
 	size, room := 0, maxData+actionSize+permissionSize
@@ -168,7 +168,7 @@ func (s *Sender) dataType(ctx context.Context, spec fsm.ActionSpec) (none abi.Ty
 	case err != nil:
 		return none, unchecked(err)
 	}
-	// Versions of nodeos differ in their padding.
+	// nodeos versions differ in their base64 padding.
 	packed, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(answer.ABI, "="))
 	switch {
 	case err != nil:

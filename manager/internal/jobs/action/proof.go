@@ -23,13 +23,14 @@ import (
 // maxProofBlocks is the longest span that is searched for an action: an hour.
 const maxProofBlocks = 7200
 
-// Span is the block range in which a run may have taken effect. It is wider than necessary where the node lacks blocks.
+// Span is the block range in which a run may have taken effect. It is wider than necessary where the node is missing
+// blocks.
 type Span struct {
 	fsm.Unrecorded
 	First, Last uint32 // empty if First > Last
 }
 
-// SpanOfDoubt adds the blocks to fsm.State.SpanOfDoubt.
+// SpanOfDoubt extends the time range from fsm.State.SpanOfDoubt with block numbers.
 func (s *Sender) SpanOfDoubt(ctx context.Context, job fsm.Job) (Span, error) {
 	info, err := s.cfg.Node.Info(ctx)
 	if err != nil {
@@ -80,7 +81,7 @@ func (s *Sender) blockAt(ctx context.Context, info node.Info, at int64) (low, hi
 // matching action [J6]. It returns why the proof failed, or "".
 func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubt string, err error) {
 	var final, seen uint32         // the last block read while irreversible, and the last read at all
-	last := uint32(math.MaxUint32) // of the span; its bound gets looser as the node drops blocks
+	last := uint32(math.MaxUint32) // end of the span; the bound gets looser as the node drops blocks
 	for {
 		info, err := r.cfg.Node.Info(ctx)
 		if err != nil {
@@ -137,7 +138,7 @@ func lastPossibleBlock(info node.Info, at int64) uint32 {
 // mayHaveAction reports whether a raw block contains a transaction, unknown to the log, with this contract, action and
 // signer. That does not show who sent it. The data is not compared, since the job's file may have changed.
 func (r *run) mayHaveAction(b block, a fsm.ActionSpec) bool {
-	const maxTransaction = 4 * fsm.MaxTransaction // a job's action is at the beginning
+	const maxTransaction = 4 * fsm.MaxTransaction // a job's action is near the start of the transaction
 	action, signer := packNames(a.Account, a.Name), packNames(a.Actor, a.Permission)
 	state, _ := r.cfg.Cluster.View()
 	return b.Receipts == nil || slices.ContainsFunc(b.Receipts, func(receipt receipt) bool {
@@ -166,8 +167,8 @@ var (
 	lackOfFunds = regexp.MustCompile(`(?i)overdrawn|insufficient|balance|funds`)
 )
 
-// refusesRepeats reports whether a contract that accepts these actions once refuses them twice in a row, as with a
-// reward claim. Payments never count: they are refused only while funds are short.
+// refusesRepeats reports whether a contract that accepts these actions once rejects them when they are sent twice, as
+// with a reward claim. Payments never qualify, because they are rejected only while funds are low.
 func (r *run) refusesRepeats(ctx context.Context, info node.Info, d draft, actions []tx.Action) (bool, error) {
 	if slices.ContainsFunc(d.specs, func(a fsm.ActionSpec) bool { return amount.MatchString(a.Data) }) {
 		return false, nil
@@ -179,7 +180,7 @@ func (r *run) refusesRepeats(ctx context.Context, info node.Info, d draft, actio
 	return false, err
 }
 
-// prove clears a run marked MayRepeat for signing if the chain shows that it is no duplicate. Otherwise it returns the
+// prove allows a run marked MayRepeat to sign if the chain shows that it is not a duplicate. Otherwise it returns the
 // attempt's ending.
 func (r *run) prove(ctx context.Context, job fsm.Job) error {
 	doubt, err := r.searchSpan(ctx, job)
@@ -191,7 +192,7 @@ func (r *run) prove(ctx context.Context, job fsm.Job) error {
 	}
 	cmd := fsm.ClearFiring{ID: job.Spec.ID, Attempt: r.attempt.Work.Attempt, Unproven: doubt != ""}
 	if state, _ := r.cfg.Cluster.View(); cmd.Unproven && state.Understood(cmd) != nil {
-		if leadsToAction(state, job.Spec.ID) { // until the upgrade is finalized, that action would lose its mark
+		if leadsToAction(state, job.Spec.ID) { // until the upgrade is finalized, that action would lose the flag
 			return r.inDoubt(job, doubt)
 		}
 		cmd.Unproven = false
@@ -201,7 +202,7 @@ func (r *run) prove(ctx context.Context, job fsm.Job) error {
 	return err
 }
 
-// leadsToAction reports whether an action follows a job, directly or through other jobs.
+// leadsToAction reports whether the job triggers an action job, directly or through other jobs.
 func leadsToAction(state *fsm.State, id string) bool {
 	for name, j := range state.Jobs {
 		if j.Spec.When.Follows == id && (j.Spec.Kind == fsm.JobAction || leadsToAction(state, name)) {
@@ -211,7 +212,7 @@ func leadsToAction(state *fsm.State, id string) bool {
 	return false
 }
 
-// askContract returns nil if the action would succeed now and its contract would refuse a duplicate. A run with nothing
+// askContract returns nil if the action would succeed now and its contract would reject a duplicate. A run with nothing
 // to send yet ends normally, without an alert.
 func (r *run) askContract(ctx context.Context, job fsm.Job, doubt string) error {
 	d, actions, err := r.actions(ctx, job.Spec)
@@ -231,7 +232,7 @@ func (r *run) askContract(ctx context.Context, job fsm.Job, doubt string) error 
 	return r.inDoubt(job, doubt)
 }
 
-// inDoubt returns the ending of an attempt that has found no proof.
+// inDoubt returns the ending for an attempt that could not rule out a duplicate.
 func (r *run) inDoubt(job fsm.Job, doubt string) error {
 	cause := "the job's file is older than this cluster's log"
 	if state, _ := r.cfg.Cluster.View(); state.Unrecorded.Until != 0 || !state.Jobs[job.Spec.ID].NeedsProof() {

@@ -17,7 +17,8 @@ const (
 	// followEvery is the polling interval for a node without a block log. Under Savanna, a block is reversible for
 	// about a second.
 	followEvery = 100 * time.Millisecond
-	// shortLog is the length in blocks below which a block log may drop a transaction before another member looks for it.
+	// shortLog is the block log length below which a transaction's block may be pruned before another member searches
+	// for it.
 	shortLog = 2400
 	// spareBlocks is how many irreversible blocks are kept for a transaction that is signed, but not in the log yet.
 	spareBlocks = 60
@@ -40,7 +41,8 @@ type numbered struct {
 	num uint32
 }
 
-// forgetful reports whether a node drops its blocks soon. The log of a chain's first node begins at block 1 or 2.
+// forgetful reports whether a node prunes its blocks quickly. The block log of a chain's first node starts at block 1
+// or 2.
 func forgetful(info node.Info) bool {
 	return info.Earliest > 2 && info.Earliest+shortLog > info.LIBNum
 }
@@ -74,7 +76,7 @@ func (r *recent) read(ctx context.Context, info node.Info) {
 	maps.DeleteFunc(r.reversible, func(_ string, b numbered) bool { return b.num <= info.LIBNum })
 }
 
-// block returns an irreversible block, if it was kept.
+// block returns an irreversible block, if it is cached.
 func (r *recent) block(num uint32) (block, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -82,7 +84,7 @@ func (r *recent) block(num uint32) (block, bool) {
 	return b, kept
 }
 
-// firstAfter returns the number of the next irreversible block that was kept; math.MaxUint32 if there is none.
+// firstAfter returns the number of the next irreversible block in the cache, or math.MaxUint32 if there is none.
 func (r *recent) firstAfter(num uint32) uint32 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -95,7 +97,7 @@ func (r *recent) firstAfter(num uint32) uint32 {
 	return first
 }
 
-// keep drops the irreversible blocks that no search for these transactions needs.
+// keep evicts the irreversible blocks that are not needed to search for these transactions.
 func (r *recent) keep(unresolved []fsm.Transaction, lib uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -132,13 +134,13 @@ func (s *Sender) Follow(ctx context.Context) {
 			}
 			continue
 		}
-		pause := time.Second // for a node that has a block log, or does not answer
+		pause := time.Second // for a node that has a block log, or is not responding
 		if info, err := s.cfg.Node.Info(ctx); err == nil && forgetful(info) {
 			s.recent.read(ctx, info)
 			s.recent.keep(unresolved, info.LIBNum)
 			pause = followEvery
 		}
-		_ = clock.Sleep(ctx, pause) // the loop ends with ctx
+		_ = clock.Sleep(ctx, pause) // the loop checks ctx
 	}
 }
 

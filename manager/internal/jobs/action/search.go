@@ -34,7 +34,7 @@ type search struct {
 	tx     fsm.Transaction
 
 	searched uint32 // the last block read or skipped
-	time     int64  // of the last block that was read, in Unix ms
+	time     int64  // timestamp of the last block read, in Unix ms
 	found    bool   // that block contains the transaction
 	lacks    uint32 // the first block missing on the node; from there on, the search can only prove success
 }
@@ -72,11 +72,11 @@ func (s *search) upTo(ctx context.Context, seen node.Info) error {
 	return failure
 }
 
-// block holds the used fields of get_raw_block and get_block.
+// block holds the fields that we use from get_raw_block and get_block.
 type block struct {
 	Time     node.Time `json:"timestamp"`
 	Previous string    `json:"previous"`
-	Receipts []receipt `json:"transactions"` // nil if the answer lacks them
+	Receipts []receipt `json:"transactions"` // nil if the response omits them
 }
 
 type receipt struct {
@@ -84,7 +84,7 @@ type receipt struct {
 	Trx    json.RawMessage `json:"trx"`
 }
 
-// read searches one block. It prefers get_raw_block, which spares nodeos the ABI decoding.
+// read searches one block. It prefers get_raw_block, which avoids ABI decoding in nodeos.
 func (s *search) read(ctx context.Context, num uint32) error {
 	b, err := s.fetch(ctx, rawBlockPath, num)
 	found, certain := false, false
@@ -106,7 +106,7 @@ func (s *search) read(ctx context.Context, num uint32) error {
 	return nil
 }
 
-// fetch requests a block, and checks that the answer is that block of the transaction's chain.
+// fetch requests a block, and checks that the response is the requested block on the transaction's chain.
 func (s *search) fetch(ctx context.Context, path string, num uint32) (block, error) {
 	b, kept := s.recent.block(num)
 	if !kept || path != rawBlockPath {
@@ -178,7 +178,7 @@ func beginningOf(t node.Transaction, size int64) (beginning []byte, ok bool) {
 	return beginning, err == nil && len(beginning) >= headerSize
 }
 
-// inDecodedBlock looks for the transaction's id in an answer of get_block.
+// inDecodedBlock looks for the transaction's id in a get_block response.
 func (s *search) inDecodedBlock(b block) (bool, error) {
 	for _, r := range b.Receipts {
 		var t struct {

@@ -12,10 +12,10 @@ import (
 	"roundtable/node"
 )
 
-// expiredError means that a transaction can never take effect, and that the log has dropped it.
+// expiredError means that a transaction can never take effect, and that the raft log has dropped it.
 type expiredError struct {
 	id    string
-	cause error // why the node last refused it, if it did
+	cause error // why the node last rejected it, if it did
 }
 
 func (e *expiredError) Error() string {
@@ -30,8 +30,8 @@ func (e *expiredError) Unwrap() error { return e.cause }
 // delivery is what an attempt knows about a committed transaction.
 type delivery struct {
 	search
-	sent    time.Time // the last try
-	refusal error     // of the last try
+	sent    time.Time // time of the last send
+	refusal error     // error from the last send
 }
 
 // settle sends a committed transaction until it is in an irreversible block, which it returns, or has expired.
@@ -83,7 +83,7 @@ func (r *run) advance(ctx context.Context, d *delivery) error {
 }
 
 // send submits the committed bytes. The response is never conclusive: an accepted transaction may be lost in a fork,
-// and a refused one may already have reached another node.
+// and a rejected one may already have reached another node.
 func (r *run) send(ctx context.Context, d *delivery) {
 	_, err := r.cfg.Node.SendTransaction(ctx, node.Transaction{
 		Signatures:  append([]string{d.tx.Signature}, d.tx.Cosignatures...),
@@ -100,7 +100,7 @@ func (r *run) send(ctx context.Context, d *delivery) {
 	}
 }
 
-// expire drops from the log a transaction that the search has ruled out, then returns an *expiredError.
+// expire removes a transaction that the search has ruled out from the raft log, then returns an *expiredError.
 func (r *run) expire(ctx context.Context, d *delivery) error {
 	r.log("it has expired: it is not in blocks %d to %d", d.tx.LIB+1, d.searched)
 	cmd := fsm.ExpireTransaction{ID: r.attempt.Work.Job, Attempt: r.attempt.Work.Attempt, Tx: d.tx.ID, Searched: d.time}

@@ -6,8 +6,8 @@ import (
 	"roundtable/fsm"
 )
 
-// markUnfinalized stands in for [J7] until an upgrade is finalized and the log is first confirmed. It returns a marked
-// copy of the job if its run was due before a majority of the managers started.
+// markUnfinalized substitutes for rule [J7] until an upgrade is finalized and the log is first confirmed. It returns a
+// copy of the job marked MayRepeat if its run was due before a majority of the managers started.
 func (r *run) markUnfinalized(ctx context.Context, job fsm.Job) (fsm.Job, error) {
 	state, _ := r.cfg.Cluster.View()
 	canReportDoubt := state.Understood(fsm.ReportAttempt{End: fsm.EndInDoubt}) == nil
@@ -31,7 +31,7 @@ func (r *run) markUnfinalized(ctx context.Context, job fsm.Job) (fsm.Job, error)
 		if head, _, err := r.blockAt(ctx, info, restarted); err != nil || f.Trigger.Block > head {
 			return job, err
 		}
-		due = 0 // the span begins at the due block
+		due = 0 // the span starts at the block where the run was due
 	}
 	if due < restarted {
 		f.Trigger.MayRepeat = true
