@@ -3,7 +3,7 @@
 //
 // The manager re-executes itself as a launcher (launcher.go). The launcher forks a child that confines itself
 // (confine.go) and then execs the job's program. The launcher stays outside the confinement, adopts every orphan, and
-// kills them all when the program ends or the manager dies or freezes.
+// kills them all when the program exits or the manager dies or freezes.
 package command
 
 import (
@@ -26,7 +26,7 @@ type Config struct {
 	Lookup func(id string) (spec.Job, bool) // this member's job files
 	Guard  func() Guard                     // called before each attempt
 	Temp   string                           // holds the attempts' temp folders; emptied before first use
-	// Check refuses a program that is unsafe to run. It may be nil.
+	// Check rejects a program that is unsafe to run. It may be nil.
 	Check func(program string) error
 }
 
@@ -39,10 +39,10 @@ type Executor struct {
 // New returns an executor.
 func New(cfg Config) *Executor { return &Executor{cfg: cfg} }
 
-// ErrChanged means that this member's file is not the version in force, so that the attempt must be repeated.
+// ErrChanged means that this member's file is not the cluster's current version, so the attempt must be retried.
 var ErrChanged = errors.New("the job's file has changed on this member")
 
-// Execute runs a job's program, or its remove program, and forwards its reports.
+// Execute runs a job's program, or its `remove` program, and forwards its reports.
 func (e *Executor) Execute(ctx context.Context, a runner.Attempt) runner.Result {
 	reports := &reports{attempt: a}
 	stdout := reports.line

@@ -30,8 +30,8 @@ var Unconfined = sync.OnceValue(func() string {
 })
 
 // start runs the program in a confined child and returns its pid, which is also its process group. The calling
-// goroutine must stay on its thread, because the child dies with that thread. Protections that the host lacks are
-// skipped (see Unconfined); the others must work.
+// goroutine must stay on its thread, because the child dies with that thread. Protections that the host does not
+// support are skipped (see Unconfined); the others must work.
 //
 // The child waits until this process has set its limits and completed its rules, which need its pid. Then it confines
 // itself and execs the program.
@@ -79,7 +79,7 @@ func start(p plan) (pid int, err error) {
 func limit(pid int, memory uint64, files ruleset) error {
 	const nice, idle = 19, proc.IOPrioClassIdle << proc.IOPrioClassShift
 	_ = node.Expendable(pid)                                                               // some containers forbid it
-	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, proc.IOPrioWhoProcess, uintptr(pid), idle) // not every kernel has it
+	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, proc.IOPrioWhoProcess, uintptr(pid), idle) // may be unsupported
 	if err := cmp.Or(unix.Setpgid(pid, pid), unix.Setpriority(unix.PRIO_PROCESS, pid, nice)); err != nil {
 		return fmt.Errorf("cannot lower the command's priority: %w", err)
 	}
@@ -97,7 +97,7 @@ func limit(pid int, memory uint64, files ruleset) error {
 	return nil
 }
 
-// childCalls returns the child's system calls, from waiting on the release pipe to exec.
+// childCalls returns the child's system calls, from the wait on the release pipe through to exec.
 func childCalls(p plan, files ruleset, release [2]int, pins *runtime.Pinner) ([]call, error) {
 	program, programErr := syscall.BytePtrFromString(p.Program)
 	args, argsErr := syscall.SlicePtrFromStrings(p.Args)

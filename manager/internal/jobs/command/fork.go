@@ -17,14 +17,14 @@ type call struct {
 // failedCall is what a child writes to its parent before it exits.
 type failedCall struct{ Index, Errno uint32 }
 
-// allSignals is a signal mask in the kernel's form.
+// allSignals is a signal mask in the kernel's format.
 var allSignals = ^uint64(0)
 
 // fork starts a child that makes the calls in order. The last one must be an exec. If one fails, the child writes a
 // failedCall to the failures descriptor and exits. The calling goroutine must be locked to its thread.
 //
-// Package os/exec cannot confine a child between fork and exec, and starting this program again to do so would cost
-// more than all the rest of a launch. The child has one thread and no working Go runtime. So it runs with all signals
+// Package os/exec cannot confine a child between fork and exec, and re-executing this binary to do so would cost more
+// than the rest of the launch combined. The child has one thread and no working Go runtime. So it runs with all signals
 // blocked, and this function must not allocate, grow its stack, or call anything but raw system calls.
 //
 //go:nosplit

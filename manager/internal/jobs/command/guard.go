@@ -20,7 +20,7 @@ import (
 type Guard struct {
 	Secrets []string // files and folders that no command may read or change
 	Shared  []string // folders that a job may ask to read but not write, even inside a secret folder
-	Jobs    string   // the folder of the job files; shared, except for its key files
+	Jobs    string   // the jobs folder; shared, except for its key files
 }
 
 // systemFiles are readable by every command. From /etc they include only what programs commonly need, since a
@@ -41,7 +41,7 @@ var procFiles = strings.Fields(`/proc/cpuinfo /proc/filesystems /proc/loadavg /p
 
 var devices = []string{"/dev/null", "/dev/zero", "/dev/full"}
 
-// rules returns what a program may access. It refuses a job that asks for a secret.
+// rules returns what a program may access. It rejects a job that requests access to a secret.
 func (g Guard) rules(p plan, c spec.Command, temp string) ([]rule, error) {
 	jobs := nodedirs.Resolve(g.Jobs)
 	r := &ruleList{jobs: jobs, shared: []string{jobs}, secrets: []string{"/proc"}}
@@ -160,7 +160,7 @@ func keyFiles(jobs string, requested []string) (found []string) {
 		overlaps := func(other string) bool { return nodedirs.Within(path, other) || nodedirs.Within(other, path) }
 		switch {
 		case err != nil:
-			return nil //nolint:nilerr // what the manager cannot list, a command cannot read
+			return nil //nolint:nilerr // if the manager cannot list it, a command cannot read it
 		case e.IsDir() && path != jobs && !slices.ContainsFunc(requested, overlaps):
 			return filepath.SkipDir
 		case !e.IsDir() && isKeyFile(path):

@@ -19,7 +19,7 @@ const (
 		unix.LANDLOCK_ACCESS_FS_REMOVE_DIR | unix.LANDLOCK_ACCESS_FS_REMOVE_FILE | unix.LANDLOCK_ACCESS_FS_MAKE_DIR |
 		unix.LANDLOCK_ACCESS_FS_MAKE_REG | unix.LANDLOCK_ACCESS_FS_MAKE_FIFO | unix.LANDLOCK_ACCESS_FS_MAKE_SYM |
 		unix.LANDLOCK_ACCESS_FS_REFER
-	// accessOfFiles are the rights that apply to anything but a folder.
+	// accessOfFiles are the rights that apply to non-directories.
 	accessOfFiles access = unix.LANDLOCK_ACCESS_FS_READ_FILE | unix.LANDLOCK_ACCESS_FS_EXECUTE |
 		unix.LANDLOCK_ACCESS_FS_WRITE_FILE | unix.LANDLOCK_ACCESS_FS_TRUNCATE
 )
@@ -45,7 +45,7 @@ func landlockVersion() (int, error) {
 	}
 }
 
-// handled returns what a version of Landlock can forbid.
+// handled returns the access rights that a Landlock version can restrict.
 func handled(version int) unix.LandlockRulesetAttr {
 	attr := unix.LandlockRulesetAttr{Handled_access_fs: unix.LANDLOCK_ACCESS_FS_REFER - 1}
 	if version >= 2 {
@@ -106,7 +106,7 @@ func (s ruleset) add(r rule) error {
 	path, rights := r.Path, r.Access&s.handled
 	fd, err := unix.Openat2(unix.AT_FDCWD, path,
 		&unix.OpenHow{Flags: unix.O_PATH | unix.O_CLOEXEC, Resolve: unix.RESOLVE_NO_SYMLINKS})
-	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) { // as under systemd's RestrictSUIDSGID
+	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) { // for example under systemd's RestrictSUIDSGID
 		fd, err = unix.Open(path, unix.O_PATH|unix.O_CLOEXEC|unix.O_NOFOLLOW, 0)
 	}
 	if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EACCES) || errors.Is(err, unix.ELOOP) {

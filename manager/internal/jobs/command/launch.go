@@ -27,7 +27,8 @@ const (
 	pipeWait = 5 * time.Second
 )
 
-// notice is a line from the launcher: one when the program has started, and one when all its processes are gone.
+// notice is a status message from the launcher. It sends one when the program has started, and one when all its
+// processes have exited.
 type notice struct {
 	Group   int    `json:"group,omitempty"`
 	Ended   bool   `json:"ended,omitempty"`
@@ -36,12 +37,12 @@ type notice struct {
 
 // launch runs a plan through a launcher, and returns when all its processes are gone.
 func launch(ctx context.Context, p plan, request []byte, out *output, until func() time.Time) error {
-	cmd := exec.Command(proc.OwnProgram, launcherArg) //nolint:noctx // it is ended by SIGTERM
+	cmd := exec.Command(proc.OwnProgram, launcherArg) //nolint:noctx // stopped with SIGTERM instead
 	cmd.Args[0], cmd.Env, cmd.Dir = "roundtable", []string{"GOMAXPROCS=1"}, "/"
 	cmd.Stdin, cmd.WaitDelay = bytes.NewReader(request), pipeWait
 	cmd.Stdout, cmd.Stderr = recoveringWriter{ctx, &out.stdout}, recoveringWriter{ctx, &out.stderr}
-	// No new session: the kernel may give each session an equal CPU share, regardless of priority. No death signal: the
-	// launcher must outlive the manager to kill the command.
+	// Do not start a new session, because the kernel may give each session an equal CPU share regardless of priority.
+	// Do not set a death signal, because the launcher must outlive the manager to kill the command.
 	var launcher *child.Process
 	orders, notices, err := startWithPipes(cmd, func() (err error) {
 		launcher, err = child.Start(cmd, child.Options{})
@@ -59,17 +60,17 @@ func launch(ctx context.Context, p plan, request []byte, out *output, until func
 		defer panics.Recover(ctx)
 		ended <- await(cmd, launcher, notices)
 	}()
-	// A write fails only if the launcher has ended, which await reports.
+	// A write fails only if the launcher has exited, which await reports.
 	_ = json.NewEncoder(orders).Encode(p)
 	tick := time.NewTicker(keepAlive)
 	defer tick.Stop()
 	for canceled, failed := ctx.Done(), out.failed; ; {
-		now := monotonic() // first, so that a freeze in between can only shorten the time
+		now := monotonic() // read first, so that a freeze in between can only shorten the deadline
 		_ = binary.Write(orders, binary.BigEndian, now+time.Until(until()))
 		select {
 		case n, ok := <-ended:
 			if !ok {
-				return errPanicked // closing orders makes the launcher kill the command
+				return errPanicked // closing the orders pipe makes the launcher kill the command
 			}
 			return verdict(n, out)
 		case <-tick.C:
@@ -84,14 +85,14 @@ func launch(ctx context.Context, p plan, request []byte, out *output, until func
 
 var errPanicked = errors.New("the command was abandoned after a panic in the manager")
 
-// recoveringWriter passes a panic of w to ctx's handler. Package exec calls it on a goroutine of its own.
+// recoveringWriter passes a panic in w to ctx's handler. Package exec calls it on a separate goroutine.
 type recoveringWriter struct {
 	ctx context.Context
 	w   io.Writer
 }
 
 func (r recoveringWriter) Write(p []byte) (n int, err error) {
-	err = errPanicked //nolint:wastedassign // it is the result after a recovered panic
+	err = errPanicked //nolint:wastedassign // returned after a recovered panic
 	defer panics.Recover(r.ctx)
 	return r.w.Write(p)
 }

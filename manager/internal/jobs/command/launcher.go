@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The hidden subcommand, and the pipes that it gets from the manager.
+// The hidden subcommand, and the pipes that it inherits from the manager.
 const (
 	launcherArg = "job-launcher"
 	ordersFD    = 3
@@ -57,7 +57,7 @@ func Main() {
 	os.Exit(0)
 }
 
-// supervise runs the program, and returns when none of its processes is left.
+// supervise runs the program, and returns when all of its processes have exited.
 func supervise(p plan, orders io.Reader, notices *json.Encoder) error {
 	stop, children := make(chan os.Signal, 1), make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
@@ -102,7 +102,7 @@ func readDeadlines(orders io.Reader, deadlines chan<- time.Duration) {
 	}
 }
 
-// watch waits until the program has ended or must be killed. It returns nil only if it has succeeded.
+// watch waits until the program exits or must be killed. It returns nil only if the program succeeded.
 func (t *tree) watch(memory uint64, deadline time.Duration, deadlines <-chan time.Duration,
 	stop, children <-chan os.Signal) error {
 	silent, measure := time.NewTimer(deadline-monotonic()), time.NewTicker(measureEvery)

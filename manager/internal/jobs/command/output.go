@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	maxLine   = 64 << 10 // bytes of a line; the rest is dropped
+	maxLine   = 64 << 10 // bytes per line; the rest is dropped
 	lastLines = 3        // stderr lines quoted in a failure reason
-	lastBytes = 240      // their total size; the state keeps 300 bytes of a reason
+	lastBytes = 240      // their total size; the cluster state stores 300 bytes of a reason
 
 	// Beyond floodSize, output is read at floodRate bytes per second, so that it cannot hog the manager's CPU.
 	floodSize, floodRate = 16 << 20, 1 << 20
@@ -28,7 +28,7 @@ type output struct {
 
 	mu     sync.Mutex
 	log    io.Writer
-	limit  uint64 // 0: none
+	limit  uint64 // 0 means no limit
 	size   uint64
 	last   []string // latest stderr lines
 	crash  string   // a Go program's crash message, which precedes its stack traces
@@ -80,7 +80,7 @@ func (o *output) finish() error {
 	return o.err
 }
 
-// explain appends the relevant output of a finished command to its problem.
+// explain appends the relevant output of a finished command to its error message.
 func (o *output) explain(problem string) string {
 	o.mu.Lock()
 	defer o.mu.Unlock()

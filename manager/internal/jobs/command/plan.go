@@ -33,8 +33,8 @@ type plan struct {
 	Rules   []rule   `json:"rules"`
 }
 
-// Check plans a command as an attempt with the working folder dir would, and returns the file that it would run. It
-// starts nothing.
+// Check validates a command the way an attempt with working folder dir would, and returns the file that it would run.
+// It does not start anything.
 func (e *Executor) Check(c spec.Command, dir string) (program string, err error) {
 	if len(c.Remove) > 0 {
 		if _, err := e.plan(c, c.Remove, dir, e.cfg.Temp); err != nil {
@@ -45,7 +45,7 @@ func (e *Executor) Check(c spec.Command, dir string) (program string, err error)
 	return p.Program, err
 }
 
-// plan decides what the launcher runs, and with which rights. It refuses a program that could not start.
+// plan decides what the launcher runs, and with which rights. It rejects a program that could not start.
 func (e *Executor) plan(c spec.Command, args []string, dir, temp string) (plan, error) {
 	p := plan{Args: args, Dir: dir, Memory: cmp.Or(c.Memory, defaultMemory)}
 	if len(p.Args) == 0 {
@@ -118,7 +118,7 @@ func findProgram(name, path string) (string, error) {
 		name, path, name)
 }
 
-// checkStart returns what would keep the program or its interpreter from starting.
+// checkStart returns an error if the program or its interpreter would fail to start.
 func (p plan) checkStart(path string) error {
 	if err := p.checkExecutable(p.Program); err != nil {
 		return err

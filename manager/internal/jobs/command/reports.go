@@ -13,13 +13,13 @@ import (
 	"roundtable/internal/feature/jobs/runner"
 )
 
-// reports parses the reports in a command's stdout. No line ever stops the program, which may be halfway through its
-// work.
+// reports parses the reports in a command's stdout. A bad line never stops the program, which may be halfway through
+// its work.
 type reports struct {
 	attempt runner.Attempt
 	lines   int
 	result  runner.Result // from the line that ended the attempt
-	refused error         // the first refused report's error; it fails the attempt, and later reports are dropped
+	refused error         // error for the first rejected report; it fails the attempt, and later reports are dropped
 	noted   bool
 }
 
@@ -27,7 +27,7 @@ type reports struct {
 func (r *reports) line(text []byte, cut bool) error {
 	r.lines++
 	if text = bytes.TrimSpace(text); !bytes.HasPrefix(text, []byte("{")) || r.refused != nil {
-		return nil //nolint:nilerr // a refused report fails the attempt only when the program has ended
+		return nil //nolint:nilerr // a rejected report fails the attempt only after the program exits
 	}
 	w, err := r.parse(text, cut)
 	if err != nil {

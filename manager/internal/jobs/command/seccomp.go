@@ -12,11 +12,11 @@ import (
 // auditArch identifies the system call ABI that the filter is written for.
 var auditArch = map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": unix.AUDIT_ARCH_AARCH64}[runtime.GOARCH]
 
-// x32SyscallBit is __X32_SYSCALL_BIT, which package unix lacks. On amd64 it selects a second table of system calls
-// under the same auditArch. No arm64 call number is that high.
+// x32SyscallBit is __X32_SYSCALL_BIT, which package unix does not define. On amd64 it selects a second table of system
+// calls under the same auditArch. No arm64 call number is that high.
 const x32SyscallBit = 1 << 30
 
-// seccompData is the kernel's struct seccomp_data, the input of a filter. Package unix lacks it.
+// seccompData is the kernel's struct seccomp_data, the input of a filter. Package unix does not define it.
 type seccompData struct {
 	number int32
 	arch   uint32

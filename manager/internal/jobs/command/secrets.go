@@ -18,7 +18,7 @@ import (
 	"roundtable/manager/internal/secrets"
 )
 
-// maxReason limits a result's text, in bytes. The text is truncated only after redaction.
+// maxReason is the maximum length of a result's message, in bytes. Truncation happens after redaction.
 const maxReason = 400
 
 // joinedWords matches a list of names such as wax-producer-1, which may have ports.
@@ -111,9 +111,9 @@ func (w redactedLines) Write(lines []byte) (int, error) {
 	return len(lines), err
 }
 
-// placeholders replace a command's environment values in its state and item places. The program needs those back, so a
-// secret cannot just be dropped: the cluster stores ***NAME***, or ***NAME.2*** for part of the value, and the member
-// that runs the next attempt substitutes its own value.
+// placeholders replace a command's environment values in its saved state and item locations. The program needs those
+// values back, so a secret cannot just be dropped. Instead, the cluster stores ***NAME***, or ***NAME.2*** for part of
+// the value, and the member that runs the next attempt substitutes its own value.
 type placeholders struct{ hide, show *strings.Replacer }
 
 // harmless matches a name, a number, or a URL made of only a host and such names. These stay readable.

@@ -19,7 +19,7 @@ type tree struct {
 	status unix.WaitStatus
 }
 
-// reap collects the children that have ended, and reports whether any is left.
+// reap reaps the children that have exited, and reports whether any remain.
 func (t *tree) reap() (left bool) {
 	for {
 		var status unix.WaitStatus
@@ -37,13 +37,13 @@ func (t *tree) reap() (left bool) {
 
 func (t *tree) signal(signal unix.Signal) {
 	for _, pid := range descendants() {
-		_ = unix.Kill(pid, signal) // it may have ended
+		_ = unix.Kill(pid, signal) // it may already have exited
 	}
 }
 
 // kill kills all processes and waits for them.
 func (t *tree) kill() {
-	if !t.ended { // afterwards, the id may have been reused
+	if !t.ended { // once it has exited, the pid may have been reused
 		_ = unix.Kill(-t.first, unix.SIGKILL)
 	}
 	pause := backoff.Backoff{First: time.Millisecond, Max: time.Second}
@@ -55,7 +55,7 @@ func (t *tree) kill() {
 
 // descendants returns the processes below this one.
 func descendants() []int {
-	all, _ := proc.Default.All() // this program was started through /proc
+	all, _ := proc.Default.All() // /proc is available, since this binary was started through it
 	return all.Descendants(os.Getpid())
 }
 
@@ -78,7 +78,7 @@ func checkUsage(pids []int, memory uint64) error {
 // sumMemory adds up lines such as "RssAnon: 12 kB" in a file of each process, and returns bytes.
 func sumMemory(pids []int, file string, names ...string) (sum uint64) {
 	for _, pid := range pids {
-		fields, _ := proc.Default.Fields(pid, file) // empty if it has ended
+		fields, _ := proc.Default.Fields(pid, file) // empty if it has exited
 		for _, name := range names {
 			size, _ := fields.Bytes(name)
 			sum += size
