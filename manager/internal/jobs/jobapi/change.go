@@ -71,7 +71,7 @@ func parseJob(q wire.JobRequest) (fsm.JobSpec, error) {
 	return job, &wire.Error{Status: http.StatusBadRequest, Code: code, Message: invalid.Message(), Hint: hint}
 }
 
-// checkJob refuses a job that could never run, and an action that this member cannot check. An error that matches
+// checkJob rejects a job that could never run, and an action that this member cannot check. An error that matches
 // action.ErrRefusedNow is only a warning.
 func (s *server) checkJob(ctx context.Context, job fsm.JobSpec) error {
 	if _, known := s.state().Members[job.Member]; job.Member != "" && !known {
@@ -101,7 +101,7 @@ func (s *server) checkJob(ctx context.Context, job fsm.JobSpec) error {
 	return &wire.Error{Status: http.StatusBadRequest, Code: wire.CodeJobCheck, Message: message, Hint: hint}
 }
 
-// unchecked is a 503, so that a client with several addresses tries the next member.
+// unchecked returns a 503, so that a client with several addresses tries the next member.
 func (s *server) unchecked(reason string) error {
 	return &wire.Error{
 		Status: http.StatusServiceUnavailable, Code: wire.CodeJobUnchecked,
@@ -110,7 +110,7 @@ func (s *server) unchecked(reason string) error {
 	}
 }
 
-// firstDue returns the time or block at which a schedule that begins now is due.
+// firstDue returns the time or block at which a schedule that starts now is first due.
 func (s *server) firstDue(job fsm.JobSpec) (int64, error) {
 	now := s.now()
 	head, _ := schedule.Head(s.state(), s.cluster.Peers(), now)
@@ -132,15 +132,15 @@ func (s *server) firstDue(job fsm.JobSpec) (int64, error) {
 func (s *server) changed(index uint64, id, warning string) (api.Response, error) {
 	state := s.state()
 	j, err := findJob(state, id)
-	if err != nil { // it was removed since
+	if err != nil { // it has been removed in the meantime
 		return api.Response{}, err
 	}
 	view := jobView(state, s.cluster.Peers(), j, s.now())
 	return api.Response{Body: wire.JobSet{Index: index, Job: view, Warning: warning}}, nil
 }
 
-// change proposes the command that build makes for the job in the request's path. The job is looked up only after the
-// Idempotency-Key, since a repeated request must get its first result even if the job is gone.
+// change proposes the command that build returns for the job in the request's path. The job is looked up only after the
+// Idempotency-Key is checked, because a retried request must get its original result even if the job is gone.
 func (s *server) change(r *api.Request, body any, build func(fsm.Job) (fsm.Command, error)) (uint64, error) {
 	return r.Change(body, func(ctx context.Context, key string) (uint64, error) {
 		j, err := findJob(s.state(), r.PathValue("id"))
@@ -178,7 +178,7 @@ func (s *server) update(r *api.Request) (api.Response, error) {
 	return s.changed(index, r.PathValue("id"), "")
 }
 
-// settle resolves a run that is in doubt.
+// settle resolves a run whose outcome is unknown.
 func (s *server) settle(r *api.Request) (api.Response, error) {
 	var body wire.SettleRequest
 	if err := r.Decode(&body); err != nil {

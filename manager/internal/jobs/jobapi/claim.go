@@ -21,11 +21,11 @@ import (
 
 const (
 	maxPolls      = 4 * fsm.MaxWorkers     // per member; a reconnected worker may leave stale polls
-	renewEvery    = time.Minute            // for a waiting worker's record
+	renewEvery    = time.Minute            // how often a waiting worker's record is renewed
 	recheckEvery  = time.Second            // rechecks the leader and token without a state change
 	leaderTimeout = 2 * time.Second        // time without a leader before a worker is sent elsewhere
 	electionWait  = 500 * time.Millisecond // extra wait for a leader; leader transfers are routine
-	racePause     = 20 * time.Millisecond  // after a refused proposal, so that a claim can never flood the log
+	racePause     = 20 * time.Millisecond  // after a rejected proposal, so that a claim can never flood the log
 	// turnWait is how long a claim without ?wait= waits for its turn when work is ready. Otherwise polling workers
 	// would be passed over in favor of workers that are not even asking.
 	turnWait = time.Second
@@ -40,7 +40,7 @@ type claimant struct {
 	key string
 }
 
-// claim hands out the next work that a worker can do, and waits for some if the worker asks it to.
+// claim assigns the next work that a worker can do, long-polling if the worker requests it.
 func (s *server) claim(r *api.Request) (api.Response, error) {
 	c, err := parseClaim(r)
 	if err != nil {
@@ -162,7 +162,7 @@ func (s *server) start(ctx context.Context, c claimant, start fsm.StartAttempt) 
 		if state.Index < index {
 			return nil, cluster.ErrLagging
 		}
-		if index != 0 { // the log refused it, for a reason that the state now shows
+		if index != 0 { // the log rejected it, for a reason that the state now shows
 			err = nil
 		}
 	}
@@ -182,7 +182,7 @@ func (c claimant) stale(state *fsm.State, now time.Time) bool {
 	return !c.registered(state) || now.Sub(time.UnixMilli(state.Workers[c.Name].Seen)).Abs() >= renewEvery
 }
 
-// repeated returns the work claimed by an earlier request with the same key, unless it has started.
+// repeated returns the work claimed by an earlier request with the same key, unless that work has started.
 func (c claimant) repeated(state *fsm.State) *wire.Work {
 	j, p, busy := state.WorkOf(c.Name)
 	if !busy || c.key == "" || p.Attempt.On.Incarnation != c.key || p.Attempt.Order != 0 || !c.registered(state) {

@@ -1,5 +1,5 @@
-// Package jobapi serves the jobs' part of the HTTP API: the operator's routes under /cluster/jobs, and those of remote
-// workers under /cluster/work. Every member serves all of them from its own copy of the state.
+// Package jobapi serves the HTTP API for jobs: the operator's routes under /cluster/jobs, and the remote workers'
+// routes under /cluster/work. Every member serves all of them from its own copy of the state.
 package jobapi
 
 import (
@@ -22,7 +22,7 @@ type Config struct {
 	// Check checks an action's key, permission and data against the chain, like action.Sender.Check. It is nil on a
 	// member without a node.
 	Check func(context.Context, fsm.JobSpec) error
-	// SpanOfDoubt is action.Sender.SpanOfDoubt, or nil without a node.
+	// SpanOfDoubt is action.Sender.SpanOfDoubt, or nil on a member without a node.
 	SpanOfDoubt func(context.Context, fsm.Job) (action.Span, error)
 }
 
@@ -53,7 +53,7 @@ func Routes(c api.Config, cfg Config) []api.Route {
 		{Method: get, Path: "/cluster/jobs", Role: wire.Read, Handle: s.list},
 		{Method: get, Path: job, Role: wire.Read, Handle: s.show},
 		{Method: get, Path: job + "/items", Role: wire.Read, Handle: s.items},
-		// A program may print anything, and dashboards get the read role.
+		// A program may print anything, so the read role, which dashboards have, is not enough.
 		{
 			Method: get, Path: job + "/logs", Role: wire.Operate, Peers: true,
 			Query: []string{"member", "firing", "attempt"}, Handle: s.logs,
@@ -76,7 +76,7 @@ func (s *server) state() *fsm.State {
 	return state
 }
 
-// await returns the first state that satisfies done, or false when the time is up.
+// await returns the first state that satisfies done, or false on timeout.
 func (s *server) await(ctx context.Context, limit time.Duration, done func(*fsm.State) bool) (*fsm.State, bool) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -101,7 +101,7 @@ func findJob(state *fsm.State, id string) (fsm.Job, error) {
 	return j, nil
 }
 
-// notFound returns a 404 with the code and text of the equivalent fsm refusal.
+// notFound returns a 404 with the code and message of the equivalent fsm refusal.
 func notFound(like *fsm.Refusal, id string) *wire.Error {
 	message := fmt.Sprintf("%s: %.64q", like.Message, id)
 	return &wire.Error{Status: http.StatusNotFound, Code: like.Rule, Message: message, Hint: like.Hint}
@@ -117,7 +117,7 @@ func badInput(hint, format string, args ...any) error {
 	return &wire.Error{Status: http.StatusBadRequest, Code: wire.CodeBadInput, Message: message, Hint: hint}
 }
 
-// checkName rejects an invalid name for a job, worker or ability.
+// checkName rejects an invalid name for a job, worker or capability.
 func checkName(field, name string) error {
 	if fsm.JobName(name) {
 		return nil

@@ -50,7 +50,7 @@ func (s *server) logs(r *api.Request) (api.Response, error) {
 	for i, member := range members {
 		wg.Go(func() {
 			defer panics.Recover(r.Context())
-			found[i] = []wire.JobLog{{Member: member, Problem: "internal error"}} // remains after a panic
+			found[i] = []wire.JobLog{{Member: member, Problem: "internal error"}} // kept if the request panics
 			var logs []wire.JobLog
 			if member == s.self {
 				logs = s.ownLog(id, firing, attempt)
@@ -82,7 +82,7 @@ func (s *server) ownLog(job string, firing, attempt uint64) []wire.JobLog {
 	return []wire.JobLog{{Member: s.self, Firing: out.Firing, Attempt: out.Attempt, Text: text}}
 }
 
-// number returns an optional parameter, or 0.
+// number parses an optional numeric query parameter. It returns 0 if the parameter is absent.
 func number(r *api.Request, name string) (uint64, error) {
 	text := r.URL.Query().Get(name)
 	if text == "" {

@@ -36,7 +36,8 @@ func (s *server) show(r *api.Request) (api.Response, error) {
 	return api.Response{}, err
 }
 
-// addBlocksOfDoubt asks the local node for the block range of a run's span. If that fails, it stays unknown.
+// addBlocksOfDoubt asks the local node for the block range in which a run may have taken effect. On failure, the range
+// stays unknown.
 func (s *server) addBlocksOfDoubt(ctx context.Context, j fsm.Job, v *wire.JobFiring) {
 	if v == nil || v.Span == (wire.JobSpan{}) || s.SpanOfDoubt == nil {
 		return

@@ -22,7 +22,7 @@ const (
 	catchUpTimeout = 3 * time.Second // for this member to learn of an attempt claimed elsewhere
 )
 
-// report commits a worker's report. Attempt and order fence it, so it needs no idempotency key.
+// report commits a worker's report. The attempt ID and sequence number deduplicate it, so it needs no idempotency key.
 func (s *server) report(r *api.Request) (api.Response, error) {
 	var body wire.ReportRequest
 	if err := r.Decode(&body); err != nil {
@@ -56,7 +56,8 @@ func parseReport(q wire.ReportRequest) (fsm.ReportAttempt, error) {
 
 // commit returns nil once c is in the log, through this request or an earlier one.
 func (s *server) commit(ctx context.Context, c fsm.ReportAttempt) error {
-	// An attempt's id is the log index of its start. Past that index, a missing attempt has ended for good.
+	// An attempt's ID is the log index of the entry that started it. Once the state is past that index, a missing
+	// attempt has ended for good.
 	state, caughtUp := s.await(ctx, catchUpTimeout, func(state *fsm.State) bool { return state.Index >= c.Attempt })
 	if !caughtUp {
 		return s.lagging(c)
@@ -101,8 +102,8 @@ func (s *server) lagging(c fsm.ReportAttempt) error {
 	}
 }
 
-// judge reports whether c is already in the log, or refuses it. state must include the attempt's start but may be
-// stale, so judge refuses only what no later entry could make valid.
+// judge reports whether c is already in the log, or rejects it. state must include the attempt's start but may be
+// stale, so judge rejects only what no later entry could make valid.
 func judge(state *fsm.State, c fsm.ReportAttempt, actor string) (repeated bool, err error) {
 	p, running := state.Jobs[c.ID].PieceOf(c.Attempt)
 	if !running {
@@ -123,7 +124,7 @@ func judge(state *fsm.State, c fsm.ReportAttempt, actor string) (repeated bool, 
 		return false, nil
 	case c.Order == a.Order && c.End == "" && c.Cursor <= p.Cursor && c.Progress <= a.Progress:
 		return true, nil
-	default: // an old report, or a new one under an old number
+	default: // an old report, or a new one that reuses a sequence number
 		return false, refuse(fsm.ErrReportOrder, "got %d, but %d is recorded already", c.Order, a.Order)
 	}
 }
@@ -147,7 +148,7 @@ func (p *pacer) wait(ctx context.Context, attempt uint64) error {
 	}
 }
 
-// take uses the attempt's turn, or returns the time until it has one.
+// take claims the attempt's next slot in the rate limit, or returns how long to wait for it.
 func (p *pacer) take(attempt uint64) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -14,7 +14,8 @@ import (
 	"roundtable/internal/feature/jobs/schedule"
 )
 
-// jobView returns the clients' view of a job. It shows only a transaction's id, because anybody could send its bytes.
+// jobView returns the clients' view of a job. It shows only a transaction's id, because anyone with the signed bytes
+// could broadcast them.
 func jobView(state *fsm.State, peers map[string]health.Peer, j fsm.Job, now time.Time) wire.Job {
 	v := wire.Job{
 		ID: j.Spec.ID, Kind: j.Spec.Kind, Status: jobStatus(j), Disabled: j.Disabled, Schedule: scheduleText(j.Spec),
@@ -184,7 +185,7 @@ func refusedFiles(state *fsm.State) []wire.RefusedJobFile {
 	return list
 }
 
-// refusedFilesOf returns the refused files that would define a job.
+// refusedFilesOf returns the rejected files that would have defined the job.
 func refusedFilesOf(state *fsm.State, id string) []wire.RefusedJobFile {
 	return slices.DeleteFunc(refusedFiles(state), func(f wire.RefusedJobFile) bool { return f.File != id+".toml" })
 }
