@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// An expired item raises an alert after this many failed removals, or after this time, for example on a lost member.
+	// An expired item raises an alert after this many failed removals, or after this delay (for example, if its member
+	// is lost).
 	removalTries    = 3
 	removalPatience = 6 * time.Hour
 
@@ -27,7 +28,7 @@ func (j job) checkRemovals() {
 		if item.Failures >= removalTries || late && !j.snapshot.Leaderless() {
 			first, stuck = cmp.Or(first, item), stuck+1
 		}
-		problem = cmp.Or(item.Problem, problem) // only the newest failure has one
+		problem = cmp.Or(item.Problem, problem) // only the newest failure records a problem
 	}
 	if stuck == 0 {
 		return
@@ -43,7 +44,8 @@ func (j job) checkRemovals() {
 	d.Detail("%s", because(problem))
 }
 
-// checkItemRoom warns before the list reaches either of its limits, at which reports with new items are refused.
+// checkItemRoom warns before the item list reaches its count or size limit, after which reports with new items are
+// rejected.
 func checkItemRoom(state *fsm.State, alerts *status.Alerts) {
 	count, size, largest := 0, 0, fsm.Job{}
 	for id, j := range state.Jobs {

@@ -14,18 +14,18 @@ import (
 )
 
 const (
-	// startPatience is how long due work may wait for a runner. It outlasts a failover and most restarts of a node.
+	// startPatience is how long due work may wait for a runner. It outlasts a failover and most node restarts.
 	startPatience = 5 * time.Minute
-	// laterPatience is how far beyond its period a job may answer "later". A daily claim that was last made by hand
-	// legitimately does so for a day.
+	// laterPatience is how far beyond its period a job may keep answering "later". A daily claim that was last made
+	// manually legitimately does so for a day.
 	laterPatience = time.Hour
 	// laterFirings is how many consecutive periodic runs may be postponed until the next one is due.
 	laterFirings = 8
 	// finalityPatience is how long after its expiry a transaction may be unresolved. Without Savanna, a block takes
 	// three minutes to become irreversible.
 	finalityPatience = 10 * time.Minute
-	// failedSearches is how many attempts may fail to find an expired transaction: enough for each member of a typical
-	// cluster.
+	// failedSearches is how many attempts may fail to find an expired transaction: enough for one on each member of a
+	// typical cluster.
 	failedSearches = 5
 	// A range is behind if it lags by more than its period plus behindBy.
 	behindBy = 10 * time.Minute
@@ -66,7 +66,7 @@ func (j job) checkFailures() {
 	}
 }
 
-// unresolved reports whether the job's transaction should have been found or given up long ago.
+// unresolved reports whether the job's transaction should have been found or abandoned long ago.
 func (j job) unresolved() bool {
 	if j.Firing == nil || j.Firing.Tx == nil {
 		return false
@@ -154,7 +154,7 @@ func (j job) saysLater() bool {
 	return j.Firing != nil && slices.ContainsFunc(j.Firing.Pieces, later)
 }
 
-// follows reports whether the job should keep up with the chain. A range with an end may begin years back.
+// follows reports whether the job should keep up with the chain. A bounded range may start years in the past.
 func (j job) follows() bool {
 	return j.Spec.HasRange() && j.Spec.Range.To == 0 && j.Spec.When.On == "" && j.Spec.When.AtBlock == 0
 }
@@ -195,10 +195,10 @@ func blocksTime(n uint32) time.Duration {
 	return time.Duration(n) * chain.SlotMillis * time.Millisecond
 }
 
-// lagOf returns how many irreversible blocks of its range a job has not done yet.
+// lagOf returns how many irreversible blocks of its range a job has not processed yet.
 func lagOf(j fsm.Job, lib uint32) (blocks uint32, known bool) {
 	r := j.Spec.Range
-	if !j.Spec.HasRange() || lib == 0 || r.From == 0 && j.Cursor == 0 { // the first run decides where it begins
+	if !j.Spec.HasRange() || lib == 0 || r.From == 0 && j.Cursor == 0 { // the first run decides where the range starts
 		return 0, false
 	}
 	if r.To != 0 {

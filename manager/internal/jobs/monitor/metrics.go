@@ -24,7 +24,7 @@ const workerSeenWithin = 3 * time.Minute
 
 var declared metrics.Set
 
-// A job's label is "name", because Prometheus sets "job" itself.
+// The label for a job is "name", because Prometheus sets "job" itself.
 var (
 	metricFirings = declared.Counter("job_firings_total",
 		"Finished runs, cluster-wide, by outcome: done, failed (includes unknown outcomes) or skipped "+
@@ -54,7 +54,7 @@ var (
 		"Time from a run's due time to the start of its first attempt on this member. Includes the job's jitter.")
 )
 
-// Metrics collects the metrics of jobs.
+// Metrics collects job metrics.
 type Metrics struct {
 	cluster api.Cluster
 	now     func() time.Time
