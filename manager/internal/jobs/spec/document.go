@@ -17,7 +17,7 @@ import (
 	"roundtable/textfile"
 )
 
-// document is a decoded file. It keeps the first problem, so that its readers need not check after each key.
+// document is a decoded file. It records the first error, so that callers need not check after each key.
 type document struct {
 	file   string
 	text   []byte
@@ -27,7 +27,7 @@ type document struct {
 
 var (
 	privateKey = regexp.MustCompile(`PVT_[A-Z0-9]{2,3}_[\w-]{20,}|\b5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b|PRIVATE KEY-----`)
-	// longWord also matches a key that was damaged by pasting.
+	// longWord also matches a key that was mangled by copy and paste.
 	longWord = regexp.MustCompile(`[A-Za-z0-9_]{41,}`)
 	// quoted matches the excerpts of the file in the TOML library's errors.
 	quoted = regexp.MustCompile(`:? ?(strconv\.\w+: parsing )?".*"|:? ?U\+[0-9A-F]{4,}( '.')?`)
@@ -74,7 +74,7 @@ func (d *document) syntaxError(err error) *Error {
 	return e
 }
 
-// fail records a problem with a key, unless there is one already.
+// fail records a problem with a key, unless one is already recorded.
 func (d *document) fail(key string, repeat int, hint, cause string) {
 	if d.err == nil {
 		d.err = &Error{File: d.file, Line: d.line(key, repeat), Key: printable(key), Cause: printable(cause), Hint: hint}
@@ -82,7 +82,7 @@ func (d *document) fail(key string, repeat int, hint, cause string) {
 }
 
 // line returns the line number of a key or its innermost enclosing table, or 0. For repeated sections, it searches only
-// section number repeat.
+// the section at index repeat.
 func (d *document) line(key string, repeat int) int {
 	var p unstable.Parser
 	p.Reset(d.text)
@@ -110,7 +110,8 @@ func (d *document) line(key string, repeat int) int {
 	return line
 }
 
-// printable makes text from a file safe for a message: without control characters or anything like a private key.
+// printable sanitizes text from a file for use in a message, removing control characters and anything resembling a
+// private key.
 func printable(text string) string {
 	text = longWord.ReplaceAllString(privateKey.ReplaceAllString(text, "(not shown)"), "(not shown)")
 	return strings.Map(func(r rune) rune {

@@ -15,7 +15,7 @@ const (
 	scanEvery = time.Second
 	// A changed file is accepted after this many identical scans in a row, because a half-written file may be valid.
 	scansToAccept = 2
-	// A bad or missing file needs more scans. Until then its last good version stays in use.
+	// A bad or missing file is acted on only after more scans. Meanwhile its last good version stays in use.
 	scansToRefuse = 5
 )
 
@@ -39,25 +39,25 @@ type Config struct {
 	Log        *slog.Logger
 }
 
-// Files offers the jobs in a member's folder to the cluster, and reports the files that are refused.
+// Files offers the jobs in a member's folder to the cluster, and reports the files that are rejected.
 type Files struct {
 	cfg Config
 
 	mu      sync.Mutex
-	usable  map[string]version // by job: from its current file
+	usable  map[string]version // by job; parsed from its current file
 	offered map[string]Job     // by job: the version that the state lists for this member
 
-	// The rest belongs to Run.
+	// The remaining fields are owned by Run.
 	seen        map[string]*sighting // by file name
 	dates       map[string]time.Time // by job: the file's mtime before the job was orphaned
 	folder      *Error
-	folderScans int                    // consecutive scans that failed with folder
+	folderScans int                    // consecutive scans in which reading the folder failed
 	logged      map[fsm.FileFault]bool // the current faults
-	waiting     bool                   // waiting for older members; already logged
+	waiting     bool                   // already logged that we are waiting for older members
 	failures    int                    // consecutive rounds with a failed proposal
 }
 
-// version is a good file.
+// version is a valid version of a job file.
 type version struct {
 	job      Job
 	modified time.Time
@@ -69,12 +69,12 @@ type sighting struct {
 	job     Job
 	problem *Error // read or parse error
 	fault   *Error // the last persistent problem
-	refusal *Error // why the state refuses job
+	refusal *Error // why the cluster state rejects the job
 	scans   int    // consecutive scans with this content
 	missing int    // consecutive scans without the file
 }
 
-// NewFiles reads the folder once, so that Lookup works at once. It does not use the cluster yet.
+// NewFiles reads the folder once, so that Lookup works immediately. It does not use the cluster yet.
 func NewFiles(cfg Config) *Files {
 	f := &Files{
 		cfg: cfg, usable: map[string]version{}, offered: map[string]Job{}, seen: map[string]*sighting{},
@@ -84,7 +84,7 @@ func NewFiles(cfg Config) *Files {
 	return f
 }
 
-// Run follows the folder until ctx ends.
+// Run watches the folder until ctx ends.
 func (f *Files) Run(ctx context.Context) {
 	for pause := 0; ; pause-- {
 		if pause <= 0 {
@@ -99,8 +99,8 @@ func (f *Files) Run(ctx context.Context) {
 	}
 }
 
-// Lookup returns this member's version of a job. The caller must compare its digest with the one in force, and must
-// not change it. While the state refuses a changed file, it returns the version before the change.
+// Lookup returns this member's version of a job. The caller must compare its digest with the cluster's current one, and
+// must not modify it. While the cluster state rejects a changed file, Lookup returns the previous version.
 func (f *Files) Lookup(id string) (Job, bool) {
 	state, _ := f.cfg.Cluster.View()
 	f.mu.Lock()
@@ -113,7 +113,7 @@ func (f *Files) Lookup(id string) (Job, bool) {
 	return current.job, ok
 }
 
-// scan reads the folder, and accepts each valid file that has been unchanged for accept scans.
+// scan reads the folder, and accepts each valid file that has been unchanged for the given number of scans.
 func (f *Files) scan(accept int) {
 	found := readFolder(f.cfg.Dir)
 	if f.folder, f.folderScans = found.err, f.folderScans+1; found.err == nil {

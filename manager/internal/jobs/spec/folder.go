@@ -90,7 +90,7 @@ func readFolder(dir string) listing {
 }
 
 // isJobFile excludes keys, scripts, hidden files, and leftovers of editors and package managers. It includes near
-// misses, which are refused so that they do not go unnoticed.
+// misses, which are rejected so that they do not go unnoticed.
 func isJobFile(name string) bool {
 	lower := strings.ToLower(name)
 	return !strings.ContainsAny(name[:1], ".#~") &&
@@ -106,7 +106,7 @@ func readFile(path string) reading {
 	if !strings.HasSuffix(path, extension) {
 		return refuse("the name of a job's file must end in "+extension, "rename it")
 	}
-	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe must not block
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // do not block on a named pipe
 	if err != nil {
 		return unreadable(err)
 	}
@@ -128,7 +128,7 @@ func readFile(path string) reading {
 	return reading{text: text, modified: info.ModTime()}
 }
 
-// checkWriters refuses a path that another user could modify to run a program as the manager's user.
+// checkWriters rejects a path that another user could modify to run a program as the manager's user.
 func checkWriters(path, name string, info fs.FileInfo) *Error {
 	var cause, fix string
 	switch owner, ok := info.Sys().(*syscall.Stat_t); {

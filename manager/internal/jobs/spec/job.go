@@ -16,7 +16,7 @@ import (
 const (
 	// An action's attempt lasts until its block is irreversible, which takes three minutes before Savanna.
 	defaultTimeout = 10 * time.Minute
-	// A piece of a range may take longer, as long as it advances.
+	// A chunk of a block range may take longer, as long as it makes progress.
 	rangeTimeout = time.Hour
 	rangeStall   = 10 * time.Minute
 
@@ -169,7 +169,7 @@ func readEnv(t table) map[string]string {
 	}
 	env := make(map[string]string, len(values))
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if !variableName.MatchString(name) { // not quoted: it may be NAME=SECRET
+		if !variableName.MatchString(name) { // do not quote it, since it may be NAME=SECRET
 			t.fail("env", example, "the name of a variable may only have letters, digits and '_'")
 		}
 		if env[name], ok = values[name].(string); !ok || strings.ContainsRune(env[name], 0) {

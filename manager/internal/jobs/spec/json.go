@@ -10,11 +10,12 @@ import (
 	"time"
 )
 
-// chainTime is how nodeos writes a time point: in UTC, without a zone.
+// chainTime is how nodeos formats a time_point: in UTC, without a zone.
 const chainTime = "2006-01-02T15:04:05.999999"
 
-// json returns a table, or a list if allowed, as compact JSON with sorted keys and times in the given layout; "" if it
-// is missing. It also accepts a string containing JSON, because TOML has no null and no integer above 2^63-1.
+// json returns a table (or a list, if allowed) as compact JSON, with sorted keys and times in the given layout. It
+// returns "" if the key is missing. It also accepts a string containing JSON, because TOML has no null and no integer
+// above 2^63-1.
 func (t table) json(key, timeLayout string, allowList bool) string {
 	if !t.has(key) {
 		return ""
@@ -24,7 +25,7 @@ func (t table) json(key, timeLayout string, allowList bool) string {
 		decoder := json.NewDecoder(strings.NewReader(text))
 		decoder.UseNumber()
 		value = nil
-		_ = decoder.Decode(&value) // it is valid
+		_ = decoder.Decode(&value) // already validated
 	}
 	_, isList := value.([]any)
 	if _, ok := value.(map[string]any); !ok && (!isList || !allowList) {
@@ -64,7 +65,7 @@ func (t table) jsonValue(path string, value any, timeLayout string) any {
 	return value
 }
 
-// refusePrivateKey keeps a pasted key out of the log, which every member stores and every viewer can read.
+// refusePrivateKey keeps a pasted key out of the raft log, which every member stores and every viewer can read.
 func (t table) refusePrivateKey(key, text string) {
 	if privateKey.MatchString(text) {
 		t.fail(key, "put the key into a file with mode 0600, and name that file in action.key_file",

@@ -24,7 +24,7 @@ type round struct {
 	err    error // the first proposal error; nothing is proposed after it
 }
 
-// offer proposes what the state lacks, and returns how many scans to wait before the next call.
+// offer proposes whatever is missing from the cluster state, and returns how many scans to wait before the next call.
 func (f *Files) offer(ctx context.Context) int {
 	r := round{Files: f}
 	if f.folderScans >= scansToRefuse {
@@ -89,7 +89,7 @@ func (r *round) withdrawFiles(ctx context.Context) {
 	}
 }
 
-// putJob offers a file that the state does not list, or that should replace the version in force. An older version is
+// putJob offers a file that the state does not list, or that should replace the current version. An older version is
 // offered only once, so members with different files do not flip-flop. It stays unused even if the newer one
 // disappears.
 func (r *round) putJob(ctx context.Context, v version) {
@@ -120,7 +120,7 @@ func (r *round) putJob(ctx context.Context, v version) {
 		return
 	}
 	if s := r.seen[id+extension]; s.scans >= scansToRefuse { // a short run or a starting node is not a fault
-		if s.refusal == nil || !errors.Is(problem, s.refusal.rule) { // its numbers may change with every scan
+		if s.refusal == nil || !errors.Is(problem, s.refusal.rule) { // the numbers in it may change with every scan
 			s.refusal = problem
 		}
 		r.faults = append(r.faults, s.refusal.fault())
@@ -132,8 +132,8 @@ func (r *round) putJob(ctx context.Context, v version) {
 
 var errSuperseded = errors.New("it is older than the version that was last in force")
 
-// revives reports whether offering a file would put an older version back in force, as when a host returns after the
-// newer file was lost. A file that replaces the newer one while the manager watches is the operator's choice.
+// revives reports whether offering a file would reinstate an older version, as when a host returns after the newer file
+// was lost. A file that replaces the newer one while the manager is running is assumed to be intentional.
 func (r *round) revives(job fsm.Job, v version) bool {
 	if job.File == nil || v.job.Digest == job.File.Digest || r.offered[job.Spec.ID].Digest == job.File.Digest {
 		return false
@@ -153,12 +153,13 @@ func (r *round) touched(job fsm.Job, v version) bool {
 	return v.modified.After(before)
 }
 
-// prepare dry-runs the command on the local state. Otherwise a refused entry would be appended to the log every second.
+// prepare dry-runs the command on the local state. Otherwise a rejected entry would be appended to the log every
+// second.
 func (r *round) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
 	spec := v.job.Spec
 	put := fsm.PutJob{Spec: spec, File: &fsm.JobFile{Digest: v.job.Digest, Modified: v.modified.UnixMilli()}}
 	var dueErr error
-	put.Due, dueErr = r.cfg.FirstDue(spec) // not needed if the schedule stays as it is
+	put.Due, dueErr = r.cfg.FirstDue(spec) // not needed if the schedule is unchanged
 	entry := fsm.Entry{Index: state.Index + 1, At: time.Now().UnixMilli(), By: r.cfg.Member, Command: put}
 	_, result := state.Apply(entry)
 	var refusal *fsm.Refusal
@@ -172,7 +173,7 @@ func (r *round) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
 	return put, &Error{File: spec.ID + extension, Cause: refusal.Message, Hint: refusal.Hint, rule: refusal}
 }
 
-// putHost reports the faults. A cluster that does not use jobs gets no entry.
+// putHost reports this member's faults. It adds no log entry in a cluster that does not use jobs.
 func (r *round) putHost(ctx context.Context) {
 	state := r.state()
 	stored, known := state.JobHosts[r.cfg.Member]

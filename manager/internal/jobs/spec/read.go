@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Read reads a jobs folder once, and returns its jobs and the files that Files would refuse.
+// Read reads a jobs folder once, and returns its jobs and the files that Files would reject.
 func Read(dir string) (jobs []Job, refused []*Error) {
 	found := readFolder(dir)
 	if found.err != nil {

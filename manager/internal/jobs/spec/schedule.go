@@ -11,7 +11,7 @@ import (
 	"roundtable/fsm"
 )
 
-// events lists the history events that can trigger a job. Job events cannot: see follows.
+// events lists the history events that can trigger a job. Job events cannot; use `follows` for those.
 var events = strings.Fields(`
 	alarm.backup alarm.blocks alarm.bootstrap alarm.config alarm.dirty alarm.doubled alarm.finality alarm.join
 	alarm.diverged alarm.superseded alarm.votes

@@ -1,6 +1,6 @@
-// Package spec reads the definitions of jobs: TOML files in jobs.d, or the same text sent through the API.
+// Package spec reads job definitions: TOML files in jobs.d, or the same text sent through the API.
 //
-// Parse turns one text into a Job, and Files keeps the replicated state in step with a member's folder. Only
+// Parse turns one definition into a Job, and Files keeps the replicated state in sync with a member's folder. Only
 // fsm.JobSpec is replicated. A program, its arguments and its environment stay on the member that has the file.
 package spec
 
@@ -17,12 +17,12 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// MaxText is the size of the largest definition, in bytes.
+// MaxText is the maximum size of a definition, in bytes.
 const MaxText = 64 << 10
 
 const extension = ".toml"
 
-// Job is a checked definition with all defaults filled in.
+// Job is a validated definition with all defaults filled in.
 type Job struct {
 	Spec    fsm.JobSpec
 	Command *Command // nil unless Spec.HasProgram
@@ -33,18 +33,18 @@ type Job struct {
 // Command is the program of a job. A program is an absolute path, or a bare name to look up in PATH.
 type Command struct {
 	Run    []string // the program and its arguments
-	Remove []string // the same for removing an expired item; may be empty
+	Remove []string // likewise, for removing an expired item; may be empty
 	Env    map[string]string
-	Read   []string // further absolute paths that it may read
+	Read   []string // additional absolute paths that it may read
 	Write  []string // likewise for writing
 	Memory uint64   // bytes
-	Output uint64   // bytes per attempt; 0: no limit
+	Output uint64   // bytes per attempt; 0 means no limit
 
 	NoReports bool `json:",omitempty"` // stdout is not parsed; omitempty preserves older files' digests
 }
 
-// Parse reads the file of the job id. Its command's relative paths, and arguments such as "./feed.py", are resolved
-// against dir, the jobs folder. The error is an *Error.
+// Parse parses the file for the job with the given id. The command's relative paths, and arguments such as "./feed.py",
+// are resolved against dir, the jobs folder. The error is an *Error.
 func Parse(id string, text []byte, dir string) (Job, error) {
 	job, err := parse(id, text, dir)
 	if err != nil {
@@ -95,7 +95,7 @@ func ParseRequest(id string, text []byte) (fsm.JobSpec, error) {
 	return spec, nil
 }
 
-// KeyFiles returns the key files that a job names, as it names them.
+// KeyFiles returns the key files that a job refers to, exactly as written.
 func KeyFiles(job fsm.JobSpec) (files []string) {
 	for _, a := range job.Actions() {
 		for _, s := range a.Signers() {
@@ -105,7 +105,7 @@ func KeyFiles(job fsm.JobSpec) (files []string) {
 	return files
 }
 
-// Path resolves a path of a definition, such as an action's key file, against the jobs folder.
+// Path resolves a path in a definition, such as an action's key file, against the jobs folder.
 func Path(dir, path string) string {
 	if filepath.IsAbs(path) {
 		return filepath.Clean(path)
@@ -113,7 +113,7 @@ func Path(dir, path string) string {
 	return filepath.Join(dir, path)
 }
 
-// digest must stay the same for an unchanged file: members running different versions compare it.
+// digest must stay the same for an unchanged file, because members running different versions compare it.
 func (j Job) digest() string {
 	const formerOutputLimit = 16 << 20
 	if j.Command != nil {
@@ -140,11 +140,11 @@ func (c *Command) resolve(dir string) {
 	}
 }
 
-// Error says why a definition is refused. It never quotes a private key or the value of an environment variable.
+// Error describes why a definition was rejected. It never quotes a private key or the value of an environment variable.
 type Error struct {
 	File  string // without its folder
-	Line  int    // 0: no single line is wrong
-	Key   string // such as "action.permission"; "": the file as a whole
+	Line  int    // 0 if no single line is at fault
+	Key   string // such as "action.permission"; "" for the file as a whole
 	Cause string
 	Hint  string
 
@@ -163,7 +163,7 @@ func (e *Error) Message() string {
 	return where + ": " + e.keyAndCause()
 }
 
-// Unwrap returns the rule of the state that the definition breaks, if there is one.
+// Unwrap returns the fsm rule that the definition violates, if any.
 func (e *Error) Unwrap() error { return e.rule }
 
 // fault returns the error as the state stores it.
