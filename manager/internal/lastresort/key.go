@@ -18,7 +18,7 @@ const (
 	contract  = "eosio"
 	unregprod = "unregprod"
 
-	// The key is checked long before it is needed, so that a mistake shows while there is time to repair it.
+	// The key is checked long before it is needed, so that a mistake surfaces while there is time to fix it.
 	checkKeyEvery = 10 * time.Minute
 )
 
@@ -30,7 +30,7 @@ type keyCheck struct {
 
 func (s *Switch) checkKey(ctx context.Context, usable []*watcher) {
 	if !s.cfg.Now().Before(s.key.next) {
-		_, _ = s.authorize(ctx, usable) // it records the result
+		_, _ = s.authorize(ctx, usable) // authorize records the result
 	}
 }
 
@@ -72,7 +72,7 @@ func (s *Switch) authorizeAt(ctx context.Context, api chainAPI) (*k1.PrivateKey,
 	return key, allowsOnlyUnregprod(producer, key.Public())
 }
 
-// allowsOnlyUnregprod refuses a key that helps to authorize any other action of the account. Witnesses hold this key,
+// allowsOnlyUnregprod rejects a key that can help authorize any other action for the account. Witnesses hold this key,
 // and they are often the least protected machines.
 func allowsOnlyUnregprod(a authority.Account, key k1.PublicKey) error {
 	const hint = "give the last resort a permission and a key of its own"

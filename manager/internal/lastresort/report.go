@@ -15,7 +15,7 @@ import (
 	"roundtable/logkey"
 )
 
-// Alert codes. These alerts do not depend on the log, since there may be no quorum.
+// Alert codes. These alerts do not depend on the raft log, since there may be no quorum.
 const (
 	alertSent    = "last_resort_sent"
 	alertUnready = "last_resort_unready"
@@ -25,7 +25,7 @@ const (
 type report struct {
 	problem      string // why it could not act now; "" if it could
 	problemSince time.Time
-	missed       int // the highest count among the usable APIs; -1 if there is none
+	missed       int // the highest count among the usable APIs; -1 if none is usable
 
 	sent        int       // transactions that an API accepted
 	sentAt      time.Time // zero once the producer is registered again
