@@ -21,7 +21,7 @@ var (
 		"producer", "block")
 )
 
-// Collector is the prometheus.Collector of the metric.
+// Collector is the prometheus.Collector for the latency metric.
 type Collector struct {
 	Arrivals *slotloss.Arrivals
 	Now      func() time.Time
