@@ -13,13 +13,14 @@ const (
 	alertUnusable  = "outside_unusable"
 )
 
-// lastingDisagreement is how many consecutive samples the APIs must lack. A single one may have been orphaned.
+// lastingDisagreement is how many consecutive samples must be missing from the APIs. A single one may have been
+// orphaned.
 const lastingDisagreement = 3
 
-// verdict sums up the polls so far.
+// verdict summarizes the polls so far.
 type verdict struct {
 	health.Outside
-	lacking int   // samples in a row that an API lacked and none had
+	lacking int   // consecutive samples that were missing from one API and found on none
 	problem error // one API's error, if none is usable
 }
 
