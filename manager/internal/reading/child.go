@@ -23,7 +23,7 @@ import (
 const (
 	firstPause   = 250 * time.Millisecond // before a restart; doubles while the child keeps exiting
 	longestPause = 30 * time.Second
-	steadyRun    = time.Minute     // a run that resets the pause
+	steadyRun    = time.Minute     // uptime after which the backoff resets
 	staleAfter   = 5 * time.Second // the child reports several times a second
 	hungAfter    = 2 * time.Minute
 )
@@ -41,7 +41,7 @@ type childState struct {
 	restarts uint64
 }
 
-// current reports whether last is up to date.
+// current reports whether c.last is up to date.
 func (c childState) current(now time.Time) bool {
 	return !c.heard.IsZero() && now.Sub(c.heard) < staleAfter
 }
@@ -76,7 +76,7 @@ func (r *Reading) supervise(ctx context.Context) {
 	}
 }
 
-// runChild runs one process and returns why it ended.
+// runChild runs one process and returns why it exited.
 func (r *Reading) runChild(ctx context.Context) error {
 	stdin, jobs, err := os.Pipe()
 	if err != nil {
@@ -92,7 +92,7 @@ func (r *Reading) runChild(ctx context.Context) error {
 		Path: proc.OwnProgram, Args: []string{reader.Subcommand}, Stdin: stdin, Line: r.handleStatus, Said: log.line,
 	})
 	end(log.explain(err))
-	_, _ = stdin.Close(), jobs.Close() // also ends a write that the child never read
+	_, _ = stdin.Close(), jobs.Close() // also unblocks a write that the child never read
 	wg.Wait()
 	return context.Cause(ctx)
 }
@@ -102,7 +102,7 @@ func (r *Reading) sendJobs(ctx context.Context, w io.Writer, job reader.Job) {
 	for {
 		a, changed := r.access.Watch()
 		if json.NewEncoder(w).Encode(a.with(job)) != nil {
-			return // the child has ended
+			return // the child has exited
 		}
 		select {
 		case <-changed:
@@ -112,8 +112,8 @@ func (r *Reading) sendJobs(ctx context.Context, w io.Writer, job reader.Job) {
 	}
 }
 
-// watchChild ends a child that hangs or has an outdated configuration. One that has not reported yet is left alone:
-// opening a large archive may take long.
+// watchChild stops a child that is hung or has an outdated configuration. A child that has not reported yet is left
+// alone, because opening a large archive can take a long time.
 func (r *Reading) watchChild(ctx context.Context, end func(error), job reader.Job) {
 	every(ctx, time.Second, func() {
 		switch heard := r.child.Load().heard; {

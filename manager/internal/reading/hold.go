@@ -23,13 +23,13 @@ var (
 // holdInput is the input of planHold.
 type holdInput struct {
 	now     hold
-	last    wire.Reader // the child's latest status, however old: exiting clears neither a failure nor the spool
+	last    wire.Reader // the child's latest status, however old, since exiting clears neither a failure nor the spool
 	backlog int64
 	limit   int64
 }
 
-// planHold decides whether the node may run. A size-based hold is released at half the limit, because each stop and
-// start of a large node takes minutes.
+// planHold decides whether the node may run. A size-based hold is released at half the limit, because restarting a
+// large node takes minutes.
 func planHold(in holdInput) hold {
 	exceeds := func(size int64, h hold) bool { return size > in.limit || in.now == h && size > in.limit/2 }
 	switch {
@@ -48,16 +48,17 @@ func planHold(in holdInput) hold {
 }
 
 const (
-	// resyncAfter gives the child time to reach the lines of a restart that already happened, as after a power loss.
+	// resyncAfter gives the child time to reach the output of a node restart that has already happened, such as after a
+	// power loss.
 	resyncAfter = 5 * time.Second
 	resyncAgain = 10 * time.Minute
-	// caughtUp is the backlog below which the child has read enough for a decision.
+	// caughtUp is the backlog below which the child counts as caught up.
 	caughtUp = 1 << 20
 )
 
-// resync decides when to restart a node whose lines the child cannot use until its next start.
+// resync decides when to restart a node whose output the child cannot use until the node restarts.
 type resync struct {
-	next time.Time // the earliest restart; zero: none is needed
+	next time.Time // earliest time to restart; zero if no restart is needed
 }
 
 func (r *resync) due(child childState, state node.State, now time.Time) bool {

@@ -62,7 +62,7 @@ func (r *Reading) configuredJob() reader.Job {
 	}
 }
 
-// with completes a job.
+// with returns job with the cluster-derived fields filled in.
 func (a access) with(job reader.Job) reader.Job {
 	job.ChainID, job.Tokens, job.TokensKnown = a.chainID, a.tokens, a.complete
 	job.Admitted, job.Removed, job.Peers = a.admitted, a.removed, a.peers

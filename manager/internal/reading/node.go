@@ -10,11 +10,11 @@ import (
 	"roundtable/node/reader"
 )
 
-// causeHeld is the cause of a start that the reader holds back.
+// causeHeld means that the reader is preventing the node from starting.
 const causeHeld node.Cause = "held by the reader"
 
 const (
-	// pieceSize is where the deep-mind file is rotated, unless the backlog's limit is small.
+	// pieceSize is the size at which the deep-mind file is rotated, unless the backlog limit is small.
 	pieceSize = 64 << 20
 	// firstStatusWait is how long the node's first start waits to learn whether the reader has failed or finished.
 	firstStatusWait = 5 * time.Second
@@ -25,8 +25,9 @@ func (r *Reading) DeepMind() *node.DeepMind {
 	return &node.DeepMind{File: reader.Link(r.dir), NoConsole: !r.cfg.Settings().Reader.Console}
 }
 
-// Admit is called before each start of the node. It returns a *node.HeldError, which uses no crash budget, if the node
-// must stay stopped. Otherwise it starts a new piece, so that a torn line can only be at a piece's end.
+// Admit is called before each node start. If the node must stay stopped, it returns a *node.HeldError, which does not
+// count against the crash budget. Otherwise it rotates the deep-mind file, so that a torn line can only be at the end
+// of a segment.
 func (r *Reading) Admit(ctx context.Context) error {
 	r.awaitFirstStatus(ctx)
 	r.mu.Lock()
@@ -82,7 +83,7 @@ func (r *Reading) tend(n Node) {
 	defer r.mu.Unlock()
 	piece := r.measure()
 	if r.decideHold().cause != "" {
-		n.Cycle() // Admit refuses the start that follows the stop
+		n.Cycle() // Admit blocks the subsequent restart
 		return
 	}
 	state := n.Status().State
@@ -102,7 +103,7 @@ func (r *Reading) tend(n Node) {
 	}
 }
 
-// measure updates the backlog and returns the size of the newest piece. On error the backlog is unchanged. The caller
+// measure updates the backlog and returns the size of the newest segment. On error the backlog is unchanged. The caller
 // holds r.mu.
 func (r *Reading) measure() (piece int64) {
 	piece, backlog, err := reader.Measure(r.dir)

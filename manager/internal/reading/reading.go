@@ -1,8 +1,8 @@
 // Package reading is the manager's side of a reader (docs/design/reader.md). It supervises the child process that does
-// the work, rotates the file that nodeos writes for it, keeps the node stopped while the child cannot follow, and makes
-// the node replay blocks to fill gaps.
+// the work, rotates the file that nodeos writes for it, keeps the node stopped while the child cannot keep up, and
+// makes the node replay blocks to fill gaps.
 //
-// Nothing here blocks the manager: the child has its own goroutines, and the others read its last status.
+// Nothing here blocks the manager: the child has its own goroutines, and other goroutines only read its last status.
 package reading
 
 import (
@@ -64,12 +64,12 @@ func New(cfg Config) *Reading {
 	return &Reading{cfg: cfg, dir: cfg.Settings().ReaderDir(), runWorker: node.RunWorker}
 }
 
-// Run runs the child and looks after the node until ctx ends.
+// Run runs the child and manages the node until ctx ends.
 func (r *Reading) Run(ctx context.Context, n Node) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // otherwise the wait would block a panic
+	defer cancel() // otherwise wg.Wait would block during a panic
 	wg.Go(func() { r.supervise(ctx) })
 	wg.Go(func() { r.replayGaps(ctx, n) })
 	var resync resync

@@ -19,11 +19,11 @@ import (
 // relay copies the log of one child process to the manager's. It is not safe for concurrent use.
 type relay struct {
 	log *slog.Logger
-	// complaint is the first line that is not a log record: a panic, or the program's fatal error.
+	// complaint is the first line that is not a log record: a panic, or a fatal error message.
 	complaint string
 }
 
-// line logs a line of the child's stderr, which is normally a record of slog's JSON handler.
+// line logs a line of the child's stderr, which is normally a record from slog's JSON handler.
 func (r *relay) line(text []byte) {
 	var fields map[string]json.RawMessage
 	var level slog.Level

@@ -18,12 +18,14 @@ import (
 	"roundtable/node"
 )
 
-// A replay interrupts the live stream, so it is the last resort for a gap, and each gap gets only one.
+// A replay interrupts the live stream, so it is the last resort for filling a gap, and each gap is replayed only once.
 const (
-	// storeWait and peerWait are how long the gaps must stay unchanged first: the store or another reader may fill them.
+	// storeWait and peerWait are how long the gaps must stay unchanged before a replay, since the store or another
+	// reader may fill them.
 	storeWait = 10 * time.Second
 	peerWait  = time.Minute
-	// replayAgain is the pause after an attempt. If no replay could begin, an operator may add a snapshot meanwhile.
+	// replayAgain is the pause after an attempt. If no replay could be started, an operator may add a snapshot
+	// meanwhile.
 	replayAgain = time.Minute
 )
 
@@ -35,7 +37,7 @@ type replayInput struct {
 	child childState
 	node  node.State
 	held  bool
-	state *fsm.State // nil: not known to be current
+	state *fsm.State // nil unless known to be current
 	self  string
 	limit int // reader.max_replay
 	now   time.Time
@@ -80,7 +82,7 @@ func (p *replayPlanner) hadReplay(gap wire.BlockRange) bool {
 	return slices.ContainsFunc(p.replayed, func(r wire.BlockRange) bool { return r.From <= gap.From && gap.To <= r.To })
 }
 
-// occupied reports whether an operator or an operation may need the node as it is.
+// occupied reports whether an operator or an operation may need the node left undisturbed.
 func occupied(s *fsm.State, self string) bool {
 	_, shooting := s.Halted(self)
 	return s.Cluster.Maintenance || s.Members[self].Maintenance || shooting ||
@@ -128,7 +130,7 @@ func (r *Reading) replay(ctx context.Context, p *replayPlanner, gaps []wire.Bloc
 	}
 }
 
-// readReplayed returns nothing for a damaged file, which costs one more replay at most.
+// readReplayed returns nothing for a corrupt file, which costs one more replay at most.
 func (r *Reading) readReplayed() (gaps []wire.BlockRange) {
 	text, err := os.ReadFile(filepath.Join(r.dir, replayedFile))
 	if err == nil {
