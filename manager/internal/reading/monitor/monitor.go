@@ -54,7 +54,7 @@ func (s server) ownState() wire.Reader {
 	return r
 }
 
-// all asks each reader, because gossip has room for a summary only.
+// all queries each reader directly, because gossip only has room for a summary.
 func (s server) all(r *api.Request) (api.Response, error) {
 	state, _ := s.cluster.View()
 	ids := slices.DeleteFunc(state.MemberIDs(), func(id string) bool { return !state.Members[id].Reader })
@@ -63,7 +63,7 @@ func (s server) all(r *api.Request) (api.Response, error) {
 	for i, id := range ids {
 		wg.Go(func() {
 			defer panics.Recover(r.Context())
-			list[i] = wire.Reader{Member: id, State: wire.ReaderUnknown} // remains after a panic
+			list[i] = wire.Reader{Member: id, State: wire.ReaderUnknown} // kept if the request panics
 			var err error
 			if list[i], err = s.ask(r, state.Members[id]); err != nil {
 				list[i] = wire.Reader{
@@ -82,7 +82,7 @@ func (s server) ask(r *api.Request, m fsm.Member) (wire.Reader, error) {
 	switch {
 	case m.ID == s.self && s.local != nil:
 		return s.ownState(), nil
-	case m.ID == s.self: // its record is from before its restart
+	case m.ID == s.self: // its record predates its restart
 	case r.Forwarded():
 		return wire.Reader{}, errors.New("the request has been forwarded already")
 	default:

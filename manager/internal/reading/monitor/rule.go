@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// maxLag is how many blocks a reader may be behind its node: ten seconds of the chain.
+	// maxLag is how many blocks a reader may be behind its node: ten seconds' worth.
 	maxLag = 20
 	// uploadPatience is how long a file may wait for the store. It outlasts a few retries.
 	uploadPatience = 5 * time.Minute
@@ -21,7 +21,7 @@ func rule() status.Rule { return status.Rule{Check: check} }
 
 func check(s *status.Snapshot, alerts *status.Alerts) {
 	for _, id := range s.State.MemberIDs() {
-		if !s.State.Members[id].Reader || !s.Peers[id].Alive { // member_down covers a silent one
+		if !s.State.Members[id].Reader || !s.Peers[id].Alive { // the member_down alert covers an unreachable member
 			continue
 		}
 		m := s.Member(id)
@@ -43,7 +43,7 @@ type reader struct {
 	alerts *status.Alerts
 }
 
-// add raises an alert. The first verb of format gets the member's id.
+// add raises an alert. The member's ID is passed as the first format argument.
 func (r reader) add(code, format string, args ...any) *status.Draft {
 	return r.alerts.Add(code, format, append([]any{r.member.ID}, args...)...).Member(r.member.ID)
 }
@@ -65,7 +65,7 @@ func (r reader) checkProcess() {
 	default: // includes states added by newer versions
 		d = r.add(wire.AlertReaderDown, "reader %s does not report its state")
 	}
-	// A process that crashes again and again is never down for a whole grace period.
+	// A crash-looping process is never down for a whole grace period.
 	if r.Error != "" {
 		d.Detail(": %s", r.Error).Severity(wire.Warning)
 	}
