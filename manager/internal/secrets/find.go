@@ -1,5 +1,5 @@
-// Package secrets finds the secrets in files, texts and URLs, so that package redact can hide them. find.go lists the
-// parts of a text that may be secret, and sift.go drops those that are not.
+// Package secrets finds the secrets in files, strings and URLs, so that package redact can hide them. find.go lists the
+// parts of a string that may be secret, and sift.go drops those that are not.
 package secrets
 
 import (
@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	maxFile = 64 << 10 // bytes read of a file
-	minWord = 12       // minimum length for a word in a secret text to be a secret itself
+	maxFile = 64 << 10 // maximum bytes read from a file
+	minWord = 12       // minimum length for a word within a secret to be treated as a secret itself
 )
 
 var secretName = regexp.MustCompile(`(?i)(KEY|KEY_ID|SECRET|TOKEN|PASS|PASSWD|PASSWORD|PWD|CONNECTION_STRING)$`)
@@ -31,8 +31,8 @@ func IsSecretName(name string) bool {
 	return secretName.MatchString(name) && name != "PWD" && name != "OLDPWD"
 }
 
-// InText returns the candidate secrets in a text of keys, URLs, NAME=value pairs or JSON: its lines, and any parts that
-// a program may print separately. The raft log refers to them by position, so the list must never change.
+// InText returns the candidate secrets in text that contains keys, URLs, NAME=value pairs or JSON: its lines, and any
+// parts that a program may print separately. The raft log refers to them by position, so the list must never change.
 func InText(text string) (values []string) {
 	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\"',;&=", r) }
 	for line := range strings.Lines(strings.ReplaceAll(text, `\n`, "\n")) {
@@ -66,8 +66,8 @@ func InFile(file string) []string {
 	return InContent(text)
 }
 
-// InPrivateFiles applies find to a small, private data file, or to such files of a folder.
-// Job files are left out, since most of their text is public.
+// InPrivateFiles applies find to a small, private data file, or to all such files in a folder. Job files are skipped,
+// since most of their text is public.
 func InPrivateFiles(path string, find func(text string) []string) (values []string) {
 	files := []string{path}
 	entries, _ := os.ReadDir(path) // it may be a file

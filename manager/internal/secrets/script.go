@@ -10,7 +10,7 @@ var assignment = regexp.MustCompile(`(?m)(\w+)(?:=| ?= ?["'])([\w+/=.:@?&%~-]+)(
 
 // InScript returns the values that a script assigns to names such as ROUTING_KEY. A trace or an error may print them.
 func InScript(file string) (values []string) {
-	text, _ := ReadFile(file) // there may be none
+	text, _ := ReadFile(file) // the file may not exist
 	if !strings.HasPrefix(text, "#!") {
 		return nil
 	}

@@ -19,7 +19,7 @@ var (
 	credentialName = regexp.MustCompile(`(?i)(^|[_.-])(auth|credentials?|(web)?hook(_url)?|passphrase|pin|secret_id)$`)
 	// lookalikeName matches names that merely end like a secret's. A key ID may be a user name.
 	lookalikeName = regexp.MustCompile(`(?i)(bypass|key_id|(sort|primary|public)[_-]key)$`)
-	// oneName matches a publicName variable's value, in a form that cannot contain a password.
+	// oneName matches the value of a publicName variable, if it has a form that cannot contain a password.
 	oneName      = regexp.MustCompile(`^[\w.-]+(:\d+)?$`)
 	numberOrHost = regexp.MustCompile(`^(\d{1,10}|(([a-z0-9-]+\.)+[a-z]+|\d+(\.\d+){3})(:\d+)?)$`)
 	publicKey    = regexp.MustCompile(`^(EOS|PUB_)[\w-]{50,}$`)
@@ -27,7 +27,7 @@ var (
 	bareURL = regexp.MustCompile(`^(\w+)://[\w.-]*(?::\d+)?(/[\w./-]*)?$`)
 )
 
-// Sift filters the parts that InText or InURL found in a text. Passwords and the values of names such as API_KEY are
+// Sift filters the parts that InText or InURL found in text. Passwords and the values of names such as API_KEY are
 // always secret. Other parts are secret unless their name or form shows that they are public.
 func Sift(text string, parts []string) []string {
 	var secret, public []string
@@ -68,7 +68,7 @@ func wordsOf(line string) (words []string) {
 	return words
 }
 
-// hasPublicForm reports whether a value is an account name, a number or a host, or a URL that is made of these.
+// hasPublicForm reports whether a value is an account name, a number or a host, or a URL that consists only of these.
 func hasPublicForm(value string) bool {
 	if m := bareURL.FindStringSubmatch(value); m != nil {
 		return !slices.ContainsFunc(strings.Split(m[2], "/"), func(s string) bool { return !hasPublicForm(s) })
@@ -84,8 +84,8 @@ func isLocalPath(value string) bool {
 	return err == nil
 }
 
-// NamesInStore returns a store's URL without its query, its bucket and its folders. For any other text it returns
-// nothing: the path of a web address may hold a key.
+// NamesInStore returns a store's URL without its query, along with its bucket and folder names. For any other string it
+// returns nothing, because the path of a web URL may contain a key.
 func NamesInStore(address string) []string {
 	address, _, _ = strings.Cut(address, "?")
 	m := bareURL.FindStringSubmatch(address)
@@ -100,11 +100,11 @@ func InVariable(name, value string) []string {
 	return Sift(name+"="+value, append(InURL(value, true), value))
 }
 
-// InContent returns the secrets in the text of a file with keys or credentials.
+// InContent returns the secrets in the contents of a key or credentials file.
 func InContent(text string) []string {
 	values := Sift(text, InText(text))
 	if words := strings.Fields(text); len(words) == 1 && !strings.Contains(text, "=") {
-		values = append(values, words[0]) // a file's only word is secret, whatever it looks like
+		values = append(values, words[0]) // if a file has only one word, it is secret whatever it looks like
 	}
 	return values
 }

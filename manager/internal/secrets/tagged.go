@@ -2,7 +2,7 @@ package secrets
 
 import "reflect"
 
-// Tagged returns the strings of a configuration's keys whose tag "secret" has the given value.
+// Tagged returns the string values of the configuration fields whose "secret" struct tag equals tag.
 func Tagged(config any, tag string) []string { return collect(reflect.ValueOf(config), tag, false) }
 
 func collect(v reflect.Value, tag string, wanted bool) (found []string) {
