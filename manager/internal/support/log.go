@@ -25,8 +25,8 @@ import (
 
 // Sizes in bytes.
 const (
-	maxKept      = 1 << 20  // for each share
-	maxText      = 24 << 10 // of a message, and of its fields
+	maxKept      = 1 << 20  // per share
+	maxText      = 24 << 10 // for a message, and for its fields
 	maxPage      = 64 << 10 // stays below the members' response limit, even with one more line and JSON escapes
 	lineOverhead = 128
 )
@@ -58,7 +58,7 @@ type Log struct {
 	size    map[share]int
 	lost    map[share]int64 // ID of the newest discarded line
 	newest  int64
-	changed chan struct{} // closed by the next line; nil if nobody waits
+	changed chan struct{} // closed when the next line arrives; nil if nobody is waiting
 }
 
 // NewLog returns an empty log. settings returns the current configuration and must not block.
@@ -76,7 +76,7 @@ func (l *Log) add(line wire.LogLine) {
 	l.lines, l.newest = append(l.lines, line), line.ID
 	s := shareOf(line)
 	if l.size[s] += sizeOf(line); l.size[s] > maxKept {
-		l.lines = slices.DeleteFunc(l.lines, func(old wire.LogLine) bool { // an eighth at once, so that this is rare
+		l.lines = slices.DeleteFunc(l.lines, func(old wire.LogLine) bool { // trim an eighth, so that this is rare
 			if l.size[s] <= maxKept*7/8 || shareOf(old) != s {
 				return false
 			}
@@ -147,14 +147,14 @@ func (l *Log) rawPage(q Query) wire.LogPage {
 		}
 	}
 	for s, id := range l.lost {
-		// Block lines are discarded all the time, so only the page where they begin reports that gap.
+		// Block lines are discarded all the time, so only the page on which they resume reports that gap.
 		noticed := !s.blocks || id <= page.Next && slices.Contains(wanted, "info")
 		page.Gap = page.Gap || fromSource(s.source) && q.After > 0 && id > q.After && noticed
 	}
 	return page
 }
 
-// await returns when there is a line after the given one, or ctx has ended.
+// await returns when there is a line after the given one, or ctx is done.
 func (l *Log) await(ctx context.Context, after int64) {
 	l.mu.Lock()
 	if l.newest > after {
@@ -172,7 +172,7 @@ func (l *Log) await(ctx context.Context, after int64) {
 	}
 }
 
-// Handler returns a handler that records what next accepts, and then passes it on.
+// Handler returns a handler that stores each record that next accepts, and then forwards it.
 func (l *Log) Handler(next slog.Handler) slog.Handler {
 	buffer := &fieldBuffer{}
 	fieldsOnly := func(groups []string, a slog.Attr) slog.Attr {
@@ -203,7 +203,7 @@ func (h recorder) Handle(ctx context.Context, r slog.Record) error {
 	timeless.Time = time.Time{}
 	h.buffer.Lock()
 	h.buffer.Reset()
-	_ = h.fields.Handle(ctx, timeless) // a buffer accepts everything
+	_ = h.fields.Handle(ctx, timeless) // writing to a buffer cannot fail
 	fields := strings.TrimSpace(h.buffer.String())
 	h.buffer.Unlock()
 	level := levels[min(max(int(r.Level-slog.LevelDebug)/4, 0), len(levels)-1)]
@@ -227,7 +227,7 @@ func (h recorder) WithGroup(name string) slog.Handler {
 	return h
 }
 
-// shorten cuts a long text between words, because half a secret would not be recognized.
+// shorten truncates a long string at a word boundary, because half a secret would not be recognized.
 func shorten(text string) string {
 	if len(text) <= maxText {
 		return text

@@ -25,7 +25,7 @@ func RedactJSON(document string) string {
 	return redact.JSON(document, func(text string) string { return printable(redact.Forms(text)) })
 }
 
-// redact hides the member's secrets in a text, and makes it printable.
+// redact hides the member's secrets in text, and makes it printable.
 func (l *Log) redact(text string) string { return printable(redact.Output(text)) }
 
 // plainOptions are the nodeos options whose values are not secret.
@@ -39,7 +39,7 @@ func isPlain(s nodeargs.Setting) bool {
 	return slices.Contains(plainOptions, s.Key) || nodeargs.IsPath(s.Key) || numberOrSwitch.MatchString(s.Value)
 }
 
-// listOptions writes nodeos' options without comments, and with only the values that are known to be harmless.
+// listOptions formats nodeos' options without comments, showing only values that are known not to be secret.
 func listOptions(settings []nodeargs.Setting) string {
 	var b strings.Builder
 	for _, s := range settings {

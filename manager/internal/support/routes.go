@@ -17,10 +17,11 @@ import (
 )
 
 const (
-	memberTimeout = 3 * time.Second // less than a client waits, so that it learns who did not answer
+	memberTimeout = 3 * time.Second // below the client's timeout, so that it learns who did not respond
 )
 
-// documents are the responses that go into a bug report, by file name. Jobs' definitions may have private data.
+// documents are the responses that go into a bug report, by file name. Job definitions are omitted, since they may
+// contain private data.
 var documents = [][2]string{
 	{"version.json", "/version"}, {"status.json", "/cluster"}, {"history.json", "/cluster/history"},
 	{"lease.json", "/cluster/lease"}, {"round.json", "/cluster/round"}, {"raft.json", "/cluster/raft"},

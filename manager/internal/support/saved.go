@@ -28,8 +28,8 @@ func savedFile(home string) string { return filepath.Join(home, "log", "recent.j
 // blocksFile stores nodeos' block lines, which would displace all others from savedFile within an hour.
 func blocksFile(home string) string { return filepath.Join(home, "log", "blocks.jsonl") }
 
-// Load reads the member's secrets, and puts the saved lines of earlier runs before those of this one. It returns the
-// ID of the last saved line.
+// Load reads the member's secrets, and prepends the lines saved by earlier runs. It returns the ID of the last saved
+// line.
 func (l *Log) Load(home string) (saved int64, err error) {
 	redact.Learn(secretsOf(l.settings()))
 	var lines []wire.LogLine
@@ -61,7 +61,7 @@ func (l *Log) Load(home string) (saved int64, err error) {
 }
 
 // Save appends the lines after the given one to files in the home, redacted, until ctx ends. Lines that cannot be
-// written are tried again while they are in memory.
+// written are retried as long as they are in memory.
 func (l *Log) Save(ctx context.Context, home string, after int64) {
 	for last := false; !last; _ = clock.Sleep(ctx, clock.NextTick(saveEvery)) {
 		l.await(ctx, after)
@@ -75,7 +75,7 @@ func (l *Log) Save(ctx context.Context, home string, after int64) {
 	}
 }
 
-// saveLines redacts lines and appends each to its file. learn reads the secrets again, which is not worth doing every
+// saveLines redacts lines and appends each to its file. learn rereads the secrets, which is not worth doing every
 // second for lines about blocks.
 func (l *Log) saveLines(home string, lines []wire.LogLine, learn func()) error {
 	var blocks, others []wire.LogLine

@@ -16,7 +16,8 @@ import (
 	"roundtable/manager/internal/secrets"
 )
 
-// HideSecrets makes the process' redactor follow the secrets of a member. settings returns its current configuration.
+// HideSecrets makes the process' redactor track a member's secrets. settings returns the member's current
+// configuration.
 func HideSecrets(settings func() *config.Config) {
 	redact.Follow(func() []string { return secretsOf(settings()) })
 }
@@ -38,7 +39,7 @@ func secretsOf(c *config.Config) []string {
 	settings := nodeargs.Parse(c.Node.Args).Settings()
 	keyFile := filepath.Join(c.Manager.Home, finalizerkey.File)
 	for _, file := range []string{c.Node.ConfigTemplate, keyFile, nodeConfigFile(c)} {
-		text, _ := secrets.ReadFile(file) // there may be none
+		text, _ := secrets.ReadFile(file) // the file may not exist
 		for line := range strings.Lines(text) {
 			parsed, _ := nodeargs.ParseINI(line) // line by line, so that one bad line does not expose other secrets
 			settings = append(settings, parsed...)
@@ -73,7 +74,7 @@ func secretSettings(c *config.Config) (values []string) {
 		values = append(values, secrets.InVariable(name, value)...)
 	}
 	rest := *c
-	rest.Node.Args, rest.Node.Env = nil, nil // their values are judged with their names
+	rest.Node.Args, rest.Node.Env = nil, nil // these values are classified together with their names
 	for _, address := range secrets.Tagged(rest, "url") {
 		values = append(values, secrets.Sift(address, secrets.InURL(address, false))...)
 	}
