@@ -20,10 +20,10 @@ const (
 	admissionFailures = 6
 )
 
-// admissionReading is the digest of the node's rules for transactions.
+// admissionReading is the digest of the node's transaction admission rules.
 type admissionReading struct {
 	digest []byte
-	start  int // which start of the node it was read from
+	start  int // the node's start count when it was read
 }
 
 // current returns the digest, or nil once a restarted node is healthy, since its rules may have changed.
@@ -34,8 +34,8 @@ func (r admissionReading) current(healthy bool, start int) []byte {
 	return r.digest
 }
 
-// followAdmission keeps the digest of the node's rules for transactions up to date. A node that is not healthy keeps
-// its last one.
+// followAdmission keeps the digest of the node's transaction admission rules up to date. An unhealthy node keeps its
+// last digest.
 func (n *Node) followAdmission(ctx context.Context) {
 	failures := 0
 	for clock.Sleep(ctx, clock.NextTick(admissionEvery)) == nil {

@@ -25,9 +25,9 @@ type chainKeys struct {
 	known        bool
 	authorities  []stagedKeys // the active ones first
 	unregistered []string     // the producers that the system contract has deactivated
-	// lingering maps each key seen registered to the time until which it may still be needed. Under Savanna nodeos
-	// shows a proposed schedule only when it becomes pending, up to a round later, and the registration may have
-	// changed by then.
+	// lingering maps each key that was seen in a registration to the time until which it may still be needed. Under
+	// Savanna, nodeos shows a proposed schedule only when it becomes pending, up to a round later, and the registration
+	// may have changed by then.
 	lingering map[string]time.Time
 }
 
@@ -35,7 +35,7 @@ type chainKeys struct {
 type stagedKeys struct {
 	node.Producer
 	stage health.Stages
-	keys  []string // the K1 keys, EOS...
+	keys  []string // the K1 keys, in EOS... format
 }
 
 func (c *chainKeys) add(stage health.Stages, producers ...node.Producer) {
@@ -72,7 +72,8 @@ func (c chainKeys) need(key string, now time.Time) bool {
 	return !c.known || c.stages(key) != 0 || now.Before(c.lingering[key])
 }
 
-// askChain asks the node which keys the chain expects. The result is unknown unless the node is up to date and answers.
+// askChain asks the node which keys the chain expects. The result is unknown unless the node is up to date and
+// responds.
 func (n *Node) askChain(ctx context.Context, before chainKeys) chainKeys {
 	unknown := chainKeys{lingering: before.lingering}
 	if v, _ := n.Monitor.View(); !v.Running || v.Syncing || v.Head.Slot == 0 || v.Lag(n.now()) > currentHead {
@@ -86,7 +87,8 @@ func (n *Node) askChain(ctx context.Context, before chainKeys) chainKeys {
 	return c
 }
 
-// readChainKeys reads the registrations before the schedules: a key moves in that direction, so none slips through.
+// readChainKeys reads the registrations before the schedules. Keys move from the former to the latter, so this order
+// misses none.
 func (n *Node) readChainKeys(ctx context.Context, before chainKeys) (chainKeys, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
@@ -110,7 +112,7 @@ func (n *Node) readChainKeys(ctx context.Context, before chainKeys) (chainKeys, 
 	c := chainKeys{known: true, unregistered: unregistered, lingering: map[string]time.Time{}}
 	c.add(health.StageActive, n.ours(s.Active)...)
 	if v, _ := n.Monitor.View(); v.ScheduleKnown && v.Schedule.Version != s.Active.Version {
-		c.add(health.StageActive, n.ours(v.Schedule)...) // fitness uses this schedule until it is refreshed
+		c.add(health.StageActive, n.ours(v.Schedule)...) // fitness checks use this schedule until it is refreshed
 		n.Monitor.Poke()
 	}
 	c.add(health.StagePending, n.ours(s.Pending)...)

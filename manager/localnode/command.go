@@ -11,8 +11,8 @@ import (
 // harmless matches values that are never secret, whatever the option.
 var harmless = regexp.MustCompile(`^(-?[0-9]{1,12}|true|false)$`)
 
-// Command is the command line of the last start, without arguments for that start only; "" before the first one. Paths, numbers and switches
-// are shown; any other value may be secret, such as a key.
+// Command returns the command line of the last start, without one-off arguments, or "" before the first start. Paths,
+// numbers and booleans are shown. Other values are masked, because they may be secrets such as keys.
 func (n *Node) Command() string {
 	p := n.program.Load()
 	if p == nil {

@@ -38,7 +38,7 @@ func OpenFinalizer(c config.Finalizer, client *node.Client) (control.Finalizer, 
 	return f, nil
 }
 
-// readKey reads the key file. After an error the former key stays in use.
+// readKey reads the key file. After an error the previous key stays in use.
 func (f *finalizer) readKey() error {
 	keys, err := gate.ReadKeys(f.cfg.KeyFile)
 	if err != nil {
@@ -60,7 +60,7 @@ func (f *finalizer) Account() string { return f.cfg.Account }
 // actLifetime is short, so that a delayed transaction cannot undo a later decision.
 const actLifetime = 20 * time.Second
 
-// Activate sends one transaction.
+// Activate sends one actfinkey transaction.
 func (f *finalizer) Activate(ctx context.Context, key string) error {
 	signed, err := f.sign(ctx, key)
 	if err != nil {
@@ -93,14 +93,14 @@ func (f *finalizer) sign(ctx context.Context, key string) (node.Transaction, err
 		return node.Transaction{}, err
 	}
 	action := tx.Action{Account: systemAccount, Name: "actfinkey", Auth: []tx.Permission{by}, Data: packed}
-	_ = f.readKey() // it may have been rotated; after an error, which the check reports, the old key stays
+	_ = f.readKey() // the key may have been rotated; on error the old key is kept, and Check reports it
 	return tx.Sign(info, actLifetime, f.key.Load(), action)
 }
 
 // systemAccount hosts the system contract.
 const systemAccount = "eosio"
 
-// setupError is a refusal that lasts until an operator acts. Its text is brief, because it is part of a report.
+// setupError is a failure that persists until an operator acts. Its message is brief, because it is part of a report.
 type setupError string
 
 func (e setupError) Error() string { return string(e) }
@@ -115,7 +115,7 @@ const (
 	noNET        = "the account of %s has too little NET"
 )
 
-// refusals maps a part of the chain's error to its meaning.
+// refusals maps substrings of the chain's error messages to their meaning.
 var refusals = []struct{ text, means string }{
 	{"irrelevant authority", notLinked},
 	{"does not have signatures", wrongKey},
@@ -157,12 +157,12 @@ func (f *finalizer) explain(err error) error {
 	}
 	text = "the chain refuses actfinkey: " + strings.TrimPrefix(refused.Message, "assertion failure with message: ")
 	if strings.HasPrefix(refused.Name, "eosio_assert") || strings.HasSuffix(refused.Name, "list_exception") {
-		return setupError(text) // by the contract, or by the node's black and white lists
+		return setupError(text) // rejected by the contract, or by the node's blacklists and whitelists
 	}
 	return errors.New(text)
 }
 
-// ReadVotes asks the node for the finalizers' votes; those in View may be some seconds old.
+// ReadVotes asks the node for the finalizers' votes; those in View may be a few seconds old.
 func (n *Node) ReadVotes(ctx context.Context) (control.Votes, error) {
 	v, err := n.Monitor.ReadVotes(ctx)
 	return control.Votes(v), err

@@ -11,14 +11,14 @@ import (
 	"roundtable/node"
 )
 
-// Check verifies everything that Activate needs, without changing the chain. The only problem with which Activate still
-// succeeds is authority.FinalizerKeyControlsAccount.
+// Check verifies everything that Activate needs, without changing the chain. The only problem that does not prevent
+// Activate from succeeding is authority.FinalizerKeyControlsAccount.
 func (f *finalizer) Check(ctx context.Context, keys []string) (unregistered []string, problem string, err error) {
 	registered, err := f.registeredKeys(ctx)
 	if err != nil {
 		return nil, "", err
 	}
-	// Without the table, only a dry run tells whether a key is registered.
+	// Without the table, only a dry run can show whether a key is registered.
 	var candidates []string
 	for _, key := range keys {
 		if registered == nil || registered[key] {
@@ -37,10 +37,10 @@ func (f *finalizer) Check(ctx context.Context, keys []string) (unregistered []st
 		switch err = f.Rehearse(ctx, candidates[i]); {
 		case errors.Is(err, control.ErrUnregistered):
 			unregistered, err = append(unregistered, candidates[i]), nil
-		case errors.Is(err, control.ErrActive): // refused before CPU and NET are billed
+		case errors.Is(err, control.ErrActive): // rejected before CPU and NET are billed
 			err = nil
 		case err == nil && registered != nil:
-			candidates = nil // the table has answered for the others
+			candidates = nil // the table covers the remaining keys
 		}
 	}
 	if err == nil {
@@ -55,8 +55,8 @@ func (f *finalizer) registeredKeys(ctx context.Context) (map[string]bool, error)
 	return finalizerkey.Registered(ctx, f.client, f.cfg.Account)
 }
 
-// checkContract tries a key that nobody can have registered: a system contract ignores an action that it does not have, so
-// a successful dry run alone would prove nothing.
+// checkContract tries a key that nobody can have registered. A system contract ignores unknown actions, so a successful
+// dry run alone would prove nothing.
 func (f *finalizer) checkContract(ctx context.Context) error {
 	err := f.Rehearse(ctx, "PUB_BLS_"+strings.Repeat("A", 134))
 	switch {
@@ -68,7 +68,7 @@ func (f *finalizer) checkContract(ctx context.Context) error {
 	return err
 }
 
-// checkPermission verifies that the key file has the permission's key, which a dry run does not.
+// checkPermission verifies that the key file has the permission's key, which a dry run does not check.
 func (f *finalizer) checkPermission(ctx context.Context) error {
 	if err := f.readKey(); err != nil {
 		return setupError(err.Error())
@@ -112,7 +112,7 @@ func (f *finalizer) checkLeastPrivilege(ctx context.Context) error {
 	return nil
 }
 
-// splitProblem separates what an operator has to correct from an error that leaves the result unknown.
+// splitProblem separates problems that an operator must fix from errors that leave the result unknown.
 func splitProblem(err error) (problem string, unknown error) {
 	if wrong, ok := errors.AsType[setupError](err); ok {
 		return string(wrong), nil

@@ -7,12 +7,12 @@ import (
 	"roundtable/node"
 )
 
-// causeHalted marks a start that is held back by maintenance.
+// causeHalted means that maintenance is preventing the node from starting.
 const causeHalted node.Cause = "in maintenance"
 
 // halt keeps the node stopped while its member is in maintenance.
 type halt struct {
-	asked atomic.Uint64 // log index that began the maintenance; 0: keep the node running
+	asked atomic.Uint64 // log index at which maintenance began; 0 keeps the node running
 	held  atomic.Bool   // no process may start
 	wake  chan struct{}
 
@@ -56,7 +56,7 @@ func (n *Node) FollowMaintenance(ctx context.Context, view func() (Duty, <-chan 
 		case !prepared && n.halt.before != nil:
 			prepared = true
 			n.halt.before(ctx)
-			continue // it took time, so the duty may have changed
+			continue // that took a while, so the duty may have changed
 		default:
 			n.log.Info("stopping the node for a maintenance")
 			n.halt.held.Store(true)
@@ -71,11 +71,11 @@ func (n *Node) FollowMaintenance(ctx context.Context, view func() (Duty, <-chan 
 	}
 }
 
-// orderStop requests a stop of the node without waiting for the result.
+// orderStop asks the node to stop, without waiting for the result.
 func (n *Node) orderStop() {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = n.Supervisor.Stop(ctx) // the request remains in force
+	_ = n.Supervisor.Stop(ctx) // the request stays in effect
 }
 
 // prepare is called before each start.

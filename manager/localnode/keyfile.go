@@ -16,8 +16,8 @@ import (
 	"roundtable/node/k1"
 )
 
-// keyFile is a signer that follows signer.key_file. An added key is used at once. A removed key is retained until the
-// chain shows that it is not needed, with a copy beside the file in case the manager restarts.
+// keyFile is a signer that tracks changes to signer.key_file. An added key is used immediately. A removed key is
+// retained until the chain shows that it is not needed, with a copy beside the file in case the manager restarts.
 //
 // One goroutine calls reload; all other methods are safe for concurrent use.
 type keyFile struct {
@@ -38,7 +38,7 @@ type keyRing struct {
 	problem  string
 }
 
-// openKeyFile reads the key file, and the keys that an earlier process of the member retained.
+// openKeyFile reads the key file, and the keys that this member's previous process retained.
 func openKeyFile(path, member string, log *slog.Logger) (*keyFile, error) {
 	f := &keyFile{path: path, copy: path + ".retained-" + member, log: log}
 	keys, err := gate.ReadKeys(path)
@@ -58,7 +58,7 @@ func openKeyFile(path, member string, log *slog.Logger) (*keyFile, error) {
 // anyKey keeps every key, for use while the chain's keys are unknown.
 func anyKey(string) bool { return true }
 
-// next returns the ring with the keys of the file, and those of r that are still needed.
+// next returns a new ring with the file's keys, plus those from r that are still needed.
 func (r *keyRing) next(file []*k1.PrivateKey, needed func(public string) bool) *keyRing {
 	next := &keyRing{private: map[string]*k1.PrivateKey{}}
 	for _, key := range file {
@@ -75,7 +75,8 @@ func (r *keyRing) next(file []*k1.PrivateKey, needed func(public string) bool) *
 	return next
 }
 
-// reload reads the file again. needed is asked about each key that is no longer in it. An unusable file changes no key.
+// reload rereads the file, and calls needed for each key that is no longer in it. If the file is unusable, the keys
+// stay unchanged.
 func (f *keyFile) reload(needed func(public string) bool) {
 	before := f.ring.Load()
 	keys, err := gate.ReadKeys(f.path)

@@ -14,7 +14,7 @@ import (
 // JSON. Written lines survive a SIGKILL of manager and node. The drills evaluate the file; the manager never reads it.
 const EnvLedger = "ROUNDTABLE_SANDBOX_LEDGER"
 
-// ledger is a signer that writes such a file.
+// ledger is a signer that appends to the EnvLedger file.
 type ledger struct {
 	gate.Signer
 	file   *os.File

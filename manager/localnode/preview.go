@@ -7,7 +7,7 @@ import (
 	"roundtable/node"
 )
 
-// SettingsOf returns Node.Settings without opening the signer. UnknownKey replaces its keys.
+// SettingsOf returns Node.Settings without opening the signer. UnknownKey stands in for the signer's keys.
 func SettingsOf(c *config.Config) node.Settings {
 	return (&Node{cfg: c, keys: []string{UnknownKey}}).Settings()
 }

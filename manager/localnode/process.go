@@ -15,8 +15,8 @@ import (
 	"roundtable/node"
 )
 
-// StartNode starts the node and returns once its HTTP API answers, or with the reason why it does not. The request remains in force when ctx
-// ends: a caller that gives up must not leave the node down.
+// StartNode starts the node and returns once its HTTP API responds, or returns why it failed to. The request stays in
+// effect after ctx is done, because a caller that gives up must not leave the node down.
 func (n *Node) StartNode(ctx context.Context) error {
 	err := n.Supervisor.Start(ctx)
 	if err == nil {
@@ -32,14 +32,14 @@ func (n *Node) StartNode(ctx context.Context) error {
 	return fmt.Errorf("%s: %w", text, err)
 }
 
-// OrderStart requests a start of the node without waiting for the result.
+// OrderStart asks the node to start, without waiting for the result.
 func (n *Node) OrderStart(args ...string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = n.Supervisor.Start(ctx, args...) // the request remains in force
+	_ = n.Supervisor.Start(ctx, args...) // the request stays in effect
 }
 
-// Answers returns once the node's HTTP API answers; the node may still be starting after a restart of its manager.
+// Answers blocks until the node's HTTP API responds. The node may still be starting after a manager restart.
 func (n *Node) Answers(ctx context.Context) error {
 	for {
 		st, changed := n.Supervisor.Watch()
@@ -57,7 +57,8 @@ func (n *Node) Answers(ctx context.Context) error {
 	}
 }
 
-// Ended returns node.ErrExited with the reason when the node exits unexpectedly or fails to start, or ctx's error.
+// Ended blocks until the node exits unexpectedly or fails to start, and returns node.ErrExited with the reason. If ctx
+// is done first, it returns ctx's error.
 func (n *Node) Ended(ctx context.Context) error {
 	ran, before := false, (*node.Exit)(nil)
 	for {
@@ -82,14 +83,15 @@ func waitsForRestart(st node.Status) bool {
 	return st.State == node.StateBackoff || st.State == node.StateFailed
 }
 
-// waitsForData reports whether a node is down until its data is replaced. It is stopped if a restore is the faster repair.
+// waitsForData reports whether a node is down until its data is replaced. Such a node is stopped if a restore is the
+// faster repair.
 func waitsForData(st node.Status) bool {
 	return (st.State == node.StateFailed || st.State == node.StateStopped) && st.LastExit != nil && st.LastExit.Damaged()
 }
 
-// Outlast takes an error from StartNode or Ended. If the host caused it, such as by a kill or a full disk, Outlast
-// waits for the node to come back and returns nil. patience limits only the time without a process, so a rebuild does
-// not count. It gives up at the next crash, since each may cost another rebuild.
+// Outlast rides out a host fault. If err, from StartNode or Ended, was caused by the host (the node was killed, or the
+// disk is full), it waits for the node to recover and returns nil. The timeout covers only time without a process, so a
+// rebuild does not count. It gives up at the next crash, since each may cost another rebuild.
 func (n *Node) Outlast(ctx context.Context, err error, patience time.Duration) error {
 	const interval = 100 * time.Millisecond
 	var first *exitError
@@ -125,7 +127,7 @@ func (n *Node) LockSnapshots(ctx context.Context) error {
 	return nil
 }
 
-// adopt is prepare for the node of an earlier manager.
+// adopt is the counterpart of prepare for a node inherited from an earlier manager.
 func (n *Node) adopt(ctx context.Context, k node.Kept) {
 	if n.start.Adopt != nil {
 		n.distrust.Store(n.start.Adopt(ctx, k))
@@ -133,7 +135,7 @@ func (n *Node) adopt(ctx context.Context, k node.Kept) {
 	n.program.Store(&k.Program)
 }
 
-// Problems returns what keeps the node out of service until it is restarted or repaired. It does not block.
+// Problems returns the problems that keep the node out of service until it is restarted or repaired. It does not block.
 func (n *Node) Problems() health.Problems {
 	return health.NodeOutdated.If(n.distrust.Load() != "") | health.NodeDamaged.If(waitsForData(n.Supervisor.Status()))
 }
@@ -164,7 +166,7 @@ const (
 	lineBytes = 160
 )
 
-// lastWords returns the last lines of a node if they are more specific than its exit.
+// lastWords returns the last lines of a node if they are more specific than its exit status.
 func lastWords(exit *node.Exit) (lines []string) {
 	for _, line := range exit.Lines {
 		if exit.Detail == "" || !strings.Contains(line, exit.Detail) {
@@ -174,7 +176,7 @@ func lastWords(exit *node.Exit) (lines []string) {
 	return lines[max(0, len(lines)-lastLines):]
 }
 
-// exited adds the node's exit and its last lines to a text.
+// exited returns an error that appends the node's exit status and last lines to text.
 func exited(text string, exit *node.Exit, err error) error {
 	text += ": " + exit.String()
 	summary := text
@@ -185,17 +187,17 @@ func exited(text string, exit *node.Exit, err error) error {
 	return &exitError{text, summary, exit, err}
 }
 
-// exitError is an error with its own text.
+// exitError describes an unexpected node exit.
 type exitError struct {
 	text, summary string
 	exit          *node.Exit
 	err           error
 }
 
-// Error returns the text.
+// Error returns the full message.
 func (e *exitError) Error() string { return e.text }
 
-// Summary returns the text without the hint and the node's output.
+// Summary returns the message without the hint and the node's output.
 func (e *exitError) Summary() string { return e.summary }
 
 // Rejected reports whether nodeos itself refused to start, for no known reason other than its configuration. That

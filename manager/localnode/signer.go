@@ -13,7 +13,7 @@ import (
 	"roundtable/node/gate"
 )
 
-// signerGone is the number of unanswered requests after which a signer counts as unavailable. One definite refusal is
+// signerGone is the number of unanswered requests after which a signer counts as unavailable. One explicit refusal is
 // enough.
 const signerGone = 3
 
@@ -23,8 +23,8 @@ type remoteSigner struct {
 	keosd *gate.KeosdSigner
 	state atomic.Pointer[signerState]
 
-	mu     sync.Mutex // serialises changes of the state
-	failed int        // unanswered requests since the last answer
+	mu     sync.Mutex // serializes state changes
+	failed int        // unanswered requests since the last response
 }
 
 // signerState is what is known of a remote signer.
@@ -69,7 +69,7 @@ func (s watchedSigner) Sign(ctx context.Context, digest [32]byte, key string) (s
 	return signature, err
 }
 
-// followSigner follows the signer's keys until ctx ends.
+// followSigner tracks the signer's keys until ctx ends.
 func (n *Node) followSigner(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -93,7 +93,7 @@ func everySecond(ctx context.Context, do func()) {
 	}
 }
 
-// askSigner asks the remote signer for its keys. One goroutine calls it at a time.
+// askSigner asks the remote signer for its keys. It must not be called concurrently.
 func (n *Node) askSigner(ctx context.Context) {
 	known := n.remote.keosd.Keys()
 	err := n.remote.keosd.Refresh(ctx)
@@ -142,7 +142,7 @@ func (n *Node) signerState() signerState {
 	return signerState{}
 }
 
-// RemoteKeys returns an external signer's public keys, or none before its first answer. remote is false for an
+// RemoteKeys returns an external signer's public keys, or none before its first response. remote is false for an
 // in-process signer.
 func (n *Node) RemoteKeys() (keys []string, remote bool) {
 	if n.remote.keosd == nil {
@@ -151,10 +151,11 @@ func (n *Node) RemoteKeys() (keys []string, remote bool) {
 	return n.remote.keosd.Keys(), true
 }
 
-// UnknownKey stands for the keys of a remote signer in Settings, so that a configuration can be checked before they are known.
+// UnknownKey is a placeholder for a remote signer's keys in Settings, so that a configuration can be checked before
+// they are known.
 const UnknownKey = "-"
 
-// providedKeys are the keys of Settings.
+// providedKeys returns the keys to use in Settings.
 func (n *Node) providedKeys() []string {
 	if n.remote.keosd != nil {
 		return []string{UnknownKey}

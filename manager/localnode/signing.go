@@ -16,7 +16,7 @@ import (
 const (
 	reportedKeys = 5 // a keosd wallet may hold hundreds
 	keyIDLength  = 8
-	// refusalLasts is how long the gate's last refusal is reported: as long as the alert about missed slots lasts.
+	// refusalLasts is how long the gate's last refusal is reported. It matches the duration of the missed-slots alert.
 	refusalLasts = time.Hour
 )
 
@@ -83,9 +83,9 @@ func (n *Node) BlockKeys() []string { return slices.Clone(n.keySet().held) }
 
 // keySet is a snapshot of a member's public keys.
 type keySet struct {
-	held     []string // by the signer
+	held     []string // held by the signer
 	retained []string // held, although they were removed from the key file
-	provided []string // to nodeos
+	provided []string // configured in nodeos
 }
 
 func (n *Node) keySet() keySet {
@@ -119,7 +119,8 @@ func (s keySet) cannotSign(p node.Producer) string {
 	default:
 		return "its signer holds too few of the keys that the chain has for " + p.Name
 	}
-	// nodeos asks for every key of the authority that it has a provider for, and drops the block if one is refused.
+	// nodeos requests a signature from every key in the authority that it has a provider for, and drops the block if
+	// any request is refused.
 	for _, key := range p.Among(s.provided) {
 		if !slices.Contains(s.held, key) {
 			return fmt.Sprintf("its signer has lost the key %s, which the chain has for %s", key, p.Name)
@@ -140,8 +141,8 @@ func (s keySet) state(key string) health.KeyState {
 	return health.KeyLoaded
 }
 
-// describe compares the keys with those that the chain expects. If a report has no room for all, unused keys are
-// dropped; those in added go last, since an operator may be waiting for them.
+// describe compares the keys with those that the chain expects. If they do not all fit in a report, unused keys are
+// dropped. Recently added keys are dropped last, since an operator may be waiting for them.
 func (s keySet) describe(wants chainKeys, added []string) health.Signing {
 	r := health.Signing{Known: wants.known, Unregistered: wants.unregistered}
 	for _, w := range wants.authorities {
@@ -164,7 +165,7 @@ func (s keySet) describe(wants chainKeys, added []string) health.Signing {
 	return r
 }
 
-// followKeys follows the key file and the keys that the chain expects, until ctx ends.
+// followKeys tracks the key file and the keys that the chain expects, until ctx ends.
 func (n *Node) followKeys(ctx context.Context) {
 	f := n.signing.file
 	var wants chainKeys

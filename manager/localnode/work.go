@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	// longWork is how long a start or a stop must have taken before its progress is shown.
+	// longWork is how long a node must have been starting or stopping before its progress is shown.
 	longWork = 10 * time.Second
 	// workShown is how long progress is shown after the last sign of it.
 	workShown = 30 * time.Second
-	// minGain is how much a node must gain on the clock to count as catching up.
+	// minGain is how much a node's head lag must shrink for it to count as catching up.
 	minGain = 2 * time.Second
 )
 
@@ -67,8 +67,9 @@ func (n *Node) followWork(ctx context.Context) {
 	}
 }
 
-// process measures a start or a stop. CPU time counts as progress, since the supervisor ends a node that only spins.
-// The text is nodeos' own progress, if it has logged any in this state.
+// process measures the progress of a node that is starting or stopping. CPU time counts as progress, since the
+// supervisor kills a node that only spins. The message is nodeos' own progress report, if it has logged one in this
+// state.
 func (m *workMeter) process(pid int, took time.Duration, logged work) (text string, advanced bool) {
 	before := m.load
 	m.load = hang.WorkloadOf(pid)
