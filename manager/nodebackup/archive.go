@@ -24,7 +24,7 @@ const (
 )
 
 // archive extracts an archive next to the node's data and returns the folder that holds a chain. Only regular files and
-// folders below that folder are written: links, devices and names that escape it are refused, and finalizers/ is
+// folders below that folder are written: links, devices and names that escape it are rejected, and finalizers/ is
 // skipped.
 func (u *unpacker) archive(ctx context.Context, b config.Bootstrap, staging string) (string, error) {
 	return u.unpackOnce(ctx, b, "bootstrap.archive", b.Archive, b.SHA256, func(t *transfer) (string, error) {
@@ -81,9 +81,9 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 		case !filepath.IsLocal(name) || strings.ContainsRune(h.Name, 0):
 			return hint.With(fmt.Errorf("%.200q points outside the archive", h.Name),
 				"do not use this archive, and find out where it comes from")
-		case strings.Contains("/"+filepath.ToSlash(name)+"/", "/finalizers/"): // facts 38 and 39
+		case strings.Contains("/"+filepath.ToSlash(name)+"/", "/finalizers/"): // see facts 38 and 39
 			continue
-		case strings.HasPrefix(filepath.Base(name), "._"), strings.HasPrefix(name, "__MACOSX"): // macOS' attributes
+		case strings.HasPrefix(filepath.Base(name), "._"), strings.HasPrefix(name, "__MACOSX"): // macOS metadata
 			continue
 		}
 		if err := take(entrySize); err != nil {

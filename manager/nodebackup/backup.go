@@ -44,7 +44,7 @@ type backups struct {
 	step          func(op string)
 	log           *slog.Logger
 
-	collecting sync.Mutex // taken before mu
+	collecting sync.Mutex // acquired before mu
 	local      notify.Value[capability.Snapshots]
 
 	mu      sync.Mutex
@@ -76,7 +76,7 @@ func (b *backups) prepare(ctx context.Context, t operations.BackupTask, report p
 		Dir: dir, Files: files, Meta: meta, Bases: t.Bases, Ahead: true, ReadBack: true,
 	}
 	err = b.repos.run(ctx, job, report, 0, 100, nil)
-	// nodeos began a new stride, or there is too little to upload in advance.
+	// nodeos started a new stride (block log segment), or there is too little to upload in advance.
 	if errors.Is(err, backup.ErrChanged) || errors.Is(err, backup.ErrSource) {
 		b.log.Info("not all could be stored ahead", logkey.Text, "some files could not be uploaded before the node's stop",
 			logkey.Reason, err)
@@ -129,7 +129,7 @@ func (b *backups) meta(ctx context.Context, t operations.BackupTask) (backup.Met
 
 // copyData implements Runner.Copy.
 func (b *backups) copyData(ctx context.Context, t operations.BackupTask, report progressFunc) (err error) {
-	b.node.Changing.Lock() // not held while a node starts
+	b.node.Changing.Lock() // not held while the node is starting
 	defer b.node.Changing.Unlock()
 	j, err := b.load(t)
 	if err != nil {
@@ -172,7 +172,7 @@ func (b *backups) copyData(ctx context.Context, t operations.BackupTask, report 
 	return nil
 }
 
-// copyStopped copies the data of a stopped node. It refuses a dirty database.
+// copyStopped copies the data of a stopped node. It rejects a dirty database.
 func (b *backups) copyStopped(ctx context.Context, t operations.BackupTask, j *journal, report progressFunc) error {
 	if err := b.node.Supervisor.StoppedCleanly(); err != nil {
 		return fmt.Errorf("nothing was copied: %w", err)
@@ -208,7 +208,8 @@ func (b *backups) copyStopped(ctx context.Context, t operations.BackupTask, j *j
 	return b.save(j, "copied")
 }
 
-// write stores a folder's files in the repository. It may be repeated: files already stored are not read again.
+// write stores a folder's files in the repository. It is safe to retry; files that are already stored are not read
+// again.
 func (b *backups) write(
 	ctx context.Context, t operations.BackupTask, j *journal, dir string, report progressFunc, from, to int,
 ) error {
@@ -286,7 +287,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 	ctx, cancel := b.whileNodeWorks(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotLate)
 	defer cancel()
 	s, err := b.node.Client.CreateSnapshot(ctx)
-	if errors.Is(err, node.ErrSnapshotExists) { // the head block already has one: the chain is not advancing
+	if errors.Is(err, node.ErrSnapshotExists) { // the head block already has a snapshot, so the chain is not advancing
 		s, err = b.snapshotOfHead(ctx, layout)
 	}
 	if err != nil {
@@ -348,7 +349,7 @@ func (b *backups) reuseSnapshot(ctx context.Context, t operations.BackupTask, j 
 	})
 }
 
-// noteSnapshot records the chain snapshot that a backup is to store.
+// noteSnapshot records the chain snapshot that a backup will store.
 func (b *backups) noteSnapshot(j *journal, s node.Snapshot) error {
 	j.Meta.Head, j.Meta.HeadID, j.Meta.HeadTime, j.Meta.LIB = s.HeadNum, s.HeadID, s.Time.UnixMilli(), s.HeadNum
 	j.Folder = filepath.Dir(filepath.Dir(s.Path))
@@ -357,7 +358,7 @@ func (b *backups) noteSnapshot(j *journal, s node.Snapshot) error {
 	return b.save(j, "shot")
 }
 
-// snapshotOfHead is the finished chain snapshot of the node's head.
+// snapshotOfHead returns the finished chain snapshot at the node's head block.
 func (b *backups) snapshotOfHead(ctx context.Context, layout node.Layout) (node.Snapshot, error) {
 	info, err := b.node.Client.Info(ctx)
 	if err != nil {
@@ -404,12 +405,12 @@ func (b *backups) store(ctx context.Context, t operations.BackupTask, report pro
 			return fsm.Stored{}, err
 		}
 	}
-	b.release(ctx, j) // an image costs the node disk space or speed
+	b.release(ctx, j) // a local image costs the node disk space or speed
 	job, err := b.repos.job(t.Repository, worker.DoFinish, t.Backup)
 	if err != nil {
 		return fsm.Stored{}, err
 	}
-	job.Manifests[t.Backup] = j.Manifest // catalogue the checksum as written, not as it is now
+	job.Manifests[t.Backup] = j.Manifest // record the checksum as written, not as it is now
 	var info backup.Info
 	if err := b.repos.run(ctx, job, report, 60, 95, func(l worker.Line) {
 		if l.Info != nil {
@@ -429,7 +430,7 @@ func (b *backups) store(ctx context.Context, t operations.BackupTask, report pro
 	return s, nil
 }
 
-// storedOf converts a backup's description for the catalogue.
+// storedOf converts a backup's description to its catalog form.
 func storedOf(i backup.Info) fsm.Stored {
 	m := i.Meta
 	return fsm.Stored{
@@ -446,7 +447,7 @@ func (b *backups) cleanUp(ctx context.Context, j *journal) {
 	b.postHook(ctx, j, outcomeDone)
 }
 
-// dropSnapshot removes the chain snapshot made for a backup. Its link among the local ones stays.
+// dropSnapshot removes the chain snapshot made for a backup. Its hard link in the local snapshots folder is kept.
 func (b *backups) dropSnapshot(j *journal) {
 	if j.File == "" {
 		return
@@ -462,7 +463,7 @@ func (b *backups) dropSnapshot(j *journal) {
 	}
 }
 
-// start starts the node and returns once its HTTP API answers. If only the operation's ctx has ended, it still waits,
+// start starts the node and returns once its HTTP API responds. If only the operation's ctx is done, it still waits,
 // because the node must run. If the manager is shutting down, it only requests the start.
 func (b *backups) start(ctx context.Context) error {
 	if ctx.Err() == nil || errors.Is(context.Cause(ctx), context.Canceled) {

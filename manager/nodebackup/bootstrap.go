@@ -28,7 +28,7 @@ import (
 // its id is appended.
 const bootFolder = "bootstrap"
 
-// The first and the longest delay between attempts to bootstrap.
+// The initial and maximum delay between bootstrap attempts.
 const (
 	bootPause    = 2 * time.Second
 	maxBootPause = 5 * time.Minute
@@ -116,7 +116,7 @@ func (s *starter) wantsBootstrap() bool {
 		return false
 	}
 	f := v.bootFacts()
-	if swap, unsettled := s.data.Unsettled(); unsettled { // a source is already installed; continue with it
+	if swap, unsettled := s.data.Unsettled(); unsettled { // a source is already installed, so continue with it
 		f.State, unreadable = startplan.Good, nil
 		f.Initial.New = f.Initial.New && (swap.Operation != 0 || swap.Backup != sourceLabel(v.bootstrap))
 	}
@@ -135,9 +135,9 @@ func (s *starter) wantsBootstrap() bool {
 	return false
 }
 
-// serveBootstraps performs the pending bootstrap, and later ones while the node is held for lack of a chain:
-// [bootstrap] may be added meanwhile, or the repository may get its first chain snapshot. It also starts over when the
-// operator withdraws a snapshot that nodeos cannot load.
+// serveBootstraps performs the pending bootstrap, and later ones while the node is held because it has no chain data,
+// since [bootstrap] may be added in the meantime or the repository may get its first chain snapshot. It also starts
+// over when the operator withdraws a snapshot that nodeos cannot load.
 func (s *starter) serveBootstraps(ctx context.Context) {
 	// An earlier manager's node may still use the data that a bootstrap replaces.
 	if s.startBlocked() && errors.Is(s.node.Supervisor.Stop(ctx), node.ErrClosed) || ctx.Err() != nil {
@@ -224,7 +224,7 @@ func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 			reported = text
 			s.alarm("bootstrap", fsm.CauseNodeNotStarted, "the node is not started: "+text)
 		}
-		for ; pause > 0 && s.cfg().Bootstrap == tried; pause -= s.pause { // a new config ends the pause
+		for ; pause > 0 && s.cfg().Bootstrap == tried; pause -= s.pause { // a configuration change cuts the wait short
 			if clock.Sleep(ctx, min(pause, s.pause)) != nil {
 				return tried
 			}
@@ -296,7 +296,7 @@ func (s *starter) bootFrom(ctx context.Context, v survey) error {
 }
 
 // betterThanFetched reconsiders a source that was fetched only because it might be newer than the node's own snapshots.
-// It returns one of those if the source is older after all, or failed.
+// It returns one of those if the source turns out to be older, or could not be fetched.
 func (v survey) betterThanFetched(data initialData, failure error) (own startplan.Plan, better bool) {
 	f := v.bootFacts()
 	f.Initial.Made, f.Backup = time.Time{}, startplan.Backup{}

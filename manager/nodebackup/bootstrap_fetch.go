@@ -66,7 +66,7 @@ func (s *starter) fetchInitial(
 
 var errNoChain = hint.New("the cluster's chain is not known yet", "a majority of the members must be reachable")
 
-// chain is the cluster's chain id, "" if it has none yet. It fails if the cluster's state is unknown.
+// chain returns the cluster's chain ID, or "" if it has none yet. It fails if the cluster's state is unknown.
 func (s *starter) chain() (string, error) {
 	state, ok := s.clusterState()
 	if !ok {
@@ -76,7 +76,7 @@ func (s *starter) chain() (string, error) {
 }
 
 // bootBackup fetches a backup from the default repository. It waits for the cluster's state, which has the manifest's
-// checksum; for a backup that is not in the catalogue, the repository is trusted.
+// checksum; for a backup that is not in the catalog, the repository is trusted.
 func (s *starter) bootBackup(ctx context.Context, id string, snapshot bool) (staging, file string, err error) {
 	chain, err := s.chain()
 	if err != nil {
@@ -85,7 +85,7 @@ func (s *starter) bootBackup(ctx context.Context, id string, snapshot bool) (sta
 	if state, _ := s.clusterState(); state.Backups[id].Of.Manifest == "" {
 		s.log.Warn("this backup is not in the cluster's catalogue: trusting the repository's copy", "backup", id)
 	}
-	staging = s.paths.Data(nodedata.StagingFolder, bootFolder+"-"+id) // Forget removes what operations fetched
+	staging = s.paths.Data(nodedata.StagingFolder, bootFolder+"-"+id) // Forget removes the folders of operations
 	info, err := s.repos.fetch(ctx, s.repository(), id, chain, staging, func(percent int, text string) {
 		s.log.Debug("fetching the backup that the node starts from", "percent", percent, "text", text)
 	})
@@ -100,8 +100,8 @@ func (s *starter) bootBackup(ctx context.Context, id string, snapshot bool) (sta
 	return staging, file, err
 }
 
-// hadBackup reports whether the catalogue lists a finished backup in a repository, including one awaiting the next
-// sweep. If so, the repository cannot be empty.
+// hadBackup reports whether the catalog lists a finished backup in a repository, including one awaiting the next sweep.
+// If so, the repository cannot be empty.
 func hadBackup(s *fsm.State, repository string) bool {
 	for _, b := range s.Backups {
 		if b.Repository == repository && (b.State == fsm.BackupDone || b.State == fsm.BackupDamaged || b.Of.Manifest != "") {
@@ -122,8 +122,8 @@ func (s *starter) repository() string {
 	return b.Repository
 }
 
-// latest finds the newest chain snapshot of the cluster's chain; "" if there is none. The catalogue decides. The
-// repository is listed only if the catalogue has no backup from it, as in a new cluster.
+// latest finds the newest chain snapshot of the cluster's chain; "" if there is none. The catalog is authoritative. The
+// repository is listed only if the catalog has no backup from it, as in a new cluster.
 func (s *starter) latest(ctx context.Context) (string, error) {
 	l, _ := readLogs(s.paths) // a node without blocks may still have a history
 	chain, err := s.chain()
@@ -170,7 +170,7 @@ func (s *starter) script(ctx context.Context, script, staging string) (string, e
 	if err := s.cfg().CheckProgram(script); err != nil {
 		return "", fmt.Errorf("bootstrap.script: %w", err)
 	}
-	if err := errors.Join(os.RemoveAll(staging), os.MkdirAll(staging, 0o755)); err != nil { // nodeos' own mode
+	if err := errors.Join(os.RemoveAll(staging), os.MkdirAll(staging, 0o755)); err != nil { // the mode that nodeos uses
 		return "", err
 	}
 	c := s.cfg()

@@ -11,21 +11,22 @@ import (
 	"roundtable/node"
 )
 
-// On a node that keeps a history, a [bootstrap] source replaces only the state. If it does not fit, the node waits.
+// On a node that keeps a history, a [bootstrap] source replaces only the state. If the source does not fit the existing
+// logs, the node waits.
 
-// bootMisfit returns the error for a bootstrap source that does not fit.
+// bootMisfit returns the error for a bootstrap source that does not fit the node's logs.
 func bootMisfit(l logs, label string) error {
 	return hint.With(&misfitError{"the " + label, l.History},
 		"name another source in [bootstrap], or none; to give the history up, move its folders away")
 }
 
-// checkBootBackup avoids downloading a backup that, according to the catalogue, does not fit.
+// checkBootBackup avoids downloading a backup that, according to the catalog, does not fit.
 func (s *starter) checkBootBackup(id string) error {
 	state, known := s.clusterState()
 	if !known {
 		return nil
 	}
-	l, _ := readLogs(s.paths) // after an error, no snapshot fits
+	l, _ := readLogs(s.paths) // on error, no snapshot fits
 	if b := state.Backups[id]; b.Of.Head != 0 && !l.takes(b) {
 		return bootMisfit(l, "backup "+id)
 	}
@@ -35,7 +36,7 @@ func (s *starter) checkBootBackup(id string) error {
 // install installs a source. If the node keeps a history or has lost its state, a snapshot that fits replaces only the
 // state. Otherwise all data is replaced, because a healthy node may be given a source to get off a wrong fork.
 func (s *starter) install(source startplan.Source, data initialData) error {
-	v, _ := s.survey() // after an error, no snapshot fits
+	v, _ := s.survey() // on error, no snapshot fits
 	l, file := v.logs, describeSnapshot(data.snapshot)
 	fits := data.snapshot != "" && !v.failed.has(v.now, data.snapshot) && l.fits(file)
 	if l.Kept() && !fits {
@@ -56,8 +57,8 @@ func (s *starter) install(source startplan.Source, data initialData) error {
 	return s.data.Replace(0, data.label, data.staging, data.snapshot, data.genesis)
 }
 
-// revertBootstrap restores the previous state after nodeos has refused a snapshot with the existing logs. The node
-// then waits for the next bootstrap. The caller holds s.mu.
+// revertBootstrap restores the previous state after nodeos fails to load a snapshot on top of the existing logs. The
+// node then waits for the next bootstrap. The caller holds s.mu.
 func (s *starter) revertBootstrap(tx nodedata.Tx, swap nodedata.Swap, exit node.Exit) error {
 	s.log.Error("the node does not start from the snapshot and its logs", "from", swap.Backup, logkey.Reason, exit.String())
 	s.failedSnapshots.add(s.now(), []string{swap.Snapshot})

@@ -19,13 +19,13 @@ import (
 
 const (
 	bucketRulesFile = "bucket-rules.json"
-	// rulesRecheck is how often a harmful rule is read again, so that its alert ends soon after the repair.
+	// rulesRecheck is how often a harmful rule is rechecked, so that its alert clears soon after it is fixed.
 	rulesRecheck = 30 * time.Second
 	rulesTimeout = time.Minute
 )
 
-// bucketRules finds the lifecycle rules that destroy backups. It reads a bucket's rules beside each backup and
-// verification, and never delays or fails those.
+// bucketRules finds the lifecycle rules that destroy backups. It reads a bucket's rules alongside each backup and
+// verification, and never delays or fails them.
 type bucketRules struct {
 	repos   *repositories
 	recheck time.Duration
@@ -33,10 +33,10 @@ type bucketRules struct {
 	wake    chan struct{}
 
 	mu  sync.Mutex
-	due []string // repositories
+	due []string // repositories waiting to be checked
 }
 
-// harmfulRule is an entry of HOME/backup/bucket-rules.json, which keeps the alert through a restart.
+// harmfulRule is an entry of HOME/backup/bucket-rules.json, which preserves the alert across restarts.
 type harmfulRule struct {
 	URL     string           `json:"url"` // masked
 	Finding deletion.Finding `json:"finding"`
@@ -54,7 +54,7 @@ func openBucketRules(repos *repositories) *bucketRules {
 
 func (b *bucketRules) path() string { return b.repos.paths.Journal(bucketRulesFile) }
 
-// bucketOf returns the masked URL of a repository, or "" for a folder and for one that is not configured.
+// bucketOf returns the masked URL of a repository, or "" if it is a local folder or is not configured.
 func (b *bucketRules) bucketOf(repository string) string {
 	conf, ok := b.repos.cfg().Backup.Repositories[repository]
 	if !ok || strings.HasPrefix(conf.URL, "file:") {
@@ -63,7 +63,7 @@ func (b *bucketRules) bucketOf(repository string) string {
 	return store.Mask(conf.URL)
 }
 
-// request has a repository's rules read soon. It never blocks.
+// request schedules a check of a repository's rules. It never blocks.
 func (b *bucketRules) request(repository string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -76,7 +76,7 @@ func (b *bucketRules) request(repository string) {
 	}
 }
 
-// run reads the requested rules, and those that were harmful, until ctx ends.
+// run checks the requested repositories, and those with harmful rules, until ctx is done.
 func (b *bucketRules) run(ctx context.Context) {
 	for {
 		b.refresh(ctx)
@@ -106,7 +106,7 @@ func (b *bucketRules) refresh(ctx context.Context) {
 			continue
 		}
 		switch f, err := b.read(ctx, name); {
-		case f == nil: // what was known stays
+		case f == nil: // keep the previous result
 			b.repos.log.Debug("the lifecycle rules of a repository are unknown", "repository", name, logkey.Err, err)
 			if before[name].URL == url {
 				now[name] = before[name]
@@ -125,7 +125,7 @@ func (b *bucketRules) refresh(ctx context.Context) {
 	b.found.Store(now)
 }
 
-// read returns nil if the store does not tell its rules.
+// read returns nil if the store does not expose its rules.
 func (b *bucketRules) read(ctx context.Context, repository string) (f *deletion.Finding, err error) {
 	j, err := b.repos.job(repository, worker.DoRules, "")
 	if err != nil {

@@ -50,11 +50,11 @@ func (b *backups) verify(ctx context.Context, t operations.BackupTask, report pr
 	return fmt.Sprintf("all %s are intact", meter.FormatSize(t.Record.Of.Data)), nil
 }
 
-// trial restores a backup into a scratch folder and starts a nodeos on it.
+// trial test-restores a backup into a scratch folder and starts a nodeos on it.
 func (b *backups) trial(ctx context.Context, t operations.BackupTask, report progressFunc) (what string, err error) {
 	dir := b.trialFolder(t.Backup)
 	data := filepath.Join(dir, "data")
-	if err := os.RemoveAll(dir); err != nil { // a nodeos may have changed it
+	if err := os.RemoveAll(dir); err != nil { // an earlier nodeos may have modified it
 		return "", err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
@@ -72,7 +72,7 @@ func (b *backups) trial(ctx context.Context, t operations.BackupTask, report pro
 	return what, err
 }
 
-// runTrial is the part of a trial that uses disk space and memory.
+// runTrial is the part of a test restore that uses disk space and memory.
 func (b *backups) runTrial(
 	ctx context.Context, t operations.BackupTask, info backup.Info, report progressFunc,
 ) (string, error) {
@@ -125,14 +125,14 @@ func (b *backups) runTrial(
 		meter.FormatSize(info.Data), got.Version, got.HeadNum), nil
 }
 
-// trialFolder is the scratch folder for a backup's trial.
+// trialFolder returns the scratch folder for a backup's test restore.
 func (b *backups) trialFolder(id string) string {
 	return filepath.Join(b.cfg().Backup.Scratch, "roundtable-trial-"+id)
 }
 
-// stateMB is the state database size that the restored data needs.
+// stateMB returns the state database size that the restored data needs.
 func (b *backups) stateMB(data string) int {
-	least, _ := strconv.Atoi(b.space.setting("chain-state-db-size-mb")) // 0: nodeos' default
+	least, _ := strconv.Atoi(b.space.setting("chain-state-db-size-mb")) // 0 means nodeos' default
 	if info, err := os.Stat(filepath.Join(data, "state", "shared_memory.bin")); err == nil {
 		least = max(least, int(info.Size()>>20))
 	}
@@ -180,7 +180,7 @@ func (b *backups) sweep(
 	if err != nil {
 		return "", err
 	}
-	// The catalogue already knows that these are gone.
+	// The catalog already knows that these are gone.
 	swept.Gone = slices.DeleteFunc(swept.Gone, func(id string) bool { return slices.Contains(t.Dropped, id) })
 	for _, id := range swept.Gone {
 		if err := dropped(ctx, id); err != nil {
@@ -215,7 +215,7 @@ func (b *backups) scan(
 	return fmt.Sprintf("the repository holds %d backups", len(all)) + unreadableText(unreadable), nil
 }
 
-// byPriority orders backups for a catalogue that may not have room for all: the newest of each kind, then the others,
+// byPriority orders backups for a catalog that may not have room for all: the newest of each kind, then the others,
 // newest first.
 func byPriority(all []backup.Info) []backup.Info {
 	slices.SortFunc(all, func(a, b backup.Info) int {

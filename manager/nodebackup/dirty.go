@@ -27,7 +27,7 @@ func (s *starter) recoverPolicy() node.Recover {
 // dirtyState is the last known state of a dirty database.
 type dirtyState struct {
 	reason  string    // nodeos' message; "" unless the database is known to be dirty
-	since   time.Time // time of the detection or of the last replay attempt
+	since   time.Time // when it was detected, or when a replay was last attempted
 	replays int       // attempts so far
 }
 
@@ -72,7 +72,7 @@ func (s *starter) awaitsRestore() bool {
 }
 
 // untilReplay returns how long the node waits for a restore before replaying, or a negative value if it is not waiting.
-// If the catalogue has nothing to restore, it replays at once. It never replays during a restore.
+// If the catalog has nothing to restore, it replays immediately. It never replays during a restore.
 func (s *starter) untilReplay() time.Duration {
 	if s.cfg().Backup.AutoRestore != config.RestoreFirst && !s.awaitsRestore() {
 		return -1
@@ -113,7 +113,7 @@ func (s *starter) wouldRestore() bool {
 // catalogueWait is how long a manager that has just started waits for the cluster's state.
 const catalogueWait = 10 * time.Second
 
-// awaitCatalogue waits for the list of backups, if the best one that could exist would change the plan.
+// awaitCatalogue waits for the list of backups, but only if the best possible backup would change the plan.
 func (s *starter) awaitCatalogue(state startplan.State) {
 	v, err := s.survey()
 	if _, unsettled := s.data.Unsettled(); err != nil || unsettled || v.cluster != nil || !v.mayRestore() {
@@ -137,7 +137,7 @@ func (s *starter) awaitCatalogue(state startplan.State) {
 }
 
 // stopForRestore keeps the node stopped for a restore that was chosen over a local source. If the restore fails or
-// never comes, the local source is used after all. Without a local source it returns false: the node fails, and then
+// never comes, the local source is used instead. Without a local source it returns false, and the node fails and then
 // requests the restore.
 func (s *starter) stopForRestore(f startplan.Facts) bool {
 	backup := f.Backup
@@ -151,17 +151,17 @@ func (s *starter) stopForRestore(f startplan.Facts) bool {
 	s.restoreFirst.Store(true)
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = s.node.Supervisor.Stop(ctx) // does not wait; the request stays in force
+	_ = s.node.Supervisor.Stop(ctx) // does not wait; the request stays in effect
 	return true
 }
 
 // replay makes nodeos replay its blocks if they are sufficient and no other operation is using the node.
 func (s *starter) replay() {
 	d := s.dirty.Load()
-	s.dirty.Store(&dirtyState{d.reason, s.now(), d.replays + 1}) // the next attempt follows later
+	s.dirty.Store(&dirtyState{d.reason, s.now(), d.replays + 1}) // delays the next attempt
 	if s.awaitsRestore() && s.node.Changing.TryLock() {
 		defer s.node.Changing.Unlock()
-		s.node.OrderStart() // it fails again, and is then rescued from a local source
+		s.node.OrderStart() // it fails again, and is then rebuilt from a local source
 		return
 	}
 	l, err := readLogs(s.paths)

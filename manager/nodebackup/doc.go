@@ -1,7 +1,7 @@
 // Package nodebackup backs up, restores and replaces the data of this member's node: backup operations, the bootstrap
 // of a new node, local chain snapshots, and recovery from a state that nodeos cannot load.
 //
-// Runner (runner.go) only connects three parts, and forwards to them:
+// Runner (runner.go) only wires up three components and delegates to them:
 //
 //   - backups (backup.go) performs the steps of backup operations, and makes local chain snapshots.
 //   - starter (starter.go) starts the node from the source that startplan.Choose picks, given a survey (survey.go).

@@ -7,7 +7,8 @@ import (
 	"roundtable/internal/lib/backoff"
 )
 
-// A failed chain snapshot is retried, since the host may have been at fault. One attempt can take most of an hour.
+// A chain snapshot that failed to load is retried, since the host may have been at fault. One attempt can take most of
+// an hour.
 const (
 	firstFileRetry   = time.Hour
 	longestFileRetry = 24 * time.Hour

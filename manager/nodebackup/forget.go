@@ -41,7 +41,7 @@ func (b *backups) forget(ctx context.Context, needed func(backup string) bool) e
 				b.postHook(ctx, j, outcomeFailed)
 			}
 			if j.Volume != "" && b.cfg().Backup.VolumeDriver == "" {
-				continue // release has logged it
+				continue // release has already logged this
 			}
 			if j.Volume != "" || j.Image != "" || j.File != "" {
 				failed = errors.Join(failed, fmt.Errorf("some leftovers of %s %d could not be removed",
@@ -57,17 +57,17 @@ func (b *backups) forget(ctx context.Context, needed func(backup string) bool) e
 	return failed
 }
 
-// settleAbandoned ends an abandoned swap if that does not require stopping the node. It keeps the new data if the node
-// has been up with it, and restores the former data if the node is down. Otherwise it waits for the next call. A chain
-// snapshot is settled only while the node runs: after a kill, the next start needs it again (launchArgs). The caller
-// holds Changing.
+// settleAbandoned commits or rolls back an abandoned replacement of the data directory, if that does not require
+// stopping the node. It keeps the new data if the node has run successfully on it, and restores the previous data if
+// the node is down. Otherwise it waits for the next call. A restore from a chain snapshot is committed only while the
+// node is running, because a killed node needs the snapshot to restart (see launchArgs). The caller holds Changing.
 func (b *backups) settleAbandoned(ctx context.Context, s nodedata.Swap) error {
 	switch st := b.node.Supervisor.Status(); {
 	case s.Up && (s.Snapshot == "" || s.State != nodedata.InPlace),
 		s.State == nodedata.InPlace && st.State == node.StateRunning:
 		return b.data.Settle()
 	case !s.Up && (st.State == node.StateFailed || st.State == node.StateStopped):
-		err := b.settleOther(ctx, s) // the node is down; the stop only prevents a concurrent start
+		err := b.settleOther(ctx, s) // the node is down; stopping it only prevents a concurrent start
 		b.node.OrderStart()
 		return err
 	default:

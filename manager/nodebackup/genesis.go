@@ -10,18 +10,18 @@ import (
 	"roundtable/logkey"
 )
 
-// To reset a test net, an operator deletes the node's data and replaces its genesis. The node must not return to the
-// old chain's snapshots then.
+// To reset a testnet, an operator deletes the node's data and replaces its genesis. The node must not then fall back to
+// the old chain's snapshots.
 
 // genesisRecordFile stores the SHA-256 of the genesis that the node last started with.
 const genesisRecordFile = "genesis.sha256"
 
-// genesisSums returns the checksums of the configured and of the recorded genesis; "" if unknown.
+// genesisSums returns the checksums of the configured and the recorded genesis, or "" if unknown.
 func (v survey) genesisSums() (configured, recorded string) {
 	if text, err := textlimit.ReadFile(cmp.Or(v.bootstrap.Genesis, v.once.path(optGenesis))); err == nil {
 		configured = fmt.Sprintf("%x", sha256.Sum256(text))
 	}
-	record, _ := textlimit.ReadFile(v.paths.Journal(genesisRecordFile)) // missing until the node has been up
+	record, _ := textlimit.ReadFile(v.paths.Journal(genesisRecordFile)) // missing until the node has started once
 	return configured, string(record)
 }
 
@@ -30,7 +30,8 @@ func (v survey) genesisReplaced() bool {
 	return configured != "" && recorded != "" && configured != recorded
 }
 
-// noteGenesis records the genesis of a node that has started. A new genesis counts only once it was passed to nodeos.
+// noteGenesis records the genesis of a node that has started. A new genesis counts only once it has been passed to
+// nodeos.
 func (s *starter) noteGenesis() {
 	v, _ := s.survey() // the logs do not matter
 	swap, _ := s.data.Unsettled()

@@ -43,7 +43,7 @@ type unpackResult struct {
 	defectAt time.Time
 }
 
-// defectError is about the content of a source that is all there.
+// defectError means that a source was fetched completely, but its content is invalid.
 type defectError struct{ error }
 
 func (e defectError) Unwrap() error { return e.error }
@@ -55,7 +55,7 @@ var defectPauses = []time.Duration{time.Minute, time.Hour}
 // downloadFolder holds a downloaded file, in nodedata.StagingFolder or in a restore's subfolder of it.
 const downloadFolder = "download"
 
-// redacted is the name of a file or URL without its secrets.
+// redacted returns a file name or URL with its secrets removed.
 func redacted(name string) string { return source.Label(name) }
 
 // unpackFunc unpacks an open source, and returns the path of the result.
@@ -143,7 +143,8 @@ func (u *unpacker) chainSnapshot(ctx context.Context, b config.Bootstrap) (strin
 		if err := t.writeInto(filepath.Dir(to)); err != nil {
 			return "", err
 		}
-		// The previous file stays until the whole source has been read: the node may have no other to recover from.
+		// The previous file is kept until the whole source has been read, because the node may have nothing else to
+		// recover from.
 		return to, u.data.PlaceBootSnapshot(func(f *os.File) error { return t.writeSnapshot(ctx, plain, f) })
 	})
 }

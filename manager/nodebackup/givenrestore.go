@@ -23,8 +23,8 @@ import (
 	"roundtable/node"
 )
 
-// Restoring a given snapshot (fsm.Task.Given) differs from restoring a backup in how it is fetched. Its errors and
-// progress enter the raft log, so they never include the URL, even masked.
+// Restoring an operator-supplied ("given") snapshot (fsm.Task.Given) differs from restoring a backup in how the data is
+// fetched. Its errors and progress enter the raft log, so they never include the URL, even masked.
 
 // givenSource is the file or URL of a restore. It is stored beside the restore's journal, and removed with it.
 type givenSource struct {
@@ -36,7 +36,8 @@ func (b *backups) sourcePath(id string) string {
 	return b.paths.Journal(operationsFolder, id, "source")
 }
 
-// givenPath is the unpacked snapshot. keepGiven gives it a nodeos-style name only after it has loaded successfully.
+// givenPath returns the path of the unpacked snapshot. keepGiven gives it a nodeos-style name only after it has loaded
+// successfully.
 func (b *backups) givenPath(id string) string {
 	return b.paths.Data(nodedata.StagingFolder, id, "given.bin")
 }
@@ -105,7 +106,7 @@ func (b *backups) fetchGiven(
 	if f.Num == 0 {
 		f = describeSnapshot(source.Label(given.Name)) // try the file name
 	}
-	l, _ := readLogs(b.paths) // after an error, no snapshot fits
+	l, _ := readLogs(b.paths) // on error, no snapshot fits
 	if t.KeepHistory && !l.fits(f) && !l.Survives(true, 0, f.Num) {
 		return backup.Meta{}, hint.Withf(&misfitError{fmt.Sprintf("the snapshot of block %d", f.Num), l.History},
 			"with --accept-history-loss, the restore %s", l.Loss())
@@ -149,7 +150,8 @@ func transferProgress(report progressFunc) func(done, size int64, text string) {
 	}
 }
 
-// checkChain verifies the started node's chain id, which not every snapshot reveals. "" allows any chain.
+// checkChain verifies the started node's chain id, which not every snapshot reveals. An empty chain argument allows any
+// chain.
 func (b *backups) checkChain(ctx context.Context, chain string) error {
 	for {
 		info, err := b.node.Client.Info(ctx)

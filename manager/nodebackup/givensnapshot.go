@@ -39,7 +39,7 @@ func isBare(plain snapshotfile.File) bool { return !plain.Packed && inflate.Form
 // writeSnapshot unpacks the chain snapshot into a file in the folder passed to writeInto.
 func (t *transfer) writeSnapshot(ctx context.Context, plain snapshotfile.File, to *os.File) error {
 	err := plain.Unwrap(func(snapshot io.Reader) error {
-		if err := to.Truncate(0); err != nil { // a better entry of a .tar replaces an earlier one
+		if err := to.Truncate(0); err != nil { // a better match later in a .tar replaces an earlier one
 			return err
 		}
 		return fill(ctx, to, snapshot, t.take)
@@ -73,7 +73,7 @@ func (t *transfer) copySnapshot(ctx context.Context, to string) error {
 	return cmp.Or(t.writeSnapshot(ctx, plain, f), f.Close())
 }
 
-// checkComplete refuses a file that begins like a chain snapshot, but does not end like one.
+// checkComplete rejects a file that starts like a chain snapshot but does not end like one.
 func checkComplete(path string) error {
 	if errors.Is(snapshotfile.Verify(path), snapshotfile.ErrIncomplete) {
 		return hint.With(fmt.Errorf("it is %w", snapshotfile.ErrIncomplete), "get a complete copy of the file")

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	minFree         = 1 << 30   // bytes that stay free: nodeos and the raft log are on that disk too
-	spaceCheckBytes = 256 << 20 // bytes between two checks of the free space
+	minFree         = 1 << 30   // bytes to keep free, since nodeos and the raft log share that disk
+	spaceCheckBytes = 256 << 20 // bytes written between free-space checks
 
 	unpacking = "unpacking" // progress label
 )
@@ -23,7 +23,7 @@ const (
 // short, it frees the part of the download that was already read.
 type transfer struct {
 	from    source.Source
-	options source.Options // without Room
+	options source.Options // Room is set by run
 	space   diskSpace
 	needed  int64 // minimum space required, once an attempt has run out
 
@@ -52,9 +52,9 @@ func (t *transfer) run(ctx context.Context, unpack unpackFunc) (path string, err
 	return path, hint.With(err, download.Hint(err))
 }
 
-// writeInto creates the folder to unpack into. It fails if an earlier attempt has shown that there is too little room.
+// writeInto creates the folder to unpack into. It fails if an earlier attempt has shown that there is not enough space.
 func (t *transfer) writeInto(dir string) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil { // nodeos' own mode
+	if err := os.MkdirAll(dir, 0o755); err != nil { // the mode that nodeos uses
 		return err
 	}
 	t.dir = dir
@@ -84,7 +84,7 @@ func (t *transfer) take(bytes int64) error {
 		return err
 	}
 	if room < bytes {
-		t.needed = t.used + t.in.Size - at // the rest unpacks to at least its size
+		t.needed = t.used + t.in.Size - at // the remainder unpacks to at least its compressed size
 		return t.space.tooSmall(t.dir, t.needed, t.used-bytes+room)
 	}
 	t.left = min(room, spaceCheckBytes) - bytes

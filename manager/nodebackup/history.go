@@ -22,8 +22,8 @@ import (
 	"roundtable/node"
 )
 
-// No automatic action shortens a node's history (package nodehistory). Every path that rebuilds a state asks startplan.
-// If no snapshot fits, a node with a history waits, and its report says what it needs.
+// No automatic action shortens a node's history (package nodehistory). Every code path that rebuilds the state consults
+// startplan. If no snapshot fits, a node with a history waits, and its report says what it needs.
 
 // logs are the node's logs as they are on disk.
 type logs struct {
@@ -63,7 +63,7 @@ func (l logs) takes(b fsm.Backup) bool {
 	return !l.Kept() || b.Copies == fsm.CopiesSnapshot && l.fits(node.SnapshotFile{Num: b.Of.Head, ID: b.Of.HeadID})
 }
 
-// misfitError refuses a source that would shorten the node's history.
+// misfitError rejects a source that would shorten the node's history.
 type misfitError struct {
 	source  string
 	history nodehistory.History
@@ -83,7 +83,7 @@ func describeSnapshot(path string) node.SnapshotFile {
 		return f
 	}
 	if m := snapshotName.FindStringSubmatch(filepath.Base(path)); m != nil {
-		num, _ := strconv.ParseUint(m[1][:8], 16, 32) // the pattern allows nothing else
+		num, _ := strconv.ParseUint(m[1][:8], 16, 32) // the pattern guarantees valid hex
 		f.Num, f.ID = uint32(num), m[1]
 	}
 	return f
@@ -94,7 +94,7 @@ var snapshotName = regexp.MustCompile(`^snapshot-([0-9a-f]{64})\.bin$`)
 
 // givenSnapshots lists the files in a folder that may be operator-supplied chain snapshots, whatever their names.
 func givenSnapshots(dir string) (paths []string) {
-	entries, _ := os.ReadDir(dir) // it need not exist
+	entries, _ := os.ReadDir(dir) // the folder may not exist
 	for _, e := range entries {
 		if strings.HasSuffix(e.Name(), ".bin") && !strings.HasPrefix(e.Name(), ".") {
 			paths = append(paths, filepath.Join(dir, e.Name()))
@@ -103,7 +103,7 @@ func givenSnapshots(dir string) (paths []string) {
 	return paths
 }
 
-// rejection records that nodeos refused a block log. It lapses when the log changes.
+// rejection records that nodeos rejected a block log. It expires when the log changes.
 type rejection struct {
 	log, index time.Time // modification times
 	restored   bool      // a backup did not help either
@@ -127,7 +127,7 @@ func (s *starter) rejected() *rejection {
 	return r
 }
 
-// noteRejection records that nodeos has refused the block log of a node with a history. The caller holds s.mu.
+// noteRejection records that nodeos has rejected the block log of a node with a history. The caller holds s.mu.
 func (s *starter) noteRejection(exit node.Exit, swap nodedata.Swap) {
 	known := s.rejected()
 	s.forgetRepairedLog()
@@ -146,7 +146,7 @@ func (s *starter) forgetRepairedLog() {
 	}
 }
 
-// unlinkable reports that the block log does not continue the state: they are on different forks.
+// unlinkable reports whether the exit shows that the block log and the state are on different forks.
 func unlinkable(e node.Exit) bool {
 	return e.Cause == node.CauseCorruptBlocks && slices.ContainsFunc(e.Lines, func(line string) bool {
 		return strings.Contains(line, "unlinkable_block_exception")
@@ -155,7 +155,7 @@ func unlinkable(e node.Exit) bool {
 
 const (
 	historyInterval = 10 * time.Second // between checks of the logs while the process is unchanged
-	retryTime       = 20 * time.Second // a waiting node's repeated starts each fail within this time
+	retryTime       = 20 * time.Second // each start attempt of a waiting node fails within this time
 )
 
 // reportHistory keeps s.history and s.obstacle up to date until ctx ends.
@@ -186,7 +186,7 @@ func (s *starter) unusedSnapshots(folder string) string {
 	if folder == "" {
 		return ""
 	}
-	l, _ := readLogs(s.paths) // after an error, no snapshot fits
+	l, _ := readLogs(s.paths) // on error, no snapshot fits
 	var reasons []string
 	for _, path := range givenSnapshots(folder) {
 		var why string
@@ -207,7 +207,7 @@ func (s *starter) unusedSnapshots(folder string) string {
 
 // historyReport describes the node's history, and whether the node waits because of it.
 func (s *starter) historyReport(st node.Status) *nodehistory.Report {
-	l, _ := readLogs(s.paths) // after an error, no snapshot fits
+	l, _ := readLogs(s.paths) // on error, no snapshot fits
 	r := &nodehistory.Report{History: l.History}
 	if !l.Kept() || st.State == node.StateRunning {
 		return r
@@ -228,7 +228,7 @@ func (s *starter) lacksSnapshot(st node.Status, l logs) bool {
 	}
 	switch st.State {
 	case node.StateFailed, node.StateBackoff:
-		v, _ := s.surveyLocked() // after an error, no snapshot fits
+		v, _ := s.surveyLocked() // on error, no snapshot fits
 		source := v.localPlan(nil).Source
 		return !l.blocks.Memory && source == startplan.Nothing ||
 			st.State == node.StateFailed && st.LastExit.Damaged() && source != startplan.LocalSnapshot

@@ -14,9 +14,10 @@ import (
 	"roundtable/node"
 )
 
-// takeImage creates an image next to the stopped node's data, so that Store can read it after the node restarts. Files
-// that nodeos writes in place are copied on the same disk, which is much faster than uploading them; all others are
-// hard-linked. It returns false if no image can be made: the node then stays down until its data is stored.
+// takeImage creates an image (a local point-in-time copy) next to the stopped node's data, so that Store can read it
+// after the node restarts. Files that nodeos writes in place are copied on the same disk, which is much faster than
+// uploading them; all others are hard-linked. It returns false if no image can be made: the node then stays down until
+// its data is stored.
 func (b *backups) takeImage(ctx context.Context, dir string, j *journal, report progressFunc) (taken bool, err error) {
 	sizes, copied, err := b.imageSizes(dir, j.Files)
 	if err != nil {
@@ -77,8 +78,8 @@ func (b *backups) imageSizes(dir string, files []string) (sizes map[string]int64
 	return sizes, copied, nil
 }
 
-// checkNotPruned refuses a backup if the node has pruned its block log since the image was made: the linked file has
-// the same holes.
+// checkNotPruned rejects a backup if the node has pruned its block log since the image was made, because the
+// hard-linked file has the same holes.
 func (b *backups) checkNotPruned(j *journal) error {
 	if j.Image == "" {
 		return nil
@@ -96,7 +97,7 @@ func (b *backups) checkNotPruned(j *journal) error {
 	return nil
 }
 
-// dropImage removes an image made without a driver. It stays in the journal until it is gone.
+// dropImage removes an image made without a volume driver. It stays in the journal until it is gone.
 func (b *backups) dropImage(j *journal) error {
 	if j.Image == "" {
 		return nil

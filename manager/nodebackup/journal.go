@@ -27,17 +27,17 @@ type journal struct {
 
 	Meta   backup.Meta `json:"meta,omitzero"`
 	Volume string      `json:"volume,omitempty"` // token of a volume snapshot to release
-	Image  string      `json:"image,omitempty"`  // folder of an image made without a driver, to remove
+	Image  string      `json:"image,omitempty"`  // folder to remove, for an image made without a volume driver
 	Folder string      `json:"folder,omitempty"` // source folder of the copy, in the volume snapshot or the image
 	Files  []string    `json:"files,omitempty"`  // files to store from Folder; before stageSnapshot, the older snapshots
 	Asked  bool        `json:"asked,omitempty"`  // nodeos was asked for a chain snapshot
-	File   string      `json:"file,omitempty"`   // the chain snapshot nodeos created for it
+	File   string      `json:"file,omitempty"`   // the chain snapshot that nodeos created for this backup
 	Stored *fsm.Stored `json:"stored,omitempty"`
 
 	Writing  bool   `json:"writing,omitempty"`  // the worker may have written a manifest
 	Manifest string `json:"manifest,omitempty"` // the manifest's checksum, once written
 
-	Sizes map[string]int64 `json:"sizes,omitempty"` // of growing Files in Image; see backup.Source
+	Sizes map[string]int64 `json:"sizes,omitempty"` // sizes of the append-only Files in Image; see backup.Source
 }
 
 // stage is a member's progress in an operation.
@@ -48,7 +48,7 @@ const (
 	stageSnapshot  stage = "shot"    // the chain snapshot exists
 	stageWritten   stage = "written" // everything is uploaded
 	stageCommitted stage = "committed"
-	stageFetched   stage = "fetched"  // the restored data is complete, next to the node's or in its place
+	stageFetched   stage = "fetched"  // the restored data is complete, either staged or already in place
 	stageKept      stage = "kept"     // the restored data is in place and is kept
 	stageReturned  stage = "returned" // the restore is being rolled back
 )

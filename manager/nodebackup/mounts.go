@@ -16,7 +16,7 @@ import (
 )
 
 // A folder whose file system is not mounted looks like one that an operator has emptied. A rebuild would then set the
-// good state aside, and begin a new block log under the mount point.
+// good state aside, and start a new block log under the mount point.
 
 // mountRecord is HOME/backup/mounts.json: where each folder of chain data was at the node's last start.
 type mountRecord map[string]folderMount
@@ -28,7 +28,7 @@ type folderMount struct {
 
 func (s *starter) mountsPath() string { return s.paths.Journal("mounts.json") }
 
-// chainFolders returns the folders without which a start would do damage.
+// chainFolders returns the folders that must be present for the node to start safely.
 func (s *starter) chainFolders() []string {
 	c := s.cfg().Node
 	dirs, _ := nodedirs.Load(c.ConfigDir, c.DataDir, c.Args) // nodeos does not start with an unreadable config.ini
@@ -38,7 +38,7 @@ func (s *starter) chainFolders() []string {
 }
 
 // missingMount describes a file system that held the node's data and is no longer mounted, or returns "". If the record
-// is damaged, a node without any data is assumed to be in that state.
+// is corrupt and the node has no data at all, it assumes that a mount is missing.
 func (s *starter) missingMount() string {
 	var record mountRecord
 	if readJSON(s.mountsPath(), &record) != nil {
@@ -50,7 +50,7 @@ func (s *starter) missingMount() string {
 	}
 	mounts, err := nodedirs.ReadMounts(nodedirs.OwnMountInfo)
 	if err != nil {
-		return "" // unknown: the node may start, as a plain nodeos would
+		return "" // unknown, so let the node start, as a plain nodeos would
 	}
 	recordPath := nodedirs.Resolve(s.mountsPath())
 	for _, folder := range s.chainFolders() {
@@ -63,17 +63,17 @@ func (s *starter) missingMount() string {
 	return ""
 }
 
-// fellBack reports whether a folder is empty, and now belongs to a parent of its former mount point.
+// fellBack reports whether a folder is empty, and now belongs to a parent of its previous mount point.
 func (was folderMount) fellBack(folder string, mounts nodedirs.Mounts) bool {
 	if _, err := os.Stat(folder); err == nil && nodedirs.Resolve(folder) != was.Real {
-		return false // a link was changed
+		return false // a symlink was changed
 	}
 	now, found := mounts.PointOf(was.Real)
 	return found && now != was.Mount && nodedirs.Within(was.Mount, now) && !hasFiles(was.Real)
 }
 
 func hasFiles(dir string) (found bool) {
-	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error { // a missing folder has none
+	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error { // a missing folder has no files
 		if found = err == nil && !entry.IsDir(); found {
 			return fs.SkipAll
 		}

@@ -11,7 +11,8 @@ import (
 	"roundtable/node"
 )
 
-// Without data, a genesis or a chain snapshot, nodeos begins a built-in chain that no producer wants.
+// Without data, a genesis or a chain snapshot, nodeos starts a new chain from its built-in genesis, which no producer
+// wants.
 
 const noChain = "it has no chain data: name a chain snapshot or the chain's genesis in [bootstrap] of config.toml, " +
 	"or copy blocks and state into "
@@ -43,7 +44,7 @@ func heldForData(st node.Status) bool {
 func (s *starter) missingSource(since time.Time) string {
 	v, err := s.survey()
 	if err != nil {
-		return "" // the start will say what is wrong
+		return "" // starting the node will report the problem
 	}
 	if s.now().Sub(since) > restoreWait && v.cluster != nil && !restoring(v.cluster, s.cfg().Manager.ID) {
 		s.restoreFirst.Store(true)

@@ -43,7 +43,7 @@ type oneOff struct{ name, value string }
 type oneOffs []oneOff
 
 // splitOneOffs separates the one-off options from the other arguments. A switch with a value stays with the others, so
-// that nodeos refuses it.
+// that nodeos rejects it.
 func splitOneOffs(args []string) (plain []string, once oneOffs) {
 	matching, rest := nodeargs.Parse(args).Split(func(o nodeargs.Option) bool {
 		return o.Is(oneOffsWithValue...) || o.Is(oneOffSwitches...) && len(o.Values) == 0
@@ -58,12 +58,12 @@ func (all oneOffs) has(name string) bool {
 	return slices.ContainsFunc(all, func(o oneOff) bool { return o.name == name })
 }
 
-// path returns the file that an option names, "" without the option.
+// path returns the file that an option names, or "" if the option is absent.
 func (all oneOffs) path(name string) string {
 	for _, o := range all {
 		file, err := nodeargs.Path(o.value)
 		if err != nil {
-			file = o.value // nodeos will say what is wrong
+			file = o.value // nodeos will report the problem
 		}
 		if path, err := filepath.Abs(file); o.name == name && o.value != "" && err == nil {
 			return path
@@ -96,7 +96,7 @@ type situation struct {
 	genesisMissing  bool
 }
 
-// obstacle returns why an option is left out, "" if it is passed on.
+// obstacle returns why an option is omitted, or "" if it is passed to nodeos.
 func (all oneOffs) obstacle(name string, s situation) string {
 	loads := all.has(optSnapshot) && !s.snapshotMissing
 	switch name {
@@ -117,7 +117,7 @@ func (all oneOffs) obstacle(name string, s situation) string {
 		if s.data.Memory && (!replays || !loads) {
 			return "the node already has a state; to replace it, use roundtable backup restore --snapshot"
 		}
-	case optGenesis, optTimestamp: // an unchanged genesis stays, so that nodeos refuses another chain's data
+	case optGenesis, optTimestamp: // an unchanged genesis is kept, so that nodeos rejects another chain's data
 		switch {
 		case all.has(optSnapshot) && all.obstacle(optSnapshot, s) == "":
 			return "the chain snapshot contains the genesis"
@@ -172,7 +172,8 @@ func (s *starter) applicable(all oneOffs, c node.Contents) (passed oneOffs, err 
 	return passed, nil
 }
 
-// forgetReplays forgets replay requests that the running node no longer has, so that they apply again if re-added.
+// forgetReplays clears the record of replay options that the running node no longer has, so that they apply again if
+// re-added.
 func (s *starter) forgetReplays() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

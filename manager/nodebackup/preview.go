@@ -22,15 +22,15 @@ import (
 // Origin is where the node would get its chain from at its next start.
 type Origin struct {
 	Text    string   // such as "the chain snapshot FILE"
-	File    string   // the source, if it is a local file; *** if that is missing
-	Unseen  bool     // the source cannot be checked before the start
-	Genesis string   // the file, if the node begins a chain with it
+	File    string   // the source, if it is a local file; *** if that file is missing
+	Unseen  bool     // the source cannot be checked before the node starts
+	Genesis string   // the genesis file, if the node starts a chain from it
 	Dirty   bool     // the existing state was not closed cleanly
 	Args    []string // the node's arguments without the one-off options
 	OneOffs []string // the names of those options
 }
 
-// PreviewOrigin finds the source that the node's next start would use, and checks the beginning of a local file. It
+// PreviewOrigin finds the source that the node's next start would use, and checks the header of a local file. It
 // neither downloads nor writes. Args and OneOffs are valid even with an error.
 func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	plain, once := splitOneOffs(s.Program.Args)
@@ -87,7 +87,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	return o, err
 }
 
-// file sets the origin to the path or URL in the setting key. check may be nil.
+// file sets the origin to the path or URL from the setting named key. check may be nil.
 func (o *Origin) file(key, kind, name string, check func(*os.File) error) error {
 	if o.Unseen = source.IsURL(name) && key != "bootstrap.genesis"; o.Unseen { // the genesis cannot be a URL
 		o.Text = kind + " " + urlmask.Mask(name)
@@ -117,8 +117,8 @@ func (o *Origin) file(key, kind, name string, check func(*os.File) error) error 
 var errNotASnapshot = hint.New("it is not a chain snapshot",
 	"use a snapshot's .bin file, which may be compressed or in a .tar")
 
-// checkSnapshotFile refuses a file whose first bytes show that it holds no chain snapshot, and an uncompressed snapshot
-// that is truncated.
+// checkSnapshotFile rejects a file whose header shows that it is not a chain snapshot, and a truncated uncompressed
+// snapshot.
 func checkSnapshotFile(f *os.File) error {
 	if errors.Is(snapshotfile.Verify(f.Name()), snapshotfile.ErrIncomplete) {
 		return errors.New("it is truncated or damaged")

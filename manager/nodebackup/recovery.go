@@ -16,11 +16,11 @@ import (
 	"roundtable/node"
 )
 
-// doctor and status predict what a node would start from after a crash.
+// The doctor and status commands predict what a node would start from after a crash.
 
 const (
 	slowReplay     = 5 * time.Minute // doctor warns of a longer replay
-	hopelessReplay = 24 * time.Hour  // status treats a longer replay as no recovery
+	hopelessReplay = 24 * time.Hour  // status treats a longer replay as unrecoverable
 )
 
 // crashFacts describes the node as a crash would leave it. Only snapshots that are known to be complete count.
@@ -32,7 +32,7 @@ func (v survey) crashFacts() startplan.Facts {
 	return f
 }
 
-// obstacle says why the node could not come back from a crash by itself; "" if it could.
+// obstacle returns why the node could not recover from a crash by itself, or "" if it could.
 func (v survey) obstacle() string {
 	plan, last := startplan.Choose(v.crashFacts()), v.logs.blocks.Last
 	behind := last - min(last, plan.Snapshot.Block)
@@ -70,7 +70,7 @@ func (r *Runner) RecoveryObstacle() string { return r.starter.obstacle.Load() }
 
 // WouldRestore reports whether a node without a local source could be restored from a backup without losing history.
 func WouldRestore(c *config.Config, b fsm.Backup) bool {
-	l, _ := readLogs(pathsOf(c)) // after an error, no snapshot fits
+	l, _ := readLogs(pathsOf(c)) // on error, no snapshot fits
 	return l.takes(b) && slices.Contains(c.Backup.Writable(), b.Repository)
 }
 
@@ -112,7 +112,7 @@ func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
 	return text, nil
 }
 
-// describeCatchUp says how a node gets the blocks after the snapshot of a plan.
+// describeCatchUp describes how a node gets the blocks that follow a plan's snapshot.
 func describeCatchUp(plan startplan.Plan, log startplan.Log) string {
 	block := plan.Snapshot.Block
 	switch {

@@ -44,11 +44,11 @@ type repositories struct {
 	rules        *bucketRules
 }
 
-// jobFunc runs a job, and passes each line of its output to on.
+// jobFunc runs a job, and passes each line of its output to the callback.
 type jobFunc func(ctx context.Context, j worker.Job, on func(worker.Line)) error
 
-// runWorker runs a job in a child process and passes each line of its output to on. The error is the one the worker
-// reported, otherwise its exit status.
+// runWorker runs a job in a child process and passes each line of its output to the callback. The error is the one the
+// worker reported, otherwise its exit status.
 func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 	text, err := json.Marshal(j)
 	if err != nil {
@@ -84,7 +84,7 @@ func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 // limit still applies. It is not used while a node is stopped.
 const outage = time.Hour
 
-// job builds a job for a repository from its configuration, its secrets and the catalogue's manifest checksums.
+// job builds a job for a repository from its configuration, its secrets and the catalog's manifest checksums.
 func (r *repositories) job(repository, do, id string) (worker.Job, error) {
 	b := r.cfg().Backup
 	conf, ok := b.Repositories[repository]
@@ -131,8 +131,9 @@ func (r *repositories) job(repository, do, id string) (worker.Job, error) {
 // the machine has.
 const workerTries = 3
 
-// run runs a job. report receives its progress, scaled to the range from..to. A killed worker, for example one out of
-// memory, is restarted and resumes, unless on has already received a result, which it would then receive twice.
+// run runs a job. report receives its progress, scaled to the range from..to. A killed worker, such as an OOM-killed
+// one, is restarted and resumes, unless the callback has already received a result, which would then be delivered
+// twice.
 func (r *repositories) run(
 	ctx context.Context, j worker.Job, report progressFunc, from, to int, on func(worker.Line),
 ) error {
@@ -239,7 +240,7 @@ func (r *repositories) info(ctx context.Context, repository, id string) (info ba
 	return info, err
 }
 
-// list returns a repository's backups and its unusable manifests. If names is set, it returns only ids. If no backups
+// list returns a repository's backups and its unusable manifests. If names is true, it returns only IDs. If no backups
 // are known, a missing repository counts as empty.
 func (r *repositories) list(
 	ctx context.Context, repository string, known, names bool, report progressFunc,
@@ -293,7 +294,7 @@ func damaged(err error) error {
 	return err
 }
 
-// fetch restores a backup into a folder next to the node's data; chain "" accepts any chain.
+// fetch restores a backup into a folder next to the node's data; an empty chain argument accepts any chain.
 func (r *repositories) fetch(
 	ctx context.Context, repository, id, chain, staging string, report progressFunc,
 ) (backup.Info, error) {
@@ -343,7 +344,7 @@ func (r *repositories) fetch(
 	return info, r.space.checkPlacement(staging)
 }
 
-// fetchedSnapshot finds the chain snapshot in fetched data; "" for a backup of the node's data.
+// fetchedSnapshot finds the chain snapshot in fetched data. It returns "" for a data backup.
 func fetchedSnapshot(staging, kind string) (string, error) {
 	if kind != fsm.CopiesSnapshot {
 		if c, err := node.Holds(staging); err != nil {
@@ -384,7 +385,7 @@ func (r *repositories) prove(ctx context.Context, list []fsm.Backup, report prog
 	return refused, err
 }
 
-// foundBackup converts a backup found in a repository to an entry of the catalogue.
+// foundBackup converts a backup found in a repository to a catalog entry.
 func foundBackup(i backup.Info, repository string) fsm.Backup {
 	return fsm.Backup{
 		ID: i.ID, Copies: i.Meta.Kind, Repository: repository, State: fsm.BackupDone, Of: storedOf(i), Member: i.Meta.Member,

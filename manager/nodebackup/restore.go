@@ -30,7 +30,7 @@ func (b *backups) fetch(ctx context.Context, t operations.BackupTask, report pro
 		j.Stage == stageFetched && nodedata.Exists(staging):
 		return nil // already fetched, or already in place
 	}
-	if l, _ := readLogs(b.paths); t.Auto && !l.takes(t.Record) { // after an error, no snapshot fits
+	if l, _ := readLogs(b.paths); t.Auto && !l.takes(t.Record) { // on error, no snapshot fits
 		return &misfitError{restoreSource(t), l.History}
 	}
 	if err := b.save(j, "fetch"); err != nil { // Forget removes the leftovers
@@ -38,7 +38,7 @@ func (b *backups) fetch(ctx context.Context, t operations.BackupTask, report pro
 	}
 	view, _ := b.node.Monitor.View()
 	chain := cmp.Or(t.ChainID, view.ChainID)
-	if t.Given { // a manager that has started without a majority may not know the cluster's chain
+	if t.Given { // a manager that started without a quorum may not know the cluster's chain
 		j.Meta, err = b.fetchGiven(ctx, t, cmp.Or(chain, b.paths.SnapshotChain()), report)
 		if err != nil && ctx.Err() == nil {
 			_ = os.RemoveAll(staging) // Forget tries again
@@ -55,7 +55,7 @@ func (b *backups) fetch(ctx context.Context, t operations.BackupTask, report pro
 	return b.save(j, "fetched")
 }
 
-// restoreSource names what a task restores, for people.
+// restoreSource returns a human-readable name for what a task restores.
 func restoreSource(t operations.BackupTask) string {
 	if t.Given {
 		return "the snapshot"
@@ -63,7 +63,7 @@ func restoreSource(t operations.BackupTask) string {
 	return "backup " + t.Backup
 }
 
-// fetched checks that fetch has completed, and returns the chain snapshot; "" for a data backup.
+// fetched checks that fetch has completed, and returns the chain snapshot's path, or "" for a data backup.
 func (b *backups) fetched(t operations.BackupTask, j *journal, staging string) (snapshot string, err error) {
 	switch id, done, _ := backup.Restored(staging); {
 	case j.Stage != stageFetched:
@@ -77,17 +77,17 @@ func (b *backups) fetched(t operations.BackupTask, j *journal, staging string) (
 
 // replace implements Runner.Replace.
 func (b *backups) replace(ctx context.Context, t operations.BackupTask, report progressFunc) error {
-	b.node.Changing.Lock() // not held while a node starts
+	b.node.Changing.Lock() // not held while the node is starting
 	defer b.node.Changing.Unlock()
 	j, err := b.load(t)
 	if err != nil {
 		return err
 	}
-	if err := b.data.UndoInterrupted(); err != nil { // no node starts on half-moved data
+	if err := b.data.UndoInterrupted(); err != nil { // never start a node on half-moved data
 		return err
 	}
 	s, ok := b.data.Unsettled()
-	switch { // an earlier process may have begun or even completed it
+	switch { // an earlier process may have started or even completed the replacement
 	case j.Stage == stageReturned:
 		return errors.Join(fmt.Errorf("the node does not run with %s: putting its former data back", restoreSource(t)),
 			b.startOnFormer(ctx, t))
@@ -170,8 +170,8 @@ func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backu
 	return false, nil
 }
 
-// planRoom checks the disks that a fetched backup is going to, and reports whether the node's state must be deleted to
-// make room. That is allowed if the state is dirty, or can be rebuilt should the restore fail.
+// planRoom checks the free space on a fetched backup's destination disks, and reports whether the node's state must be
+// deleted to make room. That is allowed if the state is dirty, or can be rebuilt if the restore fails.
 func (b *backups) planRoom(t operations.BackupTask, staging, snapshot string) (dropState bool, err error) {
 	l := b.paths.Layout()
 	if l.Retained == l.Blocks && nodedata.Exists(filepath.Join(staging, "retained")) {
@@ -200,7 +200,7 @@ func (b *backups) planRoom(t operations.BackupTask, staging, snapshot string) (d
 // since.
 var errCameBack = errors.New("the node came back without a restore")
 
-// stillDown returns nil once the node has failed to start, and errCameBack if it runs or replays its blocks.
+// stillDown returns nil once the node has failed to start, and errCameBack if it is running or replaying its blocks.
 func (b *backups) stillDown(ctx context.Context) error {
 	for {
 		st, changed := b.node.Supervisor.Watch()
@@ -274,7 +274,7 @@ func (b *backups) stop(ctx context.Context) error {
 
 // settle implements Runner.Settle.
 func (b *backups) settle(ctx context.Context, t operations.BackupTask, back bool) error {
-	b.node.Changing.Lock() // not held while a node starts
+	b.node.Changing.Lock() // not held while the node is starting
 	defer b.node.Changing.Unlock()
 	j, err := b.load(t)
 	if err != nil {
@@ -310,21 +310,21 @@ func (b *backups) rollBack(ctx context.Context, t operations.BackupTask, j *jour
 	return b.startOnFormer(ctx, t)
 }
 
-// startOnFormer restores the former data, if this operation replaced it, and starts the node.
+// startOnFormer restores the previous data, if this operation replaced it, and starts the node.
 func (b *backups) startOnFormer(ctx context.Context, t operations.BackupTask) error {
 	if s, ok := b.data.Unsettled(); ok && s.Operation == t.Operation {
 		if err := b.stop(ctx); err != nil {
 			return errors.Join(err, b.start(ctx))
 		}
 		if err := b.data.PutBack(); err != nil {
-			return err // launchArgs tries it again before each start
+			return err // launchArgs retries it before each start
 		}
 	}
 	return b.start(ctx)
 }
 
-// settleOther ends an abandoned swap. It keeps the new data if the node was up with it, unless that data was cleared to
-// start over from the chain snapshot (launchArgs). The caller holds Changing.
+// settleOther commits or rolls back an abandoned swap. It keeps the new data if the node has run on it, unless that
+// data was cleared to start over from the chain snapshot (see launchArgs). The caller holds Changing.
 func (b *backups) settleOther(ctx context.Context, s nodedata.Swap) error {
 	if s.Up && (s.Snapshot == "" || b.node.Supervisor.Status().State == node.StateRunning) {
 		return b.data.Settle()

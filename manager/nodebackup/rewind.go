@@ -13,10 +13,10 @@ import (
 )
 
 // A reader recovers missed blocks by having the node replay them: its state is rebuilt from an earlier chain snapshot
-// and the block log, as in a rescue. The former state is set aside, and restored if that fails.
+// and the block log, as in a rescue. The previous state is set aside, and restored if that fails.
 
-// planRewind returns the snapshot to replay from to reach block first; an empty path means block 1. snapshots are those
-// that fit the block log, newest first.
+// planRewind returns the snapshot to replay from in order to reach the block numbered first; an empty path means block
+// 1. snapshots lists those that fit the block log, newest first.
 func planRewind(c node.Contents, snapshots []node.SnapshotFile, first, limit uint32) (node.SnapshotFile, error) {
 	from, ok := nodedata.NewestBefore(snapshots, first)
 	switch {
@@ -63,7 +63,7 @@ func (s *starter) rewind(ctx context.Context, first, limit uint32) (from uint32,
 	return snapshot.Num + 1, tx.Rescue(source, snapshot.Path, onlyState, nodedata.SuffixState)
 }
 
-// rewindPoint applies planRewind to the node's data, and does the checks that need no stop.
+// rewindPoint applies planRewind to the node's data, and runs the checks that do not require stopping the node.
 func (s *starter) rewindPoint(first, limit uint32) (node.SnapshotFile, error) {
 	tx := s.lock()
 	defer s.unlock(tx)

@@ -27,11 +27,11 @@ type Updater interface {
 	Config() *config.Config
 	State() (*fsm.State, bool)                     // the cluster's state, if known
 	Program(context.Context) (node.Program, error) // what the supervisor starts
-	Chosen() (node.Program, error)                 // likewise, but without side effects; for trials
+	Chosen() (node.Program, error)                 // likewise, but without side effects; for test restores
 }
 
 // Runner performs this member's part of backup operations (operations.BackupRunner), and decides how its node starts.
-// Each step keeps a journal in the home, so that a process that ends at any point resumes or restarts the step
+// Each step keeps a journal in the home, so that it can be resumed or restarted after a crash at any point
 // (docs/design/backups.md).
 //
 // A restore replaces the node's data by renames within one file system, with a separate journal: the next start of the
@@ -43,7 +43,7 @@ type Runner struct {
 	data    *nodedata.Mover
 }
 
-// system is the machine that a Runner works on. Tests replace parts of it.
+// system holds a Runner's operating system dependencies. Tests replace parts of it.
 type system struct {
 	now       func() time.Time
 	free      func(dir string) (uint64, error) // bytes available to this user
@@ -74,8 +74,8 @@ func Open(
 	return OpenRunner(n, u, func(c fsm.RaiseAlarm) { alarm(c.Name, c.Subject, c.Text) }, now, log)
 }
 
-// OpenRunner reads the files of an earlier process and undoes an unfinished replacement of the node's data. It starts
-// nothing. raise adds an alarm to the history without blocking.
+// OpenRunner reads the files left by an earlier process and undoes an unfinished replacement of the node's data. It
+// starts nothing. raise adds an alarm to the history without blocking.
 func OpenRunner(
 	n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), now func() time.Time, log *slog.Logger,
 ) (*Runner, error) {
@@ -121,7 +121,7 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 	return &Runner{backups: b, starter: s, data: data}, nil
 }
 
-// Run follows the node's process until ctx ends: it records the data the node started with, tracks a dirty database,
+// Run monitors the node's process until ctx ends: it records the data the node started with, tracks a dirty database,
 // performs the bootstrap, keeps local chain snapshots and prunes expired set-aside folders.
 func (r *Runner) Run(ctx context.Context) {
 	var all sync.WaitGroup
@@ -133,17 +133,17 @@ func (r *Runner) Run(ctx context.Context) {
 	r.starter.run(ctx)
 }
 
-// Repositories are the names of the repositories that this member can write to, the default first.
+// Repositories returns the names of the repositories that this member can write to, the default first.
 func (r *Runner) Repositories() []string { return r.backups.cfg().Backup.Writable() }
 
-// Expired returns the ids of a repository's completed backups that its retention does not keep. A backup with an
+// Expired returns the ids of a repository's completed backups that its retention policy does not keep. A backup with an
 // explicit expiry time is kept until then.
 func (r *Runner) Expired(repository string, list []fsm.Backup, at time.Time) []string {
 	return r.backups.expired(repository, list, at)
 }
 
-// Prepare stores in advance the files that nodeos only appends to or never changes, which shortens the time the node is
-// stopped. A partial result is still useful, so a file that disappears meanwhile is not an error.
+// Prepare uploads nodeos' append-only and immutable files in advance, which shortens the time the node is stopped. A
+// partial result is still useful, so a file that disappears meanwhile is not an error.
 func (r *Runner) Prepare(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) error {
 	return r.backups.prepare(ctx, t, say)
 }
@@ -158,7 +158,7 @@ func (r *Runner) Snapshot(ctx context.Context, t operations.BackupTask, say func
 	return r.backups.snapshot(ctx, t, say)
 }
 
-// Store stores what Copy or Snapshot left, reads all of it back and commits the backup.
+// Store uploads the result of Copy or Snapshot, reads all of it back and commits the backup.
 func (r *Runner) Store(
 	ctx context.Context, t operations.BackupTask, say func(percent int, text string),
 ) (fsm.Stored, error) {
@@ -179,8 +179,9 @@ func (r *Runner) Replace(ctx context.Context, t operations.BackupTask, say func(
 	return r.backups.replace(ctx, t, say)
 }
 
-// Settle ends a Replace: it keeps the new data, or restores the former data and restarts the node. The fetched data
-// remains available until the operation has ended (Forget), because Replace may be called again.
+// Settle commits a Replace, keeping the new data. If back is true, it instead restores the previous data and restarts
+// the node. The fetched data remains available until the operation has ended (Forget), because Replace may be called
+// again.
 func (r *Runner) Settle(ctx context.Context, t operations.BackupTask, back bool) error {
 	return r.backups.settle(ctx, t, back)
 }
@@ -212,7 +213,7 @@ func (r *Runner) Scan(
 	return r.backups.scan(ctx, t, found, say)
 }
 
-// Prove checks backups that are not in the catalogue, and updates each entry of list from its manifest.
+// Prove verifies backups that are not in the catalog, and updates each entry of list from its manifest.
 func (r *Runner) Prove(ctx context.Context, list []fsm.Backup, say func(percent int, text string)) ([]error, error) {
 	return r.backups.repos.prove(ctx, list, say)
 }
@@ -255,8 +256,8 @@ func (r *Runner) Rescue(exit node.Exit) (again bool, wait string) { return r.sta
 // Restorable reports whether the node can start from a local chain snapshot.
 func (r *Runner) Restorable() bool { return r.starter.restorable() }
 
-// Rewind restarts the node to replay at most limit blocks, including block first. Once the start is requested, it
-// returns the replay's first block. On error the node keeps its former state.
+// Rewind restarts the node to replay at most limit blocks, including the block numbered first. Once the restart is
+// requested, it returns the replay's first block. On error the node keeps its previous state.
 func (r *Runner) Rewind(ctx context.Context, first, limit uint32) (from uint32, err error) {
 	return r.starter.rewind(ctx, first, limit)
 }
@@ -268,7 +269,7 @@ func (r *Runner) KeepSnapshotsFor(blocks func() (list []uint32, known bool)) {
 }
 
 // ReclaimSnapshots removes the local chain snapshots on a folder's disk, except the newest and those that a reader may
-// need. It returns what it removed, "" for nothing.
+// need. It returns a description of what it removed, or "".
 func (r *Runner) ReclaimSnapshots(dir string) (removed string, err error) {
 	return r.data.ReclaimSnapshots(dir)
 }

@@ -24,7 +24,7 @@ import (
 	"roundtable/node"
 )
 
-// Local chain snapshots: the node creates one per config.SnapshotInterval, and the last node.snapshot_keep stay in
+// Local chain snapshots: the node creates one per config.SnapshotInterval, and the last node.snapshot_keep are kept in
 // Paths.LocalFolder. A node that did not start at block 1 recovers from them after a power loss (rescue.go). nodeos
 // processes no blocks while writing one, so package operations decides when.
 
@@ -36,9 +36,9 @@ const (
 )
 
 // snapshotOrder is HOME/backup/snapshot.json: the last snapshot request. nodeos finishes a snapshot even if nobody is
-// still waiting, and this record distinguishes that file from the operator's own.
+// waiting for it anymore, and this record distinguishes that file from the operator's own.
 type snapshotOrder struct {
-	Head      uint32                 `json:"head"`     // head at the request; 0 once the file is kept
+	Head      uint32                 `json:"head"`     // head block when requested; 0 once the file is collected
 	Existing  []string               `json:"existing"` // snapshots already in nodeos' folder
 	Scheduled []node.SnapshotRequest `json:"scheduled"`
 	Took      time.Duration          `json:"took"` // time to write the last snapshot
@@ -48,7 +48,8 @@ func (o snapshotOrder) made(f node.SnapshotFile) bool {
 	return o.Head != 0 && f.Num+1 >= o.Head && f.Num <= o.Head+snapshotReach && !slices.Contains(o.Existing, f.Path)
 }
 
-// readOrder returns the zero order if the file is unreadable: then no snapshot counts as ours, and none is deleted.
+// readOrder returns the zero order if the file is unreadable. In that case no snapshot counts as ours, and none is
+// deleted.
 func (b *backups) readOrder() (o snapshotOrder) {
 	if readJSON(b.paths.Journal("snapshot.json"), &o) != nil {
 		return snapshotOrder{}
@@ -66,7 +67,7 @@ func (b *backups) changeOrder(change func(*snapshotOrder)) error {
 	return durable.Write(b.paths.Journal("snapshot.json"), append(text, '\n'))
 }
 
-// tendSnapshots keeps the snapshots that nodeos finishes, and publishes their state, until ctx ends.
+// tendSnapshots collects the snapshots that nodeos finishes, and publishes their state, until ctx ends.
 func (b *backups) tendSnapshots(ctx context.Context) {
 	for ctx.Err() == nil {
 		_ = b.collectSnapshot(ctx) // the published state reports the error
@@ -125,7 +126,7 @@ func (b *backups) unfinished(path string) bool {
 
 func awaitsFinality(path string) bool { return strings.HasPrefix(filepath.Base(path), ".pending-") }
 
-// keepOrdered moves a snapshot to the local ones, and deletes those that it supersedes.
+// keepOrdered moves the requested snapshot to the local snapshots folder, and deletes those that it supersedes.
 func (b *backups) keepOrdered(ctx context.Context, order snapshotOrder, f node.SnapshotFile) error {
 	if err := keepSnapshot(ctx, b.node.Client, b.data, f.Path); err != nil {
 		return err
@@ -143,7 +144,7 @@ func (b *backups) keepOrdered(ctx context.Context, order snapshotOrder, f node.S
 }
 
 // keepAsLocal also keeps a backup's snapshot as a local one, unless those are disabled. The same file counts as a
-// routine snapshot, which saves the node another standstill.
+// routine snapshot, which saves the node from stalling for another one.
 func (b *backups) keepAsLocal(ctx context.Context, s node.Snapshot) error {
 	if b.cfg().Node.SnapshotEvery == 0 {
 		return nil
@@ -232,7 +233,7 @@ func (b *backups) makeSnapshot(ctx context.Context) error {
 		return err
 	}
 	_, err := b.node.Client.CreateSnapshot(ctx)
-	if err != nil && !errors.Is(err, node.ErrSnapshotExists) { // exists: the chain is not advancing
+	if err != nil && !errors.Is(err, node.ErrSnapshotExists) { // if it already exists, the chain is not advancing
 		return fmt.Errorf("chain snapshot: %w", cmp.Or(context.Cause(ctx), err))
 	}
 	return b.collectSnapshot(ctx)
@@ -267,7 +268,7 @@ func isScheduled(list []node.SnapshotRequest, s node.Snapshot) bool {
 	return slices.ContainsFunc(list, func(r node.SnapshotRequest) bool { return r.Wants(s.HeadNum) })
 }
 
-// keepSnapshot adds a chain snapshot of the running node's chain to the local ones.
+// keepSnapshot adds a chain snapshot of the running node's chain to the local snapshots folder.
 func keepSnapshot(ctx context.Context, client *node.Client, data *nodedata.Mover, path string) error {
 	if !strings.HasPrefix(filepath.Base(path), "snapshot-") {
 		return nil // its block is unknown

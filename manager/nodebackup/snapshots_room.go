@@ -31,7 +31,7 @@ func (b *backups) roomProblem(state capability.Snapshots) string {
 	switch {
 	case state.Every == 0 || state.Pending || state.Up.IsZero():
 	case b.now().Sub(state.Newest) >= state.Every:
-		err = b.makeRoomForSnapshot() // now, to avoid a pointless handoff
+		err = b.makeRoomForSnapshot() // do it now, to avoid a pointless handoff
 	case b.local.Load().Problem == "" && len(nodedata.Subfolders(b.paths.Journal(operationsFolder))) > 0:
 		// The running operation will release its space.
 	default:

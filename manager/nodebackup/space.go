@@ -28,13 +28,13 @@ import (
 	"roundtable/node"
 )
 
-// diskSpace does all accounting of disk space and memory: it checks that work fits without taking what nodeos needs.
-// space_sizes.go estimates states and snapshots, and space_needs.go lists each kind of work's needs.
+// diskSpace does all disk and memory accounting. It checks that a task fits without taking resources that nodeos needs.
+// space_sizes.go estimates states and snapshots, and space_needs.go lists each task's requirements.
 type diskSpace struct {
 	node   *localnode.Node
 	paths  nodedata.Paths
 	free   func(dir string) (uint64, error) // bytes available to this user
-	memory func() (proc.Memory, error)      // nil: this host's
+	memory func() (proc.Memory, error)      // nil means this host's memory
 	log    *slog.Logger                     // for checkStateFrom
 }
 
@@ -48,10 +48,10 @@ type need struct {
 type work struct {
 	needs         []need
 	memory        int64  // in addition to files
-	optional      bool   // must also leave a margin
+	optional      bool   // optional work must also leave a safety margin
 	mayUseSwap    bool   // may also evict the node's state from the page cache
 	ignoresMemory bool   // there is no running node to protect
-	advice        string // overrides the default hint of a refusal
+	advice        string // overrides the default hint for a shortage
 }
 
 const (
@@ -125,7 +125,7 @@ func sumByDisk(needs []need) (sums []need) {
 
 func (d diskSpace) checkDisk(w work, n need) error {
 	free, err := d.free(n.dir)
-	if errors.Is(err, fsutil.ErrUnknownSpace) { // never measurable, so nodeos has no threshold there either
+	if errors.Is(err, fsutil.ErrUnknownSpace) { // never measurable, so nodeos enforces no threshold there either
 		return nil
 	} else if err != nil {
 		return err
@@ -174,8 +174,8 @@ func inMemory(dir string) bool {
 	return err == nil && disk.Type == unix.TMPFS_MAGIC
 }
 
-// guarded checks the work and runs it. It cancels the run as soon as spare room runs out, because sizes may be
-// underestimated, and others write to the same disks.
+// guarded checks that the work fits and runs it. It cancels the run as soon as free space runs out, because sizes may
+// be underestimated and other processes write to the same disks.
 func (d diskSpace) guarded(ctx context.Context, w work, run func(context.Context) error) error {
 	if err := d.check(w); err != nil {
 		return err
@@ -203,8 +203,8 @@ func (d diskSpace) guarded(ctx context.Context, w work, run func(context.Context
 	return err
 }
 
-// reserve is how much must stay free on a folder's disk: the threshold below which nodeos stops, and the part of its
-// state that it has yet to write there.
+// reserve returns how much must stay free on a folder's disk: the threshold below which nodeos stops, and the part of
+// its state that it has yet to write there.
 func (d diskSpace) reserve(dir string) int64 {
 	if d.node.Supervisor == nil || d.unknownThreshold() { // no node, as in file-only tests
 		return 0
@@ -226,7 +226,7 @@ func (d diskSpace) available(dir string) (int64, error) {
 	return int64(min(free, maxBytes)) - max(minFree, d.reserve(dir)), err
 }
 
-// unknownThreshold reports whether the operator has set nodeos' threshold of free space, but no config.ini shows it
+// unknownThreshold reports whether the operator has set nodeos' free-space threshold, but no config.ini shows it
 // because the node was never started.
 func (d diskSpace) unknownThreshold() bool {
 	c := d.paths.Config().Node
@@ -240,7 +240,7 @@ func (d diskSpace) unknownThreshold() bool {
 	return strings.Contains(string(template), prefix) || slices.ContainsFunc(nodeargs.Parse(c.Args), inArgs)
 }
 
-// checkAvailable returns an error if a folder's disk cannot take that many bytes.
+// checkAvailable returns an error if a folder's disk does not have that many bytes available.
 func (d diskSpace) checkAvailable(dir string, bytes int64) error {
 	room, err := d.available(dir)
 	if err == nil && room < bytes {

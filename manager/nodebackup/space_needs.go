@@ -16,13 +16,13 @@ import (
 // The requirements of each kind of work, for the checks in space.go.
 
 // checkStateFrom returns an error if the state built from a snapshot of this size would not fit even after replacing
-// the current one, if any. with lists other pending writes. A node that is down has nothing to lose, so a mere estimate
-// is only logged. stateShortageFor says whether the current state can stay.
+// the current one, if any. The variadic argument lists other pending writes. A node that is down has nothing to lose,
+// so a shortage that is only estimated is just logged. stateShortageFor determines whether the current state can stay.
 func (d diskSpace) checkStateFrom(snapshot int64, with ...need) error {
 	s := d.state()
 	bytes, measured := s.builtFrom(snapshot, d.ownSnapshot())
 	err := d.checkNewState(s, bytes, with)
-	mayBeCompressed := s.mode == modeMapped && s.file > 0 // by its file system
+	mayBeCompressed := s.mode == modeMapped && s.file > 0 // by the file system
 	if err == nil || s.running || measured && !mayBeCompressed {
 		return err
 	}
@@ -33,7 +33,7 @@ func (d diskSpace) checkStateFrom(snapshot int64, with ...need) error {
 	return nil
 }
 
-// checkNewState checks the room for a state that replaces the current one.
+// checkNewState checks the free space for a state that replaces the current one.
 func (d diskSpace) checkNewState(s stateSize, bytes int64, with []need) error {
 	w := work{needs: with, mayUseSwap: true, ignoresMemory: !s.running}
 	present, what := s.file, "the new state"
@@ -52,7 +52,7 @@ func (d diskSpace) checkNewState(s stateSize, bytes int64, with []need) error {
 	return d.check(w)
 }
 
-// checkRestore checks the room for the rest of a backup in staging, and for the state that a snapshot builds.
+// checkRestore checks the free space for the rest of a backup in staging, and for the state that a snapshot builds.
 func (d diskSpace) checkRestore(info backup.Info, staging string) error {
 	rest := need{"the backup", staging, max(info.Disk-nodedata.SizeOf(staging), 0)}
 	if info.Meta.Kind == fsm.CopiesSnapshot {
@@ -61,7 +61,7 @@ func (d diskSpace) checkRestore(info backup.Info, staging string) error {
 	return d.checkNewState(d.state(), 0, []need{rest})
 }
 
-// checkPlacement checks the room for the parts of a fetched backup that must be copied to other disks.
+// checkPlacement checks the free space for the parts of a fetched backup that must be copied to other disks.
 func (d diskSpace) checkPlacement(staging string) error {
 	copied := func(name, to string) int64 {
 		if node.SameDisk(staging, fsutil.NearestExisting(to)) {
@@ -90,7 +90,7 @@ func (d diskSpace) checkSecondState(snapshot int64) error {
 	return d.check(work{needs: []need{{"a second state", d.paths.Layout().State, bytes}}, mayUseSwap: true})
 }
 
-// stateShortage returns why there is no room for a second state next to the one moved aside; "" if there is room.
+// stateShortage returns why there is no room for a second state next to the one moved aside, or "".
 func (d diskSpace) stateShortage() string { return d.stateShortageFor(0) }
 
 // stateShortageFor is stateShortage for the state built from a snapshot of this size. Callers delete a state based on
@@ -104,7 +104,8 @@ func (d diskSpace) stateShortageFor(snapshot int64) string {
 		"free some space, or delete the unusable state")
 }
 
-// checkStop returns an error if the node could not write its state, so that a stop would leave it dirty.
+// checkStop returns an error if the node could not write its state, in which case stopping it would leave the state
+// dirty.
 func (d diskSpace) checkStop() error {
 	if d.state().unwritten() == 0 {
 		return nil
@@ -112,20 +113,20 @@ func (d diskSpace) checkStop() error {
 	return d.check(work{needs: []need{{"stopping the node", d.paths.Layout().State, 0}}})
 }
 
-// checkImage checks the room for an image's copied files. Clones need no space at first but may eventually need their
-// full size, because the node writes to its state while the image exists.
+// checkImage checks the free space for an image's copied files. Clones need no space at first but may eventually need
+// their full size, because the node writes to its state while the image exists.
 func (d diskSpace) checkImage(copied int64) error {
 	return d.check(work{needs: []need{{"a local copy", d.paths.Data(), copied}}, optional: true, mayUseSwap: true})
 }
 
-// checkSnapshot checks the room for a new chain snapshot. last is the size of an earlier one, or 0.
+// checkSnapshot checks the free space for a new chain snapshot. last is the size of an earlier one, or 0.
 func (d diskSpace) checkSnapshot(last int64) error {
 	snapshot := need{"a chain snapshot", d.paths.Layout().Snapshots, d.state().nextSnapshot(last)}
 	return d.check(work{needs: []need{snapshot}, optional: true, mayUseSwap: true})
 }
 
-// trialWork returns the needs of a backup's trial in a folder. Loading a snapshot touches the whole state in every
-// mode, whereas the state in a data backup is only opened.
+// trialWork returns the requirements for test-restoring a backup in a folder. Loading a snapshot touches the whole
+// state in every mode, whereas the state in a data backup is only opened.
 func (d diskSpace) trialWork(info backup.Info, dir string) work {
 	w := work{
 		needs: []need{{"the backup", dir, info.Disk}}, optional: true,
@@ -141,8 +142,9 @@ func (d diskSpace) trialWork(info backup.Info, dir string) work {
 	return w
 }
 
-// trialMode returns a trial node's map mode. It uses mapped_private if the real node does so to spare its disk, except
-// on a tmpfs, where nodeos refuses it. It never uses heap or locked, which allocate all of chain-state-db-size-mb.
+// trialMode returns the map mode for a test restore. It uses mapped_private if the real node does so to reduce disk
+// writes, except on a tmpfs, where nodeos refuses it. It never uses heap or locked, which allocate all of
+// chain-state-db-size-mb.
 func (d diskSpace) trialMode(dir string) mapMode {
 	if d.state().mode == modePrivate && !inMemory(dir) {
 		return modePrivate

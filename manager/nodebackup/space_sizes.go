@@ -21,7 +21,7 @@ const (
 	modePrivate mapMode = "mapped_private"
 )
 
-// A state is about 4.3 times as large as its snapshot on a main net. Large rows make the two nearly equal.
+// A state is about 4.3 times as large as its snapshot on a mainnet. Large rows make the two nearly equal.
 const (
 	usualStateRatio = 4.3
 	leastStateRatio = 0.9
@@ -30,7 +30,7 @@ const (
 
 // stateSize is what is known about the size of the node's state, in bytes.
 type stateSize struct {
-	reported int64 // last reported by nodeos; 0: never
+	reported int64 // last reported by nodeos; 0 if never
 	file     int64 // disk usage of the state's file
 	mode     mapMode
 	running  bool
@@ -38,7 +38,7 @@ type stateSize struct {
 
 func (s stateSize) bytes() int64 { return max(s.reported, s.file) }
 
-// unwritten is what nodeos will add to the state's file when it stops.
+// unwritten returns how much nodeos will add to the state's file when it stops.
 func (s stateSize) unwritten() int64 {
 	if !s.running || s.mode == modeMapped {
 		return 0
@@ -46,7 +46,8 @@ func (s stateSize) unwritten() int64 {
 	return s.bytes() - s.file
 }
 
-// cached is the part of a state on a disk that nodeos uses through the page cache. The kernel counts it as available.
+// cached returns the part of an on-disk state that nodeos uses through the page cache. The kernel counts it as
+// available.
 func (s stateSize) cached() int64 {
 	if s.mode != modeMapped && s.mode != modePrivate {
 		return 0

@@ -26,14 +26,14 @@ type survey struct {
 	logs      logs
 	bootstrap config.Bootstrap
 	applied   bootRecord
-	once      oneOffs     // in the node's arguments
+	once      oneOffs     // from the node's arguments
 	failed    failedFiles // chain snapshots that nodeos could not load
-	cluster   *fsm.State  // nil: unknown
+	cluster   *fsm.State  // nil if unknown
 	leap5     bool        // the node's program is known to be Leap 5
-	waited    bool        // has already waited in vain for a restore
+	waited    bool        // the node has already waited for a restore that never came
 }
 
-// newSurvey inspects a node's logs and configuration. After an error, no snapshot fits a history.
+// newSurvey inspects a node's logs and configuration. On error, no snapshot is considered to fit the node's history.
 func newSurvey(paths nodedata.Paths, now time.Time) (survey, error) {
 	l, err := readLogs(paths)
 	applied, _ := readBootRecord(paths.Journal(bootRecordFile)) // the bootstrap reports the error, and applies nothing
@@ -74,7 +74,7 @@ func (v survey) state() startplan.State {
 	return startplan.Missing
 }
 
-// bootFacts describes the node at the start of its manager, when a new source in [bootstrap] replaces even good data.
+// bootFacts describes the node at manager startup, when a new source in [bootstrap] replaces even good data.
 func (v survey) bootFacts() startplan.Facts {
 	f := v.facts(v.state())
 	f.Initial = v.initial()
@@ -91,7 +91,7 @@ func (v survey) localPlan(tried []string) startplan.Plan {
 	return startplan.Choose(f)
 }
 
-// snapshots lists the chain snapshots on this host that are worth a try: Roundtable's, the operator's, and those in
+// snapshots lists the chain snapshots on this host that are worth trying: Roundtable's, the operator's, and those in
 // the configuration.
 func (v survey) snapshots() (all []node.SnapshotFile) {
 	layout := v.logs.layout
@@ -138,7 +138,7 @@ func (v survey) mayRestore() bool {
 	return hasRun && c.AutoRestore != config.RestoreOff && len(c.Repositories) > 0
 }
 
-// bestBackup returns the backup that an automatic restore would take; it is zero if there is none.
+// bestBackup returns the backup that an automatic restore would use, or the zero value if there is none.
 func (v survey) bestBackup() fsm.Backup {
 	c := v.paths.Config()
 	repositories, version := c.Backup.Writable(), v.cluster.Members[c.Manager.ID].Node

@@ -36,8 +36,8 @@ func (b *backups) takeVolume(ctx context.Context, driver, dir string, j *journal
 	return b.checkVolumeImage(folder)
 }
 
-// checkVolumeImage refuses an image that lacks files nodeos writes to: a link in the image would lead to the data of
-// the running node.
+// checkVolumeImage rejects an image that is missing files that nodeos writes to. A symlink in the image would point to
+// the running node's live data.
 func (b *backups) checkVolumeImage(folder string) error {
 	files, _, err := b.files(func(f node.DataFile) bool { return f.Kind != node.FileImmutable })
 	if err != nil {
@@ -60,8 +60,8 @@ func (b *backups) checkVolumeImage(folder string) error {
 	return nil
 }
 
-// release releases an image; Forget retries. If the configuration no longer names a driver, the image stays in the
-// journal.
+// release frees an image. If that fails, Forget retries. If the configuration no longer names a driver, the image stays
+// in the journal.
 func (b *backups) release(ctx context.Context, j *journal) {
 	if err := b.dropImage(j); err != nil {
 		b.log.Warn("the image of a backup is still there", logkey.Text, "cannot delete the backup's local copy",
@@ -94,7 +94,7 @@ func (b *backups) release(ctx context.Context, j *journal) {
 	}
 }
 
-// orphaned records an image without a driver, and reports whether it is new.
+// orphaned records an image that has no driver to release it, and reports whether this is the first time it is seen.
 func (b *backups) orphaned(image string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
