@@ -47,7 +47,7 @@ func (m *Mover) expendable(f file, reproducible bool) (now, soon bool) {
 		return false, false
 	}
 	log := filepath.Join(filepath.Dir(f.path), block[1]+".log")
-	if !Exists(log) { // an index alone is of no use
+	if !Exists(log) { // an index alone is useless
 		return true, false
 	}
 	if dir := filepath.Dir(log); m.isShortLog(dir) {
@@ -59,7 +59,8 @@ func (m *Mover) expendable(f file, reproducible bool) (now, soon bool) {
 
 // prune deletes the expendable files below a folder, and then the empty folders.
 func (m *Mover) prune(dir string, reproducible bool) (err error) {
-	// Judge all files first, since judging a log needs its index. For the same reason, delete a log before its index.
+	// Classify all files first, since classifying a log requires its index. For the same reason, delete a log before
+	// its index.
 	unneeded := slices.DeleteFunc(filesIn(dir), func(f file) bool {
 		now, _ := m.expendable(f, reproducible)
 		return !now
@@ -82,13 +83,14 @@ func removeEmpty(dir string) {
 	_ = os.Remove(dir)
 }
 
-// reproducible reports whether a name's new data can be obtained again, from its source or from peers. That is
-// uncertain until the node has been up: an operator may have copied data in to help a failing start.
+// reproducible reports whether the new data in the named folder can be fetched again, from its source or from peers.
+// That is uncertain until the node has started, because an operator may have copied data in to fix a failing start.
 func (s *Swap) reproducible(name string) bool {
 	return s.Up || slices.Contains(s.New, name) && (s.Operation != 0 || s.State == Moving)
 }
 
-// clearAway clears a name's new data: it deletes what is expendable and sets the rest aside. The caller holds m.mu.
+// clearAway removes the new data from the named folder. It deletes what is expendable and sets the rest aside. The
+// caller holds m.mu.
 func (m *Mover) clearAway(name string) error {
 	s := m.swap
 	dir, entries, aside := m.paths.Data(), []string{name}, m.paths.Data(AsideFolder)
@@ -156,15 +158,16 @@ func (m *Mover) asides() []string {
 	return all
 }
 
-// settledAside returns when a folder was set aside; false if it is not Roundtable's, or if a swap may still restore it.
+// settledAside returns when a folder was set aside. ok is false if Roundtable did not create it, or if a swap may still
+// restore it.
 func (m *Mover) settledAside(name string) (at time.Time, ok bool) {
 	at, err := time.Parse(asideTime, name[:min(len(asideTime), len(name))])
 	s, unsettled := m.Unsettled()
 	return at, err == nil && (!unsettled || filepath.Base(s.Aside) != name)
 }
 
-// droppable is settledAside for folders whose expendable files may be deleted. None may be while another swap is
-// unsettled: the blocks that supersede theirs could still be discarded.
+// droppable is settledAside for folders whose expendable files may be deleted. No files may be deleted while another
+// swap is uncommitted, because the blocks that supersede theirs could still be discarded.
 func (m *Mover) droppable(dir string) (at time.Time, ok bool) {
 	name := filepath.Base(dir)
 	at, ok = m.settledAside(name)
@@ -224,8 +227,8 @@ func (m *Mover) drop(dir string) {
 	}
 }
 
-// irreplaceable lists the files in a set-aside folder that will not be deleted. If the folder is young, it omits blocks
-// that the node is about to receive again.
+// irreplaceable lists the files in a set-aside folder that will not be deleted. If the folder has not expired yet, it
+// omits blocks that the node is about to receive again.
 func (m *Mover) irreplaceable(dir string, young bool) []file {
 	if m.hasUnfitLog(dir) {
 		return filesIn(dir)
@@ -312,8 +315,8 @@ func (m *Mover) Run(ctx context.Context) {
 
 // Suffixes of set-aside folders.
 const (
-	SuffixDirty  = "dirty"  // a state that no nodeos can load: removed once the node is up without it
+	SuffixDirty  = "dirty"  // a state that no nodeos can load; removed once the node has started without it
 	SuffixState  = "state"  // a state that another version may load
 	SuffixBlocks = "blocks" // a block log that did not fit: see hasUnfitLog
-	suffixFound  = "found"  // files that were in the way of a start
+	suffixFound  = "found"  // files that were preventing a start
 )

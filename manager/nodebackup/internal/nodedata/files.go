@@ -12,7 +12,7 @@ import (
 	"roundtable/internal/antelope/nodedirs"
 )
 
-// Exists reports whether there is anything at a path. A link is not followed.
+// Exists reports whether there is anything at a path. It does not follow symlinks.
 func Exists(path string) bool {
 	_, err := os.Lstat(path)
 	return err == nil
@@ -21,7 +21,7 @@ func Exists(path string) bool {
 // within reports whether a path is below a folder, and not the folder itself.
 func within(path, folder string) bool { return path != folder && nodedirs.Within(path, folder) }
 
-// file is anything but a folder. Links are not followed.
+// file is any directory entry other than a folder. Symlinks are not followed.
 type file struct {
 	path string
 	rel  string      // relative to the searched folder
@@ -45,7 +45,7 @@ func filesIn(dir string) (all []file) {
 	return all
 }
 
-// SizeOf is the disk space of the files below a folder; unreadable ones count as 0.
+// SizeOf returns the disk usage of the files below a folder; unreadable ones count as 0.
 func SizeOf(dir string) (bytes int64) {
 	_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
 		if err == nil && e.Type().IsRegular() {
@@ -58,7 +58,7 @@ func SizeOf(dir string) (bytes int64) {
 	return bytes
 }
 
-// Allocated is a file's size on disk.
+// Allocated returns a file's size on disk.
 func Allocated(info fs.FileInfo) int64 {
 	if s, ok := info.Sys().(*syscall.Stat_t); ok {
 		return s.Blocks * 512

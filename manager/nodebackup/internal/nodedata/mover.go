@@ -17,7 +17,7 @@ type Options struct {
 	Log    *slog.Logger
 	Now    func() time.Time
 	Rename func(from, to string) error
-	Sync   func(path string) error // makes a file, or a folder's entries, survive a crash of the machine
+	Sync   func(path string) error // fsyncs a file or a folder's entries
 	Step   func(op string)         // called after each change on disk; tests kill the process there
 }
 
@@ -38,7 +38,7 @@ type Mover struct {
 	wake        chan struct{} // wakes Run
 }
 
-// Open reads the journal that an earlier process left. It changes nothing: see UndoInterrupted.
+// Open reads the journal that an earlier process left. It changes nothing; see UndoInterrupted.
 func Open(o Options) (*Mover, error) {
 	m := &Mover{
 		paths: o.Paths, log: o.Log, now: o.Now, rename: o.Rename, sync: o.Sync, step: o.Step,
@@ -54,8 +54,8 @@ func Open(o Options) (*Mover, error) {
 	return m, nil
 }
 
-// swapIsObsolete reports whether the node's data was deleted after a restore had worked, but before it was settled.
-// Neither its chain snapshot nor the former data is left, and the node would wait for that snapshot forever.
+// swapIsObsolete reports whether the node's data was deleted after a restore succeeded, but before it was committed.
+// Neither its chain snapshot nor the previous data is left, and the node would wait for that snapshot forever.
 func (m *Mover) swapIsObsolete() bool {
 	s := m.swap
 	return s != nil && s.Operation != 0 && s.Up && s.State == InPlace && s.Snapshot != "" &&
@@ -74,7 +74,7 @@ func (m *Mover) move(from, to string) error {
 	return nil
 }
 
-// MakeFolder creates a folder in the node's data folder and syncs its name before anything is moved there.
+// MakeFolder creates a folder in the node's data folder and fsyncs its directory entry before anything is moved there.
 func (m *Mover) MakeFolder(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil { // the mode nodeos gives its own folders
 		return err
@@ -88,7 +88,7 @@ func (m *Mover) MakeFolder(dir string) error {
 	return nil
 }
 
-// SyncTree makes everything that another process wrote below a folder survive a crash of the machine.
+// SyncTree fsyncs everything that another process wrote below a folder.
 func (m *Mover) SyncTree(dir string) error {
 	return filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || !e.IsDir() && !e.Type().IsRegular() {

@@ -19,34 +19,34 @@ const JournalFolder = "backup"
 // Paths locates a member's files according to its current configuration. It changes nothing.
 type Paths struct{ Config func() *config.Config }
 
-// Journal is a path in JournalFolder.
+// Journal returns a path in JournalFolder.
 func (p Paths) Journal(elements ...string) string {
 	return filepath.Join(append([]string{p.Config().Manager.Home, JournalFolder}, elements...)...)
 }
 
-// Data is a path in the node's data folder.
+// Data returns a path in the node's data folder.
 func (p Paths) Data(elements ...string) string {
 	return filepath.Join(append([]string{p.Config().Node.DataDir}, elements...)...)
 }
 
-// BootSnapshot is the path of the bootstrap's unpacked chain snapshot. Like the operator's own file, it is kept for
-// rescues until the node has made its own snapshot.
+// BootSnapshot returns the path of the bootstrap's unpacked chain snapshot. Like the operator's own file, it is kept
+// for rescues until the node has made its own snapshot.
 func (p Paths) BootSnapshot() string { return filepath.Join(p.LocalFolder(), "bootstrap.bin") }
 
-// Layout is the location of the node's files according to the configuration of its last start.
+// Layout returns the location of the node's files according to the configuration of its last start.
 func (p Paths) Layout() node.Layout {
 	c := p.Config().Node
 	return node.LayoutOf(c.ConfigDir, c.DataDir, c.Args)
 }
 
-// history is the folder of the state history.
+// history returns the state history folder.
 func (p Paths) history() string {
 	c := p.Config().Node
-	dirs, _ := nodedirs.Load(c.ConfigDir, c.DataDir, c.Args) // as for Layout
+	dirs, _ := nodedirs.Load(c.ConfigDir, c.DataDir, c.Args) // errors are ignored, as in Layout
 	return dirs.StateHistory
 }
 
-// History is the history that the node keeps now.
+// History returns the history that the node currently keeps.
 func (p Paths) History() nodehistory.History { return node.HistoryOf(p.historySettings()) }
 
 // WritesHistory reports whether an empty node would keep a history again. allBlocks means that it would get all blocks
@@ -69,17 +69,17 @@ func (p Paths) historySettings() nodehistory.Node {
 // Contents describes the data that the node has now.
 func (p Paths) Contents() (node.Contents, error) { return p.Layout().Holds() }
 
-// LocalFolder holds the local chain snapshots. It is next to nodeos' own snapshots, which belong to the operator, and
-// on the same file system.
+// LocalFolder returns the folder for local chain snapshots. It is next to nodeos' own snapshots, which belong to the
+// operator, and on the same file system.
 func (p Paths) LocalFolder() string { return filepath.Join(p.Layout().Snapshots, "local") }
 
-// SnapshotChain is the chain id of the local chain snapshots, "" if it is unknown.
+// SnapshotChain returns the chain ID of the local chain snapshots, or "" if it is unknown.
 func (p Paths) SnapshotChain() string {
 	id, _ := os.ReadFile(filepath.Join(p.LocalFolder(), chainFile))
 	return string(id)
 }
 
-// LocalSnapshots are the local chain snapshots, newest first.
+// LocalSnapshots returns the local chain snapshots, newest first.
 func (p Paths) LocalSnapshots() []node.SnapshotFile {
 	layout := p.Layout()
 	layout.Snapshots = p.LocalFolder()
@@ -91,11 +91,12 @@ func (p Paths) LocalSnapshots() []node.SnapshotFile {
 	return c.Snapshots
 }
 
-// UpgradeFolder holds the pre-upgrade chain snapshots. It is inside LocalFolder, and so belongs to the same chain.
+// UpgradeFolder returns the folder for pre-upgrade chain snapshots. It is inside LocalFolder, and so belongs to the
+// same chain.
 func (p Paths) UpgradeFolder() string { return filepath.Join(p.LocalFolder(), "before-upgrade") }
 
-// mayBeRunning reports whether the home's "current" link points to a version. If the link is unreadable, any version
-// may be running.
+// mayBeRunning reports whether the home's "current" link points to the given version. If the link is unreadable, any
+// version may be running.
 func (p Paths) mayBeRunning(tag string) bool {
 	target, err := os.Readlink(filepath.Join(p.Config().Manager.Home, "current"))
 	return err != nil || filepath.Base(target) == tag

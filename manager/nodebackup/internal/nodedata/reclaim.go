@@ -14,8 +14,8 @@ import (
 	"roundtable/node"
 )
 
-// ReclaimSnapshots removes the local chain snapshots on a folder's disk, except the newest, that of the last upgrade,
-// and those that a reader may need. It returns what it removed, "" for nothing.
+// ReclaimSnapshots removes the local chain snapshots on a folder's disk, except the newest, the one from the last
+// upgrade, and those that a reader may need. It returns a description of what it removed, or "".
 func (m *Mover) ReclaimSnapshots(dir string) (removed string, err error) {
 	if !node.SameDisk(dir, m.paths.LocalFolder()) {
 		return "", nil
@@ -71,7 +71,8 @@ func (m *Mover) hasReplacement(dir string) bool {
 }
 
 // removeUpgradeSnapshots removes the folders older than age, and returns their size. After a rollback, the running
-// version has a folder too. It is kept until it has a replacement, since the node may be unable to read any other.
+// version has a folder too. It is kept until it has a replacement, since the node may be unable to read any other
+// snapshot.
 func (m *Mover) removeUpgradeSnapshots(folders []string, age time.Duration) (size int64, err error) {
 	for _, dir := range folders {
 		if at := modified(dir); at.IsZero() || m.now().Sub(at) < age {

@@ -14,7 +14,8 @@ import (
 // A node that is configured to delete old blocks would soon have deleted a set-aside log anyway, so such a log expires
 // once the node is past its end. A longer log, such as one from before that setting, may be the only copy.
 
-// blockLimit returns how many blocks the node keeps at most; false if it keeps or archives them all.
+// blockLimit returns the maximum number of blocks that the node keeps. It returns false if the node keeps or archives
+// them all.
 func (p Paths) blockLimit() (int64, bool) {
 	settings := p.historySettings().Settings
 	number := func(key string) (int64, bool) {
@@ -33,7 +34,7 @@ func (p Paths) blockLimit() (int64, bool) {
 // indexEntry is the size of a block's entry in the index of a block log.
 const indexEntry = 8
 
-// isShortLog reports whether a set-aside block log, including its strides, is within the node's block limit.
+// isShortLog reports whether a set-aside block log, including its strides (segments), is within the node's block limit.
 func (m *Mover) isShortLog(dir string) bool {
 	limit, limited := m.paths.blockLimit()
 	entries, err := os.ReadDir(dir)

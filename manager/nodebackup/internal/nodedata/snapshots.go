@@ -19,7 +19,7 @@ import (
 // snapshot while the list is unknown. Call it before Run.
 func (m *Mover) KeepSnapshotsFor(blocks func() (list []uint32, known bool)) { m.readerNeeds = blocks }
 
-// surplusSnapshots returns the local chain snapshots that may be deleted if the newest keep are retained.
+// surplusSnapshots returns the local chain snapshots that may be deleted. keep is how many of the newest to retain.
 func (m *Mover) surplusSnapshots(keep int) []node.SnapshotFile {
 	list := m.paths.LocalSnapshots()
 	old := slices.Clone(list[min(len(list), max(keep, 1)):])
@@ -38,7 +38,7 @@ func (m *Mover) surplusSnapshots(keep int) []node.SnapshotFile {
 	return old
 }
 
-// SurplusBytes is the space that ExpireSnapshots(1) would free. A snapshot that has another link frees none.
+// SurplusBytes returns the space that ExpireSnapshots(1) would free. A snapshot that has another hard link frees none.
 func (m *Mover) SurplusBytes() (bytes int64) {
 	for _, f := range m.surplusSnapshots(1) {
 		var st syscall.Stat_t
@@ -59,8 +59,8 @@ func NewestBefore(list []node.SnapshotFile, block uint32) (node.SnapshotFile, bo
 	return node.SnapshotFile{}, false
 }
 
-// PlaceBootSnapshot creates the file Paths.BootSnapshot, which write must fill and sync. The file has a temporary name
-// until it is complete.
+// PlaceBootSnapshot creates the file Paths.BootSnapshot, which the write callback must fill and sync. The file has a
+// temporary name until it is complete.
 func (m *Mover) PlaceBootSnapshot(write func(*os.File) error) error {
 	to := m.paths.BootSnapshot()
 	part := to + ".part"
@@ -100,7 +100,8 @@ func (m *Mover) DropLeftovers(l node.Layout) error {
 // chainFile in Paths.LocalFolder holds the chain id of the snapshots.
 const chainFile = "chain"
 
-// ExpireSnapshots deletes the local chain snapshots, except the newest keep and those that a reader may need.
+// ExpireSnapshots deletes local chain snapshots, except those that a reader may need. keep is how many of the newest to
+// retain.
 func (m *Mover) ExpireSnapshots(keep int) {
 	for _, f := range m.surplusSnapshots(keep) {
 		if err := os.Remove(f.Path); err != nil {
@@ -142,7 +143,7 @@ func (m *Mover) KeepSnapshot(path, chainID string) error {
 
 // LinkForUpgrade links a snapshot into the old version's folder and returns its new path. Once the link is on disk, it
 // removes that version's earlier snapshots if this one is fresh, and the snapshots of versions beyond upgrade.keep. The
-// new version's snapshots always stay.
+// new version's snapshots are always kept.
 func (m *Mover) LinkForUpgrade(path, from, to string, fresh bool) (string, error) {
 	dir := filepath.Join(m.paths.UpgradeFolder(), from)
 	link := filepath.Join(dir, filepath.Base(path))
@@ -159,7 +160,7 @@ func (m *Mover) LinkForUpgrade(path, from, to string, fresh bool) (string, error
 		return "", err
 	}
 	var stale []string
-	files, _ := os.ReadDir(dir) // unlisted files stay
+	files, _ := os.ReadDir(dir) // on error, the files are kept
 	for _, f := range files {
 		if fresh && isSnapshotName(f.Name()) && f.Name() != filepath.Base(link) {
 			stale = append(stale, filepath.Join(dir, f.Name()))

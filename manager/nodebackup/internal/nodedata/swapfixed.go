@@ -16,20 +16,20 @@ import (
 	"roundtable/node"
 )
 
-// A data folder may be a separate mount (a faster disk, a tmpfs) or a link to one, which no rename can replace. The
-// contents of such a fixed folder are moved in two steps that the journal distinguishes:
+// A data folder may be a separate mount (a faster disk, a tmpfs) or a symlink to one, which cannot be replaced by
+// renaming. The contents of such a fixed folder are moved in two steps that the journal distinguishes:
 //
-//   - until its name is in Swap.Emptied, everything in the folder is former data, and so is everything in its
+//   - until its name is in Swap.Emptied, everything in the folder is previous data, and so is everything in its
 //     set-aside folder.
-//   - from then on everything in the folder is new data, and all former data is aside.
+//   - from then on everything in the folder is new data, and all previous data is set aside.
 //
 // The set-aside folder is inside the fixed folder, and so on the same file system. New data from another file system is
-// copied, and the original stays until the swap is settled.
+// copied, and the original is kept until the swap is committed.
 
-// innerAsideFolder is the subfolder for former data in a fixed folder. nodeos and backups ignore it.
+// innerAsideFolder is the subfolder for previous data in a fixed folder. nodeos and backups ignore it.
 const innerAsideFolder = ".aside"
 
-// locate records which of a swap's folders no rename can replace, and what must not move with them.
+// locate records which of a swap's folders cannot be replaced by renaming, and what must not move with them.
 func (m *Mover) locate(s *Swap) {
 	l := m.paths.Layout()
 	s.Shared = l.State != m.paths.Data("state")
@@ -52,7 +52,7 @@ func (m *Mover) locate(s *Swap) {
 		if name == "state-history" && !Exists(dir) {
 			continue
 		}
-		all, _ := contentsOf(dir) // the move reports an error
+		all, _ := contentsOf(dir) // the move will report any error
 		own, _ := s.contents(name, nodedirs.Resolve(dir))
 		if dir != m.paths.Data(name) || isMountOrLink(dir) || len(own) < len(all) {
 			s.fixAt(name, nodedirs.Resolve(dir))
@@ -60,7 +60,7 @@ func (m *Mover) locate(s *Swap) {
 	}
 }
 
-// bringsData reports whether folders are moved in. Otherwise nodeos makes them from a chain snapshot, a genesis or
+// bringsData reports whether folders are moved in. Otherwise nodeos creates them from a chain snapshot, a genesis or
 // blocks.
 func (s *Swap) bringsData() bool { return s.Staging != "" && s.Snapshot == "" }
 
@@ -102,12 +102,12 @@ func isMountOrLink(path string) bool {
 	return info.IsDir() && (own.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0 || otherDevice)
 }
 
-// asideOf is where the former contents of a fixed folder are kept.
+// asideOf returns where the previous contents of a fixed folder are kept.
 func (s *Swap) asideOf(name string) string {
 	return filepath.Join(s.Fixed[name], innerAsideFolder, filepath.Base(s.Aside))
 }
 
-// emptyFixed moves the former contents of a fixed folder aside.
+// emptyFixed moves the previous contents of a fixed folder aside.
 func (m *Mover) emptyFixed(name string) error {
 	dir, aside := m.swap.Fixed[name], m.swap.asideOf(name)
 	if err := errors.Join(os.MkdirAll(aside, 0o755), m.sync(filepath.Dir(aside)), m.sync(dir)); err != nil {
@@ -147,7 +147,7 @@ func (m *Mover) fillFixed(name string) error {
 	return nil
 }
 
-// restoreFixed restores a fixed folder's former contents, as part of moveBack. It is idempotent.
+// restoreFixed restores a fixed folder's previous contents, as part of moveBack. It is idempotent.
 func (m *Mover) restoreFixed(name string) error {
 	s := m.swap
 	dir, aside := s.Fixed[name], s.asideOf(name)

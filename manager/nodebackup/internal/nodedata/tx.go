@@ -4,7 +4,7 @@ package nodedata
 // Unlock, the caller must not call the Mover's own methods.
 type Tx struct{ m *Mover }
 
-// Lock waits until no data is being moved, and holds off other swaps until Unlock.
+// Lock waits until no data is being moved, and blocks other swaps until Unlock.
 func (m *Mover) Lock() Tx {
 	m.mu.Lock()
 	return Tx{m}
@@ -31,21 +31,21 @@ func (tx Tx) Settle() error { return tx.m.settle() }
 func (tx Tx) Reload() error { return tx.m.readSwap() }
 
 // Rescue sets aside data that nodeos cannot use, so that the next start rebuilds it from a chain snapshot or, if
-// snapshot is "", from the blocks. only lists the data folder's entries to move; nil means all. source is a readable
-// description of the new data, and suffix ends the set-aside folder's name. The node must be stopped.
+// snapshot is "", from the blocks. The `only` argument lists the data folder's entries to move; nil means all. source
+// is a readable description of the new data, and suffix ends the set-aside folder's name. The node must be stopped.
 func (tx Tx) Rescue(source, snapshot string, only []string, suffix string) error {
 	return tx.m.exchange(Swap{Rescue: true, Backup: source, Snapshot: snapshot, Only: only}, suffix)
 }
 
-// SwitchSnapshot makes the unsettled swap start from another chain snapshot, and records those that have failed.
+// SwitchSnapshot makes the uncommitted swap start from another chain snapshot, and records those that have failed.
 func (tx Tx) SwitchSnapshot(snapshot string, tried []string) error {
 	next := *tx.m.swap
 	next.Snapshot, next.Tried = snapshot, tried
 	return tx.m.writeSwap(&next, "another snapshot")
 }
 
-// Revert restores the unsettled swap's former data. Unlike Mover.PutBack, it does not log.
+// Revert restores the uncommitted swap's previous data. Unlike Mover.PutBack, it does not log.
 func (tx Tx) Revert() error { return tx.m.revert() }
 
-// StartOver clears what a failed start left of the unsettled swap's new data.
+// StartOver clears the uncommitted swap's new data after a failed start.
 func (tx Tx) StartOver() error { return tx.m.startOver() }
