@@ -14,13 +14,13 @@ import (
 // Source is what a node starts from.
 type Source string
 
-// The sources.
+// The possible sources.
 const (
 	Nothing       Source = "" // the node waits for an operator
 	OwnState      Source = "state"
 	LocalSnapshot Source = "snapshot"
 	Restore       Source = "backup"
-	Replay        Source = "replay" // of all blocks from the genesis
+	Replay        Source = "replay" // replay all blocks from the genesis
 
 	Named     Source = "bootstrap.snapshot" // or bootstrap.backup
 	Latest    Source = "bootstrap.latest"
@@ -39,7 +39,7 @@ func (s Source) IsBootstrap() bool {
 type Plan struct {
 	Source   Source
 	Snapshot Snapshot // for LocalSnapshot
-	DropLog  bool     // the block log does not continue Snapshot, and is set aside
+	DropLog  bool     // the block log does not line up with Snapshot, and is set aside
 }
 
 // Choose returns what a node starts from: a source that an operator has just named, else its own state, else the newest
@@ -81,7 +81,7 @@ func (f Facts) fromThisHost() Plan {
 	// A log that ends before the node's own snapshot was truncated or replaced, perhaps to leave that snapshot's fork.
 	overtaken := best.Own && f.Log.Last != 0 && best.Block > f.Log.Last
 	switch i := slices.IndexFunc(usable, keepsLog); {
-	case (best.Tried || overtaken) && i >= 0: // the log is blamed only after all have failed
+	case (best.Tried || overtaken) && i >= 0: // the log is blamed only after all snapshots have failed
 		best = usable[i]
 	case overtaken && f.mayReplay() && ReplayTime(f.Log.Last) < restoreMargin:
 		return Plan{Source: Replay}
@@ -89,7 +89,7 @@ func (f Facts) fromThisHost() Plan {
 	return Plan{Source: LocalSnapshot, Snapshot: best, DropLog: !keepsLog(best)}
 }
 
-// mayReplay is false after a fault of the program or the log, because a replay deletes a state that may be sound.
+// mayReplay is false if the binary or the block log is at fault, because a replay deletes a state that may be intact.
 func (f Facts) mayReplay() bool {
 	return f.Log.Replayable && f.History.AllowsReplay() && f.State != OtherBuild && f.State != BadLog
 }
@@ -113,7 +113,7 @@ func (f Facts) prefersBackupTo(local Plan) bool {
 	return timeSaved(b, local.Snapshot.Block) > restoreMargin
 }
 
-// Survives reports whether the node still has the log's old blocks after the restore of a backup.
+// Survives reports whether the node still has the log's old blocks after restoring a backup.
 func (l Log) Survives(b Backup) bool {
 	if b.Snapshot {
 		return Fits(l, nodehistory.History{}, Snapshot{Block: b.Block})
@@ -121,8 +121,9 @@ func (l Log) Survives(b Backup) bool {
 	return l.Last == 0 || b.First != 0 && b.First <= l.First
 }
 
-// worthGivingUp reports whether a backup that discards the log beats a log-preserving source at block keeping. Data
-// matters more than speed, so it must save hours, unless peers may be unable to continue the log anyway.
+// worthGivingUp reports whether a backup that discards the block log beats a source that preserves it and starts at the
+// given block. Data matters more than speed, so the backup must save hours, unless peers may be unable to continue the
+// log anyway.
 func (l Log) worthGivingUp(b Backup, keeping uint32) bool {
 	return b.Block >= l.Last+peerlogs.Blocks/2 || timeSaved(b, keeping) > logMargin
 }
@@ -132,7 +133,8 @@ func (l Log) Prefers(older, newest Backup) bool {
 	return l.Survives(older) && !l.Survives(newest) && !l.worthGivingUp(newest, older.Block)
 }
 
-// prefersInitialTo decides for a node without blocks and state. made is the date of the other plan's source.
+// prefersInitialTo reports whether a node without blocks and state should use the configured initial source instead of
+// the other plan. made is the date of that plan's source.
 func (f Facts) prefersInitialTo(other Plan, made time.Time) bool {
 	source := f.Initial.Source
 	switch {
@@ -160,15 +162,16 @@ func Fits(log Log, history nodehistory.History, s Snapshot) bool {
 
 // Estimates for choosing the source that brings a node back soonest.
 const (
-	blockTime    = 18 * time.Millisecond // to apply a block of a main net
+	blockTime    = 18 * time.Millisecond // to apply one mainnet block
 	downloadRate = 50 << 20              // bytes per second
-	// restoreMargin is how much sooner a backup must be ready: it needs a majority and a repository.
+	// restoreMargin is how much sooner a backup must be ready to be preferred, since a restore depends on a quorum and
+	// a repository.
 	restoreMargin = 5 * time.Minute
 	// logMargin replaces restoreMargin for a backup that discards the block log.
 	logMargin = 3 * time.Hour
 )
 
-// ReplayTime estimates how long a node takes to apply that many blocks of a main net.
+// ReplayTime estimates how long a node takes to apply that many mainnet blocks.
 func ReplayTime(blocks uint32) time.Duration { return time.Duration(blocks) * blockTime }
 
 // timeSaved estimates how much sooner a backup is ready than a rebuild from a local source at a block.

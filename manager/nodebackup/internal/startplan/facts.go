@@ -6,7 +6,7 @@ import (
 	"roundtable/internal/antelope/nodehistory"
 )
 
-// Facts are all that Choose knows about a node.
+// Facts holds everything that Choose knows about a node.
 type Facts struct {
 	State   State
 	Log     Log
@@ -15,26 +15,26 @@ type Facts struct {
 	WritesHistory bool
 
 	Snapshots []Snapshot // on this host, of the node's chain
-	Backup    Backup     // the one that an automatic restore would take; zero if there is none
+	Backup    Backup     // the one that an automatic restore would use; zero if there is none
 	Initial   Initial
 }
 
 // State is the condition of a node's state.
 type State int
 
-// The conditions of a state.
+// The possible conditions.
 const (
-	Good       State = iota // nodeos has not refused it
-	Dirty                   // or otherwise damaged
+	Good       State = iota // nodeos has not rejected it
+	Dirty                   // dirty or otherwise corrupt
 	Missing                 // deleted, or lost with a tmpfs
 	Unfinished              // left by a first start that failed
 	OtherBuild              // another version of nodeos, or a larger host, can load it
-	BadLog                  // it may be sound, but nodeos has refused the block log
+	BadLog                  // it may be intact, but nodeos has rejected the block log
 )
 
 // Log describes a block log with its retained strides.
 type Log struct {
-	First, Last uint32 // 0, 0: it has no blocks, or no index
+	First, Last uint32 // both 0 if it has no blocks or no index
 	Unindexed   bool   // it may hold blocks that First and Last do not include
 	Replayable  bool   // it has all blocks from the genesis
 }
@@ -45,14 +45,14 @@ func (l Log) Empty() bool { return l.Last == 0 && !l.Unindexed }
 // Snapshot is a chain snapshot on the node's host.
 type Snapshot struct {
 	Path      string
-	Block     uint32 // 0: unknown
+	Block     uint32 // 0 if unknown
 	Made      time.Time
 	Own       bool // the node made it, or has run from it
 	OtherFork bool // the block log has a different block at that number
 	Tried     bool // nodeos failed to start from it with the block log, which may be the log's fault
 }
 
-// Backup is a backup in the cluster's catalogue.
+// Backup is a backup in the cluster's catalog.
 type Backup struct {
 	ID        string
 	Block     uint32
@@ -60,13 +60,13 @@ type Backup struct {
 	Size      int64
 	Made      time.Time
 	Snapshot  bool // otherwise it has blocks and state
-	Preferred bool // over any replay: backup.auto_restore is "first"
-	Late      bool // the node has already waited in vain for its restore
+	Preferred bool // preferred over any replay, because backup.auto_restore is "first"
+	Late      bool // the node has already waited for a restore that never came
 }
 
 // Initial is the source that the configuration names for a node without data.
 type Initial struct {
-	Source Source // Nothing, or one from Named to Arguments
+	Source Source // Nothing, or any of Named through Arguments
 	New    bool   // the node has never started successfully from it
 	// Made is the estimated date of its content. It is zero for a genesis, and for other sources that cannot be newer
 	// than the node's own snapshots.
