@@ -26,8 +26,9 @@ func (u *Updater) inheritedTag() string {
 }
 
 // Adopt is Prepare for a node that is already running, and writes none of nodeos' files. Even with the same adopted
-// configuration, a fresh start may differ from that node: config.toml, run.toml or Roundtable itself may have changed.
-// The difference is then offered for a rollout. distrust says why the node must not sign until then; "" if it may.
+// configuration, a freshly started node may differ from the running one, because config.toml, run.toml or Roundtable
+// itself may have changed. The difference is then offered for a rollout. distrust is why the node must not sign until
+// that rollout, or "".
 func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 	defer u.checkDisk()
 	settings, err := u.settingsFor(ctx, k.Program)
@@ -40,7 +41,7 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 	ini, err1 := os.ReadFile(filepath.Join(dir, "config.ini"))
 	logging, err2 := os.ReadFile(filepath.Join(dir, "logging.json"))
 	if leap, err := node.BuildLeapLogging([]byte(u.adopted.Logging)); err == nil && err2 == nil {
-		settings.Leap5 = bytes.Equal(logging, leap) // the program on disk may have been replaced
+		settings.Leap5 = bytes.Equal(logging, leap) // the binary on disk may have been replaced
 	}
 	b, err := u.permitted().build(settings, u.starting)
 	if isRelay(settings) {
@@ -71,8 +72,8 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 	return ""
 }
 
-// allEnabled ignores a disabled default logger, which older managers passed through. The gate's loggers were always
-// enabled.
+// allEnabled normalizes logging.json to ignore a disabled default logger, which older managers passed through. The
+// gate's loggers were always enabled.
 func allEnabled(logging []byte) []byte {
 	return bytes.ReplaceAll(logging, []byte(`"enabled": false`), []byte(`"enabled": true`))
 }
@@ -81,7 +82,7 @@ func allEnabled(logging []byte) []byte {
 // instead.
 var gateOptions = []string{"producer-name", "keosd-provider-timeout", "http-server-address", "http-category-address"}
 
-// valuesOf returns the values of an option in a config.ini; none if the file is invalid.
+// valuesOf returns the values of an option in a config.ini, or nil if the file is invalid.
 func valuesOf(ini []byte, option string) (values []string) {
 	all, _ := node.ParseINI(string(ini))
 	for _, s := range all {
@@ -102,8 +103,8 @@ func providedKeys(ini []byte, match func(key, provider string) bool) (keys []str
 	return keys
 }
 
-// asAnOlderManagerStarted returns the files that a relay runs with, if they differ from b only in the defaults of an
-// older manager: a limit on incoming peers, and debug lines. Neither is worth a restart.
+// asAnOlderManagerStarted returns the files that a relay is running with, if they differ from b only in an older
+// manager's defaults: a limit on incoming peers, and debug logging. Neither is worth a restart.
 func asAnOlderManagerStarted(k node.Kept, b built, loggers string) built {
 	debug, _ := node.BuildLogging([]byte(loggers)) // already validated when b was built
 	for _, text := range [][]byte{b.Text, bytes.Replace(b.Text, []byte(noClientLimit), nil, 1)} {

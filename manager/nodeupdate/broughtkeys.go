@@ -16,8 +16,8 @@ import (
 	"roundtable/node"
 )
 
-// An operator-supplied finalizer key may belong to a node outside the cluster, and only the chain can tell. So the node
-// runs without such a key until the chain shows that nobody votes with it, and is then restarted.
+// An operator-supplied finalizer key may belong to a node outside the cluster, and only the chain can tell. The node
+// therefore runs without such a key until the chain shows that nobody is voting with it, and is then restarted.
 
 const (
 	chainTimeout = 2 * time.Second  // for a request to the local node
@@ -26,7 +26,7 @@ const (
 	attachRecord = "attached.json" // attach.RecordName
 )
 
-// broughtKeys is the state of that check. Updater.mu guards it.
+// broughtKeys is the state of the check on operator-supplied keys. Updater.mu guards it.
 type broughtKeys struct {
 	written  []string // keys in the node's last config.ini
 	offered  []string // keys in the configuration on disk
@@ -36,11 +36,11 @@ type broughtKeys struct {
 }
 
 // inheritKeys accepts the keys that the node had before this check applied: under an earlier release, or before attach,
-// which stops the nodeos that had them. Nothing is running yet.
+// which stops the nodeos that was using them. Nothing is running yet.
 func (u *Updater) inheritKeys() {
 	c := u.Config()
 	if u.configs.Started != "" || u.configs.Worked != "" {
-		ini, _ := os.ReadFile(filepath.Join(c.Node.ConfigDir, "config.ini")) // without it, the chain decides
+		ini, _ := os.ReadFile(filepath.Join(c.Node.ConfigDir, "config.ini")) // if it is unreadable, the chain decides
 		u.brought.written = finalizerkey.Keys(string(ini))
 	} else if exists(filepath.Join(c.Manager.Home, attachRecord)) {
 		lines, _, _ := u.ownLines() // open reports an error
@@ -52,8 +52,8 @@ func (u *Updater) inheritKeys() {
 	u.brought.watches, u.brought.advanced = map[string]*finalizerkey.Watch{}, u.opened
 }
 
-// standing says whether the node may use a key. A sandbox generates its keys together with its chain. The caller holds
-// u.mu.
+// standing returns whether the node may use a key. A sandbox generates its keys together with its chain. The caller
+// holds u.mu.
 func (u *Updater) standing(key string) finalizerkey.Standing {
 	s := finalizerkey.StandingOf(u.Config().Manager.Home, key)
 	if u.Config().Sandbox || s != finalizerkey.Taken && slices.Contains(u.brought.written, key) {
@@ -114,8 +114,8 @@ func (u *Updater) lacking(keys []string) []string {
 	return slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(u.brought.written, key) })
 }
 
-// followBroughtKeys watches the keys that the node lacks, and gives it those that are free. It includes keys that wait
-// for a rollout, which then needs no second restart.
+// followBroughtKeys watches the keys that the node does not have yet, and gives it those that no other node is using.
+// It includes keys that are waiting for a rollout, so that the rollout needs no second restart.
 func (u *Updater) followBroughtKeys(ctx context.Context, s *fsm.State) {
 	u.mu.Lock()
 	wanted := slices.Concat(finalizerkey.Keys(u.adopted.Template), u.brought.offered)
@@ -150,7 +150,7 @@ func (u *Updater) followBroughtKeys(ctx context.Context, s *fsm.State) {
 	}
 }
 
-// observeKey updates the standing of a key that the node lacks. The caller holds u.mu.
+// observeKey updates the standing of a key that the node does not have yet. The caller holds u.mu.
 func (u *Updater) observeKey(key string, sample finalizerkey.Sample) {
 	before := u.standing(key)
 	if before == finalizerkey.Own || before == finalizerkey.Taken {
@@ -173,7 +173,8 @@ func (u *Updater) observeKey(key string, sample finalizerkey.Sample) {
 	}
 }
 
-// withheldProblem says why the node lacks a configured key, unless that is about to be resolved. The caller holds u.mu.
+// withheldProblem returns why the node is running without a configured key, unless that is about to be resolved. The
+// caller holds u.mu.
 func (u *Updater) withheldProblem() string {
 	for _, key := range u.lacking(finalizerkey.Keys(u.adopted.Template)) {
 		text := fmt.Sprintf("runs without the finalizer key %s...", finalizerkey.Short(key))
@@ -210,8 +211,8 @@ func (u *Updater) restartForBroughtKeys(ctx context.Context, s *fsm.State) {
 	}
 }
 
-// planKeyRestart reports whether that restart is due now. A node that produces or may vote is offered for a rollout
-// instead, which moves those duties first, unless no member could take them over.
+// planKeyRestart reports whether to restart the node for a released key now. A node that is producing or may vote is
+// offered for a rollout instead, which moves those duties first, unless no member could take them over.
 func (u *Updater) planKeyRestart(s *fsm.State) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -233,7 +234,7 @@ func (u *Updater) planKeyRestart(s *fsm.State) bool {
 }
 
 // AllowFinalizer extends ResetFinalizer. If no vote record is lost, it releases the withheld keys, for an operator who
-// knows that no other node has them. It refuses a key that is seen voting, or whose votes this node could not see.
+// knows that no other node has them. It rejects a key that is seen voting, or whose votes this node could not see.
 func (u *Updater) AllowFinalizer() ([]string, error) {
 	if keys, err := u.ResetFinalizer(); err != nil || len(keys) > 0 {
 		return keys, err

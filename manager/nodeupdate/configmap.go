@@ -18,9 +18,9 @@ import (
 	"roundtable/textfile"
 )
 
-// A template in a Kubernetes ConfigMap is watched through the API. While the API server is unreachable, its last answer
-// stays in effect. The last valid text is copied to the home, so a start never waits for Kubernetes unless the node has
-// never had a configuration.
+// A template in a Kubernetes ConfigMap is watched through the API. While the API server is unreachable, its last
+// response stays in effect. The last valid content is copied to the home, so a start never waits for Kubernetes unless
+// the node has never had a configuration.
 
 // mapped is the last known state of the ConfigMap in node.config_map.
 type mapped struct {
@@ -62,7 +62,7 @@ func (e *unreadError) Error() string {
 	return fmt.Sprintf("%s cannot be read: %s", e.of, e.problem)
 }
 
-// keepMapped saves a copy of the ConfigMap's validated text. The caller holds u.mu, or nothing is running yet.
+// keepMapped saves a copy of the ConfigMap's validated content. The caller holds u.mu, or nothing is running yet.
 func (u *Updater) keepMapped() error {
 	file, _ := u.Config().Template()
 	if u.mapped.text == nil || u.mapped.file != file {
@@ -77,8 +77,8 @@ func (u *Updater) keepMapped() error {
 	return nil
 }
 
-// FollowMap follows the ConfigMap in node.config_map, if there is one, until ctx ends. It runs beside the node and not in Run, so that a first start
-// need not wait for the cluster.
+// FollowMap watches the ConfigMap in node.config_map, if there is one, until ctx ends. It runs alongside the node
+// rather than in Run, so that a first start need not wait for the cluster.
 func (u *Updater) FollowMap(ctx context.Context) {
 	for ctx.Err() == nil {
 		file, _ := u.Config().Template()
@@ -103,10 +103,10 @@ func (u *Updater) FollowMap(ctx context.Context) {
 	}
 }
 
-// firstAnswer is how long a first start waits for the API server before it reports that it is waiting.
+// firstAnswer is how long the node's first start waits for the API server before reporting the delay.
 const firstAnswer = 5 * time.Second
 
-// awaitMap waits for the API server's first answer if the node has never had a configuration.
+// awaitMap waits for the API server's first response if the node has never had a configuration.
 func (u *Updater) awaitMap(ctx context.Context) {
 	u.mu.Lock()
 	first := u.configs.Adopted == ""
@@ -121,7 +121,7 @@ func (u *Updater) awaitMap(ctx context.Context) {
 	}
 }
 
-// updateMapped records an update from the API server, and makes Run check it at once: unlike a file, a ConfigMap is
+// updateMapped records an update from the API server, and makes Run check it immediately. Unlike a file, a ConfigMap is
 // never seen half written.
 func (u *Updater) updateMapped(m kube.ConfigMap, file string, text []byte, err error) {
 	u.mu.Lock()
@@ -161,14 +161,14 @@ func (u *Updater) reportMapped(m kube.ConfigMap, err error) {
 	}
 	u.Log.Warn("ConfigMap cannot be read", "of", m, logkey.Reason, err)
 	var known *kube.Error
-	// Alarm only if an operator must act. checkDisk reports a missing text.
+	// Raise an alarm only if an operator must act. checkDisk reports missing content.
 	if _, _, none := u.template(); none == nil && errors.As(err, &known) && known.Hint != "" {
 		u.unreadable.Store(true)
 		u.alarm("config", fsm.CauseConfigMapUnreadable, "node.config_map: the last known text counts: "+err.Error())
 	}
 }
 
-// begin adopts the first configuration of a node that waits for its ConfigMap. The caller holds u.mu.
+// begin adopts the first configuration of a node that is waiting for its ConfigMap. The caller holds u.mu.
 func (u *Updater) begin() error {
 	if u.configs.Adopted != "" {
 		return nil

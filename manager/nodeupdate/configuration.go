@@ -26,12 +26,12 @@ import (
 	"roundtable/textfile"
 )
 
-// configuration is the part of a node's setup that an operator may change and that takes effect at the node's start. It
-// excludes the settings of a nodeos version (run.toml). It may contain BLS keys and secret environment variables, so it
-// is never shown; its hash does not reveal them.
+// configuration is the part of a node's setup that an operator may change and that takes effect when the node starts.
+// It excludes the settings of a nodeos version (run.toml). It may contain BLS keys and secret environment variables, so
+// it is never shown; its hash does not reveal them.
 type configuration struct {
-	Path     string            `json:"path,omitempty"`     // node.path: nodeos for versions without a binary
-	Template string            `json:"template,omitempty"` // text of node.config_template or node.config_map, then of finalizerkey.File
+	Path     string            `json:"path,omitempty"`     // node.path, used for versions without their own binary
+	Template string            `json:"template,omitempty"` // node.config_template or node.config_map, then finalizerkey.File
 	Overlay  string            `json:"overlay,omitempty"`  // the cluster's overlay, applied over the template
 	Logging  string            `json:"logging,omitempty"`  // text of the operator's logging.json
 	Args     []string          `json:"args,omitempty"`     // node.args
@@ -45,8 +45,9 @@ type configuration struct {
 	from string // names the template's source in messages; "" is node.config_template
 }
 
-// hash identifies a configuration by 16 hex digits. Members with the same hash have the same configuration, whatever their versions.
-// Comments, white space and the order of different keys do not matter, so that changing them stops no node.
+// hash identifies a configuration by 16 hex digits. Members with the same hash have the same configuration, whatever
+// their versions. Comments, white space and the order of different keys do not matter, so changing them does not
+// restart any node.
 func (c configuration) hash() string {
 	c.Template, c.Overlay, c.Logging = settled(c.Template), settled(c.Overlay), compact(c.Logging)
 	sum := sha256.Sum256(c.encode())
@@ -78,7 +79,7 @@ func compact(text string) string {
 }
 
 func (c configuration) encode() []byte {
-	text, _ := json.Marshal(c) // strings and a sorted map: cannot fail
+	text, _ := json.Marshal(c) // cannot fail for strings and a map
 	return text
 }
 
@@ -105,7 +106,7 @@ func (u *Updater) read(overlay string, former configuration, v version) (here co
 }
 
 // ownLines returns all config.ini lines that this host supplies: the template and the finalizer key file. from is the
-// config.toml key that names the template.
+// config.toml key that refers to the template.
 func (u *Updater) ownLines() (lines, from string, err error) {
 	if lines, from, err = u.template(); err == nil && u.Config().MaySign() {
 		lines, err = finalizerkey.AddTo(lines, u.Config().Manager.Home)
@@ -113,7 +114,7 @@ func (u *Updater) ownLines() (lines, from string, err error) {
 	return lines, from, err
 }
 
-// loggingFile is the optional file with an operator's loggers.
+// loggingFile returns the path of the optional file with an operator's loggers.
 func loggingFile(c *config.Config) string { return filepath.Join(c.Manager.Home, "logging.json") }
 
 // built holds the files that nodeos reads at startup.
@@ -127,11 +128,11 @@ type built struct {
 // build creates the files for a start with a configuration and a version. Later layers take precedence: template, the cluster's overlay, the
 // version's overlay, roundtable's settings.
 func (c configuration) build(settings node.Settings, v version) (built, error) {
-	// A key in the overlay would appear in the cluster's log and in every response with its configuration.
+	// A key in the overlay would appear in the cluster's log and in every API response that includes the configuration.
 	if key := keyIn(c.Overlay); key != "" {
 		return built{}, &node.ConfigError{Key: key, Text: "is in the cluster's overlay, which everybody may read", Hint: "keys belong in each member's own node.config_template; treat this one as compromised"}
 	}
-	// A key in a version would be the same on all members: two nodes with one key vote against each other.
+	// A key in a version would be the same on all members, and two nodes that share a key vote against each other.
 	if key := keyIn(v.Overlay); key != "" {
 		return built{}, &node.ConfigError{Key: key, Text: "is in the config of run.toml, version " + v.Tag + ", which is the same for all members", Hint: "keys belong in each member's own node.config_template; treat this one as compromised"}
 	}
@@ -166,7 +167,7 @@ func isRelay(s node.Settings) bool { return s.DeepMind == nil && len(s.Producers
 // withRoomForProducers lifts nodeos' limit of 25 incoming peers, unless the operator has set one. After a restart,
 // connections are first come, first served, and strangers would crowd out the producers behind a relay.
 func withRoomForProducers(lines string, args []string) string {
-	file, _ := nodeargs.ParseINI(lines) // node.Lay has written them
+	file, _ := nodeargs.ParseINI(lines) // generated by node.Lay, so always valid
 	if _, set := nodeargs.Lookup(nodeargs.Merge(file, nodeargs.Parse(args)), "max-clients"); set {
 		return lines
 	}
@@ -175,9 +176,9 @@ func withRoomForProducers(lines string, args []string) string {
 
 const noClientLimit = "max-clients = 0\n"
 
-// keyIn returns the first option in lines of config.ini that contains a private key, "" if there is none.
+// keyIn returns the first config.ini option in lines that contains a private key, or "".
 func keyIn(lines string) string {
-	all, _ := node.ParseINI(lines) // invalid lines are refused when they are merged over the template
+	all, _ := node.ParseINI(lines) // invalid lines are rejected when they are merged over the template
 	for _, s := range all {
 		if s.Key == "signature-provider" || s.Key == "peer-private-key" {
 			return s.Key
@@ -186,9 +187,9 @@ func keyIn(lines string) string {
 	return ""
 }
 
-// reason briefly describes why a configuration is rejected; it contains no key.
+// reason briefly describes why a configuration was rejected, without revealing any key.
 func reason(err error) string {
-	if c, ok := err.(*node.ConfigError); ok { //nolint:errorlint // a wrapper's context must stay
+	if c, ok := err.(*node.ConfigError); ok { //nolint:errorlint // a wrapped error must keep its context
 		return c.Problem()
 	}
 	return err.Error()
@@ -204,9 +205,9 @@ type configs struct {
 // kept records the role of each configuration. It is a single file, so that it changes atomically.
 type kept struct {
 	Adopted string `json:"adopted,omitempty"` // hash of the configuration for the next start
-	Before  string `json:"before,omitempty"`  // hash of the one before
+	Before  string `json:"before,omitempty"`  // hash of the previous one
 	Refused string `json:"refused,omitempty"` // hash of the one that failed here, according to the cluster's state
-	Worked  string `json:"worked,omitempty"`  // hash of the last one with which the node was up
+	Worked  string `json:"worked,omitempty"`  // hash of the last one that the node ran on
 	Version string `json:"version,omitempty"` // tag of the previous version
 	Started string `json:"started,omitempty"` // tag of the version at the last start
 
@@ -303,7 +304,7 @@ func (c *configs) adopt(hash string) error {
 	})
 }
 
-// prune removes all configurations except those in use, the named ones, and the most recent.
+// prune removes all configurations except those in use, those listed in needed, and the most recent.
 func (c *configs) prune(needed ...string) error {
 	files, err := filepath.Glob(filepath.Join(c.dir, "*.json"))
 	if err != nil {

@@ -6,10 +6,12 @@ import (
 	"strings"
 )
 
-// own are the variables meant for this program and not for nodeos: tokens, and the service manager's sockets.
+// own lists the environment variables meant for Roundtable rather than nodeos: tokens, and the service manager's
+// sockets.
 var own = []string{"ROUNDTABLE_", "NOTIFY_SOCKET=", "WATCHDOG_", "LISTEN_", "JOURNAL_STREAM="}
 
-// nodeEnv is nodeos' environment: the manager's without its own variables, plus those in the configuration.
+// nodeEnv returns nodeos' environment: the manager's environment minus Roundtable's variables, plus the configured
+// ones.
 func nodeEnv(environ []string, added map[string]string) []string {
 	env := slices.DeleteFunc(slices.Clone(environ), func(v string) bool {
 		return slices.ContainsFunc(own, func(prefix string) bool { return strings.HasPrefix(v, prefix) })

@@ -18,8 +18,8 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 	}
 	st, me := u.Node.Supervisor.Status(), u.Config().Manager.ID
 	hash := cmp.Or(u.fallbackConfig(st), u.missedRollback(s, st), u.withoutNewOverlay(s, st))
-	// An earlier process' lease does not count: the others are then waiting for this node, which may have the newest
-	// blocks.
+	// An earlier process' lease does not count, because the other members are then waiting for this node, which may
+	// have the newest blocks.
 	holds := s.Lease.Open() && s.Lease.Holder == me && s.Lease.Incarnation == s.Members[me].Incarnation
 	if _, busy := s.Working(me); hash == "" || busy || holds || !u.Node.Changing.TryLock() {
 		return
@@ -28,7 +28,7 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 	v, conf, err := u.next("", hash)
 	if err == nil {
 		u.Log.Warn("node cannot start, trying the new configuration", "config", hash, logkey.Reason, st.Reason)
-		err = u.Node.Supervisor.Stop(ctx) // ends the supervisor's attempts
+		err = u.Node.Supervisor.Stop(ctx) // stops the supervisor's retries
 	}
 	if err == nil {
 		err = u.switchTo(v, conf)
@@ -41,9 +41,9 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 	}
 }
 
-// fallbackConfig returns the configuration to try for a node that cannot start, or "". That is the one on disk, if it
-// was written while the node could not start or the adopted one has never worked. It is the adopted one if another
-// member's key prevented the start. It is never one that has failed here before.
+// fallbackConfig returns the configuration to try for a node that cannot start, or "". It picks the one on disk if that
+// was written while the node could not start, or if the adopted one has never worked. It picks the adopted one if
+// another member's key prevented the start. It never picks one that has failed here before.
 func (u *Updater) fallbackConfig(st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -80,8 +80,8 @@ func (u *Updater) missedRollback(s *fsm.State, st node.Status) string {
 	return k.Worked
 }
 
-// withoutNewOverlay returns the adopted configuration with the previous overlay, if the node took a new overlay while
-// it was down and has never started with it; otherwise "". A rollout then decides about that overlay. Each such
+// withoutNewOverlay returns the adopted configuration with the previous overlay, if the node picked up a new overlay
+// while it was down and has never started with it; otherwise "". The new overlay is then left to a rollout. Each such
 // configuration is tried once.
 func (u *Updater) withoutNewOverlay(s *fsm.State, st node.Status) string {
 	u.mu.Lock()
@@ -109,7 +109,8 @@ func failsToStart(st node.Status) bool {
 	return cannotStart(st)
 }
 
-// cannotStart reports whether a node is down, and another program or configuration may help. That rules out a dirty state.
+// cannotStart reports whether a node is down, and another binary or configuration may help, which is not the case with
+// a dirty state.
 func cannotStart(st node.Status) bool {
 	if st.LastExit != nil && st.LastExit.Dirty() {
 		return false

@@ -27,7 +27,8 @@ func othersKeys(s *fsm.State, me string) map[string]string {
 	return keys
 }
 
-// checkKeys refuses keys of another member's node: a paused node votes, too, and two nodes with one key vote against each other.
+// checkKeys rejects keys that belong to another member's node, because even a paused node votes, and two nodes that
+// share a key vote against each other.
 func (k kept) checkKeys(keys []string) error {
 	for _, key := range keys {
 		if id, ok := k.Others[key]; ok {

@@ -9,13 +9,13 @@ import (
 	"roundtable/node"
 )
 
-// A node that has never been up takes the cluster's overlay without a rollout. It has nothing to lose, and may need the
-// overlay to start at all, as for the size of its state.
+// A node that has never been up applies the cluster's overlay without a rollout. It has nothing to lose, and may need
+// the overlay to start at all, for example to set its state size.
 
 // overlayWait is how long the first start of a joining member's node waits for the cluster's state.
 const overlayWait = 10 * time.Second
 
-// awaitOverlay delays that start.
+// awaitOverlay delays a joining node's first start for up to overlayWait.
 func (u *Updater) awaitOverlay(ctx context.Context) {
 	u.mu.Lock()
 	first := u.configs.Worked == "" && u.configs.Started == "" && !u.Successor
@@ -45,8 +45,8 @@ func (u *Updater) takeFirstOverlay() error {
 	return u.amend(conf)
 }
 
-// overlayWaitingNode is takeFirstOverlay for a node that is waiting to start, such as for the nodeos that attach stops.
-// Otherwise a rollout would begin. The caller holds u.mu, which blocks the next start.
+// overlayWaitingNode is takeFirstOverlay for a node that is waiting to start, such as while attach is stopping the old
+// nodeos. Without this, a rollout would start. The caller holds u.mu, which blocks the next start.
 func (u *Updater) overlayWaitingNode() {
 	if u.Node.Supervisor == nil {
 		return

@@ -7,8 +7,8 @@ import (
 	"roundtable/node/versions"
 )
 
-// LayOut creates what a home needs to run nodeos versions: versions/genesis, and the link current that points to it.
-// Existing entries are kept. A manager with a node also calls it at each start.
+// LayOut creates what a home needs to run nodeos versions: versions/genesis, and the `current` symlink that points to
+// it. Existing entries are kept. A manager with a node also calls it at each start.
 func LayOut(home string) error {
 	_, err := layOut(home, nil)
 	return err

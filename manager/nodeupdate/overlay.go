@@ -8,7 +8,7 @@ import (
 	"roundtable/node"
 )
 
-// CheckOverlay refuses a cluster overlay from which no node's config.ini could be built, or that sets options which
+// CheckOverlay rejects a cluster overlay from which no node's config.ini could be built, or that sets options which
 // roundtable overrides. The error is a *fsm.Refusal and contains no key. The check needs no node, so it also works on a
 // witness.
 func CheckOverlay(lines string) error { return checkOverlay(lines, false) }
@@ -26,7 +26,7 @@ func checkOverlay(lines string, sendsTransactions bool) error {
 	some := node.Settings{HTTP: "127.0.0.1:1", P2P: "127.0.0.1:1", AgentName: "-", Producers: []string{"-"}, Fence: node.FenceGate, Keys: []string{"-"}, Socket: "/gate.sock"}
 	some.SendsTransactions = sendsTransactions
 	b, err := configuration{Overlay: lines}.build(some, version{})
-	all, _ := node.ParseINI(lines) // build has refused invalid lines
+	all, _ := node.ParseINI(lines) // build has already rejected invalid lines
 	var c *node.ConfigError
 	switch {
 	case errors.As(err, &c):

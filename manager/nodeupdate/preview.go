@@ -13,11 +13,11 @@ import (
 	"roundtable/node/versions"
 )
 
-// Preview is the start that the files in a home would lead to.
+// Preview describes how the node would start, given the files in a home.
 type Preview struct {
 	node.Setup
 	Template string   // the operator's lines with both overlays; may contain BLS keys
-	BLSKeys  []string // the public ones
+	BLSKeys  []string // public keys only
 	Notes    []string // template lines that roundtable replaces
 }
 
@@ -54,7 +54,7 @@ func PreviewStart(c *config.Config) (Preview, error) {
 	return p, err
 }
 
-// previewVersion reads the version of `current`. A home without that link runs node.path: see LayOut.
+// previewVersion reads the version that `current` points to. A home without that symlink runs node.path; see LayOut.
 func (u *Updater) previewVersion() (v version, err error) {
 	if _, err := os.Lstat(filepath.Join(u.Config().Manager.Home, "current")); errors.Is(err, fs.ErrNotExist) {
 		return version{Tag: versions.Genesis}, nil
@@ -69,7 +69,7 @@ func (u *Updater) previewVersion() (v version, err error) {
 	return u.version("")
 }
 
-// CheckFinalizerKeys refuses a BLS key that another member has. others maps their public keys to their ids.
+// CheckFinalizerKeys rejects a BLS key that another member has. others maps their public keys to their ids.
 func (p Preview) CheckFinalizerKeys(others map[string]string) error {
 	return kept{Others: others}.checkKeys(p.BLSKeys)
 }

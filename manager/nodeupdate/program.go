@@ -23,7 +23,7 @@ func (p program) differsFrom(other program) bool {
 	return differ(p.File, other.File) || differ(p.Exe, other.Exe)
 }
 
-// completedBy fills in the unknown checksums.
+// completedBy fills in unknown checksums from other.
 func (p program) completedBy(other program) program {
 	return program{File: cmp.Or(p.File, other.File), Exe: cmp.Or(p.Exe, other.Exe)}
 }
@@ -47,7 +47,7 @@ func commandOf(pid int) string {
 	return strings.TrimSuffix(exe, " (deleted)")
 }
 
-// programs returns what a running node runs, and what its next start would run.
+// programs returns the program that the node is running, and the one that it would run after a restart.
 func (u *Updater) programs(st node.Status) (running, next program) {
 	if st.State != node.StateRunning {
 		return running, next

@@ -17,7 +17,7 @@ import (
 	"roundtable/node"
 )
 
-// checkStart tries a program against the gate and, at the same time, with the configuration that it would get.
+// checkStart tests a program against the gate and, concurrently, against the configuration that it would run with.
 func (u *Updater) checkStart(ctx context.Context, p node.Program, v version, conf configuration) (string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -36,8 +36,8 @@ func (u *Updater) checkStart(ctx context.Context, p node.Program, v version, con
 	return warning + note, cmp.Or(err, rejected)
 }
 
-// checkProgram refuses a program for which the gate could not sign. One that does not start in the check may need the
-// node's own configuration, so it passes with a warning, and the first standby's health check decides.
+// checkProgram rejects a program that the gate could not sign for. A program that fails to start during the check may
+// need the node's own configuration, so it passes with a warning, and the first standby's health check decides.
 func (u *Updater) checkProgram(ctx context.Context, p node.Program) (warning string, err error) {
 	if !u.Config().MaySign() {
 		return "", nil
@@ -66,8 +66,8 @@ type programVerdict struct {
 	err       error
 }
 
-// CheckNextProgram checks the program that a restart with a configuration would run, unless the node already runs it. A
-// node that is down has nothing to lose, so it is not checked.
+// CheckNextProgram checks the program that a restart with a configuration would run, unless the node is already running
+// it. A node that is down has nothing to lose, so it is not checked.
 func (u *Updater) CheckNextProgram(ctx context.Context, operation uint64, config string) (warning string, err error) {
 	st := u.nodeStatus()
 	v, err1 := u.version("")
@@ -89,7 +89,7 @@ func (u *Updater) CheckNextProgram(ctx context.Context, operation uint64, config
 	return warning, err
 }
 
-// checkReplacements checks a replaced program whenever a restart or a rollout of this node begins, until ctx ends.
+// checkReplacements checks a replaced program whenever a restart or a rollout of this node starts, until ctx ends.
 func (u *Updater) checkReplacements(ctx context.Context) {
 	for clock.Sleep(ctx, clock.NextTick(time.Second)) == nil {
 		s, known := u.State()
@@ -100,14 +100,14 @@ func (u *Updater) checkReplacements(ctx context.Context) {
 		for _, o := range s.RunningOperations() {
 			begins := o.Rolling() && o.Kind != fsm.KindUpgrade && o.Current().Name == fsm.StepValidate
 			if begins && slices.Contains(o.Roll.Members, me) {
-				_, _ = u.CheckNextProgram(ctx, o.ID, o.Roll.Configs[me]) // the report carries the verdict
+				_, _ = u.CheckNextProgram(ctx, o.ID, o.Roll.Configs[me]) // the result goes into the report
 				u.observeRun()
 			}
 		}
 	}
 }
 
-// reportCheck adds the verdict on a replaced program to a report.
+// reportCheck adds the check result for a replaced program to a report.
 func (u *Updater) reportCheck(report *health.Stability, next program) {
 	report.Checks = report.Replaced
 	if verdict := u.checked.Load(); report.Checks && verdict != nil && verdict.files == next {

@@ -19,11 +19,12 @@ import (
 // peersPollEvery is the polling interval while peers are missing.
 const peersPollEvery = 250 * time.Millisecond
 
-// proveAttempts limits the health checks of a node whose host keeps failing, as with a disk that fills again.
+// proveAttempts limits health check retries on a host that keeps failing, such as one whose disk keeps filling up.
 const proveAttempts = 3
 
-// Prove returns once the node has recovered; peers reports whether it has the required p2p peers. If the node crashes,
-// Prove fails, even if the node restarts. After a single kill or another host fault, the check starts over.
+// Prove runs the health check and returns once the node has recovered; peers reports whether it has the required p2p
+// peers. If the node crashes, Prove fails, even if the node restarts. If the node is killed once or hits another host
+// fault, the check starts over.
 func (u *Updater) Prove(ctx context.Context, best func() chain.Slot, peers func() bool, say func(percent int, text string)) error {
 	began := u.Now()
 	for attempt := 1; ; attempt++ {
@@ -75,7 +76,8 @@ func (u *Updater) prove(ctx context.Context, best func() chain.Slot, peers func(
 	return nil
 }
 
-// snapshotWait limits a chain snapshot: nodeos answers once its block is irreversible, which never happens on a halted chain.
+// snapshotWait is the timeout for a chain snapshot. nodeos responds once the snapshot's block is irreversible, which
+// never happens on a halted chain.
 const snapshotWait = 15 * time.Minute
 
 // Snapshot creates a chain snapshot.
@@ -96,8 +98,8 @@ func (u *Updater) Snapshot(ctx context.Context) (string, error) {
 	return fmt.Sprintf("%s of block #%d", s.Path, s.HeadNum), nil
 }
 
-// Arm waits until nodeos answers, then makes it stop at a block: it neither accepts nor produces later ones. A restart
-// cancels this.
+// Arm waits until nodeos responds, then makes it stop at a block, so that it neither accepts nor produces later ones. A
+// restart cancels this.
 func (u *Updater) Arm(ctx context.Context, block uint32) error {
 	if err := u.Node.Answers(ctx); err != nil {
 		return err
@@ -141,7 +143,8 @@ func featureActivated(all []node.Feature, want string) (bool, string, error) {
 	return false, "the protocol feature " + want + " is not activated", nil
 }
 
-// rowMatches checks whether the first row has the value: a string, or the JSON text of any other value.
+// rowMatches checks whether the first row has the wanted value. Strings are compared directly, and other values as
+// JSON.
 func rowMatches(rows []json.RawMessage, want fsm.TableRow) (bool, string, error) {
 	if len(rows) == 0 {
 		return false, "there is no such row in " + want.Table, nil

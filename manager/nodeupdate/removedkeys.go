@@ -13,20 +13,20 @@ import (
 	"roundtable/node"
 )
 
-// A configuration that lacks one of the node's finalizer keys is rejected, unless the chain shows that the key is not
+// A configuration that omits one of the node's finalizer keys is rejected, unless the chain shows that the key is not
 // registered, or the operator has retired it and the chain shows that it is not active.
 
 // keyFileVersion is the first entry version whose releases read finalizerkey.File.
 const keyFileVersion = 9
 
-// removedKeys is the state of that check. Updater.mu guards it.
+// removedKeys is the state of the check on removed keys. Updater.mu guards it.
 type removedKeys struct {
-	missing    []string        // keys that the configuration on disk lacks
-	registered map[string]bool // the chain's answers about them; absent: unknown
+	missing    []string        // keys missing from the configuration on disk
+	registered map[string]bool // according to the chain; absent if unknown
 	active     map[string]bool // likewise: whether they are in the active or the pending policy
 }
 
-// guardedKeys returns the keys with which the node has run, and could still vote. The caller holds u.mu.
+// guardedKeys returns the keys that the node has run with and could still vote with. The caller holds u.mu.
 func (u *Updater) guardedKeys() []string {
 	keys := finalizerkey.Keys(u.permitted().Template)
 	if len(keys) == 0 || u.configs.Worked == "" {
@@ -68,7 +68,8 @@ func (u *Updater) rescueGeneratedKey() {
 	}
 }
 
-// ownTemplate returns the template's path if it is a plain file in the home. Other hosts may share any other template.
+// ownTemplate returns the template's path if it is a plain file in the home. Any other template may be shared with
+// other hosts.
 func (u *Updater) ownTemplate() (string, bool) {
 	file, _ := u.Config().Template()
 	info, err := os.Lstat(file)
@@ -129,7 +130,7 @@ func (u *Updater) removesKeys() bool {
 	return len(u.removed.missing) > 0
 }
 
-// checkDiskAndChain is checkDisk after asking the chain about the keys that the configuration on disk lacks.
+// checkDiskAndChain is checkDisk after asking the chain about the keys that are missing from the configuration on disk.
 func (u *Updater) checkDiskAndChain(ctx context.Context) {
 	u.mu.Lock()
 	var missing []string

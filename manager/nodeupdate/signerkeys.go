@@ -12,11 +12,11 @@ import (
 	"roundtable/node"
 )
 
-// provided returns the keys for which nodeos asks the gate. For an external signer, these are the former
-// configuration's keys plus those that the signer reports now. None is removed, because a locked wallet's keys are not
-// reported, and an extra line does no harm. For a key file, they are the keys added since the manager started; the
-// others are in roundtable's settings. Keys added by an earlier manager stay while the file has them, or a new manager
-// would see a change.
+// provided returns the keys whose signatures nodeos requests from the gate. For an external signer, these are the
+// previous configuration's keys plus those that the signer reports now. None is removed, because a locked wallet's keys
+// are not reported, and an extra line does no harm. For a key file, they are the keys added since the manager started;
+// the others are in roundtable's settings. Keys added by an earlier manager are kept while they are in the file;
+// otherwise a new manager would see a change.
 func (u *Updater) provided(former configuration) []string {
 	keys, remote := u.Node.RemoteKeys()
 	if remote {
@@ -29,7 +29,7 @@ func (u *Updater) provided(former configuration) []string {
 	return slices.Compact(keys)
 }
 
-// signs returns the keys for the signature-provider lines, given those of roundtable's settings.
+// signs returns the keys for the signature-provider lines, given the keys in roundtable's settings.
 func (c configuration) signs(settings []string) []string {
 	if len(c.Keys) > 0 && slices.Contains(settings, localnode.UnknownKey) {
 		return c.Keys
@@ -49,8 +49,8 @@ func (u *Updater) newKeys() bool {
 }
 
 // restartForKeys restarts a node that cannot sign until it is started with the signer's new key. A rollout would come
-// too late or never: it needs a member that produces meanwhile, and all of them may be in this state. Other
-// configuration changes still wait for their rollout.
+// too late or never, because it needs another member to produce in the meantime, and all of them may be in this state.
+// Other configuration changes still wait for their rollout.
 func (u *Updater) restartForKeys(ctx context.Context, s *fsm.State) {
 	c := u.Config()
 	if !u.Node.NeedsRestartToSign() || c.Upgrade.Rollout != config.RolloutAuto || s.Cluster.Maintenance ||

@@ -28,7 +28,8 @@ func (u *Updater) SnapshotReason(ctx context.Context, tag string) string {
 }
 
 // SnapshotBefore makes a chain snapshot from which a version can start, and keeps it for a rollback. If nodeos cannot
-// make one, an earlier snapshot is used. Only a node that is down may go without, since the new version may fix it.
+// make one, an earlier snapshot is used. Only a node that is down may proceed without one, since the new version may
+// fix it.
 func (u *Updater) SnapshotBefore(ctx context.Context, tag string) (what string, err error) {
 	if u.KeepSnapshot == nil {
 		return u.Snapshot(ctx)
@@ -58,12 +59,12 @@ func (u *Updater) SnapshotBefore(ctx context.Context, tag string) (what string, 
 	return fmt.Sprintf("chain snapshot of block %d kept for the way back", kept.Num), nil
 }
 
-// awaitFinality returns once the node has seen another block become irreversible, or with the reason why it does not.
+// awaitFinality returns once the node has seen another block become irreversible, or returns why that did not happen.
 func (u *Updater) awaitFinality(ctx context.Context) error {
 	if failsToStart(u.Node.Supervisor.Status()) || u.Node.Answers(ctx) != nil {
 		return errNodeDown
 	}
-	if u.Stability().Failing() && u.Restorable() { // it might never get through a snapshot
+	if u.Stability().Failing() && u.Restorable() { // it might crash before finishing a snapshot
 		return errNodeCrashes
 	}
 	if err := u.Node.LockSnapshots(ctx); err != nil { // while nodeos writes a snapshot, it sees no blocks

@@ -19,29 +19,30 @@ import (
 	"roundtable/node"
 )
 
-// A health check takes seconds, and a bad version or configuration may crash only after minutes. So a member watches its
-// node after each change, and reports the result. The record is on disk: no restart erases a crash.
+// A health check takes seconds, but a bad version or configuration may take minutes to crash. A member therefore
+// watches its node after each change, and reports the result. The record is kept on disk, so that a restart cannot
+// erase a crash.
 
-// stabilityFile is in the folder of the configurations. It has no extension, because releases prune *.json there.
+// stabilityFile is stored in the configurations folder. It has no extension, because releases prune *.json there.
 const stabilityFile = "stability"
 
 const (
 	// crashMemory is how long a crash is reported. Two host-caused exits within this time count as a crash.
 	crashMemory = time.Hour
-	// readyMemory is how long the time at which a node became proven is reported. A waiting operation plans from that
-	// time.
+	// readyMemory is how long a node keeps reporting when it became proven (stable). A waiting operation plans from
+	// that time.
 	readyMemory = 5 * time.Minute
 )
 
 // runRecord records the node's runs. A setup is a version plus a configuration; its program is tracked separately.
 type runRecord struct {
-	Setup    string    `json:"setup"`              // of the last start
+	Setup    string    `json:"setup"`              // from the last start
 	Proven   string    `json:"proven"`             // the last setup that ran for upgrade.min_ready without a crash
 	ProvenAt time.Time `json:"proven_at,omitzero"` // zero for the first setup, which has nothing to prove
 
-	Program       program `json:"program,omitzero"`        // of Setup
-	ProvenProgram program `json:"proven_program,omitzero"` // of Proven
-	ExePath       string  `json:"exe_path,omitempty"`      // of the last node that was up
+	Program       program `json:"program,omitzero"`        // the program that Setup ran
+	ProvenProgram program `json:"proven_program,omitzero"` // the program that Proven ran
+	ExePath       string  `json:"exe_path,omitempty"`      // executable of the last node that was up
 
 	// Tried is the last setup that signed a window, or did not need to. Untried is set while the node runs a different
 	// one.
@@ -49,20 +50,21 @@ type runRecord struct {
 	TriedProgram program `json:"tried_program,omitzero"`
 	Untried      bool    `json:"untried,omitempty"`
 
-	// Of Setup:
+	// The remaining fields describe Setup.
 	Began        time.Time `json:"began,omitzero"`
 	NewProgramAt time.Time `json:"new_program_at,omitzero"` // Began, if only the program changed
 	Ended        time.Time `json:"ended,omitzero"`          // the last unrequested exit
 	Crashed      time.Time `json:"crashed,omitzero"`
-	Exit         string    `json:"exit,omitempty"`   // of that crash
-	Passed       bool      `json:"passed,omitempty"` // it was proven once
+	Exit         string    `json:"exit,omitempty"`   // exit status of that crash
+	Passed       bool      `json:"passed,omitempty"` // it has been proven at least once
 }
 
 func (r *runRecord) proven() bool {
 	return r.Proven == r.Setup && !r.Program.differsFrom(r.ProvenProgram)
 }
 
-// start records the setup of a node that starts or is adopted. It is called again when more is known about the program.
+// start records the setup of a node that is being started or adopted. It is called again when more is known about the
+// program.
 func (r *runRecord) start(setup string, p program, now time.Time) {
 	switch {
 	case r.Setup == "":
@@ -89,10 +91,10 @@ func (r *runRecord) start(setup string, p program, now time.Time) {
 	}
 }
 
-// end records an unrequested exit. A single kill says nothing about the setup, but out-of-memory kills repeat.
+// end records an unrequested exit. Being killed once says nothing about the setup, but OOM kills tend to repeat.
 func (r *runRecord) end(exit node.Exit) {
 	if !exit.External() || exit.At.Sub(r.Ended) < crashMemory {
-		exit.Detail = "" // reports are small
+		exit.Detail = "" // keep reports small
 		r.Crashed, r.Exit = exit.At, exit.String()
 		if r.proven() {
 			r.Proven, r.Passed = "", true
@@ -101,7 +103,8 @@ func (r *runRecord) end(exit node.Exit) {
 	r.Ended, r.Untried = exit.At, r.Untried || !r.proven()
 }
 
-// report returns the record's summary. readyAt is when the running node has proved itself; zero if it is not running.
+// report returns the record's summary. readyAt is when the running node will count as proven, or zero if it is not
+// running.
 func (r *runRecord) report(readyAt, now time.Time) (s health.Stability) {
 	if s.Unproven = !r.proven(); s.Unproven && !readyAt.IsZero() {
 		s.ReadyAt = readyAt.UnixMilli()
@@ -128,7 +131,7 @@ type stability struct {
 	crashes int // the node.Status.Crashes already counted
 	report  health.Stability
 
-	saved runRecord // only for watchStability
+	saved runRecord // used only by watchStability
 }
 
 func (s *stability) exePath() string {
@@ -153,7 +156,7 @@ func (u *Updater) loadStability() {
 	s.saved, s.report = s.record, s.record.report(time.Time{}, u.Now())
 }
 
-// Stability returns how the node has fared with its version and configuration. It does not block.
+// Stability returns how the node has performed with its version and configuration. It does not block.
 func (u *Updater) Stability() health.Stability {
 	u.stability.mu.Lock()
 	defer u.stability.mu.Unlock()
@@ -163,7 +166,7 @@ func (u *Updater) Stability() health.Stability {
 // NewProgramAt returns when the node first started a replaced program; zero if its last change was something else.
 func (u *Updater) NewProgramAt() time.Time { return u.observeRun().NewProgramAt }
 
-// observeStart notes the setup of a node that starts now, or is adopted.
+// observeStart records the setup of a node that is being started or adopted.
 func (u *Updater) observeStart(p program) {
 	view, s := u.View(), &u.stability
 	s.mu.Lock()
@@ -220,7 +223,7 @@ func (u *Updater) observeRun() runRecord {
 	return *r
 }
 
-// judgeProduction records whether the node has signed a window since its start. A failover revokes that, unless the
+// judgeProduction records whether the node has signed a window since it started. A failover revokes that, unless the
 // node has also run long enough.
 func (u *Updater) judgeProduction(r *runRecord, started time.Time, waived bool) {
 	s, known := u.State()
@@ -257,10 +260,10 @@ func (u *Updater) watchStability(ctx context.Context) {
 	}
 }
 
-// crashedSince reports whether the node has crashed with its current setup since a time.
+// crashedSince reports whether the node has crashed with its current setup since the given time.
 func (u *Updater) crashedSince(at time.Time) bool { return u.observeRun().Crashed.After(at) }
 
-// blameCrash marks the error of a start or a health check if the node has crashed since it was last changed.
+// blameCrash wraps a start or health check error in a crashError if the node has crashed since it was last changed.
 func (u *Updater) blameCrash(err error) error {
 	if err != nil && u.crashedSince(u.restartedAt.Load()) {
 		return crashError{err}

@@ -12,11 +12,11 @@ import (
 	"roundtable/node/versions"
 )
 
-// resolveTime limits the lookup of a version's checksum, because an operator is waiting.
+// resolveTime is the timeout for looking up a version's checksum. It is short because an operator is waiting.
 const resolveTime = 20 * time.Second
 
-// Resolve looks up at the source the checksum that all members must use. An existing or configured folder for the tag
-// takes precedence, as in Stage, and needs no checksum.
+// Resolve fetches the checksum that all members must use from the release source. An existing or configured folder for
+// the tag takes precedence, as in Stage, and needs no checksum.
 func (u *Updater) Resolve(ctx context.Context, up fsm.Upgrade) (string, error) {
 	req := u.request(up)
 	switch {
@@ -80,7 +80,7 @@ func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, say func(percent in
 	if err != nil {
 		return "", err
 	}
-	present, _ := u.version("") // the upgrade may replace a broken one
+	present, _ := u.version("") // errors are ignored, since the upgrade may be replacing a broken version
 	if err := u.checkStateSize(b, conf, present); err != nil {
 		return "", err
 	}
@@ -94,7 +94,8 @@ func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, say func(percent in
 	return note + stagedText(s), nil
 }
 
-// try runs all trials of a version at once, because the block of a hard fork may be near. It returns their note.
+// try runs all of a version's pre-upgrade checks concurrently, because a hard fork's block may be imminent. It returns
+// their combined note.
 func (u *Updater) try(ctx context.Context, v version, conf configuration) (note string, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -125,7 +126,7 @@ func stagedText(s versions.Staged) string {
 	return text
 }
 
-// Ready runs the operator's hook.
+// Ready runs the operator's pre-upgrade hook.
 func (u *Updater) Ready(ctx context.Context, up fsm.Upgrade) error {
 	c := u.Config()
 	hook := c.Upgrade.Hook

@@ -20,7 +20,7 @@ import (
 	"roundtable/textfile"
 )
 
-// Program returns what the supervisor starts: the version of `current` with the adopted configuration.
+// Program returns what the supervisor starts: the version that `current` points to, with the adopted configuration.
 func (u *Updater) Program(ctx context.Context) (node.Program, error) {
 	u.awaitMap(ctx)
 	u.awaitOverlay(ctx)
@@ -28,7 +28,7 @@ func (u *Updater) Program(ctx context.Context) (node.Program, error) {
 	if err != nil {
 		u.mu.Lock()
 		defer u.mu.Unlock()
-		// Forget what ran before: another version fixes this.
+		// Clear the previously running version, since only another version can fix this.
 		u.show(func(view *operations.UpdaterView) { view.Runs = "" })
 		return node.Program{}, err
 	}
@@ -119,7 +119,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	return nil
 }
 
-// publishSetup records what other parts need to know of the node's configuration. The caller holds u.mu.
+// publishSetup records what other components need to know about the node's configuration. The caller holds u.mu.
 func (u *Updater) publishSetup(b built) {
 	u.finalizers.Store(&b.BLSKeys)
 	u.peers.Store(new(u.adopted.Peers))
@@ -139,7 +139,7 @@ func (u *Updater) settingsFor(ctx context.Context, p node.Program) (s node.Setti
 	return s, err
 }
 
-// version reads a version of nodeos; "" is that of `current`.
+// version reads a nodeos version. An empty tag means the one that `current` points to.
 func (u *Updater) version(tag string) (version, error) {
 	load := u.versions.Current
 	if tag != "" {
@@ -167,7 +167,7 @@ func (u *Updater) version(tag string) (version, error) {
 	return out, node.CheckArgs(v.Args)
 }
 
-// hinted adds the hint to an error of package versions.
+// hinted adds the hint to an error from package versions.
 func hinted(err error) error {
 	if advice := versions.Hint(err); advice != "" {
 		return &summarizedError{err, advice}

@@ -14,11 +14,11 @@ import (
 	"roundtable/node"
 )
 
-// formatTime limits the trial of two programs, which takes a few seconds.
+// formatTime is the timeout for the state compatibility test, which takes a few seconds.
 const formatTime = 2 * time.Minute
 
-// stateFit says whether two versions of nodeos can load each other's state. Its text is why a switch between them needs a
-// chain snapshot.
+// stateFit describes whether two nodeos versions can load each other's state. Its value explains why switching between
+// them needs a chain snapshot.
 type stateFit string
 
 const (
@@ -28,14 +28,14 @@ const (
 	fitUnknown   stateFit = "unknown whether the new version can read the state"
 )
 
-// formatTrial is the result of a trial, by the tags of its versions.
+// formatTrial is the result of a state compatibility test between two versions.
 type formatTrial struct {
 	from, to string
 	fit      stateFit
 }
 
-// fitOf returns how a version fits the node's state. The last trial is cached, so that a switch acts on the result from
-// staging. After a manager restart the trial is repeated.
+// fitOf returns whether a version is compatible with the node's state. The last result is cached, so that a switch uses
+// the result from staging. After a manager restart the test is repeated.
 func (u *Updater) fitOf(ctx context.Context, tag string) stateFit {
 	from := u.View().Runs
 	if t := u.tried.Load(); t != nil && t.from == from && t.to == tag {
@@ -88,12 +88,13 @@ func (u *Updater) tryFormats(ctx context.Context, from, to string) (stateFit, er
 	return fitsBothWays, nil
 }
 
-// trialFolder creates an empty folder for a trial, and removes those that this member left behind when it was killed.
+// trialFolder creates an empty folder for a compatibility test, and removes those that this member left behind when it
+// was killed.
 func (u *Updater) trialFolder() (string, error) {
 	c := u.Config()
 	scratch := cmp.Or(c.Backup.Scratch, c.Manager.Home)
 	prefix := fmt.Sprintf("roundtable-format-%d-%s@", os.Getuid(), c.Manager.ID)
-	stale, _ := filepath.Glob(filepath.Join(scratch, prefix+"*")) // with a bad pattern they stay
+	stale, _ := filepath.Glob(filepath.Join(scratch, prefix+"*")) // if the pattern is invalid, they are left in place
 	for _, dir := range stale {
 		u.dropTrial(dir)
 	}
@@ -109,7 +110,7 @@ func (u *Updater) dropTrial(dir string) {
 	}
 }
 
-// formatProgram is a version without the settings that only the real node needs.
+// formatProgram returns a version's program without the settings that only the real node needs.
 func (u *Updater) formatProgram(v version) node.Program {
 	c := u.Config()
 	return node.Program{

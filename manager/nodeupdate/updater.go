@@ -44,16 +44,16 @@ type Updater struct {
 
 	view       notify.Value[operations.UpdaterView]
 	finalizers atomic.Pointer[[]string]  // public BLS keys at the node's last start
-	layers     atomic.Pointer[ownLayers] // of the node's last start
+	layers     atomic.Pointer[ownLayers] // from the node's last start
 	peers      atomic.Pointer[[]string]  // p2p-peer-address entries of config.toml at that start
 
 	cluster atomic.Pointer[stateView] // set once its View shows the current state
 
-	tried        atomic.Pointer[formatTrial]    // the last one; nil: none
+	tried        atomic.Pointer[formatTrial]    // the latest result, or nil
 	checked      atomic.Pointer[programVerdict] // likewise
 	finalityWait time.Duration
 
-	invalid    atomic.Bool // problem is not empty
+	invalid    atomic.Bool // the problem field is not empty
 	unreadable atomic.Bool // an alarm says that the ConfigMap cannot be read
 
 	stability   stability
@@ -66,15 +66,15 @@ type Updater struct {
 	configs  *configs
 	adopted  configuration
 	onDisk   string   // hash of the configuration on disk; "" if it is invalid
-	pending  string   // hash of the one written while the node could not start
+	pending  string   // hash of the configuration written while the node could not start
 	outdated bool     // an adopted node differs from what would be started now
 	keyTaken bool     // the last start was refused because of another member's key
 	starting version  // chosen by Program for Prepare
 	overlaid uint64   // kept.Overlaid at the last check
 	provides []string // result of provided at the last check
-	problem  string   // the last report
+	problem  string   // the last problem reported
 
-	votesLost string // why the node is held back, as last alarmed
+	votesLost string // why the node is held back, as of the last alarm
 
 	brought broughtKeys
 	removed removedKeys
@@ -83,13 +83,13 @@ type Updater struct {
 	mapped   mapped
 	remapped chan struct{} // makes Run check the ConfigMap's text
 	moved    chan struct{} // makes FollowMap recheck config.toml
-	answered chan struct{} // closed at the API server's first answer or failure
+	answered chan struct{} // closed at the API server's first response or failure
 }
 
-// version is the part of a nodeos version that a start needs.
+// version is the part of a nodeos version that is needed to start it.
 type version struct {
 	Tag      string
-	Binary   string // "": node.path
+	Binary   string // "" means node.path
 	Args     []string
 	Overlay  string // lines of config.ini
 	Sidecars []node.Sidecar
@@ -111,16 +111,16 @@ type Options struct {
 	KeepSnapshot func(context.Context, operations.UpgradeSnapshot) (node.SnapshotFile, error)
 }
 
-// Open adopts the configuration on disk, except for a cluster overlay that has not been rolled out: after a power
-// failure it would take effect on all members at once. If the configuration failed here before, gives no valid
-// config.ini, or has another member's finalizer key, the last adopted one is used instead; if there is none, the error
-// names the problem. A successor always keeps the adopted one.
+// Open adopts the configuration on disk, except for a cluster overlay that has not been rolled out, because after a
+// power failure it would take effect on all members at once. If the configuration failed here before, does not produce
+// a valid config.ini, or has another member's finalizer key, the last adopted one is used instead; if there is none,
+// the error names the problem. A manager with Options.Successor set always keeps the adopted one.
 func Open(c *config.Config, o Options) (*Updater, error) {
 	u := &Updater{wake: make(chan struct{}, 1), clashed: make(chan struct{}, 1), unrecorded: make(chan struct{}, 1), Options: o, step: func(string) {}}
 	u.conf.Store(c)
 	u.finalityWait, u.opened = finalityWait, time.Now()
 	u.remapped, u.moved, u.answered = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{})
-	u.pod, _ = kube.Here()            // config.toml is refused if it needs a pod and there is none
+	u.pod, _ = kube.Here()            // config.toml is rejected if it needs a pod and there is none
 	u.finalizers.Store(new([]string)) // a nil slice, as in the state, not an empty one
 	u.peers.Store(&[]string{})
 	var err error
@@ -151,11 +151,11 @@ func (u *Updater) reserved(dir string) uint64 {
 	return u.Node.Supervisor.Reserved(dir)
 }
 
-// Config is the current configuration; it must not be modified.
+// Config returns the current configuration; it must not be modified.
 func (u *Updater) Config() *config.Config { return u.conf.Load() }
 
-// Configure replaces config.toml: settings for versions and rollouts take effect immediately, and settings for the node are offered for a
-// rollout. The others must not have changed. It is safe for concurrent use.
+// Configure replaces config.toml: settings for versions and rollouts take effect immediately, and settings for the node
+// are offered for a rollout. Other settings must not have changed. It is safe for concurrent use.
 func (u *Updater) Configure(c *config.Config) {
 	u.conf.Store(c)
 	u.mu.Lock()
@@ -187,7 +187,7 @@ func (u *Updater) open() error {
 	}
 	overlay := u.configs.Overlay
 	if u.configs.Unproven && lost == nil {
-		overlay = former.Overlay // a rollout brings the new overlay
+		overlay = former.Overlay // a rollout will apply the new overlay
 	}
 	u.rescueGeneratedKey()
 	here, b, err := u.read(overlay, former, version{})                 // a version's overlay is checked when the node starts
@@ -259,16 +259,16 @@ func (u *Updater) Problems() health.Problems {
 	return health.NodeConfigInvalid.If(u.invalid.Load()) | health.ConfigMapUnreadable.If(u.unreadable.Load())
 }
 
-// Finalizers are the public BLS keys at the node's last start.
+// Finalizers returns the public BLS keys at the node's last start.
 func (u *Updater) Finalizers() []string { return *u.finalizers.Load() }
 
-// Peers are the p2p-peer-address entries at the node's last start.
+// Peers returns the p2p-peer-address entries at the node's last start.
 func (u *Updater) Peers() []string { return *u.peers.Load() }
 
 // View returns the updater's current view. It never blocks.
 func (u *Updater) View() operations.UpdaterView { return u.view.Load() }
 
-// Changed is closed at the next change of the view.
+// Changed returns a channel that is closed at the next change of the view.
 func (u *Updater) Changed() <-chan struct{} {
 	_, changed := u.view.Watch()
 	return changed
@@ -279,14 +279,14 @@ func (u *Updater) show(change func(*operations.UpdaterView)) {
 	old := u.view.Load()
 	next := old
 	change(&next)
-	v, _ := u.versions.Current() // has its tag even if the version is broken
+	v, _ := u.versions.Current() // returns the tag even if the version is broken
 	up := u.Config().Upgrade
 	next.Tag, next.Limit, next.Auto = v.Tag, up.StepTimeout.D(), up.Rollout == config.RolloutAuto
 	if next.Config == "" {
 		next.Config = u.configs.Adopted
 	}
 	next.Offers, next.Overlaid = "", u.overlaid
-	// Offer even one that failed here: an operator may want to retry it, and sees that it is still on disk.
+	// Offer it even if it failed here, so that an operator can see that it is still on disk and retry it.
 	if u.onDisk != u.configs.Adopted {
 		next.Offers = u.onDisk
 	}
@@ -295,7 +295,7 @@ func (u *Updater) show(change func(*operations.UpdaterView)) {
 	}
 }
 
-// configOf reads a stored configuration; "" is the adopted one.
+// configOf reads a stored configuration. An empty hash means the adopted one.
 func (u *Updater) configOf(hash string) (configuration, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -310,7 +310,7 @@ func (u *Updater) configOf(hash string) (configuration, error) {
 
 // Become changes the node's version and configuration while holding Changing.
 func (u *Updater) Become(ctx context.Context, tag, config string, say func(percent int, text string)) error {
-	u.Node.Changing.Lock() // not held while a node starts
+	u.Node.Changing.Lock() // not held while the node is starting
 	defer u.Node.Changing.Unlock()
 	return u.become(ctx, tag, config, say)
 }
@@ -318,8 +318,9 @@ func (u *Updater) Become(ctx context.Context, tag, config string, say func(perce
 // hostPatience is how long a node change waits for a host fault to clear.
 const hostPatience = time.Minute
 
-// become stops the node, switches and starts it. The disk always determines the next start: a process that ends midway comes back with either
-// the old or the new version, and either the old or the new configuration.
+// become stops the node, switches its version and configuration, and starts it. The files on disk always determine the
+// next start, so a process that dies midway comes back with either the old or the new version, and either the old or
+// the new configuration.
 func (u *Updater) become(ctx context.Context, tag, config string, say func(percent int, text string)) error {
 	v, conf, err := u.next(tag, config)
 	if err != nil {

@@ -22,23 +22,23 @@ import (
 )
 
 // votes remembers each BLS key's last vote, and the folder in which nodeos recorded it. It is stored in the member's
-// home, apart from nodeos' data: a node whose record is lost or outdated may vote against itself, and nodeos starts
-// without complaint (fact 38). It is safe for concurrent use.
+// home, separately from nodeos' data, because a node whose record is lost or outdated may vote against itself, and
+// nodeos starts without complaint (fact 38). It is safe for concurrent use.
 type votes struct {
 	path string
 
 	mu   sync.Mutex
 	keys map[string]voted // copy-on-write
 
-	atStart map[string]voted // keys when the node was last started
+	atStart map[string]voted // the keys field as of the node's last start
 }
 
 // voted is what is known of a key.
 type voted struct {
-	Slot   chain.Slot `json:"slot"`             // of its last known vote
+	Slot   chain.Slot `json:"slot"`             // slot of its last known vote
 	Folder string     `json:"folder"`           // finalizers-dir at the time
 	Unread bool       `json:"unread,omitempty"` // nodeos did not find the record, although it existed
-	Allow  bool       `json:"allow,omitempty"`  // an operator has accepted that
+	Allow  bool       `json:"allow,omitempty"`  // an operator has accepted the missing record
 }
 
 // votesName is the file's name in a home.
@@ -73,7 +73,7 @@ func (v *votes) write(keys map[string]voted) error {
 // minute is how far a key's last vote may advance before it is saved again.
 const minute = chain.Slot(time.Minute / time.Millisecond / chain.SlotMillis)
 
-// note saves what nodeos has recorded: a key's first vote at once, and later ones every step slots.
+// note saves what nodeos has recorded: a key's first vote immediately, and later ones at intervals of `step` slots.
 func (v *votes) note(l node.Layout, keys []string, step chain.Slot) error {
 	if len(keys) == 0 {
 		return nil
@@ -114,7 +114,7 @@ func (v *votes) note(l node.Layout, keys []string, step chain.Slot) error {
 	return v.write(next)
 }
 
-// lost returns why a node with these keys must not start, "" if it may, and the keys concerned.
+// lost returns why a node with these keys must not start ("" if it may), and the affected keys.
 func (v *votes) lost(l node.Layout, keys []string) (reason string, concerned []string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -162,7 +162,7 @@ func (v *votes) starting() {
 }
 
 // unread records that nodeos did not find these keys' record, although it existed at the start. A key that first voted
-// since then does not count: nodeos' message may be handled late.
+// since then does not count, because nodeos' message may be handled late.
 func (v *votes) unread(keys []string) (known bool, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -196,7 +196,8 @@ func (v *votes) forget(keys []string) error {
 	return v.write(next)
 }
 
-// recorded is where nodeos records its votes, according to the configuration that Prepare wrote. The caller holds u.mu.
+// recorded returns where nodeos records its votes, according to the configuration that Prepare wrote. The caller holds
+// u.mu.
 func (u *Updater) recorded() node.Layout {
 	c := u.Config().Node
 	return node.LayoutOf(c.ConfigDir, c.DataDir, slices.Concat(u.adopted.Args, u.starting.Args))
@@ -205,7 +206,7 @@ func (u *Updater) recorded() node.Layout {
 // lostVotesHint is the advice for a lost vote record.
 const lostVotesHint = "put the file back or give the node a new key; read \"Lost record of votes\" in the manual before you allow it there with: roundtable finalizer reset"
 
-// reasonSize bounds the reason in an alarm, so that the history does not cut off what follows it.
+// reasonSize bounds the reason in an alarm, so that the history does not truncate the text that follows it.
 const reasonSize = 220
 
 // checkVotes holds back a node that has lost its vote record. The caller holds u.mu.
@@ -215,7 +216,7 @@ func (u *Updater) checkVotes(keys []string) error {
 	if reason == "" {
 		u.votesLost = ""
 		defer u.votes.starting()
-		if err := u.votes.note(layout, keys, 1); !errors.Is(err, node.ErrSafetyFile) { // nodeos refuses that, too
+		if err := u.votes.note(layout, keys, 1); !errors.Is(err, node.ErrSafetyFile) { // nodeos rejects that file, too
 			return err
 		}
 		return nil

@@ -22,7 +22,7 @@ const (
 	settleTime = time.Second // between a file's last change and reading it
 	stateEvery = time.Second // interval for checking the cluster's state
 
-	recheckEvery = 10 * time.Second // interval for a configuration that was rejected
+	recheckEvery = 10 * time.Second // interval for rechecking a rejected configuration
 )
 
 // stateView is the part of the cluster that an Updater needs.
@@ -31,7 +31,8 @@ type stateView interface {
 	Barrier(ctx context.Context) error
 }
 
-// Run follows the files and the cluster's state until ctx ends and offers a configuration that differs from the node's.
+// Run watches the files and the cluster's state until ctx ends, and offers for rollout any configuration that differs
+// from the node's.
 func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -94,7 +95,7 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 	}
 }
 
-// watch watches files until stop, which returns when all goroutines have ended.
+// watch watches files until stop is called. stop returns once all goroutines have exited.
 func (u *Updater) watch(ctx context.Context, files []string) (changed <-chan []string, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	changed = watch.Files(ctx, u.Log, files...)
@@ -125,15 +126,15 @@ func (u *Updater) State() (*fsm.State, bool) {
 	return s, true
 }
 
-// refresh follows the current state, if it is known.
+// refresh applies the current cluster state, if it is known.
 func (u *Updater) refresh() {
 	if s, ok := u.State(); ok && u.follow(s) {
 		u.poke()
 	}
 }
 
-// follow stores what the cluster's state says about this member, also for the manager's next start. It reports whether
-// the configuration, or its validity, may have changed.
+// follow stores what the cluster's state says about this member, persisting it for the manager's next start. It reports
+// whether the configuration, or its validity, may have changed.
 func (u *Updater) follow(s *fsm.State) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -204,7 +205,8 @@ func (u *Updater) checkDisk() {
 	}
 }
 
-// tidy removes unused downloaded versions and configurations: only after new ones were added, and only while no operation may need them.
+// tidy removes unused downloaded versions and configurations, but only after new ones were added, and only while no
+// operation may need them.
 func (u *Updater) tidy(s *fsm.State) {
 	if slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Rolling) || !u.untidy.Swap(false) {
 		return
