@@ -11,9 +11,9 @@ import (
 
 const (
 	behindSlots  = 10               // lag at which the node counts as behind
-	quietTime    = 5 * time.Second  // without a new block before the first action
-	longestPause = 10 * time.Minute // between reconnects
-	restartAfter = time.Minute      // without a new block, despite reconnects
+	quietTime    = 5 * time.Second  // time without a new block before the first action
+	longestPause = 10 * time.Minute // maximum delay between reconnects
+	restartAfter = time.Minute      // time without a new block, despite reconnects
 	leastTries   = 3                // reconnects before a restart
 	stuckTime    = 10 * time.Minute // replaces restartAfter for a busy main thread, as during a large snapshot
 	restartAgain = 6 * time.Hour    // minimum time between restarts
@@ -35,10 +35,10 @@ type headSample struct {
 	since  time.Time  // the later of the node's start and its newest block's arrival; zero if not running
 	head   chain.Slot // slot of that block
 	others chain.Slot // newest head of another member
-	stuck  bool       // its main thread does not answer
+	stuck  bool       // its main thread is not responding
 	free   bool       // production does not need the node now
 	holder bool
-	pruned bool // no other member has its next block any more
+	pruned bool // no other member still has its next block
 	forked bool // it has finalized another fork
 	busy   bool // an operation or an operator is working on this node
 	shared bool // another operation is running in the cluster
@@ -53,7 +53,7 @@ func (l headSample) behind() time.Duration {
 }
 
 // stranded reports whether the node stalled at a block that was already old at the time. Peers that have pruned the
-// next block refuse it silently, which looks like a network fault.
+// next block silently ignore requests for it, which looks like a network fault.
 func (l headSample) stranded() bool {
 	const patience, old = 15 * time.Second, 30 * time.Second
 	if l.since.IsZero() || l.head == 0 || l.stuck || l.now.Sub(l.since) < patience {
@@ -115,8 +115,8 @@ func (d *headDog) plan(l headSample) action {
 // halted is how long the chain may be halted before an alert is raised.
 const halted = 30 * time.Minute
 
-// haltedFor returns how long the chain has been halted on all members, or 0 if not for long. A halted chain is not the
-// node's fault, so no action is taken.
+// haltedFor returns how long the chain has been halted on all members, or 0 if that is below the alert threshold. A
+// halted chain is not the node's fault, so no action is taken.
 func (l headSample) haltedFor() time.Duration {
 	age := l.now.Sub(time.UnixMilli(l.head.UnixMilli()))
 	if l.since.IsZero() || l.head == 0 || l.others > l.head || l.now.Sub(l.since) < time.Minute || age < halted {

@@ -8,13 +8,13 @@ import (
 	"roundtable/node"
 )
 
-// Local adapts the local node.
+// Local adapts the local node to the Node interface.
 func Local(n *localnode.Node) Node { return &local{Node: n} }
 
 type local struct {
 	*localnode.Node
 
-	// Only for describeState. Sizes are the configured ones, in MiB.
+	// Used only by describeState. Sizes are the configured values, in MiB.
 	filledAt   time.Time // time of the last exit caused by a full state database
 	filledSize uint64    // the size at that exit; 0 once resolved
 	lastSize   uint64

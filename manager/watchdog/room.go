@@ -10,11 +10,12 @@ import (
 
 // Space is a disk that holds node data, or the node's state database.
 type Space struct {
-	Dir        string // "": the state database
+	Dir        string // "" for the state database
 	Left, Size uint64 // bytes; Left is what remains until nodeos stops
 }
 
-// A forecast only warns. Only a measurement can make a space tight, which makes the watchdog act.
+// A forecast only raises a warning. Only a measurement can mark a space as critically low (Tight), which makes the
+// watchdog act.
 const (
 	soonFull = 7 * 24 * time.Hour
 	// Thresholds for remaining space, as divisors of the size. nodeos also warns at a twentieth.
@@ -22,7 +23,7 @@ const (
 	tightDivisor = 100
 )
 
-// roomDog tracks a node's spaces.
+// roomDog tracks the free space on a node's disks and in its state database.
 type roomDog struct {
 	trends              map[string]*trend
 	loading, wasLoading bool // at this check and the previous one; such writes do not count as growth

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// trend estimates how fast free space shrinks, from the last hours' samples.
+// trend estimates how fast free space shrinks, from the last few hours of samples.
 type trend struct {
 	samples []sample
 	last    sample // the latest measurement, even if no sample was due
@@ -21,10 +21,10 @@ const (
 	sampleEvery  = 5 * time.Minute
 	sampled      = 6 * time.Hour
 	leastSamples = 25               // two hours, which is longer than a state takes to load
-	leastApart   = 30 * time.Minute // minimum distance of two compared samples
+	leastApart   = 30 * time.Minute // minimum time between two compared samples
 	mostApart    = time.Hour
 	quietSamples = 3 // a quarter of an hour
-	burst        = 4 // a rate above this multiple of the quietest is not steady growth
+	burst        = 4 // a rate above this multiple of the lowest rate is a burst, not steady growth
 )
 
 // add takes a sample if one is due.
@@ -56,8 +56,8 @@ func (t *trend) quietest() float64 {
 	return least
 }
 
-// full returns the time until the space runs out; 0 if that is far off or unknown. Using the median of changes within
-// an hour ignores one-off growth, such as a snapshot.
+// full returns the time until the space runs out, or 0 if that is far off or unknown. Using the median of changes
+// within an hour ignores one-off growth, such as a snapshot.
 func (t *trend) full(left uint64) time.Duration {
 	if len(t.samples) < leastSamples {
 		return 0

@@ -33,8 +33,8 @@ type Config struct {
 	Log      *slog.Logger
 }
 
-// Reclaim removes something expendable that Roundtable keeps on a folder's disk. It returns what it removed; "" if
-// there is nothing left.
+// Reclaim removes something expendable that Roundtable keeps on a folder's disk. It returns a description of what it
+// removed, or "" if there is nothing left.
 type Reclaim func(dir string) (removed string, err error)
 
 // Node is the local nodeos.
@@ -45,7 +45,7 @@ type Node interface {
 	Connect(ctx context.Context, addr string) error
 	Disconnect(ctx context.Context, addr string) error
 	Spaces() []node.Space
-	Guard() uint64 // free state database bytes below which it stops
+	Guard() uint64 // the node stops when the state database has fewer free bytes
 	// Shooting reports whether the node is writing a chain snapshot, which blocks everything else.
 	Shooting() bool
 }
@@ -67,7 +67,7 @@ type Watchdog struct {
 	moved time.Time // the last handoff attempt
 	disks atomic.Pointer[[]Space]
 	seen  atomic.Pointer[health.Watch]
-	mu    sync.Mutex // for changes of seen
+	mu    sync.Mutex // serializes updates of seen
 }
 
 // New returns a Watchdog; it starts nothing.
@@ -81,7 +81,7 @@ func New(c Config) *Watchdog {
 // Disks returns the node's disks as last measured. It never blocks.
 func (w *Watchdog) Disks() []Space { return *w.disks.Load() }
 
-// Seen returns what the watchdog reports. It never blocks.
+// Seen returns the watchdog's report. It never blocks.
 func (w *Watchdog) Seen() health.Watch { return *w.seen.Load() }
 
 func (w *Watchdog) note(change func(*health.Watch)) {
@@ -94,7 +94,7 @@ func (w *Watchdog) note(change func(*health.Watch)) {
 
 const (
 	headEvery = time.Second
-	roomEvery = 5 * time.Second // statfs may hang, so it has a goroutine of its own
+	roomEvery = 5 * time.Second // statfs may hang, so this check has its own goroutine
 	callTime  = 5 * time.Second
 )
 
@@ -124,7 +124,7 @@ func (w *Watchdog) Run(ctx context.Context) error {
 type duty struct {
 	holder bool
 	free   bool // no slot of ours is near
-	never  bool // the schedule has no gap in which it will be free
+	never  bool // the schedule has no gap during which the node is free
 	alone  bool // nobody else could produce
 }
 
@@ -167,7 +167,7 @@ func (w *Watchdog) watchHead(ctx context.Context) {
 		}
 	})
 	if l.since.IsZero() {
-		w.pendingPeers = nil // its next start connects to all peers
+		w.pendingPeers = nil // it will connect to all peers when it next starts
 		return
 	}
 	w.reconnectPending(ctx)
@@ -262,7 +262,7 @@ func (w *Watchdog) watchRoom(ctx context.Context) {
 		return
 	}
 	d := w.duty(s)
-	// Large deletions keep the disk busy, which must not affect a holder near its slots.
+	// Large deletions keep the disk busy, which must not affect a holder that is about to produce.
 	if !d.free && !d.never || (d.free || d.alone) && w.reclaim(rooms) {
 		return
 	}
@@ -272,7 +272,7 @@ func (w *Watchdog) watchRoom(ctx context.Context) {
 }
 
 // loading reports whether this member is making a large one-off write: a state, missed blocks, a snapshot, a download
-// or a trial.
+// or a test restore.
 func (w *Watchdog) loading(s *fsm.State) bool {
 	if w.Node.Since().IsZero() || w.Node.Shooting() || w.Cluster.Peers()[w.ID].Report.Working {
 		return true
@@ -283,7 +283,7 @@ func (w *Watchdog) loading(s *fsm.State) bool {
 	})
 }
 
-// spaces are the node's disks and its state database.
+// spaces returns the node's disks and its state database.
 func (w *Watchdog) spaces() (all []Space) {
 	for _, s := range w.Node.Spaces() {
 		all = append(all, Space{s.Dir, s.Free - min(s.Free, s.Least), s.Size})
@@ -292,7 +292,7 @@ func (w *Watchdog) spaces() (all []Space) {
 	w.disks.Store(&disks)
 	if db := w.Node.View().DB; db.Size > 0 {
 		guard := w.Node.Guard()
-		if guard >= db.Size { // nodeos would not run with that
+		if guard >= db.Size { // nodeos would not run with that setting
 			guard = 0
 		}
 		all = append(all, Space{"", db.Free - min(db.Free, guard), db.Size})
@@ -300,7 +300,8 @@ func (w *Watchdog) spaces() (all []Space) {
 	return all
 }
 
-// reclaim removes one thing from the first tight disk that has something expendable, and reports whether it did.
+// reclaim removes one item from the first critically full disk that has something expendable, and reports whether it
+// did.
 func (w *Watchdog) reclaim(rooms []health.Room) bool {
 	for _, r := range rooms {
 		if r.Dir == "" || !r.Tight {
