@@ -31,7 +31,7 @@ import (
 // it is never shown; its hash does not reveal them.
 type configuration struct {
 	Path     string            `json:"path,omitempty"`     // node.path, used for versions without their own binary
-	Template string            `json:"template,omitempty"` // node.config_template or node.config_map, then finalizerkey.File
+	Template string            `json:"template,omitempty"` // the template or ConfigMap text, then finalizerkey.File
 	Overlay  string            `json:"overlay,omitempty"`  // the cluster's overlay, applied over the template
 	Logging  string            `json:"logging,omitempty"`  // text of the operator's logging.json
 	Args     []string          `json:"args,omitempty"`     // node.args
