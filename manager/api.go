@@ -49,7 +49,7 @@ func (m *manager) openAPI(context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
-	m.background("api", closeAPI, func(ctx context.Context) error {
+	m.background("api", apiCloseTimeout, func(ctx context.Context) error {
 		return m.server.Serve(ctx, m.secure(m.listener, m.server.Refuse), socket)
 	})
 	return nil

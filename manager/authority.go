@@ -37,8 +37,8 @@ func (a authority) Gossip() (keys string, addresses []string) {
 	return keys, addresses
 }
 
-// alarmWait is the timeout for proposing an alarm.
-const alarmWait = 10 * time.Second
+// alarmTimeout is the timeout for proposing an alarm.
+const alarmTimeout = 10 * time.Second
 
 // maxAlarms limits the queue of alarms.
 const maxAlarms = 8
@@ -65,7 +65,7 @@ func (m *manager) recordAlarms(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case c := <-m.alarms:
-			bounded, cancel := context.WithTimeout(ctx, alarmWait)
+			bounded, cancel := context.WithTimeout(ctx, alarmTimeout)
 			key := "alarm-" + c.Name + "-" + c.Subject + "-" + m.opts.Now().UTC().Format(time.RFC3339)
 			if _, err := m.cluster.Propose(bounded, c, key); err != nil {
 				m.log.Warn("cannot add an alarm to the history",

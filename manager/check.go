@@ -44,7 +44,7 @@ func Runs(ctx context.Context, c *config.Config) bool {
 // CheckRaftFolder returns an error if a manager could not resume, create or join a cluster. No manager may be running
 // in the home.
 func CheckRaftFolder(c *config.Config) error {
-	founds, err := mayFound(c.Manager.Home)
+	createsCluster, err := mayCreateCluster(c.Manager.Home)
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func CheckRaftFolder(c *config.Config) error {
 		}
 		defer func() { _ = os.RemoveAll(dir) }() // it holds only an empty log
 	}
-	return cluster.MayStart(dir, founds, c.Manager.Join)
+	return cluster.MayStart(dir, createsCluster, c.Manager.Join)
 }
 
 // Verdict is the result of checking a job or the last resort. The check passed if Problem, Warning and Unchecked are
@@ -123,15 +123,15 @@ func runnableHere(c *config.Config, all []spec.Job) []spec.Job {
 }
 
 func actionsText(job fsm.JobSpec) string {
-	var texts []string
+	var descriptions []string
 	for _, a := range job.Actions() {
 		var levels []string
 		for _, s := range a.Signers() {
 			levels = append(levels, s.Actor+"@"+s.Permission)
 		}
-		texts = append(texts, a.Account+"::"+a.Name+" as "+strings.Join(levels, " and "))
+		descriptions = append(descriptions, a.Account+"::"+a.Name+" as "+strings.Join(levels, " and "))
 	}
-	return strings.Join(texts, ", ")
+	return strings.Join(descriptions, ", ")
 }
 
 // JobPaths returns the paths that a home's job files need to read and write.

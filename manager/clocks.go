@@ -12,15 +12,15 @@ import (
 	"roundtable/clock"
 )
 
-// clockEvery is the interval between comparisons of the machine's clocks: one slot.
-const clockEvery = chain.SlotMillis * time.Millisecond
+// clockCheckInterval is the interval between comparisons of the machine's clocks: one slot.
+const clockCheckInterval = chain.SlotMillis * time.Millisecond
 
 // watchClocks returns an error when check reports a clock jump: only a new process, with a new incarnation, may sign or lead again [S9].
 func watchClocks(ctx context.Context, check func() time.Duration) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
-		timer.Reset(clock.NextTick(clockEvery))
+		timer.Reset(clock.NextTick(clockCheckInterval))
 		select {
 		case <-ctx.Done():
 			return nil

@@ -37,7 +37,7 @@ func TestAJumpOfTheClocksEndsTheProcess(t *testing.T) {
 				t.Error("who asks first is not told")
 			}
 			jumped := time.Now()
-			if err := <-ended; !errors.Is(err, errClockJump) || time.Since(jumped) > clockEvery {
+			if err := <-ended; !errors.Is(err, errClockJump) || time.Since(jumped) > clockCheckInterval {
 				t.Errorf("%v after %v", err, time.Since(jumped))
 			}
 		})

@@ -14,29 +14,29 @@ import (
 )
 
 const (
-	loopCrashes = 3
-	loopPeriod  = 15 * time.Minute
-	loopEnds    = 5 * time.Minute // the alert clears this long after the last crash
-	newVersion  = 24 * time.Hour  // an upgrade this recent is the likely cause
+	crashLoopThreshold  = 3
+	crashLoopWindow     = 15 * time.Minute
+	crashLoopClearDelay = 5 * time.Minute // the alert clears this long after the last crash
+	recentUpgradeAge    = 24 * time.Hour  // an upgrade this recent is the likely cause
 )
 
 // crashLoopFeature reports a manager or node that keeps crashing. The process restarts too quickly to trigger other
 // alerts.
 func (m *manager) crashLoopFeature() feature {
-	var ofManager, ofNode notify.Value[[]time.Time]
+	var managerCrashes, nodeCrashes notify.Value[[]time.Time]
 	run := func(ctx context.Context) {
 		if m.opts.Keeper != nil {
 			if kept, err := keeper.Inspect(m.cfg.Manager.Home); err == nil {
-				ofManager.Store(kept.Crashed)
+				managerCrashes.Store(kept.Crashed)
 			}
 		}
 		for seen, tag := 0, ""; m.local != nil && clock.Sleep(ctx, clock.NextTick(time.Second)) == nil; {
 			st := m.local.Supervisor.Status()
 			for ; seen < st.Crashes; seen++ {
-				ofNode.Store(append(recentCrashes(ofNode.Load(), time.Now()), time.Now()))
+				nodeCrashes.Store(append(recentCrashes(nodeCrashes.Load(), time.Now()), time.Now()))
 			}
 			if st.Tag != tag && tag != "" { // those crashes were on another version
-				ofNode.Store(nil)
+				nodeCrashes.Store(nil)
 			}
 			tag = st.Tag
 		}
@@ -44,7 +44,7 @@ func (m *manager) crashLoopFeature() feature {
 	check := func(s *status.Snapshot, alerts *status.Alerts) {
 		report := func(process string, crashes []time.Time) {
 			recent := recentCrashes(crashes, time.Now())
-			if len(recent) >= loopCrashes && time.Since(recent[len(recent)-1]) < loopEnds {
+			if len(recent) >= crashLoopThreshold && time.Since(recent[len(recent)-1]) < crashLoopClearDelay {
 				d := alerts.Add("crash_loop", "the %s of %s keeps crashing", process, s.Self).
 					Detail(": %d times in %s", len(recent), meter.FormatDuration(time.Since(recent[0]))).
 					Member(s.Self).Subject(process).SinceAbout(recent[0].UnixMilli()).Shared()
@@ -53,8 +53,8 @@ func (m *manager) crashLoopFeature() feature {
 				}
 			}
 		}
-		report("manager", ofManager.Load())
-		report("node", ofNode.Load())
+		report("manager", managerCrashes.Load())
+		report("node", nodeCrashes.Load())
 	}
 	return feature{Name: "crash loops", Run: run, Extension: func(api.Config) api.Extension {
 		return api.Extension{Name: "crash loops", Alerts: status.Rule{Check: check}}
@@ -65,16 +65,16 @@ func (m *manager) crashLoopFeature() feature {
 func blameRecentUpgrade(s *status.Snapshot, d *status.Draft) {
 	tag := s.State.Homes[s.Self].Runs.Tag
 	o, previous, _ := s.State.LastUpgrade(s.Self, tag)
-	_, beforeThat, _ := s.State.LastUpgrade(s.Self, previous)
-	if previous == "" || beforeThat == tag || o.Roll.Upgrade.HardFork { // already rolled back, or cannot be
+	_, beforePrevious, _ := s.State.LastUpgrade(s.Self, previous)
+	if previous == "" || beforePrevious == tag || o.Roll.Upgrade.HardFork { // already rolled back, or cannot be
 		return
 	}
-	if o.Crashed() || s.Now.Sub(time.UnixMilli(o.Ended)) < newVersion {
+	if o.Crashed() || s.Now.Sub(time.UnixMilli(o.Ended)) < recentUpgradeAge {
 		d.Detail("; it has run %s since upgrade %d", tag, o.ID).
 			Hint("roundtable upgrade %s --members %s --yes --wait", previous, s.Self)
 	}
 }
 
 func recentCrashes(crashes []time.Time, now time.Time) []time.Time {
-	return slices.DeleteFunc(slices.Clone(crashes), func(at time.Time) bool { return now.Sub(at) > loopPeriod })
+	return slices.DeleteFunc(slices.Clone(crashes), func(at time.Time) bool { return now.Sub(at) > crashLoopWindow })
 }

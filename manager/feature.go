@@ -94,10 +94,10 @@ func (m *manager) listFeatures() []feature {
 // dutyFeatures returns the features that depend on whether the cluster produces blocks or only serves clients.
 func (m *manager) dutyFeatures() []feature {
 	if m.cfg.Cluster.NoProducer {
-		m.beforeStandstill = m.drain
+		m.beforeNodeOutage = m.drain
 		return []feature{{Name: "isolation", Extension: m.isolatedAlert}}
 	}
-	m.beforeStandstill = m.passOwnKey
+	m.beforeNodeOutage = m.passOwnKey
 	return []feature{m.lastResort(), m.outsideView(), m.timelineFeature()}
 }
 

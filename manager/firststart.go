@@ -14,7 +14,7 @@ import (
 func (m *manager) firstStartFeature() feature {
 	run := func(ctx context.Context) error {
 		for home := m.cfg.Manager.Home; firststart.Pending(home) && clock.Sleep(ctx, time.Second) == nil; {
-			if !m.hasProvedItself(ctx) {
+			if !m.hasBecomeReady(ctx) {
 				continue
 			}
 			if err := firststart.Finish(home); err != nil {
@@ -30,8 +30,8 @@ func (m *manager) firstStartFeature() feature {
 	}
 }
 
-// hasProvedItself reports whether this member is ready, or has signed a block although it does not look ready.
-func (m *manager) hasProvedItself(ctx context.Context) bool {
+// hasBecomeReady reports whether this member is ready, or has signed a block although it does not look ready.
+func (m *manager) hasBecomeReady(ctx context.Context) bool {
 	if m.cfg.MaySign() && m.local.Gate.Brief().Signatures > 0 {
 		return true
 	}

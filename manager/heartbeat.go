@@ -27,7 +27,7 @@ func (m *manager) heartbeatFeature() feature {
 		return nil
 	}
 	return feature{
-		Name: "heartbeat", Stage: afterAPI, CloseTime: closeNotifications,
+		Name: "heartbeat", Stage: afterAPI, CloseTime: notifyCloseTimeout,
 		Open:   func(context.Context) (func(context.Context) error, error) { return run, nil },
 		Report: func(c *control.Config, g *guard) { c.Heartbeat = guarded(g, heartbeat.Report) },
 		Extension: func(api.Config) api.Extension {

@@ -20,7 +20,7 @@ const EnvClock = "ROUNDTABLE_SANDBOX_CLOCK"
 // write takes that long.
 const EnvStall = "ROUNDTABLE_SANDBOX_STALL"
 
-const stallPoll = 10 * time.Millisecond
+const stallPollInterval = 10 * time.Millisecond
 
 // stallFile returns a cluster.Config.Hold controlled by the EnvStall file, or nil if file is empty.
 func stallFile(file string) func() {
@@ -37,7 +37,7 @@ func stallFile(file string) func() {
 				<-time.After(delay)
 				return
 			}
-			<-time.After(stallPoll)
+			<-time.After(stallPollInterval)
 		}
 	}
 }

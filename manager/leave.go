@@ -13,10 +13,10 @@ import (
 	"roundtable/logkey"
 )
 
-// handOffAtStop adds the shutdown steps that hand production over.
-func (m *manager) handOffAtStop(context.Context) error {
+// addHandoffSteps adds the shutdown steps that hand production over.
+func (m *manager) addHandoffSteps(context.Context) error {
 	m.stack.push("finalizer key", control.PassKeyTime, m.passKey)
-	m.stack.push("lease", closeLease, m.stepAside) // the API is still up and shows the progress
+	m.stack.push("lease", leaseCloseTimeout, m.stepAside) // the API is still up and shows the progress
 	m.stack.push("readiness", time.Second, func(context.Context) error {
 		m.server.Drain()
 		return nil
@@ -38,15 +38,15 @@ func (m *manager) stepAside(ctx context.Context) error {
 	return err
 }
 
-// delayStop adds the first shutdown steps, during which everything is still running.
-func (m *manager) delayStop(context.Context) error {
+// addStopDelaySteps adds the first shutdown steps, during which everything is still running.
+func (m *manager) addStopDelaySteps(context.Context) error {
 	m.mayDelay.Store(true)
-	limit := func() time.Duration { return closeLease + m.config().Manager.StopDelay.D() + time.Second }
-	m.stack.pushBound("stop delay", limit, m.leave)
+	limit := func() time.Duration { return leaseCloseTimeout + m.config().Manager.StopDelay.D() + time.Second }
+	m.stack.pushWithTimeoutFunc("stop delay", limit, m.leave)
 	m.stack.push("finalizer key of the last producer", control.PassKeyTime, m.passKeyBeforeLease)
 	m.stack.push("majority check", time.Second, m.warnOfLostMajority)
 	if m.opts.Keeper != nil {
-		m.stack.push("handoff for a reload", 3*closeLease, m.handOffForReload)
+		m.stack.push("handoff for a reload", 3*leaseCloseTimeout, m.handOffForReload)
 	}
 	return nil
 }
@@ -94,20 +94,20 @@ func (m *manager) stopDelay() time.Duration {
 // at once.
 func (m *manager) leave(ctx context.Context) error {
 	delay := m.config().Manager.StopDelay.D()
-	if delay <= 0 || m.local == nil || !m.sendClientsAway(ctx) {
+	if delay <= 0 || m.local == nil || !m.startDraining(ctx) {
 		m.mayDelay.Store(false)
 		return nil
 	}
-	told := time.Now()
+	drainedAt := time.Now()
 	if !m.record().Relay { // a relay's readiness follows its service, which may resume
 		m.server.Drain()
 	}
-	bounded, cancel := context.WithTimeout(ctx, closeLease)
+	bounded, cancel := context.WithTimeout(ctx, leaseCloseTimeout)
 	defer cancel()
 	err := m.stepAside(bounded)
 	delay = m.stopDelay()
 	m.mayDelay.Store(false)
-	_ = clock.Sleep(ctx, delay-time.Since(told))
+	_ = clock.Sleep(ctx, delay-time.Since(drainedAt))
 	m.service.mustLeave.Store(true) // too late to resume service
 	return err
 }

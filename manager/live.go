@@ -83,6 +83,7 @@ func stopTime(c *config.Config) time.Duration {
 // StopBound is the time limit for a clean shutdown, not counting time during which the node is making progress.
 // Exceeding it indicates a fault.
 func StopBound(stopNode time.Duration) time.Duration {
-	const smallerParts = 10 * time.Second
-	return closeAPI + closeLease + control.PassKeyTime + closeControl + closeGroup + stopNode + afterNodeStop + smallerParts
+	const otherComponents = 10 * time.Second
+	return apiCloseTimeout + leaseCloseTimeout + control.PassKeyTime + controlCloseTimeout + clusterCloseTimeout +
+		stopNode + nodeStopMargin + otherComponents
 }

@@ -28,10 +28,10 @@ type local struct {
 
 // openLocal opens the node and its components without starting anything. raise adds an alarm to the history without
 // blocking. reader is nil except on a reader.
-func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now func() time.Time, raise func(fsm.RaiseAlarm),
-	reader *reading.Reading, link *keeper.Link, log *slog.Logger) (l *local, err error) {
+func openLocal(ctx context.Context, c *config.Config, sandboxClock *clock.Clock, now func() time.Time,
+	raise func(fsm.RaiseAlarm), reader *reading.Reading, link *keeper.Link, log *slog.Logger) (l *local, err error) {
 	l = new(local)
-	if l.Node, err = localnode.Open(ctx, c, shifted, now, log); err != nil {
+	if l.Node, err = localnode.Open(ctx, c, sandboxClock, now, log); err != nil {
 		return nil, err
 	}
 	defer func() {

@@ -41,13 +41,13 @@ import (
 
 // Timeouts for closing each component. When the lease holder shuts down cleanly, it performs a handoff.
 const (
-	closeAPI     = 5 * time.Second
-	closeLease   = 10 * time.Second
-	closeControl = 3 * time.Second
-	closeGroup   = 5 * time.Second
+	apiCloseTimeout     = 5 * time.Second
+	leaseCloseTimeout   = 10 * time.Second
+	controlCloseTimeout = 3 * time.Second
+	clusterCloseTimeout = 5 * time.Second
 
-	closeNotifications = 2 * time.Second
-	afterNodeStop      = node.SidecarStop + 5*time.Second // in addition to the node's own timeouts
+	notifyCloseTimeout = 2 * time.Second
+	nodeStopMargin     = node.SidecarStop + 5*time.Second // in addition to the node's own timeouts
 )
 
 // Options are settings that are not part of the configuration.
@@ -70,17 +70,18 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	var shifted *clock.Clock // nil means the system clock
+	var sandboxClock *clock.Clock // nil means the system clock
 	if path := os.Getenv(EnvClock); c.Sandbox && path != "" {
-		if shifted, err = clock.Open(path); err != nil {
+		if sandboxClock, err = clock.Open(path); err != nil {
 			return fmt.Errorf("manager: %w", err)
 		}
 	}
 	if o.Now == nil {
-		o.Now = shifted.Now
+		o.Now = sandboxClock.Now
 	}
-	m := &manager{cfg: c, opts: o, log: o.Log, clock: shifted, fatal: make(chan error, 4), stack: &stack{log: o.Log},
-		alarms: make(chan fsm.RaiseAlarm, maxAlarms), incarnation: drawIncarnation()}
+	m := &manager{cfg: c, opts: o, log: o.Log, clock: sandboxClock, fatal: make(chan error, 4),
+		stack:  &stack{log: o.Log},
+		alarms: make(chan fsm.RaiseAlarm, maxAlarms), incarnation: newIncarnation()}
 	m.recent = support.NewLog(m.config)
 	o.Log = slog.New(redact.Handler(m.recent.Handler(o.Log.Handler())))
 	m.log, m.stack.log, m.stopSaving = o.Log, o.Log, func() {}
@@ -112,7 +113,8 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 
 // problems returns what is wrong with this member's configuration and features, for its reports.
 func (m *manager) problems() health.Problems {
-	p := health.ConfigInvalid.If(m.reload.invalid.Load()) | health.BackupFileMissing.If(m.reload.lacking.Load()) |
+	p := health.ConfigInvalid.If(m.reload.invalid.Load()) |
+		health.BackupFileMissing.If(m.reload.backupFileMissing.Load()) |
 		health.FeatureStopped.If(len(m.stoppedFeatures()) > 0)
 	if m.local != nil {
 		p |= m.local.update.Problems() | m.local.Problems()
@@ -123,37 +125,37 @@ func (m *manager) problems() health.Problems {
 var errFatal = errors.New("manager: fatal")
 
 type manager struct {
-	cfg         *config.Config // as of startup; config returns the current one
-	reload      *reloader
-	opts        Options
-	log         *slog.Logger
-	recent      *support.Log
-	stopSaving  func() // flushes the last lines of m.recent
-	stack       *stack
-	clock       *clock.Clock // nil except in a sandbox
-	incarnation string       // identifies this process
-	founds      bool         // this home is permitted to create the cluster
-	fatal       chan error
-	local       *local           // nil for a witness
-	reading     *reading.Reading // nil except for a reader
-	usedTokens  tokenuse.Log
-	keeper      *security.CertManager // nil on a plain loopback cluster
-	gossipKeys  [][]byte              // the first one encrypts; nil on a plain loopback cluster
-	alarms      chan fsm.RaiseAlarm   // waiting to be added to the history
-	cluster     *cluster.Cluster
-	control     *control.Manager
-	operations  *operations.Coordinator
-	features    []feature
-	listener    net.Listener // for the API
-	server      *api.Server
-	status      *status.Evaluator // shared by the API, the notifications and the heartbeat
-	hasStatus   atomic.Bool       // status is set; gossip starts before that
-	hasCluster  atomic.Bool       // cluster is set; a relay serves before that
-	isolatedBy  error             // why the raft folder is unusable, or nil
-	keptNode    bool              // the previous manager left its node running
-	service     service
-	// beforeStandstill moves the node's finalizer duty or clients to other members before the node stalls or stops.
-	beforeStandstill func(context.Context)
+	cfg            *config.Config // as of startup; config returns the current one
+	reload         *reloader
+	opts           Options
+	log            *slog.Logger
+	recent         *support.Log
+	stopSaving     func() // flushes the last lines of m.recent
+	stack          *stack
+	clock          *clock.Clock // nil except in a sandbox
+	incarnation    string       // identifies this process
+	createsCluster bool         // this home is permitted to create the cluster
+	fatal          chan error
+	local          *local           // nil for a witness
+	reading        *reading.Reading // nil except for a reader
+	usedTokens     tokenuse.Log
+	keeper         *security.CertManager // nil on a plain loopback cluster
+	gossipKeys     [][]byte              // the first one encrypts; nil on a plain loopback cluster
+	alarms         chan fsm.RaiseAlarm   // waiting to be added to the history
+	cluster        *cluster.Cluster
+	control        *control.Manager
+	operations     *operations.Coordinator
+	features       []feature
+	listener       net.Listener // for the API
+	server         *api.Server
+	status         *status.Evaluator // shared by the API, the notifications and the heartbeat
+	hasStatus      atomic.Bool       // status is set; gossip starts before that
+	hasCluster     atomic.Bool       // cluster is set; a relay serves before that
+	isolationErr   error             // why the raft folder is unusable, or nil
+	inheritedNode  bool              // the previous manager left its node running
+	service        service
+	// beforeNodeOutage moves the node's finalizer duty or clients to other members before the node stalls or stops.
+	beforeNodeOutage func(context.Context)
 	passKeyOnce      sync.Once
 	mayDelay         atomic.Bool // the cluster is open, and the node does not stop with this manager
 
@@ -191,14 +193,14 @@ func (m *manager) onRecordRefused(err error) {
 // open opens the components in order; the node starts paused. They are closed in reverse order.
 func (m *manager) open(ctx context.Context) error {
 	m.log.Info("starting", "version", m.opts.Version, "config", m.cfg)
-	m.keptNode = m.opts.Keeper.Kept() != nil
+	m.inheritedNode = m.opts.Keeper.Kept() != nil
 	m.features = m.listFeatures()
 	for _, step := range []func(context.Context) error{
 		m.checkConfig, m.openHome, m.listenAPI,
 		m.openFeatures(beforeNode), m.openNode, m.openControl, m.startNode, m.openFeatures(afterNode),
 		m.openCluster, m.openOperations, m.openFeatures(afterCluster), m.startControllers,
 		m.openAPI, m.openFeatures(afterAPI), m.serveAgentCheck,
-		m.handOffAtStop, m.openFeatures(afterLease), m.delayStop,
+		m.addHandoffSteps, m.openFeatures(afterLease), m.addStopDelaySteps,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -235,14 +237,14 @@ func (m *manager) openHome(context.Context) error {
 		return err
 	}
 	m.stopSaving = m.saveLog()
-	m.stack.push("home", closeLog+time.Second, func(context.Context) error {
+	m.stack.push("home", logCloseTimeout+time.Second, func(context.Context) error {
 		m.stopSaving()
 		return unlock()
 	})
-	if m.founds, err = mayFound(c.Manager.Home); err != nil {
+	if m.createsCluster, err = mayCreateCluster(c.Manager.Home); err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
-	if err := m.isolate(cluster.MayStart(c.RaftDir(), m.founds, c.Manager.Join)); err != nil {
+	if err := m.isolate(cluster.MayStart(c.RaftDir(), m.createsCluster, c.Manager.Join)); err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
 	return nil
@@ -296,7 +298,7 @@ func (m *manager) openControl(context.Context) (err error) {
 		AwaitTakeover: c.Cluster.AwaitTakeover,
 		Jumped:        func() bool { return check() != 0 },
 		Last:          lastSettings(c.Manager.Home, m.log),
-		Keep:          func(s control.Settings) error { return keepSettings(c.Manager.Home, s) },
+		Keep:          func(s control.Settings) error { return saveSettings(c.Manager.Home, s) },
 		ConfigOK:      m.reload.ok.Load, Problems: m.problems,
 		Now: m.opts.Now, Log: m.log.With(logkey.Part, "control"), Hold: m.hold(),
 	}
@@ -331,7 +333,7 @@ func (m *manager) startNode(context.Context) error {
 	m.local.Saw, m.local.Mismatch, m.local.Heard = m.control.Saw, m.control.Mismatch, m.control.Heard
 	m.local.StopDelay = m.stopDelay
 	m.local.BeforeHalt(m.passOwnKey)
-	m.pushBackground("node", func() time.Duration { return m.config().Node.StopLimit.D() + afterNodeStop }, m.runNode)
+	m.pushBackground("node", func() time.Duration { return m.config().Node.StopLimit.D() + nodeStopMargin }, m.runNode)
 	return nil
 }
 
@@ -344,7 +346,7 @@ func (m *manager) openOperations(context.Context) (err error) {
 	}
 	if m.local != nil {
 		conf.Node, conf.Gate = m.local.Node, m.local.ControlGate()
-		conf.Updater, conf.BeforeStop = m.local.update, m.beforeStandstill
+		conf.Updater, conf.BeforeStop = m.local.update, m.beforeNodeOutage
 		conf.Backups = agreedRetention{m.local.backup, m}
 	}
 	if m.operations, err = wiring.NewOperations(conf); err != nil {
@@ -365,7 +367,7 @@ func (m *manager) startControllers(context.Context) error {
 			return m.local.FollowMaintenance(ctx, m.duty)
 		})
 	}
-	m.background("controllers", closeControl, m.runFeatures)
+	m.background("controllers", controlCloseTimeout, m.runFeatures)
 	m.seedTokens()
 	return nil
 }
@@ -385,15 +387,15 @@ func (m *manager) pushBackground(name string, bound func() time.Duration, f func
 	go func() {
 		err := f(ctx)
 		if ctx.Err() == nil {
-			ended := fmt.Errorf("%s stopped unexpectedly", name)
+			stoppedErr := fmt.Errorf("%s stopped unexpectedly", name)
 			if err != nil {
-				ended = fmt.Errorf("%w: %w", ended, err)
+				stoppedErr = fmt.Errorf("%w: %w", stoppedErr, err)
 			}
-			m.fail(ended)
+			m.fail(stoppedErr)
 		}
 		done <- err
 	}()
-	m.stack.pushBound(name, bound, func(bounded context.Context) error {
+	m.stack.pushWithTimeoutFunc(name, bound, func(bounded context.Context) error {
 		cancel()
 		select {
 		case err := <-done:
@@ -412,7 +414,7 @@ func (m *manager) openCluster(ctx context.Context) error {
 	conf := cluster.Config{
 		ID: c.Manager.ID, Incarnation: m.incarnation, Dir: c.RaftDir(), API: c.APIURL(), Name: c.Cluster.Name,
 		RaftBind: c.Manager.Raft, RaftAdvertise: c.RaftAddr(), GossipBind: c.Manager.Gossip, GossipAdvertise: c.GossipAddr(), Join: c.Manager.Join,
-		Found: m.founds, Founded: func() error { return markFounded(c.Manager.Home) },
+		Found: m.createsCluster, Founded: func() error { return markFounded(c.Manager.Home) },
 		GossipKeys: m.gossipKeys, Heartbeat: c.Raft.Heartbeat.D(), Election: c.Raft.Election.D(),
 		SnapshotThreshold: uint64(c.Raft.SnapshotThreshold), TrailingLogs: uint64(c.Raft.TrailingLogs),
 		Admit: m.control.Admit, Alerts: m.sharedAlerts, OnFatal: m.giveUp, Now: m.opts.Now, Log: m.log,
@@ -423,7 +425,7 @@ func (m *manager) openCluster(ctx context.Context) error {
 	if c.Sandbox {
 		conf.Hold = stallFile(os.Getenv(EnvStall))
 	}
-	if m.isolatedBy != nil {
+	if m.isolationErr != nil {
 		conf = conf.Isolated()
 	}
 	var err error
@@ -431,7 +433,7 @@ func (m *manager) openCluster(ctx context.Context) error {
 		return fmt.Errorf("manager: %w", err)
 	}
 	m.hasCluster.Store(true)
-	m.stack.push("cluster", closeGroup, m.cluster.Close)
+	m.stack.push("cluster", clusterCloseTimeout, m.cluster.Close)
 	if m.keeper != nil {
 		m.keeper.Know(func(member string) int64 {
 			state, _ := m.cluster.View()
@@ -445,8 +447,8 @@ func (m *manager) openCluster(ctx context.Context) error {
 	return nil
 }
 
-// drawIncarnation returns 128 random bits that distinguish this process from all others of this member [S2].
-func drawIncarnation() string {
+// newIncarnation returns 128 random bits that distinguish this process from all others of this member [S2].
+func newIncarnation() string {
 	b := make([]byte, 16)
 	_, _ = rand.Read(b) // never fails: crypto/rand aborts the program instead
 	return hex.EncodeToString(b)

@@ -101,7 +101,7 @@ func TestWitness(t *testing.T) {
 			t.Errorf("a second manager on one home: %v", err)
 		}
 		stop()
-		if left, err := mayFound(c.Manager.Home); err != nil || left {
+		if left, err := mayCreateCluster(c.Manager.Home); err != nil || left {
 			t.Errorf("the permission is left: %v", err)
 		}
 	}

@@ -82,8 +82,8 @@ func (m *manager) checkProgram(s *status.Snapshot, alerts *status.Alerts) {
 	}
 }
 
-// firstSnapshotTime is how long a node may take to write its first chain snapshot before the alert becomes a warning.
-const firstSnapshotTime = 30 * time.Minute
+// firstSnapshotGrace is how long a node may take to write its first chain snapshot before the alert becomes a warning.
+const firstSnapshotGrace = 30 * time.Minute
 
 // checkRecovery reports a node that could not recover from a crash.
 func (m *manager) checkRecovery(s *status.Snapshot, alerts *status.Alerts) {
@@ -93,7 +93,8 @@ func (m *manager) checkRecovery(s *status.Snapshot, alerts *status.Alerts) {
 	}
 	alert := alerts.Add(alertCannotRecover, "the node of %s would not recover from a crash by itself", s.Self).
 		Detail(": %s", obstacle).Member(s.Self).Shared()
-	if own := m.local.backup.LocalSnapshots(); own.Every > 0 && own.Problem == "" && own.Age(s.Now) < firstSnapshotTime {
+	if own := m.local.backup.LocalSnapshots(); own.Every > 0 && own.Problem == "" &&
+		own.Age(s.Now) < firstSnapshotGrace {
 		alert.Severity(wire.Info)
 	}
 }

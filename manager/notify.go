@@ -18,7 +18,7 @@ import (
 func (m *manager) notifications() feature {
 	announcer := sync.OnceValue(m.newAnnouncer)
 	return feature{
-		Name: "notifications", Stage: afterAPI, CloseTime: closeNotifications,
+		Name: "notifications", Stage: afterAPI, CloseTime: notifyCloseTimeout,
 		Open: func(context.Context) (func(context.Context) error, error) {
 			return func(ctx context.Context) error { return announcer().Run(ctx, m.status.Alerts) }, nil
 		},

@@ -9,18 +9,19 @@ import (
 	"roundtable/durable"
 )
 
-// foundFile is a one-time permission to create the cluster. init writes it for one member, whose manager deletes it
-// once the cluster exists. Without the file, an empty raft folder means that data was lost.
-const foundFile = "found"
+// foundingPermitFile is a one-time permission to create the cluster. init writes it for one member, whose manager
+// deletes it once the cluster exists. Without the file, an empty raft folder means that data was lost.
+const foundingPermitFile = "found"
 
 // PermitFounding allows the member in home to create the cluster.
 func PermitFounding(home string) error {
-	return durable.Write(filepath.Join(home, foundFile), []byte("The permission to found the cluster, once. The manager deletes it when the cluster exists. Never copy it to a member of one.\n"))
+	return durable.Write(filepath.Join(home, foundingPermitFile), []byte("The permission to found the cluster, once. "+
+		"The manager deletes it when the cluster exists. Never copy it to a member of one.\n"))
 }
 
-// mayFound reports whether the member in home may create the cluster.
-func mayFound(home string) (bool, error) {
-	_, err := os.Stat(filepath.Join(home, foundFile))
+// mayCreateCluster reports whether the member in home may create the cluster.
+func mayCreateCluster(home string) (bool, error) {
+	_, err := os.Stat(filepath.Join(home, foundingPermitFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -29,7 +30,7 @@ func mayFound(home string) (bool, error) {
 
 // markFounded durably revokes the permission to create the cluster.
 func markFounded(home string) error {
-	if err := os.Remove(filepath.Join(home, foundFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(filepath.Join(home, foundingPermitFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return durable.Sync(home)

@@ -26,8 +26,8 @@ import (
 	"roundtable/publicapi"
 )
 
-// closePublic is the shutdown timeout for the public API.
-const closePublic = 5 * time.Second
+// publicCloseTimeout is the shutdown timeout for the public API.
+const publicCloseTimeout = 5 * time.Second
 
 func (m *manager) hasPublicAPI() bool { return m.cfg.PublicAPI.Listen != "" && m.cfg.HasNode() }
 
@@ -42,9 +42,9 @@ func (m *manager) publicFeature() feature {
 	if m.cfg.MaySign() {
 		opens = afterLease
 	}
-	refusals := new(refusalLog)
+	refusals := new(rejectionLog)
 	return feature{
-		Name: "public api", Stage: opens, CloseTime: closePublic, Extension: refusals.extension,
+		Name: "public api", Stage: opens, CloseTime: publicCloseTimeout, Extension: refusals.extension,
 		Run: func(ctx context.Context) {
 			refusals.follow(ctx, func() map[string]uint64 { return server().Metrics().Requests })
 		},
@@ -66,7 +66,7 @@ func (m *manager) newPublic() *publicapi.Server {
 		Self: c.Manager.ID, Node: c.Node.HTTP, Requests: c.PublicAPI.MaxRequests, Log: m.log.With(logkey.Part, "public"),
 		Running: func() bool {
 			state := m.local.Supervisor.Status().State // an adopted node counts as starting at first
-			return (state == node.StateRunning || state == node.StateStarting) && !m.turnsClientsAway()
+			return (state == node.StateRunning || state == node.StateStarting) && !m.isDraining()
 		},
 		Watch: func() (publicapi.Condition, <-chan struct{}) {
 			v, changed := m.service.verdict.Watch()
@@ -75,7 +75,7 @@ func (m *manager) newPublic() *publicapi.Server {
 		},
 		Fallback: func() bool {
 			v := m.service.verdict.Load()
-			return m.local.Supervisor.Status().PID != 0 && !v.yields && !v.strays
+			return m.local.Supervisor.Status().PID != 0 && !v.yielding && !v.onOtherChain
 		},
 		Substitutes: m.substitutes,
 		Settings: func() publicapi.Settings {
@@ -106,8 +106,8 @@ func producesSoon(s *fsm.State, member string, now chain.Slot) bool {
 	return ok && next <= now+chain.WindowSlots
 }
 
-// publicRetry is the interval between attempts to bind a port that is in use.
-const publicRetry = 200 * time.Millisecond
+// bindRetryInterval is the interval between attempts to bind a port that is in use.
+const bindRetryInterval = 200 * time.Millisecond
 
 // listenPublic opens the port and returns the loop that serves it. If another process holds the port, such as the
 // nodeos being taken over, the loop waits for it: production does not depend on the port.
@@ -146,7 +146,7 @@ func listenWhenFree(ctx context.Context, key, addr string) (net.Listener, error)
 		if !errors.Is(err, syscall.EADDRINUSE) {
 			return listener, err
 		}
-		if err := clock.Sleep(ctx, publicRetry); err != nil {
+		if err := clock.Sleep(ctx, bindRetryInterval); err != nil {
 			return nil, err
 		}
 	}
@@ -156,7 +156,7 @@ func (m *manager) publicMetrics(s *publicapi.Server) *api.PublicAPI {
 	now := s.Metrics()
 	return &api.PublicAPI{
 		Closed: now.Closed, Connections: now.Connections, Requests: now.Requests, Seconds: now.Seconds,
-		Leaving: m.turnsClientsAway() || m.local.Supervisor.Status().State == node.StateStopping,
+		Leaving: m.isDraining() || m.local.Supervisor.Status().State == node.StateStopping,
 	}
 }
 

@@ -13,10 +13,11 @@ import (
 )
 
 const (
-	refusalsPeriod = 5 * time.Minute
-	refusalsEvery  = 5 * time.Second
-	// manyRefusals is how many rejected requests within refusalsPeriod raise the alert. A node crash alone fails a few.
-	manyRefusals = 10
+	rejectionWindow         = 5 * time.Minute
+	rejectionSampleInterval = 5 * time.Second
+	// rejectionThreshold is how many rejected requests within rejectionWindow raise the alert. A node crash alone fails
+	// a few.
+	rejectionThreshold = 10
 )
 
 // overloadOutcomes are the rejections that more capacity or a higher limit would have avoided.
@@ -26,25 +27,25 @@ var overloadOutcomes = []struct{ outcome, text string }{
 	{"busy", "were large, and arrived while too many other large requests were running"},
 }
 
-// refusalLog holds samples of the public API's request counts by outcome for the last refusalsPeriod, oldest first.
-type refusalLog struct {
+// rejectionLog holds samples of the public API's request counts by outcome for the last rejectionWindow, oldest first.
+type rejectionLog struct {
 	samples notify.Value[[]map[string]uint64]
 }
 
-func (l *refusalLog) follow(ctx context.Context, count func() map[string]uint64) {
-	for l.add(count()); clock.Sleep(ctx, clock.NextTick(refusalsEvery)) == nil; {
+func (l *rejectionLog) follow(ctx context.Context, count func() map[string]uint64) {
+	for l.add(count()); clock.Sleep(ctx, clock.NextTick(rejectionSampleInterval)) == nil; {
 		l.add(count())
 	}
 }
 
-func (l *refusalLog) add(counts map[string]uint64) {
+func (l *rejectionLog) add(counts map[string]uint64) {
 	old := l.samples.Load()
-	old = old[max(0, len(old)-int(refusalsPeriod/refusalsEvery)):]
+	old = old[max(0, len(old)-int(rejectionWindow/rejectionSampleInterval)):]
 	l.samples.Store(append(old[:len(old):len(old)], counts))
 }
 
 // recent returns the number of rejected requests in the period, and their causes.
-func (l *refusalLog) recent() (total uint64, causes []string) {
+func (l *rejectionLog) recent() (total uint64, causes []string) {
 	samples := l.samples.Load()
 	if len(samples) == 0 {
 		return 0, nil
@@ -57,11 +58,11 @@ func (l *refusalLog) recent() (total uint64, causes []string) {
 	return total, causes
 }
 
-func (l *refusalLog) extension(api.Config) api.Extension {
+func (l *rejectionLog) extension(api.Config) api.Extension {
 	check := func(s *status.Snapshot, alerts *status.Alerts) {
-		if total, causes := l.recent(); total >= manyRefusals {
+		if total, causes := l.recent(); total >= rejectionThreshold {
 			alerts.Add("requests_refused", "the public API of %s refuses requests", s.Self).
-				Detail(": in the last %.0f minutes, %s", refusalsPeriod.Minutes(), strings.Join(causes, ", and ")).
+				Detail(": in the last %.0f minutes, %s", rejectionWindow.Minutes(), strings.Join(causes, ", and ")).
 				Member(s.Self).Shared()
 		}
 	}

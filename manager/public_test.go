@@ -34,10 +34,10 @@ func TestPublicAddresses(t *testing.T) {
 }
 
 func TestRefusalsAreCountedForFiveMinutes(t *testing.T) {
-	var log refusalLog
+	var log rejectionLog
 	log.add(map[string]uint64{"timeout": 100})
 	counts := map[string]uint64{"timeout": 107, "connections": 3, "unknown_path": 500}
-	for range refusalsPeriod / refusalsEvery {
+	for range rejectionWindow / rejectionSampleInterval {
 		log.add(counts)
 		if total, causes := log.recent(); total != 10 || len(causes) != 2 {
 			t.Fatalf("got %d refusals with the causes %q, want 10 with two causes", total, causes)
@@ -67,7 +67,7 @@ func TestPublicPortIsAwaited(t *testing.T) {
 	select {
 	case r := <-got:
 		t.Fatalf("while the port is taken: %v %v", r.Listener, r.error)
-	case <-time.After(2 * publicRetry):
+	case <-time.After(2 * bindRetryInterval):
 	}
 	if err := other.Close(); err != nil {
 		t.Fatal(err)

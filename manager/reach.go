@@ -20,8 +20,8 @@ import (
 	"roundtable/security"
 )
 
-// reachEvery is how often a member checks its connectivity to the other members and the chain.
-const reachEvery = 3 * time.Second
+// reachInterval is how often a member checks its connectivity to the other members and the chain.
+const reachInterval = 3 * time.Second
 
 // reachFeature reports this member's connectivity, which determines what it could still provide if another host died.
 func (m *manager) reachFeature() feature {
@@ -41,7 +41,7 @@ func (m *manager) reachFeature() feature {
 				m.dialMembers(ctx, r.Links)
 			}
 			latest.Store(r)
-			_ = clock.Sleep(ctx, clock.NextTick(reachEvery))
+			_ = clock.Sleep(ctx, clock.NextTick(reachInterval))
 		}
 	}
 	report := func() *health.Reach {
@@ -96,7 +96,7 @@ func addressTag(address string) uint32 { return crc32.ChecksumIEEE([]byte(addres
 
 // links returns nil unless the process with this start time is running and responding.
 func (m *manager) links(ctx context.Context, watch *linkWatch, started time.Time) *health.Links {
-	ctx, cancel := context.WithTimeout(ctx, reachEvery)
+	ctx, cancel := context.WithTimeout(ctx, reachInterval)
 	defer cancel()
 	runs := func() bool {
 		view := m.local.View()

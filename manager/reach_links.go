@@ -18,12 +18,12 @@ import (
 // peers answer. Package hostloss draws the conclusions.
 
 const (
-	reportedPeers = 2 // maximum outside peers in a report
+	maxReportedPeers = 2 // maximum outside peers in a report
 	// manyPeers exceeds both a relay's number of producers and a producer's number of relays, so a node with that many
 	// peers has some that lead to the rest of the chain.
 	manyPeers = 5
-	// fullTime is how long a node still counts as full after a connection frees up. Refused peers redial by then.
-	fullTime = reconnectTime
+	// fullHoldTime is how long a node still counts as full after a connection frees up. Refused peers redial by then.
+	fullHoldTime = peerReconnectTimeout
 )
 
 // linkInput is one sample of the node's connections.
@@ -65,7 +65,7 @@ func (w *linkWatch) sample(in linkInput) *health.Links {
 	}
 	w.answers = answers
 
-	links := sortLinks(in.connections, in.others)
+	links := classifyLinks(in.connections, in.others)
 	all := slices.Collect(maps.Values(answers))
 	w.hasDialed = w.hasDialed || slices.Contains(all, byOutsider)
 	links.Unanswered = links.Incoming && (w.hasDialed || slices.Contains(all, byNobody))
@@ -76,7 +76,7 @@ func (w *linkWatch) sample(in linkInput) *health.Links {
 	if limit > 0 && clients >= limit {
 		w.fullAt = in.now
 	}
-	if in.now.Sub(w.fullAt) < fullTime {
+	if in.now.Sub(w.fullAt) < fullHoldTime {
 		links.Full = limit
 	}
 	return links
@@ -128,7 +128,7 @@ func (in linkInput) answerAt(address string) answer {
 		}
 		for _, c := range in.connections {
 			switch {
-			case !carriesBlocks(c) || !fulfills(c, dial):
+			case !carriesBlocks(c) || !satisfiesDial(c, dial):
 			case slices.ContainsFunc(in.others, func(a memberAddress) bool { return a.matches(c) }):
 				return byMember
 			default:
@@ -155,9 +155,9 @@ func (in linkInput) clients() (count, limit int) {
 
 func carriesBlocks(c node.Connection) bool { return c.Connected() && !c.TransactionsOnly }
 
-// fulfills reports whether connection c leads to the peer that dial targets. If two nodes dial each other, nodeos may
-// keep either connection.
-func fulfills(c, dial node.Connection) bool {
+// satisfiesDial reports whether connection c leads to the peer that dial targets. If two nodes dial each other, nodeos
+// may keep either connection.
+func satisfiesDial(c, dial node.Connection) bool {
 	if dial.Peer == "" || c.Peer != "" {
 		return dial.Peer != "" && c.Peer == dial.Peer
 	}
@@ -187,8 +187,8 @@ func (a memberAddress) onHost(c node.Connection) bool {
 	return ip != nil && !ip.IsLoopback() && ip.Equal(net.ParseIP(a.ip))
 }
 
-// sortLinks separates members' nodes from outside peers, preferring peers that the node has dialed.
-func sortLinks(connections []node.Connection, others []memberAddress) *health.Links {
+// classifyLinks separates members' nodes from outside peers, preferring peers that the node has dialed.
+func classifyLinks(connections []node.Connection, others []memberAddress) *health.Links {
 	members, hosts, outside := map[string]bool{}, map[string]bool{}, map[uint32]bool{}
 	dials := slices.DeleteFunc(slices.Clone(connections), func(c node.Connection) bool { return c.Peer == "" })
 	var dialed, incoming []node.Connection
@@ -197,7 +197,7 @@ func sortLinks(connections []node.Connection, others []memberAddress) *health.Li
 		case !carriesBlocks(c):
 		case member >= 0:
 			members[others[member].id] = true
-		case slices.ContainsFunc(dials, func(dial node.Connection) bool { return fulfills(c, dial) }):
+		case slices.ContainsFunc(dials, func(dial node.Connection) bool { return satisfiesDial(c, dial) }):
 			dialed = append(dialed, c)
 		default:
 			incoming = append(incoming, c)
@@ -216,7 +216,7 @@ func sortLinks(connections []node.Connection, others []memberAddress) *health.Li
 	}
 	return &health.Links{
 		Members: slices.Sorted(maps.Keys(members)), Hosts: slices.Sorted(maps.Keys(hosts)),
-		Outside:  slices.Sorted(maps.Keys(outside))[:min(len(outside), reportedPeers)],
+		Outside:  slices.Sorted(maps.Keys(outside))[:min(len(outside), maxReportedPeers)],
 		Incoming: len(dialed) == 0 && len(incoming) > 0,
 	}
 }

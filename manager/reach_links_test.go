@@ -26,7 +26,7 @@ func TestSortLinks(t *testing.T) {
 		if err := json.Unmarshal(fmt.Appendf(nil, format, c.dialed, c.ip, c.announced), &connections); err != nil {
 			t.Fatal(err)
 		}
-		links := sortLinks(connections, others)
+		links := classifyLinks(connections, others)
 		if got := fmt.Sprint(links.Members, links.Hosts, len(links.Outside)); got != c.want {
 			t.Errorf("%s: got %s as members, hosts and outside peers, want %s", c.name, got, c.want)
 		}

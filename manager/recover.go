@@ -42,24 +42,24 @@ func OpenRecovery(c *config.Config, now func() time.Time) (*Recovery, error) {
 // Close unlocks the home.
 func (r *Recovery) Close() error { return errors.Join(r.Recovery.Close(), r.unlock()) }
 
-// maxAhead is how far the newest entry may be ahead of this machine's clock.
-const maxAhead = 2 * time.Second
+// maxClockSkew is how far the newest entry may be ahead of this machine's clock.
+const maxClockSkew = 2 * time.Second
 
 // Check returns why the cluster cannot continue without the lost members, or nil. Every other member must be listed as
 // lost, so that exactly one survives.
 func (r *Recovery) Check(lost []string) error {
 	f, self := r.Found(), r.cfg.Manager.ID
 	known := f.Members()
-	var kept []string
+	var unlisted []string
 	for _, id := range known {
 		if id != self && !slices.Contains(lost, id) {
-			kept = append(kept, id)
+			unlisted = append(unlisted, id)
 		}
 	}
-	var strange []string
+	var unknownIDs []string
 	for _, id := range lost {
 		if !slices.Contains(known, id) {
-			strange = append(strange, id)
+			unknownIDs = append(unknownIDs, id)
 		}
 	}
 	ahead := time.UnixMilli(f.Newest).Sub(r.now())
@@ -68,14 +68,15 @@ func (r *Recovery) Check(lost []string) error {
 		return &cluster.ConfigError{Message: "no lost member is named", Hint: "the members are " + strings.Join(known, ", ")}
 	case slices.Contains(lost, self):
 		return &cluster.ConfigError{Message: self + " is this home's own member: it is the survivor", Hint: "run this on the home of a member that is not lost"}
-	case len(strange) > 0:
-		return &cluster.ConfigError{Message: "no such member: " + strings.Join(strange, ", "), Hint: "the members are " + strings.Join(known, ", ")}
-	case len(kept) > 0:
+	case len(unknownIDs) > 0:
+		return &cluster.ConfigError{Message: "no such member: " + strings.Join(unknownIDs, ", "),
+			Hint: "the members are " + strings.Join(known, ", ")}
+	case len(unlisted) > 0:
 		return &cluster.ConfigError{
-			Message: fmt.Sprintf("what about %s? Exactly one member can be the survivor", strings.Join(kept, ", ")),
+			Message: fmt.Sprintf("what about %s? Exactly one member can be the survivor", strings.Join(unlisted, ", ")),
 			Hint:    "stop the manager and the node of each, name it as lost too, and empty its raft folder afterwards: it joins again",
 		}
-	case ahead > maxAhead:
+	case ahead > maxClockSkew:
 		return &cluster.ConfigError{
 			Message: fmt.Sprintf("this machine's clock is at least %s behind: the newest entry is dated %s", ahead.Round(time.Second), time.UnixMilli(f.Newest).UTC().Format(time.RFC3339)),
 			Hint:    "set the clock: it determines which slots the lost members may have signed",
@@ -89,15 +90,15 @@ type Answer struct {
 	Member, What, Address string
 }
 
-// answerTime is the timeout per address.
-const answerTime = 2 * time.Second
+// probeDialTimeout is the timeout per address.
+const probeDialTimeout = 2 * time.Second
 
 // Answering probes every known address of the lost members: raft, API and p2p, including those in raft's configuration.
 // A member that answers is not lost, but a lack of response proves nothing. In a cluster without a producer only raft
 // counts, because a relay may keep serving if it stays out of the old group.
 func (r *Recovery) Answering(ctx context.Context, lost []string) []Answer {
 	f := r.Found()
-	var asked []Answer
+	var targets []Answer
 	for _, id := range lost {
 		m := f.State.Members[id]
 		api := ""
@@ -108,15 +109,15 @@ func (r *Recovery) Answering(ctx context.Context, lost []string) []Answer {
 		for _, a := range []Answer{{id, "raft", m.Raft}, {id, "raft", f.Address(id)}, {id, "its API", api}, {id, "its node's p2p", m.P2P}} {
 			if !seen[a.Address] && (a.What == "raft" || !f.State.Cluster.NoProducer) {
 				seen[a.Address] = true
-				asked = append(asked, a)
+				targets = append(targets, a)
 			}
 		}
 	}
-	answered := make([]bool, len(asked))
+	answered := make([]bool, len(targets))
 	var wg sync.WaitGroup
-	for i, a := range asked {
+	for i, a := range targets {
 		wg.Go(func() {
-			d := net.Dialer{Timeout: answerTime}
+			d := net.Dialer{Timeout: probeDialTimeout}
 			if conn, err := d.DialContext(ctx, "tcp", a.Address); err == nil {
 				_ = conn.Close()
 				answered[i] = true
@@ -125,7 +126,7 @@ func (r *Recovery) Answering(ctx context.Context, lost []string) []Answer {
 	}
 	wg.Wait()
 	var list []Answer
-	for i, a := range asked {
+	for i, a := range targets {
 		if answered[i] {
 			list = append(list, a)
 		}

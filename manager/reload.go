@@ -26,18 +26,18 @@ import (
 //
 // It is level-triggered: it compares the file with the current configuration, regardless of earlier events.
 type reloader struct {
-	started *config.Config                // as of startup; manager-class keys stay fixed for the life of the process
-	now     atomic.Pointer[config.Config] // the configuration in effect
-	waiting atomic.Pointer[[]string]      // keys waiting for the next start
-	ok      atomic.Bool                   // health.Report.ConfigOK
-	invalid atomic.Bool                   // the file was rejected
-	lacking atomic.Bool                   // a file for backup operations is missing
-	onLive  func(old, now *config.Config) // called by run's goroutine
-	onNode  func(now *config.Config)      // likewise
-	raise   func(fsm.RaiseAlarm)
-	log     *slog.Logger
-	refused string // the last reported problem, or ""
-	missing string // the last reported missing backup resource, or ""
+	started           *config.Config                // as of startup; manager-class keys never change
+	now               atomic.Pointer[config.Config] // the configuration in effect
+	waiting           atomic.Pointer[[]string]      // keys waiting for the next start
+	ok                atomic.Bool                   // health.Report.ConfigOK
+	invalid           atomic.Bool                   // the file was rejected
+	backupFileMissing atomic.Bool                   // a file for backup operations is missing
+	onLive            func(old, now *config.Config) // called by run's goroutine
+	onNode            func(now *config.Config)      // likewise
+	raise             func(fsm.RaiseAlarm)
+	log               *slog.Logger
+	refused           string // the last reported problem, or ""
+	missing           string // the last reported missing backup resource, or ""
 }
 
 func newConfigReloader(c *config.Config, onLive func(old, now *config.Config), onNode func(now *config.Config),
@@ -59,8 +59,8 @@ func (r *reloader) Pending() []string { return *r.waiting.Load() }
 // An invalid file is reread before it is rejected, because it may be half written. It is then retried periodically,
 // because the problem may be in another file that it references.
 const (
-	reloadAgain = 2 * time.Second
-	reloadEvery = time.Minute
+	reloadRetryDelay    = 2 * time.Second
+	reloadRetryInterval = time.Minute
 )
 
 // run watches the file until ctx is done. It ignores a configuration without a file.
@@ -74,7 +74,7 @@ func (r *reloader) run(ctx context.Context) error {
 	var again <-chan time.Time
 	for {
 		if again == nil && r.missing != "" {
-			again = time.After(reloadAgain) // the missing files are not watched
+			again = time.After(reloadRetryDelay) // the missing files are not watched
 		}
 		last := false
 		select {
@@ -91,9 +91,9 @@ func (r *reloader) run(ctx context.Context) error {
 		case err == nil:
 		case last:
 			r.refuse(err)
-			again = time.After(reloadEvery)
+			again = time.After(reloadRetryInterval)
 		default:
-			again = time.After(reloadAgain)
+			again = time.After(reloadRetryDelay)
 		}
 	}
 }
@@ -125,11 +125,11 @@ func (r *reloader) reload() error {
 	pending = append(pending, slices.Concat(next.Changes(file, config.Live), next.Changes(file, config.AtNode))...)
 	r.now.Store(next)
 	if len(live) > 0 {
-		r.log.Info("configuration changed", "keys", words(live))
+		r.log.Info("configuration changed", "keys", joinKeys(live))
 		r.onLive(old, next)
 	}
 	if len(node) > 0 {
-		r.log.Info("configuration of the node changed", "keys", words(node))
+		r.log.Info("configuration of the node changed", "keys", joinKeys(node))
 		r.onNode(next)
 	}
 	r.reportPending(pending)
@@ -142,10 +142,10 @@ func (r *reloader) reload() error {
 func (r *reloader) reportMissing() {
 	err := r.now.Load().Missing()
 	r.ok.Store(err == nil)
-	r.lacking.Store(err != nil)
+	r.backupFileMissing.Store(err != nil)
 	text := ""
 	if err != nil {
-		text = config.Words(err, wrongKeys)
+		text = config.Words(err, maxReportedProblems)
 	}
 	if text == r.missing {
 		return
@@ -169,15 +169,15 @@ func (r *reloader) reportPending(keys []string) {
 		r.log.Info("no configuration changes are waiting for this manager's next start")
 		return
 	}
-	r.log.Info("changed configuration waits for this manager's next start", "keys", words(keys))
+	r.log.Info("changed configuration waits for this manager's next start", "keys", joinKeys(keys))
 }
 
-// wrongKeys is the maximum number of problems reported at once for a rejected file.
-const wrongKeys = 5
+// maxReportedProblems is the maximum number of problems reported at once for a rejected file.
+const maxReportedProblems = 5
 
 // refuse reports an invalid file, once per problem.
 func (r *reloader) refuse(err error) {
-	text := config.Words(err, wrongKeys)
+	text := config.Words(err, maxReportedProblems)
 	if text == r.refused {
 		return
 	}
@@ -192,5 +192,5 @@ func (r *reloader) alarm(name string, cause fsm.Cause, text string) {
 	r.raise(fsm.RaiseAlarm{Name: name, Subject: r.started.Manager.ID, Text: text, Details: fsm.Details{Cause: cause}})
 }
 
-// words formats keys for a log line.
-func words(keys []string) string { return strings.Join(keys, ", ") }
+// joinKeys formats keys for a log line.
+func joinKeys(keys []string) string { return strings.Join(keys, ", ") }

@@ -20,7 +20,7 @@ func (m *manager) waitingSettingsAlert(api.Config) api.Extension {
 		}
 		for _, section := range slices.Sorted(maps.Keys(sections)) {
 			alerts.Add(alert.SettingWaits, "member %s has settings that are not in force", s.Self).
-				Detail(" until a reload: %s", words(sections[section])).Member(s.Self).Subject(section).Shared()
+				Detail(" until a reload: %s", joinKeys(sections[section])).Member(s.Self).Subject(section).Shared()
 		}
 	}
 	return api.Extension{Name: "settings", Alerts: status.Rule{Check: check}}

@@ -187,7 +187,7 @@ func TestReloadNoticesAMissingFileArrive(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	time.Sleep(reloadAgain / 2) // past the check at the start
+	time.Sleep(reloadRetryDelay / 2) // past the check at the start
 	if err := os.WriteFile(filepath.Join(r.home, "s3.env"), []byte("AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -225,11 +225,11 @@ func TestReloadFollowsTheFile(t *testing.T) {
 			t.Fatal("nothing was done")
 		}
 	}
-	alarm := func(words ...string) {
+	alarm := func(joinKeys ...string) {
 		t.Helper()
 		select {
 		case got := <-r.alarms:
-			for _, w := range append(words, "config m1: refused, the former one stays in force") {
+			for _, w := range append(joinKeys, "config m1: refused, the former one stays in force") {
 				if !strings.Contains(got, w) {
 					t.Errorf("%s: does not say %q", got, w)
 				}

@@ -33,7 +33,7 @@ func (m *manager) openSecurity() error {
 		return fmt.Errorf("manager: tls.gossip_key: %w", err)
 	}
 	m.keeper, err = security.Open(security.Config{
-		Files: Files(c), Member: c.Manager.ID, Hosts: c.Hosts(), Renew: c.TLS.Renew, Ask: m.askCertificate,
+		Files: Files(c), Member: c.Manager.ID, Hosts: c.Hosts(), Renew: c.TLS.Renew, Ask: m.requestCertificate,
 		Now: m.opts.Now, Log: m.log.With(logkey.Part, "tls"),
 	})
 	if err != nil {
@@ -80,11 +80,11 @@ func (m *manager) memberAt(address string) (member string, ok bool) {
 	return "", false
 }
 
-// askWait is the timeout for a signing request to one member.
-const askWait = 5 * time.Second
+// signRequestTimeout is the timeout for a signing request to one member.
+const signRequestTimeout = 5 * time.Second
 
-// askCertificate requests a signature from another member that has the CA's key.
-func (m *manager) askCertificate(ctx context.Context, request []byte) (security.Issued, error) {
+// requestCertificate requests a signature from another member that has the CA's key.
+func (m *manager) requestCertificate(ctx context.Context, request []byte) (security.Issued, error) {
 	state, _ := m.cluster.View()
 	client := m.client()
 	defer client.CloseIdleConnections()
@@ -94,7 +94,7 @@ func (m *manager) askCertificate(ctx context.Context, request []byte) (security.
 			continue
 		}
 		var c api.Certificate
-		one, cancel := context.WithTimeout(ctx, askWait)
+		one, cancel := context.WithTimeout(ctx, signRequestTimeout)
 		failed := api.AskMember(one, client, state.Members[id].API, "/cluster/certificate", api.CertificateRequest{CSR: string(request)}, &c)
 		cancel()
 		if failed == nil {

@@ -24,11 +24,11 @@ import (
 )
 
 const (
-	serviceEvery = 250 * time.Millisecond
-	// yieldTime is how long public requests are kept off a signing node after its main thread was too busy.
-	yieldTime = 2 * time.Second
-	// adoptTime is how long to wait for the supervisor to adopt a running node.
-	adoptTime = time.Second
+	serviceInterval = 250 * time.Millisecond
+	// yieldDuration is how long public requests are kept off a signing node after its main thread was too busy.
+	yieldDuration = 2 * time.Second
+	// adoptTimeout is how long to wait for the supervisor to adopt a running node.
+	adoptTimeout = time.Second
 	// syncMarkFile stores a syncMark.
 	syncMarkFile = "synced.json"
 )
@@ -49,9 +49,9 @@ type service struct {
 // verdict extends serving.Verdict with facts that only the manager knows.
 type verdict struct {
 	serving.Verdict
-	yields bool   // the node is kept free for production
-	strays bool   // the node is on another chain
-	chain  string // the chain ID that clients expect; "" if unknown
+	yielding     bool   // the node is kept free for production
+	onOtherChain bool   // the node is on another chain
+	chain        string // the chain ID that clients expect; "" if unknown
 }
 
 // syncMark is the persisted state that the next manager needs before it has a quorum.
@@ -111,7 +111,8 @@ func (m *manager) serviceProblem() string {
 
 // openService computes a verdict before the public API listens, so that a reload does not close a serving node's port.
 func (m *manager) openService(ctx context.Context) (func(context.Context) error, error) {
-	for began := time.Now(); m.keptNode && m.local.Supervisor.Status().PID == 0 && time.Since(began) < adoptTime; {
+	for began := time.Now(); m.inheritedNode && m.local.Supervisor.Status().PID == 0 &&
+		time.Since(began) < adoptTimeout; {
 		if err := clock.Sleep(ctx, time.Millisecond); err != nil {
 			return nil, err
 		}
@@ -143,7 +144,7 @@ func (w *serviceWatcher) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-w.local.Changed():
-		case <-time.After(clock.NextTick(serviceEvery)):
+		case <-time.After(clock.NextTick(serviceInterval)):
 		}
 		w.sample()
 		w.saveMark()
@@ -157,18 +158,19 @@ func (w *serviceWatcher) sample() {
 	w.followChain()
 	in := w.input(st, view)
 	v := verdict{
-		Verdict: w.judge.Decide(in), strays: !serving.OnChain(w.chain, view.ChainID), chain: cmp.Or(w.chain, view.ChainID),
+		Verdict: w.judge.Decide(in), onOtherChain: !serving.OnChain(w.chain, view.ChainID),
+		chain: cmp.Or(w.chain, view.ChainID),
 	}
 	w.local.CaughtUp.Store(v.CaughtUp && !w.cfg.MaySign())
 	w.returnToService(v.Covered)
 
-	busy := in.Now.Sub(w.stalls.stuckAt) < yieldTime
-	v.yields = w.cfg.MaySign() && (busy || !v.CaughtUp)
+	busy := in.Now.Sub(w.stalls.stuckAt) < yieldDuration
+	v.yielding = w.cfg.MaySign() && (busy || !v.CaughtUp)
 	switch {
 	case in.Down != "":
-	case w.turnsClientsAway():
+	case w.isDraining():
 		v.Problem = "it has sent its clients to other members"
-	case v.yields && busy:
+	case v.yielding && busy:
 		v.Problem = "the main thread does not answer, and production comes first"
 	}
 	if v != w.service.verdict.Load() {

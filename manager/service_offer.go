@@ -11,29 +11,29 @@ import (
 	"roundtable/node"
 )
 
-// offerEvery is how often the files that determine an offer are reread while the node's process is unchanged.
-const offerEvery = time.Minute
+// offerRefreshInterval is how often the files that determine an offer are reread while the node's process is unchanged.
+const offerRefreshInterval = time.Minute
 
 // offerReader determines which API features this member offers, even while the node is down and others must substitute
 // for it.
 type offerReader struct {
-	state   node.State
-	readAt  time.Time
-	ofFiles offer.Offer
+	state     node.State
+	readAt    time.Time
+	fromFiles offer.Offer
 }
 
 func (r *offerReader) read(c *config.Config, st node.Status, view *node.View, kept nodehistory.History) *offer.Offer {
-	every := offerEvery
-	if r.ofFiles.KeepsHistory() && r.ofFiles.FirstHistory == 0 { // its logs are about to get their first block
+	every := offerRefreshInterval
+	if r.fromFiles.KeepsHistory() && r.fromFiles.FirstHistory == 0 { // its logs are about to get their first block
 		every = time.Second
 	}
 	if st.State != r.state || time.Since(r.readAt) >= every {
 		template, _ := c.Template()
 		n := nodehistory.Load(c.Node.ConfigDir, c.Node.DataDir, template, c.Node.Args)
-		r.state, r.readAt, r.ofFiles = st.State, time.Now(), offer.OfNode(n.Settings, c.Node.HTTP)
-		r.ofFiles.FirstHistory = n.FirstBlock()
+		r.state, r.readAt, r.fromFiles = st.State, time.Now(), offer.OfNode(n.Settings, c.Node.HTTP)
+		r.fromFiles.FirstHistory = n.FirstBlock()
 	}
-	o := r.ofFiles
+	o := r.fromFiles
 	if _, port, err := net.SplitHostPort(c.PublicAPI.Listen); err == nil {
 		number, _ := strconv.ParseUint(port, 10, 16) // the configuration was validated
 		o.Port, o.Paths = uint16(number), offer.HashPaths(c.PublicAPI.Paths)

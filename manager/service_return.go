@@ -10,11 +10,11 @@ import (
 	"roundtable/clock"
 )
 
-// reconnectTime is how long peers get to reconnect to a restarted node. nodeos redials a lost peer every 30 s.
-const reconnectTime = 35 * time.Second
+// peerReconnectTimeout is how long peers get to reconnect to a restarted node. nodeos redials a lost peer every 30 s.
+const peerReconnectTimeout = 35 * time.Second
 
-// returnWatch tracks whether a relay's peers have reconnected. The zero value is ready for use.
-type returnWatch struct {
+// reconnectWatch tracks whether a relay's peers have reconnected. The zero value is ready for use.
+type reconnectWatch struct {
 	served   time.Duration // time spent serving since the wait began; peers may be unable to connect at other times
 	lastTick time.Time     // zero while the node is not serving
 	returned bool
@@ -25,7 +25,7 @@ type returnWatch struct {
 
 // interrupt records that the node is not serving, which pauses the wait. The wait restarts only if the node has halted,
 // so that a node that keeps falling behind cannot block the others forever.
-func (w *returnWatch) interrupt(halted bool) {
+func (w *reconnectWatch) interrupt(halted bool) {
 	w.lastTick = time.Time{}
 	if halted || w.returned {
 		w.served, w.returned = 0, false
@@ -33,7 +33,7 @@ func (w *returnWatch) interrupt(halted bool) {
 }
 
 // tick records that the node is serving.
-func (w *returnWatch) tick(now time.Time) {
+func (w *reconnectWatch) tick(now time.Time) {
 	if !w.lastTick.IsZero() {
 		w.served += now.Sub(w.lastTick)
 	}
@@ -41,8 +41,8 @@ func (w *returnWatch) tick(now time.Time) {
 }
 
 // observe takes the result of listing the node's peers. It reports whether they have reconnected, or have had time to.
-func (w *returnWatch) observe(now time.Time, connected []string, err error) bool {
-	w.returned = w.returned || w.served >= reconnectTime || err == nil && w.areAllIn(connected)
+func (w *reconnectWatch) observe(now time.Time, connected []string, err error) bool {
+	w.returned = w.returned || w.served >= peerReconnectTimeout || err == nil && w.allReconnected(connected)
 	switch {
 	case w.returned && err != nil:
 		w.lastSeen = nil
@@ -52,7 +52,7 @@ func (w *returnWatch) observe(now time.Time, connected []string, err error) bool
 	return w.returned
 }
 
-func (w *returnWatch) areAllIn(connected []string) bool {
+func (w *reconnectWatch) allReconnected(connected []string) bool {
 	for peer := range w.lastSeen {
 		if !slices.Contains(connected, peer) {
 			return false
@@ -62,22 +62,22 @@ func (w *returnWatch) areAllIn(connected []string) bool {
 }
 
 // remember keeps expecting a lost peer until it has had time to redial.
-func (w *returnWatch) remember(now time.Time, connected []string) {
+func (w *reconnectWatch) remember(now time.Time, connected []string) {
 	if w.lastSeen == nil {
 		w.lastSeen = map[string]time.Time{}
 	}
 	for _, peer := range connected {
 		w.lastSeen[peer] = now
 	}
-	maps.DeleteFunc(w.lastSeen, func(_ string, seen time.Time) bool { return now.Sub(seen) >= reconnectTime })
+	maps.DeleteFunc(w.lastSeen, func(_ string, seen time.Time) bool { return now.Sub(seen) >= peerReconnectTimeout })
 }
 
 // followReturn detects when load balancers and peers have reconnected to a relay. No other relay may go out of service
 // before that.
 func (m *manager) followReturn(ctx context.Context) {
-	var watch returnWatch
+	var watch reconnectWatch
 	var listed time.Time
-	for opened := time.Now(); clock.Sleep(ctx, serviceEvery) == nil; {
+	for opened := time.Now(); clock.Sleep(ctx, serviceInterval) == nil; {
 		if m.serviceProblem() != "" {
 			opened = time.Now()
 			watch.interrupt(m.service.drained.Load() || !m.service.verdict.Load().CaughtUp)

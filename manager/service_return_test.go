@@ -21,15 +21,16 @@ func TestWhenThePeersOfARelayAreBack(t *testing.T) {
 		after  period
 		want   time.Duration
 	}{
-		"a new manager knows no peers":       {nil, withProducer, reconnectTime},
-		"all are connected":                  {[]period{withProducer}, withProducer, 0},
-		"the producer is missing":            {[]period{withProducer}, withoutProducer, reconnectTime},
-		"it was lost just before the stop":   {[]period{withProducer, justLost}, withoutProducer, reconnectTime},
-		"it left long before the stop":       {[]period{withProducer, withoutProducer}, withoutProducer, 0},
-		"listing fails after the stop":       {[]period{withProducer}, unlisted, reconnectTime},
-		"listing had failed before the stop": {[]period{withoutProducer, unlisted}, withoutProducer, reconnectTime},
+		"a new manager knows no peers":     {nil, withProducer, peerReconnectTimeout},
+		"all are connected":                {[]period{withProducer}, withProducer, 0},
+		"the producer is missing":          {[]period{withProducer}, withoutProducer, peerReconnectTimeout},
+		"it was lost just before the stop": {[]period{withProducer, justLost}, withoutProducer, peerReconnectTimeout},
+		"it left long before the stop":     {[]period{withProducer, withoutProducer}, withoutProducer, 0},
+		"listing fails after the stop":     {[]period{withProducer}, unlisted, peerReconnectTimeout},
+		"listing had failed before the stop": {[]period{withoutProducer, unlisted}, withoutProducer,
+			peerReconnectTimeout},
 	} {
-		var watch returnWatch
+		var watch reconnectWatch
 		now := time.Now()
 		pass := func(p period) (waited time.Duration) {
 			for range p.length / time.Second {
@@ -53,14 +54,14 @@ func TestWhenThePeersOfARelayAreBack(t *testing.T) {
 
 func TestAnOutagePausesTheWaitForPeersAndAHaltRestartsIt(t *testing.T) {
 	const served, outage = 10 * time.Second, time.Minute
-	for halted, want := range map[bool]time.Duration{false: reconnectTime - served, true: reconnectTime} {
-		var watch returnWatch
+	for halted, want := range map[bool]time.Duration{false: peerReconnectTimeout - served, true: peerReconnectTimeout} {
+		var watch reconnectWatch
 		began := time.Now()
 		watch.tick(began)
 		watch.tick(began.Add(served))
 		watch.interrupt(halted)
 		var got time.Duration
-		for ; got <= reconnectTime; got += time.Second {
+		for ; got <= peerReconnectTimeout; got += time.Second {
 			now := began.Add(served + outage + got)
 			watch.tick(now)
 			if watch.observe(now, nil, nil) {

@@ -16,7 +16,7 @@ type stallWatch struct {
 
 // sample returns how long the main thread and the whole node have shown no sign of life. answers counts the public
 // requests that the node has answered.
-func (s *stallWatch) sample(view *node.View, answers uint64, now time.Time) (stuck, mute time.Duration) {
+func (s *stallWatch) sample(view *node.View, answers uint64, now time.Time) (stuck, silent time.Duration) {
 	if view.Stuck {
 		s.stuckAt = now
 	}

@@ -8,7 +8,7 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-func (m *manager) turnsClientsAway() bool {
+func (m *manager) isDraining() bool {
 	return m.service.leaving.Load() || m.service.drained.Load()
 }
 
@@ -24,7 +24,7 @@ func (m *manager) drain(ctx context.Context) {
 		return m.service.drained.Load() && m.service.public != nil && m.service.public().Busy() && time.Now().Before(limit)
 	}
 	for pause := m.config().Manager.StopDelay.D(); clock.Sleep(ctx, pause) == nil && busy(); {
-		pause = serviceEvery
+		pause = serviceInterval
 	}
 }
 
@@ -48,18 +48,18 @@ func (m *manager) announcesNodeStop() bool {
 	return m.service.verdict.Load().Covered || m.config().StopDelayIsSet() || !m.hasClients()
 }
 
-// sendClientsAway starts turning clients away for shutdown, unless this member must serve until it exits, and reports
+// startDraining starts turning clients away for shutdown, unless this member must serve until it exits, and reports
 // whether it did. It does not wait for another relay's peers, because the supervisor could time out and kill the node.
-func (m *manager) sendClientsAway(ctx context.Context) bool {
-	insists := !m.hasClients() || m.config().StopDelayIsSet() && !m.opts.Keeper.KeepsNode()
+func (m *manager) startDraining(ctx context.Context) bool {
+	mustDrain := !m.hasClients() || m.config().StopDelayIsSet() && !m.opts.Keeper.KeepsNode()
 	v := m.service.verdict.Load()
 	for began := time.Now(); v.Covered && !v.Settled && time.Since(began) < serving.SettleTime; {
-		if clock.Sleep(ctx, serviceEvery) != nil {
+		if clock.Sleep(ctx, serviceInterval) != nil {
 			break
 		}
 		v = m.service.verdict.Load()
 	}
-	m.service.mustLeave.Store(insists)
-	m.service.leaving.Store(v.Covered || insists)
-	return v.Covered || insists
+	m.service.mustLeave.Store(mustDrain)
+	m.service.leaving.Store(v.Covered || mustDrain)
+	return v.Covered || mustDrain
 }

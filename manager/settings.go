@@ -34,7 +34,7 @@ func lastSettings(home string, log *slog.Logger) *control.Settings {
 	return &s
 }
 
-func keepSettings(home string, s control.Settings) error {
+func saveSettings(home string, s control.Settings) error {
 	b, err := json.Marshal(s)
 	if err != nil {
 		return fmt.Errorf("manager: %s: %w", settingsFile, err)

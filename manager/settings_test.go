@@ -15,7 +15,7 @@ func TestSettingsAreKept(t *testing.T) {
 		t.Fatalf("before the first start: %+v", s)
 	}
 	want := control.Settings{Priority: -3, NoFailover: true}
-	if err := keepSettings(home, want); err != nil {
+	if err := saveSettings(home, want); err != nil {
 		t.Fatal(err)
 	}
 	if s := lastSettings(home, log); s == nil || *s != want {

@@ -29,10 +29,10 @@ func (m *manager) summarizeSettings(ctx context.Context) {
 			summarizeJobs(summary, c.Jobs.Dir, state)
 		}
 		for topic, probe := range probes {
-			summary.Set(topic, probe.judge(ctx, summary.Of(topic), m.othersDigests(topic), time.Now()))
+			summary.Set(topic, probe.digestToReport(ctx, summary.Of(topic), m.othersDigests(topic), time.Now()))
 		}
 		m.shared.Store(summary)
-		_ = clock.Sleep(ctx, clock.NextTick(reachEvery))
+		_ = clock.Sleep(ctx, clock.NextTick(reachInterval))
 	}
 	for _, probe := range probes {
 		probe.running.Wait()
@@ -54,7 +54,7 @@ func (m *manager) othersDigests(topic sharedconf.Topic) (digests []sharedconf.Di
 const (
 	probeTimeout       = 10 * time.Second
 	firstProbeInterval = 12 * time.Second
-	lastProbeInterval  = 10 * time.Minute
+	maxProbeInterval   = 10 * time.Minute
 )
 
 // credentialProbe distinguishes per-host credentials from stale ones by testing them whenever they differ from another
@@ -69,8 +69,8 @@ type credentialProbe struct {
 	running sync.WaitGroup
 }
 
-// judge returns the digest to report for the credentials, and starts a probe if one is due. It does not block.
-func (p *credentialProbe) judge(
+// digestToReport returns the digest to report for the credentials, and starts a probe if one is due. It does not block.
+func (p *credentialProbe) digestToReport(
 	ctx context.Context, own sharedconf.Digest, others []sharedconf.Digest, now time.Time,
 ) sharedconf.Digest {
 	refused := p.refused.Load() == uint32(own)
@@ -82,7 +82,7 @@ func (p *credentialProbe) judge(
 	}
 	if !now.Before(p.next) {
 		const triesPerInterval = 5
-		p.next = now.Add(backoff.Delay(firstProbeInterval, lastProbeInterval, p.tries/triesPerInterval))
+		p.next = now.Add(backoff.Delay(firstProbeInterval, maxProbeInterval, p.tries/triesPerInterval))
 		p.tries++
 		p.running.Go(func() { p.try(ctx, own) })
 	}

@@ -41,7 +41,7 @@ const firstVersionWithSummary = 10
 // report counts. If it has none, another member's confirmation is needed instead, so that a dead host cannot cause the
 // store to fill up.
 func rulesAgree(repository string, own sharedconf.Digest, others []health.Peer) bool {
-	unheard, confirmed := false, false
+	anyUnreported, confirmed := false, false
 	for _, p := range others {
 		switch r := p.Report.Reach; {
 		case r != nil && r.Settings != nil:
@@ -51,10 +51,10 @@ func rulesAgree(repository string, own sharedconf.Digest, others []health.Peer) 
 			}
 			confirmed = confirmed || rules == own
 		case !p.Alive:
-			unheard = true
+			anyUnreported = true
 		case p.Report.EntryVersion >= firstVersionWithSummary:
 			return false // it has just started
 		}
 	}
-	return confirmed || !unheard
+	return confirmed || !anyUnreported
 }

@@ -58,11 +58,11 @@ func TestCredentialsAreTriedWhileTheyDiffer(t *testing.T) {
 		{"the store is down", old, fresh, sharedconf.Refused, false, errors.New("timeout")},
 		{"replaced", fresh, fresh, fresh, false, nil},
 	} {
-		now = now.Add(lastProbeInterval)
+		now = now.Add(maxProbeInterval)
 		probe.isRefused = func(context.Context) (bool, error) { return step.refused, step.err }
-		probe.judge(t.Context(), step.own, []sharedconf.Digest{step.other}, now)
+		probe.digestToReport(t.Context(), step.own, []sharedconf.Digest{step.other}, now)
 		probe.running.Wait()
-		if got := probe.judge(t.Context(), step.own, []sharedconf.Digest{step.other}, now); got != step.want {
+		if got := probe.digestToReport(t.Context(), step.own, []sharedconf.Digest{step.other}, now); got != step.want {
 			t.Errorf("%s: got %d, want %d", step.name, got, step.want)
 		}
 	}

@@ -26,11 +26,11 @@ type part struct {
 }
 
 func (s *stack) push(name string, bound time.Duration, f func(context.Context) error) {
-	s.pushBound(name, func() time.Duration { return bound }, f)
+	s.pushWithTimeoutFunc(name, func() time.Duration { return bound }, f)
 }
 
-// pushBound is push with a timeout that is computed at close time.
-func (s *stack) pushBound(name string, bound func() time.Duration, f func(context.Context) error) {
+// pushWithTimeoutFunc is push with a timeout that is computed at close time.
+func (s *stack) pushWithTimeoutFunc(name string, bound func() time.Duration, f func(context.Context) error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.parts = append(s.parts, part{name, bound, f})

@@ -11,8 +11,8 @@ import (
 	"roundtable/manager/internal/support"
 )
 
-// closeLog is how long an exiting manager waits for its last log lines to be saved.
-const closeLog = 2 * time.Second
+// logCloseTimeout is how long an exiting manager waits for its last log lines to be saved.
+const logCloseTimeout = 2 * time.Second
 
 // saveLog loads the log of earlier runs and saves this run's log until stop is called. The home must be locked.
 func (m *manager) saveLog() (stop func()) {
@@ -30,7 +30,7 @@ func (m *manager) saveLog() (stop func()) {
 		cancel()
 		select {
 		case <-done:
-		case <-time.After(closeLog): // the disk is hung
+		case <-time.After(logCloseTimeout): // the disk is hung
 		}
 	}
 }

@@ -19,8 +19,8 @@ import (
 // tokensFile holds the hashes of init's initial tokens until the founder has added them to the cluster's state.
 const tokensFile = "tokens.json"
 
-// seedEvery is the interval between attempts to add the initial tokens.
-const seedEvery = time.Second
+// seedRetryInterval is the interval between attempts to add the initial tokens.
+const seedRetryInterval = time.Second
 
 // actorInit is the actor that the history shows for the initial tokens.
 const actorInit = "init"
@@ -34,8 +34,8 @@ func KeepTokens(home string, tokens []fsm.Token) error {
 	return durable.Write(filepath.Join(home, tokensFile), append(b, '\n'))
 }
 
-// firstTokens reads tokensFile, if it exists.
-func firstTokens(home string) ([]fsm.Token, error) {
+// readInitialTokens reads tokensFile, if it exists.
+func readInitialTokens(home string) ([]fsm.Token, error) {
 	b, err := os.ReadFile(filepath.Join(home, tokensFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -54,7 +54,7 @@ func firstTokens(home string) ([]fsm.Token, error) {
 // safely be interrupted at any point.
 func (m *manager) seedTokens() {
 	home := m.cfg.Manager.Home
-	list, err := firstTokens(home)
+	list, err := readInitialTokens(home)
 	if err != nil {
 		m.log.Error("the first tokens cannot be read; the manager's own socket needs none", "err", err)
 	}
@@ -83,7 +83,7 @@ func (m *manager) seedTokens() {
 
 // propose adds the tokens to the state, retrying as needed. It returns false if ctx ends or a token is refused.
 func (m *manager) propose(ctx context.Context, list []fsm.Token) bool {
-	retry := time.NewTicker(seedEvery)
+	retry := time.NewTicker(seedRetryInterval)
 	defer retry.Stop()
 	last := ""
 	for len(list) > 0 {

@@ -13,8 +13,8 @@ import (
 const (
 	alertTokenExpires = "token_expires"
 
-	tokenNotice  = 14 * 24 * time.Hour
-	sessionToken = 24 * time.Hour // tokens with at most this lifetime are meant to expire
+	tokenWarningPeriod = 14 * 24 * time.Hour
+	maxSessionLifetime = 24 * time.Hour // tokens with at most this lifetime are meant to expire
 )
 
 // expiringTokensAlert warns before tokens used by this member's clients expire.
@@ -26,7 +26,7 @@ func (m *manager) expiringTokensAlert(api.Config) api.Extension {
 		}
 		for _, id := range ids {
 			t := s.State.Tokens[id]
-			if severity, verb := judgeToken(t, s.Now); severity != "" {
+			if severity, verb := tokenSeverity(t, s.Now); severity != "" {
 				alerts.Add(alertTokenExpires, "the token %s is in use, and %s at %s", t.Name, verb, wire.FormatMillis(t.Expires)).
 					Detail(": give its clients a new one, then run: roundtable token revoke %s", id).
 					Member(s.Self).Subject(id).Severity(severity).Shared()
@@ -36,13 +36,13 @@ func (m *manager) expiringTokensAlert(api.Config) api.Extension {
 	return api.Extension{Name: "tokens", Alerts: status.Rule{Check: check}}
 }
 
-// judgeToken returns an empty severity for a token that needs no alert.
-func judgeToken(t fsm.Token, now time.Time) (severity, verb string) {
+// tokenSeverity returns an empty severity for a token that needs no alert.
+func tokenSeverity(t fsm.Token, now time.Time) (severity, verb string) {
 	ends := time.UnixMilli(t.Expires)
 	switch life, left := ends.Sub(time.UnixMilli(t.Created)), ends.Sub(now); {
-	case t.Expires == 0, left > min(tokenNotice, life/3), left <= 0 && life <= sessionToken:
+	case t.Expires == 0, left > min(tokenWarningPeriod, life/3), left <= 0 && life <= maxSessionLifetime:
 		return "", ""
-	case life <= sessionToken:
+	case life <= maxSessionLifetime:
 		return wire.Info, "expires"
 	case left <= 0:
 		return wire.Warning, "expired"

@@ -18,7 +18,7 @@ func TestWhenATokenWarns(t *testing.T) {
 		{6 * day, 3 * day, " "}, {time.Hour, time.Minute, "info expires"}, {time.Hour, -time.Minute, " "},
 	} {
 		token := fsm.Token{Created: now.Add(c.left - c.life).UnixMilli(), Expires: now.Add(c.left).UnixMilli()}
-		if severity, verb := judgeToken(token, now); severity+" "+verb != c.want {
+		if severity, verb := tokenSeverity(token, now); severity+" "+verb != c.want {
 			t.Errorf("%s left of %s: got %q, want %q", c.left, c.life, severity+" "+verb, c.want)
 		}
 	}

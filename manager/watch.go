@@ -14,12 +14,12 @@ import (
 	"roundtable/manager/watchdog"
 )
 
-// watched is the watchdog's view of the open cluster.
-type watched struct{ *manager }
+// watchdogCluster is the watchdog's view of the open cluster.
+type watchdogCluster struct{ *manager }
 
-func (w watched) View() (*fsm.State, <-chan struct{}) { return w.cluster.View() }
-func (w watched) Peers() map[string]health.Peer       { return w.cluster.Peers() }
-func (w watched) Candidates() []control.Candidate     { return w.control.Candidates() }
+func (w watchdogCluster) View() (*fsm.State, <-chan struct{}) { return w.cluster.View() }
+func (w watchdogCluster) Peers() map[string]health.Peer       { return w.cluster.Peers() }
+func (w watchdogCluster) Candidates() []control.Candidate     { return w.control.Candidates() }
 
 // watchdogFeature reacts to missing blocks and low disk space on a member with a node.
 func (m *manager) watchdogFeature() feature {
@@ -60,7 +60,8 @@ func (m *manager) withKept(w health.Watch) health.Watch {
 // newWatchdog creates the local node's watchdog, which runs once the cluster and the operations are open.
 func (m *manager) newWatchdog() *watchdog.Watchdog {
 	return watchdog.New(watchdog.Config{
-		ID: m.cfg.Manager.ID, Acts: func() bool { return m.config().Node.Watchdog }, Node: watchdog.Local(m.local.Node), Cluster: watched{m},
+		ID: m.cfg.Manager.ID, Acts: func() bool { return m.config().Node.Watchdog },
+		Node: watchdog.Local(m.local.Node), Cluster: watchdogCluster{m},
 		Handoff: func(ctx context.Context, to, when, key string) (uint64, error) {
 			return m.control.Handoff(ctx, to, when, key)
 		},
