@@ -48,18 +48,18 @@ func Extension(self string, local Node, now func() time.Time) api.Extension {
 }
 
 type service struct {
-	self  string
-	node  Node
-	now   func() time.Time
-	turns *semaphore.Weighted
+	self    string
+	node    Node
+	now     func() time.Time
+	limiter *semaphore.Weighted
 }
 
 func newService(self string, local Node, now func() time.Time) *service {
-	return &service{self: self, node: local, now: now, turns: semaphore.NewWeighted(maxLookups)}
+	return &service{self: self, node: local, now: now, limiter: semaphore.NewWeighted(maxLookups)}
 }
 
-// question is a lookup by block number or, if num is 0, by time.
-type question struct {
+// lookupQuery is a lookup by block number or, if num is 0, by time.
+type lookupQuery struct {
 	num      uint32
 	at       time.Time
 	estimate bool // return an estimate for a future time
@@ -69,9 +69,9 @@ var timeLayouts = []string{
 	time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04Z07:00", "2006-01-02T15:04", time.DateOnly,
 }
 
-func parseQuestion(query url.Values) (question, error) {
-	bad := func(hint, format string, args ...any) (question, error) {
-		return question{}, &wire.Error{
+func parseLookupQuery(query url.Values) (lookupQuery, error) {
+	bad := func(hint, format string, args ...any) (lookupQuery, error) {
+		return lookupQuery{}, &wire.Error{
 			Status: http.StatusBadRequest, Code: wire.CodeBadInput, Message: fmt.Sprintf(format, args...), Hint: hint,
 		}
 	}
@@ -87,7 +87,7 @@ func parseQuestion(query url.Values) (question, error) {
 		if err != nil || num == 0 {
 			return bad("blocks are numbered from 1", "%.32q is not a block number", query.Get("num"))
 		}
-		return question{num: uint32(num)}, nil
+		return lookupQuery{num: uint32(num)}, nil
 	}
 	// Roundtable's own messages format times as "2026-01-02 15:04:05 UTC".
 	text := strings.TrimSuffix(query.Get("at"), " UTC")
@@ -96,7 +96,7 @@ func parseQuestion(query url.Values) (question, error) {
 	}
 	for _, layout := range timeLayouts {
 		if at, err := time.Parse(layout, text); err == nil {
-			return question{at: at, estimate: estimate}, nil
+			return lookupQuery{at: at, estimate: estimate}, nil
 		}
 	}
 	return bad("such as 2026-01-02T15:04:05Z or 2026-01-02; in a URL, write the + of an offset as %2B",
@@ -104,7 +104,7 @@ func parseQuestion(query url.Values) (question, error) {
 }
 
 func (s *service) lookUp(ctx context.Context, query url.Values) (wire.BlockLookup, error) {
-	q, err := parseQuestion(query)
+	q, err := parseLookupQuery(query)
 	if err != nil {
 		return wire.BlockLookup{}, err
 	}
@@ -113,10 +113,10 @@ func (s *service) lookUp(ctx context.Context, query url.Values) (wire.BlockLooku
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	if err := s.turns.Acquire(ctx, 1); err != nil {
+	if err := s.limiter.Acquire(ctx, 1); err != nil {
 		return wire.BlockLookup{}, s.unavailable(errors.New("it is busy with other lookups"))
 	}
-	defer s.turns.Release(1)
+	defer s.limiter.Release(1)
 
 	info, err := s.node.Info(ctx)
 	if err != nil {
@@ -125,7 +125,7 @@ func (s *service) lookUp(ctx context.Context, query url.Values) (wire.BlockLooku
 	if num := s.estimate(q.at, info); q.estimate && num != 0 {
 		return wire.BlockLookup{Estimate: num, At: wire.FormatTime(q.at), Member: s.self, Calls: 1}, nil
 	}
-	blocks := &counter{Blocks: s.node}
+	blocks := &countingBlocks{Blocks: s.node}
 	found, err := q.find(ctx, blocks, info)
 	if err != nil {
 		return wire.BlockLookup{}, s.explain(q, info, err)
@@ -149,7 +149,7 @@ func (s *service) estimate(at time.Time, info node.Info) uint32 {
 	return uint32(num)
 }
 
-func (q question) find(ctx context.Context, blocks Blocks, info node.Info) (found Found, err error) {
+func (q lookupQuery) find(ctx context.Context, blocks Blocks, info node.Info) (found Found, err error) {
 	switch {
 	case q.num > info.HeadNum:
 		return found, errAfterHead
@@ -167,7 +167,7 @@ func (q question) find(ctx context.Context, blocks Blocks, info node.Info) (foun
 }
 
 // explain turns the error of a lookup into a response.
-func (s *service) explain(q question, info node.Info, err error) error {
+func (s *service) explain(q lookupQuery, info node.Info, err error) error {
 	asked := fmt.Sprintf("block %d", q.num)
 	if q.num == 0 {
 		asked = wire.FormatTime(q.at)
@@ -212,13 +212,13 @@ func view(b node.BlockInfo, info node.Info) wire.ChainBlock {
 	}
 }
 
-// counter counts the requests of one lookup.
-type counter struct {
+// countingBlocks counts the requests of one lookup.
+type countingBlocks struct {
 	Blocks
 	calls int
 }
 
-func (c *counter) BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error) {
+func (c *countingBlocks) BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error) {
 	c.calls++
 	return c.Blocks.BlockInfo(ctx, num)
 }
