@@ -27,9 +27,9 @@ var hostSecrets = []string{
 	instance.HomesDir, instance.EnvironmentDir,
 }
 
-// credentialFiles are the environment variables that name a file with a repository's credentials.
-var credentialFiles = strings.Fields(`AWS_CONFIG_FILE AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE AWS_SHARED_CREDENTIALS_FILE
-	AWS_WEB_IDENTITY_TOKEN_FILE AZURE_CLIENT_CERTIFICATE_PATH AZURE_FEDERATED_TOKEN_FILE
+// credentialFileVars are the environment variables that name a file with a repository's credentials.
+var credentialFileVars = strings.Fields(`AWS_CONFIG_FILE AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE
+	AWS_SHARED_CREDENTIALS_FILE AWS_WEB_IDENTITY_TOKEN_FILE AZURE_CLIENT_CERTIFICATE_PATH AZURE_FEDERATED_TOKEN_FILE
 	GOOGLE_APPLICATION_CREDENTIALS`)
 
 // SecretFiles lists the secret files that a configuration names. Commands cannot access them, and their contents are
@@ -99,7 +99,7 @@ func nodeFiles(c *config.Config) []string {
 // credentials returns the credential files that env refers to.
 func credentials(env []string) (files []string) {
 	for _, entry := range env {
-		if name, value, _ := strings.Cut(entry, "="); slices.Contains(credentialFiles, name) {
+		if name, value, _ := strings.Cut(entry, "="); slices.Contains(credentialFileVars, name) {
 			files = append(files, value)
 		}
 	}
