@@ -21,14 +21,14 @@ import (
 )
 
 const (
-	// lifetime is how long a transaction is valid. It outlasts a failover and a few producers that miss their turn.
-	lifetime = 30 * time.Second
-	// pollEvery is the interval for polling the node or the log: one block time.
-	pollEvery = 500 * time.Millisecond
-	// resendEvery is well above the block time, because nodeos blocks accounts whose transactions keep failing.
-	resendEvery = 3 * time.Second
-	// nodePatience is how long a node may be unusable before the attempt is left to another member.
-	nodePatience = 15 * time.Second
+	// txLifetime is how long a transaction is valid. It outlasts a failover and a few producers that miss their turn.
+	txLifetime = 30 * time.Second
+	// blockPollInterval is the interval for polling the node or the log: one block time.
+	blockPollInterval = 500 * time.Millisecond
+	// resendInterval is well above the block time, because nodeos blocks accounts whose transactions keep failing.
+	resendInterval = 3 * time.Second
+	// nodeUnusableTimeout is how long a node may be unusable before the attempt is left to another member.
+	nodeUnusableTimeout = 15 * time.Second
 )
 
 // The steps at which Config.Hold can stop an attempt.
@@ -85,10 +85,10 @@ func New(cfg Config) *Sender { return &Sender{cfg: cfg, recent: recent{node: cfg
 // ErrLater matches the errors that end an attempt with "later".
 var ErrLater = errors.New("later")
 
-// later wraps an error so that it matches ErrLater, without changing its message.
-type later struct{ error }
+// laterError wraps an error so that it matches ErrLater, without changing its message.
+type laterError struct{ error }
 
-func (later) Is(target error) bool { return target == ErrLater }
+func (laterError) Is(target error) bool { return target == ErrLater }
 
 // ending is an answer from the chain or the job's program that ends an attempt without failing it.
 type ending struct {

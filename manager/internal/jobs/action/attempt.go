@@ -58,19 +58,19 @@ func (r *run) deliver(ctx context.Context) (inclusion, error) {
 		return inclusion{}, err
 	}
 	if inherited := job.Firing.Tx; inherited != nil {
-		in, err := r.settle(ctx, *inherited)
+		in, err := r.sendUntilFinal(ctx, *inherited)
 		if _, expired := errors.AsType[*expiredError](err); !expired {
 			return in, err
 		}
 		if state, _ := r.cfg.Cluster.View(); !schedule.MayRun(state, job, r.attempt.Member) {
-			return inclusion{}, later{err}
+			return inclusion{}, laterError{err}
 		}
 	}
 	if job, err = r.job(); err == nil {
 		job, err = r.markUnfinalized(ctx, job)
 	}
 	if err == nil && job.NeedsProof() {
-		err = r.prove(ctx, job)
+		err = r.ruleOutDuplicate(ctx, job)
 	}
 	if err != nil {
 		return inclusion{}, err
@@ -82,7 +82,7 @@ func (r *run) deliver(ctx context.Context) (inclusion, error) {
 	if err := r.hold(ctx, StepCommitted); err != nil {
 		return inclusion{}, err
 	}
-	in, err := r.settle(ctx, t)
+	in, err := r.sendUntilFinal(ctx, t)
 	return in, classify(job.Spec, err)
 }
 
@@ -108,7 +108,7 @@ func (r *run) signAndCommit(ctx context.Context) (fsm.Transaction, error) {
 		return fsm.Transaction{}, err
 	}
 	for {
-		info, err := r.caughtUp(ctx, lastBlock(job))
+		info, err := r.awaitIrreversible(ctx, lastBlock(job))
 		if err != nil {
 			return fsm.Transaction{}, err
 		}
@@ -128,7 +128,7 @@ func (r *run) signAndCommit(ctx context.Context) (fsm.Transaction, error) {
 		if !errors.Is(err, fsm.ErrJobStale) && !errors.Is(err, node.ErrDuplicateTransaction) {
 			return fsm.Transaction{}, classify(job.Spec, err)
 		}
-		if err := clock.Sleep(ctx, pollEvery); err != nil {
+		if err := clock.Sleep(ctx, blockPollInterval); err != nil {
 			return fsm.Transaction{}, err
 		}
 	}
@@ -138,7 +138,7 @@ func (r *run) signAndCommit(ctx context.Context) (fsm.Transaction, error) {
 func sign(info node.Info, keys []*k1.PrivateKey, actions []tx.Action) (signed node.Transaction, err error) {
 	var signatures []string
 	for _, key := range keys {
-		if signed, err = tx.Sign(info, lifetime, key, actions...); err != nil {
+		if signed, err = tx.Sign(info, txLifetime, key, actions...); err != nil {
 			return signed, err
 		}
 		signatures = append(signatures, signed.Signatures...)
@@ -157,16 +157,16 @@ func lastBlock(job fsm.Job) uint32 {
 	return 0
 }
 
-// caughtUp waits until a block is irreversible on this node. A node that has not reached the job's last successful run
-// could produce the same transaction again, and would test the action against outdated state.
-func (r *run) caughtUp(ctx context.Context, block uint32) (node.Info, error) {
+// awaitIrreversible waits until a block is irreversible on this node. A node that has not reached the job's last
+// successful run could produce the same transaction again, and would test the action against outdated state.
+func (r *run) awaitIrreversible(ctx context.Context, block uint32) (node.Info, error) {
 	for began := time.Now(); ; {
 		info, err := r.cfg.Node.Info(ctx)
 		if err == nil && info.LIBNum < block {
 			err = fmt.Errorf("the node's last irreversible block is %d, but the job's last transaction is in block %d",
 				info.LIBNum, block)
 		}
-		if err == nil || time.Since(began) >= nodePatience || clock.Sleep(ctx, pollEvery) != nil {
+		if err == nil || time.Since(began) >= nodeUnusableTimeout || clock.Sleep(ctx, blockPollInterval) != nil {
 			return info, err
 		}
 	}
@@ -174,7 +174,7 @@ func (r *run) caughtUp(ctx context.Context, block uint32) (node.Info, error) {
 
 // dryRun executes the actions without a signature, and discards their effects.
 func (s *Sender) dryRun(ctx context.Context, info node.Info, actions []tx.Action) error {
-	unsigned, err := tx.Unsigned(info, lifetime, actions...)
+	unsigned, err := tx.Unsigned(info, txLifetime, actions...)
 	if err != nil {
 		return err
 	}
@@ -198,7 +198,7 @@ func (r *run) commit(ctx context.Context, signed node.Transaction, lib uint32) (
 	committed, err := r.propose(ctx, cmd, fsm.ErrTransaction, func(f *fsm.Firing) bool { return f.Tx != nil })
 	switch {
 	case errors.Is(err, fsm.ErrJobLimit):
-		return fsm.Transaction{}, later{err}
+		return fsm.Transaction{}, laterError{err}
 	case err != nil:
 		return fsm.Transaction{}, err
 	}
@@ -211,7 +211,7 @@ func (r *run) commit(ctx context.Context, signed node.Transaction, lib uint32) (
 func (r *run) propose(
 	ctx context.Context, cmd fsm.Command, repeated error, wanted func(*fsm.Firing) bool,
 ) (*fsm.Transaction, error) {
-	for pause := time.Duration(0); ; pause = pollEvery {
+	for pause := time.Duration(0); ; pause = blockPollInterval {
 		job, err := r.job()
 		switch {
 		case err != nil:

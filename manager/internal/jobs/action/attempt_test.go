@@ -100,7 +100,7 @@ func TestARelayCannotHideTheTransaction(t *testing.T) {
 // the transaction has expired.
 func TestACrashAtEveryCall(t *testing.T) {
 	for _, deaf := range []bool{false, true} { // the second way leads through the expiry
-		for _, pause := range []time.Duration{0, 2 * lifetime} {
+		for _, pause := range []time.Duration{0, 2 * txLifetime} {
 			for moment, crashed := 0, true; crashed; moment++ {
 				synctest.Test(t, func(t *testing.T) {
 					w := newWorld(t)
@@ -179,7 +179,7 @@ func TestRefusals(t *testing.T) {
 			w.refusals["send"] = text
 			began := time.Now()
 			w.want(end, text)
-			if time.Since(began) < lifetime || w.job().Firing.Tx != nil {
+			if time.Since(began) < txLifetime || w.job().Firing.Tx != nil {
 				t.Errorf("after %v the log has %+v", time.Since(began), w.job().Firing.Tx)
 			}
 			w.wantSigned(1)
@@ -219,7 +219,7 @@ func TestUnknownIsNotAbsent(t *testing.T) {
 				return false
 			}
 			w.want(fsm.EndError, "cannot tell")
-			time.Sleep(2 * lifetime)
+			time.Sleep(2 * txLifetime)
 			if name != "a restored node" { // by now its older blocks are enough
 				w.want(fsm.EndError, "cannot tell")
 			}

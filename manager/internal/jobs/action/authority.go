@@ -92,7 +92,7 @@ func authorizingKey(actor authority.Account, spec fsm.ActionSpec, keys []*k1.Pri
 		}
 	}
 	if p.Links != nil && !actor.MaySend(spec.Permission, authority.Link{Account: spec.Account, Action: spec.Name}) {
-		return nil, unlinked(spec)
+		return nil, unlinkedProblem(spec)
 	}
 	for _, key := range keys {
 		if weight := p.Authority.Weight(key.Public()); weight > 0 && weight >= p.Authority.Threshold {
@@ -105,7 +105,7 @@ func authorizingKey(actor authority.Account, spec fsm.ActionSpec, keys []*k1.Pri
 	}
 }
 
-func unlinked(spec fsm.ActionSpec) *Problem {
+func unlinkedProblem(spec fsm.ActionSpec) *Problem {
 	return &Problem{
 		fmt.Sprintf("%s@%s is not linked to %s::%s", spec.Actor, spec.Permission, spec.Account, spec.Name),
 		fmt.Sprintf("link it with: cleos set action permission %s %s %s %s",

@@ -37,12 +37,12 @@ func (s *Sender) Check(ctx context.Context, job fsm.JobSpec) error {
 	case !isRefusal:
 		return unchecked(err)
 	case refused.Name == "irrelevant_auth_exception" && len(actions) == 1 && len(job.Action.Cosigners) == 0:
-		return unlinked(job.Action) // older nodeos versions do not list links, but all enforce them
+		return unlinkedProblem(job.Action) // older nodeos versions do not list links, but all enforce them
 	case refused.Name == "irrelevant_auth_exception":
 		return &Problem{refused.Error(), "link each permission to its action with: cleos set action permission"}
 	case refused.Name == "missing_auth_exception":
 		return &Problem{refused.Error(), "correct the account in data, or add a permission of the account that is named"}
-	case len(d.open) == 0: // every contract rejects an action that has no data
+	case len(d.missingData) == 0: // every contract rejects an action that has no data
 		return fmt.Errorf("%w: %w", ErrRefusedNow, refused)
 	}
 	return nil

@@ -102,7 +102,7 @@ func TestCheck(t *testing.T) {
 		}, "has no action other"},
 		{"other fields", func(_ *world, s *spec) { s.Data = `{"ownr":"bp"}` }, "does not fit"},
 		{"too much data", func(_ *world, s *spec) {
-			s.Data = `{"owner":"bp","memo":"` + strings.Repeat("x", maxData) + `"}`
+			s.Data = `{"owner":"bp","memo":"` + strings.Repeat("x", maxDataBytes) + `"}`
 		}, "the limit is"},
 	} {
 		inWorld(t, c.name, func(t *testing.T, w *world) {
@@ -145,6 +145,6 @@ func TestTheKeyIsCheckedBeforeEachSignature(t *testing.T) {
 
 func TestTheLargestDataFitsIntoTheLog(t *testing.T) {
 	inWorld(t, "largest", func(_ *testing.T, w *world) { w.want(fsm.EndFinal, "") }, func(s *fsm.JobSpec) {
-		s.Action.Data = `{"owner":"bp","memo":"` + strings.Repeat("x", maxData-8-2) + `"}`
+		s.Action.Data = `{"owner":"bp","memo":"` + strings.Repeat("x", maxDataBytes-8-2) + `"}`
 	})
 }

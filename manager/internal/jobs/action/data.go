@@ -18,17 +18,17 @@ import (
 )
 
 const (
-	// maxData limits the data of a single-action transaction, leaving room for the header, names and lengths.
-	maxData = fsm.MaxTransaction - 64
+	// maxDataBytes limits the data of a single-action transaction, leaving room for the header, names and lengths.
+	maxDataBytes = fsm.MaxTransaction - 64
 	// The size of each additional action and permission.
 	actionSize, permissionSize = 19, 16
 )
 
 // draft is a job's actions with the types of their data.
 type draft struct {
-	specs []fsm.ActionSpec
-	types []abi.Type
-	open  []int // indexes of the actions whose data the job's program supplies
+	specs       []fsm.ActionSpec
+	types       []abi.Type
+	missingData []int // indexes of the actions whose data the job's program supplies
 }
 
 // draft reads the contracts' ABIs.
@@ -40,7 +40,7 @@ func (s *Sender) draft(ctx context.Context, job fsm.JobSpec) (draft, error) {
 			return d, err
 		}
 		if d.types = append(d.types, dataType); spec.Data == "" {
-			d.open = append(d.open, i)
+			d.missingData = append(d.missingData, i)
 		}
 	}
 	return d, nil
@@ -71,22 +71,23 @@ func (d draft) fill(output []byte) error {
 	values, err := jsonValues(output)
 	if err == nil && len(values) == 1 {
 		// If the action itself has a field named "skip" or "later", the value is action data.
-		if answer, ok := requestedEnding(values[0]); ok && (len(d.open) > 1 || !d.fits(d.open[0], values[0])) {
+		if answer, ok := requestedEnding(values[0]); ok &&
+			(len(d.missingData) > 1 || !d.fits(d.missingData[0], values[0])) {
 			return answer
 		}
-		if len(d.open) > 1 {
+		if len(d.missingData) > 1 {
 			err = json.Unmarshal(values[0], &values)
 		}
 	}
-	if err != nil || len(values) != len(d.open) {
+	if err != nil || len(values) != len(d.missingData) {
 		wanted := "the action's data as one JSON object"
-		if len(d.open) > 1 {
-			wanted = fmt.Sprintf("%d JSON objects, one for each action without data", len(d.open))
+		if len(d.missingData) > 1 {
+			wanted = fmt.Sprintf("%d JSON objects, one for each action without data", len(d.missingData))
 		}
 		return fmt.Errorf(`the command must print %s, or {"skip":true} if there is nothing to do, and the rest on stderr`,
 			wanted)
 	}
-	for i, action := range d.open {
+	for i, action := range d.missingData {
 		d.specs[action].Data = string(values[i])
 	}
 	return nil
@@ -130,7 +131,7 @@ func requestedEnding(value []byte) (ending, bool) {
 // encode returns the packed actions. An action whose data has not been supplied yet is left empty.
 func (d draft) encode() ([]tx.Action, error) {
 	var actions []tx.Action
-	size, room := 0, maxData+actionSize+permissionSize
+	size, room := 0, maxDataBytes+actionSize+permissionSize
 	for i, spec := range d.specs {
 		a := tx.Action{Account: tx.Name(spec.Account), Name: tx.Name(spec.Name)}
 		for _, s := range spec.Signers() {

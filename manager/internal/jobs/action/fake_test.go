@@ -42,17 +42,17 @@ type world struct {
 	// before and after surround each call of the node or the log. An error replaces the call, or only its answer.
 	before, after func(call string) error
 
-	genesis   time.Time
-	blocks    [][]string // packed transactions in hex; block n is at n-1
-	pool      []string
-	lag       uint32 // from the head to the last irreversible block
-	behind    uint32 // further blocks that the node has not seen become irreversible
-	missing   uint32 // a block that the node does not have
-	forgetful bool   // the node has no irreversible blocks
-	deaf      bool   // no producer gets transactions
-	status    string // of all receipts
-	relay     func(packed []byte) (compression string, relayed []byte)
-	refusals  map[string]string // by "compute", "repeat" and "send": the contract's assertion
+	genesis       time.Time
+	blocks        [][]string // packed transactions in hex; block n is at n-1
+	pool          []string
+	lag           uint32 // from the head to the last irreversible block
+	behind        uint32 // further blocks that the node has not seen become irreversible
+	missing       uint32 // a block that the node does not have
+	prunesQuickly bool   // the node has no irreversible blocks
+	deaf          bool   // no producer gets transactions
+	status        string // of all receipts
+	relay         func(packed []byte) (compression string, relayed []byte)
+	refusals      map[string]string // by "compute", "repeat" and "send": the contract's assertion
 
 	key, active, blockKey *k1.PrivateKey
 	account               string   // the answer of get_account
@@ -183,7 +183,7 @@ func (w *world) want(end fsm.Ending, text string) runner.Result {
 // wantEffects lets every transaction expire, and counts those on the chain.
 func (w *world) wantEffects(want int) {
 	w.t.Helper()
-	time.Sleep(2 * lifetime)
+	time.Sleep(2 * txLifetime)
 	w.produce()
 	if got := len(slices.Concat(w.blocks...)); got != want {
 		w.t.Errorf("the action took effect %d times, want %d", got, want)
@@ -248,7 +248,7 @@ func (w *world) Info(ctx context.Context) (info node.Info, err error) {
 			ChainID: blockID(0), HeadNum: w.head(), HeadTime: node.Time{Time: w.timeOf(w.head())},
 			HeadID: blockID(w.head()), LIBNum: lib, LIBID: blockID(lib), LIBTime: node.Time{Time: w.timeOf(lib)},
 		}
-		if w.forgetful {
+		if w.prunesQuickly {
 			info.Earliest = lib
 		}
 		return nil
@@ -309,7 +309,7 @@ func (w *world) Call(ctx context.Context, path string, in, out any) error {
 			answer = fmt.Sprintf(`{"abi":"%s="}`, base64.StdEncoding.EncodeToString(claimABI()))
 		default:
 			num := blockNumber(in)
-			if num == w.missing || num > w.head() || w.forgetful && num <= w.head()-w.lag {
+			if num == w.missing || num > w.head() || w.prunesQuickly && num <= w.head()-w.lag {
 				return &node.APIError{Name: "unknown_block_exception"}
 			}
 			answer = w.blockJSON(num, name == "get_raw_block")

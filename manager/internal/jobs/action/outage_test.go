@@ -100,7 +100,7 @@ func TestAReloadWithoutABlockLog(t *testing.T) {
 		"its first blocks are gone":    {4, fsm.EndInDoubt},
 	} {
 		inWorld(t, name, func(t *testing.T, w *world) {
-			w.forgetful, w.lag = true, c.lag
+			w.prunesQuickly, w.lag = true, c.lag
 			w.restart(fsm.EntryVersion)
 			must(t, w.apply(fsm.ReportAttempt{ID: "pay", Attempt: w.start("pay").Work.Attempt, Order: 1, End: fsm.EndLater}))
 			time.Sleep(5 * time.Second)

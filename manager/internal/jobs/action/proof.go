@@ -121,7 +121,7 @@ func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubt string, err er
 			return "", nil
 		}
 		r.progress("waiting for block %d to be irreversible, to see that the action was not sent already", span.Last+1)
-		if err := clock.Sleep(ctx, pollEvery); err != nil {
+		if err := clock.Sleep(ctx, blockPollInterval); err != nil {
 			return "", err
 		}
 	}
@@ -147,7 +147,7 @@ func (r *run) mayHaveAction(b block, a fsm.ActionSpec) bool {
 		if json.Unmarshal(receipt.Trx, &variant) != nil || json.Unmarshal(variant[1], &t) != nil {
 			return string(variant[0]) != "0"
 		}
-		packed, ok := beginningOf(t, maxTransaction)
+		packed, ok := packedPrefix(t, maxTransaction)
 		id := sha256.Sum256(packed)
 		return !ok || bytes.Contains(packed, action) && bytes.Contains(packed, signer) &&
 			!state.HasTransaction(hex.EncodeToString(id[:]))
@@ -163,36 +163,36 @@ func packNames(first, second string) []byte {
 }
 
 var (
-	amount      = regexp.MustCompile(`"\s*\d+(\.\d*)? +[A-Z]{1,7}`)
-	lackOfFunds = regexp.MustCompile(`(?i)overdrawn|insufficient|balance|funds`)
+	amountPattern     = regexp.MustCompile(`"\s*\d+(\.\d*)? +[A-Z]{1,7}`)
+	insufficientFunds = regexp.MustCompile(`(?i)overdrawn|insufficient|balance|funds`)
 )
 
-// refusesRepeats reports whether a contract that accepts these actions once rejects them when they are sent twice, as
-// with a reward claim. Payments never qualify, because they are rejected only while funds are low.
-func (r *run) refusesRepeats(ctx context.Context, info node.Info, d draft, actions []tx.Action) (bool, error) {
-	if slices.ContainsFunc(d.specs, func(a fsm.ActionSpec) bool { return amount.MatchString(a.Data) }) {
+// rejectsDuplicates reports whether a contract that accepts these actions once rejects them when they are sent twice,
+// as with a reward claim. Payments never qualify, because they are rejected only while funds are low.
+func (r *run) rejectsDuplicates(ctx context.Context, info node.Info, d draft, actions []tx.Action) (bool, error) {
+	if slices.ContainsFunc(d.specs, func(a fsm.ActionSpec) bool { return amountPattern.MatchString(a.Data) }) {
 		return false, nil
 	}
 	err := r.dryRun(ctx, info, slices.Concat(actions, actions))
 	if refused, ok := errors.AsType[refusedError](err); ok {
-		return refused.Name == "eosio_assert_message_exception" && !lackOfFunds.MatchString(refused.Message), nil
+		return refused.Name == "eosio_assert_message_exception" && !insufficientFunds.MatchString(refused.Message), nil
 	}
 	return false, err
 }
 
-// prove allows a run marked MayRepeat to sign if the chain shows that it is not a duplicate. Otherwise it returns the
-// attempt's ending.
-func (r *run) prove(ctx context.Context, job fsm.Job) error {
+// ruleOutDuplicate allows a run marked MayRepeat to sign if the chain shows that it is not a duplicate. Otherwise it
+// returns the attempt's ending.
+func (r *run) ruleOutDuplicate(ctx context.Context, job fsm.Job) error {
 	doubt, err := r.searchSpan(ctx, job)
 	if err == nil && doubt != "" {
-		err = r.askContract(ctx, job, doubt)
+		err = r.probeContract(ctx, job, doubt)
 	}
 	if err != nil {
 		return err
 	}
 	cmd := fsm.ClearFiring{ID: job.Spec.ID, Attempt: r.attempt.Work.Attempt, Unproven: doubt != ""}
 	if state, _ := r.cfg.Cluster.View(); cmd.Unproven && state.Understood(cmd) != nil {
-		if leadsToAction(state, job.Spec.ID) { // until the upgrade is finalized, that action would lose the flag
+		if triggersAction(state, job.Spec.ID) { // until the upgrade is finalized, that action would lose the flag
 			return r.inDoubt(job, doubt)
 		}
 		cmd.Unproven = false
@@ -202,31 +202,31 @@ func (r *run) prove(ctx context.Context, job fsm.Job) error {
 	return err
 }
 
-// leadsToAction reports whether the job triggers an action job, directly or through other jobs.
-func leadsToAction(state *fsm.State, id string) bool {
+// triggersAction reports whether the job triggers an action job, directly or through other jobs.
+func triggersAction(state *fsm.State, id string) bool {
 	for name, j := range state.Jobs {
-		if j.Spec.When.Follows == id && (j.Spec.Kind == fsm.JobAction || leadsToAction(state, name)) {
+		if j.Spec.When.Follows == id && (j.Spec.Kind == fsm.JobAction || triggersAction(state, name)) {
 			return true
 		}
 	}
 	return false
 }
 
-// askContract returns nil if the action would succeed now and its contract would reject a duplicate. A run with nothing
-// to send yet ends normally, without an alert.
-func (r *run) askContract(ctx context.Context, job fsm.Job, doubt string) error {
+// probeContract returns nil if the action would succeed now and its contract would reject a duplicate. A run with
+// nothing to send yet ends normally, without an alert.
+func (r *run) probeContract(ctx context.Context, job fsm.Job, doubt string) error {
 	d, actions, err := r.actions(ctx, job.Spec)
 	if err != nil {
 		return err
 	}
-	info, err := r.caughtUp(ctx, lastBlock(job))
+	info, err := r.awaitIrreversible(ctx, lastBlock(job))
 	if err == nil {
 		err = classify(job.Spec, r.dryRun(ctx, info, actions))
 	}
 	if err != nil {
 		return err
 	}
-	if guarded, err := r.refusesRepeats(ctx, info, d, actions); guarded || err != nil {
+	if guarded, err := r.rejectsDuplicates(ctx, info, d, actions); guarded || err != nil {
 		return err
 	}
 	return r.inDoubt(job, doubt)

@@ -24,16 +24,17 @@ func (w *world) loseLog(paid bool) {
 func TestWhatClearsAFiringAfterARecovery(t *testing.T) {
 	const claimed = "already claimed today"
 	for name, c := range map[string]struct {
-		paid, forgetful bool
-		data            string
-		refusals        map[string]string
-		want            fsm.Ending
+		paid, prunesQuickly bool
+		data                string
+		refusals            map[string]string
+		want                fsm.Ending
 	}{
 		"no block has the action":   {want: fsm.EndFinal},
 		"a block may have it":       {paid: true, want: fsm.EndInDoubt},
-		"the node lacks the blocks": {forgetful: true, want: fsm.EndInDoubt},
+		"the node lacks the blocks": {prunesQuickly: true, want: fsm.EndInDoubt},
 		"a claim that is not due":   {paid: true, refusals: map[string]string{"compute": claimed}, want: fsm.EndLater},
-		"a claim that is due":       {forgetful: true, refusals: map[string]string{"repeat": claimed}, want: fsm.EndFinal},
+		"a claim that is due": {prunesQuickly: true, refusals: map[string]string{"repeat": claimed},
+			want: fsm.EndFinal},
 		"funds for only one more": {
 			paid: true, refusals: map[string]string{"repeat": "overdrawn balance"}, want: fsm.EndInDoubt,
 		},
@@ -43,17 +44,17 @@ func TestWhatClearsAFiringAfterARecovery(t *testing.T) {
 	} {
 		inWorld(t, name, func(_ *testing.T, w *world) {
 			w.loseLog(c.paid)
-			w.forgetful, w.refusals = c.forgetful, c.refusals
+			w.prunesQuickly, w.refusals = c.prunesQuickly, c.refusals
 			w.want(c.want, "")
 		}, func(s *fsm.JobSpec) { s.Action.Data = cmp.Or(c.data, s.Action.Data) })
 	}
 }
 
 func TestTheSpanIncludesTheLostPayment(t *testing.T) {
-	for name, forgetful := range map[string]bool{"with a block log": false, "without one": true} {
+	for name, prunesQuickly := range map[string]bool{"with a block log": false, "without one": true} {
 		inWorld(t, name, func(t *testing.T, w *world) {
 			w.loseLog(true)
-			w.forgetful = forgetful
+			w.prunesQuickly = prunesQuickly
 			paidIn := uint32(slices.IndexFunc(w.blocks, func(b []string) bool { return len(b) > 0 }) + 1)
 			span, err := w.sender.SpanOfDoubt(t.Context(), w.job())
 			if at := w.timeOf(paidIn).UnixMilli(); err != nil || paidIn < span.First || paidIn > span.Last ||

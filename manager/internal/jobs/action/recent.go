@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// followEvery is the polling interval for a node without a block log. Under Savanna, a block is reversible for
+	// followInterval is the polling interval for a node without a block log. Under Savanna, a block is reversible for
 	// about a second.
-	followEvery = 100 * time.Millisecond
-	// shortLog is the block log length below which a transaction's block may be pruned before another member searches
-	// for it.
-	shortLog = 2400
-	// spareBlocks is how many irreversible blocks are kept for a transaction that is signed, but not in the log yet.
-	spareBlocks = 60
+	followInterval = 100 * time.Millisecond
+	// shortLogBlocks is the block log length below which a transaction's block may be pruned before another member
+	// searches for it.
+	shortLogBlocks = 2400
+	// retainedBlocks is how many irreversible blocks are kept for a transaction that is signed, but not in the log yet.
+	retainedBlocks = 60
 	// maxReversible limits the blocks kept while finality is stalled.
 	maxReversible = 1200
 )
@@ -32,31 +32,31 @@ type recent struct {
 	node Node
 
 	mu           sync.Mutex
-	reversible   map[string]numbered // by id
+	reversible   map[string]numberedBlock // by id
 	irreversible map[uint32]block
 }
 
-type numbered struct {
+type numberedBlock struct {
 	block
 	num uint32
 }
 
-// forgetful reports whether a node prunes its blocks quickly. The block log of a chain's first node starts at block 1
-// or 2.
-func forgetful(info node.Info) bool {
-	return info.Earliest > 2 && info.Earliest+shortLog > info.LIBNum
+// prunesQuickly reports whether a node prunes its blocks quickly. The block log of a chain's first node starts at block
+// 1 or 2.
+func prunesQuickly(info node.Info) bool {
+	return info.Earliest > 2 && info.Earliest+shortLogBlocks > info.LIBNum
 }
 
 // read fetches missing blocks from the head backwards, and records which have become irreversible. A block that cannot
 // be fetched leaves a gap, which the search reports.
 func (r *recent) read(ctx context.Context, info node.Info) {
-	if !forgetful(info) {
+	if !prunesQuickly(info) {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.reversible == nil {
-		r.reversible, r.irreversible = map[string]numbered{}, map[uint32]block{}
+		r.reversible, r.irreversible = map[string]numberedBlock{}, map[uint32]block{}
 	}
 	for id, num := info.HeadID, info.HeadNum; num > info.LIBNum; num-- {
 		b, known := r.reversible[id]
@@ -65,7 +65,7 @@ func (r *recent) read(ctx context.Context, info node.Info) {
 			if err != nil || len(r.reversible) >= maxReversible {
 				break
 			}
-			b = numbered{fetched, num}
+			b = numberedBlock{fetched, num}
 			r.reversible[id] = b
 		}
 		id = b.Previous
@@ -73,7 +73,7 @@ func (r *recent) read(ctx context.Context, info node.Info) {
 	for b, known := r.reversible[info.LIBID]; known; b, known = r.reversible[b.Previous] {
 		r.irreversible[b.num] = b.block
 	}
-	maps.DeleteFunc(r.reversible, func(_ string, b numbered) bool { return b.num <= info.LIBNum })
+	maps.DeleteFunc(r.reversible, func(_ string, b numberedBlock) bool { return b.num <= info.LIBNum })
 }
 
 // block returns an irreversible block, if it is cached.
@@ -111,7 +111,7 @@ func (r *recent) keep(unresolved []fsm.Transaction, lib uint32) {
 			}
 		}
 	}
-	maps.DeleteFunc(r.irreversible, func(num uint32, _ block) bool { return !needed[num] && num+spareBlocks < lib })
+	maps.DeleteFunc(r.irreversible, func(num uint32, _ block) bool { return !needed[num] && num+retainedBlocks < lib })
 }
 
 func (r *recent) clear() {
@@ -125,7 +125,7 @@ func (r *recent) clear() {
 func (s *Sender) Follow(ctx context.Context) {
 	for ctx.Err() == nil {
 		state, changed := s.cfg.Cluster.View()
-		unresolved, signing := actionsUnderWay(state)
+		unresolved, signing := actionsInFlight(state)
 		if len(unresolved) == 0 && !signing {
 			s.recent.clear()
 			select {
@@ -135,17 +135,17 @@ func (s *Sender) Follow(ctx context.Context) {
 			continue
 		}
 		pause := time.Second // for a node that has a block log, or is not responding
-		if info, err := s.cfg.Node.Info(ctx); err == nil && forgetful(info) {
+		if info, err := s.cfg.Node.Info(ctx); err == nil && prunesQuickly(info) {
 			s.recent.read(ctx, info)
 			s.recent.keep(unresolved, info.LIBNum)
-			pause = followEvery
+			pause = followInterval
 		}
 		_ = clock.Sleep(ctx, pause) // the loop checks ctx
 	}
 }
 
-// actionsUnderWay returns the unresolved transactions, and whether an attempt is about to sign one.
-func actionsUnderWay(state *fsm.State) (unresolved []fsm.Transaction, signing bool) {
+// actionsInFlight returns the unresolved transactions, and whether an attempt is about to sign one.
+func actionsInFlight(state *fsm.State) (unresolved []fsm.Transaction, signing bool) {
 	for _, j := range state.Jobs {
 		if j.Firing != nil && j.Firing.Tx != nil {
 			unresolved = append(unresolved, *j.Firing.Tx)

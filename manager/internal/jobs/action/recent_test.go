@@ -22,27 +22,27 @@ func (w *world) stallAfterSending() {
 
 func TestANodeWithoutABlockLog(t *testing.T) {
 	inWorld(t, "three firings", func(_ *testing.T, w *world) {
-		w.forgetful = true
+		w.prunesQuickly = true
 		for range 3 {
 			w.want(fsm.EndFinal, "")
 		}
 		w.wantEffects(3)
 	})
 	inWorld(t, "an expiry", func(_ *testing.T, w *world) {
-		w.forgetful, w.deaf = true, true
+		w.prunesQuickly, w.deaf = true, true
 		w.want(fsm.EndError, "expired without effect")
 	})
 	inWorld(t, "a hole is no proof", func(_ *testing.T, w *world) {
-		w.forgetful = true
+		w.prunesQuickly = true
 		w.stallAfterSending()
 		w.want(fsm.EndError, "lacks block")
 		w.want(fsm.EndError, "lacks block")
-		w.forgetful = false // as on another member
+		w.prunesQuickly = false // as on another member
 		w.want(fsm.EndFinal, "")
 		w.wantEffects(1)
 	})
 	inWorld(t, "a success after a hole", func(_ *testing.T, w *world) {
-		w.forgetful, w.deaf = true, true
+		w.prunesQuickly, w.deaf = true, true
 		w.stallAfterSending()
 		w.before = func(string) error { w.deaf = len(w.sent) == 0; return nil }
 		w.want(fsm.EndFinal, "")

@@ -33,10 +33,10 @@ type search struct {
 	recent *recent
 	tx     fsm.Transaction
 
-	searched uint32 // the last block read or skipped
-	time     int64  // timestamp of the last block read, in Unix ms
-	found    bool   // that block contains the transaction
-	lacks    uint32 // the first block missing on the node; from there on, the search can only prove success
+	searched     uint32 // the last block read or skipped
+	time         int64  // timestamp of the last block read, in Unix ms
+	found        bool   // that block contains the transaction
+	firstMissing uint32 // the first block missing on the node; from there on, the search can only prove success
 }
 
 // expired reports whether the transaction is in none of the blocks read, and cannot be in a later one.
@@ -54,7 +54,7 @@ func (s *search) upTo(ctx context.Context, seen node.Info) error {
 		num := next.searched + 1
 		if failure = next.read(ctx, num); num <= seen.Earliest && errors.Is(failure, node.ErrUnknownBlock) {
 			resume := min(s.recent.firstAfter(num), max(seen.Earliest, num+1))
-			failure, next.lacks, next.searched = nil, cmp.Or(next.lacks, num), min(resume-1, lib)
+			failure, next.firstMissing, next.searched = nil, cmp.Or(next.firstMissing, num), min(resume-1, lib)
 		}
 	}
 	if next.searched == s.searched {
@@ -155,15 +155,15 @@ func (s *search) inRawBlock(b block) (found, certain bool) {
 		case t.Compression == "none" && t.Packed == packed:
 			found = true
 		default:
-			header, ok := beginningOf(t, headerSize)
+			header, ok := packedPrefix(t, headerSize)
 			certain = certain && ok && !bytes.Equal(header, s.tx.Packed[:headerSize])
 		}
 	}
 	return found, found || certain
 }
 
-// beginningOf returns up to size bytes of a transaction, uncompressed, and at least its header.
-func beginningOf(t node.Transaction, size int64) (beginning []byte, ok bool) {
+// packedPrefix returns up to size bytes of a transaction, uncompressed, and at least its header.
+func packedPrefix(t node.Transaction, size int64) (beginning []byte, ok bool) {
 	packed, err := hex.DecodeString(t.Packed)
 	if err != nil || !slices.Contains([]string{"none", "zlib"}, t.Compression) {
 		return nil, false

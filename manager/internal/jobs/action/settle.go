@@ -34,11 +34,11 @@ type delivery struct {
 	refusal error     // error from the last send
 }
 
-// settle sends a committed transaction until it is in an irreversible block, which it returns, or has expired.
-func (r *run) settle(ctx context.Context, t fsm.Transaction) (inclusion, error) {
+// sendUntilFinal sends a committed transaction until it is in an irreversible block, which it returns, or has expired.
+func (r *run) sendUntilFinal(ctx context.Context, t fsm.Transaction) (inclusion, error) {
 	d := &delivery{search: search{node: r.cfg.Node, recent: &r.recent, tx: t, searched: t.LIB}}
 	r.log("transaction %s is committed, and expires at %s", t.ID, time.UnixMilli(t.Expires).UTC().Format(time.RFC3339))
-	for helped := time.Now(); ; {
+	for lastProgress := time.Now(); ; {
 		if _, err := r.job(); err != nil {
 			return inclusion{}, err
 		}
@@ -47,20 +47,20 @@ func (r *run) settle(ctx context.Context, t fsm.Transaction) (inclusion, error) 
 		switch {
 		case d.found:
 			return inclusion{d.searched, d.time}, r.hold(ctx, StepFound)
-		case d.expired() && d.lacks != 0:
+		case d.expired() && d.firstMissing != 0:
 			return inclusion{}, fmt.Errorf("cannot tell whether transaction %.8s took effect: the node of %s lacks block %d",
-				t.ID, r.attempt.Member, d.lacks)
+				t.ID, r.attempt.Member, d.firstMissing)
 		case d.expired():
 			return inclusion{}, r.expire(ctx, d)
 		case d.searched != before:
-			helped = time.Now()
+			lastProgress = time.Now()
 			r.progress("transaction %.8s is not irreversible yet", t.ID)
 		case err == nil:
-			helped = time.Now()
-		case time.Since(helped) >= nodePatience:
+			lastProgress = time.Now()
+		case time.Since(lastProgress) >= nodeUnusableTimeout:
 			return inclusion{}, fmt.Errorf("cannot tell whether transaction %.8s took effect: %w", t.ID, err)
 		}
-		if err := clock.Sleep(ctx, pollEvery); err != nil {
+		if err := clock.Sleep(ctx, blockPollInterval); err != nil {
 			return inclusion{}, fmt.Errorf("transaction %.8s is neither irreversible nor expired yet: %w", t.ID, err)
 		}
 	}
@@ -73,7 +73,7 @@ func (r *run) advance(ctx context.Context, d *delivery) error {
 		return err
 	}
 	r.recent.read(ctx, info)
-	if info.HeadTime.UnixMilli() < d.tx.Expires && (d.sent.IsZero() || time.Since(d.sent) >= resendEvery) {
+	if info.HeadTime.UnixMilli() < d.tx.Expires && (d.sent.IsZero() || time.Since(d.sent) >= resendInterval) {
 		r.send(ctx, d)
 		if err := r.hold(ctx, StepSent); err != nil {
 			return err
