@@ -59,9 +59,9 @@ func (e *Executor) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 // Data runs the program of an action job, and returns its stdout.
 func (e *Executor) Data(ctx context.Context, a runner.Attempt) ([]byte, error) {
 	var data []byte
-	err := e.run(ctx, a, func(line []byte, cut bool) error {
-		if data = append(append(data, line...), '\n'); cut || len(data) > maxLine {
-			return fmt.Errorf("the command printed more than %d KiB as the action's data", maxLine>>10)
+	err := e.run(ctx, a, func(line []byte, truncated bool) error {
+		if data = append(append(data, line...), '\n'); truncated || len(data) > maxLineBytes {
+			return fmt.Errorf("the command printed more than %d KiB as the action's data", maxLineBytes>>10)
 		}
 		return nil
 	})
@@ -69,7 +69,7 @@ func (e *Executor) Data(ctx context.Context, a runner.Attempt) ([]byte, error) {
 }
 
 // run runs the attempt's program to completion. It stops the program if stdout returns an error for a line.
-func (e *Executor) run(ctx context.Context, a runner.Attempt, stdout func(line []byte, cut bool) error) error {
+func (e *Executor) run(ctx context.Context, a runner.Attempt, stdout func(line []byte, truncated bool) error) error {
 	job, ok := e.cfg.Lookup(a.Job.Spec.ID)
 	if !ok || job.Command == nil || a.Job.File == nil || job.Digest != a.Job.File.Digest {
 		return ErrChanged

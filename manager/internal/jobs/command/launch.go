@@ -21,10 +21,10 @@ import (
 )
 
 const (
-	keepAlive = 500 * time.Millisecond
-	// pipeWait is how long output is still read after the launcher exits. It matters only if a process outlives a
-	// killed launcher.
-	pipeWait = 5 * time.Second
+	keepAliveInterval = 500 * time.Millisecond
+	// pipeDrainTimeout is how long output is still read after the launcher exits. It matters only if a process outlives
+	// a killed launcher.
+	pipeDrainTimeout = 5 * time.Second
 )
 
 // notice is a status message from the launcher. It sends one when the program has started, and one when all its
@@ -39,7 +39,7 @@ type notice struct {
 func launch(ctx context.Context, p plan, request []byte, out *output, until func() time.Time) error {
 	cmd := exec.Command(proc.OwnProgram, launcherArg) //nolint:noctx // stopped with SIGTERM instead
 	cmd.Args[0], cmd.Env, cmd.Dir = "roundtable", []string{"GOMAXPROCS=1"}, "/"
-	cmd.Stdin, cmd.WaitDelay = bytes.NewReader(request), pipeWait
+	cmd.Stdin, cmd.WaitDelay = bytes.NewReader(request), pipeDrainTimeout
 	cmd.Stdout, cmd.Stderr = recoveringWriter{ctx, &out.stdout}, recoveringWriter{ctx, &out.stderr}
 	// Do not start a new session, because the kernel may give each session an equal CPU share regardless of priority.
 	// Do not set a death signal, because the launcher must outlive the manager to kill the command.
@@ -62,7 +62,7 @@ func launch(ctx context.Context, p plan, request []byte, out *output, until func
 	}()
 	// A write fails only if the launcher has exited, which await reports.
 	_ = json.NewEncoder(orders).Encode(p)
-	tick := time.NewTicker(keepAlive)
+	tick := time.NewTicker(keepAliveInterval)
 	defer tick.Stop()
 	for canceled, failed := ctx.Done(), out.failed; ; {
 		now := monotonic() // read first, so that a freeze in between can only shorten the deadline
@@ -72,7 +72,7 @@ func launch(ctx context.Context, p plan, request []byte, out *output, until func
 			if !ok {
 				return errPanicked // closing the orders pipe makes the launcher kill the command
 			}
-			return verdict(n, out)
+			return exitResult(n, out)
 		case <-tick.C:
 			continue
 		case <-canceled:
@@ -99,17 +99,17 @@ func (r recoveringWriter) Write(p []byte) (n int, err error) {
 
 // startWithPipes attaches an input pipe (ordersFD) and an output pipe (noticesFD) to cmd, and calls start.
 func startWithPipes(cmd *exec.Cmd, start func() error) (orders, notices *os.File, err error) {
-	theirOrders, orders, err := os.Pipe()
+	childOrders, orders, err := os.Pipe()
 	if err != nil {
 		return nil, nil, err
 	}
-	defer theirOrders.Close()
-	notices, theirNotices, err := os.Pipe()
+	defer childOrders.Close()
+	notices, childNotices, err := os.Pipe()
 	if err != nil {
 		return nil, nil, errors.Join(err, orders.Close())
 	}
-	defer theirNotices.Close()
-	cmd.ExtraFiles = []*os.File{theirOrders, theirNotices}
+	defer childNotices.Close()
+	cmd.ExtraFiles = []*os.File{childOrders, childNotices}
 	if err := start(); err != nil {
 		return nil, nil, errors.Join(err, orders.Close(), notices.Close())
 	}
@@ -136,8 +136,8 @@ func await(cmd *exec.Cmd, launcher *child.Process, notices io.Reader) notice {
 	return n
 }
 
-// verdict returns why a command has failed, or nil.
-func verdict(n notice, out *output) error {
+// exitResult returns why a command has failed, or nil.
+func exitResult(n notice, out *output) error {
 	if err := out.finish(); err != nil || n.Problem == "" {
 		return err
 	}

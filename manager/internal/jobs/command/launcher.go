@@ -24,9 +24,9 @@ const (
 )
 
 const (
-	grace        = time.Second // between SIGTERM and SIGKILL
-	measureEvery = time.Second
-	maxProcesses = 512
+	killGracePeriod = time.Second // between SIGTERM and SIGKILL
+	measureInterval = time.Second
+	maxProcesses    = 512
 )
 
 // Main does not return if this process was started as a launcher. Call it first in main.
@@ -69,7 +69,7 @@ func supervise(p plan, orders io.Reader, notices *json.Encoder) error {
 	go readDeadlines(orders, deadlines)
 	deadline, alive := <-deadlines
 	if !alive || deadline <= monotonic() {
-		return errSilent
+		return errManagerSilent
 	}
 
 	pid, err := start(p)
@@ -86,8 +86,8 @@ func supervise(p plan, orders io.Reader, notices *json.Encoder) error {
 }
 
 var (
-	errSilent  = errors.New("the command was killed, because its manager stood still or was cut off")
-	errStopped = errors.New("the command was stopped")
+	errManagerSilent = errors.New("the command was killed, because its manager stood still or was cut off")
+	errStopped       = errors.New("the command was stopped")
 )
 
 // readDeadlines forwards the program's deadlines, and closes the channel when the manager dies.
@@ -105,31 +105,31 @@ func readDeadlines(orders io.Reader, deadlines chan<- time.Duration) {
 // watch waits until the program exits or must be killed. It returns nil only if the program succeeded.
 func (t *tree) watch(memory uint64, deadline time.Duration, deadlines <-chan time.Duration,
 	stop, children <-chan os.Signal) error {
-	silent, measure := time.NewTimer(deadline-monotonic()), time.NewTicker(measureEvery)
+	silent, measure := time.NewTimer(deadline-monotonic()), time.NewTicker(measureInterval)
 	defer silent.Stop()
 	defer measure.Stop()
 	var graceOver <-chan time.Time
 	for {
 		select {
 		case <-children:
-			if t.reap(); t.ended && graceOver != nil {
+			if t.reap(); t.exited && graceOver != nil {
 				return errStopped // even with status 0: a program that exits on SIGTERM has not done its work
-			} else if t.ended {
+			} else if t.exited {
 				return exitError(t.status)
 			}
 		case deadline, alive := <-deadlines:
 			if !alive {
-				return errSilent
+				return errManagerSilent
 			}
 			silent.Reset(deadline - monotonic())
 		case <-silent.C:
-			return errSilent
+			return errManagerSilent
 		case <-stop:
-			if t.reap(); t.ended {
+			if t.reap(); t.exited {
 				return exitError(t.status)
 			}
 			t.signal(unix.SIGTERM)
-			stop, graceOver = nil, time.After(grace)
+			stop, graceOver = nil, time.After(killGracePeriod)
 		case <-graceOver:
 			return errStopped
 		case <-measure.C:

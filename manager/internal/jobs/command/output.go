@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	maxLine   = 64 << 10 // bytes per line; the rest is dropped
-	lastLines = 3        // stderr lines quoted in a failure reason
-	lastBytes = 240      // their total size; the cluster state stores 300 bytes of a reason
+	maxLineBytes = 64 << 10 // bytes per line; the rest is dropped
+	maxTailLines = 3        // stderr lines quoted in a failure reason
+	maxTailBytes = 240      // their total size; the cluster state stores 300 bytes of a reason
 
 	// Beyond floodSize, output is read at floodRate bytes per second, so that it cannot hog the manager's CPU.
 	floodSize, floodRate = 16 << 20, 1 << 20
@@ -36,9 +36,9 @@ type output struct {
 	err    error    // why the command must be stopped
 }
 
-func newOutput(log io.Writer, limit uint64, stdout func(line []byte, cut bool) error) *output {
+func newOutput(log io.Writer, limit uint64, stdout func(line []byte, truncated bool) error) *output {
 	o := &output{log: log, limit: limit, failed: make(chan struct{})}
-	o.stdout, o.stderr = lineWriter{output: o, take: stdout}, lineWriter{output: o, take: o.remember}
+	o.stdout, o.stderr = lineWriter{output: o, onLine: stdout}, lineWriter{output: o, onLine: o.remember}
 	return o
 }
 
@@ -51,7 +51,7 @@ func (o *output) fail(err error) {
 
 func (o *output) remember(line []byte, _ bool) error {
 	if line = bytes.TrimSpace(line); len(line) > 0 {
-		o.last = append(o.last[max(len(o.last)-lastLines+1, 0):], string(line))
+		o.last = append(o.last[max(len(o.last)-maxTailLines+1, 0):], string(line))
 		switch text := o.last[len(o.last)-1]; {
 		case strings.HasPrefix(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
 			o.crash = text
@@ -62,9 +62,9 @@ func (o *output) remember(line []byte, _ bool) error {
 	return nil
 }
 
-// denied matches errors about files that could not be opened. Python, Node, Perl and Ruby report an unreadable module
-// as missing.
-var denied = regexp.MustCompile(`ermission denied|Read-only file system|ModuleNotFoundError|` +
+// deniedPattern matches errors about files that could not be opened. Python, Node, Perl and Ruby report an unreadable
+// module as missing.
+var deniedPattern = regexp.MustCompile(`ermission denied|Read-only file system|ModuleNotFoundError|` +
 	`Cannot find (module|package)|Can't locate .* in @INC|cannot load such file|` +
 	`unable to open database file|cannot open shared object file`)
 
@@ -88,7 +88,7 @@ func (o *output) explain(problem string) string {
 		lines := slices.Compact(append([]string{o.denial}, o.last[max(len(o.last)-1, 0):]...))
 		return problem + ", perhaps because a path is missing from read or write in [command]: " + strings.Join(lines, " | ")
 	}
-	for len(o.last) > 1 && len(strings.Join(o.last, " | ")) > lastBytes {
+	for len(o.last) > 1 && len(strings.Join(o.last, " | ")) > maxTailBytes {
 		o.last = o.last[1:]
 	}
 	return strings.TrimSuffix(problem+": "+cmp.Or(o.crash, strings.Join(o.last, " | ")), ": ")
@@ -97,9 +97,9 @@ func (o *output) explain(problem string) string {
 // lineWriter is one stream of an output.
 type lineWriter struct {
 	*output
-	take func(line []byte, cut bool) error
-	line []byte
-	cut  bool
+	onLine    func(line []byte, truncated bool) error
+	line      []byte
+	truncated bool
 }
 
 func (w *lineWriter) Write(p []byte) (int, error) {
@@ -120,8 +120,8 @@ func (w *lineWriter) split(p []byte) uint64 {
 	w.size += uint64(len(allowed))
 	for part := range bytes.Lines(allowed) {
 		text, ended := bytes.CutSuffix(part, []byte("\n"))
-		fits := min(len(text), maxLine-len(w.line))
-		w.line, w.cut = append(w.line, text[:fits]...), w.cut || fits < len(text)
+		fits := min(len(text), maxLineBytes-len(w.line))
+		w.line, w.truncated = append(w.line, text[:fits]...), w.truncated || fits < len(text)
 		if ended {
 			w.endLine()
 		}
@@ -134,11 +134,11 @@ func (w *lineWriter) split(p []byte) uint64 {
 
 func (w *lineWriter) endLine() {
 	_, _ = io.WriteString(w.log, string(w.line)+"\n") // the log never fails
-	if denied.Match(w.line) {
+	if deniedPattern.Match(w.line) {
 		w.denial = string(bytes.TrimSpace(w.line))
 	}
 	if w.err == nil {
-		w.fail(w.take(w.line, w.cut))
+		w.fail(w.onLine(w.line, w.truncated))
 	}
-	w.line, w.cut = w.line[:0], false
+	w.line, w.truncated = w.line[:0], false
 }

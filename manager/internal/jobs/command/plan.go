@@ -71,8 +71,8 @@ func (e *Executor) plan(c spec.Command, args []string, dir, temp string) (plan, 
 	return p, cmp.Or(p.checkStart(env["PATH"]), p.checkScript())
 }
 
-// interpreters matches the programs whose first operand is a script.
-var interpreters = regexp.MustCompile(`^((ba|da|k|z)?sh|python|perl|ruby|php|lua)[\d.]*$`)
+// interpreterPattern matches the programs whose first operand is a script.
+var interpreterPattern = regexp.MustCompile(`^((ba|da|k|z)?sh|python|perl|ruby|php|lua)[\d.]*$`)
 
 // plainFlag matches interpreter flags that neither take a value nor replace the script.
 var plainFlag = regexp.MustCompile(`^-[uxwBO]+$`)
@@ -80,7 +80,7 @@ var plainFlag = regexp.MustCompile(`^-[uxwBO]+$`)
 // checkScript returns an error if an interpreter could not open its script.
 func (p plan) checkScript() error {
 	i := slices.IndexFunc(p.Args[1:], func(arg string) bool { return !plainFlag.MatchString(arg) })
-	if i < 0 || !interpreters.MatchString(filepath.Base(p.Program)) || !filepath.IsAbs(p.Args[i+1]) {
+	if i < 0 || !interpreterPattern.MatchString(filepath.Base(p.Program)) || !filepath.IsAbs(p.Args[i+1]) {
 		return nil
 	}
 	script := p.Args[i+1]

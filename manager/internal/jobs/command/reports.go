@@ -20,19 +20,19 @@ type reports struct {
 	lines   int
 	result  runner.Result // from the line that ended the attempt
 	refused error         // error for the first rejected report; it fails the attempt, and later reports are dropped
-	noted   bool
+	warned  bool
 }
 
 // line handles one line of stdout. Anything but a report is ordinary output, such as an API response.
-func (r *reports) line(text []byte, cut bool) error {
+func (r *reports) line(text []byte, truncated bool) error {
 	r.lines++
 	if text = bytes.TrimSpace(text); !bytes.HasPrefix(text, []byte("{")) || r.refused != nil {
 		return nil //nolint:nilerr // a rejected report fails the attempt only after the program exits
 	}
-	w, err := r.parse(text, cut)
+	w, err := r.parse(text, truncated)
 	if err != nil {
-		if !r.noted { // helps to debug a mistyped report
-			r.noted = true
+		if !r.warned { // helps to debug a mistyped report
+			r.warned = true
 			_, _ = io.WriteString(r.attempt.Log, fmt.Sprintf("[line %d of stdout is not a report: %v]\n", r.lines, err))
 		}
 		return nil
@@ -53,10 +53,10 @@ func (r *reports) line(text []byte, cut bool) error {
 }
 
 // parse parses a line as a report.
-func (r *reports) parse(text []byte, cut bool) (w wire.WorkReport, err error) {
+func (r *reports) parse(text []byte, truncated bool) (w wire.WorkReport, err error) {
 	switch {
-	case cut:
-		return w, fmt.Errorf("it is longer than %d KiB", maxLine>>10)
+	case truncated:
+		return w, fmt.Errorf("it is longer than %d KiB", maxLineBytes>>10)
 	case r.result.End != "":
 		return w, fmt.Errorf("it follows the one with %s", r.result.End)
 	}

@@ -18,18 +18,18 @@ import (
 	"roundtable/manager/internal/secrets"
 )
 
-// maxReason is the maximum length of a result's message, in bytes. Truncation happens after redaction.
-const maxReason = 400
+// maxReasonBytes is the maximum length of a result's message, in bytes. Truncation happens after redaction.
+const maxReasonBytes = 400
 
-// joinedWords matches a list of names such as wax-producer-1, which may have ports.
-var joinedWords = regexp.MustCompile(`^([a-z]+\d*([_-]([a-z]+\d*|\d+))+(:\d{1,5})?([, ]+|$))+$`)
+// nameListPattern matches a list of names such as wax-producer-1, which may have ports.
+var nameListPattern = regexp.MustCompile(`^([a-z]+\d*([_-]([a-z]+\d*|\d+))+(:\d{1,5})?([, ]+|$))+$`)
 
 // Secrets returns a command's secrets, which the member redacts everywhere. Plain names in its environment are redacted
 // only in the command's own output: see Redacting.
 func Secrets(c spec.Command) []string {
 	values := secrets.Sift(strings.Join(slices.Concat(c.Run, c.Remove), " "), secretsInArguments(c))
 	for name, value := range c.Env {
-		if secrets.HoldsSecret(name) || !joinedWords.MatchString(value) {
+		if secrets.HoldsSecret(name) || !nameListPattern.MatchString(value) {
 			values = append(values, secrets.Sift(name+"="+value, secretsInValue(value))...)
 		}
 	}
@@ -96,7 +96,7 @@ func (r redacting) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 	}
 	result := r.inner.Execute(ctx, a)
 	text := hide(result.Text)
-	result.Text = strings.ToValidUTF8(text[:min(len(text), maxReason)], "?")
+	result.Text = strings.ToValidUTF8(text[:min(len(text), maxReasonBytes)], "?")
 	return result
 }
 
@@ -116,8 +116,8 @@ func (w redactedLines) Write(lines []byte) (int, error) {
 // the value, and the member that runs the next attempt substitutes its own value.
 type placeholders struct{ hide, show *strings.Replacer }
 
-// harmless matches a name, a number, or a URL made of only a host and such names. These stay readable.
-var harmless = regexp.MustCompile(`^([a-z1-5.]{1,12}|\d{1,10}|\w+://[\w.:-]*(/[a-z_-]{0,20})*)$`)
+// nonSecretPattern matches a name, a number, or a URL made of only a host and such names. These stay readable.
+var nonSecretPattern = regexp.MustCompile(`^([a-z1-5.]{1,12}|\d{1,10}|\w+://[\w.:-]*(/[a-z_-]{0,20})*)$`)
 
 func newPlaceholders(env map[string]string) placeholders {
 	names, values := map[string]string{}, map[string]string{}
@@ -125,7 +125,7 @@ func newPlaceholders(env map[string]string) placeholders {
 		password := secrets.InURL(env[name], false)
 		for i, part := range secretsInValue(env[name]) {
 			certain := secrets.IsSecretName(name) || slices.Contains(password, part)
-			if len(part) < redact.MinSecret || names[part] != "" || harmless.MatchString(part) && !certain {
+			if len(part) < redact.MinSecret || names[part] != "" || nonSecretPattern.MatchString(part) && !certain {
 				continue
 			}
 			placeholder := redact.Hidden + strings.TrimSuffix(fmt.Sprintf("%s.%d", name, i), ".0") + redact.Hidden

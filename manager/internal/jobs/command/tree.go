@@ -15,7 +15,7 @@ import (
 // tree is the launcher's view of a program and its descendants. The launcher adopts orphans, so none can escape.
 type tree struct {
 	first  int // the program's pid and process group
-	ended  bool
+	exited bool
 	status unix.WaitStatus
 }
 
@@ -29,8 +29,8 @@ func (t *tree) reap() (left bool) {
 			return false
 		case pid == 0:
 			return true
-		case pid == t.first && !t.ended:
-			t.ended, t.status = true, status
+		case pid == t.first && !t.exited:
+			t.exited, t.status = true, status
 		}
 	}
 }
@@ -43,7 +43,7 @@ func (t *tree) signal(signal unix.Signal) {
 
 // kill kills all processes and waits for them.
 func (t *tree) kill() {
-	if !t.ended { // once it has exited, the pid may have been reused
+	if !t.exited { // once it has exited, the pid may have been reused
 		_ = unix.Kill(-t.first, unix.SIGKILL)
 	}
 	pause := backoff.Backoff{First: time.Millisecond, Max: time.Second}
