@@ -239,10 +239,10 @@ func (s *server) queue(r *api.Request, blocks wire.RedoRequest) (api.Response, e
 	if wait == 0 {
 		return resp, nil
 	}
-	state, over := s.await(r.Context(), wait, func(state *fsm.State) bool {
+	state, finished := s.await(r.Context(), wait, func(state *fsm.State) bool {
 		return !pending(state.Jobs[run.Job], run.Request)
 	})
-	if !over {
+	if !finished {
 		return resp, nil
 	}
 	for _, result := range state.Jobs[run.Job].Results {

@@ -20,15 +20,15 @@ import (
 )
 
 const (
-	maxPolls      = 4 * fsm.MaxWorkers     // per member; a reconnected worker may leave stale polls
-	renewEvery    = time.Minute            // how often a waiting worker's record is renewed
-	recheckEvery  = time.Second            // rechecks the leader and token without a state change
-	leaderTimeout = 2 * time.Second        // time without a leader before a worker is sent elsewhere
-	electionWait  = 500 * time.Millisecond // extra wait for a leader; leader transfers are routine
-	racePause     = 20 * time.Millisecond  // after a rejected proposal, so that a claim can never flood the log
-	// turnWait is how long a claim without ?wait= waits for its turn when work is ready. Otherwise polling workers
+	maxPolls        = 4 * fsm.MaxWorkers     // per member; a reconnected worker may leave stale polls
+	renewInterval   = time.Minute            // how often a waiting worker's record is renewed
+	recheckInterval = time.Second            // rechecks the leader and token without a state change
+	leaderTimeout   = 2 * time.Second        // time without a leader before a worker is sent elsewhere
+	electionGrace   = 500 * time.Millisecond // extra wait for a leader; leader transfers are routine
+	raceRetryDelay  = 20 * time.Millisecond  // after a rejected proposal, so that a claim can never flood the log
+	// turnTimeout is how long a claim without ?wait= waits for its turn when work is ready. Otherwise polling workers
 	// would be passed over in favor of workers that are not even asking.
-	turnWait = time.Second
+	turnTimeout = time.Second
 )
 
 // claimant is a worker that is asking for work.
@@ -96,7 +96,7 @@ func parseClaim(r *api.Request) (claimant, error) {
 // poll returns nil if no work arrived in time, or if the server is stopping.
 func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Work, error) {
 	ctx, began := r.Context(), time.Now()
-	led, renewed := began, time.Time{}
+	leaderSeen, renewed := began, time.Time{}
 	for ctx.Err() == nil {
 		state, changed := s.cluster.View()
 		if err := r.Recheck(); err != nil {
@@ -107,16 +107,16 @@ func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Wor
 		}
 		leader, _ := s.cluster.Leader()
 		if leader != "" {
-			led = time.Now()
+			leaderSeen = time.Now()
 		}
-		var again time.Duration
+		var retryAfter time.Duration
 		switch _, _, busy := state.WorkOf(c.Name); {
-		case leader == "" && (time.Since(led) >= leaderTimeout || time.Since(began) >= wait+electionWait):
+		case leader == "" && (time.Since(leaderSeen) >= leaderTimeout || time.Since(began) >= wait+electionGrace):
 			return nil, &cluster.NoLeaderError{} // "no work" would be a guess
 		case leader == "":
-			_ = clock.Sleep(ctx, electionWait/10) // the loop checks ctx
+			_ = clock.Sleep(ctx, electionGrace/10) // the loop checks ctx
 			continue
-		case c.stale(state, s.now()) && (renewed.IsZero() || time.Since(renewed) >= renewEvery):
+		case c.stale(state, s.now()) && (renewed.IsZero() || time.Since(renewed) >= renewInterval):
 			// Rate-limited, or two processes with the same name would overwrite each other forever.
 			if _, err := s.control.Change(ctx, c.PutWorker, ""); err != nil {
 				return nil, err
@@ -125,29 +125,29 @@ func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Wor
 			continue
 		case !busy && c.registered(state):
 			var start *fsm.StartAttempt
-			if start, again = schedule.Claimable(state, c.Name, s.now()); start == nil {
+			if start, retryAfter = schedule.Claimable(state, c.Name, s.now()); start == nil {
 				break
 			}
 			if work, err := s.start(ctx, c, *start); work != nil || err != nil {
 				return work, err
 			}
-			_ = clock.Sleep(ctx, racePause) // another worker was faster; the loop checks ctx
-			again = racePause
+			_ = clock.Sleep(ctx, raceRetryDelay) // another worker was faster; the loop checks ctx
+			retryAfter = raceRetryDelay
 		}
 		left := wait - time.Since(began)
-		if again > 0 && time.Since(began)+again < turnWait {
-			left = max(left, again)
+		if retryAfter > 0 && time.Since(began)+retryAfter < turnTimeout {
+			left = max(left, retryAfter)
 		}
 		if left <= 0 {
 			break
 		}
-		if again > 0 {
-			left = min(left, again)
+		if retryAfter > 0 {
+			left = min(left, retryAfter)
 		}
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-time.After(min(left, recheckEvery)):
+		case <-time.After(min(left, recheckInterval)):
 		}
 	}
 	return nil, nil //nolint:nilnil // having no work is not an error
@@ -179,7 +179,7 @@ func (c claimant) registered(state *fsm.State) bool {
 }
 
 func (c claimant) stale(state *fsm.State, now time.Time) bool {
-	return !c.registered(state) || now.Sub(time.UnixMilli(state.Workers[c.Name].Seen)).Abs() >= renewEvery
+	return !c.registered(state) || now.Sub(time.UnixMilli(state.Workers[c.Name].Seen)).Abs() >= renewInterval
 }
 
 // repeated returns the work claimed by an earlier request with the same key, unless that work has started.

@@ -63,14 +63,14 @@ func (s *server) commit(ctx context.Context, c fsm.ReportAttempt) error {
 		return s.lagging(c)
 	}
 	actor := cluster.Actor(ctx)
-	if repeated, err := judge(state, c, actor); repeated || err != nil {
+	if repeated, err := checkReport(state, c, actor); repeated || err != nil {
 		return err
 	}
 	if c.End == "" {
 		if err := s.pacer.wait(ctx, c.Attempt); err != nil {
 			return err
 		}
-		if repeated, err := judge(s.state(), c, actor); repeated || err != nil {
+		if repeated, err := checkReport(s.state(), c, actor); repeated || err != nil {
 			return err
 		}
 	}
@@ -82,7 +82,7 @@ func (s *server) commit(ctx context.Context, c fsm.ReportAttempt) error {
 	if state = s.state(); state.Index < index {
 		return s.lagging(c)
 	}
-	if repeated, _ := judge(state, c, actor); repeated { // another member committed it first
+	if repeated, _ := checkReport(state, c, actor); repeated { // another member committed it first
 		return nil
 	}
 	if errors.Is(refusal, fsm.ErrGap) {
@@ -102,9 +102,9 @@ func (s *server) lagging(c fsm.ReportAttempt) error {
 	}
 }
 
-// judge reports whether c is already in the log, or rejects it. state must include the attempt's start but may be
+// checkReport reports whether c is already in the log, or rejects it. state must include the attempt's start but may be
 // stale, so judge rejects only what no later entry could make valid.
-func judge(state *fsm.State, c fsm.ReportAttempt, actor string) (repeated bool, err error) {
+func checkReport(state *fsm.State, c fsm.ReportAttempt, actor string) (repeated bool, err error) {
 	p, running := state.Jobs[c.ID].PieceOf(c.Attempt)
 	if !running {
 		for _, w := range state.Workers {
