@@ -14,7 +14,7 @@ func checkRefusedFiles(state *fsm.State, alerts *status.Alerts) {
 	for _, member := range slices.Sorted(maps.Keys(state.JobHosts)) {
 		for _, f := range state.JobHosts[member].Faults {
 			alerts.Add(wire.AlertJobFileRefused, "member %s refused the job file %s", member, f.File).
-				Detail("%s", because(f.Problem)).Member(member).Subject(f.File).Hint("roundtable job list")
+				Detail("%s", reasonSuffix(f.Problem)).Member(member).Subject(f.File).Hint("roundtable job list")
 		}
 	}
 }
@@ -22,17 +22,18 @@ func checkRefusedFiles(state *fsm.State, alerts *status.Alerts) {
 // checkVersions reports members with a different version of the file. A missing file is fine: that is how an operator
 // chooses where a job runs.
 func (j job) checkVersions() {
-	var current, other []string
+	var current, outdated []string
 	for _, member := range slices.Sorted(maps.Keys(j.Files)) {
 		if j.HasFile(member) {
 			current = append(current, member)
 		} else {
-			other = append(other, member)
+			outdated = append(outdated, member)
 		}
 	}
-	if len(other) > 0 {
+	if len(outdated) > 0 {
 		j.add(wire.AlertJobFilesDiffer, "the members have different files for job %s", j.Spec.ID).
-			Detail(": the one on %s is in force; copy it to %s", strings.Join(current, ", "), strings.Join(other, ", "))
+			Detail(": the one on %s is in force; copy it to %s", strings.Join(current, ", "),
+				strings.Join(outdated, ", "))
 	}
 }
 

@@ -13,10 +13,10 @@ import (
 const (
 	// An expired item raises an alert after this many failed removals, or after this delay (for example, if its member
 	// is lost).
-	removalTries    = 3
-	removalPatience = 6 * time.Hour
+	maxRemovalFailures = 3
+	maxRemovalDelay    = 6 * time.Hour
 
-	nearlyFull = 0.875
+	nearlyFullRatio = 0.875
 )
 
 func (j job) checkRemovals() {
@@ -24,8 +24,8 @@ func (j job) checkRemovals() {
 	stuck, problem := 0, ""
 	for _, item := range j.Items {
 		// Removals are delayed by a long run, or when a slow job has many to do.
-		late := item.Expires != 0 && age(j.snapshot, item.Expires) > removalPatience && j.Firing.Running() == 0
-		if item.Failures >= removalTries || late && !j.snapshot.Leaderless() {
+		late := item.Expires != 0 && age(j.snapshot, item.Expires) > maxRemovalDelay && j.Firing.Running() == 0
+		if item.Failures >= maxRemovalFailures || late && !j.snapshot.Leaderless() {
 			first, stuck = cmp.Or(first, item), stuck+1
 		}
 		problem = cmp.Or(item.Problem, problem) // only the newest failure records a problem
@@ -41,12 +41,12 @@ func (j job) checkRemovals() {
 	if stuck > 1 {
 		d.Detail(", and %d more", stuck-1)
 	}
-	d.Detail("%s", because(problem))
+	d.Detail("%s", reasonSuffix(problem))
 }
 
-// checkItemRoom warns before the item list reaches its count or size limit, after which reports with new items are
+// checkItemLimits warns before the item list reaches its count or size limit, after which reports with new items are
 // rejected.
-func checkItemRoom(state *fsm.State, alerts *status.Alerts) {
+func checkItemLimits(state *fsm.State, alerts *status.Alerts) {
 	count, size, largest := 0, 0, fsm.Job{}
 	for id, j := range state.Jobs {
 		if len(j.Items) == 0 {
@@ -58,7 +58,7 @@ func checkItemRoom(state *fsm.State, alerts *status.Alerts) {
 			largest = j
 		}
 	}
-	if used := max(float64(count)/fsm.MaxItems, float64(size)/fsm.MaxItemsSize); used > nearlyFull {
+	if used := max(float64(count)/fsm.MaxItems, float64(size)/fsm.MaxItemsSize); used > nearlyFullRatio {
 		alerts.Add(wire.AlertJobItemsFull, "the list of the jobs' items is nearly full").
 			Detail(", at %.0f %%: job %s has %d of its %d items; keep them for a shorter time",
 				100*used, largest.Spec.ID, len(largest.Items), count).

@@ -14,23 +14,23 @@ import (
 )
 
 const (
-	// startPatience is how long due work may wait for a runner. It outlasts a failover and most node restarts.
-	startPatience = 5 * time.Minute
-	// laterPatience is how far beyond its period a job may keep answering "later". A daily claim that was last made
+	// maxStartDelay is how long due work may wait for a runner. It outlasts a failover and most node restarts.
+	maxStartDelay = 5 * time.Minute
+	// maxPostponement is how far beyond its period a job may keep answering "later". A daily claim that was last made
 	// manually legitimately does so for a day.
-	laterPatience = time.Hour
-	// laterFirings is how many consecutive periodic runs may be postponed until the next one is due.
-	laterFirings = 8
-	// finalityPatience is how long after its expiry a transaction may be unresolved. Without Savanna, a block takes
+	maxPostponement = time.Hour
+	// maxPostponedRuns is how many consecutive periodic runs may be postponed until the next one is due.
+	maxPostponedRuns = 8
+	// maxFinalityDelay is how long after its expiry a transaction may be unresolved. Without Savanna, a block takes
 	// three minutes to become irreversible.
-	finalityPatience = 10 * time.Minute
-	// failedSearches is how many attempts may fail to find an expired transaction: enough for one on each member of a
-	// typical cluster.
-	failedSearches = 5
-	// A range is behind if it lags by more than its period plus behindBy.
-	behindBy = 10 * time.Minute
-	// droppedFor is how long the alert for a dropped run lasts.
-	droppedFor = time.Hour
+	maxFinalityDelay = 10 * time.Minute
+	// maxFailedSearches is how many attempts may fail to find an expired transaction: enough for one on each member of
+	// a typical cluster.
+	maxFailedSearches = 5
+	// A range is behind if it lags by more than its period plus maxExtraLag.
+	maxExtraLag = 10 * time.Minute
+	// droppedAlertDuration is how long the alert for a dropped run lasts.
+	droppedAlertDuration = time.Hour
 )
 
 // job checks one job in one evaluation.
@@ -57,7 +57,8 @@ func (j job) checkFailures() {
 			reason, since = cmp.Or(reason, r.Text), r.Ended
 		}
 	}
-	d := j.add(wire.AlertJobFailing, "job %s is failing", j.Spec.ID).Detail("%s", because(reason)).SinceAbout(since)
+	d := j.add(wire.AlertJobFailing, "job %s is failing", j.Spec.ID).
+		Detail("%s", reasonSuffix(reason)).SinceAbout(since)
 	if j.Failures > 1 {
 		d.Detail("; %d runs have failed", j.Failures)
 	}
@@ -72,7 +73,7 @@ func (j job) unresolved() bool {
 		return false
 	}
 	expired := age(j.snapshot, j.Firing.Tx.Expires)
-	return expired > finalityPatience || expired > 0 && j.Firing.Pieces[0].Failures >= failedSearches
+	return expired > maxFinalityDelay || expired > 0 && j.Firing.Pieces[0].Failures >= maxFailedSearches
 }
 
 func (j job) askToSettle(d *status.Draft) {
@@ -102,7 +103,7 @@ func (j job) checkTransaction() {
 		reason = o.Waits
 	}
 	j.askToSettle(j.add(wire.AlertJobStuck, "job %s does not know whether its transaction took effect", j.Spec.ID).
-		Detail(": %s expired %s ago%s", tx.ID, ageText(j.snapshot, tx.Expires), because(reason)).
+		Detail(": %s expired %s ago%s", tx.ID, ageText(j.snapshot, tx.Expires), reasonSuffix(reason)).
 		Since(tx.Expires).Severity(wire.Warning))
 }
 
@@ -115,26 +116,27 @@ func (j job) checkProgress() {
 	}
 	s, id, o := j.snapshot, j.Spec.ID, j.outlook()
 	missed := j.skipped(func(r fsm.JobResult) bool { return r.Attempts == 0 })
-	putOff := j.skipped(func(r fsm.JobResult) bool { return r.Attempts > 0 })
+	postponed := j.skipped(func(r fsm.JobResult) bool { return r.Attempts > 0 })
 	_, lib := schedule.Head(s.State, s.Peers, s.Now)
 	lag, _ := lagOf(j.Job, lib)
 	switch {
 	case o.Stuck && o.Since.IsZero():
 		j.add(wire.AlertJobOverdue, "job %s cannot start", id).Detail(": %s", o.Waits)
-	case o.Stuck && s.Now.Sub(o.Since) > startPatience:
+	case o.Stuck && s.Now.Sub(o.Since) > maxStartDelay:
 		j.add(wire.AlertJobOverdue, "job %s cannot start", id).Detail(": %s", o.Waits).SinceAbout(o.Since.UnixMilli())
-	case len(missed) > 0 && !j.Spec.HasRange() && !j.attempting() && age(s, j.Succeeded) > startPatience:
+	case len(missed) > 0 && !j.Spec.HasRange() && !j.attempting() && age(s, j.Succeeded) > maxStartDelay:
 		j.add(wire.AlertJobOverdue, "job %s skipped its last run", id).
-			Detail("%s", because(missed[len(missed)-1].Text)).SinceAbout(missed[0].Ended)
-	case j.saysLater() && age(s, j.Firing.Started) > period(j.Job)+laterPatience:
+			Detail("%s", reasonSuffix(missed[len(missed)-1].Text)).SinceAbout(missed[0].Ended)
+	case j.isPostponed() && age(s, j.Firing.Started) > period(j.Job)+maxPostponement:
 		j.add(wire.AlertJobStuck, "job %s keeps answering later", id).
-			Detail("%s", because(j.Firing.Text)).Since(j.Firing.Started)
-	case len(putOff) >= laterFirings && age(s, j.Succeeded) > laterPatience:
+			Detail("%s", reasonSuffix(j.Firing.Text)).Since(j.Firing.Started)
+	case len(postponed) >= maxPostponedRuns && age(s, j.Succeeded) > maxPostponement:
 		j.add(wire.AlertJobStuck, "job %s keeps answering later", id).
-			Detail("%s", because(putOff[len(putOff)-1].Text)).SinceAbout(cmp.Or(j.Succeeded, putOff[0].Ended))
-	case j.follows() && blocksTime(lag) > period(j.Job)+behindBy:
+			Detail("%s", reasonSuffix(postponed[len(postponed)-1].Text)).
+			SinceAbout(cmp.Or(j.Succeeded, postponed[0].Ended))
+	case j.followsChain() && blocksTime(lag) > period(j.Job)+maxExtraLag:
 		j.add(wire.AlertJobBehind, "job %s is far behind the chain", id).
-			Detail(", by %d blocks (%s)%s", lag, meter.FormatDuration(blocksTime(lag)), because(o.Waits))
+			Detail(", by %d blocks (%s)%s", lag, meter.FormatDuration(blocksTime(lag)), reasonSuffix(o.Waits))
 	}
 }
 
@@ -149,18 +151,18 @@ func (j job) skipped(match func(fsm.JobResult) bool) []fsm.JobResult {
 
 func (j job) attempting() bool { return j.Firing != nil && j.Firing.Attempts > 0 }
 
-func (j job) saysLater() bool {
+func (j job) isPostponed() bool {
 	later := func(p fsm.Piece) bool { return p.Laters > 0 && !p.Done }
 	return j.Firing != nil && slices.ContainsFunc(j.Firing.Pieces, later)
 }
 
-// follows reports whether the job should keep up with the chain. A bounded range may start years in the past.
-func (j job) follows() bool {
+// followsChain reports whether the job should keep up with the chain. A bounded range may start years in the past.
+func (j job) followsChain() bool {
 	return j.Spec.HasRange() && j.Spec.Range.To == 0 && j.Spec.When.On == "" && j.Spec.When.AtBlock == 0
 }
 
 func (j job) checkDropped() {
-	if j.DroppedAt == 0 || age(j.snapshot, j.DroppedAt) >= droppedFor {
+	if j.DroppedAt == 0 || age(j.snapshot, j.DroppedAt) >= droppedAlertDuration {
 		return
 	}
 	var listed uint64

@@ -22,35 +22,35 @@ var Delays = []time.Duration{
 // workerSeenWithin is how recently a worker must have been seen to count. Its record is renewed about once a minute.
 const workerSeenWithin = 3 * time.Minute
 
-var declared metrics.Set
+var metricSet metrics.Set
 
 // The label for a job is "name", because Prometheus sets "job" itself.
 var (
-	metricFirings = declared.Counter("job_firings_total",
+	metricFirings = metricSet.Counter("job_firings_total",
 		"Finished runs, cluster-wide, by outcome: done, failed (includes unknown outcomes) or skipped "+
 			"(includes canceled runs).",
 		"name", "outcome")
-	metricDropped = declared.Counter("job_events_dropped_total",
+	metricDropped = metricSet.Counter("job_events_dropped_total",
 		"Events that found the job's queue full and never ran, cluster-wide.", "name")
-	metricSuccess = declared.Gauge("job_last_success_timestamp_seconds",
+	metricSuccess = metricSet.Gauge("job_last_success_timestamp_seconds",
 		"Unix time the last successful run ended; 0 if never.", "name")
-	metricEnabled = declared.Gauge("job_enabled", "1 unless the job is disabled.", "name", "kind")
-	metricRunning = declared.Gauge("job_running", "Running attempts.", "name")
-	metricFailing = declared.Gauge("job_failing",
+	metricEnabled = metricSet.Gauge("job_enabled", "1 unless the job is disabled.", "name", "kind")
+	metricRunning = metricSet.Gauge("job_running", "Running attempts.", "name")
+	metricFailing = metricSet.Gauge("job_failing",
 		"1 if an enabled job has not succeeded since a failed run; see roundtable job show.", "name")
-	metricCursor = declared.Gauge("job_cursor",
+	metricCursor = metricSet.Gauge("job_cursor",
 		"Last block up to which the job's range is done; absent if the job has no range, or its first block is "+
 			"not known yet.", "name")
-	metricLag = declared.Gauge("job_lag_blocks",
+	metricLag = metricSet.Gauge("job_lag_blocks",
 		"Irreversible blocks in the job's range that are not done yet; absent if unknown.", "name")
-	metricItems = declared.Gauge("job_items",
+	metricItems = metricSet.Gauge("job_items",
 		"Items that the job has produced and the cluster still lists. The limit is 1,024 for all jobs together.", "name")
-	metricItemBytes = declared.Gauge("job_item_bytes", "Total size of the job's listed items.", "name")
-	metricWorkers   = declared.Gauge("job_workers",
+	metricItemBytes = metricSet.Gauge("job_item_bytes", "Total size of the job's listed items.", "name")
+	metricWorkers   = metricSet.Gauge("job_workers",
 		"Remote workers seen within 3 minutes, for each ability that a worker has or a job needs.", "ability")
-	metricRefused = declared.Gauge("job_files_refused",
+	metricRefused = metricSet.Gauge("job_files_refused",
 		"Files in jobs.d that a member refused, up to 8; see roundtable job list.", "id")
-	metricDelay = declared.Histogram("job_start_delay_seconds",
+	metricDelay = metricSet.Histogram("job_start_delay_seconds",
 		"Time from a run's due time to the start of its first attempt on this member. Includes the job's jitter.")
 )
 
@@ -71,7 +71,7 @@ func NewMetrics(c api.Config, delays func() meter.Distribution) *Metrics {
 }
 
 // Describe implements prometheus.Collector.
-func (*Metrics) Describe(ch chan<- *prometheus.Desc) { declared.Describe(ch) }
+func (*Metrics) Describe(ch chan<- *prometheus.Desc) { metricSet.Describe(ch) }
 
 // Collect implements prometheus.Collector.
 func (m *Metrics) Collect(ch chan<- prometheus.Metric) {

@@ -69,5 +69,5 @@ func TestMetrics(t *testing.T) {
 
 func TestMetricsReference(t *testing.T) {
 	metricstest.CheckReference(t, "manager/internal/jobs/monitor", "Jobs",
-		"The label `name` is the job's name, because Prometheus sets `job` itself.", declared)
+		"The label `name` is the job's name, because Prometheus sets `job` itself.", metricSet)
 }

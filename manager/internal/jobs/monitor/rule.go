@@ -32,7 +32,7 @@ func check(s *status.Snapshot, alerts *status.Alerts) {
 		}
 	}
 	checkRefusedFiles(s.State, alerts)
-	checkItemRoom(s.State, alerts)
+	checkItemLimits(s.State, alerts)
 }
 
 // age returns the time from ms, in Unix milliseconds, to the snapshot.
@@ -40,8 +40,8 @@ func age(s *status.Snapshot, ms int64) time.Duration { return s.Now.Sub(time.Uni
 
 func ageText(s *status.Snapshot, ms int64) string { return meter.FormatDuration(age(s, ms)) }
 
-// because formats an optional reason as an alert detail.
-func because(reason string) string {
+// reasonSuffix formats an optional reason as an alert detail.
+func reasonSuffix(reason string) string {
 	if reason == "" {
 		return ""
 	}

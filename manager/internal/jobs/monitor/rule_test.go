@@ -142,7 +142,7 @@ var ruleCases = []struct {
 		"warning job_stuck: job feed does not know whether its transaction took effect: 8f1c expired 11 min ago"},
 	{"no member has its blocks", func(_ snapshot, j jobState) {
 		sign(j, 2*time.Minute)
-		j.Firing.Pieces[0].Failures = failedSearches
+		j.Firing.Pieces[0].Failures = maxFailedSearches
 	}, "warning job_stuck: job feed does not know whether its transaction took effect"},
 	{"a firing in doubt", func(_ snapshot, j jobState) { sign(j, time.Minute); j.Firing.Tx, j.Firing.Doubt = nil, "why" },
 		"warning job_in_doubt: job feed may have sent its action already, and waits for you: why"},
@@ -244,10 +244,10 @@ func TestAJobThatNeverRanBecomesAWarning(t *testing.T) {
 	s, _ := world()
 	j := &fsm.Job{Spec: fsm.JobSpec{ID: "feed", Kind: fsm.JobWorker, Needs: "index", When: fsm.JobSchedule{After: 1000}}}
 	tracker := newTracker(t)
-	for waited := time.Duration(0); waited <= startPatience; waited += 5 * time.Second {
+	for waited := time.Duration(0); waited <= maxStartDelay; waited += 5 * time.Second {
 		s.Now = now.Add(waited)
 		list := evaluate(tracker, s, j)
-		if len(list) != 1 || (list[0].Severity == wire.Warning) != (waited == startPatience) {
+		if len(list) != 1 || (list[0].Severity == wire.Warning) != (waited == maxStartDelay) {
 			t.Fatalf("after %s: %+v", waited, list)
 		}
 	}
