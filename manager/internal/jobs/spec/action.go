@@ -45,14 +45,14 @@ func readAction(t table) fsm.ActionSpec {
 	if len(signers) > 1 {
 		a.Cosigners = signers[1:]
 	}
-	a.NotYet = t.texts("not_yet", `["already claimed rewards"]`)
+	a.NotYet = t.stringList("not_yet", `["already claimed rewards"]`)
 	for _, part := range a.NotYet {
 		t.refusePrivateKey("not_yet", part)
 		if strings.TrimSpace(part) == "" {
 			t.fail("not_yet", "quote a part of the contract's message", "an empty text would match every refusal")
 		}
 	}
-	a.Data = t.json("data", chainTime, true)
+	a.Data = t.json("data", chainTimeLayout, true)
 	return a
 }
 

@@ -29,8 +29,8 @@ var (
 	privateKey = regexp.MustCompile(`PVT_[A-Z0-9]{2,3}_[\w-]{20,}|\b5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b|PRIVATE KEY-----`)
 	// longWord also matches a key that was mangled by copy and paste.
 	longWord = regexp.MustCompile(`[A-Za-z0-9_]{41,}`)
-	// quoted matches the excerpts of the file in the TOML library's errors.
-	quoted = regexp.MustCompile(`:? ?(strconv\.\w+: parsing )?".*"|:? ?U\+[0-9A-F]{4,}( '.')?`)
+	// excerptPattern matches the excerpts of the file in the TOML library's errors.
+	excerptPattern = regexp.MustCompile(`:? ?(strconv\.\w+: parsing )?".*"|:? ?U\+[0-9A-F]{4,}( '.')?`)
 )
 
 func decode(id string, text []byte) (*document, *Error) {
@@ -59,7 +59,7 @@ func (d *document) syntaxError(err error) *Error {
 	if errors.Is(err, textlimit.ErrTooDeep) {
 		return &Error{File: d.file, Cause: err.Error(), Hint: "is it the right file?"}
 	}
-	cause := quoted.ReplaceAllString(strings.TrimPrefix(err.Error(), "toml: "), "")
+	cause := excerptPattern.ReplaceAllString(strings.TrimPrefix(err.Error(), "toml: "), "")
 	e := &Error{File: d.file, Cause: "it is not valid TOML: " + printable(cause),
 		Hint: `write key = value, with text and durations in quotes, such as every = "1m"`}
 	var at *toml.DecodeError

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	scanEvery = time.Second
+	scanInterval = time.Second
 	// A changed file is accepted after this many identical scans in a row, because a half-written file may be valid.
 	scansToAccept = 2
 	// A bad or missing file is acted on only after more scans. Meanwhile its last good version stays in use.
-	scansToRefuse = 5
+	scansToReject = 5
 )
 
 // Cluster is the part of the raft group that Files needs.
@@ -48,8 +48,8 @@ type Files struct {
 	offered map[string]Job     // by job: the version that the state lists for this member
 
 	// The remaining fields are owned by Run.
-	seen        map[string]*sighting // by file name
-	dates       map[string]time.Time // by job: the file's mtime before the job was orphaned
+	seen        map[string]*fileState // by file name
+	mtimes      map[string]time.Time  // by job: the file's mtime before the job was orphaned
 	folder      *Error
 	folderScans int                    // consecutive scans in which reading the folder failed
 	logged      map[fsm.FileFault]bool // the current faults
@@ -63,9 +63,9 @@ type version struct {
 	modified time.Time
 }
 
-// sighting is a file's latest content, which may still be changing.
-type sighting struct {
-	reading
+// fileState is a file's latest content, which may still be changing.
+type fileState struct {
+	fileContent
 	job     Job
 	problem *Error // read or parse error
 	fault   *Error // the last persistent problem
@@ -77,8 +77,8 @@ type sighting struct {
 // NewFiles reads the folder once, so that Lookup works immediately. It does not use the cluster yet.
 func NewFiles(cfg Config) *Files {
 	f := &Files{
-		cfg: cfg, usable: map[string]version{}, offered: map[string]Job{}, seen: map[string]*sighting{},
-		dates: map[string]time.Time{},
+		cfg: cfg, usable: map[string]version{}, offered: map[string]Job{}, seen: map[string]*fileState{},
+		mtimes: map[string]time.Time{},
 	}
 	f.scan(1)
 	return f
@@ -93,7 +93,7 @@ func (f *Files) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(clock.NextTick(scanEvery)):
+		case <-time.After(clock.NextTick(scanInterval)):
 			f.scan(scansToAccept)
 		}
 	}
@@ -123,27 +123,27 @@ func (f *Files) scan(accept int) {
 		return
 	}
 	for name, r := range found.files {
-		f.see(name, r, accept)
+		f.observeFile(name, r, accept)
 	}
 	for name, s := range f.seen {
-		if _, there := found.files[name]; there {
+		if _, exists := found.files[name]; exists {
 			continue
 		}
-		if s.missing++; s.missing >= scansToRefuse {
+		if s.missing++; s.missing >= scansToReject {
 			delete(f.seen, name)
 			f.drop(jobID(name))
 		}
 	}
 }
 
-func (f *Files) see(name string, r reading, accept int) {
+func (f *Files) observeFile(name string, r fileContent, accept int) {
 	id, s := jobID(name), f.seen[name]
 	if s == nil {
-		s = &sighting{}
+		s = &fileState{}
 		f.seen[name] = s
 	}
 	if s.scans == 0 || !s.same(r) {
-		s.reading, s.problem, s.refusal, s.scans = r, r.err, nil, 0
+		s.fileContent, s.problem, s.refusal, s.scans = r, r.err, nil, 0
 		if r.err == nil {
 			s.job, s.problem = parse(id, r.text, f.cfg.Dir)
 		}
@@ -159,7 +159,7 @@ func (f *Files) see(name string, r reading, accept int) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.usable[id] = version{s.job, modified}
-	case s.problem != nil && s.scans == scansToRefuse:
+	case s.problem != nil && s.scans == scansToReject:
 		s.fault = s.problem
 		f.drop(id)
 	}

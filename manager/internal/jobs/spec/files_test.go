@@ -55,7 +55,7 @@ func inGroup(t *testing.T, test func(g *group, a, b *member)) {
 			m.start()
 			defer func() { m.stop() }()
 		}
-		time.Sleep(scanEvery / 2) // the test acts between two looks
+		time.Sleep(scanInterval / 2) // the test acts between two looks
 		test(g, members[0], members[1])
 	})
 }

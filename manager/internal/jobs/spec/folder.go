@@ -23,22 +23,22 @@ import (
 // maxFiles limits the work of one folder scan.
 const maxFiles = 4 * fsm.MaxJobs
 
-// reading is the result of reading one file.
-type reading struct {
+// fileContent is the result of reading one file.
+type fileContent struct {
 	text     []byte
 	modified time.Time
 	err      *Error // why it cannot be read or trusted
 }
 
-func (r reading) same(other reading) bool {
+func (r fileContent) same(other fileContent) bool {
 	return bytes.Equal(r.text, other.text) && r.modified.Equal(other.modified) &&
 		(r.err == nil) == (other.err == nil) && (r.err == nil || *r.err == *other.err)
 }
 
 // listing is the result of one folder scan.
 type listing struct {
-	files map[string]reading // by file name
-	err   *Error             // error about the folder itself
+	files map[string]fileContent // by file name
+	err   *Error                 // error about the folder itself
 	// unknown means that the folder could not be read, so files is meaningless.
 	unknown bool
 }
@@ -82,7 +82,7 @@ func readFolder(dir string) listing {
 		return listing{unknown: true, err: &Error{File: name, Cause: fmt.Sprintf("it has %d job files", len(names)),
 			Hint: fmt.Sprintf("a cluster has at most %d jobs; is jobs.dir the right folder?", fsm.MaxJobs)}}
 	}
-	found := listing{files: make(map[string]reading, len(names))}
+	found := listing{files: make(map[string]fileContent, len(names))}
 	for _, name := range names {
 		found.files[name] = readFile(filepath.Join(dir, name))
 	}
@@ -97,10 +97,12 @@ func isJobFile(name string) bool {
 		(strings.HasSuffix(lower, extension) || strings.HasSuffix(lower, extension+".txt"))
 }
 
-func readFile(path string) reading {
+func readFile(path string) fileContent {
 	name := printable(filepath.Base(path))
-	refuse := func(cause, hint string) reading { return reading{err: &Error{File: name, Cause: cause, Hint: hint}} }
-	unreadable := func(err error) reading {
+	refuse := func(cause, hint string) fileContent {
+		return fileContent{err: &Error{File: name, Cause: cause, Hint: hint}}
+	}
+	unreadable := func(err error) fileContent {
 		return refuse("it cannot be read: "+reason(err), "the manager's user must be able to read it")
 	}
 	if !strings.HasSuffix(path, extension) {
@@ -119,13 +121,13 @@ func readFile(path string) reading {
 		return refuse("it is not a regular file", "rename or remove it")
 	}
 	if err := checkWriters(path, name, info); err != nil {
-		return reading{err: err}
+		return fileContent{err: err}
 	}
 	text, err := io.ReadAll(io.LimitReader(file, MaxText+1))
 	if err != nil {
 		return unreadable(err)
 	}
-	return reading{text: text, modified: info.ModTime()}
+	return fileContent{text: text, modified: info.ModTime()}
 }
 
 // checkWriters rejects a path that another user could modify to run a program as the manager's user.

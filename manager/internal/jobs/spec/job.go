@@ -53,7 +53,7 @@ func readJob(id string, root table) Job {
 			root.refuse("only a command or a worker can use it", "params", "stall")
 		}
 	case fsm.JobWorker:
-		s.Needs, s.Removes = readAbility(worker, id), worker.flag("removes")
+		s.Needs, s.Removes = readCapability(worker, id), worker.flag("removes")
 		root.refuse("a worker's job runs on no member", "member", "holder")
 	case fsm.JobCommand:
 	}
@@ -131,7 +131,7 @@ func readCommand(t table) *Command {
 
 func readProgram(t table, key string) []string {
 	const example = `["/usr/local/bin/report", "--daily"]`
-	argv := t.texts(key, example+"; no shell splits a text into arguments")
+	argv := t.stringList(key, example+"; no shell splits a text into arguments")
 	if t.has(key) && (len(argv) == 0 || strings.TrimSpace(argv[0]) == "") {
 		t.fail(key, "such as "+key+" = "+example, "names no program")
 	} else if len(argv) > 0 {
@@ -141,7 +141,7 @@ func readProgram(t table, key string) []string {
 }
 
 func readPaths(t table, key string) []string {
-	paths := t.texts(key, `["/srv/snapshots"]`)
+	paths := t.stringList(key, `["/srv/snapshots"]`)
 	for _, path := range paths {
 		checkPath(t, key, path)
 	}
@@ -179,7 +179,7 @@ func readEnv(t table) map[string]string {
 	return env
 }
 
-func readAbility(t table, id string) string {
+func readCapability(t table, id string) string {
 	if !t.has("needs") {
 		return id
 	}

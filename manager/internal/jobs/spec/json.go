@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// chainTime is how nodeos formats a time_point: in UTC, without a zone.
-const chainTime = "2006-01-02T15:04:05.999999"
+// chainTimeLayout is how nodeos formats a time_point: in UTC, without a zone.
+const chainTimeLayout = "2006-01-02T15:04:05.999999"
 
 // json returns a table (or a list, if allowed) as compact JSON, with sorted keys and times in the given layout. It
 // returns "" if the key is missing. It also accepts a string containing JSON, because TOML has no null and no integer

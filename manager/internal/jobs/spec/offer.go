@@ -14,8 +14,8 @@ import (
 	"roundtable/logkey"
 )
 
-// maxPause limits the backoff after failed proposals, in scans.
-const maxPause = 10
+// maxBackoffScans limits the backoff after failed proposals, in scans.
+const maxBackoffScans = 10
 
 // round is one comparison of the folder with the state.
 type round struct {
@@ -27,7 +27,7 @@ type round struct {
 // offer proposes whatever is missing from the cluster state, and returns how many scans to wait before the next call.
 func (f *Files) offer(ctx context.Context) int {
 	r := round{Files: f}
-	if f.folderScans >= scansToRefuse {
+	if f.folderScans >= scansToReject {
 		r.faults = append(r.faults, f.folder.fault())
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.seen)) {
@@ -47,10 +47,10 @@ func (f *Files) offer(ctx context.Context) int {
 		f.failures = 0
 		return 1
 	}
-	if f.failures++; f.failures == scansToRefuse {
+	if f.failures++; f.failures == scansToReject {
 		f.cfg.Log.Warn("job files have not reached the cluster yet", logkey.Err, r.err)
 	}
-	return min(f.failures, maxPause)
+	return min(f.failures, maxBackoffScans)
 }
 
 func (f *Files) state() *fsm.State {
@@ -106,7 +106,7 @@ func (r *round) putJob(ctx context.Context, v version) {
 		}
 	}
 	put, problem := r.prepare(state, v)
-	if !touched && r.revives(job, v) {
+	if !touched && r.reinstatesOld(job, v) {
 		problem = &Error{
 			File: id + extension, Cause: errSuperseded.Error(), rule: errSuperseded,
 			Hint: "put the newer file back, or touch this one to use it",
@@ -119,7 +119,7 @@ func (r *round) putJob(ctx context.Context, v version) {
 		}
 		return
 	}
-	if s := r.seen[id+extension]; s.scans >= scansToRefuse { // a short run or a starting node is not a fault
+	if s := r.seen[id+extension]; s.scans >= scansToReject { // a short run or a starting node is not a fault
 		if s.refusal == nil || !errors.Is(problem, s.refusal.rule) { // the numbers in it may change with every scan
 			s.refusal = problem
 		}
@@ -132,9 +132,9 @@ func (r *round) putJob(ctx context.Context, v version) {
 
 var errSuperseded = errors.New("it is older than the version that was last in force")
 
-// revives reports whether offering a file would reinstate an older version, as when a host returns after the newer file
-// was lost. A file that replaces the newer one while the manager is running is assumed to be intentional.
-func (r *round) revives(job fsm.Job, v version) bool {
+// reinstatesOld reports whether offering a file would reinstate an older version, as when a host returns after the
+// newer file was lost. A file that replaces the newer one while the manager is running is assumed to be intentional.
+func (r *round) reinstatesOld(job fsm.Job, v version) bool {
 	if job.File == nil || v.job.Digest == job.File.Digest || r.offered[job.Spec.ID].Digest == job.File.Digest {
 		return false
 	}
@@ -145,9 +145,9 @@ func (r *round) revives(job fsm.Job, v version) bool {
 // touched reports whether a file was modified after its job was orphaned. It then counts as the newest, even if a wrong
 // clock dated the lost version in the future.
 func (r *round) touched(job fsm.Job, v version) bool {
-	before, seen := r.dates[v.job.Spec.ID]
+	before, seen := r.mtimes[v.job.Spec.ID]
 	if !seen || !job.Orphaned() {
-		r.dates[v.job.Spec.ID] = v.modified
+		r.mtimes[v.job.Spec.ID] = v.modified
 		return false
 	}
 	return v.modified.After(before)

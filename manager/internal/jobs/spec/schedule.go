@@ -25,10 +25,10 @@ var events = strings.Fields(`
 	round.corrected round.filled round.missed round.schedule round.uncounted token.created token.removed`)
 
 func readSchedule(root table, s *fsm.JobSpec) {
-	ways := slices.DeleteFunc([]string{"every", "cron", "after", "every_blocks", "at_block", "on", "follows"},
+	scheduleKeys := slices.DeleteFunc([]string{"every", "cron", "after", "every_blocks", "at_block", "on", "follows"},
 		func(key string) bool { return !root.has(key) })
-	if len(ways) > 1 {
-		root.fail(ways[1], "keep one of them, or make two jobs", "cannot be combined with %s", ways[0])
+	if len(scheduleKeys) > 1 {
+		root.fail(scheduleKeys[1], "keep one of them, or make two jobs", "cannot be combined with %s", scheduleKeys[0])
 	}
 	s.When = fsm.JobSchedule{
 		Every: root.millis("every", 0, time.Second), After: root.millis("after", 0, time.Second),

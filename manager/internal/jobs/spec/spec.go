@@ -115,13 +115,13 @@ func Path(dir, path string) string {
 
 // digest must stay the same for an unchanged file, because members running different versions compare it.
 func (j Job) digest() string {
-	const formerOutputLimit = 16 << 20
+	const legacyOutputLimit = 16 << 20
 	if j.Command != nil {
 		j.Command = new(*j.Command)
-		j.Command.Output = cmp.Or(j.Command.Output, formerOutputLimit)
+		j.Command.Output = cmp.Or(j.Command.Output, legacyOutputLimit)
 	}
-	meaning, _ := json.Marshal([]any{j.Spec, j.Command}) //nolint:errchkjson // these types always encode
-	sum := sha256.Sum256(meaning)
+	canonical, _ := json.Marshal([]any{j.Spec, j.Command}) //nolint:errchkjson // these types always encode
+	sum := sha256.Sum256(canonical)
 	return hex.EncodeToString(sum[:8])
 }
 
