@@ -19,7 +19,7 @@ const (
 	unregprod = "unregprod"
 
 	// The key is checked long before it is needed, so that a mistake surfaces while there is time to fix it.
-	checkKeyEvery = 10 * time.Minute
+	keyCheckInterval = 10 * time.Minute
 )
 
 // keyCheck is the result of the last check of the key.
@@ -44,10 +44,10 @@ func (s *Switch) authorize(ctx context.Context, usable []*watcher) (key *k1.Priv
 		}
 	}
 	if err != nil {
-		s.key = keyCheck{fmt.Errorf("its key is not usable: %w", err), s.cfg.Now().Add(retryAfter)}
+		s.key = keyCheck{fmt.Errorf("its key is not usable: %w", err), s.cfg.Now().Add(retryDelay)}
 		return nil, s.key.err
 	}
-	s.key = keyCheck{next: s.cfg.Now().Add(checkKeyEvery)}
+	s.key = keyCheck{next: s.cfg.Now().Add(keyCheckInterval)}
 	return key, nil
 }
 

@@ -119,12 +119,12 @@ func TestTheCountStartsAgain(t *testing.T) {
 		},
 		"after a time without a view": func(w *world, a *fakeAPI) {
 			w.set(func() { a.alter = func(*node.Info) error { return errors.New("down") } })
-			time.Sleep(maxBlind + pollEvery)
+			time.Sleep(maxObservationGap + pollInterval)
 			w.set(func() { a.alter = nil })
 		},
 		"after another member sent it": func(w *world, _ *fakeAPI) {
 			w.set(func() { w.registered = false })
-			time.Sleep(2 * pollEvery)
+			time.Sleep(2 * pollInterval)
 			w.set(func() { w.registered = true })
 		},
 	} {
@@ -213,7 +213,7 @@ func TestARefusedTransactionIsSentUntilItIsAccepted(t *testing.T) {
 		w.expectSent(0)
 		expectProblem(t, s, "unregprod is due, but was not sent: api0: no CPU")
 		w.set(func() { a.refuse = nil })
-		time.Sleep(retryAfter)
+		time.Sleep(retryDelay)
 		w.expectSent(1)
 		expectProblem(t, s, "")
 	})
@@ -226,9 +226,9 @@ func TestALostTransactionIsRepeatedUnchanged(t *testing.T) {
 		w.start(a)
 		w.produce(allButUs)
 		w.passWindows(rounds)
-		time.Sleep(lifetime / 2)
+		time.Sleep(txLifetime / 2)
 		w.set(func() { a.drops = false })
-		time.Sleep(2 * pollEvery)
+		time.Sleep(2 * pollInterval)
 		w.expectSent(1)
 		if first, last := a.sent[0], a.sent[len(a.sent)-1]; len(a.sent) < 2 || first.Packed != last.Packed {
 			t.Errorf("%d were sent, from %v to %v", len(a.sent), first, last)
@@ -268,7 +268,7 @@ func TestAKeyThatCanDoMoreIsRefusedInAdvance(t *testing.T) {
 			w.passWindows(rounds + 1)
 			w.expectSent(0)
 			w.set(func() { w.account = good })
-			time.Sleep(2 * retryAfter)
+			time.Sleep(2 * retryDelay)
 			w.expectSent(1)
 		})
 	}

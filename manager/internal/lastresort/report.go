@@ -63,7 +63,8 @@ func (s *Switch) publish(problem error) {
 
 // Extension returns the switch's alerts and metrics.
 func (s *Switch) Extension() api.Extension {
-	return api.Extension{Name: "last resort", Metrics: collector{&declared, s}, Alerts: status.Rule{Check: s.addAlerts}}
+	return api.Extension{Name: "last resort", Metrics: collector{&metricSet, s},
+		Alerts: status.Rule{Check: s.addAlerts}}
 }
 
 func (s *Switch) addAlerts(snapshot *status.Snapshot, alerts *status.Alerts) {
@@ -84,13 +85,13 @@ func (s *Switch) addAlerts(snapshot *status.Snapshot, alerts *status.Alerts) {
 }
 
 var (
-	declared metrics.Set
+	metricSet metrics.Set
 
-	metricReady = declared.Gauge("last_resort_ready",
+	metricReady = metricSet.Gauge("last_resort_ready",
 		"1 if this member sees the chain through an outside API and has a usable key for unregprod.")
-	metricMissed = declared.Gauge("last_resort_missed_rounds",
+	metricMissed = metricSet.Gauge("last_resort_missed_rounds",
 		"Rounds in a row that the producer has missed according to outside APIs. Absent if none is usable.")
-	metricSent = declared.Counter("last_resort_sent_total",
+	metricSent = metricSet.Counter("last_resort_sent_total",
 		"Transactions with unregprod that an outside API accepted from this member.")
 )
 
