@@ -13,15 +13,15 @@ const (
 	alertUnusable  = "outside_unusable"
 )
 
-// lastingDisagreement is how many consecutive samples must be missing from the APIs. A single one may have been
+// disagreementThreshold is how many consecutive samples must be missing from the APIs. A single one may have been
 // orphaned.
-const lastingDisagreement = 3
+const disagreementThreshold = 3
 
 // verdict summarizes the polls so far.
 type verdict struct {
 	health.Outside
-	lacking int   // consecutive samples that were missing from one API and found on none
-	problem error // one API's error, if none is usable
+	missingStreak int   // consecutive samples that were missing from one API and found on none
+	problem       error // one API's error, if none is usable
 }
 
 // next returns the verdict after one more poll.
@@ -33,10 +33,10 @@ func (v verdict) next(answers []answer, sample chain.Block) verdict {
 	switch {
 	case !usable:
 		v.problem = answers[0].err
-	case some(func(a answer) bool { return a.has }):
-		v.Confirmed, v.lacking = sample.Slot, 0
-	case some(func(a answer) bool { return a.lacks }):
-		v.lacking++
+	case some(func(a answer) bool { return a.found }):
+		v.Confirmed, v.missingStreak = sample.Slot, 0
+	case some(func(a answer) bool { return a.missing }):
+		v.missingStreak++
 	}
 	return v
 }
@@ -50,7 +50,7 @@ func (w *Watcher) check(s *status.Snapshot, alerts *status.Alerts) {
 		alerts.Add(alertUnusable, "member %s can use none of its outside APIs", s.Self).
 			Detail(": %s", v.problem).Member(s.Self).Shared()
 	}
-	if v.lacking >= lastingDisagreement {
+	if v.missingStreak >= disagreementThreshold {
 		alerts.Add(alertDisagrees, "the outside APIs of member %s lack our nodes' blocks", s.Self).
 			Detail(": either our nodes or those APIs are on a fork").Member(s.Self).Shared()
 	}
