@@ -21,11 +21,11 @@ import (
 )
 
 const (
-	firstPause   = 250 * time.Millisecond // before a restart; doubles while the child keeps exiting
-	longestPause = 30 * time.Second
-	steadyRun    = time.Minute     // uptime after which the backoff resets
-	staleAfter   = 5 * time.Second // the child reports several times a second
-	hungAfter    = 2 * time.Minute
+	minRestartDelay = 250 * time.Millisecond // before a restart; doubles while the child keeps exiting
+	maxRestartDelay = 30 * time.Second
+	stableUptime    = time.Minute     // uptime after which the backoff resets
+	staleAfter      = 5 * time.Second // the child reports several times a second
+	hungAfter       = 2 * time.Minute
 )
 
 var (
@@ -35,21 +35,21 @@ var (
 
 // childState is what is known of the child process.
 type childState struct {
-	last     wire.Reader // the newest status, possibly of an earlier process
-	heard    time.Time   // when this process last reported, if ever
-	ended    string      // why the last process exited unexpectedly; cleared by the next report
-	restarts uint64
+	last       wire.Reader // the newest status, possibly of an earlier process
+	lastReport time.Time   // when this process last reported, if ever
+	ended      string      // why the last process exited unexpectedly; cleared by the next report
+	restarts   uint64
 }
 
 // current reports whether c.last is up to date.
 func (c childState) current(now time.Time) bool {
-	return !c.heard.IsZero() && now.Sub(c.heard) < staleAfter
+	return !c.lastReport.IsZero() && now.Sub(c.lastReport) < staleAfter
 }
 
 // supervise keeps a child running until ctx ends. There is no crash budget: the backlog limit bounds the cost of a
 // crash loop.
 func (r *Reading) supervise(ctx context.Context) {
-	pauses := backoff.Backoff{First: firstPause, Max: longestPause}
+	pauses := backoff.Backoff{First: minRestartDelay, Max: maxRestartDelay}
 	for {
 		began := time.Now()
 		err := r.runChild(ctx)
@@ -57,7 +57,7 @@ func (r *Reading) supervise(ctx context.Context) {
 			return
 		}
 		c := r.child.Load()
-		c.heard = time.Time{}
+		c.lastReport = time.Time{}
 		if errors.Is(err, errReconfigured) {
 			r.child.Store(c)
 			r.cfg.Log.Info("restarting the reader", logkey.Reason, err)
@@ -65,7 +65,7 @@ func (r *Reading) supervise(ctx context.Context) {
 		}
 		c.ended, c.restarts = err.Error(), c.restarts+1
 		r.child.Store(c)
-		if time.Since(began) >= steadyRun {
+		if time.Since(began) >= stableUptime {
 			pauses.Reset()
 		}
 		pause := pauses.Next()
@@ -101,7 +101,7 @@ func (r *Reading) runChild(ctx context.Context) error {
 func (r *Reading) sendJobs(ctx context.Context, w io.Writer, job reader.Job) {
 	for {
 		a, changed := r.access.Watch()
-		if json.NewEncoder(w).Encode(a.with(job)) != nil {
+		if json.NewEncoder(w).Encode(a.applyTo(job)) != nil {
 			return // the child has exited
 		}
 		select {
@@ -116,10 +116,10 @@ func (r *Reading) sendJobs(ctx context.Context, w io.Writer, job reader.Job) {
 // alone, because opening a large archive can take a long time.
 func (r *Reading) watchChild(ctx context.Context, end func(error), job reader.Job) {
 	every(ctx, time.Second, func() {
-		switch heard := r.child.Load().heard; {
+		switch lastReport := r.child.Load().lastReport; {
 		case !reflect.DeepEqual(job, r.configuredJob()):
 			end(errReconfigured)
-		case !heard.IsZero() && time.Since(heard) >= hungAfter:
+		case !lastReport.IsZero() && time.Since(lastReport) >= hungAfter:
 			end(errHung)
 		}
 	})
@@ -135,5 +135,5 @@ func (r *Reading) handleStatus(line []byte) {
 	if s.State == wire.ReaderStarting {
 		return // it knows nothing yet, so its predecessor's status still governs the node
 	}
-	r.child.Store(childState{last: s, heard: time.Now(), restarts: r.child.Load().restarts})
+	r.child.Store(childState{last: s, lastReport: time.Now(), restarts: r.child.Load().restarts})
 }

@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// consoleRefusal appears in nodeos' log when it rejects a block because it cannot print a transaction's trace.
-	consoleRefusal = "MAX_SIZE_OF_BYTE_ARRAYS"
-	// stuckAfter is how long the reader must go without a block before consoleRefusal is blamed.
+	// consoleErrorMarker appears in nodeos' log when it rejects a block because it cannot print a transaction's trace.
+	consoleErrorMarker = "MAX_SIZE_OF_BYTE_ARRAYS"
+	// stuckAfter is how long the reader must go without a block before consoleErrorMarker is blamed.
 	stuckAfter = 5 * time.Second
 )
 
@@ -26,7 +26,9 @@ func (w *consoleWatch) observe(head uint32, now time.Time, log func() []string) 
 		*w = consoleWatch{head: head, since: now}
 	}
 	if !w.stuck && now.Sub(w.since) >= stuckAfter {
-		w.stuck = slices.ContainsFunc(log(), func(line string) bool { return strings.Contains(line, consoleRefusal) })
+		w.stuck = slices.ContainsFunc(log(), func(line string) bool {
+			return strings.Contains(line, consoleErrorMarker)
+		})
 	}
 	return w.stuck
 }

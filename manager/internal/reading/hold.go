@@ -48,12 +48,12 @@ func planHold(in holdInput) hold {
 }
 
 const (
-	// resyncAfter gives the child time to reach the output of a node restart that has already happened, such as after a
+	// resyncDelay gives the child time to reach the output of a node restart that has already happened, such as after a
 	// power loss.
-	resyncAfter = 5 * time.Second
-	resyncAgain = 10 * time.Minute
-	// caughtUp is the backlog below which the child counts as caught up.
-	caughtUp = 1 << 20
+	resyncDelay         = 5 * time.Second
+	resyncRetryInterval = 10 * time.Minute
+	// caughtUpBacklog is the backlog below which the child counts as caught up.
+	caughtUpBacklog = 1 << 20
 )
 
 // resync decides when to restart a node whose output the child cannot use until the node restarts.
@@ -66,9 +66,10 @@ func (r *resync) due(child childState, state node.State, now time.Time) bool {
 	case !child.last.NeedsNodeRestart:
 		r.next = time.Time{}
 	case r.next.IsZero():
-		r.next = now.Add(resyncAfter)
-	case !now.Before(r.next) && state == node.StateRunning && child.current(now) && child.last.BacklogBytes < caughtUp:
-		r.next = now.Add(resyncAgain)
+		r.next = now.Add(resyncDelay)
+	case !now.Before(r.next) && state == node.StateRunning && child.current(now) &&
+		child.last.BacklogBytes < caughtUpBacklog:
+		r.next = now.Add(resyncRetryInterval)
 		return true
 	}
 	return false

@@ -52,16 +52,16 @@ func TestResync(t *testing.T) {
 	}{
 		{time.Hour, wire.Reader{}, node.StateRunning, false},
 		{0, lost, node.StateRunning, false},
-		{resyncAfter, lost, node.StateStarting, false},
-		{0, wire.Reader{NeedsNodeRestart: true, BacklogBytes: caughtUp}, node.StateRunning, false},
+		{resyncDelay, lost, node.StateStarting, false},
+		{0, wire.Reader{NeedsNodeRestart: true, BacklogBytes: caughtUpBacklog}, node.StateRunning, false},
 		{0, lost, node.StateRunning, true},
 		{time.Minute, lost, node.StateRunning, false},
 		{0, wire.Reader{}, node.StateRunning, false},
 		{0, lost, node.StateRunning, false},
-		{resyncAfter, lost, node.StateRunning, true},
+		{resyncDelay, lost, node.StateRunning, true},
 	} {
 		now = now.Add(step.after)
-		if got := r.due(childState{last: step.last, heard: now}, step.node, now); got != step.want {
+		if got := r.due(childState{last: step.last, lastReport: now}, step.node, now); got != step.want {
 			t.Errorf("step %d: %t", i, got)
 		}
 	}

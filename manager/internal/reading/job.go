@@ -40,7 +40,7 @@ func accessOf(s *fsm.State, self string, current bool) access {
 // Follow forwards the applied state's tokens and other readers to the child until ctx ends. Without a quorum the child
 // still serves the clients whose tokens this member knows.
 func (r *Reading) Follow(ctx context.Context, view func() (*fsm.State, <-chan struct{})) {
-	every(ctx, tendEvery, func() {
+	every(ctx, manageInterval, func() {
 		_, current := r.cfg.State() // read first, so that the state is at least as new
 		s, _ := view()
 		if a := accessOf(s, r.cfg.Settings().Manager.ID, current); !reflect.DeepEqual(a, r.access.Load()) {
@@ -62,8 +62,8 @@ func (r *Reading) configuredJob() reader.Job {
 	}
 }
 
-// with returns job with the cluster-derived fields filled in.
-func (a access) with(job reader.Job) reader.Job {
+// applyTo returns job with the cluster-derived fields filled in.
+func (a access) applyTo(job reader.Job) reader.Job {
 	job.ChainID, job.Tokens, job.TokensKnown = a.chainID, a.tokens, a.complete
 	job.Admitted, job.Removed, job.Peers = a.admitted, a.removed, a.peers
 	return job

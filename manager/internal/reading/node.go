@@ -14,10 +14,10 @@ import (
 const causeHeld node.Cause = "held by the reader"
 
 const (
-	// pieceSize is the size at which the deep-mind file is rotated, unless the backlog limit is small.
-	pieceSize = 64 << 20
-	// firstStatusWait is how long the node's first start waits to learn whether the reader has failed or finished.
-	firstStatusWait = 5 * time.Second
+	// maxSegmentSize is the size at which the deep-mind file is rotated, unless the backlog limit is small.
+	maxSegmentSize = 64 << 20
+	// firstStatusTimeout is how long the node's first start waits to learn whether the reader has failed or finished.
+	firstStatusTimeout = 5 * time.Second
 )
 
 // DeepMind returns the node's deep-mind settings for this reader.
@@ -53,7 +53,7 @@ func (r *Reading) Adopt() {
 }
 
 func (r *Reading) awaitFirstStatus(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, firstStatusWait)
+	ctx, cancel := context.WithTimeout(ctx, firstStatusTimeout)
 	defer cancel()
 	for {
 		c, changed := r.child.Watch()
@@ -77,11 +77,11 @@ func (r *Reading) awaitHoldChange(ctx context.Context) {
 	}
 }
 
-// tend stops the node if it must be held, and otherwise rotates its file.
-func (r *Reading) tend(n Node) {
+// manageNode stops the node if it must be held, and otherwise rotates its file.
+func (r *Reading) manageNode(n Node) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	piece := r.measure()
+	segment := r.measure()
 	if r.decideHold().cause != "" {
 		n.Cycle() // Admit blocks the subsequent restart
 		return
@@ -93,9 +93,9 @@ func (r *Reading) tend(n Node) {
 	if state != node.StateRunning {
 		return // no rotation during a replay; the child frees the space that it has read
 	}
-	if piece >= min(pieceSize, int64(r.cfg.Settings().Reader.MaxBacklog)/4) {
+	if segment >= min(maxSegmentSize, int64(r.cfg.Settings().Reader.MaxBacklog)/4) {
 		err := reader.Rotate(r.dir)
-		r.complain(err)
+		r.logFolderError(err)
 		r.reloadPending = r.reloadPending || err == nil
 	}
 	if r.reloadPending && n.ReloadIfSafe() {
@@ -105,18 +105,18 @@ func (r *Reading) tend(n Node) {
 
 // measure updates the backlog and returns the size of the newest segment. On error the backlog is unchanged. The caller
 // holds r.mu.
-func (r *Reading) measure() (piece int64) {
-	piece, backlog, err := reader.Measure(r.dir)
-	if r.complain(err); err == nil {
+func (r *Reading) measure() (segment int64) {
+	segment, backlog, err := reader.Measure(r.dir)
+	if r.logFolderError(err); err == nil {
 		r.backlog.Store(backlog)
 	}
-	return piece
+	return segment
 }
 
-// complain logs a problem with the folder once. The caller holds r.mu.
-func (r *Reading) complain(err error) {
-	if err != nil && err.Error() != r.trouble {
-		r.trouble = err.Error()
+// logFolderError logs a problem with the folder once. The caller holds r.mu.
+func (r *Reading) logFolderError(err error) {
+	if err != nil && err.Error() != r.lastFolderError {
+		r.lastFolderError = err.Error()
 		r.cfg.Log.Error("cannot use the deep-mind folder", logkey.Err, err)
 	}
 }

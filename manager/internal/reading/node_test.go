@@ -17,10 +17,10 @@ func (r *rig) print(t *testing.T, size int) string {
 	if err := os.WriteFile(r.DeepMind().File, make([]byte, size), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return r.piece(t)
+	return r.segment(t)
 }
 
-func (r *rig) piece(t *testing.T) string {
+func (r *rig) segment(t *testing.T) string {
 	t.Helper()
 	name, err := os.Readlink(r.DeepMind().File)
 	if err != nil {
@@ -44,15 +44,15 @@ func TestRotation(t *testing.T) {
 		r.pass(time.Second, nil)
 		r.pass(0, func() { r.state = node.StateStarting })
 		r.print(t, 250)
-		if r.pass(time.Second, nil); r.piece(t) != full {
+		if r.pass(time.Second, nil); r.segment(t) != full {
 			t.Error("rotated below the limit, or during a start")
 		}
 		r.pass(time.Second, func() { r.state, r.deaf = node.StateRunning, true })
-		next := r.piece(t)
-		if r.pass(time.Second, func() { r.deaf = false }); next == full || r.piece(t) != next || r.reloads != 1 {
-			t.Errorf("pieces %s, %s, %s and %d reloads", full, next, r.piece(t), r.reloads)
+		next := r.segment(t)
+		if r.pass(time.Second, func() { r.deaf = false }); next == full || r.segment(t) != next || r.reloads != 1 {
+			t.Errorf("pieces %s, %s, %s and %d reloads", full, next, r.segment(t), r.reloads)
 		}
-		if r.admit(t); r.piece(t) == next {
+		if r.admit(t); r.segment(t) == next {
 			t.Error("a start continues the last piece")
 		}
 	})

@@ -34,7 +34,7 @@ type Config struct {
 	// State returns the cluster's state once it is known to be current.
 	State func() (*fsm.State, bool)
 	// Rewind is nodebackup.Runner.Rewind.
-	Rewind func(ctx context.Context, first, most uint32) (from uint32, err error)
+	Rewind func(ctx context.Context, first, limit uint32) (from uint32, err error)
 	// NodeLog returns the last lines of nodeos' log.
 	NodeLog func() []string
 	Log     *slog.Logger
@@ -45,18 +45,18 @@ type Reading struct {
 	cfg Config
 	dir string
 
-	runWorker      func(context.Context, node.WorkerConfig) error
-	access         notify.Value[access]
-	child          notify.Value[childState] // written by one goroutine at a time
-	hold           notify.Value[hold]
-	backlog        atomic.Int64 // as measured on disk
-	replaying      atomic.Bool
-	printedTooMuch atomic.Bool            // the node is stuck on a contract's oversized console output
-	noReplay       atomic.Pointer[string] // why the node cannot replay a gap
+	runWorker       func(context.Context, node.WorkerConfig) error
+	access          notify.Value[access]
+	child           notify.Value[childState] // written by one goroutine at a time
+	hold            notify.Value[hold]
+	backlog         atomic.Int64 // as measured on disk
+	replaying       atomic.Bool
+	consoleOverflow atomic.Bool            // the node is stuck on a contract's oversized console output
+	noReplay        atomic.Pointer[string] // why the node cannot replay a gap
 
-	mu            sync.Mutex // serializes rotations and decisions about the hold
-	reloadPending bool       // nodeos has not been notified of the last rotation
-	trouble       string     // the last problem with the folder that was logged
+	mu              sync.Mutex // serializes rotations and decisions about the hold
+	reloadPending   bool       // nodeos has not been notified of the last rotation
+	lastFolderError string     // the last problem with the folder that was logged
 }
 
 // New returns a reader, without starting anything or touching a file.
@@ -74,10 +74,10 @@ func (r *Reading) Run(ctx context.Context, n Node) {
 	wg.Go(func() { r.replayGaps(ctx, n) })
 	var resync resync
 	var console consoleWatch
-	every(ctx, tendEvery, func() {
-		r.tend(n)
+	every(ctx, manageInterval, func() {
+		r.manageNode(n)
 		if r.cfg.Settings().Reader.Console {
-			r.printedTooMuch.Store(console.observe(r.child.Load().last.Head, time.Now(), r.cfg.NodeLog))
+			r.consoleOverflow.Store(console.observe(r.child.Load().last.Head, time.Now(), r.cfg.NodeLog))
 		}
 		if resync.due(r.child.Load(), n.Status().State, time.Now()) {
 			r.cfg.Log.Warn("deep-mind lines were lost: restarting the node, which then prints its ABIs again")
@@ -86,7 +86,7 @@ func (r *Reading) Run(ctx context.Context, n Node) {
 	})
 }
 
-const tendEvery = 250 * time.Millisecond
+const manageInterval = 250 * time.Millisecond
 
 func every(ctx context.Context, d time.Duration, do func()) {
 	tick := time.NewTicker(d)
@@ -109,7 +109,7 @@ func (r *Reading) Status() wire.Reader {
 	case child.ended != "":
 		s.State, s.Error, s.Hint = wire.ReaderStopped, child.ended, "it will be restarted; see the manager's log"
 		s.Listen, s.Streams = "", 0
-	case child.heard.IsZero():
+	case child.lastReport.IsZero():
 		s.State, s.Error, s.Hint = wire.ReaderStarting, "", ""
 	case !child.current(time.Now()):
 		s.State = wire.ReaderUnknown
@@ -123,7 +123,7 @@ func (r *Reading) Status() wire.Reader {
 		}
 		s.FillError += *why
 	}
-	if r.printedTooMuch.Load() {
+	if r.consoleOverflow.Load() {
 		s.Advice = wire.AdviceNoConsole
 	}
 	s.Member, s.Restarts, s.Held, s.Replaying = c.Manager.ID, child.restarts, r.hold.Load().cause, r.replaying.Load()

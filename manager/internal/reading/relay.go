@@ -19,8 +19,8 @@ import (
 // relay copies the log of one child process to the manager's. It is not safe for concurrent use.
 type relay struct {
 	log *slog.Logger
-	// complaint is the first line that is not a log record: a panic, or a fatal error message.
-	complaint string
+	// firstError is the first line that is not a log record: a panic, or a fatal error message.
+	firstError string
 }
 
 // line logs a line of the child's stderr, which is normally a record from slog's JSON handler.
@@ -28,9 +28,9 @@ func (r *relay) line(text []byte) {
 	var fields map[string]json.RawMessage
 	var level slog.Level
 	if json.Unmarshal(text, &fields) != nil || level.UnmarshalJSON(fields[slog.LevelKey]) != nil {
-		if said := redact.Output(string(bytes.TrimSpace(text))); said != "" {
-			r.complaint = cmp.Or(r.complaint, said)
-			r.log.Warn("the reader printed", "line", said)
+		if output := redact.Output(string(bytes.TrimSpace(text))); output != "" {
+			r.firstError = cmp.Or(r.firstError, output)
+			r.log.Warn("the reader printed", "line", output)
 		}
 		return
 	}
@@ -55,8 +55,8 @@ func valueOf(raw json.RawMessage) slog.Value {
 	return slog.StringValue(string(raw))
 }
 
-// maxComplaint limits the child's output quoted in a status, in bytes.
-const maxComplaint = 400
+// maxErrorBytes limits the child's output quoted in a status, in bytes.
+const maxErrorBytes = 400
 
 // explain turns the result of node.RunWorker into one line. The rest of the output is in the log already.
 func (r *relay) explain(err error) error {
@@ -66,8 +66,8 @@ func (r *relay) explain(err error) error {
 	} else if err != nil {
 		text = err.Error()
 	}
-	if r.complaint != "" {
-		text += ": " + strings.ToValidUTF8(r.complaint[:min(len(r.complaint), maxComplaint)], "")
+	if r.firstError != "" {
+		text += ": " + strings.ToValidUTF8(r.firstError[:min(len(r.firstError), maxErrorBytes)], "")
 	}
 	return errors.New(text)
 }

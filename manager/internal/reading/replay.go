@@ -20,13 +20,13 @@ import (
 
 // A replay interrupts the live stream, so it is the last resort for filling a gap, and each gap is replayed only once.
 const (
-	// storeWait and peerWait are how long the gaps must stay unchanged before a replay, since the store or another
-	// reader may fill them.
-	storeWait = 10 * time.Second
-	peerWait  = time.Minute
-	// replayAgain is the pause after an attempt. If no replay could be started, an operator may add a snapshot
+	// storeFillDelay and peerFillDelay are how long the gaps must stay unchanged before a replay, since the store or
+	// another reader may fill them.
+	storeFillDelay = 10 * time.Second
+	peerFillDelay  = time.Minute
+	// replayRetryDelay is the pause after an attempt. If no replay could be started, an operator may add a snapshot
 	// meanwhile.
-	replayAgain = time.Minute
+	replayRetryDelay = time.Minute
 )
 
 // replayedFile, in the reader's folder, lists the open gaps that were already replayed.
@@ -63,16 +63,16 @@ func (p *replayPlanner) plan(in replayInput) []wire.BlockRange {
 	if len(p.gaps) == 0 || in.state == nil || in.held || in.node != node.StateRunning || in.now.Before(p.notBefore) {
 		return nil
 	}
-	wait := storeWait
+	wait := storeFillDelay
 	if len(accessOf(in.state, in.self, true).peers) > 0 {
-		wait = peerWait
+		wait = peerFillDelay
 	}
-	if in.now.Sub(p.since) < wait || in.child.last.BacklogBytes >= caughtUp || occupied(in.state, in.self) {
+	if in.now.Sub(p.since) < wait || in.child.last.BacklogBytes >= caughtUpBacklog || nodeInUse(in.state, in.self) {
 		return nil
 	}
 	gaps := slices.DeleteFunc(slices.Clone(p.gaps), p.hadReplay)
 	if len(gaps) > 0 {
-		p.notBefore = in.now.Add(replayAgain)
+		p.notBefore = in.now.Add(replayRetryDelay)
 	}
 	return gaps
 }
@@ -82,10 +82,10 @@ func (p *replayPlanner) hadReplay(gap wire.BlockRange) bool {
 	return slices.ContainsFunc(p.replayed, func(r wire.BlockRange) bool { return r.From <= gap.From && gap.To <= r.To })
 }
 
-// occupied reports whether an operator or an operation may need the node left undisturbed.
-func occupied(s *fsm.State, self string) bool {
-	_, shooting := s.Halted(self)
-	return s.Cluster.Maintenance || s.Members[self].Maintenance || shooting ||
+// nodeInUse reports whether an operator or an operation may need the node left undisturbed.
+func nodeInUse(s *fsm.State, self string) bool {
+	_, snapshotting := s.Halted(self)
+	return s.Cluster.Maintenance || s.Members[self].Maintenance || snapshotting ||
 		slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Disruptive)
 }
 

@@ -23,12 +23,12 @@ func TestWhenToReplay(t *testing.T) {
 		change func(*replayInput)
 		after  time.Duration
 	}{
-		"alone":               {func(*replayInput) {}, storeWait},
-		"with another reader": {func(in *replayInput) { in.state.Members["c"] = other }, peerWait},
+		"alone":               {func(*replayInput) {}, storeFillDelay},
+		"with another reader": {func(in *replayInput) { in.state.Members["c"] = other }, peerFillDelay},
 		"the gap shrinks":     {func(in *replayInput) { in.child.last.Gaps[0].From = uint32(in.now.Unix()) }, never},
 		"no gap":              {func(in *replayInput) { in.child.last.Gaps = nil }, never},
-		"a silent child":      {func(in *replayInput) { in.child.heard = in.now.Add(-staleAfter) }, never},
-		"unread lines":        {func(in *replayInput) { in.child.last.BacklogBytes = caughtUp }, never},
+		"a silent child":      {func(in *replayInput) { in.child.lastReport = in.now.Add(-staleAfter) }, never},
+		"unread lines":        {func(in *replayInput) { in.child.last.BacklogBytes = caughtUpBacklog }, never},
 		"held":                {func(in *replayInput) { in.held = true }, never},
 		"the node starts":     {func(in *replayInput) { in.node = node.StateStarting }, never},
 		"no state":            {func(in *replayInput) { in.state = nil }, never},
@@ -41,10 +41,10 @@ func TestWhenToReplay(t *testing.T) {
 	} {
 		var p replayPlanner
 		var got time.Duration
-		for passed := time.Duration(0); passed < 2*peerWait && got == never; passed += time.Second {
+		for passed := time.Duration(0); passed < 2*peerFillDelay && got == never; passed += time.Second {
 			now := time.Unix(1000, 0).Add(passed)
 			in := replayInput{node: node.StateRunning, self: "b", now: now}
-			in.child = childState{heard: now, last: wire.Reader{Gaps: []wire.BlockRange{{From: 10, To: 9000}}}}
+			in.child = childState{lastReport: now, last: wire.Reader{Gaps: []wire.BlockRange{{From: 10, To: 9000}}}}
 			in.state, _ = controltest.World()
 			if test.change(&in); len(p.plan(in)) > 0 {
 				got = passed
@@ -60,7 +60,7 @@ func TestEachGapGetsOneReplay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.admit(t)
-		const long = 2 * replayAgain
+		const long = 2 * replayRetryDelay
 		r.pass(long, func() {
 			r.oldestLog, r.says.Gaps = 100, []wire.BlockRange{{From: 10, To: 20}, {From: 200, To: 220}, {From: 300, To: 320}}
 		})

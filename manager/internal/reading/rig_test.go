@@ -100,7 +100,7 @@ func (r *rig) runFake(ctx context.Context, c node.WorkerConfig) error {
 		case err := <-r.exit:
 			c.Said([]byte("panic: out of luck"))
 			return err
-		case <-time.After(tendEvery):
+		case <-time.After(manageInterval):
 		}
 		r.mu.Lock()
 		if r.says != nil {
