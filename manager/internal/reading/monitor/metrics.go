@@ -9,14 +9,14 @@ import (
 	"roundtable/internal/lib/metrics"
 )
 
-var declared metrics.Set
+var metricSet metrics.Set
 
 func gauge(name, help string, labels ...string) *metrics.Metric {
-	return declared.Gauge("reader_"+name, help, labels...)
+	return metricSet.Gauge("reader_"+name, help, labels...)
 }
 
 func counter(name, help string) *metrics.Metric {
-	return declared.Counter("reader_"+name+"_total", help)
+	return metricSet.Counter("reader_"+name+"_total", help)
 }
 
 var (
@@ -67,7 +67,7 @@ var (
 // collector collects nothing unless this member is a reader.
 type collector struct{ local func() wire.Reader }
 
-func (collector) Describe(ch chan<- *prometheus.Desc) { declared.Describe(ch) }
+func (collector) Describe(ch chan<- *prometheus.Desc) { metricSet.Describe(ch) }
 
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	if c.local == nil {
@@ -83,11 +83,11 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	out.Flag(metricReplaying, r.Replaying)
 	out.Value(metricRestarts, float64(r.Restarts))
 	if r.Summary().Known() {
-		collectFigures(r, out)
+		collectStats(r, out)
 	}
 }
 
-func collectFigures(r wire.Reader, out metrics.Writer) {
+func collectStats(r wire.Reader, out metrics.Writer) {
 	for name, num := range map[string]uint32{
 		"head": r.Head, "final": r.Final, "first": r.First, "bundled": r.LastBundled, "uploaded": r.LastUploaded,
 	} {

@@ -65,7 +65,7 @@ func (s server) all(r *api.Request) (api.Response, error) {
 			defer panics.Recover(r.Context())
 			list[i] = wire.Reader{Member: id, State: wire.ReaderUnknown} // kept if the request panics
 			var err error
-			if list[i], err = s.ask(r, state.Members[id]); err != nil {
+			if list[i], err = s.fetchStatus(r, state.Members[id]); err != nil {
 				list[i] = wire.Reader{
 					Member: id, State: wire.ReaderUnknown, Error: "cannot ask " + id + ": " + err.Error(),
 					Hint: "roundtable status",
@@ -77,7 +77,7 @@ func (s server) all(r *api.Request) (api.Response, error) {
 	return api.Response{Body: list}, nil
 }
 
-func (s server) ask(r *api.Request, m fsm.Member) (wire.Reader, error) {
+func (s server) fetchStatus(r *api.Request, m fsm.Member) (wire.Reader, error) {
 	var list []wire.Reader
 	switch {
 	case m.ID == s.self && s.local != nil:

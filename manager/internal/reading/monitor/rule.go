@@ -12,8 +12,8 @@ import (
 const (
 	// maxLag is how many blocks a reader may be behind its node: ten seconds' worth.
 	maxLag = 20
-	// uploadPatience is how long a file may wait for the store. It outlasts a few retries.
-	uploadPatience = 5 * time.Minute
+	// maxUploadDelay is how long a file may wait for the store. It outlasts a few retries.
+	maxUploadDelay = 5 * time.Minute
 )
 
 // rule returns the alert rule for readers. No alert is critical, because no reader affects production.
@@ -117,7 +117,7 @@ func (r reader) checkFiles() {
 			d.Detail(", which its node is replaying").Planned(true)
 		}
 	}
-	if age := time.Duration(r.SpoolSeconds) * time.Second; age > uploadPatience {
+	if age := time.Duration(r.SpoolSeconds) * time.Second; age > maxUploadDelay {
 		r.add(wire.AlertReaderUploads, "the uploads of reader %s are late").
 			Detail(": a file has been waiting for %s", meter.FormatDuration(age))
 	}
