@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	maxFile = 64 << 10 // maximum bytes read from a file
-	minWord = 12       // minimum length for a word within a secret to be treated as a secret itself
+	maxFileBytes     = 64 << 10 // maximum bytes read from a file
+	minSecretWordLen = 12       // minimum length for a word within a secret to be treated as a secret itself
 )
 
 var secretName = regexp.MustCompile(`(?i)(KEY|KEY_ID|SECRET|TOKEN|PASS|PASSWD|PASSWORD|PWD|CONNECTION_STRING)$`)
@@ -45,7 +45,7 @@ func InText(text string) (values []string) {
 		}
 		words := strings.FieldsFunc(line, isSeparator)
 		for i, word := range words {
-			if len(word) >= minWord && !variableName.MatchString(word) || i > 0 && IsSecretName(words[i-1]) {
+			if len(word) >= minSecretWordLen && !variableName.MatchString(word) || i > 0 && IsSecretName(words[i-1]) {
 				values = append(values, word)
 			}
 			if word != line {
@@ -76,7 +76,7 @@ func InPrivateFiles(path string, find func(text string) []string) (values []stri
 	}
 	for _, file := range files {
 		info, err := os.Stat(file)
-		if err == nil && isPrivateData(file, info) && info.Size() <= maxFile && filepath.Ext(file) != ".toml" {
+		if err == nil && isPrivateData(file, info) && info.Size() <= maxFileBytes && filepath.Ext(file) != ".toml" {
 			text, _ := ReadFile(file)
 			values = append(values, find(text)...)
 		}
@@ -128,6 +128,6 @@ func ReadFile(file string) (string, error) {
 	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		return "", err
 	}
-	text, err := io.ReadAll(io.LimitReader(f, maxFile))
+	text, err := io.ReadAll(io.LimitReader(f, maxFileBytes))
 	return string(text), err
 }

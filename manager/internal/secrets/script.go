@@ -15,7 +15,7 @@ func InScript(file string) (values []string) {
 		return nil
 	}
 	for _, m := range assignment.FindAllStringSubmatch(text, -1) {
-		if HoldsSecret(m[1]) && len(m[2]) >= minWord && !hasPublicForm(m[2]) {
+		if HoldsSecret(m[1]) && len(m[2]) >= minSecretWordLen && !hasPublicForm(m[2]) {
 			values = append(values, Sift(m[0], m[2:])...)
 		}
 	}

@@ -19,8 +19,8 @@ var (
 	credentialName = regexp.MustCompile(`(?i)(^|[_.-])(auth|credentials?|(web)?hook(_url)?|passphrase|pin|secret_id)$`)
 	// lookalikeName matches names that merely end like a secret's. A key ID may be a user name.
 	lookalikeName = regexp.MustCompile(`(?i)(bypass|key_id|(sort|primary|public)[_-]key)$`)
-	// oneName matches the value of a publicName variable, if it has a form that cannot contain a password.
-	oneName      = regexp.MustCompile(`^[\w.-]+(:\d+)?$`)
+	// simpleName matches the value of a publicName variable, if it has a form that cannot contain a password.
+	simpleName   = regexp.MustCompile(`^[\w.-]+(:\d+)?$`)
 	numberOrHost = regexp.MustCompile(`^(\d{1,10}|(([a-z0-9-]+\.)+[a-z]+|\d+(\.\d+){3})(:\d+)?)$`)
 	publicKey    = regexp.MustCompile(`^(EOS|PUB_)[\w-]{50,}$`)
 	// bareURL matches a URL without login or query. Its groups are the scheme and the path.
@@ -37,7 +37,7 @@ func Sift(text string, parts []string) []string {
 			switch {
 			case HoldsSecret(name):
 				secret = append(secret, word)
-			case publicName.MatchString(name) && oneName.MatchString(word):
+			case publicName.MatchString(name) && simpleName.MatchString(word):
 				public = append(public, word, name+"="+word, "export "+name+"="+word)
 			}
 			public, name = append(public, NamesInStore(word)...), word
