@@ -14,7 +14,7 @@ import (
 
 // logBlocks logs enough lines about blocks to fill their buffer and their file a little more than once.
 func logBlocks(log *slog.Logger, from int) (next int) {
-	const count = maxKept / 250
+	const count = maxShareBytes / 250
 	nodeos := log.With(logkey.Part, wire.SourceNodeos)
 	for num := from; num < from+count; num++ {
 		nodeos.Info(blockMessage(num))
@@ -74,7 +74,7 @@ func TestBlockLinesDisplaceNoOtherLines(t *testing.T) {
 
 func TestDiscardedBlockLinesAreOneGap(t *testing.T) {
 	l, log := newLog(config.Default())
-	for range 3 * maxPage / 1000 {
+	for range 3 * maxPageBytes / 1000 {
 		log.Warn(strings.Repeat("x", 1000))
 	}
 	logBlocks(log, 1)

@@ -25,10 +25,10 @@ import (
 
 // Sizes in bytes.
 const (
-	maxKept      = 1 << 20  // per share
-	maxText      = 24 << 10 // for a message, and for its fields
-	maxPage      = 64 << 10 // stays below the members' response limit, even with one more line and JSON escapes
-	lineOverhead = 128
+	maxShareBytes = 1 << 20  // per share
+	maxTextBytes  = 24 << 10 // for a message, and for its fields
+	maxPageBytes  = 64 << 10 // stays below the members' response limit, even with one more line and JSON escapes
+	lineOverhead  = 128
 )
 
 // share is a class of lines with its own quota, so that a flood from nodeos does not displace the manager's lines, and
@@ -75,9 +75,9 @@ func (l *Log) add(line wire.LogLine) {
 	line.ID = max(line.ID, l.newest+1)
 	l.lines, l.newest = append(l.lines, line), line.ID
 	s := shareOf(line)
-	if l.size[s] += sizeOf(line); l.size[s] > maxKept {
+	if l.size[s] += sizeOf(line); l.size[s] > maxShareBytes {
 		l.lines = slices.DeleteFunc(l.lines, func(old wire.LogLine) bool { // trim an eighth, so that this is rare
-			if l.size[s] <= maxKept*7/8 || shareOf(old) != s {
+			if l.size[s] <= maxShareBytes*7/8 || shareOf(old) != s {
 				return false
 			}
 			l.size[s] -= sizeOf(old)
@@ -141,15 +141,15 @@ func (l *Log) rawPage(q Query) wire.LogPage {
 			continue
 		}
 		page.Lines = append(page.Lines, line)
-		if size += sizeOf(line); size >= maxPage {
+		if size += sizeOf(line); size >= maxPageBytes {
 			page.Next = line.ID
 			break
 		}
 	}
 	for s, id := range l.lost {
 		// Block lines are discarded all the time, so only the page on which they resume reports that gap.
-		noticed := !s.blocks || id <= page.Next && slices.Contains(wanted, "info")
-		page.Gap = page.Gap || fromSource(s.source) && q.After > 0 && id > q.After && noticed
+		reportable := !s.blocks || id <= page.Next && slices.Contains(wanted, "info")
+		page.Gap = page.Gap || fromSource(s.source) && q.After > 0 && id > q.After && reportable
 	}
 	return page
 }
@@ -199,11 +199,11 @@ type recorder struct {
 }
 
 func (h recorder) Handle(ctx context.Context, r slog.Record) error {
-	timeless := r
-	timeless.Time = time.Time{}
+	untimed := r
+	untimed.Time = time.Time{}
 	h.buffer.Lock()
 	h.buffer.Reset()
-	_ = h.fields.Handle(ctx, timeless) // writing to a buffer cannot fail
+	_ = h.fields.Handle(ctx, untimed) // writing to a buffer cannot fail
 	fields := strings.TrimSpace(h.buffer.String())
 	h.buffer.Unlock()
 	level := levels[min(max(int(r.Level-slog.LevelDebug)/4, 0), len(levels)-1)]
@@ -229,8 +229,8 @@ func (h recorder) WithGroup(name string) slog.Handler {
 
 // shorten truncates a long string at a word boundary, because half a secret would not be recognized.
 func shorten(text string) string {
-	if len(text) <= maxText {
+	if len(text) <= maxTextBytes {
 		return text
 	}
-	return text[:strings.LastIndexAny(text[:maxText], " \n")+1] + "[cut]"
+	return text[:strings.LastIndexAny(text[:maxTextBytes], " \n")+1] + "[cut]"
 }

@@ -33,10 +33,10 @@ var plainOptions = strings.Fields(`access-control-allow-origin allowed-connectio
 	http-category-address http-server-address p2p-auto-bp-peer p2p-listen-endpoint p2p-peer-address p2p-server-address
 	peer-key plugin producer-name read-mode state-history-endpoint unix-socket-path validation-mode wasm-runtime`)
 
-var numberOrSwitch = regexp.MustCompile(`^(-?[0-9]{1,12}|true|false|on|off|yes|no|)$`)
+var numberOrBool = regexp.MustCompile(`^(-?[0-9]{1,12}|true|false|on|off|yes|no|)$`)
 
 func isPlain(s nodeargs.Setting) bool {
-	return slices.Contains(plainOptions, s.Key) || nodeargs.IsPath(s.Key) || numberOrSwitch.MatchString(s.Value)
+	return slices.Contains(plainOptions, s.Key) || nodeargs.IsPath(s.Key) || numberOrBool.MatchString(s.Value)
 }
 
 // listOptions formats nodeos' options without comments, showing only values that are known not to be secret.

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	saveEvery = time.Second
-	maxSaved  = 1 << 20 // file size at which it is rotated
+	saveInterval = time.Second
+	maxFileBytes = 1 << 20 // file size at which it is rotated
 )
 
 func savedFile(home string) string { return filepath.Join(home, "log", "recent.jsonl") }
@@ -63,7 +63,7 @@ func (l *Log) Load(home string) (saved int64, err error) {
 // Save appends the lines after the given one to files in the home, redacted, until ctx ends. Lines that cannot be
 // written are retried as long as they are in memory.
 func (l *Log) Save(ctx context.Context, home string, after int64) {
-	for last := false; !last; _ = clock.Sleep(ctx, clock.NextTick(saveEvery)) {
+	for last := false; !last; _ = clock.Sleep(ctx, clock.NextTick(saveInterval)) {
 		l.await(ctx, after)
 		last = ctx.Err() != nil
 		learn := sync.OnceFunc(func() { redact.Learn(secretsOf(l.settings())) })
@@ -110,7 +110,7 @@ func appendLines(file string, lines []wire.LogLine) error {
 	if err := os.Mkdir(filepath.Dir(file), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	if info, err := os.Stat(file); err == nil && info.Size() > maxSaved {
+	if info, err := os.Stat(file); err == nil && info.Size() > maxFileBytes {
 		if err := os.Rename(file, file+".1"); err != nil {
 			return err
 		}
