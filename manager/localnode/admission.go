@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	admissionEvery = 5 * time.Second
-	// admissionFailures is how many consecutive reads must fail before the last digest is discarded.
-	admissionFailures = 6
+	admissionInterval = 5 * time.Second
+	// maxAdmissionFailures is how many consecutive reads must fail before the last digest is discarded.
+	maxAdmissionFailures = 6
 )
 
 // admissionReading is the digest of the node's transaction admission rules.
@@ -38,7 +38,7 @@ func (r admissionReading) current(healthy bool, start int) []byte {
 // last digest.
 func (n *Node) followAdmission(ctx context.Context) {
 	failures := 0
-	for clock.Sleep(ctx, clock.NextTick(admissionEvery)) == nil {
+	for clock.Sleep(ctx, clock.NextTick(admissionInterval)) == nil {
 		program := n.program.Load()
 		if v, _ := n.Monitor.View(); !v.Healthy || program == nil {
 			continue
@@ -47,12 +47,12 @@ func (n *Node) followAdmission(ctx context.Context) {
 		digest, err := n.readAdmission(ctx, program.Args)
 		if err == nil {
 			failures = 0
-		} else if failures++; failures >= admissionFailures {
+		} else if failures++; failures >= maxAdmissionFailures {
 			digest = []byte(admission.Unreadable)
 		} else {
 			continue
 		}
-		if failures == admissionFailures {
+		if failures == maxAdmissionFailures {
 			n.log.Warn("cannot read the node's rules for transactions", logkey.Err, err)
 		}
 		n.mu.Lock()

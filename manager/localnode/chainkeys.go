@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	askChainEvery = 3 * time.Second
-	// currentHead is the maximum head age at which the node's state counts as current. It allows for a few missed
+	chainPollInterval = 3 * time.Second
+	// maxHeadAge is the maximum head age at which the node's state counts as current. It allows for a few missed
 	// windows.
-	currentHead = 30 * time.Second
+	maxHeadAge = 30 * time.Second
 )
 
 // chainKeys are the signing keys that the chain expects for this member's producers.
@@ -72,11 +72,11 @@ func (c chainKeys) need(key string, now time.Time) bool {
 	return !c.known || c.stages(key) != 0 || now.Before(c.lingering[key])
 }
 
-// askChain asks the node which keys the chain expects. The result is unknown unless the node is up to date and
+// queryChainKeys asks the node which keys the chain expects. The result is unknown unless the node is up to date and
 // responds.
-func (n *Node) askChain(ctx context.Context, before chainKeys) chainKeys {
+func (n *Node) queryChainKeys(ctx context.Context, before chainKeys) chainKeys {
 	unknown := chainKeys{lingering: before.lingering}
-	if v, _ := n.Monitor.View(); !v.Running || v.Syncing || v.Head.Slot == 0 || v.Lag(n.now()) > currentHead {
+	if v, _ := n.Monitor.View(); !v.Running || v.Syncing || v.Head.Slot == 0 || v.Lag(n.now()) > maxHeadAge {
 		return unknown
 	}
 	c, err := n.readChainKeys(ctx, before)
@@ -125,7 +125,7 @@ func (n *Node) readChainKeys(ctx context.Context, before chainKeys) (chainKeys, 
 	round := time.Duration(len(s.Active.Producers)) * chain.WindowSlots * chain.SlotMillis * time.Millisecond
 	for _, key := range c.keys() {
 		if c.stages(key)&health.StageRegistered != 0 {
-			c.lingering[key] = n.now().Add(round + 2*askChainEvery)
+			c.lingering[key] = n.now().Add(round + 2*chainPollInterval)
 		}
 	}
 	return c, nil

@@ -8,8 +8,8 @@ import (
 	"roundtable/internal/antelope/nodehistory"
 )
 
-// harmless matches values that are never secret, whatever the option.
-var harmless = regexp.MustCompile(`^(-?[0-9]{1,12}|true|false)$`)
+// nonSecretPattern matches values that are never secret, whatever the option.
+var nonSecretPattern = regexp.MustCompile(`^(-?[0-9]{1,12}|true|false)$`)
 
 // Command returns the command line of the last start, without one-off arguments, or "" before the first start. Paths,
 // numbers and booleans are shown. Other values are masked, because they may be secrets such as keys.
@@ -20,7 +20,7 @@ func (n *Node) Command() string {
 	}
 	words := []string{p.Path}
 	words = append(words, nodeargs.Managed(n.cfg.Node.ConfigDir, n.cfg.Node.DataDir)...)
-	words = append(words, nodeargs.Parse(p.Args).MapValues(shown).Args()...)
+	words = append(words, nodeargs.Parse(p.Args).MapValues(maskValue).Args()...)
 	return strings.Join(words, " ")
 }
 
@@ -33,8 +33,8 @@ func (n *Node) Options() []nodeargs.Setting {
 	return nodehistory.Load(n.cfg.Node.ConfigDir, n.cfg.Node.DataDir, "", args).Settings
 }
 
-func shown(key, value string) string {
-	if nodeargs.IsPath(key) || harmless.MatchString(value) {
+func maskValue(key, value string) string {
+	if nodeargs.IsPath(key) || nonSecretPattern.MatchString(value) {
 		return value
 	}
 	return "***"

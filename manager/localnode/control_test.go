@@ -9,7 +9,7 @@ import (
 
 func TestBlocksOfTheNodeAreCounted(t *testing.T) {
 	n := &Node{Monitor: node.NewMonitor(node.MonitorConfig{})}
-	see := func(num uint32, slot chain.Slot) { n.saw(chain.Block{Num: num, Slot: slot}) }
+	see := func(num uint32, slot chain.Slot) { n.recordBlock(chain.Block{Num: num, Slot: slot}) }
 	if _, ok := n.Signed(1, 12); ok {
 		t.Error("nothing was seen, yet it can tell")
 	}
@@ -40,10 +40,10 @@ func TestBlocksOfTheNodeAreCounted(t *testing.T) {
 	if _, ok := n.Signed(201, 230); ok {
 		t.Error("it counts across a hole")
 	}
-	for i := range uint32(3 * keptBlocks) {
+	for i := range uint32(3 * maxCachedBlocks) {
 		see(121+i, chain.Slot(231+i))
 	}
-	if len(n.blocks) > keptBlocks {
+	if len(n.blocks) > maxCachedBlocks {
 		t.Errorf("%d blocks are kept", len(n.blocks))
 	}
 }

@@ -6,4 +6,4 @@ import "roundtable/node"
 func (n *Node) Tell(e node.Event) { n.event(e) }
 
 // Waiting is the number of heads in the queue of identify.
-func (n *Node) Waiting() int { return len(n.passed) }
+func (n *Node) Waiting() int { return len(n.unapplied) }

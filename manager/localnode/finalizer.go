@@ -57,8 +57,8 @@ func (f *finalizer) permission() string { return f.cfg.Account + "@" + f.cfg.Per
 // Account returns finalizer.account.
 func (f *finalizer) Account() string { return f.cfg.Account }
 
-// actLifetime is short, so that a delayed transaction cannot undo a later decision.
-const actLifetime = 20 * time.Second
+// activationLifetime is short, so that a delayed transaction cannot undo a later decision.
+const activationLifetime = 20 * time.Second
 
 // Activate sends one actfinkey transaction.
 func (f *finalizer) Activate(ctx context.Context, key string) error {
@@ -94,7 +94,7 @@ func (f *finalizer) sign(ctx context.Context, key string) (node.Transaction, err
 	}
 	action := tx.Action{Account: systemAccount, Name: "actfinkey", Auth: []tx.Permission{by}, Data: packed}
 	_ = f.readKey() // the key may have been rotated; on error the old key is kept, and Check reports it
-	return tx.Sign(info, actLifetime, f.key.Load(), action)
+	return tx.Sign(info, activationLifetime, f.key.Load(), action)
 }
 
 // systemAccount hosts the system contract.
@@ -116,7 +116,7 @@ const (
 )
 
 // refusals maps substrings of the chain's error messages to their meaning.
-var refusals = []struct{ text, means string }{
+var refusals = []struct{ text, meaning string }{
 	{"irrelevant authority", notLinked},
 	{"does not have signatures", wrongKey},
 	{"non-existent permission", noPermission},
@@ -128,9 +128,9 @@ var refusals = []struct{ text, means string }{
 	{"greylist_net_usage_exceeded", noNET},
 }
 
-func (f *finalizer) problem(means string) setupError {
-	text := fmt.Sprintf(means, f.permission())
-	if means == notLinked {
+func (f *finalizer) problem(meaning string) setupError {
+	text := fmt.Sprintf(meaning, f.permission())
+	if meaning == notLinked {
 		text += fmt.Sprintf(": cleos set action permission %[1]s eosio actfinkey %[2]s -p %[1]s@active",
 			f.cfg.Account, f.cfg.Permission)
 	}
@@ -152,7 +152,7 @@ func (f *finalizer) explain(err error) error {
 	}
 	for _, r := range refusals {
 		if strings.Contains(text, r.text) {
-			return f.problem(r.means)
+			return f.problem(r.meaning)
 		}
 	}
 	text = "the chain refuses actfinkey: " + strings.TrimPrefix(refused.Message, "assertion failure with message: ")

@@ -70,7 +70,7 @@ func TestActivate(t *testing.T) {
 	if data := "12" + "0000000000855c34" + "09" + fmt.Sprintf("%x", "PUB_BLS_x"); !strings.Contains(packed, want+data) {
 		t.Errorf("packed %s, want %s in it", packed, want+data)
 	}
-	for text, means := range map[string]string{
+	for text, meaning := range map[string]string{
 		"assertion failure with message: finalizer key was not registered: PUB_BLS_x":                                    "register it with regfinkey",
 		"assertion failure with message: finalizer has not registered any finalizer keys":                                "register it with regfinkey",
 		`action declares irrelevant authority '{"actor":"alice","permission":"finkey"}'; minimum authority is x`:         "alice@finkey is not linked",
@@ -81,7 +81,8 @@ func TestActivate(t *testing.T) {
 		"something else": "refuses actfinkey: something else",
 	} {
 		refusal = text
-		if err := f.Activate(t.Context(), "PUB_BLS_x"); err == nil || !strings.Contains(err.Error(), means) || strings.Contains(err.Error(), key.Export()) {
+		if err := f.Activate(t.Context(), "PUB_BLS_x"); err == nil || !strings.Contains(err.Error(), meaning) ||
+			strings.Contains(err.Error(), key.Export()) {
 			t.Errorf("%s: %v", text, err)
 		}
 	}

@@ -92,14 +92,14 @@ func waitsForData(st node.Status) bool {
 // Outlast rides out a host fault. If err, from StartNode or Ended, was caused by the host (the node was killed, or the
 // disk is full), it waits for the node to recover and returns nil. The timeout covers only time without a process, so a
 // rebuild does not count. It gives up at the next crash, since each may cost another rebuild.
-func (n *Node) Outlast(ctx context.Context, err error, patience time.Duration) error {
+func (n *Node) Outlast(ctx context.Context, err error, timeout time.Duration) error {
 	const interval = 100 * time.Millisecond
 	var first *exitError
 	if !errors.As(err, &first) || !first.exit.External() {
 		return err
 	}
 	crashes := n.Supervisor.Status().Crashes
-	for patience > 0 && clock.Sleep(ctx, interval) == nil {
+	for timeout > 0 && clock.Sleep(ctx, interval) == nil {
 		switch st := n.Supervisor.Status(); {
 		case st.Crashes > crashes && st.LastCrash.Suspect:
 			return exited("the node ended again", st.LastCrash, node.ErrExited)
@@ -109,7 +109,7 @@ func (n *Node) Outlast(ctx context.Context, err error, patience time.Duration) e
 			return err
 		case !waitsForRestart(st):
 		case st.LastExit.External(), st.LastExit.Damaged() && st.State == node.StateBackoff: // the rebuild needs space
-			patience -= interval
+			timeout -= interval
 		default:
 			return exited("the node did not start", st.LastExit, node.ErrExited)
 		}
@@ -130,50 +130,51 @@ func (n *Node) LockSnapshots(ctx context.Context) error {
 // adopt is the counterpart of prepare for a node inherited from an earlier manager.
 func (n *Node) adopt(ctx context.Context, k node.Kept) {
 	if n.start.Adopt != nil {
-		n.distrust.Store(n.start.Adopt(ctx, k))
+		n.untrustedReason.Store(n.start.Adopt(ctx, k))
 	}
 	n.program.Store(&k.Program)
 }
 
 // Problems returns the problems that keep the node out of service until it is restarted or repaired. It does not block.
 func (n *Node) Problems() health.Problems {
-	return health.NodeOutdated.If(n.distrust.Load() != "") | health.NodeDamaged.If(waitsForData(n.Supervisor.Status()))
+	return health.NodeOutdated.If(n.untrustedReason.Load() != "") |
+		health.NodeDamaged.If(waitsForData(n.Supervisor.Status()))
 }
 
-// flushLimit is how long the gate may take to forward an exited nodeos' last lines. It is only reached if another
+// flushTimeout is how long the gate may take to forward an exited nodeos' last lines. It is only reached if another
 // process keeps nodeos' stdout open.
-const flushLimit = 2 * time.Second
+const flushTimeout = 2 * time.Second
 
 // ended runs after each exit. It waits for that run's stdout, which would otherwise count as the next run's output.
 func (n *Node) ended() {
-	n.distrust.Store("")
+	n.untrustedReason.Store("")
 	if n.start.Ended != nil {
 		n.start.Ended()
 	}
 	if n.Gate == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), flushLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), flushTimeout)
 	defer cancel()
 	if err := n.Gate.Flush(ctx); err != nil {
 		n.log.Warn("reading the node's output", logkey.Part, "node", "err", err)
 	}
 }
 
-// lastLines is how many of a node's last lines are shown to an operator, and lineBytes the length of each.
+// maxTailLines is how many of a node's last lines are shown to an operator, and maxLineBytes the length of each.
 const (
-	lastLines = 3
-	lineBytes = 160
+	maxTailLines = 3
+	maxLineBytes = 160
 )
 
-// lastWords returns the last lines of a node if they are more specific than its exit status.
-func lastWords(exit *node.Exit) (lines []string) {
+// tailLines returns the last lines of a node if they are more specific than its exit status.
+func tailLines(exit *node.Exit) (lines []string) {
 	for _, line := range exit.Lines {
 		if exit.Detail == "" || !strings.Contains(line, exit.Detail) {
-			lines = append(lines, strings.ToValidUTF8(line[:min(len(line), lineBytes)], ""))
+			lines = append(lines, strings.ToValidUTF8(line[:min(len(line), maxLineBytes)], ""))
 		}
 	}
-	return lines[max(0, len(lines)-lastLines):]
+	return lines[max(0, len(lines)-maxTailLines):]
 }
 
 // exited returns an error that appends the node's exit status and last lines to text.
@@ -181,7 +182,7 @@ func exited(text string, exit *node.Exit, err error) error {
 	text += ": " + exit.String()
 	summary := text
 	text = hint.Format(text, exit.Hint())
-	if lines := lastWords(exit); len(lines) > 0 {
+	if lines := tailLines(exit); len(lines) > 0 {
 		text += "; its last lines: " + strings.Join(lines, " | ")
 	}
 	return &exitError{text, summary, exit, err}

@@ -13,9 +13,9 @@ import (
 	"roundtable/node/gate"
 )
 
-// signerGone is the number of unanswered requests after which a signer counts as unavailable. One explicit refusal is
-// enough.
-const signerGone = 3
+// maxSignerFailures is the number of unanswered requests after which a signer counts as unavailable. One explicit
+// refusal is enough.
+const maxSignerFailures = 3
 
 // remoteSigner tracks an external signer, which may be down or locked, and whose keys may change. It is zero for an
 // in-process signer.
@@ -49,7 +49,7 @@ func (n *Node) openSigner(ctx context.Context) (gate.Signer, error) {
 		return nil, err
 	}
 	n.remote.keosd = s
-	n.askSigner(ctx)
+	n.refreshSigner(ctx)
 	return watchedSigner{s, n}, nil
 }
 
@@ -74,7 +74,7 @@ func (n *Node) followSigner(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	if n.remote.keosd != nil { // separate goroutine, so that a hung nodeos does not let the wallet lock
-		wg.Go(func() { everySecond(ctx, func() { n.askSigner(ctx) }) })
+		wg.Go(func() { everySecond(ctx, func() { n.refreshSigner(ctx) }) })
 	}
 	n.followKeys(ctx)
 }
@@ -93,8 +93,8 @@ func everySecond(ctx context.Context, do func()) {
 	}
 }
 
-// askSigner asks the remote signer for its keys. It must not be called concurrently.
-func (n *Node) askSigner(ctx context.Context) {
+// refreshSigner asks the remote signer for its keys. It must not be called concurrently.
+func (n *Node) refreshSigner(ctx context.Context) {
 	known := n.remote.keosd.Keys()
 	err := n.remote.keosd.Refresh(ctx)
 	if ctx.Err() != nil {
@@ -114,7 +114,8 @@ func (n *Node) noteSigner(err error) {
 	before, now := n.signerState(), signerState{answered: true}
 	if err != nil {
 		r.failed++
-		if now = before; !before.answered || r.failed >= signerGone || errors.Is(err, gate.ErrSignerUnavailable) {
+		if now = before; !before.answered || r.failed >= maxSignerFailures ||
+			errors.Is(err, gate.ErrSignerUnavailable) {
 			now.problem = "its signer cannot sign: " + err.Error()
 		}
 	} else {

@@ -42,26 +42,26 @@ func TestRemoteSigner(t *testing.T) {
 	}
 	k.Start()
 	k.Unlock("bp")
-	n.askSigner(t.Context())
+	n.refreshSigner(t.Context())
 	problem("")
 	if keys := signer.Keys(); len(keys) != 1 || keys[0] != key.Public().String() {
 		t.Fatalf("%q", keys)
 	}
 	for range 2 {
 		k.Lock("bp")
-		n.askSigner(t.Context())
+		n.refreshSigner(t.Context())
 		problem("cleos wallet unlock")
 		k.Unlock("bp")
-		n.askSigner(t.Context())
+		n.refreshSigner(t.Context())
 		problem("")
 	}
-	for range signerGone - 1 {
+	for range maxSignerFailures - 1 {
 		n.noteSigner(context.DeadlineExceeded)
 		problem("")
 	}
 	n.noteSigner(context.DeadlineExceeded)
 	problem("deadline")
-	n.askSigner(t.Context())
+	n.refreshSigner(t.Context())
 
 	for remedy, fail := range map[string]func(){"unlock the wallet": func() { k.Lock("bp") }, "start it": k.Stop} {
 		problem("")
@@ -73,6 +73,6 @@ func TestRemoteSigner(t *testing.T) {
 		k.Stop()
 		k.Start()
 		k.Unlock("bp")
-		n.askSigner(t.Context())
+		n.refreshSigner(t.Context())
 	}
 }

@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	reportedKeys = 5 // a keosd wallet may hold hundreds
-	keyIDLength  = 8
-	// refusalLasts is how long the gate's last refusal is reported. It matches the duration of the missed-slots alert.
-	refusalLasts = time.Hour
+	maxReportedKeys = 5 // a keosd wallet may hold hundreds
+	keyIDLength     = 8
+	// refusalTTL is how long the gate's last refusal is reported. It matches the duration of the missed-slots alert.
+	refusalTTL = time.Hour
 )
 
 // signingKeys tracks a member's block signing keys. A key must be in three places: the signer, nodeos'
@@ -143,23 +143,24 @@ func (s keySet) state(key string) health.KeyState {
 
 // describe compares the keys with those that the chain expects. If they do not all fit in a report, unused keys are
 // dropped. Recently added keys are dropped last, since an operator may be waiting for them.
-func (s keySet) describe(wants chainKeys, added []string) health.Signing {
-	r := health.Signing{Known: wants.known, Unregistered: wants.unregistered}
-	for _, w := range wants.authorities {
+func (s keySet) describe(expected chainKeys, added []string) health.Signing {
+	r := health.Signing{Known: expected.known, Unregistered: expected.unregistered}
+	for _, w := range expected.authorities {
 		if s.cannotSign(w.Producer) != "" {
 			r.Unmet |= w.stage
 		}
 	}
 	added = slices.DeleteFunc(slices.Clone(added), func(key string) bool { return !slices.Contains(s.held, key) })
 	slices.Reverse(added)
-	for _, key := range slices.Concat(wants.keys(), s.retained, added, s.held) {
+	for _, key := range slices.Concat(expected.keys(), s.retained, added, s.held) {
 		switch {
 		case slices.ContainsFunc(r.Keys, func(k health.SigningKey) bool { return k.Public == key }):
-		case len(r.Keys) == reportedKeys:
+		case len(r.Keys) == maxReportedKeys:
 			r.More = true
 		default:
 			id := strings.TrimPrefix(key, "EOS")[:keyIDLength]
-			r.Keys = append(r.Keys, health.SigningKey{Public: key, ID: id, State: s.state(key), Wanted: wants.stages(key)})
+			r.Keys = append(r.Keys,
+				health.SigningKey{Public: key, ID: id, State: s.state(key), Wanted: expected.stages(key)})
 		}
 	}
 	return r
@@ -168,32 +169,32 @@ func (s keySet) describe(wants chainKeys, added []string) health.Signing {
 // followKeys tracks the key file and the keys that the chain expects, until ctx ends.
 func (n *Node) followKeys(ctx context.Context) {
 	f := n.signing.file
-	var wants chainKeys
+	var expected chainKeys
 	var asked time.Time
 	everySecond(ctx, func() {
 		fresh := false
 		ask := func() {
 			if !fresh {
-				wants, asked, fresh = n.askChain(ctx, wants), time.Now(), true
+				expected, asked, fresh = n.queryChainKeys(ctx, expected), time.Now(), true
 			}
 		}
 		if f != nil {
 			f.reload(func(key string) bool {
 				ask() // drop a key only on chain data that is newer than the file
-				return wants.need(key, n.now())
+				return expected.need(key, n.now())
 			})
 		}
-		if !wants.known || time.Since(asked) >= askChainEvery {
+		if !expected.known || time.Since(asked) >= chainPollInterval {
 			ask()
 		}
-		n.publishKeys(wants)
+		n.publishKeys(expected)
 	})
 	if f != nil { // the file may have been edited just before a restart
 		f.reload(anyKey)
 	}
 }
 
-func (n *Node) publishKeys(wants chainKeys) {
+func (n *Node) publishKeys(expected chainKeys) {
 	s, keys := &n.signing, n.keySet()
 	s.mu.Lock()
 	for _, key := range keys.held {
@@ -202,7 +203,7 @@ func (n *Node) publishKeys(wants chainKeys) {
 		}
 	}
 	s.mu.Unlock()
-	r := keys.describe(wants, n.AddedKeys())
+	r := keys.describe(expected, n.AddedKeys())
 	if v, _ := n.Monitor.View(); !v.Running { // a key is ready once nodeos has come up with it
 		for i, k := range r.Keys {
 			if k.State == health.KeyReady {
@@ -221,7 +222,7 @@ func (n *Node) signingReport() (r health.Signing) {
 	if last := n.signing.report.Load(); last != nil {
 		r = *last
 	}
-	if last := n.Gate.LastRefusal(); n.now().Sub(last.At) < refusalLasts {
+	if last := n.Gate.LastRefusal(); n.now().Sub(last.At) < refusalTTL {
 		r.Refusal = health.Refusal{Reason: last.Reason, Detail: last.Detail, At: last.At.UnixMilli()}
 	}
 	return r

@@ -75,7 +75,7 @@ func TestWhichKeysTheChainNeeds(t *testing.T) {
 		return n.readChainKeys(t.Context(), before)
 	}
 
-	if c := n.askChain(t.Context(), chainKeys{}); c.known || !c.need(others, now) {
+	if c := n.queryChainKeys(t.Context(), chainKeys{}); c.known || !c.need(others, now) {
 		t.Errorf("a node that is down gives %+v", c)
 	}
 	if c, err := read("timeout_exception", chainKeys{}); err == nil || !c.need(others, now) {
@@ -121,7 +121,7 @@ func TestAReportHasTheNewestOfManyKeys(t *testing.T) {
 		held = append(held, newKey(t).Public().String())
 	}
 	r := keySet{held: held}.describe(chainKeys{}, held[15:17])
-	if len(r.Keys) != reportedKeys || !r.More || r.Keys[0].Public != held[16] {
+	if len(r.Keys) != maxReportedKeys || !r.More || r.Keys[0].Public != held[16] {
 		t.Errorf("report: %+v", r)
 	}
 }

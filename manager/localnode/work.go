@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// longWork is how long a node must have been starting or stopping before its progress is shown.
-	longWork = 10 * time.Second
-	// workShown is how long progress is shown after the last sign of it.
-	workShown = 30 * time.Second
-	// minGain is how much a node's head lag must shrink for it to count as catching up.
-	minGain = 2 * time.Second
+	// progressDelay is how long a node must have been starting or stopping before its progress is shown.
+	progressDelay = 10 * time.Second
+	// progressTTL is how long progress is shown after the last sign of it.
+	progressTTL = 30 * time.Second
+	// minLagReduction is how much a node's head lag must shrink for it to count as catching up.
+	minLagReduction = 2 * time.Second
 )
 
 // work is the latest sign of progress in a slow node operation.
@@ -53,7 +53,7 @@ func (n *Node) followWork(ctx context.Context) {
 		case st.PID == 0:
 		case st.State != node.StateRunning:
 			text, advanced = m.process(st.PID, n.now().Sub(st.Since), n.rebuild.Load())
-		case lag < minGain:
+		case lag < minLagReduction:
 			m.lag = 0
 			n.work.Store(work{at: n.work.Load().at})
 		default:
@@ -76,7 +76,7 @@ func (m *workMeter) process(pid int, took time.Duration, logged work) (text stri
 	m.base = cmp.Or(m.base, m.load.Bytes())
 	advances, busy := m.load.Since(before, time.Second)
 	switch {
-	case took < longWork:
+	case took < progressDelay:
 	case logged.at.After(m.since):
 		text = fmt.Sprintf("%s after %s", logged.text, took.Round(time.Second))
 	default:
@@ -114,7 +114,7 @@ func (m *workMeter) snapshot(dir string) (text string, advanced bool) {
 
 // head measures a node that is catching up.
 func (m *workMeter) head(lag time.Duration) (text string, advanced bool) {
-	if advanced = lag+minGain < m.lag; advanced || lag > m.lag {
+	if advanced = lag+minLagReduction < m.lag; advanced || lag > m.lag {
 		m.lag = lag
 	}
 	return fmt.Sprintf("catching up, %s behind", lag.Round(time.Second)), advanced
