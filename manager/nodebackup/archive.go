@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	archiveEntries = 1_000_000 // maximum number of entries in an archive
-	archiveBlock   = 64 << 10  // blocks of zeros become holes
-	entrySize      = 4 << 10   // disk space of an empty file
+	maxArchiveEntries = 1_000_000 // maximum number of entries in an archive
+	sparseBlockSize   = 64 << 10  // blocks of zeros become holes
+	entrySize         = 4 << 10   // disk space of an empty file
 )
 
 // archive extracts an archive next to the node's data and returns the folder that holds a chain. Only regular files and
@@ -39,7 +39,7 @@ func (u *unpacker) archive(ctx context.Context, b config.Bootstrap, staging stri
 			return "", err
 		}
 		defer func() { _ = root.Close() }()
-		if err := untar(ctx, t.in, root, t.take); err != nil {
+		if err := untar(ctx, t.in, root, t.reserveSpace); err != nil {
 			return "", errors.Join(err, os.RemoveAll(staging))
 		}
 		dir, err := chainRoot(staging)
@@ -51,7 +51,7 @@ func (u *unpacker) archive(ctx context.Context, b config.Bootstrap, staging stri
 }
 
 // untar extracts below root; os.Root refuses paths that escape it. take is called before each write.
-func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int64) error) error {
+func untar(ctx context.Context, r io.Reader, root *os.Root, reserveSpace func(bytes int64) error) error {
 	plain, err := snapshotfile.Decompress(r)
 	if err != nil {
 		return err
@@ -71,8 +71,8 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 			return snapshotfile.ReadTrailer(plain)
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // names are checked here
 			return fmt.Errorf("it cannot be read: %w", err)
-		case n > archiveEntries:
-			return fmt.Errorf("it contains more than %d files", archiveEntries)
+		case n > maxArchiveEntries:
+			return fmt.Errorf("it contains more than %d files", maxArchiveEntries)
 		}
 		name := filepath.Clean(strings.TrimSuffix(h.Name, "/"))
 		switch {
@@ -86,14 +86,14 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 		case strings.HasPrefix(filepath.Base(name), "._"), strings.HasPrefix(name, "__MACOSX"): // macOS metadata
 			continue
 		}
-		if err := take(entrySize); err != nil {
+		if err := reserveSpace(entrySize); err != nil {
 			return err
 		}
 		switch h.Typeflag {
 		case tar.TypeDir:
 			err = root.MkdirAll(name, 0o755)
 		case tar.TypeReg, tar.TypeGNUSparse, tar.TypeCont:
-			err = unpackFile(ctx, t, root, name, take)
+			err = unpackFile(ctx, t, root, name, reserveSpace)
 		default:
 			err = hint.With(fmt.Errorf("the entry %.200q is neither a file nor a folder", h.Name),
 				"create the archive without links")
@@ -105,7 +105,9 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 }
 
 // unpackFile writes one file.
-func unpackFile(ctx context.Context, r io.Reader, root *os.Root, name string, take func(bytes int64) error) error {
+func unpackFile(
+	ctx context.Context, r io.Reader, root *os.Root, name string, reserveSpace func(bytes int64) error,
+) error {
 	if err := root.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return err
 	}
@@ -115,19 +117,19 @@ func unpackFile(ctx context.Context, r io.Reader, root *os.Root, name string, ta
 	} else if err != nil {
 		return err
 	}
-	return errors.Join(fill(ctx, f, r, take), f.Close())
+	return errors.Join(fill(ctx, f, r, reserveSpace), f.Close())
 }
 
 // fill writes a new file and leaves holes for blocks of zeros.
-func fill(ctx context.Context, f *os.File, r io.Reader, take func(bytes int64) error) error {
-	buffer, zeros := make([]byte, archiveBlock), make([]byte, archiveBlock)
+func fill(ctx context.Context, f *os.File, r io.Reader, reserveSpace func(bytes int64) error) error {
+	buffer, zeros := make([]byte, sparseBlockSize), make([]byte, sparseBlockSize)
 	for at := int64(0); ; {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		n, err := r.Read(buffer)
 		if !bytes.Equal(buffer[:n], zeros[:n]) {
-			if err := take(int64(n)); err != nil {
+			if err := reserveSpace(int64(n)); err != nil {
 				return err
 			}
 			if _, err := f.WriteAt(buffer[:n], at); err != nil {

@@ -252,7 +252,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 	if f, ok := b.snapshotOfHaltedChain(); ok {
 		return b.reuseSnapshot(ctx, t, j, f)
 	}
-	if err := b.awaitOrdered(ctx); err != nil {
+	if err := b.awaitRequested(ctx); err != nil {
 		return err
 	}
 	if j.Meta, err = b.meta(ctx, t); err != nil {
@@ -284,26 +284,28 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 		return fmt.Errorf("list nodeos' scheduled snapshots: %w", err)
 	}
 	report(0, "nodeos is writing the snapshot; it is ready once its block is irreversible")
-	ctx, cancel := b.whileNodeWorks(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotLate)
+	ctx, cancel := b.withIdleTimeout(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotTimeout)
 	defer cancel()
 	s, err := b.node.Client.CreateSnapshot(ctx)
 	if errors.Is(err, node.ErrSnapshotExists) { // the head block already has a snapshot, so the chain is not advancing
 		s, err = b.snapshotOfHead(ctx, layout)
 	}
 	if err != nil {
-		if errors.Is(context.Cause(ctx), errSnapshotLate) {
-			err = hint.With(fmt.Errorf("%w in %s", errSnapshotLate, b.cfg().Backup.SnapshotTimeout),
+		if errors.Is(context.Cause(ctx), errSnapshotTimeout) {
+			err = hint.With(fmt.Errorf("%w in %s", errSnapshotTimeout, b.cfg().Backup.SnapshotTimeout),
 				"nodeos waits until the block is irreversible; check that the chain advances, or raise backup.snapshot_timeout")
 		}
 		// If nodeos finishes it late, it becomes a local snapshot.
-		late := b.changeOrder(func(o *snapshotOrder) { o.Head, o.Existing, o.Scheduled = j.Meta.Head, existing, scheduled })
+		late := b.updateRequest(func(o *snapshotRequest) {
+			o.Head, o.Existing, o.Scheduled = j.Meta.Head, existing, scheduled
+		})
 		return errors.Join(fmt.Errorf("chain snapshot: %w", err), late)
 	}
 	b.step("nodeos made it")
 	if !slices.Contains(existing, s.Path) && !isScheduled(scheduled, s) {
 		j.File = s.Path
 	}
-	if err := b.noteSnapshot(j, s); err != nil {
+	if err := b.recordSnapshot(j, s); err != nil {
 		return err
 	}
 	if err := b.keepAsLocal(ctx, s); err != nil {
@@ -344,13 +346,13 @@ func (b *backups) reuseSnapshot(ctx context.Context, t operations.BackupTask, j 
 	} else if !errors.Is(err, os.ErrExist) {
 		return err
 	}
-	return b.noteSnapshot(j, node.Snapshot{
+	return b.recordSnapshot(j, node.Snapshot{
 		HeadNum: f.Num, HeadID: f.ID, Time: block.Time, Path: path,
 	})
 }
 
-// noteSnapshot records the chain snapshot that a backup will store.
-func (b *backups) noteSnapshot(j *journal, s node.Snapshot) error {
+// recordSnapshot records the chain snapshot that a backup will store.
+func (b *backups) recordSnapshot(j *journal, s node.Snapshot) error {
 	j.Meta.Head, j.Meta.HeadID, j.Meta.HeadTime, j.Meta.LIB = s.HeadNum, s.HeadID, s.Time.UnixMilli(), s.HeadNum
 	j.Folder = filepath.Dir(filepath.Dir(s.Path))
 	j.Files = []string{filepath.Base(filepath.Dir(s.Path)) + "/" + filepath.Base(s.Path)}
@@ -374,7 +376,7 @@ func (b *backups) snapshotOfHead(ctx context.Context, layout node.Layout) (node.
 		node.ErrSnapshotExists, layout.Snapshots))
 }
 
-var errSnapshotLate = errors.New("the chain snapshot was not finished")
+var errSnapshotTimeout = errors.New("the chain snapshot was not finished")
 
 // store implements Runner.Store.
 func (b *backups) store(ctx context.Context, t operations.BackupTask, report progressFunc) (fsm.Stored, error) {
@@ -469,7 +471,7 @@ func (b *backups) start(ctx context.Context) error {
 	if ctx.Err() == nil || errors.Is(context.Cause(ctx), context.Canceled) {
 		return b.node.StartNode(ctx)
 	}
-	ctx, cancel := b.whileNodeWorks(context.WithoutCancel(ctx), b.cfg().Upgrade.StepTimeout, context.DeadlineExceeded)
+	ctx, cancel := b.withIdleTimeout(context.WithoutCancel(ctx), b.cfg().Upgrade.StepTimeout, context.DeadlineExceeded)
 	defer cancel()
 	return b.node.StartNode(ctx)
 }

@@ -30,8 +30,8 @@ const bootFolder = "bootstrap"
 
 // The initial and maximum delay between bootstrap attempts.
 const (
-	bootPause    = 2 * time.Second
-	maxBootPause = 5 * time.Minute
+	bootRetryDelay    = 2 * time.Second
+	maxBootRetryDelay = 5 * time.Minute
 )
 
 // bootRecord is HOME/backup/bootstrap.json: the bootstrap sources that the node has successfully started from.
@@ -162,7 +162,7 @@ func (s *starter) serveBootstraps(ctx context.Context) {
 			s.stopIfWithdrawn(ctx, b)
 		}
 		// Only bootstrap.latest can succeed without finding data, so only its retries are delayed.
-		due := !b.Latest || b != tried || s.now().Sub(triedAt) > maxBootPause
+		due := !b.Latest || b != tried || s.now().Sub(triedAt) > maxBootRetryDelay
 		wanted = s.startBlocked() || heldForData(st) && due && s.wantsBootstrap()
 	}
 }
@@ -194,14 +194,14 @@ func (s *starter) stopIfWithdrawn(ctx context.Context, b config.Bootstrap) {
 // attempt.
 func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 	reported, began := "", s.now()
-	pauses := backoff.Backoff{First: s.pause, Max: maxBootPause}
+	pauses := backoff.Backoff{First: s.pause, Max: maxBootRetryDelay}
 	for {
 		tried := s.cfg().Bootstrap
 		err := s.boot(ctx)
 		if ctx.Err() != nil {
 			return tried
 		}
-		s.noteBootMisfit(err)
+		s.recordBootMismatch(err)
 		if err == nil {
 			s.blockStart("")
 			s.node.Changing.Lock()
@@ -250,7 +250,7 @@ func (s *starter) boot(ctx context.Context) error {
 		}
 	}
 	if c, err := s.paths.Contents(); err == nil && c.Empty() {
-		s.awaitCatalogue(startplan.Missing)
+		s.awaitCatalog(startplan.Missing)
 	}
 	v, err := s.survey()
 	if err = cmp.Or(ctx.Err(), err); err != nil {

@@ -135,7 +135,7 @@ func (s *starter) latest(ctx context.Context) (string, error) {
 	if hadBackup(state, repository) {
 		best, _ := operations.BestBackup(state, func(b fsm.Backup) bool {
 			return b.Repository == repository && b.Copies == fsm.CopiesSnapshot && (chain == "" || b.Of.ChainID == chain) &&
-				l.takes(b)
+				l.accepts(b)
 		}, func(fsm.Backup) bool { return false })
 		return best.ID, nil
 	}

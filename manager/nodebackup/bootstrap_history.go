@@ -14,9 +14,9 @@ import (
 // On a node that keeps a history, a [bootstrap] source replaces only the state. If the source does not fit the existing
 // logs, the node waits.
 
-// bootMisfit returns the error for a bootstrap source that does not fit the node's logs.
-func bootMisfit(l logs, label string) error {
-	return hint.With(&misfitError{"the " + label, l.History},
+// bootMismatch returns the error for a bootstrap source that does not fit the node's logs.
+func bootMismatch(l logs, label string) error {
+	return hint.With(&mismatchError{"the " + label, l.History},
 		"name another source in [bootstrap], or none; to give the history up, move its folders away")
 }
 
@@ -27,8 +27,8 @@ func (s *starter) checkBootBackup(id string) error {
 		return nil
 	}
 	l, _ := readLogs(s.paths) // on error, no snapshot fits
-	if b := state.Backups[id]; b.Of.Head != 0 && !l.takes(b) {
-		return bootMisfit(l, "backup "+id)
+	if b := state.Backups[id]; b.Of.Head != 0 && !l.accepts(b) {
+		return bootMismatch(l, "backup "+id)
 	}
 	return nil
 }
@@ -40,7 +40,7 @@ func (s *starter) install(source startplan.Source, data initialData) error {
 	l, file := v.logs, describeSnapshot(data.snapshot)
 	fits := data.snapshot != "" && !v.failed.has(v.now, data.snapshot) && l.fits(file)
 	if l.Kept() && !fits {
-		return bootMisfit(l, data.label)
+		return bootMismatch(l, data.label)
 	}
 	if data.snapshot != "" {
 		s.warnIfStateMayNotFit(data.snapshot)
@@ -63,14 +63,14 @@ func (s *starter) revertBootstrap(tx nodedata.Tx, swap nodedata.Swap, exit node.
 	s.log.Error("the node does not start from the snapshot and its logs", "from", swap.Backup, logkey.Reason, exit.String())
 	s.failedSnapshots.add(s.now(), []string{swap.Snapshot})
 	s.blocked = "nodeos has refused the " + swap.Backup
-	s.bootMisfit.Store(true)
+	s.bootMismatch.Store(true)
 	return tx.Revert()
 }
 
-// noteBootMisfit records a bootstrap attempt's result for the history report.
-func (s *starter) noteBootMisfit(err error) {
-	_, misfit := errors.AsType[*misfitError](err)
-	s.bootMisfit.Store(misfit)
+// recordBootMismatch records a bootstrap attempt's result for the history report.
+func (s *starter) recordBootMismatch(err error) {
+	_, mismatch := errors.AsType[*mismatchError](err)
+	s.bootMismatch.Store(mismatch)
 	select {
 	case s.historyChanged <- struct{}{}:
 	default:

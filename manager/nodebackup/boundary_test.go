@@ -45,10 +45,10 @@ var allowedUses = map[string][]string{
 	"writeSnapshot": {"to.Truncate(0)"},                              // a file that was just created
 
 	// Downloads.
-	"take":        {"download.Reclaim(t.in.File)"},
-	"attempt":     {"os.RemoveAll(dir)"},
-	"unpackGiven": {"os.RemoveAll(t.options.Dir)"},
-	"run":         {"os.RemoveAll(s.paths.Data(nodedata.StagingFolder, downloadFolder))"},
+	"reserveSpace": {"download.Reclaim(t.in.File)"},
+	"attempt":      {"os.RemoveAll(dir)"},
+	"unpackGiven":  {"os.RemoveAll(t.options.Dir)"},
+	"run":          {"os.RemoveAll(s.paths.Data(nodedata.StagingFolder, downloadFolder))"},
 
 	// The journals and temporary copies of operations.
 	"dropImage": {"os.RemoveAll(j.Image)", "os.Remove(filepath.Dir(j.Image))"},

@@ -19,9 +19,9 @@ import (
 
 const (
 	bucketRulesFile = "bucket-rules.json"
-	// rulesRecheck is how often a harmful rule is rechecked, so that its alert clears soon after it is fixed.
-	rulesRecheck = 30 * time.Second
-	rulesTimeout = time.Minute
+	// rulesRecheckInterval is how often a harmful rule is rechecked, so that its alert clears soon after it is fixed.
+	rulesRecheckInterval = 30 * time.Second
+	rulesTimeout         = time.Minute
 )
 
 // bucketRules finds the lifecycle rules that destroy backups. It reads a bucket's rules alongside each backup and
@@ -43,7 +43,7 @@ type harmfulRule struct {
 }
 
 func openBucketRules(repos *repositories) *bucketRules {
-	b := &bucketRules{repos: repos, recheck: rulesRecheck, wake: make(chan struct{}, 1)}
+	b := &bucketRules{repos: repos, recheck: rulesRecheckInterval, wake: make(chan struct{}, 1)}
 	var found map[string]harmfulRule
 	if err := readJSON(b.path(), &found); err != nil { // the next backup finds them again
 		repos.log.Warn("cannot read the record of harmful lifecycle rules", logkey.Err, err)

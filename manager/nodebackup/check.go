@@ -132,11 +132,11 @@ func (b *backups) trialFolder(id string) string {
 
 // stateMB returns the state database size that the restored data needs.
 func (b *backups) stateMB(data string) int {
-	least, _ := strconv.Atoi(b.space.setting("chain-state-db-size-mb")) // 0 means nodeos' default
+	sizeMB, _ := strconv.Atoi(b.space.setting("chain-state-db-size-mb")) // 0 means nodeos' default
 	if info, err := os.Stat(filepath.Join(data, "state", "shared_memory.bin")); err == nil {
-		least = max(least, int(info.Size()>>20))
+		sizeMB = max(sizeMB, int(info.Size()>>20))
 	}
-	return least
+	return sizeMB
 }
 
 // sweep implements Runner.Sweep.

@@ -31,11 +31,11 @@ type dirtyState struct {
 	replays int       // attempts so far
 }
 
-// restoreWait is how long a node with a dirty database waits for a restore if the policy prefers that to a replay.
+// restoreTimeout is how long a node with a dirty database waits for a restore if the policy prefers that to a replay.
 // It doubles with each replay that does not help.
 const (
-	restoreWait       = 10 * time.Minute
-	longestReplayWait = 24 * time.Hour
+	restoreTimeout = 10 * time.Minute
+	maxReplayDelay = 24 * time.Hour
 )
 
 // dirtyReason implements Runner.Dirty.
@@ -89,7 +89,7 @@ func (s *starter) untilReplay() time.Duration {
 			return 0
 		}
 	}
-	return max(0, backoff.Delay(restoreWait, longestReplayWait, d.replays)-s.now().Sub(d.since))
+	return max(0, backoff.Delay(restoreTimeout, maxReplayDelay, d.replays)-s.now().Sub(d.since))
 }
 
 // restoreCheckInterval is how often to check whether a restore of this node is still running. No replay starts until it
@@ -110,11 +110,11 @@ func (s *starter) wouldRestore() bool {
 	return startplan.Choose(v.facts(startplan.Dirty)).Source == startplan.Restore
 }
 
-// catalogueWait is how long a manager that has just started waits for the cluster's state.
-const catalogueWait = 10 * time.Second
+// catalogTimeout is how long a manager that has just started waits for the cluster's state.
+const catalogTimeout = 10 * time.Second
 
-// awaitCatalogue waits for the list of backups, but only if the best possible backup would change the plan.
-func (s *starter) awaitCatalogue(state startplan.State) {
+// awaitCatalog waits for the list of backups, but only if the best possible backup would change the plan.
+func (s *starter) awaitCatalog(state startplan.State) {
 	v, err := s.survey()
 	if _, unsettled := s.data.Unsettled(); err != nil || unsettled || v.cluster != nil || !v.mayRestore() {
 		return
@@ -127,7 +127,7 @@ func (s *starter) awaitCatalogue(state startplan.State) {
 	if source := startplan.Choose(f).Source; source != startplan.Restore && source != startplan.Latest {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), catalogueWait)
+	ctx, cancel := context.WithTimeout(context.Background(), catalogTimeout)
 	defer cancel()
 	for clock.Sleep(ctx, 100*time.Millisecond) == nil {
 		if _, known := s.clusterState(); known {

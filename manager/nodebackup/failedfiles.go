@@ -10,8 +10,8 @@ import (
 // A chain snapshot that failed to load is retried, since the host may have been at fault. One attempt can take most of
 // an hour.
 const (
-	firstFileRetry   = time.Hour
-	longestFileRetry = 24 * time.Hour
+	minFileRetryDelay = time.Hour
+	maxFileRetryDelay = 24 * time.Hour
 )
 
 // failedFiles remembers failures by path, until the file is replaced or its delay has passed.
@@ -29,7 +29,8 @@ func (f *failedFiles) add(now time.Time, paths []string) {
 	}
 	for _, path := range paths {
 		count := (*f)[path].count
-		(*f)[path] = fileFailure{count + 1, now.Add(backoff.Delay(firstFileRetry, longestFileRetry, count)), modTime(path)}
+		(*f)[path] = fileFailure{count + 1, now.Add(backoff.Delay(minFileRetryDelay, maxFileRetryDelay, count)),
+			modTime(path)}
 	}
 }
 

@@ -19,16 +19,16 @@ func (b *backups) forget(ctx context.Context, needed func(backup string) bool) e
 		failed = b.settleAbandoned(ctx, s)
 		b.node.Changing.Unlock()
 	}
-	left, unsettled := b.data.Unsettled()
+	pending, unsettled := b.data.Unsettled()
 	for _, id := range nodedata.Subfolders(b.paths.Journal(operationsFolder)) {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if needed(id) || unsettled && left.Operation != 0 && left.Backup == id { // the next operation uses it
+		if needed(id) || unsettled && pending.Operation != 0 && pending.Backup == id { // the next operation uses it
 			continue
 		}
-		kinds, _ := filepath.Glob(b.paths.Journal(operationsFolder, id, "*.json"))
-		for _, path := range kinds {
+		journalFiles, _ := filepath.Glob(b.paths.Journal(operationsFolder, id, "*.json"))
+		for _, path := range journalFiles {
 			j, err := readJournal(path)
 			if err != nil {
 				b.log.Warn("what an operation left here is not known", logkey.Text, "cannot read an operation's journal",
@@ -67,7 +67,7 @@ func (b *backups) settleAbandoned(ctx context.Context, s nodedata.Swap) error {
 		s.State == nodedata.InPlace && st.State == node.StateRunning:
 		return b.data.Settle()
 	case !s.Up && (st.State == node.StateFailed || st.State == node.StateStopped):
-		err := b.settleOther(ctx, s) // the node is down; stopping it only prevents a concurrent start
+		err := b.stopAndSettle(ctx, s) // the node is down; stopping it only prevents a concurrent start
 		b.node.OrderStart()
 		return err
 	default:

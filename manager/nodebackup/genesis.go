@@ -30,9 +30,9 @@ func (v survey) genesisReplaced() bool {
 	return configured != "" && recorded != "" && configured != recorded
 }
 
-// noteGenesis records the genesis of a node that has started. A new genesis counts only once it has been passed to
+// recordGenesis records the genesis of a node that has started. A new genesis counts only once it has been passed to
 // nodeos.
-func (s *starter) noteGenesis() {
+func (s *starter) recordGenesis() {
 	v, _ := s.survey() // the logs do not matter
 	swap, _ := s.data.Unsettled()
 	given := swap.Genesis != "" || v.bootstrap.Genesis == "" && swap.Snapshot == ""

@@ -48,9 +48,9 @@ type defectError struct{ error }
 
 func (e defectError) Unwrap() error { return e.error }
 
-// defectPauses are the delays before a defective file is downloaded again, since its provider may have been replacing
-// it. After the last one, the download is abandoned.
-var defectPauses = []time.Duration{time.Minute, time.Hour}
+// defectRetryDelays are the delays before a defective file is downloaded again, since its provider may have been
+// replacing it. After the last one, the download is abandoned.
+var defectRetryDelays = []time.Duration{time.Minute, time.Hour}
 
 // downloadFolder holds a downloaded file, in nodedata.StagingFolder or in a restore's subfolder of it.
 const downloadFolder = "download"
@@ -71,10 +71,10 @@ func (u *unpacker) unpackOnce(
 	var err error
 	switch last := &u.last; {
 	case last.ready != "" && nodedata.Exists(last.ready):
-	case last.defects > len(defectPauses):
+	case last.defects > len(defectRetryDelays):
 		err = hint.Withf(last.defect, "it was downloaded %d times; correct [bootstrap], or try again with roundtable reload",
 			last.defects)
-	case last.defects > 0 && u.now().Sub(last.defectAt) < defectPauses[last.defects-1]:
+	case last.defects > 0 && u.now().Sub(last.defectAt) < defectRetryDelays[last.defects-1]:
 		err = last.defect
 	default:
 		err = u.attempt(ctx, name, sha256, unpack)
@@ -136,7 +136,7 @@ func (u *unpacker) chainSnapshot(ctx context.Context, b config.Bootstrap) (strin
 			return "", err
 		}
 		defer plain.Close()
-		if isBare(plain) && !t.in.Fetched {
+		if isUncompressed(plain) && !t.in.Fetched {
 			return b.Snapshot, checkComplete(b.Snapshot)
 		}
 		to := u.paths.BootSnapshot()

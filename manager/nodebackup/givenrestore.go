@@ -108,7 +108,7 @@ func (b *backups) fetchGiven(
 	}
 	l, _ := readLogs(b.paths) // on error, no snapshot fits
 	if t.KeepHistory && !l.fits(f) && !l.Survives(true, 0, f.Num) {
-		return backup.Meta{}, hint.Withf(&misfitError{fmt.Sprintf("the snapshot of block %d", f.Num), l.History},
+		return backup.Meta{}, hint.Withf(&mismatchError{fmt.Sprintf("the snapshot of block %d", f.Num), l.History},
 			"with --accept-history-loss, the restore %s", l.Loss())
 	}
 	return backup.Meta{Kind: fsm.CopiesSnapshot, ChainID: chain, Head: f.Num, HeadID: f.ID}, nil

@@ -40,7 +40,7 @@ func TestAGivenSnapshotShortensAHistoryOnlyWithConsent(t *testing.T) {
 	fitting := r.snapshotElsewhere()
 	before, pid := r.runner.paths.History(), r.Supervisor.Status().PID
 	err := r.restoreGiven(r.givenTask(1, early))
-	if _, misfit := errors.AsType[*misfitError](err); !misfit || r.Supervisor.Status().PID != pid {
+	if _, mismatch := errors.AsType[*mismatchError](err); !mismatch || r.Supervisor.Status().PID != pid {
 		t.Fatalf("got %v and the process %d, want a misfit and still %d", err, r.Supervisor.Status().PID, pid)
 	}
 	if err := r.restoreGiven(r.givenTask(2, fitting)); err != nil {

@@ -33,8 +33,10 @@ func (t *transfer) openSnapshot() (snapshotfile.File, error) {
 	return plain, err
 }
 
-// isBare reports whether a source needs no unpacking.
-func isBare(plain snapshotfile.File) bool { return !plain.Packed && inflate.Format(plain.Head) == "" }
+// isUncompressed reports whether a source needs no unpacking.
+func isUncompressed(plain snapshotfile.File) bool {
+	return !plain.Packed && inflate.Format(plain.Head) == ""
+}
 
 // writeSnapshot unpacks the chain snapshot into a file in the folder passed to writeInto.
 func (t *transfer) writeSnapshot(ctx context.Context, plain snapshotfile.File, to *os.File) error {
@@ -42,7 +44,7 @@ func (t *transfer) writeSnapshot(ctx context.Context, plain snapshotfile.File, t
 		if err := to.Truncate(0); err != nil { // a better match later in a .tar replaces an earlier one
 			return err
 		}
-		return fill(ctx, to, snapshot, t.take)
+		return fill(ctx, to, snapshot, t.reserveSpace)
 	})
 	if err != nil {
 		return err
@@ -60,7 +62,7 @@ func (t *transfer) copySnapshot(ctx context.Context, to string) error {
 	if err := t.writeInto(filepath.Dir(to)); err != nil {
 		return err
 	}
-	if isBare(plain) && t.in.Fetched {
+	if isUncompressed(plain) && t.in.Fetched {
 		if err := checkComplete(t.in.Name()); err != nil {
 			return err
 		}

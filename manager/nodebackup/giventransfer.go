@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	minFree         = 1 << 30   // bytes to keep free, since nodeos and the raft log share that disk
+	minFreeBytes    = 1 << 30   // bytes to keep free, since nodeos and the raft log share that disk
 	spaceCheckBytes = 256 << 20 // bytes written between free-space checks
 
 	unpacking = "unpacking" // progress label
@@ -64,8 +64,8 @@ func (t *transfer) writeInto(dir string) error {
 	return t.space.checkAvailable(dir, t.needed)
 }
 
-// take must be called before each write, with its size.
-func (t *transfer) take(bytes int64) error {
+// reserveSpace must be called before each write, with its size.
+func (t *transfer) reserveSpace(bytes int64) error {
 	at, err := t.in.Seek(0, io.SeekCurrent)
 	if err != nil {
 		return err

@@ -58,18 +58,18 @@ func (l logs) fits(f node.SnapshotFile) bool {
 	return startplan.Fits(l.blockLog(), l.History, l.candidate(f))
 }
 
-// takes reports whether a backup can be restored without losing history.
-func (l logs) takes(b fsm.Backup) bool {
+// accepts reports whether a backup can be restored without losing history.
+func (l logs) accepts(b fsm.Backup) bool {
 	return !l.Kept() || b.Copies == fsm.CopiesSnapshot && l.fits(node.SnapshotFile{Num: b.Of.Head, ID: b.Of.HeadID})
 }
 
-// misfitError rejects a source that would shorten the node's history.
-type misfitError struct {
+// mismatchError rejects a source that would shorten the node's history.
+type mismatchError struct {
 	source  string
 	history nodehistory.History
 }
 
-func (e *misfitError) Error() string {
+func (e *mismatchError) Error() string {
 	return fmt.Sprintf("%s does not continue the node's %s: %s", e.source, e.history.Kinds, e.history.Needs())
 }
 
@@ -127,8 +127,8 @@ func (s *starter) rejected() *rejection {
 	return r
 }
 
-// noteRejection records that nodeos has rejected the block log of a node with a history. The caller holds s.mu.
-func (s *starter) noteRejection(exit node.Exit, swap nodedata.Swap) {
+// recordRejection records that nodeos has rejected the block log of a node with a history. The caller holds s.mu.
+func (s *starter) recordRejection(exit node.Exit, swap nodedata.Swap) {
 	known := s.rejected()
 	s.forgetRepairedLog()
 	if exit.Cause == node.CauseCorruptBlocks && s.paths.History().Kept() {
@@ -154,20 +154,20 @@ func unlinkable(e node.Exit) bool {
 }
 
 const (
-	historyInterval = 10 * time.Second // between checks of the logs while the process is unchanged
-	retryTime       = 20 * time.Second // each start attempt of a waiting node fails within this time
+	historyInterval    = 10 * time.Second // between checks of the logs while the process is unchanged
+	startAttemptWindow = 20 * time.Second // each start attempt of a waiting node fails within this time
 )
 
 // reportHistory keeps s.history and s.obstacle up to date until ctx ends.
 func (s *starter) reportHistory(ctx context.Context) {
 	defer panics.Recover(ctx)
-	for told := ""; ctx.Err() == nil; {
+	for lastLogged := ""; ctx.Err() == nil; {
 		st, changed := s.node.Supervisor.Watch()
 		report := s.historyReport(st)
 		s.history.Store(report)
 		s.forecast(st)
-		if unused := s.unusedSnapshots(report.Folder); unused != told {
-			if told = unused; unused != "" {
+		if unused := s.unusedSnapshots(report.Folder); unused != lastLogged {
+			if lastLogged = unused; unused != "" {
 				s.log.Warn("the node cannot use the chain snapshots in its folder", logkey.Reason, unused)
 			}
 		}
@@ -212,15 +212,15 @@ func (s *starter) historyReport(st node.Status) *nodehistory.Report {
 	if !l.Kept() || st.State == node.StateRunning {
 		return r
 	}
-	r.Rejected, r.Bootstrap = s.rejected() != nil, s.bootMisfit.Load()
-	if r.Bootstrap || s.lacksSnapshot(st, l) {
+	r.Rejected, r.Bootstrap = s.rejected() != nil, s.bootMismatch.Load()
+	if r.Bootstrap || s.needsSnapshot(st, l) {
 		r.Folder = l.layout.Snapshots
 	}
 	return r
 }
 
-// lacksSnapshot reports whether the node is down because it has no state, and nothing to rebuild one from.
-func (s *starter) lacksSnapshot(st node.Status, l logs) bool {
+// needsSnapshot reports whether the node is down because it has no state, and nothing to rebuild one from.
+func (s *starter) needsSnapshot(st node.Status, l logs) bool {
 	tx := s.lock()
 	defer s.unlock(tx)
 	if _, unsettled := tx.Unsettled(); unsettled || st.Replaying || st.LastExit == nil {
@@ -233,7 +233,7 @@ func (s *starter) lacksSnapshot(st node.Status, l logs) bool {
 		return !l.blocks.Memory && source == startplan.Nothing ||
 			st.State == node.StateFailed && st.LastExit.Damaged() && source != startplan.LocalSnapshot
 	case node.StateStarting:
-		return s.history.Load().Waits() && s.now().Sub(st.StartedAt) < retryTime
+		return s.history.Load().Waits() && s.now().Sub(st.StartedAt) < startAttemptWindow
 	default:
 		return false
 	}

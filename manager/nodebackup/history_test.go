@@ -162,18 +162,18 @@ func TestRestoresOfANodeWithHistory(t *testing.T) {
 		t.Fatal(err)
 	}
 	auto := restoreOf(4, data, ofData, true)
-	if _, refused := errors.AsType[*misfitError](r.runner.Fetch(t.Context(), auto, quiet)); !refused {
+	if _, refused := errors.AsType[*mismatchError](r.runner.Fetch(t.Context(), auto, quiet)); !refused {
 		t.Error("got the download of a data backup for an automatic restore, want a refusal")
 	}
 	if err := r.runner.Fetch(t.Context(), restoreOf(4, data, ofData, false), quiet); err != nil {
 		t.Fatal(err)
 	}
-	if _, refused := errors.AsType[*misfitError](r.runner.Replace(t.Context(), auto, quiet)); !refused {
+	if _, refused := errors.AsType[*mismatchError](r.runner.Replace(t.Context(), auto, quiet)); !refused {
 		t.Error("got an automatic restore of a data backup, want a refusal")
 	}
 	unwarned := restoreOf(4, data, ofData, false)
 	unwarned.KeepHistory = true
-	if _, refused := errors.AsType[*misfitError](r.runner.Replace(t.Context(), unwarned, quiet)); !refused {
+	if _, refused := errors.AsType[*mismatchError](r.runner.Replace(t.Context(), unwarned, quiet)); !refused {
 		t.Error("got the restore of a data backup without consent, want a refusal")
 	}
 	r.expectHistory(before)

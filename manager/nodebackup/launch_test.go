@@ -94,11 +94,11 @@ func TestNoDefaultChain(t *testing.T) {
 	}
 	for last := range uint32(3) {
 		d.putLog("elsewhere/blocks", "a", 1, 10+last)
-		if now = now.Add(copyQuietTime); held.Why() == "" {
+		if now = now.Add(copyQuietPeriod); held.Why() == "" {
 			t.Fatal("it starts during the copy")
 		}
 	}
-	if now = now.Add(copyQuietTime); held.Why() != "" || d.start("") != "" {
+	if now = now.Add(copyQuietPeriod); held.Why() != "" || d.start("") != "" {
 		t.Errorf("it does not start: %s", held.Why())
 	}
 }

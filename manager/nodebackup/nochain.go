@@ -14,13 +14,13 @@ import (
 // Without data, a genesis or a chain snapshot, nodeos starts a new chain from its built-in genesis, which no producer
 // wants.
 
-const noChain = "it has no chain data: name a chain snapshot or the chain's genesis in [bootstrap] of config.toml, " +
-	"or copy blocks and state into "
+const noChainMessage = "it has no chain data: name a chain snapshot or the chain's genesis " +
+	"in [bootstrap] of config.toml, or copy blocks and state into "
 
-const supplySnapshot = "run roundtable backup restore --snapshot FILE, or put a chain snapshot into "
+const supplySnapshotHint = "run roundtable backup restore --snapshot FILE, or put a chain snapshot into "
 
-// copyQuietTime is how long copied data must stay unchanged before nodeos starts on it.
-const copyQuietTime = 3 * time.Second
+// copyQuietPeriod is how long copied data must stay unchanged before nodeos starts on it.
+const copyQuietPeriod = 3 * time.Second
 
 // mustWait reports whether a node cannot start until a restore, a bootstrap or an operator supplies its data.
 func (v survey) mustWait(plan startplan.Plan) bool {
@@ -46,7 +46,7 @@ func (s *starter) missingSource(since time.Time) string {
 	if err != nil {
 		return "" // starting the node will report the problem
 	}
-	if s.now().Sub(since) > restoreWait && v.cluster != nil && !restoring(v.cluster, s.cfg().Manager.ID) {
+	if s.now().Sub(since) > restoreTimeout && v.cluster != nil && !restoring(v.cluster, s.cfg().Manager.ID) {
 		s.restoreFirst.Store(true)
 	}
 	facts := v.facts(v.state())
@@ -60,18 +60,19 @@ func (s *starter) missingSource(since time.Time) string {
 	case !v.mustWait(plan):
 		return ""
 	case v.failed.any(v.now):
-		return "it has no state, and nodeos could not load its chain snapshots: " + supplySnapshot + v.logs.layout.Snapshots
+		return "it has no state, and nodeos could not load its chain snapshots: " + supplySnapshotHint +
+			v.logs.layout.Snapshots
 	case v.logs.blocks.Empty():
-		return noChain + v.logs.layout.Data
+		return noChainMessage + v.logs.layout.Data
 	}
-	return "it has blocks but no state: " + supplySnapshot + v.logs.layout.Snapshots
+	return "it has blocks but no state: " + supplySnapshotHint + v.logs.layout.Snapshots
 }
 
 // awaitSource holds the node back until it has something to start from.
 func (s *starter) awaitSource(l node.Layout) *node.HeldError {
 	var seen string
 	var since time.Time
-	held, text := s.now(), noChain+l.Data
+	held, text := s.now(), noChainMessage+l.Data
 	if c, err := l.Holds(); err == nil && !c.Empty() {
 		text = "it has blocks but no state"
 	}
@@ -88,7 +89,7 @@ func (s *starter) awaitSource(l node.Layout) *node.HeldError {
 		if now := nodedata.Fingerprint(l.Blocks, l.State); now != seen {
 			seen, since = now, s.now()
 		}
-		if s.now().Sub(since) < copyQuietTime {
+		if s.now().Sub(since) < copyQuietPeriod {
 			return "its chain data is still being copied"
 		}
 		for _, path := range []string{

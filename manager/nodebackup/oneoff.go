@@ -136,7 +136,7 @@ func (all oneOffs) obstacle(name string, s situation) string {
 func (s *starter) rememberOneOffs(all oneOffs) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.once, s.replayOrder = all, strings.Join(all.replay().args(), " ")
+	s.once, s.replayRequest = all, strings.Join(all.replay().args(), " ")
 }
 
 // applicable returns the options that apply to this start, and records a replay before it begins.
@@ -148,13 +148,13 @@ func (s *starter) applicable(all oneOffs, c node.Contents) (passed oneOffs, err 
 		snapshotMissing: !nodedata.Exists(all.path(optSnapshot)),
 		genesisMissing:  !nodedata.Exists(all.path(optGenesis)),
 	}
-	if s.replayOrder != "" {
+	if s.replayRequest != "" {
 		done, err := s.readReplays()
 		if err != nil {
 			return nil, err
 		}
-		if now.replayed = slices.Contains(done, s.replayOrder); !now.replayed {
-			if err := s.writeReplays(append(done, s.replayOrder)); err != nil {
+		if now.replayed = slices.Contains(done, s.replayRequest); !now.replayed {
+			if err := s.writeReplays(append(done, s.replayRequest)); err != nil {
 				return nil, err
 			}
 		}
@@ -178,7 +178,7 @@ func (s *starter) forgetReplays() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	done, err := s.readReplays()
-	left := slices.DeleteFunc(slices.Clone(done), func(order string) bool { return order != s.replayOrder })
+	left := slices.DeleteFunc(slices.Clone(done), func(order string) bool { return order != s.replayRequest })
 	if err == nil && len(left) < len(done) {
 		err = s.writeReplays(left)
 	}

@@ -61,7 +61,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 		o.Text, o.Unseen = "the newest backup or source in the configuration", true
 	case !data.Memory && !data.Empty() && from == startplan.Nothing && v.mustWait(plan):
 		err = hint.New("the node has blocks but no state, and nothing to rebuild it from",
-			supplySnapshot+s.Layout().Snapshots)
+			supplySnapshotHint+s.Layout().Snapshots)
 	case !data.Empty():
 		o.Text, o.Dirty = "the data in "+s.DataDir, data.Memory && !data.Clean()
 	case from == startplan.Latest:

@@ -19,8 +19,8 @@ import (
 // The doctor and status commands predict what a node would start from after a crash.
 
 const (
-	slowReplay     = 5 * time.Minute // doctor warns of a longer replay
-	hopelessReplay = 24 * time.Hour  // status treats a longer replay as unrecoverable
+	slowReplayThreshold = 5 * time.Minute // doctor warns of a longer replay
+	maxUsefulReplay     = 24 * time.Hour  // status treats a longer replay as unrecoverable
 )
 
 // crashFacts describes the node as a crash would leave it. Only snapshots that are known to be complete count.
@@ -41,11 +41,11 @@ func (v survey) obstacle() string {
 		return fmt.Sprintf("it has nothing that continues its %s: %s", v.logs.Kinds, v.logs.Needs())
 	case source == startplan.Nothing:
 		return "it has no chain snapshot, no backup that it would restore, and not all blocks for a replay"
-	case source == startplan.Replay && startplan.ReplayTime(behind) > hopelessReplay:
+	case source == startplan.Replay && startplan.ReplayTime(behind) > maxUsefulReplay:
 		return "it has no chain snapshot and no backup that it would restore, and a replay of all blocks may take days"
 	case plan.DropLog && behind > peerlogs.Blocks:
 		return fmt.Sprintf("its newest chain snapshot is %d blocks old, and its peers may no longer have those", behind)
-	case plan.Snapshot.Block != 0 && startplan.ReplayTime(behind) > hopelessReplay:
+	case plan.Snapshot.Block != 0 && startplan.ReplayTime(behind) > maxUsefulReplay:
 		return fmt.Sprintf("its newest chain snapshot is %d blocks old, and a replay of those may take days", behind)
 	}
 	return ""
@@ -71,7 +71,7 @@ func (r *Runner) RecoveryObstacle() string { return r.starter.obstacle.Load() }
 // WouldRestore reports whether a node without a local source could be restored from a backup without losing history.
 func WouldRestore(c *config.Config, b fsm.Backup) bool {
 	l, _ := readLogs(pathsOf(c)) // on error, no snapshot fits
-	return l.takes(b) && slices.Contains(c.Backup.Writable(), b.Repository)
+	return l.accepts(b) && slices.Contains(c.Backup.Writable(), b.Repository)
 }
 
 func pathsOf(c *config.Config) nodedata.Paths {
@@ -100,7 +100,7 @@ func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
 		slow = every > 0 && age > 2*every || v.obstacle() != ""
 	case plan.Source == startplan.Replay:
 		text = fmt.Sprintf("there is no chain snapshot: after a crash the node replays all %d blocks", v.logs.blocks.Last)
-		slow = startplan.ReplayTime(v.logs.blocks.Last) > slowReplay
+		slow = startplan.ReplayTime(v.logs.blocks.Last) > slowReplayThreshold
 	case v.logs.Kept():
 		return "", hint.New("after a crash the node waits: "+v.logs.Needs(), advice)
 	default:

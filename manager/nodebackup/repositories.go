@@ -80,9 +80,9 @@ func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 	return broken
 }
 
-// outage is how long a store may be unavailable before a transfer, possibly hours long, is abandoned. The step's time
-// limit still applies. It is not used while a node is stopped.
-const outage = time.Hour
+// maxStoreOutage is how long a store may be unavailable before a transfer, possibly hours long, is abandoned. The
+// step's time limit still applies. It is not used while a node is stopped.
+const maxStoreOutage = time.Hour
 
 // job builds a job for a repository from its configuration, its secrets and the catalog's manifest checksums.
 func (r *repositories) job(repository, do, id string) (worker.Job, error) {
@@ -93,7 +93,7 @@ func (r *repositories) job(repository, do, id string) (worker.Job, error) {
 			"add it to config.toml; configured here: %s", strings.Join(slices.Sorted(maps.Keys(b.Repositories)), ", "))
 	}
 	j := worker.Job{
-		Do: do, ID: id, Parallel: b.Parallel, Outage: outage, Cache: r.paths.Journal("cache", repository),
+		Do: do, ID: id, Parallel: b.Parallel, Outage: maxStoreOutage, Cache: r.paths.Journal("cache", repository),
 		Repository: worker.Repository{
 			URL: conf.URL, Recipients: conf.Recipients, Upload: int64(conf.UploadLimit), Download: int64(conf.DownloadLimit),
 		},
@@ -127,9 +127,9 @@ func (r *repositories) job(repository, do, id string) (worker.Job, error) {
 	return j, nil
 }
 
-// workerTries is the maximum number of attempts at a job. A worker that is killed repeatedly may need more memory than
-// the machine has.
-const workerTries = 3
+// maxWorkerAttempts is the maximum number of attempts at a job. A worker that is killed repeatedly may need more memory
+// than the machine has.
+const maxWorkerAttempts = 3
 
 // run runs a job. report receives its progress, scaled to the range from..to. A killed worker, such as an OOM-killed
 // one, is restarted and resumes, unless the callback has already received a result, which would then be delivered
@@ -156,7 +156,7 @@ func (r *repositories) run(
 		}
 	}
 	err := r.runJob(ctx, j, line)
-	for try := 2; try <= workerTries && !delivered && ctx.Err() == nil; try++ {
+	for try := 2; try <= maxWorkerAttempts && !delivered && ctx.Err() == nil; try++ {
 		dead, ok := errors.AsType[*node.WorkerError](err)
 		if !ok || dead.Signal == 0 {
 			break
@@ -171,7 +171,7 @@ func (r *repositories) run(
 	}
 	if f, ok := errors.AsType[*worker.Failure](err); ok && errors.Is(err, backup.ErrNoRepository) {
 		lost := *f // copied to replace its hint
-		lost.Hint, err = lostHint, &lost
+		lost.Hint, err = lostRepositoryHint, &lost
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", jobDescriptions[j.Do], err)
@@ -179,8 +179,9 @@ func (r *repositories) run(
 	return nil
 }
 
-// lostHint is the hint for a missing repository, which is never recreated automatically.
-const lostHint = "this repository existed before: is its disk mounted, and is the URL the same on all members? " +
+// lostRepositoryHint is the hint for a missing repository, which is never recreated automatically.
+const lostRepositoryHint = "this repository existed before: is its disk mounted, " +
+	"and is the URL the same on all members? " +
 	"If it is lost for good, remove its backups with `roundtable backup rm`; " +
 	"the next backup then creates a new repository"
 

@@ -30,8 +30,8 @@ func (b *backups) fetch(ctx context.Context, t operations.BackupTask, report pro
 		j.Stage == stageFetched && nodedata.Exists(staging):
 		return nil // already fetched, or already in place
 	}
-	if l, _ := readLogs(b.paths); t.Auto && !l.takes(t.Record) { // on error, no snapshot fits
-		return &misfitError{restoreSource(t), l.History}
+	if l, _ := readLogs(b.paths); t.Auto && !l.accepts(t.Record) { // on error, no snapshot fits
+		return &mismatchError{restoreSource(t), l.History}
 	}
 	if err := b.save(j, "fetch"); err != nil { // Forget removes the leftovers
 		return err
@@ -90,7 +90,7 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 	switch { // an earlier process may have started or even completed the replacement
 	case j.Stage == stageReturned:
 		return errors.Join(fmt.Errorf("the node does not run with %s: putting its former data back", restoreSource(t)),
-			b.startOnFormer(ctx, t))
+			b.startOnPrevious(ctx, t))
 	case ok && s.Operation == t.Operation, j.Stage == stageKept:
 		return b.startSwapped(ctx, t, j, report)
 	}
@@ -100,7 +100,7 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 		}
 	}
 	if ok {
-		if err := b.settleOther(ctx, s); err != nil {
+		if err := b.stopAndSettle(ctx, s); err != nil {
 			return errors.Join(err, b.start(ctx))
 		}
 	}
@@ -109,7 +109,7 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 	if err != nil {
 		return err
 	}
-	dropState, err := b.planRoom(t, staging, snapshot)
+	dropState, err := b.planSpace(t, staging, snapshot)
 	if err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backu
 	case fits && !t.ReplaceHistory:
 		return true, nil
 	case t.Auto, t.KeepHistory && !survives:
-		return false, &misfitError{restoreSource(t), l.History}
+		return false, &mismatchError{restoreSource(t), l.History}
 	case survives && snapshot == "":
 		return false, nil
 	}
@@ -170,9 +170,9 @@ func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backu
 	return false, nil
 }
 
-// planRoom checks the free space on a fetched backup's destination disks, and reports whether the node's state must be
+// planSpace checks the free space on a fetched backup's destination disks, and reports whether the node's state must be
 // deleted to make room. That is allowed if the state is dirty, or can be rebuilt if the restore fails.
-func (b *backups) planRoom(t operations.BackupTask, staging, snapshot string) (dropState bool, err error) {
+func (b *backups) planSpace(t operations.BackupTask, staging, snapshot string) (dropState bool, err error) {
 	l := b.paths.Layout()
 	if l.Retained == l.Blocks && nodedata.Exists(filepath.Join(staging, "retained")) {
 		return false, hint.New("the backup has a separate folder of older blocks, but this node has none",
@@ -196,11 +196,12 @@ func (b *backups) planRoom(t operations.BackupTask, staging, snapshot string) (d
 	return true, nil
 }
 
-// errCameBack is returned when a member requested a restore because its node could not start, but the node has started
-// since.
-var errCameBack = errors.New("the node came back without a restore")
+// errNodeRecovered is returned when a member requested a restore because its node could not start, but the node has
+// started since.
+var errNodeRecovered = errors.New("the node came back without a restore")
 
-// stillDown returns nil once the node has failed to start, and errCameBack if it is running or replaying its blocks.
+// stillDown returns nil once the node has failed to start, and errNodeRecovered if it is running or replaying its
+// blocks.
 func (b *backups) stillDown(ctx context.Context) error {
 	for {
 		st, changed := b.node.Supervisor.Watch()
@@ -208,7 +209,7 @@ func (b *backups) stillDown(ctx context.Context) error {
 		case st.State == node.StateFailed, st.State == node.StateStopped, heldForData(st):
 			return nil
 		case st.State == node.StateRunning, st.State == node.StateStarting && st.Replaying:
-			return fmt.Errorf("%w: its data is left as it is", errCameBack)
+			return fmt.Errorf("%w: its data is left as it is", errNodeRecovered)
 		}
 		select {
 		case <-changed:
@@ -307,11 +308,11 @@ func (b *backups) rollBack(ctx context.Context, t operations.BackupTask, j *jour
 	if err := b.save(j, "return"); err != nil {
 		return errors.Join(err, b.start(ctx))
 	}
-	return b.startOnFormer(ctx, t)
+	return b.startOnPrevious(ctx, t)
 }
 
-// startOnFormer restores the previous data, if this operation replaced it, and starts the node.
-func (b *backups) startOnFormer(ctx context.Context, t operations.BackupTask) error {
+// startOnPrevious restores the previous data, if this operation replaced it, and starts the node.
+func (b *backups) startOnPrevious(ctx context.Context, t operations.BackupTask) error {
 	if s, ok := b.data.Unsettled(); ok && s.Operation == t.Operation {
 		if err := b.stop(ctx); err != nil {
 			return errors.Join(err, b.start(ctx))
@@ -323,9 +324,9 @@ func (b *backups) startOnFormer(ctx context.Context, t operations.BackupTask) er
 	return b.start(ctx)
 }
 
-// settleOther commits or rolls back an abandoned swap. It keeps the new data if the node has run on it, unless that
+// stopAndSettle commits or rolls back an abandoned swap. It keeps the new data if the node has run on it, unless that
 // data was cleared to start over from the chain snapshot (see launchArgs). The caller holds Changing.
-func (b *backups) settleOther(ctx context.Context, s nodedata.Swap) error {
+func (b *backups) stopAndSettle(ctx context.Context, s nodedata.Swap) error {
 	if s.Up && (s.Snapshot == "" || b.node.Supervisor.Status().State == node.StateRunning) {
 		return b.data.Settle()
 	}

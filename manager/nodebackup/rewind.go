@@ -77,7 +77,7 @@ func (s *starter) rewindPoint(first, limit uint32) (node.SnapshotFile, error) {
 	l := v.logs
 	snapshot, err := planRewind(l.blocks, v.fitting(), first, limit)
 	if err == nil && snapshot.Path == "" && !l.AllowsReplay() {
-		err = &misfitError{"a replay from block 1", l.History}
+		err = &mismatchError{"a replay from block 1", l.History}
 	}
 	if err == nil {
 		err = s.space.checkSecondState(0)

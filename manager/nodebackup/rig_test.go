@@ -94,13 +94,15 @@ func openTestRunner(n *localnode.Node, u Updater, alarm func(name, subject, text
 	r.setFree(r.free)
 	var err error
 	r.Runner, err = open(n, u, func(c fsm.RaiseAlarm) { alarm(c.Name, c.Subject, c.Text) }, log, system{
-		now:       func() time.Time { return r.now() },
-		free:      func(dir string) (uint64, error) { return (*r.freeSpace.Load())(dir) },
-		rename:    func(from, to string) error { return r.rename(from, to) },
-		sync:      func(path string) error { return r.sync(path) },
-		runJob:    func(ctx context.Context, j worker.Job, on func(worker.Line)) error { return r.runJob(ctx, j, on) },
-		step:      func(op string) { r.step(op) },
-		bootPause: 100 * time.Millisecond,
+		now:    func() time.Time { return r.now() },
+		free:   func(dir string) (uint64, error) { return (*r.freeSpace.Load())(dir) },
+		rename: func(from, to string) error { return r.rename(from, to) },
+		sync:   func(path string) error { return r.sync(path) },
+		runJob: func(ctx context.Context, j worker.Job, on func(worker.Line)) error {
+			return r.runJob(ctx, j, on)
+		},
+		step:           func(op string) { r.step(op) },
+		bootRetryDelay: 100 * time.Millisecond,
 	})
 	return r, err
 }

@@ -45,19 +45,19 @@ type Runner struct {
 
 // system holds a Runner's operating system dependencies. Tests replace parts of it.
 type system struct {
-	now       func() time.Time
-	free      func(dir string) (uint64, error) // bytes available to this user
-	rename    func(from, to string) error
-	sync      func(path string) error
-	runJob    jobFunc
-	step      func(op string) // called after each change on disk; tests kill the process there
-	bootPause time.Duration   // first delay between attempts to bootstrap
+	now            func() time.Time
+	free           func(dir string) (uint64, error) // bytes available to this user
+	rename         func(from, to string) error
+	sync           func(path string) error
+	runJob         jobFunc
+	step           func(op string) // called after each change on disk; tests kill the process there
+	bootRetryDelay time.Duration   // first delay between attempts to bootstrap
 }
 
 func realSystem(now func() time.Time) system {
 	return system{
 		now: now, free: fsutil.Available, rename: os.Rename, sync: durable.Sync, runJob: runWorker, step: func(string) {},
-		bootPause: bootPause,
+		bootRetryDelay: bootRetryDelay,
 	}
 }
 
@@ -108,7 +108,7 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 		node: n, cfg: u.Config, clusterState: u.State, nextProgram: u.Program, identify: identifierOf(u),
 		paths: paths, data: data, space: space, repos: repos,
 		unpacker: &unpacker{paths: paths, data: data, space: space, now: sys.now, step: sys.step, log: log},
-		alarm:    alarm, now: sys.now, step: sys.step, pause: sys.bootPause, log: log,
+		alarm:    alarm, now: sys.now, step: sys.step, pause: sys.bootRetryDelay, log: log,
 		historyChanged: make(chan struct{}, 1),
 	}
 	s.dirty.Store(new(dirtyState))
@@ -128,7 +128,7 @@ func (r *Runner) Run(ctx context.Context) {
 	defer all.Wait()
 	defer panics.Recover(ctx)
 	all.Go(func() { r.data.Run(ctx) })
-	all.Go(func() { r.backups.tendSnapshots(ctx) })
+	all.Go(func() { r.backups.collectSnapshots(ctx) })
 	all.Go(func() { r.backups.repos.rules.run(ctx) })
 	r.starter.run(ctx)
 }
@@ -144,39 +144,39 @@ func (r *Runner) Expired(repository string, list []fsm.Backup, at time.Time) []s
 
 // Prepare uploads nodeos' append-only and immutable files in advance, which shortens the time the node is stopped. A
 // partial result is still useful, so a file that disappears meanwhile is not an error.
-func (r *Runner) Prepare(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) error {
-	return r.backups.prepare(ctx, t, say)
+func (r *Runner) Prepare(ctx context.Context, t operations.BackupTask, report func(percent int, text string)) error {
+	return r.backups.prepare(ctx, t, report)
 }
 
 // Copy stops the node, verifies that it stopped cleanly, copies its data and starts it again.
-func (r *Runner) Copy(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) (err error) {
-	return r.backups.copyData(ctx, t, say)
+func (r *Runner) Copy(ctx context.Context, t operations.BackupTask, report func(percent int, text string)) (err error) {
+	return r.backups.copyData(ctx, t, report)
 }
 
 // Snapshot has nodeos create a chain snapshot.
-func (r *Runner) Snapshot(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) error {
-	return r.backups.snapshot(ctx, t, say)
+func (r *Runner) Snapshot(ctx context.Context, t operations.BackupTask, report func(percent int, text string)) error {
+	return r.backups.snapshot(ctx, t, report)
 }
 
 // Store uploads the result of Copy or Snapshot, reads all of it back and commits the backup.
 func (r *Runner) Store(
-	ctx context.Context, t operations.BackupTask, say func(percent int, text string),
+	ctx context.Context, t operations.BackupTask, report func(percent int, text string),
 ) (fsm.Stored, error) {
-	return r.backups.store(ctx, t, say)
+	return r.backups.store(ctx, t, report)
 }
 
 // Fetch downloads a backup next to the node's data, on the same file system, and verifies all of it. It does not touch
 // the node.
-func (r *Runner) Fetch(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) error {
+func (r *Runner) Fetch(ctx context.Context, t operations.BackupTask, report func(percent int, text string)) error {
 	if missing := r.starter.missingMount(); missing != "" { // the data would end up under the mount point
 		return errors.New(missing)
 	}
-	return r.backups.fetch(ctx, t, say)
+	return r.backups.fetch(ctx, t, report)
 }
 
 // Replace stops the node, moves its data aside, puts the fetched data in its place and starts the node.
-func (r *Runner) Replace(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) error {
-	return r.backups.replace(ctx, t, say)
+func (r *Runner) Replace(ctx context.Context, t operations.BackupTask, report func(percent int, text string)) error {
+	return r.backups.replace(ctx, t, report)
 }
 
 // Settle commits a Replace, keeping the new data. If back is true, it instead restores the previous data and restarts
@@ -192,30 +192,30 @@ func (r *Runner) RestoreStore() capability.RestoreStore { return givenRestores{r
 // Check reads all of a backup. With t.Trial it also restores it into a scratch folder and starts a nodeos on it. The
 // member's own node is not touched, so no hook runs.
 func (r *Runner) Check(
-	ctx context.Context, t operations.BackupTask, say func(percent int, text string),
+	ctx context.Context, t operations.BackupTask, report func(percent int, text string),
 ) (string, error) {
-	return r.backups.check(ctx, t, say)
+	return r.backups.check(ctx, t, report)
 }
 
 // Sweep removes dropped backups and unreferenced data.
 func (r *Runner) Sweep(
 	ctx context.Context, t operations.BackupTask, fate func(id string) operations.Fate,
-	dropped func(ctx context.Context, id string) error, say func(percent int, text string),
+	dropped func(ctx context.Context, id string) error, report func(percent int, text string),
 ) (string, error) {
-	return r.backups.sweep(ctx, t, fate, dropped, say)
+	return r.backups.sweep(ctx, t, fate, dropped, report)
 }
 
 // Scan passes each backup in the repository to found.
 func (r *Runner) Scan(
 	ctx context.Context, t operations.BackupTask, found func(context.Context, fsm.Backup) error,
-	say func(percent int, text string),
+	report func(percent int, text string),
 ) (string, error) {
-	return r.backups.scan(ctx, t, found, say)
+	return r.backups.scan(ctx, t, found, report)
 }
 
 // Prove verifies backups that are not in the catalog, and updates each entry of list from its manifest.
-func (r *Runner) Prove(ctx context.Context, list []fsm.Backup, say func(percent int, text string)) ([]error, error) {
-	return r.backups.repos.prove(ctx, list, say)
+func (r *Runner) Prove(ctx context.Context, list []fsm.Backup, report func(percent int, text string)) ([]error, error) {
+	return r.backups.repos.prove(ctx, list, report)
 }
 
 // Forget removes the leftovers of completed operations. It never stops the node.

@@ -123,7 +123,7 @@ func TestANodeThatCameBack(t *testing.T) {
 		ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 		defer cancel()
 		blocks := noderig.Must[os.FileInfo](t)(os.Stat(v.paths.Data("blocks")))
-		if err := v.Replace(ctx, auto, quiet); !errors.Is(err, errCameBack) {
+		if err := v.Replace(ctx, auto, quiet); !errors.Is(err, errNodeRecovered) {
 			t.Errorf("%s: %v", what, err)
 		}
 		if now := noderig.Must[os.FileInfo](t)(os.Stat(v.paths.Data("blocks"))); !os.SameFile(now, blocks) || r.Supervisor.Status().Starts != starts {
@@ -191,7 +191,7 @@ func TestKilledWorkers(t *testing.T) {
 	r := producing(t)
 	r.head(5)
 	v, work := r.runner, r.runner.runJob
-	runs, kills := 0, workerTries-1
+	runs, kills := 0, maxWorkerAttempts-1
 	v.runJob = func(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 		if runs++; runs <= kills {
 			return &node.WorkerError{Text: "killed", Code: -1, Signal: syscall.SIGKILL}
@@ -200,7 +200,8 @@ func TestKilledWorkers(t *testing.T) {
 	}
 	r.backUp(task(1, fsm.KindBackup, fsm.CopiesSnapshot, "one"))
 	runs, kills = 0, 100
-	if err := v.Fetch(t.Context(), task(2, fsm.KindRestore, "", "one"), quiet); err == nil || runs != workerTries {
+	if err := v.Fetch(t.Context(), task(2, fsm.KindRestore, "", "one"), quiet); err == nil ||
+		runs != maxWorkerAttempts {
 		t.Errorf("%v after %d tries", err, runs)
 	}
 }

@@ -31,44 +31,44 @@ import (
 const (
 	snapshotCheckInterval = 2 * time.Second
 	snapshotRate          = 50 << 20 // assumed best write speed of nodeos, in bytes of state per second
-	// snapshotReach is how many blocks may pass between reading the head and nodeos starting the snapshot.
-	snapshotReach = 2 * chain.WindowSlots
+	// maxSnapshotDrift is how many blocks may pass between reading the head and nodeos starting the snapshot.
+	maxSnapshotDrift = 2 * chain.WindowSlots
 )
 
-// snapshotOrder is HOME/backup/snapshot.json: the last snapshot request. nodeos finishes a snapshot even if nobody is
+// snapshotRequest is HOME/backup/snapshot.json: the last snapshot request. nodeos finishes a snapshot even if nobody is
 // waiting for it anymore, and this record distinguishes that file from the operator's own.
-type snapshotOrder struct {
+type snapshotRequest struct {
 	Head      uint32                 `json:"head"`     // head block when requested; 0 once the file is collected
 	Existing  []string               `json:"existing"` // snapshots already in nodeos' folder
 	Scheduled []node.SnapshotRequest `json:"scheduled"`
 	Took      time.Duration          `json:"took"` // time to write the last snapshot
 }
 
-func (o snapshotOrder) made(f node.SnapshotFile) bool {
-	return o.Head != 0 && f.Num+1 >= o.Head && f.Num <= o.Head+snapshotReach && !slices.Contains(o.Existing, f.Path)
+func (o snapshotRequest) made(f node.SnapshotFile) bool {
+	return o.Head != 0 && f.Num+1 >= o.Head && f.Num <= o.Head+maxSnapshotDrift && !slices.Contains(o.Existing, f.Path)
 }
 
-// readOrder returns the zero order if the file is unreadable. In that case no snapshot counts as ours, and none is
+// readRequest returns the zero order if the file is unreadable. In that case no snapshot counts as ours, and none is
 // deleted.
-func (b *backups) readOrder() (o snapshotOrder) {
+func (b *backups) readRequest() (o snapshotRequest) {
 	if readJSON(b.paths.Journal("snapshot.json"), &o) != nil {
-		return snapshotOrder{}
+		return snapshotRequest{}
 	}
 	return o
 }
 
-// changeOrder updates the stored order.
-func (b *backups) changeOrder(change func(*snapshotOrder)) error {
+// updateRequest updates the stored order.
+func (b *backups) updateRequest(change func(*snapshotRequest)) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	o := b.readOrder()
+	o := b.readRequest()
 	change(&o)
 	text, _ := json.Marshal(o) // cannot fail
 	return durable.Write(b.paths.Journal("snapshot.json"), append(text, '\n'))
 }
 
-// tendSnapshots collects the snapshots that nodeos finishes, and publishes their state, until ctx ends.
-func (b *backups) tendSnapshots(ctx context.Context) {
+// collectSnapshots collects the snapshots that nodeos finishes, and publishes their state, until ctx ends.
+func (b *backups) collectSnapshots(ctx context.Context) {
 	for ctx.Err() == nil {
 		_ = b.collectSnapshot(ctx) // the published state reports the error
 		if err := b.space.rememberSize(); err != nil {
@@ -82,10 +82,10 @@ func (b *backups) tendSnapshots(ctx context.Context) {
 func (b *backups) collectSnapshot(ctx context.Context) error {
 	b.collecting.Lock()
 	defer b.collecting.Unlock()
-	order := b.readOrder()
+	order := b.readRequest()
 	c, err := b.paths.Contents()
 	if i := slices.IndexFunc(c.Snapshots, order.made); i >= 0 {
-		err = b.keepOrdered(ctx, order, c.Snapshots[i])
+		err = b.keepRequested(ctx, order, c.Snapshots[i])
 	}
 	view, _ := b.node.Monitor.View()
 	takes := max(order.Took, time.Duration(view.DB.Used/snapshotRate)*time.Second)
@@ -126,8 +126,8 @@ func (b *backups) unfinished(path string) bool {
 
 func awaitsFinality(path string) bool { return strings.HasPrefix(filepath.Base(path), ".pending-") }
 
-// keepOrdered moves the requested snapshot to the local snapshots folder, and deletes those that it supersedes.
-func (b *backups) keepOrdered(ctx context.Context, order snapshotOrder, f node.SnapshotFile) error {
+// keepRequested moves the requested snapshot to the local snapshots folder, and deletes those that it supersedes.
+func (b *backups) keepRequested(ctx context.Context, order snapshotRequest, f node.SnapshotFile) error {
 	if err := keepSnapshot(ctx, b.node.Client, b.data, f.Path); err != nil {
 		return err
 	}
@@ -136,7 +136,7 @@ func (b *backups) keepOrdered(ctx context.Context, order snapshotOrder, f node.S
 			return err
 		}
 	}
-	if err := b.changeOrder(func(o *snapshotOrder) { *o = snapshotOrder{Took: o.Took} }); err != nil {
+	if err := b.updateRequest(func(o *snapshotRequest) { *o = snapshotRequest{Took: o.Took} }); err != nil {
 		return err
 	}
 	b.log.Info("local chain snapshot made", "block", f.Num, "took", order.Took.Round(time.Millisecond))
@@ -170,8 +170,8 @@ func (b *backups) dropSuperseded() error {
 	return nil
 }
 
-// orderSnapshot records that the next snapshot is ours.
-func (b *backups) orderSnapshot(ctx context.Context) error {
+// recordRequest records that the next snapshot is ours.
+func (b *backups) recordRequest(ctx context.Context) error {
 	if err := errors.Join(b.collectSnapshot(ctx), b.makeRoomForSnapshot()); err != nil {
 		return err
 	}
@@ -187,7 +187,7 @@ func (b *backups) orderSnapshot(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("chain snapshot: %w", err)
 	}
-	return b.changeOrder(func(o *snapshotOrder) {
+	return b.updateRequest(func(o *snapshotRequest) {
 		o.Head, o.Scheduled, o.Existing = info.HeadNum, scheduled, nil
 		for _, f := range before.Snapshots {
 			o.Existing = append(o.Existing, f.Path)
@@ -195,27 +195,27 @@ func (b *backups) orderSnapshot(ctx context.Context) error {
 	})
 }
 
-// whileNodeWorks returns a context that ends with cause once the node has made no progress for limit.
-func (b *backups) whileNodeWorks(
+// withIdleTimeout returns a context that ends with cause once the node has made no progress for limit.
+func (b *backups) withIdleTimeout(
 	ctx context.Context, limit config.Duration, cause error,
 ) (context.Context, context.CancelFunc) {
 	return hang.WithTimeout(ctx, limit.D(), cause, b.node.Idle)
 }
 
-// awaitOrdered waits until any earlier request is finished, so that two snapshots are never confused. The caller holds
-// Shooting.
-func (b *backups) awaitOrdered(ctx context.Context) error {
-	ctx, cancel := b.whileNodeWorks(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotLate)
+// awaitRequested waits until any earlier request is finished, so that two snapshots are never confused. The caller
+// holds Shooting.
+func (b *backups) awaitRequested(ctx context.Context) error {
+	ctx, cancel := b.withIdleTimeout(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotTimeout)
 	defer cancel()
-	for b.collectSnapshot(ctx) == nil && b.readOrder().Head != 0 && b.local.Load().Pending {
+	for b.collectSnapshot(ctx) == nil && b.readRequest().Head != 0 && b.local.Load().Pending {
 		if clock.Sleep(ctx, 200*time.Millisecond) != nil {
 			return fmt.Errorf("nodeos is busy with another chain snapshot: %w", context.Cause(ctx))
 		}
 	}
-	if b.readOrder().Head == 0 {
+	if b.readRequest().Head == 0 {
 		return nil
 	}
-	return b.changeOrder(func(o *snapshotOrder) { o.Head = 0 })
+	return b.updateRequest(func(o *snapshotRequest) { o.Head = 0 })
 }
 
 // makeSnapshot has nodeos create a snapshot and keeps it.
@@ -224,12 +224,12 @@ func (b *backups) makeSnapshot(ctx context.Context) error {
 		return err
 	}
 	defer b.node.Shooting.Unlock()
-	ctx, cancel := b.whileNodeWorks(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotLate)
+	ctx, cancel := b.withIdleTimeout(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotTimeout)
 	defer cancel()
-	if err := b.awaitOrdered(ctx); err != nil {
+	if err := b.awaitRequested(ctx); err != nil {
 		return err
 	}
-	if err := b.orderSnapshot(ctx); err != nil {
+	if err := b.recordRequest(ctx); err != nil {
 		return err
 	}
 	_, err := b.node.Client.CreateSnapshot(ctx)
@@ -259,7 +259,7 @@ func (b *backups) writeSnapshot(ctx context.Context) error {
 	if err := <-result; err != nil && !written {
 		return err
 	}
-	return errors.Join(b.changeOrder(func(o *snapshotOrder) { o.Took = took }), b.collectSnapshot(ctx))
+	return errors.Join(b.updateRequest(func(o *snapshotRequest) { o.Took = took }), b.collectSnapshot(ctx))
 }
 
 // isScheduled reports whether the operator also scheduled this snapshot in nodeos. Both requests then share one file,

@@ -20,7 +20,7 @@ func TestALateSnapshotIsAdopted(t *testing.T) {
 	t.Parallel()
 	r := producing(t)
 	r.head(3)
-	if err := r.runner.backups.orderSnapshot(t.Context()); err != nil {
+	if err := r.runner.backups.recordRequest(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	s := noderig.Must[node.Snapshot](t)(r.Client.CreateSnapshot(t.Context()))

@@ -59,7 +59,7 @@ const (
 	// watchdog moves production. It also protects the raft log on a disk that nodeos does not use.
 	marginDivisor = 100
 	maxBytes      = 1 << 60 // so that sums of sizes do not overflow
-	guardEvery    = 250 * time.Millisecond
+	guardInterval = 250 * time.Millisecond
 )
 
 var errNoRoom = errors.New("not enough disk space")
@@ -76,12 +76,12 @@ func (s *shortage) Is(target error) bool { return target == errNoRoom }
 
 func (s *shortage) Error() string {
 	if s.dir == "" {
-		return "not enough memory: " + s.figures()
+		return "not enough memory: " + s.details()
 	}
-	return errNoRoom.Error() + ": " + s.figures()
+	return errNoRoom.Error() + ": " + s.details()
 }
 
-func (s *shortage) figures() string {
+func (s *shortage) details() string {
 	text := fmt.Sprintf("%s are missing for %s: ", meter.FormatSize(s.missing()), s.what)
 	if s.bytes > 0 {
 		text += meter.FormatSize(s.bytes) + " are needed and "
@@ -190,7 +190,7 @@ func (d diskSpace) guarded(ctx context.Context, w work, run func(context.Context
 	go func() {
 		defer close(done)
 		defer panics.Recover(ctx)
-		for clock.Sleep(ctx, guardEvery) == nil {
+		for clock.Sleep(ctx, guardInterval) == nil {
 			if err := d.check(w); errors.Is(err, errNoRoom) {
 				cancel(err)
 			}
@@ -223,7 +223,7 @@ func (d diskSpace) diskAdvice() string {
 // available returns how many bytes may be written into a folder while enough space stays free.
 func (d diskSpace) available(dir string) (int64, error) {
 	free, err := d.free(dir)
-	return int64(min(free, maxBytes)) - max(minFree, d.reserve(dir)), err
+	return int64(min(free, maxBytes)) - max(minFreeBytes, d.reserve(dir)), err
 }
 
 // unknownThreshold reports whether the operator has set nodeos' free-space threshold, but no config.ini shows it
@@ -253,5 +253,5 @@ func (d diskSpace) tooSmall(dir string, bytes, room int64) error {
 	return download.NewProblem(download.ErrNoSpace, d.diskAdvice(),
 		"at least %s are needed in %s, but only %s are available, since %s must stay free",
 		meter.FormatSize(bytes), dir, meter.FormatSize(max(room, 0)),
-		meter.FormatSize(max(minFree, d.reserve(dir)))).Because(errNoRoom)
+		meter.FormatSize(max(minFreeBytes, d.reserve(dir)))).Because(errNoRoom)
 }

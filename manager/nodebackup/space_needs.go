@@ -18,15 +18,15 @@ import (
 // checkStateFrom returns an error if the state built from a snapshot of this size would not fit even after replacing
 // the current one, if any. The variadic argument lists other pending writes. A node that is down has nothing to lose,
 // so a shortage that is only estimated is just logged. stateShortageFor determines whether the current state can stay.
-func (d diskSpace) checkStateFrom(snapshot int64, with ...need) error {
+func (d diskSpace) checkStateFrom(snapshot int64, otherWrites ...need) error {
 	s := d.state()
 	bytes, measured := s.builtFrom(snapshot, d.ownSnapshot())
-	err := d.checkNewState(s, bytes, with)
+	err := d.checkNewState(s, bytes, otherWrites)
 	mayBeCompressed := s.mode == modeMapped && s.file > 0 // by the file system
 	if err == nil || s.running || measured && !mayBeCompressed {
 		return err
 	}
-	if d.checkNewState(s, times(snapshot, leastStateRatio), with) != nil {
+	if d.checkNewState(s, times(snapshot, minStateRatio), otherWrites) != nil {
 		return err
 	}
 	d.log.Warn("the node's new state may not fit", logkey.Reason, err)
@@ -34,19 +34,19 @@ func (d diskSpace) checkStateFrom(snapshot int64, with ...need) error {
 }
 
 // checkNewState checks the free space for a state that replaces the current one.
-func (d diskSpace) checkNewState(s stateSize, bytes int64, with []need) error {
-	w := work{needs: with, mayUseSwap: true, ignoresMemory: !s.running}
-	present, what := s.file, "the new state"
+func (d diskSpace) checkNewState(s stateSize, bytes int64, otherWrites []need) error {
+	w := work{needs: otherWrites, mayUseSwap: true, ignoresMemory: !s.running}
+	current, what := s.file, "the new state"
 	if s.running {
-		present = s.bytes()
+		current = s.bytes()
 	}
-	if present > 0 {
+	if current > 0 {
 		what = "the state's growth"
 	}
-	if bytes > present {
-		w.needs = append(w.needs, need{what, d.paths.Layout().State, bytes - present})
+	if bytes > current {
+		w.needs = append(w.needs, need{what, d.paths.Layout().State, bytes - current})
 		if s.mode != modeMapped {
-			w.memory = bytes - present
+			w.memory = bytes - current
 		}
 	}
 	return d.check(w)
@@ -100,7 +100,7 @@ func (d diskSpace) stateShortageFor(snapshot int64) string {
 	if !ok {
 		return ""
 	}
-	return hint.Format("nodeos cannot load its state, and there is not enough space for a new one: "+short.figures(),
+	return hint.Format("nodeos cannot load its state, and there is not enough space for a new one: "+short.details(),
 		"free some space, or delete the unusable state")
 }
 

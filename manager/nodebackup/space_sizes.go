@@ -23,9 +23,9 @@ const (
 
 // A state is about 4.3 times as large as its snapshot on a mainnet. Large rows make the two nearly equal.
 const (
-	usualStateRatio = 4.3
-	leastStateRatio = 0.9
-	mostStateRatio  = 8
+	typicalStateRatio = 4.3
+	minStateRatio     = 0.9
+	maxStateRatio     = 8
 )
 
 // stateSize is what is known about the size of the node's state, in bytes.
@@ -59,10 +59,10 @@ func (s stateSize) cached() int64 {
 // size of the node's newest snapshot, or 0.
 func (s stateSize) builtFrom(snapshot, own int64) (bytes int64, measured bool) {
 	behind := own > 0 && snapshot > withGrowth(own) // the node's state may be much older
-	if s.reported == 0 || behind || s.bytes() < times(snapshot, leastStateRatio) {
-		return max(s.bytes(), times(snapshot, usualStateRatio)), false
+	if s.reported == 0 || behind || s.bytes() < times(snapshot, minStateRatio) {
+		return max(s.bytes(), times(snapshot, typicalStateRatio)), false
 	}
-	return s.bytes(), s.bytes() <= times(snapshot, mostStateRatio)
+	return s.bytes(), s.bytes() <= times(snapshot, maxStateRatio)
 }
 
 // nextSnapshot estimates the size of a snapshot of this state. last is the size of an earlier one, or 0.
@@ -70,7 +70,7 @@ func (s stateSize) nextSnapshot(last int64) int64 {
 	if last == 0 {
 		return s.bytes() / 2 // this chain's ratio is unknown, so assume about twice the usual size
 	}
-	return withGrowth(max(last, times(s.bytes(), 1/usualStateRatio)))
+	return withGrowth(max(last, times(s.bytes(), 1/typicalStateRatio)))
 }
 
 func times(bytes int64, factor float64) int64 { return int64(min(float64(bytes)*factor, maxBytes)) }

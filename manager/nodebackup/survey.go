@@ -143,7 +143,8 @@ func (v survey) bestBackup() fsm.Backup {
 	c := v.paths.Config()
 	repositories, version := c.Backup.Writable(), v.cluster.Members[c.Manager.ID].Node
 	usable := func(b fsm.Backup) bool {
-		return b.Of.ChainID == v.cluster.Cluster.ChainID && slices.Contains(repositories, b.Repository) && v.logs.takes(b)
+		return b.Of.ChainID == v.cluster.Cluster.ChainID && slices.Contains(repositories, b.Repository) &&
+			v.logs.accepts(b)
 	}
 	unreadable := func(b fsm.Backup) bool { return !nodeformat.Reads(version, b.Copies, b.Of.Version) }
 	newest, _ := operations.BestBackup(v.cluster, usable, unreadable)
@@ -183,7 +184,7 @@ func (v survey) candidate(b fsm.Backup) startplan.Backup {
 func (v survey) restoreHasFailed() bool {
 	return slices.ContainsFunc(v.cluster.Remembered(), func(o fsm.Operation) bool {
 		own := o.Kind == fsm.KindRestore && o.Task != nil && o.Task.Auto && o.Task.Member == v.paths.Config().Manager.ID
-		return own && o.Outcome == fsm.Failed && v.now.Sub(time.UnixMilli(o.Ended)) < restoreWait
+		return own && o.Outcome == fsm.Failed && v.now.Sub(time.UnixMilli(o.Ended)) < restoreTimeout
 	})
 }
 
@@ -193,7 +194,7 @@ const assumedAge = 48 * time.Hour
 
 // initial returns the first source in the configuration that applies.
 func (v survey) initial() startplan.Initial {
-	b, unseen := v.bootstrap, v.now.Add(-assumedAge)
+	b, assumedTime := v.bootstrap, v.now.Add(-assumedAge)
 	of := func(kind startplan.Source, made time.Time) startplan.Initial {
 		return startplan.Initial{Source: kind, Made: made, New: !slices.Contains(v.applied.Applied, bootLabel(kind, b))}
 	}
@@ -201,7 +202,7 @@ func (v survey) initial() startplan.Initial {
 	switch {
 	case b.Backup != "" || !b.SnapshotFile():
 	case source.IsURL(b.Snapshot):
-		named.Made = unseen
+		named.Made = assumedTime
 	default:
 		named.Made, gone = modTime(b.Snapshot), !nodedata.Exists(b.Snapshot)
 	}
@@ -209,11 +210,11 @@ func (v survey) initial() startplan.Initial {
 	case sourceLabel(b) != "" && (named.New || !gone && !b.Latest):
 		return named
 	case b.Latest:
-		return of(startplan.Latest, unseen)
+		return of(startplan.Latest, assumedTime)
 	case b.Archive != "":
 		return of(startplan.Archive, modTime(b.Archive)) // a URL's content is fixed by its checksum
 	case b.Script != "":
-		return of(startplan.Script, unseen)
+		return of(startplan.Script, assumedTime)
 	case b.Genesis != "":
 		return startplan.Initial{Source: startplan.Genesis, New: v.genesisReplaced()}
 	case v.once.has(optSnapshot) || v.once.has(optGenesis):
