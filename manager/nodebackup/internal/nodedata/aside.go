@@ -89,9 +89,9 @@ func (s *Swap) reproducible(name string) bool {
 	return s.Up || slices.Contains(s.New, name) && (s.Operation != 0 || s.State == Moving)
 }
 
-// clearAway removes the new data from the named folder. It deletes what is expendable and sets the rest aside. The
+// clearNewData removes the new data from the named folder. It deletes what is expendable and sets the rest aside. The
 // caller holds m.mu.
-func (m *Mover) clearAway(name string) error {
+func (m *Mover) clearNewData(name string) error {
 	s := m.swap
 	dir, entries, aside := m.paths.Data(), []string{name}, m.paths.Data(AsideFolder)
 	var err error
@@ -136,7 +136,7 @@ func (m *Mover) setAside(dir string, entries []string, to string) error {
 
 // asideName returns an unused name for a set-aside folder: the time and a suffix.
 func (m *Mover) asideName(suffix string) string {
-	stamp, folders := m.now().UTC().Format(asideTime), m.asides()
+	stamp, folders := m.now().UTC().Format(asideTimeLayout), m.asides()
 	for n, name := 2, stamp+"-"+suffix; ; n, name = n+1, fmt.Sprintf("%s.%d-%s", stamp, n, suffix) {
 		if !slices.ContainsFunc(folders, func(folder string) bool { return Exists(filepath.Join(folder, name)) }) {
 			return name
@@ -161,7 +161,7 @@ func (m *Mover) asides() []string {
 // settledAside returns when a folder was set aside. ok is false if Roundtable did not create it, or if a swap may still
 // restore it.
 func (m *Mover) settledAside(name string) (at time.Time, ok bool) {
-	at, err := time.Parse(asideTime, name[:min(len(asideTime), len(name))])
+	at, err := time.Parse(asideTimeLayout, name[:min(len(asideTimeLayout), len(name))])
 	s, unsettled := m.Unsettled()
 	return at, err == nil && (!unsettled || filepath.Base(s.Aside) != name)
 }
@@ -173,7 +173,7 @@ func (m *Mover) droppable(dir string) (at time.Time, ok bool) {
 	at, ok = m.settledAside(name)
 	s, unsettled := m.Unsettled()
 	safe := !unsettled || len(s.Only) == 1 || strings.HasSuffix(name, SuffixDirty)
-	return at, ok && safe && !m.hasUnfitLog(dir)
+	return at, ok && safe && !m.hasUnusableLog(dir)
 }
 
 // Kept describes set-aside data that only an operator may remove.
@@ -187,8 +187,8 @@ type Kept struct {
 // Kept returns the result of the last check of the set-aside folders. It never blocks.
 func (m *Mover) Kept() Kept { return *m.kept.Load() }
 
-// keptInterval is how soon the removal of kept data is noticed.
-const keptInterval = 5 * time.Second
+// keptCheckInterval is how soon the removal of kept data is noticed.
+const keptCheckInterval = 5 * time.Second
 
 // PruneExpired prunes expired set-aside folders, updates Kept, and returns the time until the next one expires; 0 means
 // never.
@@ -229,18 +229,18 @@ func (m *Mover) drop(dir string) {
 
 // irreplaceable lists the files in a set-aside folder that will not be deleted. If the folder has not expired yet, it
 // omits blocks that the node is about to receive again.
-func (m *Mover) irreplaceable(dir string, young bool) []file {
-	if m.hasUnfitLog(dir) {
+func (m *Mover) irreplaceable(dir string, unexpired bool) []file {
+	if m.hasUnusableLog(dir) {
 		return filesIn(dir)
 	}
 	return slices.DeleteFunc(filesIn(dir), func(f file) bool {
 		now, soon := m.expendable(f, false)
-		return now || soon && young
+		return now || soon && unexpired
 	})
 }
 
-// valuables describes kept files by their paths, the most valuable first.
-var valuables = []struct {
+// keptFileKinds describes kept files by their paths, the most valuable first.
+var keptFileKinds = []struct {
 	path *regexp.Regexp
 	what string
 }{
@@ -265,7 +265,7 @@ func (k *Kept) add(dir string, files []file) {
 	if k.Dir == "" || filepath.Base(dir) < filepath.Base(k.Dir) {
 		k.Dir = dir
 	}
-	for _, v := range valuables {
+	for _, v := range keptFileKinds {
 		if v.what == k.What || slices.ContainsFunc(files, func(f file) bool { return v.path.MatchString(f.rel) }) {
 			k.What = v.what
 			return
@@ -295,9 +295,9 @@ func (m *Mover) Run(ctx context.Context) {
 		next := m.PruneExpired(ctx)
 		switch {
 		case next > 0: // backup.keep_old may be lowered meanwhile
-			next = min(next, keptInterval)
+			next = min(next, keptCheckInterval)
 		case m.Kept().Folders > 0:
-			next = keptInterval
+			next = keptCheckInterval
 		default:
 			next = pruneInterval
 		}
@@ -317,6 +317,6 @@ func (m *Mover) Run(ctx context.Context) {
 const (
 	SuffixDirty  = "dirty"  // a state that no nodeos can load; removed once the node has started without it
 	SuffixState  = "state"  // a state that another version may load
-	SuffixBlocks = "blocks" // a block log that did not fit: see hasUnfitLog
+	SuffixBlocks = "blocks" // a block log that did not fit: see hasUnusableLog
 	suffixFound  = "found"  // files that were preventing a start
 )

@@ -61,7 +61,7 @@ func (m *Mover) ExpireUpgradeSnapshots() {
 // same or an older format.
 func (m *Mover) hasReplacement(dir string) bool {
 	local := m.paths.LocalSnapshots()
-	if len(local) == 0 || !modified(local[0].Path).After(modified(dir)) {
+	if len(local) == 0 || !modTime(local[0].Path).After(modTime(dir)) {
 		return false
 	}
 	version := snapshotfile.Version(local[0].Path)
@@ -75,7 +75,7 @@ func (m *Mover) hasReplacement(dir string) bool {
 // snapshot.
 func (m *Mover) removeUpgradeSnapshots(folders []string, age time.Duration) (size int64, err error) {
 	for _, dir := range folders {
-		if at := modified(dir); at.IsZero() || m.now().Sub(at) < age {
+		if at := modTime(dir); at.IsZero() || m.now().Sub(at) < age {
 			continue
 		}
 		if m.paths.mayBeRunning(filepath.Base(dir)) && !m.hasReplacement(dir) {
@@ -95,8 +95,8 @@ func (m *Mover) removeUpgradeSnapshots(folders []string, age time.Duration) (siz
 	return size, err
 }
 
-// modified returns a file's modification time, or zero if it is unknown.
-func modified(path string) time.Time {
+// modTime returns a file's modification time, or zero if it is unknown.
+func modTime(path string) time.Time {
 	info, err := os.Stat(path)
 	if err != nil {
 		return time.Time{}

@@ -31,8 +31,8 @@ func (p Paths) blockLimit() (int64, bool) {
 	return stride * (files + 1), split && limited && p.Layout().Archive == ""
 }
 
-// indexEntry is the size of a block's entry in the index of a block log.
-const indexEntry = 8
+// indexEntrySize is the size of a block's entry in the index of a block log.
+const indexEntrySize = 8
 
 // isShortLog reports whether a set-aside block log, including its strides (segments), is within the node's block limit.
 func (m *Mover) isShortLog(dir string) bool {
@@ -52,7 +52,7 @@ func (m *Mover) isShortLog(dir string) bool {
 		if err != nil {
 			return false
 		}
-		blocks += index.Size() / indexEntry
+		blocks += index.Size() / indexEntrySize
 	}
 	return blocks <= limit && (!c.Unindexed || c.Pruned)
 }
@@ -66,17 +66,17 @@ func blocksIn(dir string) (node.Contents, error) {
 
 // hasPassed reports whether the node's block log has reached the end of a set-aside one.
 func (m *Mover) hasPassed(dir string) bool {
-	former, err := blocksIn(dir)
+	previous, err := blocksIn(dir)
 	if err != nil {
 		return false
 	}
 	current, err := m.paths.Layout().Holds()
-	return err == nil && current.Last >= former.Last
+	return err == nil && current.Last >= previous.Last
 }
 
-// hasUnfitLog reports whether a set-aside folder has a block log that nodeos could not use, and that may be the only
+// hasUnusableLog reports whether a set-aside folder has a block log that nodeos could not use, and that may be the only
 // copy. Nothing in such a folder expires, since a damaged log cannot be compared with the node's.
-func (m *Mover) hasUnfitLog(dir string) bool {
+func (m *Mover) hasUnusableLog(dir string) bool {
 	return strings.HasSuffix(dir, SuffixBlocks) && slices.ContainsFunc(filesIn(dir), func(f file) bool {
 		return blockFile.MatchString(filepath.Base(f.path)) && !m.isShortLog(filepath.Dir(f.path))
 	})

@@ -33,8 +33,8 @@ func (tx Tx) SetForkDBAside() bool {
 		return false
 	}
 	var err error
-	if !Exists(m.swap.formerForkDB()) {
-		err = copyFile(m.forkDB(), m.swap.formerForkDB())
+	if !Exists(m.swap.previousForkDB()) {
+		err = copyFile(m.forkDB(), m.swap.previousForkDB())
 	}
 	if err == nil {
 		err = os.Remove(m.forkDB())

@@ -44,8 +44,8 @@ func (m *Mover) locate(s *Swap) {
 	}
 	names := s.names()
 	if len(s.Only) == 0 && l.Retained != l.Blocks {
-		s.fixAt(retained, nodedirs.Resolve(l.Retained))
-		s.Spared = append(s.Spared, s.Fixed[retained]) // it may be inside the blocks folder
+		s.fixAt(retainedFolder, nodedirs.Resolve(l.Retained))
+		s.Spared = append(s.Spared, s.Fixed[retainedFolder]) // it may be inside the blocks folder
 	}
 	for _, name := range names {
 		dir := map[string]string{"blocks": l.Blocks, "state": l.State, "state-history": m.paths.history()}[name]
@@ -60,15 +60,15 @@ func (m *Mover) locate(s *Swap) {
 	}
 }
 
-// bringsData reports whether folders are moved in. Otherwise nodeos creates them from a chain snapshot, a genesis or
+// hasStagedData reports whether folders are moved in. Otherwise nodeos creates them from a chain snapshot, a genesis or
 // blocks.
-func (s *Swap) bringsData() bool { return s.Staging != "" && s.Snapshot == "" }
+func (s *Swap) hasStagedData() bool { return s.Staging != "" && s.Snapshot == "" }
 
 // contents lists the entries of a folder that the swap replaces. In the state's folder, without new data, that is only
 // the state itself.
 func (s *Swap) contents(name, dir string) ([]string, error) {
 	list, err := contentsOf(dir)
-	onlyState := name == "state" && (!s.bringsData() || s.Shared)
+	onlyState := name == "state" && (!s.hasStagedData() || s.Shared)
 	return slices.DeleteFunc(list, func(entry string) bool {
 		path := filepath.Join(dir, entry)
 		return entry == "lost+found" || onlyState && !node.IsStateFile(entry) ||
@@ -164,7 +164,7 @@ func (m *Mover) restoreFixed(name string) error {
 				}
 			}
 		}
-		if err := m.clearAway(name); err != nil {
+		if err := m.clearNewData(name); err != nil {
 			return err
 		}
 		next := *s
