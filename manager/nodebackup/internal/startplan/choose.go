@@ -79,11 +79,11 @@ func (f Facts) fromThisHost() Plan {
 	keepsLog := func(s Snapshot) bool { return !s.Tried && Fits(f.Log, f.History, s) }
 	best := usable[0]
 	// A log that ends before the node's own snapshot was truncated or replaced, perhaps to leave that snapshot's fork.
-	overtaken := best.Own && f.Log.Last != 0 && best.Block > f.Log.Last
+	pastLogEnd := best.Own && f.Log.Last != 0 && best.Block > f.Log.Last
 	switch i := slices.IndexFunc(usable, keepsLog); {
-	case (best.Tried || overtaken) && i >= 0: // the log is blamed only after all snapshots have failed
+	case (best.Tried || pastLogEnd) && i >= 0: // the log is blamed only after all snapshots have failed
 		best = usable[i]
-	case overtaken && f.mayReplay() && ReplayTime(f.Log.Last) < restoreMargin:
+	case pastLogEnd && f.mayReplay() && ReplayTime(f.Log.Last) < restoreMargin:
 		return Plan{Source: Replay}
 	}
 	return Plan{Source: LocalSnapshot, Snapshot: best, DropLog: !keepsLog(best)}
@@ -108,7 +108,7 @@ func (f Facts) prefersBackupTo(local Plan) bool {
 	case f.State == Missing && !b.Snapshot && local.Source == LocalSnapshot && !local.DropLog && !f.Log.Empty():
 		return false // a reboot is no reason to replace a good block log
 	case !local.DropLog && f.State != BadLog && !f.Log.Survives(b):
-		return f.Log.worthGivingUp(b, local.Snapshot.Block)
+		return f.Log.worthDiscarding(b, local.Snapshot.Block)
 	}
 	return timeSaved(b, local.Snapshot.Block) > restoreMargin
 }
@@ -121,16 +121,16 @@ func (l Log) Survives(b Backup) bool {
 	return l.Last == 0 || b.First != 0 && b.First <= l.First
 }
 
-// worthGivingUp reports whether a backup that discards the block log beats a source that preserves it and starts at the
-// given block. Data matters more than speed, so the backup must save hours, unless peers may be unable to continue the
-// log anyway.
-func (l Log) worthGivingUp(b Backup, keeping uint32) bool {
-	return b.Block >= l.Last+peerlogs.Blocks/2 || timeSaved(b, keeping) > logMargin
+// worthDiscarding reports whether a backup that discards the block log beats a source that preserves it and starts at
+// the given block. Data matters more than speed, so the backup must save hours, unless peers may be unable to continue
+// the log anyway.
+func (l Log) worthDiscarding(b Backup, localBlock uint32) bool {
+	return b.Block >= l.Last+peerlogs.Blocks/2 || timeSaved(b, localBlock) > logMargin
 }
 
 // Prefers reports whether an older backup is better than the newest, because only the older one keeps the log.
 func (l Log) Prefers(older, newest Backup) bool {
-	return l.Survives(older) && !l.Survives(newest) && !l.worthGivingUp(newest, older.Block)
+	return l.Survives(older) && !l.Survives(newest) && !l.worthDiscarding(newest, older.Block)
 }
 
 // prefersInitialTo reports whether a node without blocks and state should use the configured initial source instead of
@@ -162,8 +162,8 @@ func Fits(log Log, history nodehistory.History, s Snapshot) bool {
 
 // Estimates for choosing the source that brings a node back soonest.
 const (
-	blockTime    = 18 * time.Millisecond // to apply one mainnet block
-	downloadRate = 50 << 20              // bytes per second
+	blockReplayTime = 18 * time.Millisecond // to apply one mainnet block
+	downloadRate    = 50 << 20              // bytes per second
 	// restoreMargin is how much sooner a backup must be ready to be preferred, since a restore depends on a quorum and
 	// a repository.
 	restoreMargin = 5 * time.Minute
@@ -172,7 +172,7 @@ const (
 )
 
 // ReplayTime estimates how long a node takes to apply that many mainnet blocks.
-func ReplayTime(blocks uint32) time.Duration { return time.Duration(blocks) * blockTime }
+func ReplayTime(blocks uint32) time.Duration { return time.Duration(blocks) * blockReplayTime }
 
 // timeSaved estimates how much sooner a backup is ready than a rebuild from a local source at a block.
 func timeSaved(b Backup, local uint32) time.Duration {
