@@ -45,7 +45,7 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 	}
 	b, err := u.permitted().build(settings, u.starting)
 	if isRelay(settings) {
-		b = asAnOlderManagerStarted(k, b, u.permitted().Logging)
+		b = withLegacyDefaults(k, b, u.permitted().Logging)
 	}
 	if u.outdated = err != nil || !k.StartedWith(b.Text, b.logging); !u.outdated {
 		ini, logging, err1, err2 = b.Text, b.logging, nil, nil
@@ -54,7 +54,7 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 	u.publishSetup(b)
 	u.Node.Provide(providedKeys(ini, func(_, provider string) bool { return provider == "KEOSD:unix://"+settings.Socket }))
 	u.Node.IgnoreStdout(settings.Leap5)
-	u.show(func(v *operations.UpdaterView) { v.Runs = cmp.Or(u.starting.Tag, u.configs.Started) })
+	u.publishView(func(v *operations.UpdaterView) { v.Runs = cmp.Or(u.starting.Tag, u.configs.Started) })
 	u.observeStart(program{}) // the file may have been replaced
 	switch {
 	case k.Moved:
@@ -103,9 +103,9 @@ func providedKeys(ini []byte, match func(key, provider string) bool) (keys []str
 	return keys
 }
 
-// asAnOlderManagerStarted returns the files that a relay is running with, if they differ from b only in an older
+// withLegacyDefaults returns the files that a relay is running with, if they differ from b only in an older
 // manager's defaults: a limit on incoming peers, and debug logging. Neither is worth a restart.
-func asAnOlderManagerStarted(k node.Kept, b built, loggers string) built {
+func withLegacyDefaults(k node.Kept, b built, loggers string) built {
 	debug, _ := node.BuildLogging([]byte(loggers)) // already validated when b was built
 	for _, text := range [][]byte{b.Text, bytes.Replace(b.Text, []byte(noClientLimit), nil, 1)} {
 		if k.StartedWith(text, debug) {

@@ -20,14 +20,14 @@ import (
 // therefore runs without such a key until the chain shows that nobody is voting with it, and is then restarted.
 
 const (
-	chainTimeout = 2 * time.Second  // for a request to the local node
-	keyPatience  = 30 * time.Second // how long a key's check may stall before that is reported
+	chainTimeout    = 2 * time.Second  // for a request to the local node
+	keyCheckTimeout = 30 * time.Second // how long a key's check may stall before that is reported
 
 	attachRecord = "attached.json" // attach.RecordName
 )
 
-// broughtKeys is the state of the check on operator-supplied keys. Updater.mu guards it.
-type broughtKeys struct {
+// suppliedKeys is the state of the check on operator-supplied keys. Updater.mu guards it.
+type suppliedKeys struct {
 	written  []string // keys in the node's last config.ini
 	offered  []string // keys in the configuration on disk
 	watches  map[string]*finalizerkey.Watch
@@ -41,22 +41,22 @@ func (u *Updater) inheritKeys() {
 	c := u.Config()
 	if u.configs.Started != "" || u.configs.Worked != "" {
 		ini, _ := os.ReadFile(filepath.Join(c.Node.ConfigDir, "config.ini")) // if it is unreadable, the chain decides
-		u.brought.written = finalizerkey.Keys(string(ini))
+		u.supplied.written = finalizerkey.Keys(string(ini))
 	} else if exists(filepath.Join(c.Manager.Home, attachRecord)) {
 		lines, _, _ := u.ownLines() // open reports an error
-		u.brought.written = finalizerkey.Keys(lines)
+		u.supplied.written = finalizerkey.Keys(lines)
 	}
-	for _, key := range u.brought.written {
+	for _, key := range u.supplied.written {
 		u.setStanding(key, u.standing(key))
 	}
-	u.brought.watches, u.brought.advanced = map[string]*finalizerkey.Watch{}, u.opened
+	u.supplied.watches, u.supplied.advanced = map[string]*finalizerkey.Watch{}, u.opened
 }
 
 // standing returns whether the node may use a key. A sandbox generates its keys together with its chain. The caller
 // holds u.mu.
 func (u *Updater) standing(key string) finalizerkey.Standing {
 	s := finalizerkey.StandingOf(u.Config().Manager.Home, key)
-	if u.Config().Sandbox || s != finalizerkey.Taken && slices.Contains(u.brought.written, key) {
+	if u.Config().Sandbox || s != finalizerkey.Taken && slices.Contains(u.supplied.written, key) {
 		return finalizerkey.Own
 	}
 	return s
@@ -83,7 +83,7 @@ func (u *Updater) permitted() configuration {
 
 // noteKeys records the keys in a new config.ini. A removed key is checked again if it returns. The caller holds u.mu.
 func (u *Updater) noteKeys(keys []string) {
-	for _, key := range u.brought.written {
+	for _, key := range u.supplied.written {
 		if !slices.Contains(keys, key) && u.standing(key) == finalizerkey.Own {
 			u.Log.Warn("the node no longer has a finalizer key", "key", key)
 			u.setStanding(key, finalizerkey.Unknown)
@@ -92,8 +92,8 @@ func (u *Updater) noteKeys(keys []string) {
 	for _, key := range keys {
 		u.setStanding(key, finalizerkey.Own)
 	}
-	u.brought.written = keys
-	clear(u.brought.watches)
+	u.supplied.written = keys
+	clear(u.supplied.watches)
 	for _, key := range u.withheld() {
 		u.Log.Info("the node starts without a finalizer key that another node may be using", "key", key)
 	}
@@ -109,19 +109,19 @@ func (u *Updater) sampleVotes(ctx context.Context) (finalizerkey.Sample, error) 
 	return finalizerkey.ReadSample(ctx, u.Node.Client, v, chain.SlotAt(u.Now().UnixMilli()))
 }
 
-// lacking returns the keys that are missing from the node's config.ini. The caller holds u.mu.
-func (u *Updater) lacking(keys []string) []string {
-	return slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(u.brought.written, key) })
+// missingKeys returns the keys that are missing from the node's config.ini. The caller holds u.mu.
+func (u *Updater) missingKeys(keys []string) []string {
+	return slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(u.supplied.written, key) })
 }
 
-// followBroughtKeys watches the keys that the node does not have yet, and gives it those that no other node is using.
+// followSuppliedKeys watches the keys that the node does not have yet, and gives it those that no other node is using.
 // It includes keys that are waiting for a rollout, so that the rollout needs no second restart.
-func (u *Updater) followBroughtKeys(ctx context.Context, s *fsm.State) {
+func (u *Updater) followSuppliedKeys(ctx context.Context, s *fsm.State) {
 	u.mu.Lock()
-	wanted := slices.Concat(finalizerkey.Keys(u.adopted.Template), u.brought.offered)
-	idle := len(u.lacking(slices.Clone(wanted))) == 0 && u.brought.problem == ""
+	wanted := slices.Concat(finalizerkey.Keys(u.adopted.Template), u.supplied.offered)
+	idle := len(u.missingKeys(slices.Clone(wanted))) == 0 && u.supplied.problem == ""
 	if idle {
-		u.brought.advanced = u.Now()
+		u.supplied.advanced = u.Now()
 	}
 	u.mu.Unlock()
 	if idle {
@@ -131,22 +131,22 @@ func (u *Updater) followBroughtKeys(ctx context.Context, s *fsm.State) {
 
 	u.mu.Lock()
 	if v, _ := u.Node.Monitor.View(); !v.Running || v.Syncing { // other alerts cover these
-		u.brought.advanced = u.Now()
+		u.supplied.advanced = u.Now()
 	}
 	slices.Sort(wanted)
-	for _, key := range u.lacking(slices.Compact(wanted)) {
+	for _, key := range u.missingKeys(slices.Compact(wanted)) {
 		u.observeKey(key, sample)
 	}
 	problem := u.withheldProblem()
-	changed := problem != u.brought.problem
-	u.brought.problem = problem
+	changed := problem != u.supplied.problem
+	u.supplied.problem = problem
 	u.mu.Unlock()
 
 	if changed {
 		u.checkDisk()
 	}
 	if err == nil {
-		u.restartForBroughtKeys(ctx, s)
+		u.restartForSuppliedKeys(ctx, s)
 	}
 }
 
@@ -156,14 +156,14 @@ func (u *Updater) observeKey(key string, sample finalizerkey.Sample) {
 	if before == finalizerkey.Own || before == finalizerkey.Taken {
 		return
 	}
-	w := u.brought.watches[key]
+	w := u.supplied.watches[key]
 	if w == nil {
 		w = new(finalizerkey.Watch)
-		u.brought.watches[key] = w
+		u.supplied.watches[key] = w
 	}
 	now := w.Observe(key, sample)
 	if before == finalizerkey.Unknown && (w.Counting() || now != before) {
-		u.brought.advanced = u.Now()
+		u.supplied.advanced = u.Now()
 	}
 	if now == finalizerkey.Free && now != before && sample.Active != nil && !sample.InPolicy(key) {
 		u.Log.Warn("the chain cannot show whether another node has a finalizer key that is not active", "key", key)
@@ -176,16 +176,16 @@ func (u *Updater) observeKey(key string, sample finalizerkey.Sample) {
 // withheldProblem returns why the node is running without a configured key, unless that is about to be resolved. The
 // caller holds u.mu.
 func (u *Updater) withheldProblem() string {
-	for _, key := range u.lacking(finalizerkey.Keys(u.adopted.Template)) {
+	for _, key := range u.missingKeys(finalizerkey.Keys(u.adopted.Template)) {
 		text := fmt.Sprintf("runs without the finalizer key %s...", finalizerkey.Short(key))
 		switch standing := u.standing(key); {
 		case standing == finalizerkey.Taken:
-			if u.onDisk != "" && u.onDisk != u.configs.Adopted && !slices.Contains(u.brought.offered, key) {
+			if u.onDisk != "" && u.onDisk != u.configs.Adopted && !slices.Contains(u.supplied.offered, key) {
 				return text + ", which its new configuration no longer has. To apply that, run: roundtable rollout"
 			}
 			return text + ", because another node has voted with it: " +
 				finalizerkey.TakenHint(u.Config().Manager.Home, key, finalizerkey.Keys(u.adopted.Template))
-		case u.Now().Sub(u.brought.advanced) < keyPatience:
+		case u.Now().Sub(u.supplied.advanced) < keyCheckTimeout:
 		case standing == finalizerkey.Unknown:
 			return text + ", because the chain shows no votes, so it is unknown whether another node uses the key. " +
 				"If no other node has it, run on this host: roundtable finalizer reset"
@@ -196,8 +196,8 @@ func (u *Updater) withheldProblem() string {
 	return ""
 }
 
-// restartForBroughtKeys restarts a node whose withheld key has become usable.
-func (u *Updater) restartForBroughtKeys(ctx context.Context, s *fsm.State) {
+// restartForSuppliedKeys restarts a node whose withheld key has become usable.
+func (u *Updater) restartForSuppliedKeys(ctx context.Context, s *fsm.State) {
 	if !u.Node.Changing.TryLock() {
 		return
 	}
@@ -216,13 +216,13 @@ func (u *Updater) restartForBroughtKeys(ctx context.Context, s *fsm.State) {
 func (u *Updater) planKeyRestart(s *fsm.State) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	me, free := u.Config().Manager.ID, u.lacking(finalizerkey.Keys(u.permitted().Template))
+	me, free := u.Config().Manager.ID, u.missingKeys(finalizerkey.Keys(u.permitted().Template))
 	if len(free) == 0 || u.configs.checkKeys(finalizerkey.Keys(u.adopted.Template)) != nil ||
 		slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Disruptive) {
 		return false
 	}
 	alone := !slices.ContainsFunc(s.MemberIDs(), func(id string) bool { return id != me && s.Members[id].MaySign() })
-	needed := s.Lease.Open() && s.Lease.Holder == me || len(u.brought.written) > 0
+	needed := s.Lease.Open() && s.Lease.Holder == me || len(u.supplied.written) > 0
 	if (alone || !needed) && !s.Cluster.Maintenance && !s.Members[me].Maintenance {
 		return true
 	}
@@ -239,7 +239,7 @@ func (u *Updater) AllowFinalizer() ([]string, error) {
 	if keys, err := u.ResetFinalizer(); err != nil || len(keys) > 0 {
 		return keys, err
 	}
-	sample, unanswered := u.sampleVotes(context.Background())
+	sample, sampleErr := u.sampleVotes(context.Background())
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	keys := u.withheld()
@@ -247,7 +247,7 @@ func (u *Updater) AllowFinalizer() ([]string, error) {
 		return nil, &fsm.Refusal{Rule: fsm.ErrFinalizer.Rule, Message: reason(err)}
 	}
 	for _, key := range keys {
-		if unanswered != nil || !sample.CanConfirm(key, u.standing(key)) {
+		if sampleErr != nil || !sample.CanConfirm(key, u.standing(key)) {
 			return nil, &fsm.Refusal{
 				Rule:    fsm.ErrFinalizer.Rule,
 				Message: fmt.Sprintf("this node cannot see whether another one votes with %s...", finalizerkey.Short(key)),
@@ -266,8 +266,8 @@ func (u *Updater) AllowFinalizer() ([]string, error) {
 		if err := finalizerkey.SetStanding(u.Config().Manager.Home, key, finalizerkey.Free); err != nil {
 			return nil, err
 		}
-		delete(u.brought.watches, key)
-		u.brought.advanced = u.Now()
+		delete(u.supplied.watches, key)
+		u.supplied.advanced = u.Now()
 		u.Log.Warn("an operator confirms that no other node has a finalizer key", "key", key)
 	}
 	return keys, nil

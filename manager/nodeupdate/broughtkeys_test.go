@@ -127,7 +127,7 @@ func TestANewMemberDoesNotVoteWithTheOldNodesKey(t *testing.T) {
 	if keys, err := r.home.AllowFinalizer(); err == nil || slices.Contains(r.nodeKeys(), blsKey) {
 		t.Fatalf("while the old node votes: allowed %q, and the node has %q; want a refusal", keys, r.nodeKeys())
 	}
-	got, active := r.home.askRegistered(t.Context(), []string{blsKey, spare})
+	got, active := r.home.queryRegistered(t.Context(), []string{blsKey, spare})
 	if len(active) != 2 || !active[blsKey] || active[spare] {
 		t.Errorf("got active = %v, want yes for the old key and no for the spare", active)
 	}

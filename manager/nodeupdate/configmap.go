@@ -22,8 +22,8 @@ import (
 // response stays in effect. The last valid content is copied to the home, so a start never waits for Kubernetes unless
 // the node has never had a configuration.
 
-// mapped is the last known state of the ConfigMap in node.config_map.
-type mapped struct {
+// configMapState is the last known state of the ConfigMap in node.config_map.
+type configMapState struct {
 	file    string // the copy in the home; each ConfigMap has its own
 	text    []byte // nil until this process has read it
 	problem string // why it cannot be read now, or ""
@@ -38,10 +38,10 @@ func (u *Updater) template() (text, key string, err error) {
 	}
 	m, remote := u.Config().TemplateMap()
 	var b []byte
-	if remote && u.mapped.file == file && u.mapped.text != nil {
-		b, err = textfile.Decode(u.mapped.text)
+	if remote && u.configMapState.file == file && u.configMapState.text != nil {
+		b, err = textfile.Decode(u.configMapState.text)
 	} else if b, err = textfile.Read(file); remote && errors.Is(err, fs.ErrNotExist) {
-		err = &unreadError{m, u.mapped.problem}
+		err = &unreadError{m, u.configMapState.problem}
 	}
 	if err != nil {
 		return "", key, fmt.Errorf("%s: %w", key, err)
@@ -62,16 +62,16 @@ func (e *unreadError) Error() string {
 	return fmt.Sprintf("%s cannot be read: %s", e.of, e.problem)
 }
 
-// keepMapped saves a copy of the ConfigMap's validated content. The caller holds u.mu, or nothing is running yet.
-func (u *Updater) keepMapped() error {
+// saveConfigMap saves a copy of the ConfigMap's validated content. The caller holds u.mu, or nothing is running yet.
+func (u *Updater) saveConfigMap() error {
 	file, _ := u.Config().Template()
-	if u.mapped.text == nil || u.mapped.file != file {
+	if u.configMapState.text == nil || u.configMapState.file != file {
 		return nil
 	}
-	if old, err := os.ReadFile(file); err == nil && bytes.Equal(old, u.mapped.text) {
+	if old, err := os.ReadFile(file); err == nil && bytes.Equal(old, u.configMapState.text) {
 		return nil
 	}
-	if err := durable.Write(file, u.mapped.text); err != nil {
+	if err := durable.Write(file, u.configMapState.text); err != nil {
 		return fmt.Errorf("node.config_map: %w", err)
 	}
 	return nil
@@ -86,7 +86,7 @@ func (u *Updater) FollowMap(ctx context.Context) {
 		var wg sync.WaitGroup
 		if m, ok := u.Config().TemplateMap(); ok {
 			wg.Go(func() {
-				u.pod.Follow(following, m, func(text []byte, err error) { u.updateMapped(m, file, text, err) })
+				u.pod.Follow(following, m, func(text []byte, err error) { u.updateConfigMap(m, file, text, err) })
 			})
 		}
 		for same := true; same; {
@@ -103,8 +103,8 @@ func (u *Updater) FollowMap(ctx context.Context) {
 	}
 }
 
-// firstAnswer is how long the node's first start waits for the API server before reporting the delay.
-const firstAnswer = 5 * time.Second
+// firstResponseTimeout is how long the node's first start waits for the API server before reporting the delay.
+const firstResponseTimeout = 5 * time.Second
 
 // awaitMap waits for the API server's first response if the node has never had a configuration.
 func (u *Updater) awaitMap(ctx context.Context) {
@@ -116,44 +116,44 @@ func (u *Updater) awaitMap(ctx context.Context) {
 	}
 	select {
 	case <-u.answered:
-	case <-time.After(firstAnswer):
+	case <-time.After(firstResponseTimeout):
 	case <-ctx.Done():
 	}
 }
 
-// updateMapped records an update from the API server, and makes Run check it immediately. Unlike a file, a ConfigMap is
-// never seen half written.
-func (u *Updater) updateMapped(m kube.ConfigMap, file string, text []byte, err error) {
+// updateConfigMap records an update from the API server, and makes Run check it immediately. Unlike a file, a ConfigMap
+// is never seen half written.
+func (u *Updater) updateConfigMap(m kube.ConfigMap, file string, text []byte, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.mapped.file != file {
-		u.mapped = mapped{file: file}
+	if u.configMapState.file != file {
+		u.configMapState = configMapState{file: file}
 	}
 	select {
 	case <-u.answered:
 	default:
 		close(u.answered)
 	}
-	before := u.mapped
-	if u.mapped.problem = ""; err != nil {
-		u.mapped.problem = err.Error()
+	before := u.configMapState
+	if u.configMapState.problem = ""; err != nil {
+		u.configMapState.problem = err.Error()
 	} else {
-		u.mapped.text = append([]byte{}, text...) // never nil
+		u.configMapState.text = append([]byte{}, text...) // never nil
 	}
-	if u.mapped.problem != before.problem {
-		u.reportMapped(m, err)
+	if u.configMapState.problem != before.problem {
+		u.reportConfigMap(m, err)
 	}
 	if before.text == nil || err == nil && !bytes.Equal(before.text, text) {
 		select {
-		case u.remapped <- struct{}{}:
+		case u.configMapChanged <- struct{}{}:
 		default:
 		}
 	}
 }
 
-// reportMapped notifies the operator that the ConfigMap has become unreadable, or readable again. The caller holds
+// reportConfigMap notifies the operator that the ConfigMap has become unreadable, or readable again. The caller holds
 // u.mu.
-func (u *Updater) reportMapped(m kube.ConfigMap, err error) {
+func (u *Updater) reportConfigMap(m kube.ConfigMap, err error) {
 	u.unreadable.Store(false)
 	if err == nil {
 		u.Log.Info("ConfigMap is readable again", "of", m)
@@ -168,8 +168,8 @@ func (u *Updater) reportMapped(m kube.ConfigMap, err error) {
 	}
 }
 
-// begin adopts the first configuration of a node that is waiting for its ConfigMap. The caller holds u.mu.
-func (u *Updater) begin() error {
+// adoptFirstConfig adopts the first configuration of a node that is waiting for its ConfigMap. The caller holds u.mu.
+func (u *Updater) adoptFirstConfig() error {
 	if u.configs.Adopted != "" {
 		return nil
 	}

@@ -19,8 +19,8 @@ import (
 	"roundtable/test/poll"
 )
 
-// mapped makes the rig's template a ConfigMap.
-func (r *rig) mapped() *kubeapi.Server {
+// configMapState makes the rig's template a ConfigMap.
+func (r *rig) configMapState() *kubeapi.Server {
 	r.T.Helper()
 	api := kubeapi.New(r.T, r.T.TempDir())
 	r.Cfg.Node.ConfigTemplate, r.Cfg.Node.ConfigMap = "", "nodeos"
@@ -44,7 +44,7 @@ func lines(more string) map[string]string {
 func TestConfigMap(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	api := r.mapped()
+	api := r.configMapState()
 	state := &fakeState{}
 	state.set(clusterSays("", ""), false)
 	up := func() {

@@ -65,7 +65,7 @@ func TestConfigsAreKept(t *testing.T) {
 	}
 	for i, hash := range all {
 		conf, err := c.get(hash)
-		if want := i < 2 || i == 3 || i >= 12-recentConfigs; (err == nil) != want || want && conf.hash() != hash {
+		if want := i < 2 || i == 3 || i >= 12-maxRecentConfigs; (err == nil) != want || want && conf.hash() != hash {
 			t.Errorf("%d: %v, wanted: %v", i, err, want)
 		}
 	}

@@ -71,9 +71,9 @@ func (u *Updater) missedRollback(s *fsm.State, st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	me, k := u.Config().Manager.ID, u.configs.kept
-	broughtIt := func(o fsm.Operation) bool { return o.Kind == fsm.KindRollout && o.Roll.Configs[me] == k.Adopted }
+	introducedIt := func(o fsm.Operation) bool { return o.Kind == fsm.KindRollout && o.Roll.Configs[me] == k.Adopted }
 	if _, known := u.State(); !known || !cannotStart(st) || k.Worked == k.Adopted || s.Homes[me].Config != k.Worked ||
-		!slices.ContainsFunc(s.Remembered(), broughtIt) {
+		!slices.ContainsFunc(s.Remembered(), introducedIt) {
 		return ""
 	}
 	u.pending = ""

@@ -12,15 +12,15 @@ import (
 // A node that has never been up applies the cluster's overlay without a rollout. It has nothing to lose, and may need
 // the overlay to start at all, for example to set its state size.
 
-// overlayWait is how long the first start of a joining member's node waits for the cluster's state.
-const overlayWait = 10 * time.Second
+// overlayTimeout is how long the first start of a joining member's node waits for the cluster's state.
+const overlayTimeout = 10 * time.Second
 
-// awaitOverlay delays a joining node's first start for up to overlayWait.
+// awaitOverlay delays a joining node's first start for up to overlayTimeout.
 func (u *Updater) awaitOverlay(ctx context.Context) {
 	u.mu.Lock()
 	first := u.configs.Worked == "" && u.configs.Started == "" && !u.Successor
 	u.mu.Unlock()
-	ctx, cancel := context.WithDeadline(ctx, u.opened.Add(overlayWait))
+	ctx, cancel := context.WithDeadline(ctx, u.opened.Add(overlayTimeout))
 	defer cancel()
 	for first && len(u.Config().Manager.Join) > 0 {
 		if _, known := u.State(); known || clock.Sleep(ctx, 50*time.Millisecond) != nil {
@@ -29,9 +29,9 @@ func (u *Updater) awaitOverlay(ctx context.Context) {
 	}
 }
 
-// takeFirstOverlay applies the cluster's overlay to a node that has never been up, unless a rollout has already covered
-// it. The caller holds u.mu, and ensures that no process is using the adopted configuration.
-func (u *Updater) takeFirstOverlay() error {
+// applyFirstOverlay applies the cluster's overlay to a node that has never been up, unless a rollout has already
+// covered it. The caller holds u.mu, and ensures that no process is using the adopted configuration.
+func (u *Updater) applyFirstOverlay() error {
 	s, known := u.State()
 	if !known || u.configs.Worked != "" || u.configs.Adopted == "" || u.adopted.Overlay == u.configs.Overlay ||
 		s.Homes[u.Config().Manager.ID].Config != "" && u.configs.Before != "" {
@@ -45,14 +45,14 @@ func (u *Updater) takeFirstOverlay() error {
 	return u.amend(conf)
 }
 
-// overlayWaitingNode is takeFirstOverlay for a node that is waiting to start, such as while attach is stopping the old
+// overlayWaitingNode is applyFirstOverlay for a node that is waiting to start, such as while attach is stopping the old
 // nodeos. Without this, a rollout would start. The caller holds u.mu, which blocks the next start.
 func (u *Updater) overlayWaitingNode() {
 	if u.Node.Supervisor == nil {
 		return
 	}
 	if st := u.Node.Supervisor.Status(); st.PID == 0 && st.State != node.StateStarting {
-		if err := u.takeFirstOverlay(); err != nil {
+		if err := u.applyFirstOverlay(); err != nil {
 			u.Log.Warn("cannot save the node's first configuration", logkey.Err, err)
 		}
 	}

@@ -23,7 +23,7 @@ func layOut(home string, reserved func(dir string) uint64) (*versions.Home, erro
 		err = v.Ensure()
 	}
 	if err != nil {
-		return nil, hinted(err)
+		return nil, withHint(err)
 	}
 	return v, nil
 }

@@ -23,9 +23,10 @@ func checkOverlay(lines string, sendsTransactions bool) error {
 		return &fsm.Refusal{Rule: fsm.ErrConfig.Rule, Message: "the overlay: " + message, Hint: hint}
 	}
 	// Placeholder settings for a generic member.
-	some := node.Settings{HTTP: "127.0.0.1:1", P2P: "127.0.0.1:1", AgentName: "-", Producers: []string{"-"}, Fence: node.FenceGate, Keys: []string{"-"}, Socket: "/gate.sock"}
-	some.SendsTransactions = sendsTransactions
-	b, err := configuration{Overlay: lines}.build(some, version{})
+	generic := node.Settings{HTTP: "127.0.0.1:1", P2P: "127.0.0.1:1", AgentName: "-", Producers: []string{"-"},
+		Fence: node.FenceGate, Keys: []string{"-"}, Socket: "/gate.sock"}
+	generic.SendsTransactions = sendsTransactions
+	b, err := configuration{Overlay: lines}.build(generic, version{})
 	all, _ := node.ParseINI(lines) // build has already rejected invalid lines
 	var c *node.ConfigError
 	switch {

@@ -31,7 +31,7 @@ func PreviewStart(c *config.Config) (Preview, error) {
 	if c.Manager.Reader {
 		u.Settings.DeepMind = &node.DeepMind{File: os.DevNull, NoConsole: !c.Reader.Console} // any file will do
 	}
-	stored, err := openConfigs(filepath.Join(c.Manager.Home, configsName))
+	stored, err := openConfigs(filepath.Join(c.Manager.Home, configsFolder))
 	if err != nil {
 		return Preview{}, err
 	}
@@ -46,7 +46,8 @@ func PreviewStart(c *config.Config) (Preview, error) {
 	} else if err != nil {
 		return Preview{}, err
 	}
-	p := Preview{Setup: node.Setup{Program: u.plain(v), DataDir: c.Node.DataDir}, BLSKeys: b.BLSKeys, Notes: b.Notes}
+	p := Preview{Setup: node.Setup{Program: u.programFor(v), DataDir: c.Node.DataDir}, BLSKeys: b.BLSKeys,
+		Notes: b.Notes}
 	if p.Config, err = node.ParseINI(string(b.Text)); err != nil {
 		return Preview{}, err
 	}
@@ -64,7 +65,7 @@ func (u *Updater) previewVersion() (v version, err error) {
 		Version: func(context.Context, string) (string, error) { return "", errors.ErrUnsupported }, // only for downloads
 	})
 	if err != nil {
-		return version{}, hinted(err)
+		return version{}, withHint(err)
 	}
 	return u.version("")
 }

@@ -23,8 +23,8 @@ func (p program) differsFrom(other program) bool {
 	return differ(p.File, other.File) || differ(p.Exe, other.Exe)
 }
 
-// completedBy fills in unknown checksums from other.
-func (p program) completedBy(other program) program {
+// mergedWith fills in unknown checksums from other.
+func (p program) mergedWith(other program) program {
 	return program{File: cmp.Or(p.File, other.File), Exe: cmp.Or(p.Exe, other.Exe)}
 }
 

@@ -21,15 +21,15 @@ import (
 func (u *Updater) checkStart(ctx context.Context, p node.Program, v version, conf configuration) (string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var rehearsal sync.WaitGroup
+	var dryRun sync.WaitGroup
 	var note string
 	var rejected error
-	rehearsal.Go(func() { note, rejected = u.checkConfig(ctx, v, conf) })
+	dryRun.Go(func() { note, rejected = u.checkConfig(ctx, v, conf) })
 	warning, err := u.checkProgram(ctx, p)
 	if err != nil {
 		cancel()
 	}
-	rehearsal.Wait()
+	dryRun.Wait()
 	if warning != "" && note != "" {
 		warning += "; "
 	}

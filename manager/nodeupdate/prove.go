@@ -16,53 +16,59 @@ import (
 	"roundtable/node"
 )
 
-// peersPollEvery is the polling interval while peers are missing.
-const peersPollEvery = 250 * time.Millisecond
+// peersPollInterval is the polling interval while peers are missing.
+const peersPollInterval = 250 * time.Millisecond
 
-// proveAttempts limits health check retries on a host that keeps failing, such as one whose disk keeps filling up.
-const proveAttempts = 3
+// maxProveAttempts limits health check retries on a host that keeps failing, such as one whose disk keeps filling up.
+const maxProveAttempts = 3
 
 // Prove runs the health check and returns once the node has recovered; peers reports whether it has the required p2p
 // peers. If the node crashes, Prove fails, even if the node restarts. If the node is killed once or hits another host
 // fault, the check starts over.
-func (u *Updater) Prove(ctx context.Context, best func() chain.Slot, peers func() bool, say func(percent int, text string)) error {
+func (u *Updater) Prove(
+	ctx context.Context, best func() chain.Slot, peers func() bool, progress func(percent int, text string),
+) error {
 	began := u.Now()
 	for attempt := 1; ; attempt++ {
-		err := u.proveOneRun(ctx, best, peers, say)
-		if err == nil || attempt == proveAttempts || u.crashedSince(began) {
+		err := u.proveOneRun(ctx, best, peers, progress)
+		if err == nil || attempt == maxProveAttempts || u.crashedSince(began) {
 			return u.blameCrash(err)
 		}
-		if err := u.Node.Outlast(ctx, err, hostPatience); err != nil {
+		if err := u.Node.Outlast(ctx, err, hostFaultTimeout); err != nil {
 			return u.blameCrash(err)
 		}
 	}
 }
 
-func (u *Updater) proveOneRun(ctx context.Context, best func() chain.Slot, peers func() bool, say func(percent int, text string)) error {
+func (u *Updater) proveOneRun(
+	ctx context.Context, best func() chain.Slot, peers func() bool, progress func(percent int, text string),
+) error {
 	watched, ended := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() { ended(u.Node.Ended(watched)) })
 	defer watching.Wait()
 	defer ended(nil)
-	err := u.prove(watched, best, peers, say)
+	err := u.prove(watched, best, peers, progress)
 	if cause := context.Cause(watched); err != nil && errors.Is(cause, node.ErrExited) {
 		return cause
 	}
 	return err
 }
 
-func (u *Updater) prove(ctx context.Context, best func() chain.Slot, peers func() bool, say func(percent int, text string)) error {
+func (u *Updater) prove(
+	ctx context.Context, best func() chain.Slot, peers func() bool, progress func(percent int, text string),
+) error {
 	err := node.Prove(ctx, node.ProveConfig{
 		Monitor: u.Node.Monitor, Now: u.Now, Best: func() chain.Block { return chain.Block{Slot: best()} },
-		Counted: func(blocks, required int, text string) { say(blocks*90/required, text) },
+		Counted: func(blocks, required int, text string) { progress(blocks*90/required, text) },
 	})
 	if err != nil {
 		return err
 	}
-	again := time.NewTicker(peersPollEvery)
+	again := time.NewTicker(peersPollInterval)
 	defer again.Stop()
 	for !peers() {
-		say(90, "it has no p2p peers yet")
+		progress(90, "it has no p2p peers yet")
 		select {
 		case <-again.C:
 		case <-ctx.Done():
@@ -72,20 +78,20 @@ func (u *Updater) prove(ctx context.Context, best func() chain.Slot, peers func(
 	if problem := u.Node.GateProblem(); problem != "" {
 		return fmt.Errorf("the node runs, but %w: %s", node.ErrGateUnsupported, problem)
 	}
-	say(100, "it is back")
+	progress(100, "it is back")
 	return nil
 }
 
-// snapshotWait is the timeout for a chain snapshot. nodeos responds once the snapshot's block is irreversible, which
+// snapshotTimeout is the timeout for a chain snapshot. nodeos responds once the snapshot's block is irreversible, which
 // never happens on a halted chain.
-const snapshotWait = 15 * time.Minute
+const snapshotTimeout = 15 * time.Minute
 
 // Snapshot creates a chain snapshot.
 func (u *Updater) Snapshot(ctx context.Context) (string, error) {
 	if err := u.Node.Answers(ctx); err != nil {
 		return "", err
 	}
-	ctx, cancel := hang.WithTimeout(ctx, snapshotWait, context.DeadlineExceeded, u.Node.Idle)
+	ctx, cancel := hang.WithTimeout(ctx, snapshotTimeout, context.DeadlineExceeded, u.Node.Idle)
 	defer cancel()
 	if err := u.Node.LockSnapshots(ctx); err != nil {
 		return "", err

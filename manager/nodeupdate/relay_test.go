@@ -43,7 +43,7 @@ func TestARelayNeedsNoDebugLinesAndNoRestartToLoseThem(t *testing.T) {
 	older := node.Kept{StartedWith: func(ini, logging []byte) bool {
 		return !strings.Contains(string(ini), noClientLimit) && strings.Contains(string(logging), "debug")
 	}}
-	if got := asAnOlderManagerStarted(older, b, ""); !older.StartedWith(got.Text, got.logging) {
+	if got := withLegacyDefaults(older, b, ""); !older.StartedWith(got.Text, got.logging) {
 		t.Errorf("got %s and %s, want the files that the node runs with", got.Text, got.logging)
 	}
 }

@@ -139,15 +139,15 @@ func (u *Updater) checkDiskAndChain(ctx context.Context) {
 		missing = u.removed.missing
 	}
 	u.mu.Unlock()
-	registered, active := u.askRegistered(ctx, missing)
+	registered, active := u.queryRegistered(ctx, missing)
 	u.mu.Lock()
 	u.removed.registered, u.removed.active = registered, active
 	u.mu.Unlock()
 	u.checkDisk()
 }
 
-// askRegistered returns whether each key is registered and active, omitting keys whose status is unknown.
-func (u *Updater) askRegistered(ctx context.Context, keys []string) (registered, active map[string]bool) {
+// queryRegistered returns whether each key is registered and active, omitting keys whose status is unknown.
+func (u *Updater) queryRegistered(ctx context.Context, keys []string) (registered, active map[string]bool) {
 	if len(keys) == 0 {
 		return nil, nil
 	}

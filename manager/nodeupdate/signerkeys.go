@@ -17,20 +17,20 @@ import (
 // are not reported, and an extra line does no harm. For a key file, they are the keys added since the manager started;
 // the others are in roundtable's settings. Keys added by an earlier manager are kept while they are in the file;
 // otherwise a new manager would see a change.
-func (u *Updater) provided(former configuration) []string {
+func (u *Updater) provided(previous configuration) []string {
 	keys, remote := u.Node.RemoteKeys()
 	if remote {
-		keys = append(keys, former.Keys...)
+		keys = append(keys, previous.Keys...)
 	} else {
 		removed := func(key string) bool { return !slices.Contains(u.Settings.Keys, key) }
-		keys = append(u.Node.AddedKeys(), slices.DeleteFunc(slices.Clone(former.Keys), removed)...)
+		keys = append(u.Node.AddedKeys(), slices.DeleteFunc(slices.Clone(previous.Keys), removed)...)
 	}
 	slices.Sort(keys)
 	return slices.Compact(keys)
 }
 
-// signs returns the keys for the signature-provider lines, given the keys in roundtable's settings.
-func (c configuration) signs(settings []string) []string {
+// signingKeys returns the keys for the signature-provider lines, given the keys in roundtable's settings.
+func (c configuration) signingKeys(settings []string) []string {
 	if len(c.Keys) > 0 && slices.Contains(settings, localnode.UnknownKey) {
 		return c.Keys
 	}
@@ -80,7 +80,7 @@ func (u *Updater) awaitKeys() error {
 	if err := u.adoptFirstKeys(); err != nil {
 		return err
 	}
-	u.Node.Provide(u.adopted.signs(u.Settings.Keys))
+	u.Node.Provide(u.adopted.signingKeys(u.Settings.Keys))
 	return nil
 }
 

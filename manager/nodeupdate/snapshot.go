@@ -12,19 +12,19 @@ import (
 	"roundtable/node"
 )
 
-// finalityWait is how long finality may stall before a chain snapshot is abandoned. nodeos finishes a snapshot only
+// finalityTimeout is how long finality may stall before a chain snapshot is abandoned. nodeos finishes a snapshot only
 // when its block is irreversible.
-const finalityWait = time.Minute
+const finalityTimeout = time.Minute
 
 var (
-	errNodeDown       = errors.New("the node is down")
-	errNodeCrashes    = errors.New("the node keeps crashing")
-	errFinalityStands = errors.New("no block becomes irreversible")
+	errNodeDown        = errors.New("the node is down")
+	errNodeCrashes     = errors.New("the node keeps crashing")
+	errFinalityStalled = errors.New("no block becomes irreversible")
 )
 
 // SnapshotReason returns why the switch to a staged version needs a chain snapshot, or "" if it needs none.
 func (u *Updater) SnapshotReason(ctx context.Context, tag string) string {
-	return string(u.fitOf(ctx, tag))
+	return string(u.compatibilityOf(ctx, tag))
 }
 
 // SnapshotBefore makes a chain snapshot from which a version can start, and keeps it for a rollback. If nodeos cannot
@@ -35,7 +35,8 @@ func (u *Updater) SnapshotBefore(ctx context.Context, tag string) (what string, 
 		return u.Snapshot(ctx)
 	}
 	view := u.View()
-	order := operations.UpgradeSnapshot{From: cmp.Or(view.Runs, view.Tag), To: tag, Rebuild: u.fitOf(ctx, tag) == fitsNot}
+	order := operations.UpgradeSnapshot{From: cmp.Or(view.Runs, view.Tag), To: tag,
+		Rebuild: u.compatibilityOf(ctx, tag) == incompatible}
 	obstacle := u.awaitFinality(ctx)
 	switch {
 	case ctx.Err() != nil:
@@ -71,7 +72,7 @@ func (u *Updater) awaitFinality(ctx context.Context) error {
 		return err
 	}
 	defer u.Node.Shooting.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, u.finalityWait)
+	ctx, cancel := context.WithTimeout(ctx, u.finalityTimeout)
 	defer cancel()
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
@@ -87,7 +88,7 @@ func (u *Updater) awaitFinality(ctx context.Context) error {
 			if u.Node.Supervisor.Status().State != node.StateRunning {
 				return errNodeDown
 			}
-			return errFinalityStands
+			return errFinalityStalled
 		}
 	}
 }

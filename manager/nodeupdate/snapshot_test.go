@@ -26,8 +26,9 @@ func TestWhichVersionsNeedASnapshot(t *testing.T) {
 	r.VersionFolder("broken", "exit 3", "")
 	r.VersionFolder("converts", `rm -r "$4/state" "$4/blocks"; exec `+standIn+" --sim-build other", "") // $4: --data-dir
 	h := noderig.Must[*Updater](t)(r.openHome())
-	for tag, want := range map[string]stateFit{
-		"genesis": fitsBothWays, "same": fitsBothWays, "other": fitsNot, "broken": fitUnknown, "converts": fitsOneWay,
+	for tag, want := range map[string]stateCompatibility{
+		"genesis": compatibleBothWays, "same": compatibleBothWays, "other": incompatible,
+		"broken": compatibilityUnknown, "converts": compatibleOneWay,
 	} {
 		if got := h.SnapshotReason(t.Context(), tag); got != string(want) {
 			t.Errorf("%s: %q, want %q", tag, got, want)
@@ -62,7 +63,7 @@ func TestWhenNoSnapshotCanBeMade(t *testing.T) {
 	r := newRig(t)
 	r.Up() // without a permit, so the chain stands still
 	h := r.home
-	h.finalityWait = 300 * time.Millisecond
+	h.finalityTimeout = 300 * time.Millisecond
 	h.KeepSnapshot = func(_ context.Context, s operations.UpgradeSnapshot) (node.SnapshotFile, error) {
 		if !s.Existing {
 			t.Error("a new snapshot is ordered")
@@ -76,7 +77,7 @@ func TestWhenNoSnapshotCanBeMade(t *testing.T) {
 			t.Errorf("%q, %v; want %q, %v", what, err, want, wantErr)
 		}
 	}
-	try(false, "", errFinalityStands)
+	try(false, "", errFinalityStalled)
 	try(true, "an earlier one is kept: earlier.bin", nil)
 	if err := r.Supervisor.Stop(t.Context()); err != nil {
 		t.Fatal(err)

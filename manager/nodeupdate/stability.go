@@ -27,11 +27,11 @@ import (
 const stabilityFile = "stability"
 
 const (
-	// crashMemory is how long a crash is reported. Two host-caused exits within this time count as a crash.
-	crashMemory = time.Hour
-	// readyMemory is how long a node keeps reporting when it became proven (stable). A waiting operation plans from
-	// that time.
-	readyMemory = 5 * time.Minute
+	// crashReportWindow is how long a crash is reported. Two host-caused exits within this time count as a crash.
+	crashReportWindow = time.Hour
+	// readyReportWindow is how long a node keeps reporting when it became proven (stable). A waiting operation plans
+	// from that time.
+	readyReportWindow = 5 * time.Minute
 )
 
 // runRecord records the node's runs. A setup is a version plus a configuration; its program is tracked separately.
@@ -82,18 +82,18 @@ func (r *runRecord) start(setup string, p program, now time.Time) {
 		}
 		next.Untried = setup != next.Tried || p.differsFrom(next.TriedProgram)
 		if !next.Untried {
-			p = p.completedBy(next.TriedProgram)
+			p = p.mergedWith(next.TriedProgram)
 		}
 		*r = next
 	}
-	if r.Program = p.completedBy(r.Program); r.proven() {
-		r.ProvenProgram = r.Program.completedBy(r.ProvenProgram)
+	if r.Program = p.mergedWith(r.Program); r.proven() {
+		r.ProvenProgram = r.Program.mergedWith(r.ProvenProgram)
 	}
 }
 
 // end records an unrequested exit. Being killed once says nothing about the setup, but OOM kills tend to repeat.
 func (r *runRecord) end(exit node.Exit) {
-	if !exit.External() || exit.At.Sub(r.Ended) < crashMemory {
+	if !exit.External() || exit.At.Sub(r.Ended) < crashReportWindow {
 		exit.Detail = "" // keep reports small
 		r.Crashed, r.Exit = exit.At, exit.String()
 		if r.proven() {
@@ -108,14 +108,14 @@ func (r *runRecord) end(exit node.Exit) {
 func (r *runRecord) report(readyAt, now time.Time) (s health.Stability) {
 	if s.Unproven = !r.proven(); s.Unproven && !readyAt.IsZero() {
 		s.ReadyAt = readyAt.UnixMilli()
-	} else if !s.Unproven && now.Sub(r.ProvenAt) < readyMemory {
+	} else if !s.Unproven && now.Sub(r.ProvenAt) < readyReportWindow {
 		s.ReadyAt = r.ProvenAt.UnixMilli()
 	}
-	if !r.Crashed.IsZero() && (s.Unproven || now.Sub(r.Crashed) < crashMemory) {
+	if !r.Crashed.IsZero() && (s.Unproven || now.Sub(r.Crashed) < crashReportWindow) {
 		s.CrashedAt, s.Exit, s.Early = r.Crashed.UnixMilli(), r.Exit, !r.Passed
 		s.ChangedAt = max(r.Began.UnixMilli(), 0)
 	}
-	if now.Sub(r.Ended) < crashMemory {
+	if now.Sub(r.Ended) < crashReportWindow {
 		s.EndedAt = r.Ended.UnixMilli()
 	}
 	if s.Untried = r.Untried; !r.NewProgramAt.IsZero() {
@@ -214,7 +214,7 @@ func (u *Updater) observeRun() runRecord {
 	if !r.proven() && !u.Now().Before(readyAt) {
 		r.Proven, r.ProvenProgram, r.ProvenAt = r.Setup, r.Program, u.Now()
 	}
-	u.judgeProduction(r, st.Since, minReady == 0)
+	u.recordProduction(r, st.Since, minReady == 0)
 	s.report = r.report(readyAt, u.Now())
 	if s.report.Replaced = next.differsFrom(r.Program); s.report.Replaced {
 		s.report.Program = r.Program.tag()
@@ -223,9 +223,9 @@ func (u *Updater) observeRun() runRecord {
 	return *r
 }
 
-// judgeProduction records whether the node has signed a window since it started. A failover revokes that, unless the
+// recordProduction records whether the node has signed a window since it started. A failover revokes that, unless the
 // node has also run long enough.
-func (u *Updater) judgeProduction(r *runRecord, started time.Time, waived bool) {
+func (u *Updater) recordProduction(r *runRecord, started time.Time, waived bool) {
 	s, known := u.State()
 	if !r.Untried && r.proven() || !known && !waived {
 		return

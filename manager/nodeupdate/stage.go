@@ -12,8 +12,8 @@ import (
 	"roundtable/node/versions"
 )
 
-// resolveTime is the timeout for looking up a version's checksum. It is short because an operator is waiting.
-const resolveTime = 20 * time.Second
+// resolveTimeout is the timeout for looking up a version's checksum. It is short because an operator is waiting.
+const resolveTimeout = 20 * time.Second
 
 // Resolve fetches the checksum that all members must use from the release source. An existing or configured folder for
 // the tag takes precedence, as in Stage, and needs no checksum.
@@ -27,7 +27,7 @@ func (u *Updater) Resolve(ctx context.Context, up fsm.Upgrade) (string, error) {
 	if err == nil && staged.SHA256 == "" {
 		return "", nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, resolveTime)
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	asset, failed := u.versions.Resolve(ctx, req)
 	switch {
@@ -36,7 +36,7 @@ func (u *Updater) Resolve(ctx context.Context, up fsm.Upgrade) (string, error) {
 	case err == nil: // already staged, even if the source is unavailable
 		return staged.SHA256, nil
 	}
-	return "", hinted(failed)
+	return "", withHint(failed)
 }
 
 // request builds the request to package versions.
@@ -52,10 +52,10 @@ func (u *Updater) request(up fsm.Upgrade) versions.Request {
 }
 
 // Stage prepares a version for a switch.
-func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, say func(percent int, text string)) (string, error) {
+func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, progress func(percent int, text string)) (string, error) {
 	if folder := u.Config().Upgrade.Folders[up.Tag]; folder != "" {
 		if err := u.versions.Link(up.Tag, folder); err != nil {
-			return "", hinted(err)
+			return "", withHint(err)
 		}
 	}
 	s, err := u.versions.Stage(ctx, u.request(up), func(done, total int64, text string) {
@@ -63,10 +63,10 @@ func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, say func(percent in
 		if total > 0 {
 			percent = int(min(100, done*100/total))
 		}
-		say(percent, text)
+		progress(percent, text)
 	})
 	if err != nil {
-		return "", hinted(err)
+		return "", withHint(err)
 	}
 	v, err := u.version(up.Tag)
 	if err != nil {
@@ -80,11 +80,11 @@ func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, say func(percent in
 	if err != nil {
 		return "", err
 	}
-	present, _ := u.version("") // errors are ignored, since the upgrade may be replacing a broken version
-	if err := u.checkStateSize(b, conf, present); err != nil {
+	current, _ := u.version("") // errors are ignored, since the upgrade may be replacing a broken version
+	if err := u.checkStateSize(b, conf, current); err != nil {
 		return "", err
 	}
-	note, err := u.try(ctx, v, conf)
+	note, err := u.runPrechecks(ctx, v, conf)
 	if err != nil {
 		return "", err
 	}
@@ -94,14 +94,14 @@ func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, say func(percent in
 	return note + stagedText(s), nil
 }
 
-// try runs all of a version's pre-upgrade checks concurrently, because a hard fork's block may be imminent. It returns
-// their combined note.
-func (u *Updater) try(ctx context.Context, v version, conf configuration) (note string, err error) {
+// runPrechecks runs all of a version's pre-upgrade checks concurrently, because a hard fork's block may be imminent. It
+// returns their combined note.
+func (u *Updater) runPrechecks(ctx context.Context, v version, conf configuration) (note string, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	u.tried.Store(nil) // the version's files may have been replaced
 	var formats sync.WaitGroup
-	formats.Go(func() { u.fitOf(ctx, v.Tag) })
+	formats.Go(func() { u.compatibilityOf(ctx, v.Tag) })
 	if note, err = u.checkStart(ctx, u.formatProgram(v), v, conf); err != nil {
 		err = fmt.Errorf("%s is refused: %w", v.Tag, err)
 		cancel()
@@ -112,11 +112,11 @@ func (u *Updater) try(ctx context.Context, v version, conf configuration) (note 
 
 // stagedText describes a staged version for an operator.
 func stagedText(s versions.Staged) string {
-	said := s.Version
-	if said == "" {
-		said = "what node.path says"
+	reported := s.Version
+	if reported == "" {
+		reported = "what node.path says"
 	}
-	text := fmt.Sprintf("%s says %s (%s)", s.Tag, said, s.How)
+	text := fmt.Sprintf("%s says %s (%s)", s.Tag, reported, s.How)
 	switch {
 	case s.Unchecked:
 		text += ", its sha256 not checked: the folder was put there by hand"

@@ -29,20 +29,20 @@ func (u *Updater) Program(ctx context.Context) (node.Program, error) {
 		u.mu.Lock()
 		defer u.mu.Unlock()
 		// Clear the previously running version, since only another version can fix this.
-		u.show(func(view *operations.UpdaterView) { view.Runs = "" })
+		u.publishView(func(view *operations.UpdaterView) { view.Runs = "" })
 		return node.Program{}, err
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if err := u.begin(); err != nil {
+	if err := u.adoptFirstConfig(); err != nil {
 		return node.Program{}, err
 	}
 	u.starting = v
-	return u.plain(v), nil
+	return u.programFor(v), nil
 }
 
-// plain returns a version's program with the adopted configuration. The caller holds u.mu.
-func (u *Updater) plain(v version) node.Program {
+// programFor returns a version's program with the adopted configuration. The caller holds u.mu.
+func (u *Updater) programFor(v version) node.Program {
 	return node.Program{
 		Tag: v.Tag, Path: cmp.Or(v.Binary, u.adopted.Path), Args: slices.Concat(u.adopted.Args, v.Args),
 		Env: nodeEnv(os.Environ(), u.adopted.Env), Sidecars: v.Sidecars, Home: u.Config().Manager.Home,
@@ -57,7 +57,7 @@ func (u *Updater) Chosen() (node.Program, error) {
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return u.plain(v), nil
+	return u.programFor(v), nil
 }
 
 // Prepare writes the files nodeos reads at startup. It is called after Program, by the same goroutine.
@@ -74,7 +74,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 		u.outdated = false
 		u.poke()
 	}
-	if err := u.takeFirstOverlay(); err != nil {
+	if err := u.applyFirstOverlay(); err != nil {
 		return err
 	}
 	if err := u.awaitKeys(); err != nil {
@@ -98,8 +98,8 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 		u.Log.Info("lines of node.config_template are replaced", "lines", strings.Join(b.Notes, "; "))
 	}
 	ini := filepath.Join(u.Config().Node.ConfigDir, "config.ini")
-	former, _ := os.ReadFile(ini) // there is none before the first start
-	if err := finalizerkey.KeepRemoved(u.Config().Manager.Home, string(former), string(b.Text)); err != nil {
+	previous, _ := os.ReadFile(ini) // there is none before the first start
+	if err := finalizerkey.KeepRemoved(u.Config().Manager.Home, string(previous), string(b.Text)); err != nil {
 		return err
 	}
 	if err := errors.Join(
@@ -114,7 +114,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	if err := u.checkVotes(b.BLSKeys); err != nil {
 		return err
 	}
-	u.show(func(v *operations.UpdaterView) { v.Runs, v.Config = u.starting.Tag, u.configs.Adopted })
+	u.publishView(func(v *operations.UpdaterView) { v.Runs, v.Config = u.starting.Tag, u.configs.Adopted })
 	u.observeStart(started)
 	return nil
 }
@@ -147,7 +147,7 @@ func (u *Updater) version(tag string) (version, error) {
 	}
 	v, err := load()
 	if err != nil {
-		return version{}, hinted(err)
+		return version{}, withHint(err)
 	}
 	out := version{Tag: v.Tag, Binary: v.Binary, Args: v.Args}
 	if v.Config != "" {
@@ -167,8 +167,8 @@ func (u *Updater) version(tag string) (version, error) {
 	return out, node.CheckArgs(v.Args)
 }
 
-// hinted adds the hint to an error from package versions.
-func hinted(err error) error {
+// withHint adds the hint to an error from package versions.
+func withHint(err error) error {
 	if advice := versions.Hint(err); advice != "" {
 		return &summarizedError{err, advice}
 	}

@@ -14,36 +14,36 @@ import (
 	"roundtable/node"
 )
 
-// formatTime is the timeout for the state compatibility test, which takes a few seconds.
-const formatTime = 2 * time.Minute
+// formatCheckTimeout is the timeout for the state compatibility test, which takes a few seconds.
+const formatCheckTimeout = 2 * time.Minute
 
-// stateFit describes whether two nodeos versions can load each other's state. Its value explains why switching between
-// them needs a chain snapshot.
-type stateFit string
+// stateCompatibility describes whether two nodeos versions can load each other's state. Its value explains why
+// switching between them needs a chain snapshot.
+type stateCompatibility string
 
 const (
-	fitsBothWays stateFit = ""
-	fitsNot      stateFit = "the new version cannot read the state"
-	fitsOneWay   stateFit = "the old version could not read the state again"
-	fitUnknown   stateFit = "unknown whether the new version can read the state"
+	compatibleBothWays   stateCompatibility = ""
+	incompatible         stateCompatibility = "the new version cannot read the state"
+	compatibleOneWay     stateCompatibility = "the old version could not read the state again"
+	compatibilityUnknown stateCompatibility = "unknown whether the new version can read the state"
 )
 
 // formatTrial is the result of a state compatibility test between two versions.
 type formatTrial struct {
 	from, to string
-	fit      stateFit
+	fit      stateCompatibility
 }
 
-// fitOf returns whether a version is compatible with the node's state. The last result is cached, so that a switch uses
-// the result from staging. After a manager restart the test is repeated.
-func (u *Updater) fitOf(ctx context.Context, tag string) stateFit {
+// compatibilityOf returns whether a version is compatible with the node's state. The last result is cached, so that a
+// switch uses the result from staging. After a manager restart the test is repeated.
+func (u *Updater) compatibilityOf(ctx context.Context, tag string) stateCompatibility {
 	from := u.View().Runs
 	if t := u.tried.Load(); t != nil && t.from == from && t.to == tag {
 		return t.fit
 	}
 	fit, err := u.tryFormats(ctx, from, tag)
 	if ctx.Err() != nil {
-		return fitUnknown
+		return compatibilityUnknown
 	}
 	if err != nil {
 		u.Log.Warn("cannot tell whether the new version can read the node's state", "tag", tag, logkey.Err, err)
@@ -53,39 +53,39 @@ func (u *Updater) fitOf(ctx context.Context, tag string) stateFit {
 }
 
 // tryFormats starts the old version, the new one and the old one again on a scratch chain. The error explains
-// fitUnknown.
-func (u *Updater) tryFormats(ctx context.Context, from, to string) (stateFit, error) {
+// compatibilityUnknown.
+func (u *Updater) tryFormats(ctx context.Context, from, to string) (stateCompatibility, error) {
 	old, err := u.version(from)
 	if err != nil {
-		return fitUnknown, err
+		return compatibilityUnknown, err
 	}
 	next, err := u.version(to)
 	if err != nil {
-		return fitUnknown, err
+		return compatibilityUnknown, err
 	}
 	before, after := u.formatProgram(old), u.formatProgram(next)
 	if fsutil.SameFile(before.Path, after.Path) && slices.Equal(before.Args, after.Args) {
-		return fitsBothWays, nil
+		return compatibleBothWays, nil
 	}
 	dir, err := u.trialFolder()
 	if err != nil {
-		return fitUnknown, err
+		return compatibilityUnknown, err
 	}
 	defer u.dropTrial(dir)
-	ctx, cancel := context.WithTimeout(ctx, formatTime)
+	ctx, cancel := context.WithTimeout(ctx, formatCheckTimeout)
 	defer cancel()
 	trial := node.TrialConfig{Program: before, Dir: dir, StopTimeout: 10 * time.Second}
 	switch reads, err := node.ReadsState(ctx, trial, after); {
 	case err != nil:
-		return fitUnknown, err
+		return compatibilityUnknown, err
 	case !reads:
-		return fitsNot, nil
+		return incompatible, nil
 	}
 	if _, err := node.Trial(ctx, trial); err != nil {
 		u.Log.Info("the current version does not start on a state that the new one wrote", "tag", to, logkey.Err, err)
-		return fitsOneWay, nil
+		return compatibleOneWay, nil
 	}
-	return fitsBothWays, nil
+	return compatibleBothWays, nil
 }
 
 // trialFolder creates an empty folder for a compatibility test, and removes those that this member left behind when it

@@ -11,8 +11,8 @@ import (
 )
 
 // checkStateSize rejects a new state size that cannot fit in memory. The node's current setting is never rejected.
-func (u *Updater) checkStateSize(next built, former configuration, v version) error {
-	if present, err := former.build(u.Settings, v); err == nil && present.state == next.state {
+func (u *Updater) checkStateSize(next built, previous configuration, v version) error {
+	if current, err := previous.build(u.Settings, v); err == nil && current.state == next.state {
 		return nil
 	}
 	if err := next.state.Check(os.DirFS("/")); err != nil {

@@ -49,9 +49,9 @@ type Updater struct {
 
 	cluster atomic.Pointer[stateView] // set once its View shows the current state
 
-	tried        atomic.Pointer[formatTrial]    // the latest result, or nil
-	checked      atomic.Pointer[programVerdict] // likewise
-	finalityWait time.Duration
+	tried           atomic.Pointer[formatTrial]    // the latest result, or nil
+	checked         atomic.Pointer[programVerdict] // likewise
+	finalityTimeout time.Duration
 
 	invalid    atomic.Bool // the problem field is not empty
 	unreadable atomic.Bool // an alarm says that the ConfigMap cannot be read
@@ -60,7 +60,7 @@ type Updater struct {
 	checksums   child.Checksums
 	restartedAt notify.Value[time.Time] // when Become last stopped the node, or when this manager started
 
-	untidy atomic.Bool // there may be unused versions and configurations
+	needsCleanup atomic.Bool // there may be unused versions and configurations
 
 	mu       sync.Mutex
 	configs  *configs
@@ -76,14 +76,14 @@ type Updater struct {
 
 	votesLost string // why the node is held back, as of the last alarm
 
-	brought broughtKeys
-	removed removedKeys
+	supplied suppliedKeys
+	removed  removedKeys
 
-	pod      kube.Pod // reaches the API server
-	mapped   mapped
-	remapped chan struct{} // makes Run check the ConfigMap's text
-	moved    chan struct{} // makes FollowMap recheck config.toml
-	answered chan struct{} // closed at the API server's first response or failure
+	pod              kube.Pod // reaches the API server
+	configMapState   configMapState
+	configMapChanged chan struct{} // makes Run check the ConfigMap's text
+	moved            chan struct{} // makes FollowMap recheck config.toml
+	answered         chan struct{} // closed at the API server's first response or failure
 }
 
 // version is the part of a nodeos version that is needed to start it.
@@ -118,8 +118,8 @@ type Options struct {
 func Open(c *config.Config, o Options) (*Updater, error) {
 	u := &Updater{wake: make(chan struct{}, 1), clashed: make(chan struct{}, 1), unrecorded: make(chan struct{}, 1), Options: o, step: func(string) {}}
 	u.conf.Store(c)
-	u.finalityWait, u.opened = finalityWait, time.Now()
-	u.remapped, u.moved, u.answered = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{})
+	u.finalityTimeout, u.opened = finalityTimeout, time.Now()
+	u.configMapChanged, u.moved, u.answered = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{})
 	u.pod, _ = kube.Here()            // config.toml is rejected if it needs a pod and there is none
 	u.finalizers.Store(new([]string)) // a nil slice, as in the state, not an empty one
 	u.peers.Store(&[]string{})
@@ -127,7 +127,7 @@ func Open(c *config.Config, o Options) (*Updater, error) {
 	if u.versions, err = layOut(c.Manager.Home, u.reserved); err != nil {
 		return nil, err
 	}
-	if u.configs, err = openConfigs(filepath.Join(c.Manager.Home, configsName)); err != nil {
+	if u.configs, err = openConfigs(filepath.Join(c.Manager.Home, configsFolder)); err != nil {
 		return nil, err
 	}
 	if u.votes, err = openVotes(c.Manager.Home); err != nil {
@@ -139,7 +139,7 @@ func Open(c *config.Config, o Options) (*Updater, error) {
 	if err := u.open(); err != nil {
 		return nil, err
 	}
-	u.show(func(*operations.UpdaterView) {})
+	u.publishView(func(*operations.UpdaterView) {})
 	return u, nil
 }
 
@@ -159,7 +159,7 @@ func (u *Updater) Config() *config.Config { return u.conf.Load() }
 func (u *Updater) Configure(c *config.Config) {
 	u.conf.Store(c)
 	u.mu.Lock()
-	u.show(func(*operations.UpdaterView) {})
+	u.publishView(func(*operations.UpdaterView) {})
 	u.mu.Unlock()
 	u.poke()
 	select {
@@ -178,41 +178,42 @@ func (u *Updater) poke() {
 
 // open adopts the configuration on disk, or keeps the adopted one.
 func (u *Updater) open() error {
-	former, lost := u.configs.get(u.configs.Adopted)
-	u.adopted = former
-	u.peers.Store(&former.Peers)
+	previous, lost := u.configs.get(u.configs.Adopted)
+	u.adopted = previous
+	u.peers.Store(&previous.Peers)
 	if u.Successor && lost == nil {
 		u.checkDisk()
 		return nil
 	}
 	overlay := u.configs.Overlay
 	if u.configs.Unproven && lost == nil {
-		overlay = former.Overlay // a rollout will apply the new overlay
+		overlay = previous.Overlay // a rollout will apply the new overlay
 	}
 	u.rescueGeneratedKey()
-	here, b, err := u.read(overlay, former, version{})                 // a version's overlay is checked when the node starts
-	if err == nil && lost == nil && here.hash() != u.configs.Adopted { // if there is no other configuration, the node does not start
-		err = cmp.Or(u.configs.checkKeys(b.BLSKeys), u.checkRemovedKeys(here))
+	local, b, err := u.read(overlay, previous, version{}) // a version's overlay is checked when the node starts
+	// If there is no other configuration, the node does not start.
+	if err == nil && lost == nil && local.hash() != u.configs.Adopted {
+		err = cmp.Or(u.configs.checkKeys(b.BLSKeys), u.checkRemovedKeys(local))
 	}
 	var unread *unreadError
 	switch {
 	case lost != nil && errors.As(err, &unread):
-		u.adopted = here // begin completes it
+		u.adopted = local // begin completes it
 	case err != nil && lost != nil:
 		return err // a bad template must fail the manager's start, not just nodeos'
 	case err != nil:
 		u.report("", rejected+reason(err))
-	case lost == nil && here.hash() == u.configs.Refused && u.configs.Refused != u.configs.Adopted:
+	case lost == nil && local.hash() == u.configs.Refused && u.configs.Refused != u.configs.Adopted:
 		u.onDisk = u.configs.Refused
 		u.Log.Warn("new configuration failed before, the node keeps the previous one", "config", u.onDisk)
 	default:
-		if u.onDisk, err = u.configs.put(here); err != nil {
+		if u.onDisk, err = u.configs.put(local); err != nil {
 			return err
 		}
-		if err := errors.Join(u.keepMapped(), u.configs.adopt(u.onDisk)); err != nil {
+		if err := errors.Join(u.saveConfigMap(), u.configs.adopt(u.onDisk)); err != nil {
 			return err
 		}
-		u.adopted = here
+		u.adopted = local
 	}
 	u.peers.Store(&u.adopted.Peers)
 	if overlay != u.configs.Overlay {
@@ -274,8 +275,8 @@ func (u *Updater) Changed() <-chan struct{} {
 	return changed
 }
 
-// show publishes a changed view. The caller holds u.mu, or nothing is running yet.
-func (u *Updater) show(change func(*operations.UpdaterView)) {
+// publishView publishes a changed view. The caller holds u.mu, or nothing is running yet.
+func (u *Updater) publishView(change func(*operations.UpdaterView)) {
 	old := u.view.Load()
 	next := old
 	change(&next)
@@ -309,43 +310,44 @@ func (u *Updater) configOf(hash string) (configuration, error) {
 }
 
 // Become changes the node's version and configuration while holding Changing.
-func (u *Updater) Become(ctx context.Context, tag, config string, say func(percent int, text string)) error {
+func (u *Updater) Become(ctx context.Context, tag, config string, progress func(percent int, text string)) error {
 	u.Node.Changing.Lock() // not held while the node is starting
 	defer u.Node.Changing.Unlock()
-	return u.become(ctx, tag, config, say)
+	return u.become(ctx, tag, config, progress)
 }
 
-// hostPatience is how long a node change waits for a host fault to clear.
-const hostPatience = time.Minute
+// hostFaultTimeout is how long a node change waits for a host fault to clear.
+const hostFaultTimeout = time.Minute
 
 // become stops the node, switches its version and configuration, and starts it. The files on disk always determine the
 // next start, so a process that dies midway comes back with either the old or the new version, and either the old or
 // the new configuration.
-func (u *Updater) become(ctx context.Context, tag, config string, say func(percent int, text string)) error {
+func (u *Updater) become(ctx context.Context, tag, config string, progress func(percent int, text string)) error {
 	v, conf, err := u.next(tag, config)
 	if err != nil {
 		return err
 	}
-	say(0, "stopping the node")
+	progress(0, "stopping the node")
 	if err := u.Node.Supervisor.Stop(ctx); err != nil {
 		return errors.Join(fmt.Errorf("the node was not stopped: %w", err), u.Node.StartNode(ctx))
 	}
 	u.restartedAt.Store(u.Now())
 	err = u.switchTo(v, conf)
-	for until := u.Now().Add(hostPatience); errors.Is(err, syscall.ENOSPC) && u.Now().Before(until); err = u.switchTo(v, conf) {
-		if say(0, "waits for free space in its home"); clock.Sleep(ctx, time.Second) != nil {
+	until := u.Now().Add(hostFaultTimeout)
+	for ; errors.Is(err, syscall.ENOSPC) && u.Now().Before(until); err = u.switchTo(v, conf) {
+		if progress(0, "waits for free space in its home"); clock.Sleep(ctx, time.Second) != nil {
 			break
 		}
 	}
 	if err != nil {
 		return errors.Join(err, u.Node.StartNode(ctx))
 	}
-	say(50, strings.TrimSpace("starting the node "+v.Tag))
-	if err := u.Node.Outlast(ctx, u.Node.StartNode(ctx), hostPatience); err != nil {
+	progress(50, strings.TrimSpace("starting the node "+v.Tag))
+	if err := u.Node.Outlast(ctx, u.Node.StartNode(ctx), hostFaultTimeout); err != nil {
 		return u.blameCrash(err)
 	}
-	say(100, "the node answers")
-	u.untidy.Store(true)
+	progress(100, "the node answers")
+	u.needsCleanup.Store(true)
 	u.poke()
 	return nil
 }
@@ -375,7 +377,7 @@ func (u *Updater) next(tag, config string) (version, configuration, error) {
 func (u *Updater) switchTo(v version, conf configuration) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	defer u.show(func(*operations.UpdaterView) {})
+	defer u.publishView(func(*operations.UpdaterView) {})
 	hash, err := u.configs.put(conf)
 	if err != nil {
 		return err
@@ -387,7 +389,7 @@ func (u *Updater) switchTo(v version, conf configuration) error {
 		}
 		u.step("note the version before")
 		if err := u.versions.Switch(v.Tag); err != nil {
-			return hinted(err)
+			return withHint(err)
 		}
 		u.step("switch")
 		u.Log.Info("nodeos version changed", "from", now.Tag, "to", v.Tag)

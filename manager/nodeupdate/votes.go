@@ -28,25 +28,25 @@ type votes struct {
 	path string
 
 	mu   sync.Mutex
-	keys map[string]voted // copy-on-write
+	keys map[string]voteRecord // copy-on-write
 
-	atStart map[string]voted // the keys field as of the node's last start
+	atStart map[string]voteRecord // the keys field as of the node's last start
 }
 
-// voted is what is known of a key.
-type voted struct {
+// voteRecord is what is known of a key.
+type voteRecord struct {
 	Slot   chain.Slot `json:"slot"`             // slot of its last known vote
 	Folder string     `json:"folder"`           // finalizers-dir at the time
 	Unread bool       `json:"unread,omitempty"` // nodeos did not find the record, although it existed
 	Allow  bool       `json:"allow,omitempty"`  // an operator has accepted the missing record
 }
 
-// votesName is the file's name in a home.
-const votesName = "votes.json"
+// votesFile is the file's name in a home.
+const votesFile = "votes.json"
 
 // openVotes reads the file. A home without one is new or from an older release, so nodeos' record is trusted.
 func openVotes(home string) (*votes, error) {
-	v := &votes{path: filepath.Join(home, votesName)}
+	v := &votes{path: filepath.Join(home, votesFile)}
 	text, err := os.ReadFile(v.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return v, nil
@@ -61,7 +61,7 @@ func openVotes(home string) (*votes, error) {
 	return v, nil
 }
 
-func (v *votes) write(keys map[string]voted) error {
+func (v *votes) write(keys map[string]voteRecord) error {
 	text, _ := json.MarshalIndent(keys, "", "  ") // cannot fail
 	if err := durable.Write(v.path, append(text, '\n')); err != nil {
 		return fmt.Errorf("votes: %w", err)
@@ -70,8 +70,8 @@ func (v *votes) write(keys map[string]voted) error {
 	return nil
 }
 
-// minute is how far a key's last vote may advance before it is saved again.
-const minute = chain.Slot(time.Minute / time.Millisecond / chain.SlotMillis)
+// voteSaveSlots is how far a key's last vote may advance before it is saved again.
+const voteSaveSlots = chain.Slot(time.Minute / time.Millisecond / chain.SlotMillis)
 
 // note saves what nodeos has recorded: a key's first vote immediately, and later ones at intervals of `step` slots.
 func (v *votes) note(l node.Layout, keys []string, step chain.Slot) error {
@@ -100,7 +100,7 @@ func (v *votes) note(l node.Layout, keys []string, step chain.Slot) error {
 	}
 	next := maps.Clone(v.keys)
 	if next == nil {
-		next = map[string]voted{}
+		next = map[string]voteRecord{}
 	}
 	for key, slot := range last {
 		if old := next[key]; old.Slot <= slot {
@@ -115,7 +115,7 @@ func (v *votes) note(l node.Layout, keys []string, step chain.Slot) error {
 }
 
 // lost returns why a node with these keys must not start ("" if it may), and the affected keys.
-func (v *votes) lost(l node.Layout, keys []string) (reason string, concerned []string) {
+func (v *votes) lost(l node.Layout, keys []string) (reason string, affected []string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	last, err := l.LastVotes(keys, false)
@@ -127,7 +127,7 @@ func (v *votes) lost(l node.Layout, keys []string) (reason string, concerned []s
 		if !known || err == nil && !old.Unread && last[key] >= old.Slot {
 			continue
 		}
-		concerned = append(concerned, key)
+		affected = append(affected, key)
 		if reason != "" {
 			continue
 		}
@@ -144,7 +144,7 @@ func (v *votes) lost(l node.Layout, keys []string) (reason string, concerned []s
 		}
 		reason = fmt.Sprintf("its finalizer key %.16s... voted until %s, but %s %s", key, slotTime(old.Slot), l.SafetyFile(), what)
 	}
-	return reason, concerned
+	return reason, affected
 }
 
 func slotTime(s chain.Slot) string { return time.UnixMilli(s.UnixMilli()).UTC().Format(time.RFC3339) }
@@ -206,8 +206,8 @@ func (u *Updater) recorded() node.Layout {
 // lostVotesHint is the advice for a lost vote record.
 const lostVotesHint = "put the file back or give the node a new key; read \"Lost record of votes\" in the manual before you allow it there with: roundtable finalizer reset"
 
-// reasonSize bounds the reason in an alarm, so that the history does not truncate the text that follows it.
-const reasonSize = 220
+// maxReasonSize bounds the reason in an alarm, so that the history does not truncate the text that follows it.
+const maxReasonSize = 220
 
 // checkVotes holds back a node that has lost its vote record. The caller holds u.mu.
 func (u *Updater) checkVotes(keys []string) error {
@@ -224,7 +224,7 @@ func (u *Updater) checkVotes(keys []string) error {
 	if u.votesLost != reason {
 		u.votesLost = reason
 		u.alarm("votes", fsm.CauseNodeNotStarted,
-			fmt.Sprintf("%s%.*s: %s", notStarted, reasonSize, reason, lostVotesHint))
+			fmt.Sprintf("%s%.*s: %s", notStarted, maxReasonSize, reason, lostVotesHint))
 	}
 	return &node.HeldError{Cause: node.CauseVotesLost, Text: reason, Why: func() string {
 		reason, _ := u.votes.lost(layout, keys)
@@ -288,8 +288,8 @@ func (u *Updater) ResetFinalizer() ([]string, error) {
 	if err := u.votes.forget(keys); err != nil {
 		return nil, err
 	}
-	const said = "an operator lets the node vote without the record of its former votes"
-	u.Log.Warn(said, "keys", keys)
-	u.alarm("votes", "", said)
+	const message = "an operator lets the node vote without the record of its former votes"
+	u.Log.Warn(message, "keys", keys)
+	u.alarm("votes", "", message)
 	return keys, nil
 }

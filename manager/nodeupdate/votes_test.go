@@ -53,10 +53,13 @@ func TestVotes(t *testing.T) {
 			remove(t, w.dir)
 			put(t, w.layout, map[string]chain.Slot{old: at})
 		}},
-		"the key is replaced":    {keys: []string{next}, do: func(t *testing.T, w *world) { remove(t, w.layout.SafetyFile()) }},
-		"a second key":           {keys: []string{old, next}, do: func(*testing.T, *world) {}},
-		"the key is removed":     {keys: []string{}, do: func(t *testing.T, w *world) { remove(t, w.dir) }},
-		"a program without this": {do: func(t *testing.T, w *world) { remove(t, filepath.Join(w.home, votesName)); remove(t, w.dir) }},
+		"the key is replaced": {keys: []string{next}, do: func(t *testing.T, w *world) { remove(t, w.layout.SafetyFile()) }},
+		"a second key":        {keys: []string{old, next}, do: func(*testing.T, *world) {}},
+		"the key is removed":  {keys: []string{}, do: func(t *testing.T, w *world) { remove(t, w.dir) }},
+		"a program without this": {do: func(t *testing.T, w *world) {
+			remove(t, filepath.Join(w.home, votesFile))
+			remove(t, w.dir)
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := &world{dir: t.TempDir(), home: t.TempDir()}
@@ -66,7 +69,7 @@ func TestVotes(t *testing.T) {
 			if reason, _ := v.lost(w.layout, []string{old}); reason != "" {
 				t.Fatalf("its first start: %s", reason)
 			}
-			if err := v.note(w.layout, []string{old}, minute); err != nil {
+			if err := v.note(w.layout, []string{old}, voteSaveSlots); err != nil {
 				t.Fatal(err)
 			}
 			tc.do(t, w)
@@ -74,11 +77,12 @@ func TestVotes(t *testing.T) {
 				tc.keys = []string{old}
 			}
 			v = noderig.Must[*votes](t)(openVotes(w.home))
-			reason, concerned := v.lost(w.layout, tc.keys)
-			if tc.want == "" && reason != "" || !strings.Contains(reason, tc.want) || (reason != "") != slices.Equal(concerned, []string{old}) {
-				t.Fatalf("%q, keys %q; want %q", reason, concerned, tc.want)
+			reason, affected := v.lost(w.layout, tc.keys)
+			if tc.want == "" && reason != "" || !strings.Contains(reason, tc.want) ||
+				(reason != "") != slices.Equal(affected, []string{old}) {
+				t.Fatalf("%q, keys %q; want %q", reason, affected, tc.want)
 			}
-			if err := v.forget(concerned); err != nil {
+			if err := v.forget(affected); err != nil {
 				t.Fatal(err)
 			}
 			if reason, _ := noderig.Must[*votes](t)(openVotes(w.home)).lost(w.layout, tc.keys); reason != "" {
@@ -98,11 +102,11 @@ func TestVotesAreNoted(t *testing.T) {
 		every chain.Slot
 		want  map[string]chain.Slot
 	}{
-		{map[string]chain.Slot{a: 0}, minute, map[string]chain.Slot{}},
-		{map[string]chain.Slot{a: 5000}, minute, map[string]chain.Slot{a: 5000}},
-		{map[string]chain.Slot{a: 5119}, minute, map[string]chain.Slot{a: 5000}},
-		{map[string]chain.Slot{a: 5120}, minute, map[string]chain.Slot{a: 5120}},
-		{map[string]chain.Slot{a: 5121, b: 5121}, minute, map[string]chain.Slot{a: 5121, b: 5121}},
+		{map[string]chain.Slot{a: 0}, voteSaveSlots, map[string]chain.Slot{}},
+		{map[string]chain.Slot{a: 5000}, voteSaveSlots, map[string]chain.Slot{a: 5000}},
+		{map[string]chain.Slot{a: 5119}, voteSaveSlots, map[string]chain.Slot{a: 5000}},
+		{map[string]chain.Slot{a: 5120}, voteSaveSlots, map[string]chain.Slot{a: 5120}},
+		{map[string]chain.Slot{a: 5121, b: 5121}, voteSaveSlots, map[string]chain.Slot{a: 5121, b: 5121}},
 		{map[string]chain.Slot{a: 5122, b: 5121}, 1, map[string]chain.Slot{a: 5122, b: 5121}},
 		{map[string]chain.Slot{a: 5000, b: 5121}, 1, map[string]chain.Slot{a: 5122, b: 5121}},
 	} {
@@ -120,7 +124,7 @@ func TestVotesAreNoted(t *testing.T) {
 			t.Errorf("after %v: %v, want %v", step.votes, got, step.want)
 		}
 	}
-	if err := os.WriteFile(filepath.Join(home, votesName), []byte("{"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(home, votesFile), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := openVotes(home); err == nil || !strings.Contains(err.Error(), "hint: ") {
@@ -230,7 +234,7 @@ func (r *rig) votes(key string) {
 	r.Produce()
 	deadline := time.After(noderig.Patience)
 	for r.home.NoteVotes(); ; r.home.NoteVotes() {
-		if _, voted := noderig.Must[*votes](r.T)(openVotes(r.Cfg.Manager.Home)).keys[key]; voted {
+		if _, voteRecord := noderig.Must[*votes](r.T)(openVotes(r.Cfg.Manager.Home)).keys[key]; voteRecord {
 			return
 		}
 		select {

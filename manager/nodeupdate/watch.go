@@ -19,10 +19,10 @@ import (
 )
 
 const (
-	settleTime = time.Second // between a file's last change and reading it
-	stateEvery = time.Second // interval for checking the cluster's state
+	debounceDelay = time.Second // between a file's last change and reading it
+	stateInterval = time.Second // interval for checking the cluster's state
 
-	recheckEvery = 10 * time.Second // interval for rechecking a rejected configuration
+	recheckInterval = 10 * time.Second // interval for rechecking a rejected configuration
 )
 
 // stateView is the part of the cluster that an Updater needs.
@@ -43,11 +43,11 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 	watched := u.files()
 	changed, stop := u.watch(ctx, watched)
 	defer func() { stop() }()
-	stateTimer := time.NewTimer(clock.NextTick(stateEvery))
+	stateTimer := time.NewTimer(clock.NextTick(stateInterval))
 	defer stateTimer.Stop()
-	settled := time.NewTimer(settleTime)
+	settled := time.NewTimer(debounceDelay)
 	defer settled.Stop()
-	again := time.NewTicker(recheckEvery)
+	again := time.NewTicker(recheckInterval)
 	defer again.Stop()
 	current := false // whether View is current, rather than replaying the log after a restart
 	for {
@@ -55,17 +55,17 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 		case <-ctx.Done():
 			return nil
 		case <-changed:
-			settled.Reset(settleTime)
+			settled.Reset(debounceDelay)
 		case <-u.wake:
 			if files := u.files(); !slices.Equal(files, watched) {
 				stop()
 				watched = files
 				changed, stop = u.watch(ctx, watched)
 			}
-			settled.Reset(settleTime)
+			settled.Reset(debounceDelay)
 		case <-stateTimer.C:
-			stateTimer.Reset(clock.NextTick(stateEvery))
-			u.noteVotes(minute)
+			stateTimer.Reset(clock.NextTick(stateInterval))
+			u.noteVotes(voteSaveSlots)
 			s, _ := cluster.View()
 			u.startWithFallback(ctx, s)
 			if current = current || cluster.Barrier(ctx) == nil; !current {
@@ -74,18 +74,18 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 			u.cluster.Store(&cluster)
 			s, _ = cluster.View()
 			if u.follow(s) || u.newKeys() {
-				settled.Reset(settleTime)
+				settled.Reset(debounceDelay)
 			}
 			u.restartForKeys(ctx, s)
-			u.followBroughtKeys(ctx, s)
-			u.tidy(s)
+			u.followSuppliedKeys(ctx, s)
+			u.cleanUp(s)
 		case <-settled.C:
 			u.checkDiskAndChain(ctx)
 		case <-again.C:
 			if u.invalid.Load() || u.removesKeys() { // a disk, mount or registration may change while the files do not
 				u.checkDiskAndChain(ctx)
 			}
-		case <-u.remapped:
+		case <-u.configMapChanged:
 			u.checkDiskAndChain(ctx)
 		case <-u.clashed:
 			u.stopForKey(ctx)
@@ -147,7 +147,7 @@ func (u *Updater) follow(s *fsm.State) bool {
 		return false
 	}
 	if !before.same(u.configs.kept) {
-		u.show(func(*operations.UpdaterView) {})
+		u.publishView(func(*operations.UpdaterView) {})
 	}
 	return before.Overlaid != u.configs.Overlaid || before.Overlay != u.configs.Overlay || !maps.Equal(before.Others, u.configs.Others)
 }
@@ -156,13 +156,13 @@ func (u *Updater) follow(s *fsm.State) bool {
 func (u *Updater) checkDisk() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	defer u.show(func(*operations.UpdaterView) {})
+	defer u.publishView(func(*operations.UpdaterView) {})
 	u.overlayWaitingNode()
 	u.rescueGeneratedKey()
 	known, accepted := u.onDisk, u.overlaid
 	u.overlaid = u.configs.Overlaid
 	v, _ := u.version("") // a broken version is not the configuration's fault
-	here, b, err := u.read(u.configs.Overlay, u.adopted, v)
+	local, b, err := u.read(u.configs.Overlay, u.adopted, v)
 	if u.configs.Adopted == "" { // begin will adopt it
 		if u.report("", ""); err != nil {
 			u.reportNotStarted(err)
@@ -171,17 +171,17 @@ func (u *Updater) checkDisk() {
 	}
 	text, cause := rejected, fsm.Cause("")
 	if err == nil {
-		if err = u.configs.checkKeys(b.BLSKeys); err != nil && here.hash() == u.configs.Adopted {
+		if err = u.configs.checkKeys(b.BLSKeys); err != nil && local.hash() == u.configs.Adopted {
 			text, cause = notStarted, fsm.CauseNodeNotStarted
 		}
 	}
 	if err == nil {
-		err = u.checkRemovedKeys(here)
+		err = u.checkRemovedKeys(local)
 	}
 	if err == nil {
-		u.brought.offered = b.BLSKeys
-		u.onDisk, err = u.configs.put(here)
-		err = errors.Join(err, u.keepMapped())
+		u.supplied.offered = b.BLSKeys
+		u.onDisk, err = u.configs.put(local)
+		err = errors.Join(err, u.saveConfigMap())
 	}
 	if err != nil {
 		u.onDisk = ""
@@ -191,13 +191,13 @@ func (u *Updater) checkDisk() {
 		u.report(cause, text+reason(err))
 		return
 	}
-	u.report("", u.brought.problem)
+	u.report("", u.supplied.problem)
 	switch u.onDisk {
 	case known, u.configs.Adopted:
 	case u.configs.Refused:
 		u.Log.Warn("new configuration failed before", "config", u.onDisk)
 	default:
-		u.untidy.Store(true)
+		u.needsCleanup.Store(true)
 		if u.Node.Supervisor != nil && failsToStart(u.Node.Supervisor.Status()) {
 			u.pending = u.onDisk
 		}
@@ -205,10 +205,10 @@ func (u *Updater) checkDisk() {
 	}
 }
 
-// tidy removes unused downloaded versions and configurations, but only after new ones were added, and only while no
+// cleanUp removes unused downloaded versions and configurations, but only after new ones were added, and only while no
 // operation may need them.
-func (u *Updater) tidy(s *fsm.State) {
-	if slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Rolling) || !u.untidy.Swap(false) {
+func (u *Updater) cleanUp(s *fsm.State) {
+	if slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Rolling) || !u.needsCleanup.Swap(false) {
 		return
 	}
 	u.mu.Lock()

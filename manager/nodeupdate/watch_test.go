@@ -134,18 +134,18 @@ func TestTidy(t *testing.T) {
 	all := left()
 	s := clusterSays("", "")
 	s.Homes["m1"] = fsm.Home{Tag: "v1.0.2", Runs: fsm.Runs{Tag: "v1.0.3"}}
-	h.tidy(s)
+	h.cleanUp(s)
 	if left() != all {
 		t.Error("it tidied although nothing was switched: ", left())
 	}
-	h.untidy.Store(true)
+	h.needsCleanup.Store(true)
 	s.Operations = []fsm.Operation{{ID: 1, Kind: fsm.KindRestart, Roll: &fsm.Roll{}, Outcome: fsm.Running, Steps: []fsm.Step{{Name: fsm.StepValidate}}}}
-	h.tidy(s)
+	h.cleanUp(s)
 	if left() != all {
 		t.Error("it tidied while an operation runs: ", left())
 	}
 	s.Operations = nil
-	h.tidy(s)
+	h.cleanUp(s)
 	if got := left(); got != "genesis v1.0.1 v1.0.2 v1.0.3 v1.0.5" {
 		t.Error("left: ", got)
 	}
