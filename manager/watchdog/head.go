@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	behindSlots  = 10               // lag at which the node counts as behind
-	quietTime    = 5 * time.Second  // time without a new block before the first action
-	longestPause = 10 * time.Minute // maximum delay between reconnects
-	restartAfter = time.Minute      // time without a new block, despite reconnects
-	leastTries   = 3                // reconnects before a restart
-	stuckTime    = 10 * time.Minute // replaces restartAfter for a busy main thread, as during a large snapshot
-	restartAgain = 6 * time.Hour    // minimum time between restarts
-	gapTime      = 10 * time.Second // minimum time to our next slot before disturbing the holder's node
+	behindSlots        = 10               // lag at which the node counts as behind
+	stallThreshold     = 5 * time.Second  // time without a new block before the first action
+	maxReconnectDelay  = 10 * time.Minute // maximum delay between reconnects
+	restartDelay       = time.Minute      // time without a new block, despite reconnects
+	minReconnects      = 3                // reconnects before a restart
+	stuckRestartDelay  = 10 * time.Minute // replaces restartDelay for a busy main thread, as during a large snapshot
+	minRestartInterval = 6 * time.Hour    // minimum time between restarts
+	minSlotGap         = 10 * time.Second // minimum time to our next slot before disturbing the holder's node
 )
 
 // action is the response to a stalled head.
@@ -46,7 +46,7 @@ type headSample struct {
 
 // behind returns how long the node has received no blocks while other members have; 0 if it is not lagging.
 func (l headSample) behind() time.Duration {
-	if stalled := l.now.Sub(l.since); !l.since.IsZero() && l.others >= l.head+behindSlots && stalled >= quietTime {
+	if stalled := l.now.Sub(l.since); !l.since.IsZero() && l.others >= l.head+behindSlots && stalled >= stallThreshold {
 		return stalled
 	}
 	return 0
@@ -55,8 +55,8 @@ func (l headSample) behind() time.Duration {
 // stranded reports whether the node stalled at a block that was already old at the time. Peers that have pruned the
 // next block silently ignore requests for it, which looks like a network fault.
 func (l headSample) stranded() bool {
-	const patience, old = 15 * time.Second, 30 * time.Second
-	if l.since.IsZero() || l.head == 0 || l.stuck || l.now.Sub(l.since) < patience {
+	const timeout, old = 15 * time.Second, 30 * time.Second
+	if l.since.IsZero() || l.head == 0 || l.stuck || l.now.Sub(l.since) < timeout {
 		return false
 	}
 	age := l.since.Sub(time.UnixMilli(l.head.UnixMilli()))
@@ -76,18 +76,18 @@ func prunedByAll(peers map[string]health.Peer, self string, block uint32) (prune
 	return pruned
 }
 
-// headDog tracks the actions taken on a stalled head.
-type headDog struct {
+// headWatcher tracks the actions taken on a stalled head.
+type headWatcher struct {
 	tries     int // reconnects, each after a longer pause
 	last      time.Time
 	restarted time.Time
 }
 
 // plan returns what to do now. The backoff keeps growing even if each reconnect yields one block before the next stall.
-func (d *headDog) plan(l headSample) action {
+func (d *headWatcher) plan(l headSample) action {
 	stalled := l.behind()
 	if stalled == 0 {
-		if l.now.Sub(d.last) > 2*longestPause {
+		if l.now.Sub(d.last) > 2*maxReconnectDelay {
 			d.tries = 0
 		}
 		return nothing
@@ -95,31 +95,33 @@ func (d *headDog) plan(l headSample) action {
 	if l.busy || !l.free {
 		return nothing
 	}
-	patience := restartAfter
+	timeout := restartDelay
 	if l.stuck {
-		patience = stuckTime
+		timeout = stuckRestartDelay
 	}
 	// If only a restore can help, a restart would never pass its health check, and would delay the restore.
-	mayHelp := l.stuck || d.tries >= leastTries && !l.forked && (!l.pruned || !l.stranded())
-	if stalled >= patience && mayHelp && !l.holder && !l.shared && (d.restarted.IsZero() || l.now.Sub(d.restarted) >= restartAgain) {
+	mayHelp := l.stuck || d.tries >= minReconnects && !l.forked && (!l.pruned || !l.stranded())
+	if stalled >= timeout && mayHelp && !l.holder && !l.shared &&
+		(d.restarted.IsZero() || l.now.Sub(d.restarted) >= minRestartInterval) {
 		d.restarted = l.now
 		return restart
 	}
-	if l.stuck || d.tries > 0 && l.now.Sub(d.last) < backoff.Delay(quietTime, longestPause, d.tries) {
+	if l.stuck || d.tries > 0 && l.now.Sub(d.last) < backoff.Delay(stallThreshold, maxReconnectDelay, d.tries) {
 		return nothing
 	}
 	d.tries, d.last = d.tries+1, l.now
 	return reconnect
 }
 
-// halted is how long the chain may be halted before an alert is raised.
-const halted = 30 * time.Minute
+// haltAlertDelay is how long the chain may be halted before an alert is raised.
+const haltAlertDelay = 30 * time.Minute
 
 // haltedFor returns how long the chain has been halted on all members, or 0 if that is below the alert threshold. A
 // halted chain is not the node's fault, so no action is taken.
 func (l headSample) haltedFor() time.Duration {
 	age := l.now.Sub(time.UnixMilli(l.head.UnixMilli()))
-	if l.since.IsZero() || l.head == 0 || l.others > l.head || l.now.Sub(l.since) < time.Minute || age < halted {
+	if l.since.IsZero() || l.head == 0 || l.others > l.head || l.now.Sub(l.since) < time.Minute ||
+		age < haltAlertDelay {
 		return 0
 	}
 	return age

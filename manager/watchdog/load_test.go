@@ -10,7 +10,7 @@ func TestLoadingAStateIsNoTrend(t *testing.T) {
 	const state = 95 << 30
 	for _, size := range []uint64{129 << 30, 500 << 30, 1000 << 30, 2000 << 30} {
 		for _, load := range []uint64{15, 30, 45} {
-			var dog roomDog
+			var dog spaceWatcher
 			alerted, tight := 0, 0
 			for minute := range uint64(360) {
 				left := size/10*9 - state*min(minute, load)/load

@@ -17,20 +17,20 @@ type Space struct {
 // A forecast only raises a warning. Only a measurement can mark a space as critically low (Tight), which makes the
 // watchdog act.
 const (
-	soonFull = 7 * 24 * time.Hour
+	forecastHorizon = 7 * 24 * time.Hour
 	// Thresholds for remaining space, as divisors of the size. nodeos also warns at a twentieth.
-	soonDivisor  = 20
+	warnDivisor  = 20
 	tightDivisor = 100
 )
 
-// roomDog tracks the free space on a node's disks and in its state database.
-type roomDog struct {
+// spaceWatcher tracks the free space on a node's disks and in its state database.
+type spaceWatcher struct {
 	trends              map[string]*trend
 	loading, wasLoading bool // at this check and the previous one; such writes do not count as growth
 }
 
 // check returns the spaces that are running out, worst first.
-func (d *roomDog) check(now time.Time, all []Space) []health.Room {
+func (d *spaceWatcher) check(now time.Time, all []Space) []health.Room {
 	var list []health.Room
 	if d.trends == nil {
 		d.trends = map[string]*trend{}
@@ -48,7 +48,7 @@ func (d *roomDog) check(now time.Time, all []Space) []health.Room {
 		}
 		full := t.full(s.Left)
 		tight := s.Left < s.Size/tightDivisor
-		if !tight && s.Left >= s.Size/soonDivisor && (full == 0 || full >= soonFull) {
+		if !tight && s.Left >= s.Size/warnDivisor && (full == 0 || full >= forecastHorizon) {
 			continue
 		}
 		list = append(list, health.Room{Dir: s.Dir, Left: s.Left >> 20, Size: s.Size >> 20, Full: int64(full.Seconds()), Tight: tight})

@@ -16,7 +16,7 @@ func (w *world) write(minutes int, bytes uint64) (reported int) {
 	for range minutes {
 		w.now = w.now.Add(time.Minute)
 		w.spaces[0].Free -= bytes
-		w.watchRoom(w.t.Context())
+		w.watchSpace(w.t.Context())
 		reported += len(w.Seen().Rooms)
 	}
 	return reported

@@ -18,22 +18,22 @@ type sample struct {
 }
 
 const (
-	sampleEvery  = 5 * time.Minute
-	sampled      = 6 * time.Hour
-	leastSamples = 25               // two hours, which is longer than a state takes to load
-	leastApart   = 30 * time.Minute // minimum time between two compared samples
-	mostApart    = time.Hour
-	quietSamples = 3 // a quarter of an hour
-	burst        = 4 // a rate above this multiple of the lowest rate is a burst, not steady growth
+	sampleInterval = 5 * time.Minute
+	sampleWindow   = 6 * time.Hour
+	minSamples     = 25               // two hours, which is longer than a state takes to load
+	minSampleGap   = 30 * time.Minute // minimum time between two compared samples
+	maxSampleGap   = time.Hour
+	quietSamples   = 3 // a quarter of an hour
+	burstFactor    = 4 // a rate above this multiple of the lowest rate is a burst, not steady growth
 )
 
 // add takes a sample if one is due.
 func (t *trend) add(at time.Time, left uint64) {
 	t.last = sample{at, float64(left)}
-	if n := len(t.samples); n > 0 && at.Sub(t.samples[n-1].at) < sampleEvery {
+	if n := len(t.samples); n > 0 && at.Sub(t.samples[n-1].at) < sampleInterval {
 		return
 	}
-	t.samples = slices.DeleteFunc(t.samples, func(s sample) bool { return at.Sub(s.at) > sampled })
+	t.samples = slices.DeleteFunc(t.samples, func(s sample) bool { return at.Sub(s.at) > sampleWindow })
 	t.samples = append(t.samples, t.last)
 }
 
@@ -45,27 +45,27 @@ func (t *trend) skip(at time.Time, left uint64) {
 	t.last = sample{at, float64(left)}
 }
 
-// quietest returns the smallest rate of change in any 15 minutes of the last two hours, in bytes per second. A chain
+// minRate returns the smallest rate of change in any 15 minutes of the last two hours, in bytes per second. A chain
 // grows continuously, whereas a load or a download is temporary.
-func (t *trend) quietest() float64 {
-	recent, least := t.samples[len(t.samples)-leastSamples:], math.Inf(1)
+func (t *trend) minRate() float64 {
+	recent, lowest := t.samples[len(t.samples)-minSamples:], math.Inf(1)
 	for i, b := range recent[quietSamples:] {
 		a := recent[i]
-		least = min(least, math.Abs(a.left-b.left)/b.at.Sub(a.at).Seconds())
+		lowest = min(lowest, math.Abs(a.left-b.left)/b.at.Sub(a.at).Seconds())
 	}
-	return least
+	return lowest
 }
 
 // full returns the time until the space runs out, or 0 if that is far off or unknown. Using the median of changes
 // within an hour ignores one-off growth, such as a snapshot.
 func (t *trend) full(left uint64) time.Duration {
-	if len(t.samples) < leastSamples {
+	if len(t.samples) < minSamples {
 		return 0
 	}
 	var rates []float64 // bytes per second
 	for i, a := range t.samples {
 		for _, b := range t.samples[i+1:] {
-			if d := b.at.Sub(a.at); d >= leastApart && d <= mostApart {
+			if d := b.at.Sub(a.at); d >= minSampleGap && d <= maxSampleGap {
 				rates = append(rates, (a.left-b.left)/d.Seconds())
 			}
 		}
@@ -76,7 +76,7 @@ func (t *trend) full(left uint64) time.Duration {
 	slices.Sort(rates)
 	const soon = 365 * 24 * time.Hour
 	rate := rates[len(rates)/2]
-	if quiet := t.quietest(); rate > burst*quiet {
+	if quiet := t.minRate(); rate > burstFactor*quiet {
 		rate = quiet
 	}
 	if seconds := float64(left) / rate; rate > 0 && seconds < soon.Seconds() {

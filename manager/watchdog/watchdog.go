@@ -60,14 +60,14 @@ type Cluster interface {
 // Watchdog watches the local node. Run does the work.
 type Watchdog struct {
 	Config
-	head         headDog
-	rooms        roomDog
+	head         headWatcher
+	rooms        spaceWatcher
 	pendingPeers []string // disconnected peers that still need reconnecting
 
-	moved time.Time // the last handoff attempt
-	disks atomic.Pointer[[]Space]
-	seen  atomic.Pointer[health.Watch]
-	mu    sync.Mutex // serializes updates of seen
+	lastHandoff time.Time // the last handoff attempt
+	disks       atomic.Pointer[[]Space]
+	seen        atomic.Pointer[health.Watch]
+	mu          sync.Mutex // serializes updates of seen
 }
 
 // New returns a Watchdog; it starts nothing.
@@ -93,9 +93,9 @@ func (w *Watchdog) note(change func(*health.Watch)) {
 }
 
 const (
-	headEvery = time.Second
-	roomEvery = 5 * time.Second // statfs may hang, so this check has its own goroutine
-	callTime  = 5 * time.Second
+	headInterval  = time.Second
+	spaceInterval = 5 * time.Second // statfs may hang, so this check has its own goroutine
+	callTimeout   = 5 * time.Second
 )
 
 // Run watches until ctx ends.
@@ -114,8 +114,8 @@ func (w *Watchdog) Run(ctx context.Context) error {
 			}
 		}
 	}
-	wg.Go(func() { every(headEvery, w.watchHead) })
-	wg.Go(func() { every(roomEvery, w.watchRoom) })
+	wg.Go(func() { every(headInterval, w.watchHead) })
+	wg.Go(func() { every(spaceInterval, w.watchSpace) })
 	wg.Wait()
 	return nil
 }
@@ -138,15 +138,16 @@ func (w *Watchdog) duty(s *fsm.State) duty {
 	} else if d.holder {
 		now := chain.SlotAt(w.Now().UnixMilli())
 		next, known := now.Next(s.Round.Schedule, s.Cluster.Ours)
-		d.never = !gapped(s.Round.Schedule, s.Cluster.Ours)
-		d.free = len(s.Round.Schedule) > 0 && (!known || next >= now+chain.Slot(gapTime/(chain.SlotMillis*time.Millisecond)))
+		d.never = !hasGap(s.Round.Schedule, s.Cluster.Ours)
+		d.free = len(s.Round.Schedule) > 0 &&
+			(!known || next >= now+chain.Slot(minSlotGap/(chain.SlotMillis*time.Millisecond)))
 	}
 	return d
 }
 
-// gapped reports whether a schedule has two consecutive windows that are not ours. A single window is shorter than
-// gapTime.
-func gapped(schedule []string, ours func(string) bool) bool {
+// hasGap reports whether a schedule has two consecutive windows that are not ours. A single window is shorter than
+// minSlotGap.
+func hasGap(schedule []string, ours func(string) bool) bool {
 	for i, p := range schedule {
 		if !ours(p) && !ours(schedule[(i+1)%len(schedule)]) {
 			return true
@@ -163,7 +164,7 @@ func (w *Watchdog) watchHead(ctx context.Context) {
 	w.note(func(seen *health.Watch) {
 		seen.Behind, seen.Still, seen.Tried, seen.Restarted = int(behind.Seconds()), int(still.Seconds()), 0, false
 		if seen.Stranded, seen.First = l.stranded(), w.Node.View().Earliest; behind > 0 {
-			seen.Tried, seen.Restarted = w.head.tries, l.now.Sub(w.head.restarted) < restartAgain
+			seen.Tried, seen.Restarted = w.head.tries, l.now.Sub(w.head.restarted) < minRestartInterval
 		}
 	})
 	if l.since.IsZero() {
@@ -203,7 +204,7 @@ func (w *Watchdog) sampleHead(s *fsm.State) headSample {
 
 // reconnect reconnects the node's peers. nodeos can do so only for those that it dialed.
 func (w *Watchdog) reconnect(ctx context.Context, behind time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	all, err := w.Node.Connections(ctx)
 	if err != nil {
@@ -230,7 +231,7 @@ func (w *Watchdog) reconnect(ctx context.Context, behind time.Duration) {
 // reconnectPending reconnects the disconnected peers. nodeos forgets a disconnected peer, so each must be added back.
 func (w *Watchdog) reconnectPending(ctx context.Context) {
 	w.pendingPeers = slices.DeleteFunc(w.pendingPeers, func(peer string) bool {
-		ctx, cancel := context.WithTimeout(ctx, callTime)
+		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
 		err := w.Node.Connect(ctx, peer)
 		if err != nil {
@@ -241,7 +242,7 @@ func (w *Watchdog) reconnectPending(ctx context.Context) {
 }
 
 func (w *Watchdog) restart(ctx context.Context, behind time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	w.Log.Warn("the node receives no blocks although the chain is advancing: restarting it once", "for", behind.Round(time.Second), "reconnects", w.head.tries)
 	if _, err := w.Restart(ctx, operations.RestartRequest{Member: w.ID}, ""); err != nil {
@@ -249,8 +250,8 @@ func (w *Watchdog) restart(ctx context.Context, behind time.Duration) {
 	}
 }
 
-// watchRoom checks the disks and the state database.
-func (w *Watchdog) watchRoom(ctx context.Context) {
+// watchSpace checks the disks and the state database.
+func (w *Watchdog) watchSpace(ctx context.Context) {
 	s, _ := w.Cluster.View()
 	w.rooms.loading = w.loading(s)
 	rooms := w.rooms.check(w.Now(), w.spaces())
@@ -266,7 +267,7 @@ func (w *Watchdog) watchRoom(ctx context.Context) {
 	if !d.free && !d.never || (d.free || d.alone) && w.reclaim(rooms) {
 		return
 	}
-	if d.holder && w.Now().Sub(w.moved) >= longestPause {
+	if d.holder && w.Now().Sub(w.lastHandoff) >= maxReconnectDelay {
 		w.handOver(ctx)
 	}
 }
@@ -328,9 +329,9 @@ func (w *Watchdog) handOver(ctx context.Context) {
 		if !c.Fit || c.ID == w.ID || peers[c.ID].Report.Watch.Tight() {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(ctx, callTime)
+		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
-		w.moved = w.Now()
+		w.lastHandoff = w.Now()
 		w.Log.Warn("nodeos will stop for lack of room: handing production over", "to", c.ID)
 		if _, err := w.Handoff(ctx, c.ID, "safe", ""); err != nil {
 			w.Log.Warn("cannot hand production over", logkey.Err, err)

@@ -180,7 +180,7 @@ func TestHolderNearItsWindow(t *testing.T) {
 		}
 		acted, handed := 0, 0
 		w.pass(10*time.Minute, func() {
-			w.watchRoom(t.Context())
+			w.watchSpace(t.Context())
 			for _, what := range w.done {
 				if strings.HasPrefix(what, "handoff") {
 					handed++ // costs nothing
@@ -213,7 +213,8 @@ func TestQuietChain(t *testing.T) {
 		for range 3600 {
 			w.now = w.now.Add(time.Second)
 			w.watchHead(t.Context())
-			if seen := w.Seen(); len(w.done) > 0 || seen.Behind > 0 || (seen.Still > 0) != (w.now.Sub(start) >= halted) {
+			if seen := w.Seen(); len(w.done) > 0 || seen.Behind > 0 ||
+				(seen.Still > 0) != (w.now.Sub(start) >= haltAlertDelay) {
 				t.Fatalf("after %s: %q, %+v", w.now.Sub(start), w.done, seen)
 			}
 		}
@@ -268,7 +269,7 @@ func TestDiskFills(t *testing.T) {
 		free -= 50 << 20 // 70 GiB a day
 		w.spaces = []node.Space{{Dir: "/data", Size: 1000 << 30, Free: free, Least: 100 << 30}}
 		w.peers["b"] = tight
-		w.watchRoom(t.Context())
+		w.watchSpace(t.Context())
 		done, w.done = append(done, w.done...), nil
 		if rooms := w.Seen().Rooms; len(rooms) > 0 && first == 0 {
 			if first = w.now.Sub(start); rooms[0].Tight || rooms[0].Full < 5*86400 || rooms[0].Full > 6*86400 {
@@ -319,7 +320,7 @@ func TestStateDatabase(t *testing.T) {
 	for left, want := range map[uint64]string{0: "tight", 5: "tight", 30: "soon", 200: ""} { // MiB of 1024
 		w := newWorld(t, "a", "alice")
 		w.view.DB = node.DBSize{Size: 1 << 30, Free: (128 + left) << 20}
-		w.watchRoom(t.Context())
+		w.watchSpace(t.Context())
 		got := ""
 		for _, r := range w.Seen().Rooms {
 			got = map[bool]string{true: "tight", false: "soon"}[r.Tight]
