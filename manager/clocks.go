@@ -32,7 +32,7 @@ func watchClocks(ctx context.Context, check func() time.Duration) error {
 	}
 }
 
-var errClockJump = errors.New("the wall clock jumped against the time since boot")
+var errClockJump = errors.New("the wall clock jumped relative to the time since boot")
 
 // clocks compares the machine's clocks for a witness, which has no gate to do it. A witness signs nothing, but as leader it grants slots by
 // its clock. It is safe for concurrent use.

@@ -32,7 +32,7 @@ func (m *manager) stepAside(ctx context.Context) error {
 	case errors.Is(err, cluster.ErrLagging): // the release is committed
 		return nil
 	case errors.Is(err, cluster.ErrNoLeader), errors.Is(err, cluster.ErrUnknownOutcome):
-		m.log.Warn("the lease is left to run out", logkey.Err, err)
+		m.log.Warn("letting the lease expire", logkey.Err, err)
 		return nil
 	}
 	return err

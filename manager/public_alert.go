@@ -61,7 +61,7 @@ func (l *rejectionLog) recent() (total uint64, causes []string) {
 func (l *rejectionLog) extension(api.Config) api.Extension {
 	check := func(s *status.Snapshot, alerts *status.Alerts) {
 		if total, causes := l.recent(); total >= rejectionThreshold {
-			alerts.Add("requests_refused", "the public API of %s refuses requests", s.Self).
+			alerts.Add("requests_refused", "the public API of %s is refusing requests", s.Self).
 				Detail(": in the last %.0f minutes, %s", rejectionWindow.Minutes(), strings.Join(causes, ", and ")).
 				Member(s.Self).Shared()
 		}

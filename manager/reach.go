@@ -144,7 +144,7 @@ func (m *manager) dialMembers(ctx context.Context, links *health.Links) {
 			continue
 		}
 		if err := m.local.Client.Connect(ctx, address); err != nil {
-			m.log.Debug("cannot connect the node to a member's", logkey.Peer, id, logkey.Err, err)
+			m.log.Debug("cannot connect the node to another member's node", logkey.Peer, id, logkey.Err, err)
 		}
 	}
 }

@@ -73,8 +73,9 @@ func (r *Recovery) Check(lost []string) error {
 			Hint: "the members are " + strings.Join(known, ", ")}
 	case len(unlisted) > 0:
 		return &cluster.ConfigError{
-			Message: fmt.Sprintf("what about %s? Exactly one member can be the survivor", strings.Join(unlisted, ", ")),
-			Hint:    "stop the manager and the node of each, name it as lost too, and empty its raft folder afterwards: it joins again",
+			Message: fmt.Sprintf("not listed as lost: %s. Exactly one member can be the survivor",
+				strings.Join(unlisted, ", ")),
+			Hint: "stop the manager and the node of each, name it as lost too, and empty its raft folder afterwards: it joins again",
 		}
 	case ahead > maxClockSkew:
 		return &cluster.ConfigError{

@@ -37,7 +37,7 @@ func (m *manager) openSecurity() error {
 		Now: m.opts.Now, Log: m.log.With(logkey.Part, "tls"),
 	})
 	if err != nil {
-		return hint.With(fmt.Errorf("manager: tls: %w", err), "look at it with: roundtable certificate show")
+		return hint.With(fmt.Errorf("manager: tls: %w", err), "inspect it with: roundtable certificate show")
 	}
 	return nil
 }

@@ -101,7 +101,7 @@ func (m *manager) serviceProblem() string {
 		return problem
 	}
 	if m.service.portTaken.Load() {
-		return "another process has the port of public_api.listen"
+		return "another process is using the port of public_api.listen"
 	}
 	if !m.service.listening.Load() {
 		return "its public API is not listening"
