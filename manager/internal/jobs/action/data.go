@@ -180,7 +180,7 @@ func (s *Sender) dataType(ctx context.Context, spec fsm.ActionSpec) (none abi.Ty
 	contract, err := abi.Parse(packed)
 	if err != nil {
 		return none, &Problem{
-			fmt.Sprintf("the ABI of %s is not usable: %v", spec.Account, err), "tell the contract's owner",
+			fmt.Sprintf("the ABI of %s is not usable: %v", spec.Account, err), "contact the contract's owner",
 		}
 	}
 	dataType, ok := contract.Action(spec.Name)

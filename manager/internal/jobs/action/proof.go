@@ -97,7 +97,7 @@ func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubt string, err er
 		case span.First > span.Last:
 			return "", nil
 		case span.Last-span.First >= maxProofBlocks:
-			return "that time has too many blocks to search", nil
+			return "that period has too many blocks to search", nil
 		}
 		for num := max(span.First, final+1); num <= min(span.Last, info.HeadNum); num++ {
 			if num > info.LIBNum && num <= seen {
@@ -120,7 +120,8 @@ func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubt string, err er
 		if final = min(info.LIBNum, span.Last); info.LIBNum > span.Last {
 			return "", nil
 		}
-		r.progress("waiting for block %d to be irreversible, to see that the action was not sent already", span.Last+1)
+		r.progress("waiting for block %d to be irreversible, to confirm that the action was not already sent",
+			span.Last+1)
 		if err := clock.Sleep(ctx, blockPollInterval); err != nil {
 			return "", err
 		}

@@ -46,7 +46,7 @@ func (s *search) expired() bool { return !s.found && s.time > s.tx.Expires }
 // any other unreadable block.
 func (s *search) upTo(ctx context.Context, seen node.Info) error {
 	if len(s.tx.Packed) < headerSize {
-		return errors.New("the committed transaction is cut off")
+		return errors.New("the committed transaction is truncated")
 	}
 	next, lib := *s, seen.LIBNum
 	var failure error
