@@ -31,7 +31,7 @@ func TestHowACommandEnds(t *testing.T) {
 		"CR LF":             {`printf '{"error":"no price"}\r\n'`, fsm.EndError, "no price"},
 		"final, then fails": {`echo '{"final":true}'; seq 5 >&2; exit 3`, fsm.EndError, "exit status 3: 3 | 4 | 5"},
 		"error, then fails": {`echo '{"error":"no price"}'; exit 1`, fsm.EndError, "no price; exit status 1"},
-		"signal":            {`kill -KILL $$`, fsm.EndError, "ended by SIGKILL"},
+		"signal":            {`kill -KILL $$`, fsm.EndError, "terminated by SIGKILL"},
 		"two endings":       {`echo '{"final":true,"later":true}'`, fsm.EndError, "only one of"},
 		"after the end":     {`echo '{"final":true}'; echo '{"error":"no"}'`, fsm.EndFinal, ""},
 		"long plain line":   {`head -c 99999 /dev/zero | tr '\0' x`, fsm.EndFinal, ""},
@@ -190,7 +190,7 @@ func TestNoProcessOutlivesItsAttempt(t *testing.T) {
 		go func() { done <- r.shell(t.Context(), `sleep 3600 & echo $PPID $$ $! >draft; mv draft pids; wait`) }()
 		pids := r.pids(t)
 		must(t, syscall.Kill(pids[0], syscall.SIGKILL))
-		expect(t, <-done, fsm.EndError, "launcher ended early")
+		expect(t, <-done, fsm.EndError, "launcher exited early")
 		poll.Until(t, waitLimit, "the group is dead", func() error { return allEnded(pids) })
 	})
 	for signal, patience := range map[syscall.Signal]string{syscall.SIGKILL: "1h", syscall.SIGSTOP: "10s"} {

@@ -39,7 +39,7 @@ func landlockVersion() (int, error) {
 	case unix.ENOSYS:
 		return 0, errors.New("the kernel has no Landlock, which needs Linux 5.13")
 	case unix.EOPNOTSUPP:
-		return 0, errors.New("the kernel's Landlock is off: add landlock to its parameter lsm=")
+		return 0, errors.New("the kernel's Landlock is off: add landlock to the lsm= boot parameter")
 	default:
 		return 0, fmt.Errorf("a system call filter forbids Landlock (%w): allow the landlock_* calls", errno)
 	}

@@ -129,7 +129,7 @@ func await(cmd *exec.Cmd, launcher *child.Process, notices io.Reader) notice {
 	}
 	switch err := launcher.Wait(); {
 	case !n.Ended:
-		n.Problem = fmt.Sprintf("the command's launcher ended early (%v)", cmd.ProcessState)
+		n.Problem = fmt.Sprintf("the command's launcher exited early (%v)", cmd.ProcessState)
 	case n.Problem == "" && (errors.Is(err, exec.ErrWaitDelay) || errors.Is(err, errPanicked)):
 		n.Problem = "the command's output could not be read to the end"
 	}

@@ -86,7 +86,7 @@ func supervise(p plan, orders io.Reader, notices *json.Encoder) error {
 }
 
 var (
-	errManagerSilent = errors.New("the command was killed, because its manager stood still or was cut off")
+	errManagerSilent = errors.New("the command was killed, because its manager froze or lost contact with the cluster")
 	errStopped       = errors.New("the command was stopped")
 )
 
@@ -143,7 +143,7 @@ func (t *tree) watch(memory uint64, deadline time.Duration, deadlines <-chan tim
 func exitError(status unix.WaitStatus) error {
 	switch {
 	case status.Signaled():
-		return fmt.Errorf("the command was ended by %s", unix.SignalName(status.Signal()))
+		return fmt.Errorf("the command was terminated by %s", unix.SignalName(status.Signal()))
 	case status.ExitStatus() != 0:
 		return fmt.Errorf("exit status %d", status.ExitStatus())
 	}

@@ -32,7 +32,7 @@ func seccompAvailable() error {
 	}
 	// A kernel that supports filters fails with EFAULT on the nil filter.
 	if err := unix.Prctl(unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER, 0, 0, 0); !errors.Is(err, unix.EFAULT) {
-		return fmt.Errorf("%s: the kernel takes no seccomp filter", consequence)
+		return fmt.Errorf("%s: the kernel does not support seccomp filters", consequence)
 	}
 	return nil
 }
