@@ -119,7 +119,7 @@ func (s *server) firstDue(job fsm.JobSpec) (int64, error) {
 	case errors.Is(err, schedule.ErrNoHead):
 		return 0, &wire.Error{
 			Status: http.StatusServiceUnavailable, Code: wire.CodeJobUnchecked,
-			Message: "a schedule by blocks cannot begin: " + err.Error(),
+			Message: "a block-based schedule cannot start: " + err.Error(),
 			Hint:    "nothing was changed; try again when a node is synced",
 		}
 	case err != nil:
