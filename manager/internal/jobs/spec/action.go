@@ -49,7 +49,7 @@ func readAction(t table) fsm.ActionSpec {
 	for _, part := range a.NotYet {
 		t.refusePrivateKey("not_yet", part)
 		if strings.TrimSpace(part) == "" {
-			t.fail("not_yet", "quote a part of the contract's message", "an empty text would match every refusal")
+			t.fail("not_yet", "quote a part of the contract's message", "an empty string would match every rejection")
 		}
 	}
 	a.Data = t.json("data", chainTimeLayout, true)

@@ -61,7 +61,7 @@ func (d *document) syntaxError(err error) *Error {
 	}
 	cause := excerptPattern.ReplaceAllString(strings.TrimPrefix(err.Error(), "toml: "), "")
 	e := &Error{File: d.file, Cause: "it is not valid TOML: " + printable(cause),
-		Hint: `write key = value, with text and durations in quotes, such as every = "1m"`}
+		Hint: `write key = value, with strings and durations in quotes, such as every = "1m"`}
 	var at *toml.DecodeError
 	if !errors.As(err, &at) {
 		return e

@@ -513,7 +513,7 @@ func TestFilesWaitForALeaderAndAHead(t *testing.T) {
 		g.expectLogged("have not reached the cluster", 1)
 		g.locked(func() { g.down, g.noHead = nil, errors.New("no head") })
 		g.expect("a job.host")
-		a.expectFaults("x.toml: its first firing is not known: no head")
+		a.expectFaults("x.toml: the time of its first run is unknown: no head")
 		g.locked(func() { g.noHead = nil })
 		g.expect("a job.put", "a job.host", "b job.host")
 		a.expectRuns("x", time.Minute)

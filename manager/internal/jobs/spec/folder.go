@@ -54,7 +54,7 @@ func readFolder(dir string) listing {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if _, err := os.Lstat(dir); err == nil {
-			return unreadable("its link leads nowhere")
+			return unreadable("it is a dangling symlink")
 		}
 		return listing{}
 	case err != nil:

@@ -131,7 +131,7 @@ func readCommand(t table) *Command {
 
 func readProgram(t table, key string) []string {
 	const example = `["/usr/local/bin/report", "--daily"]`
-	argv := t.stringList(key, example+"; no shell splits a text into arguments")
+	argv := t.stringList(key, example+"; there is no shell to split a string into arguments")
 	if t.has(key) && (len(argv) == 0 || strings.TrimSpace(argv[0]) == "") {
 		t.fail(key, "such as "+key+" = "+example, "names no program")
 	} else if len(argv) > 0 {
@@ -152,7 +152,7 @@ func readPaths(t table, key string) []string {
 func checkPath(t table, key, path string) {
 	switch {
 	case path == "":
-		t.fail(key, "remove the empty text", "has an empty path")
+		t.fail(key, "remove the empty string", "has an empty path")
 	case path[0] == '~' || path[0] == '$':
 		t.fail(key, "write the whole path", "no shell expands %q", path[:1])
 	}
@@ -173,7 +173,7 @@ func readEnv(t table) map[string]string {
 			t.fail("env", example, "the name of a variable may only have letters, digits and '_'")
 		}
 		if env[name], ok = values[name].(string); !ok || strings.ContainsRune(env[name], 0) {
-			t.fail("env."+name, "write it in quotes", "must be a text")
+			t.fail("env."+name, "write it in quotes", "must be a string")
 		}
 	}
 	return env

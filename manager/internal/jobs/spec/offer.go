@@ -167,7 +167,7 @@ func (r *round) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
 	case !errors.As(result.Err, &refusal):
 		return put, nil
 	case dueErr != nil && errors.Is(refusal, fsm.ErrJob):
-		cause := "its first firing is not known: " + dueErr.Error()
+		cause := "the time of its first run is unknown: " + dueErr.Error()
 		return put, &Error{File: spec.ID + extension, Cause: cause, rule: dueErr}
 	}
 	return put, &Error{File: spec.ID + extension, Cause: refusal.Message, Hint: refusal.Hint, rule: refusal}

@@ -44,11 +44,11 @@ func readSchedule(root table, s *fsm.JobSpec) {
 	if !s.When.Periodic() && s.When.AtBlock == 0 {
 		root.refuse("only applies to every, cron, every_blocks and at_block", "late", "catch_up")
 		if s.When.After == 0 {
-			root.refuse("only applies to a schedule by time or by blocks", "jitter")
+			root.refuse("only applies to a time-based or block-based schedule", "jitter")
 		}
 	}
 	if period := max(s.When.Every, int64(s.When.Blocks)*chain.SlotMillis); period > 0 && s.Jitter >= period {
-		root.fail("jitter", "lower it", "must be shorter than the time between two firings")
+		root.fail("jitter", "lower it", "must be shorter than the interval between runs")
 	}
 }
 
@@ -82,8 +82,8 @@ func readEvent(root table) string {
 	switch {
 	case kind == "" || slices.Contains(events, kind):
 	case strings.HasPrefix(kind, "job."):
-		root.fail("on", `to fire after each success of another job, write follows = "NAME"`,
-			"an event of a job cannot fire a job")
+		root.fail("on", `to run after each success of another job, write follows = "NAME"`,
+			"a job event cannot trigger a job")
 	default:
 		hint := `such as "backup.done" or "lease.granted"; roundtable events shows recent ones`
 		if near := config.Nearest(kind, events); near != "" {
