@@ -69,7 +69,7 @@ func (r *Reading) supervise(ctx context.Context) {
 			pauses.Reset()
 		}
 		pause := pauses.Next()
-		r.cfg.Log.Warn("the reader has ended and will be started again", "in", pause, logkey.Err, err)
+		r.cfg.Log.Warn("the reader has exited and will be restarted", "in", pause, logkey.Err, err)
 		if clock.Sleep(ctx, pause) != nil {
 			return
 		}

@@ -17,7 +17,8 @@ var (
 	holdFailure   = hold{wire.HeldForFailure, "the reader has failed"}
 	holdStopBlock = hold{wire.HeldForStopBlock, "the reader has reached reader.stop_block"}
 	holdBacklog   = hold{wire.HeldForBacklog, "its unread deep mind has exceeded reader.max_backlog"}
-	holdSpool     = hold{wire.HeldForSpool, "the files that wait for the reader's store have exceeded reader.max_backlog"}
+	holdSpool     = hold{wire.HeldForSpool,
+		"the files waiting for upload to the reader's store have exceeded reader.max_backlog"}
 )
 
 // holdInput is the input of planHold.

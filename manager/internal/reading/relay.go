@@ -60,7 +60,7 @@ const maxErrorBytes = 400
 
 // explain turns the result of node.RunWorker into one line. The rest of the output is in the log already.
 func (r *relay) explain(err error) error {
-	text := "it exited without being told to"
+	text := "it exited unexpectedly"
 	if failed, ok := errors.AsType[*node.WorkerError](err); ok {
 		text = failed.Text
 	} else if err != nil {
