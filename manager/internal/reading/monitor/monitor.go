@@ -93,5 +93,5 @@ func (s server) fetchStatus(r *api.Request, m fsm.Member) (wire.Reader, error) {
 	if i := slices.IndexFunc(list, func(v wire.Reader) bool { return v.Member == m.ID }); i >= 0 {
 		return list[i], nil
 	}
-	return wire.Reader{}, errors.New("it does not run as a reader")
+	return wire.Reader{}, errors.New("it is not running as a reader")
 }

@@ -91,7 +91,7 @@ func TestRoutes(t *testing.T) {
 		{Member: "r2", State: wire.ReaderRunning, Head: 2},
 		{Member: "r3", State: wire.ReaderUnknown, Error: "cannot ask r3: connection refused", Hint: "roundtable status"},
 		{
-			Member: "r4", State: wire.ReaderUnknown, Error: "cannot ask r4: it does not run as a reader",
+			Member: "r4", State: wire.ReaderUnknown, Error: "cannot ask r4: it is not running as a reader",
 			Hint: "roundtable status",
 		},
 	}
