@@ -58,7 +58,7 @@ func (n *Node) FollowMaintenance(ctx context.Context, view func() (Duty, <-chan 
 			n.halt.before(ctx)
 			continue // that took a while, so the duty may have changed
 		default:
-			n.log.Info("stopping the node for a maintenance")
+			n.log.Info("stopping the node for maintenance")
 			n.halt.held.Store(true)
 			n.orderStop()
 		}

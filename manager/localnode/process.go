@@ -69,7 +69,7 @@ func (n *Node) Ended(ctx context.Context) error {
 		case !ran:
 			ran, before = st.State == node.StateRunning, st.LastExit
 		case st.LastExit != before && !st.LastExit.Asked:
-			return exited("the node started, and then ended", st.LastExit, node.ErrExited)
+			return exited("the node started, and then exited", st.LastExit, node.ErrExited)
 		}
 		select {
 		case <-changed:
@@ -102,7 +102,7 @@ func (n *Node) Outlast(ctx context.Context, err error, timeout time.Duration) er
 	for timeout > 0 && clock.Sleep(ctx, interval) == nil {
 		switch st := n.Supervisor.Status(); {
 		case st.Crashes > crashes && st.LastCrash.Suspect:
-			return exited("the node ended again", st.LastCrash, node.ErrExited)
+			return exited("the node exited again", st.LastCrash, node.ErrExited)
 		case st.State == node.StateRunning:
 			return nil
 		case st.State == node.StateStopped:
