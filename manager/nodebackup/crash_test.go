@@ -134,7 +134,8 @@ func (p parts) play(ctx context.Context, scenario string) error {
 		return err
 	}
 	err := v.Replace(ctx, t, quiet)
-	if again := back && err != nil && strings.Contains(err.Error(), "putting its former data back"); err != nil && !again {
+	if again := back && err != nil && strings.Contains(err.Error(), "restoring its previous data"); err != nil &&
+		!again {
 		return err
 	}
 	return v.Settle(ctx, t, back)

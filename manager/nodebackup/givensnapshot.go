@@ -25,7 +25,7 @@ func (t *transfer) openSnapshot() (snapshotfile.File, error) {
 	err = snapshotfile.CheckFormat(plain.Head)
 	if err == nil && strings.HasSuffix(t.from.String(), ".br") && !bytes.HasPrefix(plain.Head, []byte(snapshotfile.Magic)) {
 		// Brotli has no magic number.
-		err = hint.New("it seems to be packed with brotli", "unpack it, and use the resulting file")
+		err = hint.New("it appears to be compressed with brotli", "unpack it, and use the resulting file")
 	}
 	if err != nil {
 		plain.Close()

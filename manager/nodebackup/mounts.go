@@ -57,7 +57,7 @@ func (s *starter) missingMount() string {
 		was, known := record[folder]
 		copied := nodedirs.Within(recordPath, was.Mount) // the record is on that file system, so the home has moved
 		if known && !copied && was.fellBack(folder, mounts) {
-			return fmt.Sprintf("%s is not mounted; to go on without its data, delete %s", was.Mount, s.mountsPath())
+			return fmt.Sprintf("%s is not mounted; to continue without its data, delete %s", was.Mount, s.mountsPath())
 		}
 	}
 	return ""

@@ -56,7 +56,7 @@ func (s *starter) missingSource(since time.Time) string {
 	s.heldForRestore.Store(restore)
 	switch {
 	case restore:
-		return "it has no state, and waits for the restore of backup " + facts.Backup.ID
+		return "it has no state, and is waiting for the restore of backup " + facts.Backup.ID
 	case !v.mustWait(plan):
 		return ""
 	case v.failed.any(v.now):
@@ -96,7 +96,7 @@ func (s *starter) awaitSource(l node.Layout) *node.HeldError {
 			l.Blocks, l.State, filepath.Join(l.Blocks, "blocks.log"), filepath.Join(l.State, "shared_memory.bin"),
 		} {
 			if nodedata.Exists(path) && unix.Access(path, unix.R_OK|unix.W_OK) != nil {
-				return "it may not write " + path + ": make the manager's user the owner of the data (chown -R)"
+				return "it cannot write to " + path + ": make the manager's user the owner of the data (chown -R)"
 			}
 		}
 		return ""

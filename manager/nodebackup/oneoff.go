@@ -161,7 +161,7 @@ func (s *starter) applicable(all oneOffs, c node.Contents) (passed oneOffs, err 
 	}
 	for _, o := range all {
 		if why := all.obstacle(o.name, now); why != "" {
-			s.log.Warn("an option for one start is left out", "option", o.name, logkey.Reason, why)
+			s.log.Warn("omitting a one-off option", "option", o.name, logkey.Reason, why)
 			continue
 		}
 		passed = append(passed, o)

@@ -89,7 +89,7 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 	s, ok := b.data.Unsettled()
 	switch { // an earlier process may have started or even completed the replacement
 	case j.Stage == stageReturned:
-		return errors.Join(fmt.Errorf("the node does not run with %s: putting its former data back", restoreSource(t)),
+		return errors.Join(fmt.Errorf("the node does not run with %s: restoring its previous data", restoreSource(t)),
 			b.startOnPrevious(ctx, t))
 	case ok && s.Operation == t.Operation, j.Stage == stageKept:
 		return b.startSwapped(ctx, t, j, report)
@@ -190,7 +190,7 @@ func (b *backups) planSpace(t operations.BackupTask, staging, snapshot string) (
 		err = snapshotfile.Verify(back.Path)
 	}
 	if err != nil {
-		return false, hint.With(fmt.Errorf("%w for a second state in %s, and the present one could not be rebuilt: %w",
+		return false, hint.With(fmt.Errorf("%w for a second state in %s, and the current one could not be rebuilt: %w",
 			errNoRoom, l.State, err), "free some space, or wait for this member's next local chain snapshot")
 	}
 	return true, nil
