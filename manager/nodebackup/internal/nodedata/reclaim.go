@@ -123,7 +123,7 @@ func (m *Mover) ReclaimAside(dir string) (removed string, err error) {
 		}
 	}
 	if removed != "" {
-		removed = "the node's former data in" + removed
+		removed = "the node's previous data in" + removed
 	}
 	return removed, err
 }

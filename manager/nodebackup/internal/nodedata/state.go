@@ -39,7 +39,7 @@ func (tx Tx) SetForkDBAside() bool {
 	if err == nil {
 		err = os.Remove(m.forkDB())
 	}
-	m.log.Warn("nodeos refuses the fork database: setting it aside", "folder", m.swap.Aside, logkey.Err, err)
+	m.log.Warn("nodeos rejected the fork database: setting it aside", "folder", m.swap.Aside, logkey.Err, err)
 	m.step("set the fork database aside")
 	return err == nil
 }
