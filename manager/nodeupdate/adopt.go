@@ -58,11 +58,11 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 	u.observeStart(program{}) // the file may have been replaced
 	switch {
 	case k.Moved:
-		return "it runs in other folders"
+		return "it runs in different folders"
 	case errors.Join(err, err1, err2) != nil:
 		return "its configuration cannot be checked: " + reason(cmp.Or(err, err1, err2))
 	case !bytes.Equal(allEnabled(logging), allEnabled(b.logging)):
-		return "it runs with another logging.json"
+		return "it runs with a different logging.json"
 	}
 	for _, option := range gateOptions {
 		if !slices.Equal(valuesOf(ini, option), valuesOf(b.Text, option)) {

@@ -19,7 +19,7 @@ import (
 // for any other reason passes with a note.
 func (u *Updater) checkConfig(ctx context.Context, v version, conf configuration) (note string, err error) {
 	if u.isDiscarded(conf) {
-		return "configuration not checked (the node may go back to its former one)", nil
+		return "configuration not checked (the node may roll back to its previous one)", nil
 	}
 	trial, err := u.dryRun(v, conf)
 	if err == nil {
@@ -38,7 +38,7 @@ func (u *Updater) checkConfig(ctx context.Context, v version, conf configuration
 	case u.currentProgramPasses(ctx, trial):
 		return "", hint.With(fmt.Errorf("nodeos rejects the configuration: %w", why), rejectionHint(""))
 	}
-	u.Log.Warn("it is not known whether the new program takes the configuration", "tag", v.Tag, logkey.Err, err)
+	u.Log.Warn("cannot tell whether the new program accepts the configuration", "tag", v.Tag, logkey.Err, err)
 	return "configuration not checked (its trial failed)", nil
 }
 

@@ -73,7 +73,8 @@ func TestConfigMap(t *testing.T) {
 	if strings.Contains(r.Said(), "is being read") {
 		t.Error("it does not wait for the first answer: ", r.Said())
 	}
-	if err := r.home.Become(t.Context(), "", "", quiet); err == nil || !strings.Contains(err.Error(), "waits for its first configuration") {
+	if err := r.home.Become(t.Context(), "", "", quiet); err == nil ||
+		!strings.Contains(err.Error(), "waiting for its first configuration") {
 		t.Errorf("an operation on it: %v", err)
 	}
 	api.Refuse(0)

@@ -157,7 +157,7 @@ func rowMatches(rows []json.RawMessage, want fsm.TableRow) (bool, string, error)
 	}
 	var row map[string]json.RawMessage
 	if err := json.Unmarshal(rows[0], &row); err != nil {
-		return false, "", fmt.Errorf("a row of %s that is not an object: is the contract's ABI there? %w", want.Table, err)
+		return false, "", fmt.Errorf("a row of %s is not an object; does the contract have an ABI? %w", want.Table, err)
 	}
 	raw, ok := row[want.Field]
 	if !ok {

@@ -19,7 +19,7 @@ const finalityTimeout = time.Minute
 var (
 	errNodeDown        = errors.New("the node is down")
 	errNodeCrashes     = errors.New("the node keeps crashing")
-	errFinalityStalled = errors.New("no block becomes irreversible")
+	errFinalityStalled = errors.New("no blocks are becoming irreversible")
 )
 
 // SnapshotReason returns why the switch to a staged version needs a chain snapshot, or "" if it needs none.
@@ -57,7 +57,7 @@ func (u *Updater) SnapshotBefore(ctx context.Context, tag string) (what string, 
 	case order.Existing:
 		return fmt.Sprintf("no new chain snapshot, because %v; an earlier one is kept: %s", obstacle, kept.Path), nil
 	}
-	return fmt.Sprintf("chain snapshot of block %d kept for the way back", kept.Num), nil
+	return fmt.Sprintf("chain snapshot of block %d kept for a rollback", kept.Num), nil
 }
 
 // awaitFinality returns once the node has seen another block become irreversible, or returns why that did not happen.

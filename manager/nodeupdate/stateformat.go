@@ -24,7 +24,7 @@ type stateCompatibility string
 const (
 	compatibleBothWays   stateCompatibility = ""
 	incompatible         stateCompatibility = "the new version cannot read the state"
-	compatibleOneWay     stateCompatibility = "the old version could not read the state again"
+	compatibleOneWay     stateCompatibility = "the old version could not read the state after a rollback"
 	compatibilityUnknown stateCompatibility = "unknown whether the new version can read the state"
 )
 

@@ -301,7 +301,7 @@ func (u *Updater) configOf(hash string) (configuration, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.configs.Adopted == "" {
-		return configuration{}, errors.New("the node waits for its first configuration")
+		return configuration{}, errors.New("the node is waiting for its first configuration")
 	}
 	if hash == "" || hash == u.configs.Adopted {
 		return u.adopted, nil
@@ -335,7 +335,7 @@ func (u *Updater) become(ctx context.Context, tag, config string, progress func(
 	err = u.switchTo(v, conf)
 	until := u.Now().Add(hostFaultTimeout)
 	for ; errors.Is(err, syscall.ENOSPC) && u.Now().Before(until); err = u.switchTo(v, conf) {
-		if progress(0, "waits for free space in its home"); clock.Sleep(ctx, time.Second) != nil {
+		if progress(0, "waiting for free space in its home"); clock.Sleep(ctx, time.Second) != nil {
 			break
 		}
 	}

@@ -288,7 +288,7 @@ func (u *Updater) ResetFinalizer() ([]string, error) {
 	if err := u.votes.forget(keys); err != nil {
 		return nil, err
 	}
-	const message = "an operator lets the node vote without the record of its former votes"
+	const message = "an operator lets the node vote without the record of its previous votes"
 	u.Log.Warn(message, "keys", keys)
 	u.alarm("votes", "", message)
 	return keys, nil
