@@ -332,7 +332,7 @@ func (w *Watchdog) handOver(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
 		w.lastHandoff = w.Now()
-		w.Log.Warn("nodeos will stop for lack of room: handing production over", "to", c.ID)
+		w.Log.Warn("nodeos is about to run out of space: handing production over", "to", c.ID)
 		if _, err := w.Handoff(ctx, c.ID, "safe", ""); err != nil {
 			w.Log.Warn("cannot hand production over", logkey.Err, err)
 		}
