@@ -22,7 +22,8 @@ func TestUpgradeAndWayBack(t *testing.T) {
 	r.VersionFolder("v2.0.0", `exec "`+r.Bin+`" --sim-version v2.0.0 --sim-build other "$@"`, "")
 	r.head(5)
 	ctx := t.Context()
-	if what, err := r.updater.SnapshotBefore(ctx, "v2.0.0"); err != nil || !strings.Contains(what, "kept for a rollback") {
+	if what, err := r.updater.SnapshotBefore(ctx, "v2.0.0"); err != nil ||
+		!strings.Contains(what, "kept for a rollback") {
 		t.Fatal(what, err)
 	}
 	if err := r.updater.Become(ctx, "v2.0.0", "", quiet); err != nil {
