@@ -198,7 +198,7 @@ func (u *Updater) open() error {
 	var unread *unreadError
 	switch {
 	case lost != nil && errors.As(err, &unread):
-		u.adopted = local // begin completes it
+		u.adopted = local // adoptFirstConfig completes it
 	case err != nil && lost != nil:
 		return err // a bad template must fail the manager's start, not just nodeos'
 	case err != nil:

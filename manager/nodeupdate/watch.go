@@ -163,7 +163,7 @@ func (u *Updater) checkDisk() {
 	u.overlaid = u.configs.Overlaid
 	v, _ := u.version("") // a broken version is not the configuration's fault
 	local, b, err := u.read(u.configs.Overlay, u.adopted, v)
-	if u.configs.Adopted == "" { // begin will adopt it
+	if u.configs.Adopted == "" { // adoptFirstConfig will adopt it
 		if u.report("", ""); err != nil {
 			u.reportNotStarted(err)
 		}
