@@ -80,8 +80,7 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 		o.Now = sandboxClock.Now
 	}
 	m := &manager{cfg: c, opts: o, log: o.Log, clock: sandboxClock, fatal: make(chan error, 4),
-		stack:  &stack{log: o.Log},
-		alarms: make(chan fsm.RaiseAlarm, maxAlarms), incarnation: newIncarnation()}
+		stack: &stack{log: o.Log}, alarms: make(chan fsm.RaiseAlarm, maxAlarms), incarnation: newIncarnation()}
 	m.recent = support.NewLog(m.config)
 	o.Log = slog.New(redact.Handler(m.recent.Handler(o.Log.Handler())))
 	m.log, m.stack.log, m.stopSaving = o.Log, o.Log, func() {}
