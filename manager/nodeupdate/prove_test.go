@@ -275,8 +275,7 @@ func TestStage(t *testing.T) {
 	if what, err := h.Stage(t.Context(), fsm.Upgrade{Tag: "v1.9.4"}, quiet); err != nil || what != "v1.9.4 says v1.9.4 (folder)" {
 		t.Errorf("a folder elsewhere: %q %v", what, err)
 	}
-	if what, err := h.Stage(t.Context(), fsm.Upgrade{Tag: "v1.9.4", SHA256: strings.Repeat("0", 64)},
-		quiet); err != nil ||
+	if what, err := h.Stage(t.Context(), fsm.Upgrade{Tag: "v1.9.4", SHA256: strings.Repeat("0", 64)}, quiet); err != nil ||
 		!strings.HasSuffix(what, "not checked: the folder was created manually") {
 		t.Errorf("a folder elsewhere, with a checksum: %q %v", what, err)
 	}

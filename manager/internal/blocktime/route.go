@@ -175,7 +175,8 @@ func (s *service) explain(q lookupQuery, info node.Info, err error) error {
 	e := &wire.Error{Status: http.StatusNotFound, Code: wire.CodeBlockNotYet}
 	switch early, tooEarly := errors.AsType[tooEarlyError](err); {
 	case tooEarly:
-		e.Code, e.Hint = wire.CodeBlockTooEarly, "a node that started from a snapshot, or prunes its log, lacks older blocks"
+		e.Code = wire.CodeBlockTooEarly
+		e.Hint = "a node that started from a snapshot, or prunes its log, lacks older blocks"
 		e.Message = fmt.Sprintf("%s is before the earliest block on %s: block %d at %s",
 			asked, s.self, early.earliest.Num, wire.FormatTime(early.earliest.Time.Time))
 	case !errors.Is(err, errAfterHead):
