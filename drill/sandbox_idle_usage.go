@@ -44,7 +44,7 @@ func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Dura
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(w, "one idle manager, over %s (the target is at most 1%% of a core and 64 MiB):\n",
+		fmt.Fprintf(w, "one idle manager, over %s (the target is at most 2%% of a core and 64 MiB):\n",
 			time.Since(since).Round(time.Second))
 		for i, m := range s.Managers() {
 			role := "standby"

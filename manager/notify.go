@@ -20,7 +20,7 @@ func (m *manager) notifications() feature {
 	return feature{
 		Name: "notifications", Stage: afterAPI, CloseTime: notifyCloseTimeout,
 		Open: func(context.Context) (func(context.Context) error, error) {
-			return func(ctx context.Context) error { return announcer().Run(ctx, m.status.Alerts) }, nil
+			return func(ctx context.Context) error { return announcer().Run(ctx, m.status.CachedAlerts) }, nil
 		},
 		Report: func(c *control.Config, g *guard) {
 			a := announcer()

@@ -30,6 +30,7 @@ import (
 
 const (
 	snapshotCheckInterval = 2 * time.Second
+	idleCheckInterval     = 6 * time.Second
 	snapshotRate          = 50 << 20 // assumed best write speed of nodeos, in bytes of state per second
 	// maxSnapshotDrift is how many blocks may pass between reading the head and nodeos starting the snapshot.
 	maxSnapshotDrift = 2 * chain.WindowSlots
@@ -74,8 +75,18 @@ func (b *backups) collectSnapshots(ctx context.Context) {
 		if err := b.space.rememberSize(); err != nil {
 			b.log.Debug("cannot record the size of the node's state", logkey.Err, err)
 		}
-		_ = clock.Sleep(ctx, clock.NextTick(snapshotCheckInterval))
+		_ = clock.Sleep(ctx, clock.NextTick(b.checkInterval()))
 	}
+}
+
+// checkInterval is long while the node runs and nothing is about to happen, since a check reads several folders.
+func (b *backups) checkInterval() time.Duration {
+	s := b.local.Load()
+	dueSoon := s.Every > 0 && b.now().Sub(s.Newest) > s.Every-time.Minute
+	if s.Up.IsZero() || s.Pending || s.Problem != "" || dueSoon || b.readOrder().Head != 0 {
+		return snapshotCheckInterval
+	}
+	return idleCheckInterval
 }
 
 // collectSnapshot keeps the requested snapshot if nodeos has finished it, and publishes the snapshots' state.
