@@ -64,7 +64,7 @@ func FuzzRequest(f *testing.F) {
 			if method != http.MethodPost || !slices.Contains(reads, path) && !slices.Contains(writes, path) && (path != more || CheckPath(more) != nil) {
 				t.Errorf("the node was asked %q", asked)
 			}
-			for _, part := range  {
+			for _, part := range privateAPIs {
 				if strings.Contains(strings.ToLower(path), "/"+part+"/") {
 					t.Errorf("%s got through", path)
 				}

@@ -83,7 +83,7 @@ func (b *backups) collectSnapshots(ctx context.Context) {
 func (b *backups) checkInterval() time.Duration {
 	s := b.local.Load()
 	dueSoon := s.Every > 0 && b.now().Sub(s.Newest) > s.Every-time.Minute
-	if s.Up.IsZero() || s.Pending || s.Problem != "" || dueSoon || b.readOrder().Head != 0 {
+	if s.Up.IsZero() || s.Pending || s.Problem != "" || dueSoon || b.readRequest().Head != 0 {
 		return snapshotCheckInterval
 	}
 	return idleCheckInterval
