@@ -77,7 +77,7 @@ func times(bytes int64, factor float64) int64 { return int64(min(float64(bytes)*
 
 func withGrowth(bytes int64) int64 { return bytes + bytes/10 }
 
-// stateSizeFile stores the last size that nodeos reported, for use while it is down.
+// stateSizeFile, in the journal folder, stores the last size that nodeos reported, for use while it is down.
 const stateSizeFile = "state-size.json"
 
 // state returns what is known about the node's state now.

@@ -39,7 +39,7 @@ type contents struct {
 }
 
 // search compares the store with the archive and imports missing blocks. It reports whether uploads may begin: nothing
-// is uploaded to a non-empty store until we have a final block to compare it with.
+// is uploaded to a store that has bundles until we have a final block to compare them with.
 func (a *Archive) search(ctx context.Context) (ready bool, err error) {
 	v := &a.survey
 	searchDue := !time.Now().Before(v.next)
