@@ -64,6 +64,9 @@ linters:
         linters: [lll]
       - path-except: ^(api|attach|cmd/roundtable|manager/announce|publicapi|web)/
         text: line-length-limit
+      # Users' backup keys are X25519, and the reader's stored files use S2.
+      - linters: [staticcheck]
+        text: SA1019.*(age\.(GenerateX25519Identity|ParseRecipients)|s2\.Encode) is deprecated
       - path: _test\.go
         linters: [noctx, bodyclose, usestdlibvars]
       - path: (_test\.go|test/|clustertest/)

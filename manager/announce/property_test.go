@@ -127,7 +127,7 @@ func (m *model) disturbMembers() {
 	case m.oneIn(900):
 		member.cutUntil = until
 		m.note("%d is cut off until %d", i, until)
-	case m.oneIn(900):
+	case m.oneIn(700):
 		member.failUntil = max(member.failUntil, until)
 		m.note("%d cannot deliver until %d", i, until)
 	case m.oneIn(1500):
