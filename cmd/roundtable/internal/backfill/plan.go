@@ -1,4 +1,4 @@
-// Package backfill divides a chain's history into ranges, and converts each range with its own nodeos.
+// Package backfill divides a chain's history into ranges. A Job converts one range, using its own nodeos.
 package backfill
 
 import (
