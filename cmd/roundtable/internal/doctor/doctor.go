@@ -1,8 +1,8 @@
 // Package doctor checks whether a host and a manager's home are ready for use, either before the first startup or while
 // a manager is running. It reuses the checks of the manager, init and attach wherever they exist.
 //
-// It changes nothing in the home or the cluster. While the node is running, it neither binds a port nor starts a
-// nodeos. Read this file first: Examine lists the checks in order.
+// It modifies no existing file in the home and nothing in the cluster. While the node is running, it neither binds a
+// port nor starts a nodeos. Read this file first: Examine lists the checks in order.
 package doctor
 
 import (
