@@ -18,7 +18,7 @@ import (
 	"roundtable/textfile"
 )
 
-// lateCorrection fixes mistakes that surface only after the founder has started successfully: an unreachable address,
+// lateCorrection fixes mistakes that surface only after the founder has become ready: an unreachable address,
 // or founding a cluster instead of joining one. The member must be alone and must never have produced.
 type lateCorrection struct {
 	host                           Host
