@@ -96,7 +96,7 @@ func (e *exporter) addFiles(s *setting, f fields.Field) error {
 	return nil
 }
 
-// importedName is the fallback path for a key's file.
+// importedName returns the path for a key's file if the original path cannot be used.
 func importedName(key string) string { return filepath.Join("imported", key) }
 
 func (e *exporter) jobFiles() ([]file, error) {

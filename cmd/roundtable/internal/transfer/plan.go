@@ -48,7 +48,7 @@ type Change struct {
 }
 
 // Prepare reads an export, then computes and checks its changes. c may have problems that the import fixes. hasBackups
-// reports whether a repository may have backups that need this host's current key.
+// reports whether a repository may have backups that this host's current key can decrypt.
 func Prepare(c *config.Config, export io.Reader, hasBackups func(repository string) bool) (*Plan, error) {
 	b, err := readBundle(c, export)
 	if err != nil {
