@@ -54,7 +54,7 @@ func HostLosses(w *term.Printer, losses []wire.HostLoss) {
 	HostLossReasons(w, losses)
 }
 
-// HostLossReasons prints what the cluster would lose with each host, grouping hosts with the same reason.
+// HostLossReasons prints what the cluster would be missing without each host, grouping hosts with the same reason.
 func HostLossReasons(w *term.Printer, losses []wire.HostLoss) {
 	var reasons []string
 	hosts := map[string][]string{} // by reason
