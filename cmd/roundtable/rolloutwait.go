@@ -126,7 +126,7 @@ func followRollout(ctx context.Context, w waiter, list []wire.Operation) (follow
 }
 
 // isLatestOperation reports whether a failed rollout is the newest operation, ignoring its handoffs and the rollout
-// that reverts the members it had already updated.
+// that returns the members it had already updated to the previous overlay.
 func isLatestOperation(list []wire.Operation, id string) bool {
 	i := slices.IndexFunc(list, func(o wire.Operation) bool { return o.ID == id })
 	if i < 0 {
