@@ -10,7 +10,7 @@ import (
 // This file decides what production does next. It reads no clock and changes nothing.
 // "B7" and the like refer to docs/design/standin.md.
 
-// syncingAge is the age beyond which a block counts as history, and is applied without logging (B17, B29).
+// syncingAge is the age beyond which a block counts as history, and normally gets no log lines (B17, B29).
 const syncingAge = 5 * time.Minute
 
 // position is the place of a block in the chain and in time.

@@ -11,9 +11,9 @@ import (
 
 // Finalizer votes (option sim-finalizers). A file that all nodes read lists the keys that may vote, as lines "NAME
 // PUB_BLS_..."; actfinkey (finkeys.go) replaces a key there. A node with a signature-provider for such a key votes for
-// each block that it applies, even while paused. Votes travel by p2p and are not signed. The next producer puts two
-// thirds of them into its block as a certificate, and only certificates make blocks irreversible. While the file is
-// empty, blocks become irreversible as without the option.
+// each block that it applies, even while paused. Votes travel by p2p and are not signed. The next producer puts the
+// votes of two thirds of the finalizers into its block as a certificate, and only certificates make blocks
+// irreversible. While the file is empty, blocks become irreversible as without the option.
 
 // vote is one finalizer's vote, as sent to peers.
 type vote struct {
