@@ -265,8 +265,8 @@ func (c *Config) checkStoreURL(found *problems, key, address string) {
 	}
 }
 
-// Missing reports backup files that are absent or unusable. These problems block neither startup nor a configuration
-// change, because a node that has data needs none of the files, and an operation that needs one fails.
+// Missing reports files named in [backup] that are absent or unusable. These problems block neither startup nor a
+// configuration change, because a node that has data needs none of the files, and an operation that needs one fails.
 func (c *Config) Missing() error {
 	var found problems
 	b := c.Backup

@@ -129,7 +129,7 @@ func (c *Config) suggest(key string) string {
 	return "the sections are " + strings.Join(c.sections(), ", ")
 }
 
-// Kubernetes injects variables like these into every container, for each service.
+// Kubernetes injects variables like these into every container for each service, whatever its name.
 var kubernetesVarPattern = regexp.MustCompile(`_SERVICE_(HOST|PORT.*)$|_PORT(_\d+_(TCP|UDP|SCTP).*)?$`)
 
 // overlay applies the environment and then the flags. An unknown variable with a section's prefix is an error; other
