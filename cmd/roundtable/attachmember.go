@@ -104,7 +104,7 @@ func newestSignedSlot(r wire.Round) (newest chain.Slot) {
 	return newest
 }
 
-// Yield gives production to a node outside of the cluster.
+// Yield hands production over to a node outside the cluster.
 func (m *localMember) Yield(ctx context.Context, reason string) (next string, err error) {
 	v, err := m.cl.Yield(ctx, wire.YieldRequest{Reason: reason})
 	return v.NextAt, err

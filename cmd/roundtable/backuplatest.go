@@ -16,8 +16,8 @@ import (
 const latestBackup = "latest"
 
 // resolveBackup returns id, or for latestBackup the ID of the newest good backup of any kind. The command resolves it
-// once, so that the backup that was confirmed is the one that is used. If a member is named, backups that its nodeos is
-// known to support are preferred.
+// once, so that the backup that was confirmed is the one that is used. If a member is specified, backups that its
+// nodeos is known to support are preferred.
 func resolveBackup(ctx context.Context, con *console, cl *client.Client, id, member string) (string, error) {
 	if id != latestBackup {
 		return id, nil

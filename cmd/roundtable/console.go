@@ -174,7 +174,7 @@ func (con *console) showRecord(raw []byte) error { return writeRecord(con.out, c
 
 // All times are printed in UTC and say so, whatever TZ is: members, operators and the chain may be in different zones.
 
-// confirm prompts on a terminal and requires --yes elsewhere. Call it before changing anything. question is called only
+// confirm prompts on a terminal and requires --yes otherwise. Call it before changing anything. question is called only
 // if there is a prompt.
 func (con *console) confirm(what string, question func() (string, error)) error {
 	return con.confirmWord(what, func() (text, word string, err error) {

@@ -57,7 +57,7 @@ responding. Press Ctrl-C to stop.`,
 		defer l.Close()
 		if _, err := cl.Overview(ctx); errors.As(err, new(*client.Error)) {
 			return explain(err)
-		} else if err != nil { // the page shows it too, and keeps trying
+		} else if err != nil { // not fatal: the page shows the error and keeps retrying
 			con.err.Line("the cluster is not responding yet: %v", err)
 		}
 		d := newDashboard(cl)

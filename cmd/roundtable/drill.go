@@ -108,7 +108,7 @@ the drill.
 				fmt.Fprintln(cmd.OutOrStdout(), drillVerdict(reports, failed))
 			}
 			failed = drillError(reports, failed)
-			if !keep && os.Remove(p.Sandbox.Dir) != nil { // not empty: runs that pass remove their files
+			if !keep && os.Remove(p.Sandbox.Dir) != nil { // only runs that did not pass leave files behind
 				fmt.Fprintf(cmd.ErrOrStderr(), "logs and ledgers of runs that did not pass are left in %s\n", p.Sandbox.Dir)
 			}
 			return failed

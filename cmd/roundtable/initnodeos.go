@@ -28,8 +28,7 @@ func checkRunningNodeos(ctx context.Context, m machine, o setup.Options, start b
 }
 
 // adviseAttach returns an error only if the new node is certain to fail. A nodeos on other ports may be on another
-// chain, and without
-// --start, a script may still stop it.
+// chain, and without --start, a script may still stop it.
 func adviseAttach(ctx context.Context, m machine, o setup.Options, nodes []running.Node, start bool) error {
 	i := slices.IndexFunc(nodes, func(n running.Node) bool { return !n.Managed })
 	if i < 0 {

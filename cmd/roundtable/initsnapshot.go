@@ -26,7 +26,7 @@ import (
 type startLog struct {
 	started    string
 	next       int64
-	defect     string       // why the manager cannot use the source
+	defect     string       // why the manager cannot use the snapshot source
 	otherChain map[int]bool // keyed by nodeos connection number; 0 if a line has none
 }
 
@@ -76,8 +76,9 @@ func (l *startLog) note(line wire.LogLine) {
 	l.otherChain[number] = true
 }
 
-// peerTimeout returns how long a node without a connection may wait for the rest of its peers; 0 if none of them is on
-// another chain. nodeos numbers its own peers first, so a higher number is an incoming connection from some other node.
+// peerTimeout returns how long a node with no connections may wait for its remaining peers; 0 if no peer is on
+// another chain. nodeos gives configured peers the lowest connection numbers, so a higher number is an incoming
+// connection from some other node.
 func (l *startLog) peerTimeout(peers int, alone bool) time.Duration {
 	refusing := 0
 	for number := range l.otherChain {
@@ -90,7 +91,7 @@ func (l *startLog) peerTimeout(peers int, alone bool) time.Duration {
 		return certainMistakeTimeout
 	case refusing > 1, l.otherChain[0], len(l.otherChain) > 0 && refusing == peers:
 		return likelyMistakeTimeout
-	case refusing == 1: // that may be the peer's fault, and the others may be slow
+	case refusing == 1: // wait longer: that peer may be misconfigured, and the other peers may be slow
 		return syncTimeout
 	}
 	return 0

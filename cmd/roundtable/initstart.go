@@ -130,7 +130,7 @@ func localOverview(ctx context.Context, home string) (wire.Overview, error) {
 // stopForCorrection stops a new member, but only if production is known not to depend on it.
 func stopForCorrection(ctx context.Context, con *console, home string, stop func() error) error {
 	if !manager.Runs(ctx, &config.Config{Manager: config.Manager{Home: home}}) {
-		return stop() // the unit may be about to start it again
+		return stop() // systemd may be about to restart the manager
 	}
 	cl, err := (target.Profile{Home: home}).Connect(client.Config{}, con.stdin, con.now)
 	if err != nil {

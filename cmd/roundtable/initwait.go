@@ -23,8 +23,8 @@ import (
 const (
 	syncTimeout           = 2 * time.Minute  // for a member that shows no progress
 	failureTimeout        = time.Minute      // for a failed node; after an earlier failure it is retried within 30 s
-	likelyMistakeTimeout  = 20 * time.Second // for a likely mistake, such as peers on another chain
-	certainMistakeTimeout = 2 * time.Second  // for a mistake that waiting will not fix
+	likelyMistakeTimeout  = 20 * time.Second // for a probable misconfiguration, such as peers on another chain
+	certainMistakeTimeout = 2 * time.Second  // for a misconfiguration that waiting will not fix
 	adviceDelay           = 10 * time.Second // time without progress before a likely cause is shown
 )
 

@@ -30,7 +30,7 @@ type queuedLine struct {
 
 func newLogQueue() *logQueue { return &logQueue{lines: make(chan queuedLine, maxQueuedLogLines)} }
 
-// Write never blocks or fails.
+// Write queues a line. It never blocks or fails.
 func (q *logQueue) Write(p []byte) (int, error) {
 	if q.size.Add(int64(len(p))) <= maxQueuedLogBytes {
 		select {

@@ -59,7 +59,7 @@ operate role.`,
 		defer stop()
 		home, _ := localConfig(cl) // the support command reports config errors
 		_, _ = cl.Members(ctx)     // finds the other members if the local manager is down
-		_ = cl.Discover(ctx)       // the given servers may be enough
+		_ = cl.Discover(ctx)       // on failure, use the configured servers
 		err = showLog(ctx, con, &memberLog{cl: cl, member: args[0], filter: filter}, home, follow)
 		if follow && ctx.Err() != nil {
 			return nil // Ctrl-C is the normal way to exit

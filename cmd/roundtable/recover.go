@@ -87,7 +87,7 @@ manager again. It joins as a new member. For the founder, first set manager.join
 	return c
 }
 
-// recoverCluster shows the survivor's state, checks and confirms that the others are off, and recovers.
+// recoverCluster shows the survivor's state, verifies that the lost members are off, and runs the recovery.
 func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *manager.Recovery, o recoverOptions) error {
 	self, lost := conf.Manager.ID, o.lost
 	printSurvivor(con, self, r)

@@ -93,7 +93,7 @@ func checkBootstrapSource(con *console, c *config.Config) error {
 		return nil
 	}
 	start, err := nodeupdate.PreviewStart(c)
-	if err != nil { // pendingChange reports that
+	if err != nil { // pendingChange reports this error
 		start.DataDir, start.Program.Args = c.Node.DataDir, c.Node.Args
 	}
 	if data, err := start.Layout().Holds(); err != nil || !data.Empty() {

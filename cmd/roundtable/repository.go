@@ -28,7 +28,7 @@ import (
 	"roundtable/textfile"
 )
 
-// directRepository names a repository that is accessed without a manager.
+// directRepository identifies a repository that is accessed without a manager.
 type directRepository struct{ url, keyFile, envFile string }
 
 func (f *directRepository) addFlags(cmd *cobra.Command) {
@@ -57,7 +57,7 @@ func (f *directRepository) validate(cmd *cobra.Command, managerFlags ...string) 
 	return nil
 }
 
-// repository reads the files that the flags name.
+// repository reads the key and credential files given in the flags.
 func (f directRepository) repository() (worker.Repository, error) {
 	r := worker.Repository{URL: f.url}
 	if f.keyFile != "" {

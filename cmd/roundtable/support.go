@@ -103,7 +103,7 @@ func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 	if len(errs) > 0 && refusedWith(errs[0], 401, 403) && len(r.files) == 0 {
 		return errs[0]
 	}
-	if err == nil && !slices.Contains(errs, nil) { // older members provide at least these
+	if err == nil && !slices.Contains(errs, nil) { // older members can still supply the status and history
 		r.files["status.json"] = manager.RedactJSON(status)
 		_, err := cl.History(ctx, 0, client.RawBody(&history))
 		r.files["history.json"] = manager.RedactJSON(history)

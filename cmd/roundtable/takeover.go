@@ -31,7 +31,7 @@ A cluster that was down and restarts without one of its members also waits for t
 make sure that nobody ran "roundtable recover" on the missing member.`,
 		Example: "roundtable takeover\nroundtable takeover --yes",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
-		if o, err := cl.Overview(cmd.Context()); err == nil { // the request below reports an error
+		if o, err := cl.Overview(cmd.Context()); err == nil { // the request below reports any error
 			warnAboutFinalityVote(con, o)
 		}
 		err := con.confirmWord("take production over", func() (text, word string, err error) {

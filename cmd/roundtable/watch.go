@@ -83,7 +83,7 @@ type watchOptions struct {
 
 const (
 	allAnswersTimeout  = 10 * time.Second // for a node to answer every query
-	firstAnswerTimeout = 3 * time.Second  // for its first answer
+	firstAnswerTimeout = 3 * time.Second  // for the node's first response
 	lineInterval       = time.Minute      // between lines if nothing changes
 )
 
