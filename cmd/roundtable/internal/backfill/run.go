@@ -23,7 +23,7 @@ const stallTimeout = 15 * time.Minute
 type Job struct {
 	Range
 	Store   string   // a URL for package store
-	Env     []string // its credentials
+	Env     []string // the store's credentials
 	WorkDir string   // parent of this range's folder
 
 	Nodeos   string
