@@ -20,7 +20,7 @@ const maxHeadAge = 30 * time.Second
 type chainView struct {
 	api   *node.Client // nil if none is available
 	own   bool         // api is this member's node
-	stale string       // how old its state is; "" if it is current
+	stale string       // why its chain state is out of date; "" if it is current
 }
 
 func (v chainView) close() {
@@ -121,7 +121,7 @@ func (e *exam) tryGenesis(ctx context.Context) (node.Info, error) {
 	if err != nil {
 		return node.Info{}, err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // it holds only the trial run's chain data
+	defer func() { _ = os.RemoveAll(dir) }() // it holds only the dry run's chain data
 	program := e.start.Program
 	program.Args = []string{"--genesis-json", e.origin.Genesis}
 	return e.Host.Trial(ctx, node.TrialConfig{Program: program, Dir: dir})

@@ -113,7 +113,7 @@ func (e *exam) checkAccess(writes, reads []string) {
 		for _, path := range paths {
 			path = fsutil.NearestExisting(path)
 			err := e.Host.Access(path, mode)
-			if err == nil || errors.Is(err, fs.ErrNotExist) || slices.Contains(denied, path) { // nodeos renames files
+			if err == nil || errors.Is(err, fs.ErrNotExist) || slices.Contains(denied, path) { // nodeos may rename it
 				continue
 			}
 			if denied = append(denied, path); first == "" {

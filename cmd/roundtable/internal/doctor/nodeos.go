@@ -88,7 +88,7 @@ func (e *exam) checkNextProgram(ctx context.Context, l line) {
 	warnings, err := e.Host.CheckProgram(ctx, e.start.Program)
 	if errors.Is(err, node.ErrGateUnsupported) {
 		l.warn(programFix, "after its next start, the node would not produce: %v", err)
-	} else if err != nil && e.programIsReplaced() { // otherwise the running node shows that it starts
+	} else if err != nil && e.programIsReplaced() { // an unchanged binary is known to start
 		l.unknown("%v", err)
 	}
 	warnAboutBinary(l, e.start.Program.Path, warnings)
@@ -107,7 +107,7 @@ func warnAboutBinary(l line, name string, warnings []string) {
 	}
 }
 
-// checkRunningNodeos skips the trial run, which may need as much memory as the running node.
+// checkRunningNodeos skips the dry run, which may need as much memory as the running node.
 func (e *exam) checkRunningNodeos(program, settings line) {
 	self, _ := e.self()
 	switch {
@@ -136,7 +136,7 @@ func (e *exam) checkRunningNodeos(program, settings line) {
 func (e *exam) checkProgram(ctx context.Context, l line) bool {
 	p := e.start.Program
 	name := p.Path
-	// ReadVersion fails for unversioned builds and those that need node.env, so the trial runs decide.
+	// ReadVersion fails for unversioned builds and those that need node.env, so the dry runs decide.
 	version, versionErr := node.ReadVersion(ctx, p.Path)
 	if versionErr == nil {
 		name += " " + version.String()

@@ -39,7 +39,7 @@ func (e *exam) checkRecovery(ctx context.Context) {
 	}
 }
 
-// newestBackup returns the newest good backup that this member would restore; or the zero value if none is known.
+// newestBackup returns the newest good backup that this member would restore, or the zero value if none is known.
 func (e *exam) newestBackup(ctx context.Context) (newest wire.Backup) {
 	if e.manager == nil {
 		return newest

@@ -19,7 +19,7 @@ import (
 	"roundtable/manager"
 )
 
-// checkService checks that the unit starts and that its sandbox allows our paths, since doctor runs outside that
+// checkService checks that the unit can start and that its sandbox allows our paths, since doctor runs outside that
 // sandbox.
 func (e *exam) checkService(ctx context.Context) {
 	l, name := e.checkFor("service", ""), instance.Of(e.Home)
