@@ -109,7 +109,7 @@ func (opts Options) planHomes(dir string) ([]homeSpec, error) {
 	for i := range all {
 		m := &all[i]
 		if m.keyFile != "" {
-			m.keyFile = "keys" // a copy
+			m.keyFile = "keys" // each home gets its own copy
 		}
 		for j, o := range all {
 			if i == j {

@@ -29,7 +29,7 @@ type attempt struct {
 	Snapshot string `json:"snapshot"` // a checksum, or a URL
 	Files    string `json:"files"`    // a checksum of the keys, nodeos.ini and config.toml
 
-	Founds string      `json:"founds,omitempty"` // see Options.founds
+	Founds string      `json:"founds,omitempty"` // see Options.foundingIdentity
 	Join   string      `json:"join,omitempty"`   // so that it need not be pasted again
 	Tokens []fsm.Token `json:"tokens,omitempty"` // hashes of the printed tokens
 }
@@ -154,7 +154,7 @@ func protectData(opts Options, in Inputs) error {
 		return exit.New(exit.Failed, dir+" has chain data that init did not put there: nothing was changed",
 			"to use that data, repeat the options without --snapshot; otherwise move it away first")
 	}
-	return setAside(opts.Home, SnapshotFile) // the new config.toml would name it
+	return setAside(opts.Home, SnapshotFile) // otherwise the new config.toml would refer to it
 }
 
 func hasOtherMembers(home string) bool {
@@ -196,7 +196,7 @@ func snapshotFingerprint(opts Options, old *config.Config, regenerate bool) stri
 
 func fileChecksums(home string) (sums string) {
 	for _, name := range []string{KeysFile, TemplateFile, "config.toml"} {
-		sum, _ := checksum(filepath.Join(home, name)) // it may be missing
+		sum, _ := checksum(filepath.Join(home, name)) // the file may be missing
 		sums += fmt.Sprintf("%x ", sum)
 	}
 	return sums

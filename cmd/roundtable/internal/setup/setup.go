@@ -60,7 +60,7 @@ func Run(ctx context.Context, host Host, opts Options) error {
 	return Found(host, opts)
 }
 
-// checkNodeos rejects a nodeos whose blocks the gate could not sign. If nodeos is not installed yet or its trial run is
+// checkNodeos rejects a nodeos whose blocks the gate could not sign. If nodeos is not installed yet or its dry run is
 // inconclusive, the check passes with a note. If it then turns out to be incompatible with the gate, the member becomes
 // unfit.
 func checkNodeos(ctx context.Context, host Host, opts Options) error {
