@@ -134,7 +134,7 @@ func (p *Plan) Apply(now time.Time) error {
 	})
 }
 
-// keep copies a file of the home into dir, if it exists. It may be the only copy of a key.
+// keep copies a file of the home into dir, if it exists. The file may be the only copy of a key.
 func (p *Plan) keep(name, dir string) error {
 	home := p.config.Manager.Home
 	content, err := os.ReadFile(filepath.Join(home, name))

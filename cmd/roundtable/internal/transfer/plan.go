@@ -101,7 +101,7 @@ func (p *Plan) accepts(topic sharedconf.Topic) bool {
 		return true
 	case slices.Contains(p.config.Manager.OwnSettings, topic.Group()):
 		p.note("skipped %s: it is in manager.own_settings", topic.Group())
-	case topic != sharedconf.Credentials: // they go with the repositories
+	case topic != sharedconf.Credentials: // the repositories' note covers credentials
 		p.note("skipped %s: a member with this role does not need it", topic.Group())
 	}
 	return false
@@ -196,7 +196,7 @@ func (p *Plan) addSettings(b *bundle) error {
 // keepsLocalValue reports whether a setting is left as it is, because the export would turn off a receiver, credentials
 // or encryption that this host has.
 func (p *Plan) keepsLocalValue(s setting, b *bundle) bool {
-	if s.Key == "notify.format" { // it belongs to the webhook
+	if s.Key == "notify.format" { // keep the format whenever the webhook is kept
 		webhook := slices.IndexFunc(b.Settings, func(s setting) bool { return s.Key == "notify.webhook_file" })
 		return webhook >= 0 && p.keepsLocalValue(b.Settings[webhook], b)
 	}
