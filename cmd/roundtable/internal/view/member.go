@@ -44,7 +44,7 @@ func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert, withH
 		w.Table(header, rows)
 	} else {
 		header = append(header, "host")
-		for _, optional := range []string{"head", "peers", "clock"} { // status shows these too
+		for _, optional := range []string{"head", "peers", "clock"} { // optional here, since status shows them
 			header[slices.Index(header, optional)] += "?"
 		}
 		for i, m := range list {

@@ -68,7 +68,7 @@ func printHostLosses(w *term.Printer, o wire.Overview) {
 	}
 }
 
-// printHolder names the host only on a terminal, because scripts read this line.
+// printHolder includes the host only on a terminal, because scripts read this line.
 func printHolder(w *term.Printer, o wire.Overview) {
 	if w.Width > 0 {
 		o.Lease.Holder = nameWithHost(o.Members, o.Lease.Holder)

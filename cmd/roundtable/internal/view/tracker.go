@@ -84,7 +84,7 @@ func (t *Tracker) part(p *term.Progress, key partKey, step wire.Step, part wire.
 		return
 	case !ended && now.Sub(t.reported[key].at) < ReportEvery:
 		return
-	case ended && part.Text == "" && part.Fault == "" && len(step.Parts) == 1: // the next step implies it
+	case ended && part.Text == "" && part.Fault == "" && len(step.Parts) == 1: // the next step implies success
 		return
 	}
 	t.reported[key] = report{text, now}
