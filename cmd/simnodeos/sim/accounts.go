@@ -27,7 +27,7 @@ type permission struct {
 // permissionLevel is a permission that an action declares.
 type permissionLevel struct{ actor, permission string }
 
-// account finds an account of the genesis, a producer or a contract.
+// account looks up a genesis account, a producer or a contract.
 func (c *controller) account(name string) (account, bool) {
 	if i := slices.IndexFunc(c.genesis.accounts, func(a account) bool { return a.Name == name }); i >= 0 {
 		return c.genesis.accounts[i], true
@@ -68,7 +68,7 @@ func (c *controller) authorize(t transaction, dry bool) *chainRefusal {
 	return nil
 }
 
-// authorizeAction is authorize for one action. It adds the signers that it needs to used.
+// authorizeAction authorizes one action. It adds the signers that it needs to used.
 func (c *controller) authorizeAction(a action, signers []k1.PublicKey, used map[k1.PublicKey]bool, dry bool) *chainRefusal {
 	for _, l := range a.auth {
 		actor, exists := c.account(l.actor)
@@ -84,7 +84,7 @@ func (c *controller) authorizeAction(a action, signers []k1.PublicKey, used map[
 			return &chainRefusal{3090005, "irrelevant_auth_exception", "Irrelevant authority included",
 				"action declares irrelevant authority '" + declared + "'"}
 		default:
-			key, _ := k1.ParsePublic(actor.Permissions[i].Key) // nobody can sign for an invalid one
+			key, _ := k1.ParsePublic(actor.Permissions[i].Key) // an invalid key matches no signature
 			keys = []k1.PublicKey{key}
 		}
 		if signed := slices.IndexFunc(keys, func(key k1.PublicKey) bool { return slices.Contains(signers, key) }); signed >= 0 {

@@ -133,7 +133,7 @@ func (n *Node) endpoints() map[string]handler {
 }
 
 func validJSON(s string) bool {
-	// nodeos reads bare words as strings, so do we.
+	// Like nodeos, accept bare words as strings.
 	return json.Valid([]byte(s)) || !strings.ContainsAny(s, "{}[]\"")
 }
 

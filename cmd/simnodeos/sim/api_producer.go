@@ -48,7 +48,7 @@ func jsonList[T string | []string](items []T) string {
 	return string(text)
 }
 
-// createSnapshot answers when the snapshot's block is irreversible, on the connection's goroutine.
+// createSnapshot runs on the connection's goroutine, and responds once the snapshot's block is irreversible.
 func (n *Node) createSnapshot([]byte) response {
 	answer := make(chan response, 1)
 	n.post(func() {

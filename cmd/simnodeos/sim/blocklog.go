@@ -120,7 +120,7 @@ func openBlockLog(f folders, rule strideRule) (*blockLog, error) {
 
 var strideName = regexp.MustCompile(`^blocks-(\d+)-(\d+)\.log$`)
 
-// createBlockLog makes an empty log that will begin with block first.
+// createBlockLog creates an empty log that starts at the given block.
 func createBlockLog(f folders, rule strideRule, genesis json.RawMessage, first uint32) (*blockLog, error) {
 	if rule.noLog {
 		return &blockLog{dirs: f, rule: rule, genesis: genesis, cur: &logFile{first: first, last: first - 1}}, nil
@@ -183,7 +183,7 @@ func openLogFile(path string) (*logFile, json.RawMessage, error) {
 			return l, h.Genesis, newError(3190000, "block_log_exception", "Block log exception",
 				fmt.Sprintf("Read outside of file: position %d, blknum_offset 14, file size %d", at, l.end), "", site{"block_log.cpp", 261, "block_num_at"})
 		}
-		if at == 0 && want == 0 { // nodeos takes the header for a block
+		if at == 0 && want == 0 { // nodeos mistakes the header for a block
 			return l, h.Genesis, errors.New("error unpacking signed_block")
 		}
 		last, err := l.readAt(int64(want)) // checked by the read
@@ -269,7 +269,7 @@ func (l *logFile) append(b *Block) error {
 	return nil
 }
 
-// split makes the full log a stride and begins a new one.
+// split turns the full log into a stride and starts a new log.
 func (l *blockLog) split() error {
 	full := l.cur
 	path := filepath.Join(l.dirs.retained, "blocks-"+strconv.FormatUint(uint64(full.first), 10)+"-"+strconv.FormatUint(uint64(full.last), 10)+".log")

@@ -136,7 +136,7 @@ func (c *controller) execute(e effects, t transaction, slot uint32) (effects, *c
 	return e, nil
 }
 
-// refusal returns the contract's reason to refuse an action; nil if it has none.
+// refusal returns the error with which the contract rejects an action, or nil.
 func (c *controller) refusal(e effects, a action, slot uint32) *chainRefusal {
 	if !builtInAction(a) {
 		return nil

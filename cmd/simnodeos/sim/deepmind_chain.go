@@ -87,7 +87,7 @@ func (w *blockTrace) onblock(parent *Block) {
 	w.transaction(id, a)
 }
 
-// execution is the run of an action by one receiver.
+// execution is one receiver's execution of an action.
 type execution struct {
 	action
 	receiver string
@@ -153,7 +153,7 @@ func (w *blockTrace) packActionTrace(p *tx.Packer, id Hash, ordinal int, run exe
 	p.Uint64(nameValue(run.receiver))
 	p.Raw(digest[:])
 	p.Uint64(run.sequence)
-	p.Uint64(run.sequence) // the receiver's
+	p.Uint64(run.sequence) // the receiver's sequence
 	p.Raw([]byte{0, 1, 1}) // no auth sequences; code and ABI sequence 1
 	p.Uint64(nameValue(run.receiver))
 	packAction(p, run.action)

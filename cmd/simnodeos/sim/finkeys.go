@@ -59,7 +59,7 @@ func (c contractState) policy() (policy []finalizerKey) {
 	return policy
 }
 
-// refusal returns the contract's reason to refuse actfinkey; "" if it has none.
+// refusal returns why the contract rejects actfinkey, or "".
 func (c contractState) refusal(name, key string) string {
 	active := c.lines(name, 1)
 	if len(active) == 0 {
@@ -127,7 +127,7 @@ func (f *finalizers) change(edit func(contractState) contractState) error {
 // promote activates the proposed keys that were waiting for a certificate. f.mu is held.
 func (f *finalizers) promote(certified uint32) {
 	if slices.ContainsFunc(f.state, func(words []string) bool { return due(words, certified) }) {
-		_ = f.change(func(c contractState) contractState { return c.promoted(certified) }) // repeated at the next block
+		_ = f.change(func(c contractState) contractState { return c.promoted(certified) }) // retried at the next block
 	}
 }
 

@@ -9,14 +9,15 @@ import (
 )
 
 // A released nodeos for x86-64 has EOS VM OC. Whatever its configuration, it forks oc-monitor, which forks
-// oc-trampoline. Both have the node's command line and open files, ignore the usual signals, and end with their parent.
+// oc-trampoline. Both have the node's command line and open files, ignore the usual signals, and exit with their
+// parent.
 const (
 	monitor    = "oc-monitor"
 	trampoline = "oc-trampoline"
 	helperName = "SIMNODEOS_HELPER" // environment variable: Go cannot fork, so a helper is this program run again
 )
 
-// forkHelper starts a helper, which ends when the returned pipe is closed or this process ends.
+// forkHelper starts a helper, which exits when the returned pipe is closed or this process exits.
 func forkHelper(name string) (io.Closer, error) {
 	cmd := &exec.Cmd{
 		Path: "/proc/self/exe", Args: os.Args, Env: append(os.Environ(), helperName+"="+name),
@@ -42,6 +43,6 @@ func runHelper(name string) int {
 		}
 		defer child.Close()
 	}
-	_, _ = io.Copy(io.Discard, os.Stdin) // returns when the parent has ended
+	_, _ = io.Copy(io.Discard, os.Stdin) // returns when the parent has exited
 	return 0
 }

@@ -52,7 +52,7 @@ type handler struct {
 type paramKind int
 
 const (
-	noParams       paramKind = iota // a body is refused
+	noParams       paramKind = iota // a body is rejected
 	optionalParams                  // a body is allowed
 	requiredParams
 	anyParams // any body is accepted
@@ -172,7 +172,7 @@ func (s *httpServer) session(c net.Conn, f front) {
 	for {
 		req, err := http.ReadRequest(in)
 		if err != nil {
-			return // nodeos closes without an answer
+			return // nodeos closes the connection without responding
 		}
 		var body []byte
 		if req.Body != nil {

@@ -10,7 +10,7 @@ import (
 // This file carries out a startPlan, in two steps. Between them the node opens deep mind and the state history, which
 // receive the replayed blocks.
 
-// The product reads the progress of a start from these two log lines.
+// The manager reads startup progress from these two log lines.
 var (
 	siteSnapshotLoaded = site{"controller.cpp", 1975, "startup"}
 	siteReplayProgress = site{"controller.cpp", 1786, "replay_block_log"}
@@ -18,7 +18,7 @@ var (
 
 const replayReportEvery = 500 // blocks
 
-// claimData plans the start and opens the state, which is dirty from then on.
+// claimData plans the startup and opens the state, which is dirty from then on.
 func (n *Node) claimData() error {
 	for _, step := range []func() error{n.features, n.opts.checkRetention, n.prepareFolders} {
 		if err := step(); err != nil {
@@ -155,7 +155,7 @@ func (c *controller) growForks(rule finality, root *node, p startPlan) error {
 			return fmt.Errorf("fork_db.dat: %w", err)
 		}
 	}
-	if head := c.forks.find(p.head); head != nil { // a fork database from another stop lacks it
+	if head := c.forks.find(p.head); head != nil { // missing if fork_db.dat is from a different shutdown
 		c.head = head
 	}
 	return nil

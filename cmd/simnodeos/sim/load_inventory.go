@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 )
 
-// takeInventory reads the inputs of a start, and fails if one is unusable by itself (N3). It leaves the block log open
-// in n.chain.disk. Opening may prune or remove the log, so it is skipped if the state already prevents the start.
+// takeInventory reads the startup inputs, and fails if one is unusable by itself (N3). It leaves the block log open
+// in n.chain.disk. Opening may prune or remove the log, so it is skipped if the state already prevents startup.
 func (n *Node) takeInventory() (inventory, error) {
 	o, f := n.opts, n.dirs
 	in := inventory{

@@ -8,12 +8,12 @@ import (
 	"fmt"
 )
 
-// This file decides how a start proceeds, without any I/O. "N1" and so on refer to docs/design/standin.md.
+// This file decides how startup proceeds, without any I/O. "N1" and so on refer to docs/design/standin.md.
 
-// An inventory holds the inputs of a start. Missing ones are nil.
+// An inventory holds the startup inputs. Missing ones are nil.
 type inventory struct {
 	state    *stateHead
-	head     *savedHead  // left by a clean stop
+	head     *savedHead  // written by a clean shutdown
 	forks    *savedForks // likewise
 	log      *logExtent
 	snapshot *snapshotFile   // of --snapshot
@@ -49,7 +49,7 @@ const (
 type startPlan struct {
 	source  stateSource
 	genesis *genesis
-	// failure ends the start only after the state was opened, so that a new state is left on disk (fact 56).
+	// failure aborts startup only after the state was opened, so that a new state is left on disk (fact 56).
 	failure error
 
 	base       *node
@@ -59,7 +59,7 @@ type startPlan struct {
 	headNum    uint32
 }
 
-// planStart returns an error if the start is refused with the state untouched.
+// planStart returns an error if startup must fail before the state is touched.
 func planStart(in inventory) (startPlan, error) {
 	if err := in.conflict(); err != nil {
 		return startPlan{}, err
@@ -108,7 +108,7 @@ func (p *startPlan) continueFrom(head *savedHead, forks *savedForks, log *logExt
 	irreversible := p.base.num
 	if log.empty() {
 		p.newLogAt = irreversible + 1
-	} else if head.Num < min(irreversible, log.last) { // state/ is from an earlier stop than blocks/
+	} else if head.Num < min(irreversible, log.last) { // state/ is older than blocks/
 		p.base = head.Node.node()
 	}
 }
@@ -170,7 +170,7 @@ func (in inventory) conflict() error {
 	return nil
 }
 
-// stoppedAt returns the head of the last clean stop, which Leap keeps with the reversible blocks.
+// stoppedAt returns the head at the last clean shutdown, which Leap keeps with the reversible blocks.
 func (in inventory) stoppedAt() *savedHead {
 	switch {
 	case !in.leap:
@@ -181,7 +181,7 @@ func (in inventory) stoppedAt() *savedHead {
 	return nil
 }
 
-// stopDefect returns why the node cannot resume from its last stop (N5).
+// stopDefect returns why the node cannot resume from its last shutdown (N5).
 func (in inventory) stopDefect() error {
 	switch head := in.stoppedAt(); {
 	case head == nil && !in.leap:
@@ -199,7 +199,7 @@ func (in inventory) stopDefect() error {
 	return nil
 }
 
-// The product recognizes the cause of an exit by these nodeos messages (exitMarks in package node).
+// The manager recognizes the cause of an exit by these nodeos messages (exitMarks in package node).
 const (
 	markTwoStates       = "Snapshot can only be used to initialize an empty database"
 	markNoSnapshot      = "Cannot load snapshot"

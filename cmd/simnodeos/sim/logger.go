@@ -20,7 +20,7 @@ const (
 	logHTTP     = "http_plugin"
 )
 
-// level is a severity: a logger writes what is at or above its own.
+// level is a severity. A logger writes the records at or above its level.
 type level int
 
 const (
@@ -36,7 +36,7 @@ var levelNames = map[string]level{
 	"all": levelAll, "debug": levelDebug, "info": levelInfo, "warn": levelWarn, "error": levelError, "off": levelOff,
 }
 
-// levelText is the padded name and the syslog prefix that systemd's journal wants.
+// levelText is the padded name and the syslog prefix for systemd's journal.
 var levelText = map[level][2]string{
 	levelDebug: {"debug", "<7>"}, levelInfo: {"info ", "<6>"}, levelWarn: {"warn ", "<4>"}, levelError: {"error", "<3>"},
 }

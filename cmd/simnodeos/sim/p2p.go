@@ -85,7 +85,7 @@ func (n *network) listen(endpoint string) error {
 	return nil
 }
 
-// accept takes a connection unless there are too many, in total or from that host.
+// accept accepts a connection unless there are too many, in total or from that host.
 func (n *network) accept(c net.Conn) {
 	host, _, _ := net.SplitHostPort(c.RemoteAddr().String())
 	n.mu.Lock()

@@ -19,7 +19,7 @@ type production struct {
 	started   bool
 	paused    bool
 	stale     bool                // B14
-	producing bool                // it "counts as producing", so received blocks wait (B19)
+	producing bool                // the node "counts as producing", so received blocks wait (B19)
 	failed    bool                // the last step dropped a block
 	highest   map[string]position // for each of our producers (B16)
 
@@ -103,7 +103,7 @@ func (p *production) planNextSlot(prompted bool) {
 		s = p.situation()
 		next = s.plan()
 	}
-	if p.node.quitted { // a new head can end the node (fact 69)
+	if p.node.quitted { // a new head can make the node exit (fact 69)
 		return
 	}
 	p.wake = next.wake

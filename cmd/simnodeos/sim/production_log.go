@@ -18,7 +18,7 @@ var (
 	siteArrival  = prodSite(925, "on_incoming_block")
 )
 
-// productionLog writes the log lines of docs/design/standin.md. The product parses them, so their text is fixed.
+// productionLog writes the log lines of docs/design/standin.md. The manager parses them, so their text is fixed.
 type productionLog struct {
 	out       *logger
 	clock     clock

@@ -56,7 +56,7 @@ func signatureIn(body string) (string, error) {
 	if _, err := k1.ParseSignature(text); err == nil {
 		return text, nil
 	}
-	if strings.Contains(text, "_") { // the first entry of the one recorded case stands for all malformed signatures
+	if strings.Contains(text, "_") { // reuse the first entry of the only recording for all malformed signatures
 		return "", newError(8, "out_of_range_exception", "Out of Range", "read datastream of length 6 over by -5",
 			`{"method":"read","len":6,"over":-5}`, site{"datastream.cpp", 6, "throw_datastream_range_error"})
 	}

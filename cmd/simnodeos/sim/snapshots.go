@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// snapshots are the chain snapshots being made and scheduled. Main thread only.
+// snapshots are the chain snapshots that are in progress or scheduled. Main thread only.
 type snapshots struct {
 	node   *Node
 	asked  []*snapshotRequest

@@ -28,7 +28,7 @@ func (n *Node) logInfo(at site, format string, args ...any) {
 var knownPlugins = strings.Fields("chain_plugin chain_api_plugin producer_plugin producer_api_plugin net_plugin net_api_plugin http_plugin " +
 	"db_size_api_plugin prometheus_plugin resource_monitor_plugin signature_provider_plugin state_history_plugin trace_api_plugin test_control_plugin test_control_api_plugin")
 
-// initialize checks the options and opens the data, with the log lines of a recorded start.
+// initialize checks the options and opens the data, logging the same lines as in the recordings.
 func (n *Node) initialize() error {
 	if len(n.opts.redundant) > 0 {
 		n.log.raw("APPBASE: Warning: The following configuration items in the config.ini file are redundantly set to\n" +
@@ -95,7 +95,7 @@ func (n *Node) optionsLine() {
 	n.logInfo(mainSite(69, "log_non_default_options"), "Non-default options: %s", n.opts.nonDefault())
 }
 
-// calibrate is nodeos' CPU timer calibration: about 0.55 s at every start.
+// calibrate is nodeos' CPU timer calibration: about 0.55 s at every startup.
 func (n *Node) calibrate() {
 	select {
 	case <-time.After(n.opts.duration("sim-calibration")):
@@ -105,7 +105,7 @@ func (n *Node) calibrate() {
 	n.logInfo(site{"platform_timer_accurac", 63, "compute_and_print_timer_accuracy"[:20]}, "Checktime timer accuracy: min:10us max:2953us mean:31us stddev:59us")
 }
 
-// pluginFailed logs an exception as a failed start of nodeos does, and adds the rethrow entry.
+// pluginFailed logs an exception as nodeos does when it fails to start, and adds the rethrow entry.
 func (n *Node) pluginFailed(plugin string, err error, at site) error {
 	var e *chainError
 	if !errors.As(err, &e) {

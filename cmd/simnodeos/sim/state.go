@@ -20,8 +20,8 @@ import (
 // while a process has it open, so a second process on a live directory sees "dirty" rather than a lock. (As recorded,
 // nodeos takes its POSIX lock only after checking the flag.)
 //
-// The data is stored in runs of 64 KiB with holes between them. A clean stop writes their checksum and the head's id,
-// and each start verifies both. A corrupt page causes a silent SIGSEGV, as in nodeos, and a mismatch with
+// The data is stored in runs of 64 KiB with holes between them. A clean shutdown writes their checksum and the head's
+// id, and each startup verifies both. A corrupt page causes a silent SIGSEGV, as in nodeos, and a mismatch with
 // chain_head.dat causes an exception.
 type stateFile struct {
 	file  *os.File
@@ -33,10 +33,10 @@ type stateFile struct {
 type stateHead struct {
 	Size    int64           `json:"size"`
 	Runs    int64           `json:"runs"`
-	Sum     uint32          `json:"sum"`  // over the runs, at the last clean stop
-	Head    Hash            `json:"head"` // also at the last clean stop
+	Sum     uint32          `json:"sum"`  // of the runs, at the last clean shutdown
+	Head    Hash            `json:"head"` // at the last clean shutdown
 	Genesis json.RawMessage `json:"genesis"`
-	Unborn  bool            `json:"unborn,omitempty"` // no start has completed with this state
+	Unborn  bool            `json:"unborn,omitempty"` // startup has never completed with this state
 	Build   string          `json:"build,omitempty"`  // the build that wrote it
 }
 
@@ -234,7 +234,7 @@ func (s *stateFile) touch(id Hash) error {
 	return nil
 }
 
-// page makes the content of a page: half of it cannot be compressed, as in a real state.
+// page generates the content of a page. Half of it is incompressible, as in a real state.
 func page(b []byte, seed uint64) {
 	x := next(seed ^ 0x9e3779b97f4a7c15)
 	for i := 0; i < len(b)/2; i += 8 {

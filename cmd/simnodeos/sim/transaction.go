@@ -19,7 +19,8 @@ func (n *Node) sendTransaction(body []byte) response {
 	return n.transact(body, false)
 }
 
-// computeTransaction answers compute_transaction: nothing changes, and a refusal is part of a successful answer.
+// computeTransaction answers compute_transaction: nothing changes, and a rejection is reported inside a successful
+// response.
 func (n *Node) computeTransaction(body []byte) response { return n.transact(body, true) }
 
 // chainRefusal is the exception that rejects a transaction.

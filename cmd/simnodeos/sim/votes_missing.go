@@ -85,7 +85,7 @@ func (f *finalizers) missing() missingVotes {
 		if !hasMember || !g.overdue(f.clock.now(), f.timeout) {
 			return nil
 		}
-		copied := *g // votes go on arriving once the lock is released
+		copied := *g // votes keep arriving after the lock is released
 		return &copied
 	}
 	return missingVotes{ifOverdue(&f.ours), ifOverdue(&f.others)}
