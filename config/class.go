@@ -12,7 +12,7 @@ type Class string
 
 // The classes. Each configuration field declares its class in a change tag.
 const (
-	Live      Class = "live"    // at once
+	Live      Class = "live"    // immediately
 	AtNode    Class = "node"    // when this member's node next starts
 	AtManager Class = "manager" // when this manager next starts
 )

@@ -292,7 +292,7 @@ func (c *Config) checkNode(found *problems) {
 			"%v", err)
 	}
 	if !c.MaySign() {
-		return // it has no gate
+		return // this member has no gate
 	}
 	if n.Fence == "gate" && slices.ContainsFunc(n.Args, setsBlockSigner) {
 		found.add(c, "node.args", "put the key into signer.key_file", "names a signature-provider: nodeos may sign only through the gate")
