@@ -93,7 +93,7 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 			return nil
 		}
 		printClusterOf(con.machine, home)
-		return exclusively(ctx, steps, func(ctx context.Context) error {
+		return withLock(ctx, steps, func(ctx context.Context) error {
 			if r, err = attach.ReadRecord(home); err != nil { // another run may have changed it before we took the lock
 				return err
 			}
@@ -149,7 +149,7 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 	l.KeyFile = "" // the plan copies the keys, since the manager runs as another user
 	l.Attached, l.HTTP, l.P2P, l.Nodeos, l.NodeArgs, l.Producers = plan, plan.HTTP, plan.P2P, plan.Program,
 		plan.Settings.Args, plan.Producers
-	err = exclusively(ctx, steps, func(ctx context.Context) error {
+	err = withLock(ctx, steps, func(ctx context.Context) error {
 		return steps.Attach(ctx, plan, func() error {
 			if l.Join != "" {
 				return setup.Join(ctx, con.setupHost(), l)
@@ -208,8 +208,8 @@ func checkAttach(l *setup.Options, o *attach.Options) error {
 	return nil
 }
 
-// exclusively calls do() while holding the lock on dirs, with signals turned into cancellation.
-func exclusively(ctx context.Context, steps *attach.Steps, do func(context.Context) error, dirs ...string) error {
+// withLock calls do() while holding the lock on dirs, with signals turned into cancellation.
+func withLock(ctx context.Context, steps *attach.Steps, do func(context.Context) error, dirs ...string) error {
 	release, err := attach.Lock(dirs...)
 	if err != nil {
 		return err

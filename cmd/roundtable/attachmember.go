@@ -137,7 +137,7 @@ func (m *localMember) Remove(ctx context.Context) error {
 	go remove()
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	var refused error
+	var lastErr error
 	pending := true
 	for {
 		select {
@@ -145,7 +145,7 @@ func (m *localMember) Remove(ctx context.Context) error {
 			if err == nil {
 				return nil
 			}
-			refused, pending = err, false
+			lastErr, pending = err, false
 		case <-tick.C:
 			now, err := m.cl.Overview(ctx)
 			if err == nil && !slices.ContainsFunc(now.Members, func(peer wire.Member) bool { return peer.ID == self }) {
@@ -156,7 +156,7 @@ func (m *localMember) Remove(ctx context.Context) error {
 				go remove()
 			}
 		case <-ctx.Done():
-			return errors.Join(refused, ctx.Err())
+			return errors.Join(lastErr, ctx.Err())
 		}
 	}
 }

@@ -52,7 +52,7 @@ waits for the operation to finish.`,
 			return err
 		}
 		return start(cmd, con, cl, bindWithDowntime(con, cl.CreateBackup, &req, &req.AcceptDowntime))
-	}), backupWait)
+	}), backupWaitTimeout)
 	withDowntimeYes(cmd).Flags().StringVar(&req.Kind, "kind", fsm.CopiesData,
 		"kind of backup: data (blocks and state) or snapshot (chain snapshot)")
 	completeFlag(cmd, "kind", oneOf(fsm.CopiesData, fsm.CopiesSnapshot))

@@ -90,7 +90,7 @@ func selectRepositories(home string, from directRepository, args []string) (list
 		}
 		return []namedRepository{{name: "", flags: from}}, nil, nil
 	}
-	c, err := enterConfig(home)
+	c, err := loadConfigAsOwner(home)
 	if c == nil {
 		return nil, nil, err
 	}

@@ -30,12 +30,12 @@ now. A pinned backup cannot be removed. Needs the admin role.`,
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		if err := con.confirm("remove backups", func() (string, error) {
 			var what []string
-			var gone error // a sweep may have removed some already
+			var notFoundErr error // a sweep may have removed some already
 			for _, id := range args {
 				b, err := cl.Backup(cmd.Context(), id)
 				switch {
 				case refusedWith(err, http.StatusNotFound):
-					gone = err
+					notFoundErr = err
 				case err != nil:
 					return "", err
 				default:
@@ -44,7 +44,7 @@ now. A pinned backup cannot be removed. Needs the admin role.`,
 				}
 			}
 			if len(what) == 0 {
-				return "", gone
+				return "", notFoundErr
 			}
 			return "Remove " + strings.Join(what, ", ") + "?", nil
 		}); err != nil {
@@ -143,7 +143,7 @@ func (e backupEdit) run(ctx context.Context, con *console, cl *client.Client, id
 	var responses []json.RawMessage
 	var refusals []string
 	var hint, code string
-	var aborted error
+	var abortErr error
 	for _, id := range ids {
 		v := wire.BackupSet{Backup: known[id]}
 		raw, err := json.Marshal(v)
@@ -157,7 +157,7 @@ func (e backupEdit) run(ctx context.Context, con *console, cl *client.Client, id
 			continue
 		}
 		if err != nil {
-			aborted = unconfirmed(err, "roundtable backup list")
+			abortErr = explainUnconfirmed(err, "roundtable backup list")
 			break
 		}
 		if responses = append(responses, raw); con.human() {
@@ -173,8 +173,8 @@ func (e backupEdit) run(ctx context.Context, con *console, cl *client.Client, id
 			return err
 		}
 	}
-	if aborted == nil && len(refusals) > 0 {
+	if abortErr == nil && len(refusals) > 0 {
 		return exit.New(exit.Failed, strings.Join(refusals, "\n"), hint).Because(code)
 	}
-	return aborted
+	return abortErr
 }

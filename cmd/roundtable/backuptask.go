@@ -43,7 +43,7 @@ With --url, the command reads a repository directly, without a manager.`,
 			return err
 		}
 		return start(cmd, con, cl, bind2(cl.VerifyBackup, id, req))
-	}), backupWait)
+	}), backupWaitTimeout)
 	cmd.Flags().BoolVar(&req.Trial, "trial", false, "restore to a scratch directory and start a node there")
 	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, anyStandbyUsage)
 	from.addFlags(cmd)
@@ -113,7 +113,7 @@ named by --to, which a node can then use as its data folder.`,
 			return err
 		}
 		return start(cmd, con, cl, bind2(cl.RestoreBackup, id, req))
-	}), backupWait))
+	}), backupWaitTimeout))
 	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, "`ID` of the member to restore")
 	from.addFlags(cmd)
 	cmd.Flags().BoolVar(&req.ReplaceHistory, "replace-history", false,
@@ -168,7 +168,7 @@ Needs the operate role, or the admin role with --unknown. Prints the operation's
 
 		}
 		return start(cmd, con, cl, bind(cl.SweepBackups, req))
-	}), backupWait))
+	}), backupWaitTimeout))
 	cmd.Flags().BoolVar(&req.Unknown, "unknown", false, "also remove backups unknown to the cluster")
 	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, anyStandbyUsage)
 	addRepositoryFlag(cmd, &req.Repository)
@@ -190,7 +190,7 @@ operate role. Prints the operation's ID and returns; --wait waits for the operat
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 
 		return start(cmd, con, cl, bind(cl.ScanBackups, req))
-	}), backupWait)
+	}), backupWaitTimeout)
 	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, anyStandbyUsage)
 	addRepositoryFlag(cmd, &req.Repository)
 	return cmd

@@ -153,7 +153,7 @@ must be on this host.`,
 		return nil
 	})
 	cmd.Flags().StringSliceVar(&servers, "server", nil, "API `URL`s of members that have the CA key, if this host does not")
-	return changesHome(cmd)
+	return withClusterName(cmd)
 }
 
 // requestCertificate asks each server in turn to sign a certificate request.

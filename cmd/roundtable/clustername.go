@@ -56,8 +56,9 @@ func localHome(cl *client.Client) string {
 	return ""
 }
 
-// changesHome makes a command print its home's cluster name first. remote does this for commands that send requests.
-func changesHome(cmd *cobra.Command) *cobra.Command {
+// withClusterName makes a command print its home's cluster name first. remote does this for commands that send
+// requests.
+func withClusterName(cmd *cobra.Command) *cobra.Command {
 	cmd.PreRun = func(cmd *cobra.Command, _ []string) { printClusterOf(machineOf(cmd), homeOf(cmd)) }
 	return cmd
 }

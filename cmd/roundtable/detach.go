@@ -89,7 +89,7 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 	}
 	steps.NoSigner, steps.AllowOneStart = o.noSigner || othersYielded(ctx, r), o.allowOneStart
 	to := ""
-	err = exclusively(ctx, steps, func(ctx context.Context) (err error) {
+	err = withLock(ctx, steps, func(ctx context.Context) (err error) {
 		if r, err = attach.ReadRecord(home); err != nil { // another run may have changed it before we took the lock
 			return err
 		}

@@ -108,9 +108,9 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error 
 	return exit.New(exit.Unreachable, e.Error(), hint)
 }
 
-// unconfirmed returns the error for a change whose context was done before a response arrived; check is the command
-// that shows whether it happened. It returns other errors unchanged.
-func unconfirmed(err error, check string) error {
+// explainUnconfirmed returns the error for a change whose context was done before a response arrived; check is the
+// command that shows whether it happened. It returns other errors unchanged.
+func explainUnconfirmed(err error, check string) error {
 	if !errors.As(err, new(*client.UnreachableError)) &&
 		(errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)) {
 		return exit.New(exit.Timeout, "no manager answered in time: whether the change took effect is not known",

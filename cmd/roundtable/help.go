@@ -22,8 +22,10 @@ var groups = []*cobra.Group{
 	{ID: "self", Title: "This program:"},
 }
 
-// firstCommands sets the order of the commands in the first two groups. Other groups are sorted alphabetically.
-var firstCommands = []string{"init", "attach", "sandbox", "status", "handoff", "history", "logs", "doctor", "maintenance"}
+// commandOrder sets the order of the commands in the first two groups. Other groups are sorted alphabetically.
+var commandOrder = []string{
+	"init", "attach", "sandbox", "status", "handoff", "history", "logs", "doctor", "maintenance",
+}
 
 // commandsOf returns the subcommands that the help lists in a group.
 func commandsOf(cmd *cobra.Command, group string) []*cobra.Command {
@@ -32,7 +34,7 @@ func commandsOf(cmd *cobra.Command, group string) []*cobra.Command {
 	})
 	if group == "begin" || group == "daily" {
 		slices.SortStableFunc(list, func(a, b *cobra.Command) int {
-			return slices.Index(firstCommands, a.Name()) - slices.Index(firstCommands, b.Name())
+			return slices.Index(commandOrder, a.Name()) - slices.Index(commandOrder, b.Name())
 		})
 	}
 	return list

@@ -54,7 +54,7 @@ or a block-signing or BLS key.`,
 		if err := con.loadServiceEnvironment(homeOf(cmd)).Err; err != nil {
 			con.err.Line("warning: settings from the service's environment may be missing: %v", err)
 		}
-		c, err := enterConfig(homeOf(cmd))
+		c, err := loadConfigAsOwner(homeOf(cmd))
 		if err != nil {
 			return err
 		}
@@ -98,7 +98,7 @@ func importSettings(cmd *cobra.Command, _ []string, con *console) error {
 	if term.Columns(con.stdin) > 0 {
 		return exit.Usagef("on the other host, run: "+copySettingsExample, "the export must come from a pipe or a file")
 	}
-	before, err := enterConfig(homeOf(cmd))
+	before, err := loadConfigAsOwner(homeOf(cmd))
 	if before == nil { // the import may fix any less serious problem
 		return err
 	}

@@ -34,7 +34,7 @@ type interview struct {
 
 // ask prompts for a non-secret value. A join string pasted by mistake is neither shown nor accepted.
 func (v interview) ask(question, defaultValue string, check func(answer string) error) string {
-	return v.repeat(v.readShown, question, defaultValue, func(answer string) error {
+	return v.askUntilValid(v.readShown, question, defaultValue, func(answer string) error {
 		if isJoinString(answer) {
 			return errors.New("that is a join string, which this question does not ask for")
 		}
@@ -55,8 +55,8 @@ func (v interview) readHidden(prompt string) string {
 	return line
 }
 
-// repeat asks a question until check accepts the answer. An empty answer takes the default, and is not checked.
-func (v interview) repeat(read func(prompt string) string, question, defaultValue string,
+// askUntilValid asks a question until check accepts the answer. An empty answer takes the default, and is not checked.
+func (v interview) askUntilValid(read func(prompt string) string, question, defaultValue string,
 	check func(string) error) string {
 	if term.Columns(v.stdin) == 0 {
 		return defaultValue
@@ -78,7 +78,7 @@ func (v interview) repeat(read func(prompt string) string, question, defaultValu
 }
 
 func (v interview) askSecret(question string, check func(answer string) error) string {
-	return v.repeat(v.readHidden, question, "", check)
+	return v.askUntilValid(v.readHidden, question, "", check)
 }
 
 // checkOption returns a function that validates an answer by setting it in otherwise valid options.
@@ -173,7 +173,7 @@ func (v interview) askJoin(o setup.Options) io.Reader {
 func (v interview) askCluster(o *setup.Options) {
 	if o.Join == "" && o.Cluster == "" {
 		const question = "Name of the new cluster (leave empty to join an existing one)"
-		answer := v.repeat(v.readShown, question, "", func(answer string) error {
+		answer := v.askUntilValid(v.readShown, question, "", func(answer string) error {
 			if isJoinString(answer) {
 				return checkJoinString(answer)
 			}

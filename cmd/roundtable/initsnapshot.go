@@ -48,7 +48,7 @@ func (l *startLog) follow(ctx context.Context, cl *client.Client, self wire.Memb
 			return
 		}
 		for _, line := range page.Lines {
-			l.note(line)
+			l.parseLine(line)
 		}
 		if l.next = page.Next; page.Next >= page.Newest {
 			return
@@ -56,7 +56,7 @@ func (l *startLog) follow(ctx context.Context, cl *client.Client, self wire.Memb
 	}
 }
 
-func (l *startLog) note(line wire.LogLine) {
+func (l *startLog) parseLine(line wire.LogLine) {
 	if line.Source != wire.SourceNodeos {
 		if m := defectField.FindStringSubmatch(line.Fields); m != nil {
 			l.defect, _ = strconv.Unquote(m[1])
@@ -79,32 +79,33 @@ func (l *startLog) note(line wire.LogLine) {
 // peerTimeout returns how long a node with no connections may wait for its remaining peers; 0 if no peer is on
 // another chain. nodeos gives configured peers the lowest connection numbers, so a higher number is an incoming
 // connection from some other node.
-func (l *startLog) peerTimeout(peers int, alone bool) time.Duration {
-	refusing := 0
+func (l *startLog) peerTimeout(peers int, onlyMember bool) time.Duration {
+	wrongChainPeers := 0
 	for number := range l.otherChain {
 		if number >= 1 && number <= peers {
-			refusing++
+			wrongChainPeers++
 		}
 	}
 	switch {
-	case refusing > 0 && refusing == peers && alone:
-		return certainMistakeTimeout
-	case refusing > 1, l.otherChain[0], len(l.otherChain) > 0 && refusing == peers:
-		return likelyMistakeTimeout
-	case refusing == 1: // wait longer: that peer may be misconfigured, and the other peers may be slow
+	case wrongChainPeers > 0 && wrongChainPeers == peers && onlyMember:
+		return definiteMisconfigTimeout
+	case wrongChainPeers > 1, l.otherChain[0], len(l.otherChain) > 0 && wrongChainPeers == peers:
+		return probableMisconfigTimeout
+	case wrongChainPeers == 1: // wait longer: that peer may be misconfigured, and the other peers may be slow
 		return syncTimeout
 	}
 	return 0
 }
 
-// wrongSnapshot returns evidence that an unsynced node was given the wrong snapshot, or nil if there is none.
-func wrongSnapshot(ctx context.Context, c *config.Config, o wire.Overview, self wire.Member, log *startLog) *obstacle {
+// snapshotObstacle returns evidence that an unsynced node was given the wrong snapshot, or nil if there is none.
+func snapshotObstacle(ctx context.Context, c *config.Config, o wire.Overview, self wire.Member,
+	log *startLog) *obstacle {
 	const fix = "take a complete snapshot of your chain for --snapshot"
 	switch {
 	case self.Node == "stopped" && log.defect != "":
 		return &obstacle{"its snapshot cannot be used: " + log.defect, fix, 0}
 	case self.Node == "failed" && strings.Contains(self.Reason, string(node.CauseBadSnapshot)):
-		return &obstacle{self.Reason, fix + "; Leap cannot load one that Spring has made", certainMistakeTimeout}
+		return &obstacle{self.Reason, fix + "; Leap cannot load one that Spring has made", definiteMisconfigTimeout}
 	case onDifferentChain(ctx, c, o, self):
 		return &obstacle{"its node is on a different chain from the cluster, whose chain id is " + o.ChainID,
 			"take a snapshot of that chain for --snapshot; if yours is right, first correct the other members", 0}

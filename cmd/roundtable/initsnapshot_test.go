@@ -41,14 +41,14 @@ func TestInitGivesUpOnAWrongSnapshotOnly(t *testing.T) {
 		cluster      int // the chain of a fit member; the node's is 1
 		want         time.Duration
 	}{
-		"all peers refuse":         {node: "running", peers: 2, lines: refusals(1, 2), want: certainMistakeTimeout},
-		"most peers refuse":        {node: "running", peers: 3, lines: refusals(1, 2), want: likelyMistakeTimeout},
+		"all peers refuse":         {node: "running", peers: 2, lines: refusals(1, 2), want: definiteMisconfigTimeout},
+		"most peers refuse":        {node: "running", peers: 3, lines: refusals(1, 2), want: probableMisconfigTimeout},
 		"one refuses, one is slow": {node: "running", peers: 2, lines: refusals(1, 1), want: syncTimeout},
 		"slow peers":               {node: "running", peers: 2, want: waits},
 		"a stranger calls":         {node: "running", peers: 1, lines: refusals(2, 3), want: waits},
 		"a defect":                 {node: "stopped", lines: defect, want: 0},
 		"a download":               {node: "stopped", want: waits},
-		"nodeos cannot load it":    {node: "failed", reason: "bad_snapshot (code 254)", want: certainMistakeTimeout},
+		"nodeos cannot load it":    {node: "failed", reason: "bad_snapshot (code 254)", want: definiteMisconfigTimeout},
 		"not the cluster's chain":  {node: "running", cluster: 2, want: 0},
 		"the cluster's chain":      {node: "running", cluster: 1, want: waits},
 	} {
@@ -63,10 +63,10 @@ func TestInitGivesUpOnAWrongSnapshotOnly(t *testing.T) {
 		}
 		var log startLog
 		for _, line := range tc.lines {
-			log.note(line)
+			log.parseLine(line)
 		}
 		got := waits
-		if found := wrongSnapshot(t.Context(), c, o, self, &log); found != nil {
+		if found := snapshotObstacle(t.Context(), c, o, self, &log); found != nil {
 			got = found.timeout
 		}
 		if got != tc.want {

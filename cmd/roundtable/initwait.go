@@ -21,11 +21,11 @@ import (
 
 // How long init --start waits.
 const (
-	syncTimeout           = 2 * time.Minute  // for a member that shows no progress
-	failureTimeout        = time.Minute      // for a failed node; after an earlier failure it is retried within 30 s
-	likelyMistakeTimeout  = 20 * time.Second // for a probable misconfiguration, such as peers on another chain
-	certainMistakeTimeout = 2 * time.Second  // for a misconfiguration that waiting will not fix
-	adviceDelay           = 10 * time.Second // time without progress before a likely cause is shown
+	syncTimeout              = 2 * time.Minute  // for a member that shows no progress
+	failureTimeout           = time.Minute      // for a failed node; after an earlier failure it is retried within 30 s
+	probableMisconfigTimeout = 20 * time.Second // for a probable misconfiguration, such as peers on another chain
+	definiteMisconfigTimeout = 2 * time.Second  // for a misconfiguration that waiting will not fix
+	adviceDelay              = 10 * time.Second // time without progress before a likely cause is shown
 )
 
 // obstacle describes why a new member is not ready yet.
@@ -50,7 +50,7 @@ func awaitReady(ctx context.Context, con *console, home string) (wire.Overview, 
 	defer display.Clear()
 	head, last := uint32(0), ""
 	var log startLog
-	for advanced, shown := con.now(), (time.Time{}); ; {
+	for lastProgress, shown := con.now(), (time.Time{}); ; {
 		o, err := cl.Overview(ctx)
 		next := &obstacle{text: fmt.Sprint(err), timeout: syncTimeout}
 		if err == nil {
@@ -63,14 +63,14 @@ func awaitReady(ctx context.Context, con *console, home string) (wire.Overview, 
 		catchingUp := self.Head.Num > head && firststart.IsBehind(o, self)
 		downloading := self.Node == "stopped" && next.text != last
 		if head, last = self.Head.Num, next.text; catchingUp || downloading || self.Node == "starting" {
-			advanced = con.now()
+			lastProgress = con.now()
 		}
-		if con.now().Sub(advanced) >= next.timeout {
+		if con.now().Sub(lastProgress) >= next.timeout {
 			return o, exit.New(exit.Failed, "the member is not ready: "+next.text, next.hint(home))
 		}
 		if display.Live() || con.now().Sub(shown) >= progressLineInterval {
 			shown = con.now()
-			display.Show(next.progress(con.now().Sub(advanced)))
+			display.Show(next.progress(con.now().Sub(lastProgress)))
 		}
 		if err := clock.Sleep(ctx, time.Second); err != nil {
 			return o, err
@@ -96,16 +96,16 @@ func (o obstacle) hint(home string) string {
 func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wire.Overview, log *startLog) *obstacle {
 	switch stage, self := firststart.StageOf(o); stage {
 	case firststart.Joining:
-		return unreachable("joining the cluster", c)
+		return unreachableObstacle("joining the cluster", c)
 	case firststart.Voting:
-		return unreachable("waiting for its vote", c)
+		return unreachableObstacle("waiting for its vote", c)
 	case firststart.Syncing:
 		log.follow(ctx, cl, self)
-		return cmp.Or(wrongSnapshot(ctx, c, o, self, log), nodeObstacle(self, firststart.IsBehind(o, self)))
+		return cmp.Or(snapshotObstacle(ctx, c, o, self, log), nodeObstacle(self, firststart.IsBehind(o, self)))
 	case firststart.Synced:
 	}
 	if err := firststart.CheckAddress(ctx, o); err != nil {
-		return &obstacle{err.Error(), "correct --advertise, or add the name to the DNS", likelyMistakeTimeout}
+		return &obstacle{err.Error(), "correct --advertise, or add the name to the DNS", probableMisconfigTimeout}
 	}
 	if !c.MaySign() {
 		return nil
@@ -125,7 +125,7 @@ func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wi
 	return nil
 }
 
-func unreachable(step string, c *config.Config) *obstacle {
+func unreachableObstacle(step string, c *config.Config) *obstacle {
 	host, raft, _ := net.SplitHostPort(c.RaftAddr())
 	_, gossip, _ := net.SplitHostPort(c.GossipAddr())
 	_, api, _ := net.SplitHostPort(c.Manager.API)

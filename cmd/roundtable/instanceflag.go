@@ -89,8 +89,8 @@ func (m machine) instanceNames() (names []string) {
 	return names
 }
 
-// noteAfterError lists the instances if a command selected no cluster and found no manager.
-func noteAfterError(cmd *cobra.Command, m machine, f *exit.Error) string {
+// instanceNote lists the instances if a command selected no cluster and found no manager.
+func instanceNote(cmd *cobra.Command, m machine, f *exit.Error) string {
 	if f.Code == exit.Unreachable && cmd.Flag("instance") != nil && conflictingFlag(cmd) == "" {
 		if names := strings.Join(m.instanceNames(), ", "); names != "" && names != instance.Default.String() {
 			return "note: choose one of this host's instances with --instance: " + names + "\n"

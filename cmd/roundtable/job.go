@@ -150,5 +150,5 @@ file, first delete that file from jobs.d on every member. Needs the admin role.`
 
 // changeJob is like change, but its timeout hint points to job list.
 func changeJob[T any](ctx context.Context, con *console, send request[T], render func(*term.Printer, T)) error {
-	return unconfirmed(get(ctx, con, send, render), "roundtable job list")
+	return explainUnconfirmed(get(ctx, con, send, render), "roundtable job list")
 }

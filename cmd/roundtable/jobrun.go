@@ -18,15 +18,15 @@ import (
 	"roundtable/fsm"
 )
 
-// jobWait is the default --timeout. It exceeds an attempt's default timeout.
-const jobWait = 15 * time.Minute
+// jobWaitTimeout is the default --timeout. It exceeds an attempt's default timeout.
+const jobWaitTimeout = 15 * time.Minute
 
 // maxMissedPolls is how many consecutive polls must miss a request before it counts as lost. One is not enough, because
 // the member that answers may be behind. Tests lower it.
 var maxMissedPolls = 30
 
 func jobRunCommand() *cobra.Command {
-	return withResult(remote(&cobra.Command{
+	return withDefaultWait(remote(&cobra.Command{
 		Use: "run NAME", Short: "Run a job now, and wait for its result", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: firstArg(completeJobs),
 		Long: `Runs a job once, and waits for the result. If a run is already in progress, the new one follows
@@ -40,7 +40,7 @@ run succeed, or find nothing to do. Needs the operate role.`,
 
 func jobRedoCommand() *cobra.Command {
 	var blocks wire.RedoRequest
-	cmd := withResult(remote(&cobra.Command{
+	cmd := withDefaultWait(remote(&cobra.Command{
 		Use: "redo NAME", Short: "Reprocess blocks that a job has already finished", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: firstArg(completeJobs),
 		Long: `Processes the blocks from --from to --to (inclusive) again, and waits for the result. The blocks
@@ -62,9 +62,10 @@ must be behind the job's cursor, which does not move. Needs the operate role.`,
 	return cmd
 }
 
-// withResult is like withWait, for a command that waits by default. It still accepts --wait, which other commands need.
-func withResult(cmd *cobra.Command) *cobra.Command {
-	withWait(cmd, jobWait).Flag("wait").Hidden = true
+// withDefaultWait is like withWait, for a command that waits by default. It still accepts --wait, which other commands
+// need.
+func withDefaultWait(cmd *cobra.Command) *cobra.Command {
+	withWait(cmd, jobWaitTimeout).Flag("wait").Hidden = true
 	cmd.Flag("timeout").Usage = "how long to wait; the run continues after a timeout"
 	cmd.Flags().Bool("no-wait", false, "return once the request is queued")
 	return cmd
@@ -81,7 +82,7 @@ func requestRun(cmd *cobra.Command, con *console, cl *client.Client, id string, 
 	show := "roundtable job show " + id
 	run, err := send(ctx)
 	if err != nil {
-		return unconfirmed(err, show)
+		return explainUnconfirmed(err, show)
 	}
 	if noWait || cmd.Flags().Changed("wait") && !shouldWait(cmd) {
 		return con.showLine(run, "a run of %s is queued; see its result with: %s", id, show)
@@ -100,7 +101,7 @@ func requestRun(cmd *cobra.Command, con *console, cl *client.Client, id string, 
 // awaitJobRun shows a job's progress until the requested run has finished.
 func (w waiter) awaitJobRun(ctx context.Context, id string, request uint64) (result *wire.JobResult, err error) {
 	s := &subject{name: "the run of " + id, check: "check with: roundtable job show " + id}
-	unseen := 0
+	missedPolls := 0
 	err = w.poll(ctx, s, func(ctx context.Context, p *term.Progress) (string, bool, error) {
 		job, err := w.cl.Job(ctx, id)
 		switch {
@@ -113,13 +114,13 @@ func (w waiter) awaitJobRun(ctx context.Context, id string, request uint64) (res
 			result = &job.Results[i]
 			return "", true, nil
 		}
-		if unseen++; hasRequests(job) {
-			unseen = 0
+		if missedPolls++; hasRequests(job) {
+			missedPolls = 0
 		}
 		switch {
-		case unseen >= maxMissedPolls && job.Disabled:
+		case missedPolls >= maxMissedPolls && job.Disabled:
 			return "", false, exit.New(exit.Failed, id+" was disabled, and the request has no result", s.check)
-		case unseen >= maxMissedPolls:
+		case missedPolls >= maxMissedPolls:
 			return "", false, exit.New(exit.Failed, "the result of the run is not known: "+
 				"it is neither queued nor among the last results of "+id, s.check)
 		}

@@ -11,9 +11,9 @@ import (
 	"syscall"
 )
 
-// toJournal reports whether w is connected to systemd's journal, that is, the file whose device and inode are in
+// isJournal reports whether w is connected to systemd's journal, that is, the file whose device and inode are in
 // JOURNAL_STREAM.
-func toJournal(w io.Writer, stream string) bool {
+func isJournal(w io.Writer, stream string) bool {
 	f, ok := w.(*os.File)
 	if !ok || stream == "" {
 		return false

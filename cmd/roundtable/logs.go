@@ -57,10 +57,10 @@ operate role.`,
 		filter.Since = from.from
 		ctx, stop := interruptible(cmd)
 		defer stop()
-		home, _ := localConfig(cl) // the support command reports config errors
-		_, _ = cl.Members(ctx)     // finds the other members if the local manager is down
-		_ = cl.Discover(ctx)       // on failure, use the configured servers
-		err = showLog(ctx, con, &memberLog{cl: cl, member: args[0], filter: filter}, home, follow)
+		cfg, _ := localConfig(cl) // the support command reports config errors
+		_, _ = cl.Members(ctx)    // finds the other members if the local manager is down
+		_ = cl.Discover(ctx)      // on failure, use the configured servers
+		err = showLog(ctx, con, &memberLog{cl: cl, member: args[0], filter: filter}, cfg, follow)
 		if follow && ctx.Err() != nil {
 			return nil // Ctrl-C is the normal way to exit
 		}
@@ -75,7 +75,7 @@ operate role.`,
 	return cmd
 }
 
-func showLog(ctx context.Context, con *console, log *memberLog, home *config.Config, follow bool) error {
+func showLog(ctx context.Context, con *console, log *memberLog, cfg *config.Config, follow bool) error {
 	show := func(page wire.LogPage) error {
 		if page.Gap {
 			con.err.Line(gapNotice)
@@ -93,10 +93,10 @@ func showLog(ctx context.Context, con *console, log *memberLog, home *config.Con
 		return con.out.Err
 	}
 	err := log.read(ctx, show)
-	if err != nil && isUnreachable(err) && home != nil && home.Manager.ID == log.member {
+	if err != nil && isUnreachable(err) && cfg != nil && cfg.Manager.ID == log.member {
 		con.err.Line("%s's manager does not answer; this is the log that it saved", log.member)
 		var saved manager.Saved
-		if saved, err = manager.ReadSaved(home); err == nil {
+		if saved, err = manager.ReadSaved(cfg); err == nil {
 			err = log.readSaved(saved, show)
 		}
 	}

@@ -44,7 +44,7 @@ func run(args []string, m machine) int {
 		return selectInstance(cmd)
 	}
 	root.SetArgs(args)
-	root.SetFlagErrorFunc(commandBeforeFlags(args))
+	root.SetFlagErrorFunc(flagErrorHandler(args))
 	cmd, err := root.ExecuteContextC(context.WithValue(context.Background(), machineKey{}, m))
 	var f *exit.Error
 	if err != nil && !started && !errors.As(err, &f) { // cobra rejected the command line
@@ -57,7 +57,7 @@ func run(args []string, m machine) int {
 	}
 	code := report(err, m.stderr, clusterSelectorOf(cmd))
 	if err != nil {
-		fmt.Fprint(m.stderr, noteAfterError(cmd, m, failures(err)[0]))
+		fmt.Fprint(m.stderr, instanceNote(cmd, m, failures(err)[0]))
 	}
 	return code
 }
@@ -87,9 +87,9 @@ func rootCommand() *cobra.Command {
 			jobCommand(), tokenCommand(), clusterVersionCommand(),
 		},
 		"run": {
-			changesHome(detachCommand()), runCommand(), certificateCommand(),
-			healthcheckCommand(), notifyCommand(), changesHome(recoverCommand()), readerCommand(),
-			homeCommand(), instanceCommand(), changesHome(reloadCommand()),
+			withClusterName(detachCommand()), runCommand(), certificateCommand(),
+			healthcheckCommand(), notifyCommand(), withClusterName(recoverCommand()), readerCommand(),
+			homeCommand(), instanceCommand(), withClusterName(reloadCommand()),
 		},
 		"try":  {drillCommand()},
 		"self": {contextCommand(), versionCommand()},

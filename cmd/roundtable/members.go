@@ -108,7 +108,7 @@ expires after --ttl. --wait waits until the member has joined and is a voter. Ne
 			}
 			return suffrageMismatch(ctx, cl, id, "voter")
 		})
-	}), shortWait)
+	}), shortWaitTimeout)
 	addDurationFlag(cmd, &ttl, "ttl", "how long the invitation is valid, up to 7d")
 	return cmd
 }
@@ -141,7 +141,7 @@ role.`,
 		return awaitMember(cmd, con, cl, "the removal of "+id, id+" is out of the raft group", func(ctx context.Context) string {
 			return suffrageMismatch(ctx, cl, id, "")
 		})
-	}), shortWait))
+	}), shortWaitTimeout))
 }
 
 // warnAboutRemoval warns about what the cluster would lose by removing a member. The cluster itself protects its
@@ -214,7 +214,7 @@ func voteCommand(name, short, long, suffrage string) *cobra.Command {
 		return awaitMember(cmd, con, cl, "the change of "+id, id+" is a "+suffrage, func(ctx context.Context) string {
 			return suffrageMismatch(ctx, cl, id, suffrage)
 		})
-	}), shortWait)
+	}), shortWaitTimeout)
 }
 
 // awaitMember implements --wait: it polls until pending returns "", then prints result.

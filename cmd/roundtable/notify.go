@@ -45,7 +45,7 @@ responses. The heartbeat is sent even if the cluster is not producing.`,
 			return exit.New(exit.Failed, home+" belongs to another user, which the manager runs as",
 				"sudo roundtable notify test --home "+hint.Quote(home))
 		}
-		c, err := enterConfig(home)
+		c, err := loadConfigAsOwner(home)
 		if err != nil {
 			return err
 		}

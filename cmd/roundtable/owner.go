@@ -103,8 +103,8 @@ func becomeOwner(home string) error {
 	return nil
 }
 
-// enterConfig loads the configuration as the home's owner, and starts redacting the home's secrets.
-func enterConfig(home string) (*config.Config, error) {
+// loadConfigAsOwner loads the configuration as the home's owner, and starts redacting the home's secrets.
+func loadConfigAsOwner(home string) (*config.Config, error) {
 	home, err := enterHome(home)
 	if err != nil {
 		return nil, err

@@ -210,7 +210,7 @@ func planRunCommand() *cobra.Command {
 Prints the operation's ID and returns; --wait waits for the operation to finish.`,
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		return start(cmd, con, cl, bind(cl.RunPlan, args[0]))
-	}), backupWait)
+	}), backupWaitTimeout)
 }
 
 // checkPlan validates a plan's schedule and fills in the default kind of backup.

@@ -67,7 +67,7 @@ manager again. It joins as a new member. For the founder, first set manager.join
 		if !cmd.Flags().Changed("home") && !setup.IsComplete(home) {
 			home = cmp.Or(con.environ("ROUNDTABLE_HOME"), filepath.Dir(con.socket))
 		}
-		conf, err := enterConfig(home)
+		conf, err := loadConfigAsOwner(home)
 		if err != nil {
 			return err
 		}
@@ -146,7 +146,7 @@ func printUncertainJobs(con *console, before, after *fsm.State) {
 		case j.Spec.Kind != fsm.JobAction:
 		case j.Disabled && !before.Jobs[id].Disabled:
 			disabled = append(disabled, id)
-		case mayHaveFired(after, j):
+		case mayHaveRun(after, j):
 			waiting = append(waiting, id)
 		}
 	}
@@ -163,10 +163,10 @@ func printUncertainJobs(con *console, before, after *fsm.State) {
 	}
 }
 
-// mayHaveFired reports whether the lost members may have run a job, or a job that it follows.
-func mayHaveFired(s *fsm.State, j fsm.Job) bool {
+// mayHaveRun reports whether the lost members may have run a job, or a job that it follows.
+func mayHaveRun(s *fsm.State, j fsm.Job) bool {
 	followed, follows := s.Jobs[j.Spec.When.Follows]
-	return j.MayHaveFired() || follows && mayHaveFired(s, followed)
+	return j.MayHaveFired() || follows && mayHaveRun(s, followed)
 }
 
 // printSurvivor prints the contents of a home's raft folder.
@@ -236,15 +236,16 @@ func printSurvivor(con *console, self string, r *manager.Recovery) {
 		}
 		con.out.Line("    %d  term %d  %s  %s %s", e.Index, e.Term, at, e.Kind, e.By)
 	}
-	if why := whyNoSigner(s, self); why != "" {
-		con.out.Line("  %s", term.Yellow.Paint(self+" is "+why+": after a recovery from this home, "+untilJoined))
+	if why := cannotSignReason(s, self); why != "" {
+		con.out.Line("  %s",
+			term.Yellow.Paint(self+" is "+why+": after a recovery from this home, "+noProductionNotice))
 	}
 }
 
-const untilJoined = "nothing is produced until another member has joined."
+const noProductionNotice = "nothing is produced until another member has joined."
 
-// whyNoSigner returns why a member never signs, or "" if it can.
-func whyNoSigner(s *fsm.State, id string) string {
+// cannotSignReason returns why a member never signs, or "" if it can.
+func cannotSignReason(s *fsm.State, id string) string {
 	switch m, ok := s.Members[id]; {
 	case ok && !m.HasNode():
 		return "a witness and has no node"
@@ -352,8 +353,8 @@ func printRecoverySteps(con *console, self, join string, r *manager.Recovery, lo
 	}
 	con.out.Line("Now:")
 	con.out.Line("  1. Start the manager of %s.", self)
-	if why := whyNoSigner(s, self); why != "" {
-		con.out.Line("     %s", term.Yellow.Paint("It is "+why+": "+untilJoined))
+	if why := cannotSignReason(s, self); why != "" {
+		con.out.Line("     %s", term.Yellow.Paint("It is "+why+": "+noProductionNotice))
 	}
 	if s.Cluster.Maintenance {
 		con.out.Line("     %s", term.Yellow.Paint("The cluster is in maintenance: nothing is produced until you end it "+

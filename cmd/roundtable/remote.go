@@ -96,5 +96,5 @@ func get[T any](ctx context.Context, con *console, send request[T], render func(
 
 // change is like get, for a request that modifies the cluster.
 func change[T any](ctx context.Context, con *console, send request[T], render func(*term.Printer, T)) error {
-	return unconfirmed(get(ctx, con, send, render), "roundtable status")
+	return explainUnconfirmed(get(ctx, con, send, render), "roundtable status")
 }

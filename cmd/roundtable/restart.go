@@ -38,7 +38,7 @@ finish.`,
 				"one member or --rolling must be given")
 		}
 		return start(cmd, con, cl, bindWithDowntime(con, cl.Restart, &req, &req.AcceptDowntime))
-	}), rollingWait)
+	}), rollingWaitTimeout)
 	cmd.Flags().String("member", "", "`ID` of the member whose node to restart")
 	cmd.Flags().BoolVar(&req.Rolling, "rolling", false, "restart all nodes in turn")
 	addRollingFlags(withDowntimeYes(cmd), &req.Limit, &req.Queue)
@@ -60,7 +60,7 @@ other member. Run this command to try it again. Needs the operate role.`,
 		Example: "roundtable rollout --wait",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		return start(cmd, con, cl, bindWithDowntime(con, cl.Rollout, &req, &req.AcceptDowntime))
-	}), rollingWait)
+	}), rollingWaitTimeout)
 	addRollingFlags(withDowntimeYes(cmd), &req.Limit, &req.Queue)
 	return cmd
 }

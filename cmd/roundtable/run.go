@@ -209,7 +209,7 @@ func newLogger(conf *config.Config, level slog.Leveler, w io.Writer) (*slog.Logg
 	}
 	queue := newLogQueue()
 	h := build(queue)
-	if toJournal(w, os.Getenv("JOURNAL_STREAM")) {
+	if isJournal(w, os.Getenv("JOURNAL_STREAM")) {
 		h = newJournalHandler(queue, build)
 	}
 	log := slog.New(h).With("member", conf.Manager.ID)

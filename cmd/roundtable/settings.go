@@ -150,7 +150,7 @@ the new overlay, and 1 if the rollout fails or cannot start.`,
 			return exit.Usagef("such as: roundtable config set slots=6", "nothing to set")
 		}
 		return setConfig(cmd, con, cl, patch, keys)
-	}), rollingWait)
+	}), rollingWaitTimeout)
 	cmd.Flags().StringVar(&overlay, "overlay", "",
 		"`FILE` of config.ini lines for every node, - for stdin; an empty file clears the overlay")
 	cmd.Flags().BoolVar(&takeOver, "take-over", false, "after a rollout, move production to the last restarted member")
@@ -178,7 +178,7 @@ func setConfig(cmd *cobra.Command, con *console, cl *client.Client, patch wire.C
 	defer stop()
 	v, err := cl.UpdateSettings(ctx, patch)
 	if err != nil {
-		return unconfirmed(err, "roundtable config get")
+		return explainUnconfirmed(err, "roundtable config get")
 	}
 	if con.human() {
 		changed(con.out, v)

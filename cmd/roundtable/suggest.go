@@ -70,9 +70,9 @@ func onlyArgs(words ...string) cobra.PositionalArgs {
 	}
 }
 
-// commandBeforeFlags returns cobra's flag error handler for the command line args. If the command is mistyped, the
+// flagErrorHandler returns cobra's flag error handler for the command line args. If the command is mistyped, the
 // handler reports that instead: the flag is probably right for the intended command.
-func commandBeforeFlags(args []string) func(*cobra.Command, error) error {
+func flagErrorHandler(args []string) func(*cobra.Command, error) error {
 	return func(cmd *cobra.Command, badFlag error) error {
 		_, rest, err := cmd.Root().Find(args)
 		cmd.FParseErrWhitelist.UnknownFlags = true

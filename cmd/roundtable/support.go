@@ -68,15 +68,15 @@ the archive. It works without a quorum, and on the host of a stopped manager. Ne
 
 // collect fails only if there is nothing to report.
 func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
-	home, invalid := localConfig(cl)
+	cfg, cfgErr := localConfig(cl)
 	var status, history []byte
 	overview, err := cl.Overview(ctx, client.RawBody(&status))
-	if err != nil && home == nil {
+	if err != nil && cfg == nil {
 		return err
 	}
 	r.recordMissing("the status of the cluster", err)
-	if invalid != nil {
-		r.files["config-problems.txt"] = config.Words(invalid, 100) + "\n"
+	if cfgErr != nil {
+		r.files["config-problems.txt"] = config.Words(cfgErr, 100) + "\n"
 	}
 	_ = cl.Discover(ctx) // a member that the given servers cannot reach is reported below
 	ids := []string{overview.Member}
@@ -88,8 +88,8 @@ func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 	for _, p := range raft.Peers {
 		ids = append(ids, p.ID)
 	}
-	if home != nil {
-		ids = slices.AppendSeq(append(ids, home.Manager.ID), maps.Keys(cluster.SavedAPIs(home.RaftDir())))
+	if cfg != nil {
+		ids = slices.AppendSeq(append(ids, cfg.Manager.ID), maps.Keys(cluster.SavedAPIs(cfg.RaftDir())))
 	}
 	slices.Sort(ids)
 	r.Members = slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return id == "" })
@@ -97,7 +97,7 @@ func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 	var wg sync.WaitGroup
 	errs := make([]error, len(r.Members))
 	for i, id := range r.Members {
-		wg.Go(func() { errs[i] = r.collectMember(ctx, cl, id, home) })
+		wg.Go(func() { errs[i] = r.collectMember(ctx, cl, id, cfg) })
 	}
 	wg.Wait()
 	if len(errs) > 0 && refusedWith(errs[0], 401, 403) && len(r.files) == 0 {
@@ -113,7 +113,7 @@ func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 	return nil
 }
 
-func (r *bugReport) collectMember(ctx context.Context, cl *client.Client, id string, home *config.Config) error {
+func (r *bugReport) collectMember(ctx context.Context, cl *client.Client, id string, cfg *config.Config) error {
 	var text strings.Builder
 	w, log := &term.Printer{Writer: &text}, &memberLog{cl: cl, member: id}
 	show := func(page wire.LogPage) error {
@@ -130,9 +130,9 @@ func (r *bugReport) collectMember(ctx context.Context, cl *client.Client, id str
 	})
 	logErr := log.read(ctx, show)
 	switch {
-	case err != nil && logErr != nil && home != nil && home.Manager.ID == id:
+	case err != nil && logErr != nil && cfg != nil && cfg.Manager.ID == id:
 		r.recordMissing(id+": its status (its configuration and log were read from its home)", err)
-		saved, readErr := manager.ReadSaved(home)
+		saved, readErr := manager.ReadSaved(cfg)
 		files = saved.Files()
 		r.recordMissing(id+": its log", errors.Join(readErr, log.readSaved(saved, show)))
 	case err != nil && text.Len() == 0:

@@ -223,7 +223,7 @@ func TestToJournal(t *testing.T) {
 		stream string
 		want   bool
 	}{{w, stream, true}, {w, "", false}, {w, "1:2", false}, {&bytes.Buffer{}, stream, false}} {
-		if got := toJournal(c.w, c.stream); got != c.want {
+		if got := isJournal(c.w, c.stream); got != c.want {
 			t.Errorf("%T with JOURNAL_STREAM=%q: %v", c.w, c.stream, got)
 		}
 	}

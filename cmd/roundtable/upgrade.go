@@ -54,7 +54,7 @@ To finalize an upgrade of Roundtable itself, see "roundtable cluster-version".`,
 			return err
 		}
 		return start(cmd, con, cl, bindWithDowntime(con, cl.Upgrade, &req, &req.AcceptDowntime))
-	}), rollingWait))
+	}), rollingWaitTimeout))
 	f := cmd.Flags()
 	f.Uint32Var(&req.AtBlock, "at-block", 0,
 		"start when the head reaches block `N`; with --hard-fork, switch all nodes at that block")

@@ -20,9 +20,9 @@ import (
 
 // Default values for --timeout.
 const (
-	shortWait   = 5 * time.Minute
-	rollingWait = 2 * time.Hour
-	backupWait  = 24 * time.Hour
+	shortWaitTimeout   = 5 * time.Minute
+	rollingWaitTimeout = 2 * time.Hour
+	backupWaitTimeout  = 24 * time.Hour
 )
 
 const pollInterval = 150 * time.Millisecond
@@ -154,7 +154,7 @@ func start(cmd *cobra.Command, con *console, cl *client.Client, send request[wir
 	var raw []byte
 	started, err := send(ctx, client.RawBody(&raw))
 	if err != nil {
-		return unconfirmed(err, "roundtable operations")
+		return explainUnconfirmed(err, "roundtable operations")
 	}
 	if con.human() {
 		view.Warning(con.err, started.Warning)
