@@ -29,8 +29,8 @@ func (v chainView) close() {
 	}
 }
 
-// unusable returns why the chain's current state cannot be read, or "".
-func (v chainView) unusable() string {
+// unusableReason returns why the chain's current state cannot be read, or "".
+func (v chainView) unusableReason() string {
 	if v.api == nil {
 		return "the node is not running; name an API of the chain with --chain-api URL"
 	}
@@ -73,9 +73,9 @@ func (e *exam) checkChain(ctx context.Context) {
 		}
 		agreed += " and by " + other.source
 	}
-	if outside.ChainID != "" && e.chain.unusable() != "" {
+	if outside.ChainID != "" && e.chain.unusableReason() != "" {
 		e.chain.close()
-		e.chain = chainView{api: e.ChainAPI, stale: e.staleness("--chain-api", outside)}
+		e.chain = chainView{api: e.ChainAPI, stale: e.staleReason("--chain-api", outside)}
 	}
 	switch {
 	case len(all) == 0:
@@ -100,7 +100,7 @@ func (e *exam) ownChainID(ctx context.Context) chainID {
 			return chainID{}
 		}
 		info, err := api.Info(ctx)
-		e.chain = chainView{api: api, own: true, stale: e.staleness("the node", info)}
+		e.chain = chainView{api: api, own: true, stale: e.staleReason("the node", info)}
 		if err != nil {
 			e.chain.stale = "the node does not answer: " + err.Error()
 		}
@@ -127,7 +127,7 @@ func (e *exam) tryGenesis(ctx context.Context) (node.Info, error) {
 	return e.Host.Trial(ctx, node.TrialConfig{Program: program, Dir: dir})
 }
 
-func (e *exam) staleness(source string, info node.Info) string {
+func (e *exam) staleReason(source string, info node.Info) string {
 	if age := e.Host.Now().Sub(info.HeadTime.Time); age > maxHeadAge {
 		return fmt.Sprintf("the newest block of %s is %s old", source, meter.FormatDuration(age))
 	}

@@ -53,13 +53,13 @@ func (e *exam) checkReceivers() {
 	switch l := e.checkFor(notificationsCheck, ""); {
 	case !e.cfg.Notify.Active():
 		l.missing("set notify.webhook_file or notify.on_event", "%s sends alerts to no chat or pager", e.cfg.Manager.ID)
-	case !e.blocked(l, "notify.webhook_file", "notify.on_event", "notify.format"):
+	case !e.skipIfInvalid(l, "notify.webhook_file", "notify.on_event", "notify.format"):
 		l.ok("a receiver is " + untested)
 	}
 	switch l := e.checkFor("heartbeat", ""); {
 	case e.cfg.Notify.HeartbeatFile == "":
 		l.missing("set notify.heartbeat_file", "this member has no outside monitor to notice if all hosts go down")
-	case !e.blocked(l, "notify.heartbeat_file"):
+	case !e.skipIfInvalid(l, "notify.heartbeat_file"):
 		l.ok("a monitor is " + untested)
 	}
 }
@@ -144,9 +144,9 @@ func (e *exam) checkPrometheus(ctx context.Context) {
 	}
 }
 
-// lossesWithGaps adds notes to the host losses for features that are not set up. Losing a host cannot break such
+// lossesWithSetupNotes adds notes to the host losses for features that are not set up. Losing a host cannot break such
 // features, so the table would otherwise show "ok".
-func (r Report) lossesWithGaps() []wire.HostLoss {
+func (r Report) lossesWithSetupNotes() []wire.HostLoss {
 	needs := map[string]string{notificationsCheck: hostloss.Notify, planCheck: hostloss.Backups}
 	losses := slices.Clone(r.HostLosses)
 	for _, c := range r.Checks {

@@ -117,7 +117,7 @@ func (e *exam) checkManager() {
 
 func (e *exam) checkCertificate() {
 	l, now := e.checkFor("certificate", ""), e.Host.Now()
-	if e.cfg.Plain() || e.blocked(l, "tls.ca", "tls.cert", "tls.key") {
+	if e.cfg.Plain() || e.skipIfInvalid(l, "tls.ca", "tls.cert", "tls.key") {
 		return
 	}
 	const fix = "see roundtable certificate show, and check the clock"
@@ -163,7 +163,7 @@ func (e *exam) checkClock() {
 	l = e.checkFor("clock offset", "")
 	self, known := e.self()
 	switch offset := time.Duration(self.ClockOffsetMs) * time.Millisecond; {
-	case known && e.alive() < 3:
+	case known && e.countAlive() < 3:
 		l.unknown("three live members are needed to tell which clock is wrong")
 	case known && offset.Abs() > maxClockOffset:
 		l.fail(fix, "%s from the members' median; the limit is %s", millis(offset), millis(maxClockOffset))
@@ -213,8 +213,8 @@ func (e *exam) checkStalls() {
 	}
 }
 
-// alive counts the live members.
-func (e *exam) alive() (n int) {
+// countAlive counts the live members.
+func (e *exam) countAlive() (n int) {
 	for _, m := range e.cluster.Members {
 		if m.Alive {
 			n++
@@ -243,6 +243,6 @@ func (e *exam) checkAlerts() {
 	}
 	if len(e.checks) == before {
 		e.checkFor("cluster", "").ok("%d of %d members are alive, and status has no warning",
-			e.alive(), len(e.cluster.Members))
+			e.countAlive(), len(e.cluster.Members))
 	}
 }

@@ -149,8 +149,8 @@ func (e *exam) checkConfig() {
 	}
 }
 
-// blocked marks a check as unknown if a key that it needs is invalid.
-func (e *exam) blocked(l line, keys ...string) bool {
+// skipIfInvalid marks a check as unknown if a key that it needs is invalid.
+func (e *exam) skipIfInvalid(l line, keys ...string) bool {
 	i := slices.IndexFunc(keys, func(key string) bool { return slices.Contains(e.invalid, key) })
 	if i >= 0 {
 		l.unknown("it needs a valid %s", keys[i])

@@ -20,8 +20,8 @@ import (
 	"roundtable/internal/lib/redact"
 )
 
-// writes returns the folders that the manager and its node write to. They need not exist yet.
-func (e *exam) writes() []string {
+// dirsToWrite returns the folders that the manager and its node write to. They need not exist yet.
+func (e *exam) dirsToWrite() []string {
 	c := e.cfg
 	dirs := []string{c.Manager.Home, c.RaftDir()}
 	if c.HasNode() {
@@ -37,8 +37,8 @@ func (e *exam) writes() []string {
 	return dirs
 }
 
-// reads returns the files that config.toml refers to and that must be visible to the manager.
-func (e *exam) reads() []string {
+// filesToRead returns the files that config.toml refers to and that must be visible to the manager.
+func (e *exam) filesToRead() []string {
 	c := e.cfg
 	files := []string{ // settings tagged secret
 		c.TLS.Key, c.TLS.GossipKey, c.Finalizer.KeyFile, c.LastResort.KeyFile, c.Notify.WebhookFile, e.origin.File,
@@ -84,7 +84,7 @@ func userName() string {
 // checkPermissions finds inaccessible files, such as those copied as root. Config validation covers the files that
 // config.toml refers to.
 func (e *exam) checkPermissions() {
-	writes := e.writes()
+	writes := e.dirsToWrite()
 	inner := []string{e.cfg.RaftDir()}
 	if e.start != nil {
 		l := e.start.Layout()
@@ -141,7 +141,7 @@ func (e *exam) accessFix(who string, denied []string) string {
 		return "run this as the manager's user, who must own " + e.Home + " and the files in it"
 	}
 	var dirs []string
-	for _, dir := range e.writes() {
+	for _, dir := range e.dirsToWrite() {
 		covers := func(path string) bool { return within(path, dir) || within(dir, path) }
 		if slices.ContainsFunc(denied, covers) && !slices.ContainsFunc(dirs, func(d string) bool { return within(dir, d) }) {
 			dirs = append(dirs, dir)

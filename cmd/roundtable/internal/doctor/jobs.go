@@ -34,7 +34,7 @@ func (e *exam) listJobs(ctx context.Context) {
 
 func (e *exam) checkJobs(ctx context.Context) {
 	var api *node.Client
-	if e.chain.unusable() == "" {
+	if e.chain.unusableReason() == "" {
 		api = e.chain.api
 	}
 	for _, v := range manager.CheckJobs(ctx, e.cfg, api, e.keys, e.actionJobsWithoutFile()) {
@@ -78,7 +78,8 @@ func actionSpec(a wire.JobAction) fsm.ActionSpec {
 func (e *exam) checkLastResort(ctx context.Context) {
 	l := e.checkFor("last resort", "")
 	if e.cfg.LastResort.MissedRounds == 0 ||
-		e.blocked(l, "last_resort.apis", "last_resort.chain_id", "last_resort.key_file", "last_resort.permission") {
+		e.skipIfInvalid(l, "last_resort.apis", "last_resort.chain_id",
+			"last_resort.key_file", "last_resort.permission") {
 		return
 	}
 	v := manager.CheckLastResort(ctx, e.cfg, e.keys, e.Host.Now)

@@ -20,7 +20,7 @@ import (
 // checkSigner reads the signer's public keys without requesting a signature.
 func (e *exam) checkSigner(ctx context.Context) {
 	l, s := e.checkFor("signer", ""), e.cfg.Signer
-	if e.blocked(l, "signer.kind", "signer.key_file", "signer.url") {
+	if e.skipIfInvalid(l, "signer.kind", "signer.key_file", "signer.url") {
 		return
 	}
 	if s.Kind == "keosd" {
@@ -61,7 +61,7 @@ func (e *exam) checkSigningKey(ctx context.Context) {
 		return
 	}
 	if e.chain.api == nil {
-		l.unknown("%s", e.chain.unusable())
+		l.unknown("%s", e.chain.unusableReason())
 		return
 	}
 	schedules, err := e.chain.api.Schedule(ctx)
@@ -114,7 +114,7 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 		e.checkFinalizerKeys()
 	}
 	l, c := e.checkFor("finalizer", ""), e.cfg.Finalizer
-	if c.KeyFile == "" || e.blocked(l, "finalizer.key_file", "finalizer.account", "finalizer.permission") {
+	if c.KeyFile == "" || e.skipIfInvalid(l, "finalizer.key_file", "finalizer.account", "finalizer.permission") {
 		return
 	}
 	const fix = "see finalizer.md"
@@ -134,8 +134,8 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 		l.warn("add a signature-provider with its own BLS key to "+finalizerkey.File,
 			"[finalizer] is set, but this node has no finalizer key, so it cannot take over the votes")
 		return
-	case e.chain.unusable() != "":
-		l.unknown("%s", e.chain.unusable())
+	case e.chain.unusableReason() != "":
+		l.unknown("%s", e.chain.unusableReason())
 		return
 	}
 	var unregistered []string

@@ -42,7 +42,7 @@ func (e *exam) checkNodeos(ctx context.Context, previewErr error) {
 	switch {
 	case errors.Is(previewErr, nodeupdate.ErrNoPreview):
 		settings.unknown("%v", previewErr)
-	case previewErr != nil && !e.blocked(settings, "node.config_template", "node.args", "node.http", "node.p2p"):
+	case previewErr != nil && !e.skipIfInvalid(settings, "node.config_template", "node.args", "node.http", "node.p2p"):
 		settings.failWith(previewErr, "correct node.config_template, or the file that is named")
 	}
 	switch {
@@ -62,7 +62,7 @@ func (e *exam) checkNodeos(ctx context.Context, previewErr error) {
 
 // mayRun reports whether the nodeos binary exists and no other user could have replaced it.
 func (e *exam) mayRun(l line) bool {
-	if e.blocked(l, "node.path", "manager.home", "node.config_template") {
+	if e.skipIfInvalid(l, "node.path", "manager.home", "node.config_template") {
 		return false
 	}
 	if slices.Contains(e.invalid, "") {
@@ -187,8 +187,8 @@ func (e *exam) dryRun(ctx context.Context, l line) {
 	}
 }
 
-// isStranded reports whether the manager says that its node is stuck at an old block.
-func (e *exam) isStranded() bool {
+// isNodeStuck reports whether the manager says that its node is stuck at an old block.
+func (e *exam) isNodeStuck() bool {
 	return slices.ContainsFunc(e.cluster.Alerts, func(a wire.Alert) bool {
 		return a.Code == alert.NodeStranded && a.Member == e.cfg.Manager.ID
 	})
@@ -213,10 +213,12 @@ func (e *exam) checkData(ctx context.Context) {
 		l.unknown("it needs a valid configuration of nodeos")
 		return
 	}
-	once := slices.DeleteFunc(slices.Clone(o.OneOffs), func(name string) bool { return name == "--genesis-json" })
-	if len(once) > 0 {
+	singleStartArgs := slices.DeleteFunc(slices.Clone(o.OneOffs), func(name string) bool {
+		return name == "--genesis-json"
+	})
+	if len(singleStartArgs) > 0 {
 		e.checkFor("nodeos config", "").warn("remove it; use [bootstrap] for a node's initial data",
-			"node.args has %s, which is meant for a single start", strings.Join(once, " and "))
+			"node.args has %s, which is meant for a single start", strings.Join(singleStartArgs, " and "))
 	}
 	self, _ := e.self()
 	if self.Node == "running" {
@@ -227,7 +229,7 @@ func (e *exam) checkData(ctx context.Context) {
 			l.warn(leapSnapshotFix, "bootstrap.snapshot would keep the node stopped: "+springSnapshotMessage, o.Text)
 		}
 		switch {
-		case e.isStranded():
+		case e.isNodeStuck():
 			l.fail("roundtable backup restore --snapshot FILE", "the node is stuck at block %d; %s", self.Head.Num,
 				peerlogs.Explain(self.Head.Num))
 		case self.Peers == 0:

@@ -26,7 +26,7 @@ func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(ho
 // checkAddress checks whether other machines could reach this member's advertised address.
 func (e *exam) checkAddress() {
 	l, m := e.checkFor("address", ""), e.cfg.Manager
-	if e.blocked(l, "manager.advertise", "manager.api", "manager.raft", "manager.gossip") {
+	if e.skipIfInvalid(l, "manager.advertise", "manager.api", "manager.raft", "manager.gossip") {
 		return
 	}
 	const fix = "set manager.advertise to the address at which the other members reach this host, or correct /etc/hosts"
@@ -57,7 +57,7 @@ func (e *exam) checkPorts(ctx context.Context) {
 	var good []string
 	for _, p := range neighbor.Listeners(e.cfg) {
 		l := e.checkFor("ports", p.Key)
-		if e.blocked(l, p.Key) {
+		if e.skipIfInvalid(l, p.Key) {
 			continue
 		}
 		if e.running && e.checkOpen(ctx, l, p) || !e.running && checkFree(ctx, l, p) {

@@ -24,10 +24,10 @@ const oneBlocksPrefix = "one-blocks/"
 // store forever.
 func (e *exam) checkReaderStore(ctx context.Context) {
 	l, r := e.checkFor("reader store", ""), e.cfg.Reader
-	if e.blocked(l, "reader.store", "reader.env_file") {
+	if e.skipIfInvalid(l, "reader.store", "reader.env_file") {
 		return
 	}
-	if createdAtStart(r.Store) {
+	if willBeCreated(r.Store) {
 		l.ok("%s will be created at the first start", localPath(r.Store, "file"))
 		return
 	}
@@ -50,8 +50,8 @@ func (e *exam) checkReaderStore(ctx context.Context) {
 	}
 }
 
-// createdAtStart reports whether a store is a missing folder that opening it would create.
-func createdAtStart(address string) bool {
+// willBeCreated reports whether a store is a missing folder that opening it would create.
+func willBeCreated(address string) bool {
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme != "file" {
 		return false

@@ -100,7 +100,7 @@ func (r Report) Print(w *term.Printer) {
 		view.HostLossReasons(w, r.HostLosses)
 	case !brief && len(r.HostLosses) > 0:
 		w.Line("\nWhat would be left if a host died now:")
-		view.HostLosses(w, r.lossesWithGaps())
+		view.HostLosses(w, r.lossesWithSetupNotes())
 	}
 	if r.Missing > 0 {
 		w.Line("\n%s missing from the production checklist: see %s", view.Plural(r.Missing, "item"), checklist)

@@ -39,14 +39,14 @@ func (e *exam) checkService(ctx context.Context) {
 			"it runs as user %s, but these checks ran as %s", u, userName())
 	}
 	jobReads, jobWrites := manager.JobPaths(e.cfg)
-	writes := append(e.writes(), jobWrites...)
+	writes := append(e.dirsToWrite(), jobWrites...)
 	for _, repository := range e.cfg.Backup.Writable() {
 		if dir := localPath(e.cfg.Backup.Repositories[repository].URL, "file"); dir != "" {
 			writes = append(writes, dir)
 		}
 	}
 	var denied []string
-	for i, path := range slices.Concat(writes, e.reads(), jobReads) {
+	for i, path := range slices.Concat(writes, e.filesToRead(), jobReads) {
 		if slices.ContainsFunc(denied, func(dir string) bool { return within(path, dir) }) {
 			continue
 		}
@@ -100,7 +100,7 @@ func (e *exam) checkUnitStarts(l line, name instance.Name, unit attach.Unit) {
 		case errors.Is(err, fs.ErrNotExist):
 			l.fail(fix, "%s cannot start while %s is missing", name.Unit(), dir)
 		case dir == "/tmp", dir == "/var/tmp":
-		case !slices.ContainsFunc(e.writes(), func(needed string) bool { return within(needed, dir) }):
+		case !slices.ContainsFunc(e.dirsToWrite(), func(needed string) bool { return within(needed, dir) }):
 			l.warn(fix, "%s would not start without %s, although production does not need it", name.Unit(), dir)
 		}
 	}
