@@ -115,9 +115,9 @@ func (opts Options) planHomes(dir string) ([]homeSpec, error) {
 			if i == j {
 				continue
 			}
-			m.joins = append(m.joins, o.at(o.Gossip))
+			m.joins = append(m.joins, o.advertisedAddr(o.Gossip))
 			if !o.witness {
-				m.peers = append(m.peers, o.at(o.P2P))
+				m.peers = append(m.peers, o.advertisedAddr(o.P2P))
 			}
 		}
 		if opts.DemoChain {

@@ -53,9 +53,9 @@ func (m homeSpec) signs() bool { return !m.witness && !m.reader && !m.NoProducer
 // sans returns the hosts that the certificate must be valid for.
 func (m homeSpec) sans() []string { return append([]string{m.advertise}, m.Hosts...) }
 
-// createdLater lists the keys whose files do not exist yet when a home is checked, because init or the operator creates
-// them later.
-var createdLater = []string{
+// keysCreatedLater lists the keys whose files do not exist yet when a home is checked, because init or the operator
+// creates them later.
+var keysCreatedLater = []string{
 	"tls.ca", "tls.ca_key", "tls.cert", "tls.key", "tls.gossip_key", "signer.key_file", "node.path",
 }
 
@@ -67,7 +67,7 @@ func (m homeSpec) check() error {
 	}
 	var bad []error
 	for _, p := range config.Problems(err) {
-		if !slices.Contains(createdLater, p.Key) {
+		if !slices.Contains(keysCreatedLater, p.Key) {
 			p.File = "init"
 			bad = append(bad, p)
 		}
@@ -90,8 +90,8 @@ func (m homeSpec) complete() error {
 	return durable.Create(filepath.Join(m.home, "config.toml"), m.render())
 }
 
-// at returns the address at which others reach one of this member's ports.
-func (m homeSpec) at(listen string) string {
+// advertisedAddr returns the address at which others reach one of this member's ports.
+func (m homeSpec) advertisedAddr(listen string) string {
 	_, port, _ := net.SplitHostPort(listen) // validated by check
 	return net.JoinHostPort(m.advertise, port)
 }

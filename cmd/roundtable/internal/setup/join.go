@@ -50,7 +50,7 @@ func Join(ctx context.Context, host Host, opts Options) error {
 		return err
 	}
 	opts.ID = join.Member
-	m := opts.spec(home, opts.ID, opts.Advertise).invited(join)
+	m := opts.spec(home, opts.ID, opts.Advertise).withInvitation(join)
 	if err := m.check(); err != nil {
 		return err
 	}
@@ -107,8 +107,9 @@ func parseJoin(text string) (security.Join, error) {
 	return join, nil
 }
 
-// invited returns an invited member's spec, with placeholders for the values that the cluster's response supplies.
-func (m homeSpec) invited(join security.Join) homeSpec {
+// withInvitation returns an invited member's spec, with placeholders for the values that the cluster's response
+// supplies.
+func (m homeSpec) withInvitation(join security.Join) homeSpec {
 	m.id, m.Cluster, m.Producers, m.joins = join.Member, "unknown", []string{"unknown"}, []string{"unknown:1"}
 	if m.NoProducer {
 		m.Producers = nil

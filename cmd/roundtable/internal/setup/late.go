@@ -142,7 +142,7 @@ func (l lateCorrection) changeAddresses(ctx context.Context, old *config.Config)
 // join abandons the member's own cluster by marking the home as never ready.
 func (l lateCorrection) join(ctx context.Context, old *config.Config) error {
 	home := l.opts.Home
-	if err := l.checkOtherCluster(old); err != nil {
+	if err := l.checkDifferentCluster(old); err != nil {
 		return err
 	}
 	if err := protectData(l.opts, l.in); err != nil {
@@ -161,8 +161,8 @@ func (l lateCorrection) join(ctx context.Context, old *config.Config) error {
 	return installPending(ctx, l.host, l.opts, l.in, l.newFingerprint, func() error { return nil })
 }
 
-// checkOtherCluster refuses an invitation that was pasted on the host that issued it.
-func (l lateCorrection) checkOtherCluster(old *config.Config) error {
+// checkDifferentCluster refuses an invitation that was pasted on the host that issued it.
+func (l lateCorrection) checkDifferentCluster(old *config.Config) error {
 	join, err := parseJoin(l.opts.Join)
 	if err != nil {
 		return err

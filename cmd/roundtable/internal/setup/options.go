@@ -130,7 +130,7 @@ func (opts Options) Validate() error {
 	if err != nil {
 		return err
 	}
-	return m.invited(join).check()
+	return m.withInvitation(join).check()
 }
 
 // checkKeyFile reads the key file the way a manager will.
