@@ -10,13 +10,13 @@ import (
 // has to mark them. When in doubt, it includes an extra word, which only moves a line break.
 
 var (
-	// programs lists the words that start a command. So does any other word that is followed by an option.
-	programs = strings.Fields(`cleos spring-util leap-util sudo runuser ssh scp rsync curl systemctl
+	// commandNames lists the words that start a command. So does any other word that is followed by an option.
+	commandNames = strings.Fields(`cleos spring-util leap-util sudo runuser ssh scp rsync curl systemctl
 		journalctl timedatectl chronyc sysctl chmod chown chgrp mkdir cp mv rm ln ls cat kill useradd usermod apt apt-get
 		docker kubectl aws gcloud roundtable`)
-	// prose lists English words that never appear unquoted in a command.
-	prose = strings.Fields(`an and are as at because before but by can does for from has if in is it its lists of once
-		or prints puts says shows so than that the then there this to unless until was when where which while will with
+	// proseWords lists English words that never appear unquoted in a command.
+	proseWords = strings.Fields(`an and are as at because before but by can does for from has if in is it its lists of
+		once or prints puts says shows so than that the then there this to unless until was when where which while will with
 		without`)
 	operators = []string{"|", "&&", "||", ">", ">>", "<"}
 
@@ -25,17 +25,17 @@ var (
 	plainWord = regexp.MustCompile(`^[A-Za-z]+[,;.]?$`)
 )
 
-// units splits a string at possible line breaks: between words, but not within a command.
-func units(s string) (list []string) {
-	for words, bare := strings.Split(s, " "), bareWords(s); len(words) > 0; {
+// wrapUnits splits a string at possible line breaks: between words, but not within a command.
+func wrapUnits(s string) (list []string) {
+	for words, bare := strings.Split(s, " "), unstyledWords(s); len(words) > 0; {
 		n := max(commandLength(bare), 1)
 		list, words, bare = append(list, strings.Join(words[:n], " ")), words[n:], bare[n:]
 	}
 	return list
 }
 
-// bareWords splits a string at each space, and strips its color codes.
-func bareWords(s string) []string { return strings.Split(sgr.ReplaceAllString(s, ""), " ") }
+// unstyledWords splits a string at each space, and strips its color codes.
+func unstyledWords(s string) []string { return strings.Split(sgr.ReplaceAllString(s, ""), " ") }
 
 // beginsCommand reports whether words starts with a command. Anything in backticks counts as one.
 func beginsCommand(words []string) bool {
@@ -44,9 +44,9 @@ func beginsCommand(words []string) bool {
 		first = substituted
 	}
 	switch {
-	case strings.HasPrefix(first, "`"), slices.Contains(programs, first):
+	case strings.HasPrefix(first, "`"), slices.Contains(commandNames, first):
 		return true
-	case first == "" || first == "-" || slices.Contains(prose, first) || endsClause(first) || len(words) == 1:
+	case first == "" || first == "-" || slices.Contains(proseWords, first) || endsClause(first) || len(words) == 1:
 		return false
 	}
 	return option.MatchString(words[1])
@@ -70,7 +70,7 @@ func commandLength(words []string) int {
 		case slices.Contains(operators, next):
 			enclosed = false
 		case !enclosed && strings.HasSuffix(word, ":") && !plainWord.MatchString(next): // as in chown USER: PATH
-		case enclosed, open.depth < 0, endsClause(word), next == "", next[0] == '(', slices.Contains(prose, next):
+		case enclosed, open.depth < 0, endsClause(word), next == "", next[0] == '(', slices.Contains(proseWords, next):
 			return i + 1
 		}
 	}
@@ -110,7 +110,7 @@ func Cut(s string, limit int) string {
 	if limit = max(limit, 0); len(runes) <= limit {
 		return s
 	}
-	for _, unit := range units(s) {
+	for _, unit := range wrapUnits(s) {
 		end := start + len([]rune(unit))
 		if start < limit && limit < end && strings.Contains(unit, " ") {
 			return strings.TrimRight(string(runes[:start]), " ")

@@ -61,7 +61,7 @@ func TestACommandEndsWhereItsSentenceGoesOn(t *testing.T) {
 		"roundtable uses nodeos' data; keep that": `["roundtable uses nodeos' data;" "keep" "that"]`,
 		"- ports:  9080":                          `["-" "ports:" "" "9080"]`,
 	} {
-		if got := fmt.Sprintf("%q", units(text)); got != want {
+		if got := fmt.Sprintf("%q", wrapUnits(text)); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

@@ -91,7 +91,7 @@ func (p *Printer) Line(format string, args ...any) {
 func (p *Printer) wrapLine(l string) string {
 	const hang = 4
 	indent := len(l) - len(strings.TrimLeft(l, " "))
-	if p.Width == 0 || indent+hang >= p.Width/2 || indent > 0 && beginsCommand(bareWords(l[indent:])) {
+	if p.Width == 0 || indent+hang >= p.Width/2 || indent > 0 && beginsCommand(unstyledWords(l[indent:])) {
 		return l
 	}
 	lines := Wrap(l[indent:], p.Width-indent, p.Width-indent-hang)
@@ -150,7 +150,7 @@ func (p *Printer) Redraw(draw func(*Printer)) error {
 
 // Wrap breaks s between words. The first line is limited to "first" columns, and the remaining lines to "others". Words
 // and commands are never broken, so that they can be pasted: one that is too wide gets a line of its own.
-func Wrap(s string, first, others int) []string { return fill(units(s), first, others) }
+func Wrap(s string, first, others int) []string { return fill(wrapUnits(s), first, others) }
 
 // WrapWords is like Wrap, but may break within a command. It is for fixed-layout text.
 func WrapWords(s string, first, others int) []string {

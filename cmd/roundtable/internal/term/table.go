@@ -102,7 +102,7 @@ func measure(header []string, rows [][]any) (natural, minWidths []int) {
 			}
 			cell := Printable(styled(r[i]).Text)
 			natural[i] = max(natural[i], text.StringWidth(cell))
-			words := units(cell)
+			words := wrapUnits(cell)
 			if i == len(header)-1 {
 				words = strings.Fields(cell)
 			}
