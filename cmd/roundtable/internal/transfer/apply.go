@@ -27,8 +27,8 @@ const configName = "config.toml"
 // check makes sure that the edits have exactly the intended effect, and that a manager would accept the result.
 func (p *Plan) check() error {
 	const rewrite = "write its shared settings as [sections], not as inline tables"
-	before, err1 := asWritten(p.config.File(), p.original)
-	after, err2 := asWritten(p.config.File(), p.text)
+	before, err1 := parseAsWritten(p.config.File(), p.original)
+	after, err2 := parseAsWritten(p.config.File(), p.text)
 	if err := cmp.Or(err1, err2); err != nil {
 		return hint.With(fmt.Errorf("%s cannot be edited: %s", configName, config.Words(err, 1)), rewrite)
 	}
@@ -121,7 +121,7 @@ func (p *Plan) Apply(now time.Time) error {
 	}
 	return p.withStagedFiles(func(stagingDir string) error {
 		for _, f := range p.files {
-			if err := p.keep(f.Path, kept); err != nil {
+			if err := p.saveCopy(f.Path, kept); err != nil {
 				return fmt.Errorf("nothing was changed, because no copy of %s can be kept: %w", f.Path, err)
 			}
 		}
@@ -134,8 +134,8 @@ func (p *Plan) Apply(now time.Time) error {
 	})
 }
 
-// keep copies a file of the home into dir, if it exists. The file may be the only copy of a key.
-func (p *Plan) keep(name, dir string) error {
+// saveCopy copies a file of the home into dir, if it exists. The file may be the only copy of a key.
+func (p *Plan) saveCopy(name, dir string) error {
 	home := p.config.Manager.Home
 	content, err := os.ReadFile(filepath.Join(home, name))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -24,7 +24,7 @@ func Export(c *config.Config, groups ...string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	written, err := asWritten(c.File(), text)
+	written, err := parseAsWritten(c.File(), text)
 	if err != nil {
 		return nil, err
 	}

@@ -18,8 +18,8 @@ import (
 	"roundtable/textfile"
 )
 
-// reserved matches the names in a home that the manager uses without a setting. See docs/reference/files.md.
-var reserved = regexp.MustCompile(`^(config\.toml|finalizer-key\.ini|keys\.retained-.*|found|current|init\.\w+|` +
+// reservedNames matches the names in a home that the manager uses without a setting. See docs/reference/files.md.
+var reservedNames = regexp.MustCompile(`^(config\.toml|finalizer-key\.ini|keys\.retained-.*|found|current|init\.\w+|` +
 	`snapshot\.bin|manager\.lock|\w+\.sock|raft(\..*)?|backup/swap\.json|` +
 	`finalizer-checks|replaced|jobs|log|reader|versions|downloads|configs|configmap|` +
 	`(finalizer|logging|votes|timeline|attached|tokens|joined|configured|notified|synced)\.json)(/|$)`)
@@ -32,7 +32,7 @@ func within(dir, path string) (string, bool) {
 
 // usedBy returns what uses a path in the home: the manager itself, one of the selected keys, or "".
 func usedBy(c *config.Config, path string, selected func(fields.Field) bool) string {
-	if name, _ := within(c.Manager.Home, path); reserved.MatchString(name) {
+	if name, _ := within(c.Manager.Home, path); reservedNames.MatchString(name) {
 		return "the manager"
 	}
 	for _, f := range fields.All(c) {
@@ -81,8 +81,8 @@ func literal(f fields.Field) json.RawMessage {
 	return bytes.TrimSpace(b.Bytes())
 }
 
-// asWritten parses config.toml and the environment by key, without resolving paths or deriving defaults.
-func asWritten(file string, text []byte) (map[string]fields.Field, error) {
+// parseAsWritten parses config.toml and the environment by key, without resolving paths or deriving defaults.
+func parseAsWritten(file string, text []byte) (map[string]fields.Field, error) {
 	c, err := config.Parse(file, text, os.Environ(), nil)
 	if err != nil {
 		return nil, err

@@ -162,7 +162,7 @@ func (p *Plan) addSettings(b *bundle) error {
 		}
 	}
 	defaults := fields.ByKey(blank)
-	written, err := asWritten(p.config.File(), p.text)
+	written, err := parseAsWritten(p.config.File(), p.text)
 	if err != nil {
 		return err
 	}
@@ -211,7 +211,7 @@ func (p *Plan) keepsLocalValue(s setting, b *bundle) bool {
 
 // edit writes a key's imported value into p.text.
 func (p *Plan) edit(current fields.Field, defaultValue []byte) {
-	old, value := readable(current, literal(current)), readable(current, p.values[current.Key])
+	old, value := shortenDuration(current, literal(current)), shortenDuration(current, p.values[current.Key])
 	if bytes.Equal(old, value) {
 		return
 	}
@@ -222,14 +222,14 @@ func (p *Plan) edit(current fields.Field, defaultValue []byte) {
 	if _, had := p.config.Backup.Repositories[current.Repository]; had && current.Topic == sharedconf.Retention {
 		p.note("once all members have these keep rules, the backups that they do not cover expire")
 	}
-	if bytes.Equal(value, readable(current, defaultValue)) {
+	if bytes.Equal(value, shortenDuration(current, defaultValue)) {
 		change.Action, value = "unset", nil
 	}
 	p.text, p.Changes = setKey(p.text, current.Key, value), append(p.Changes, change)
 }
 
-// readable shortens the literal of a duration, which an export writes as "720h0m0s".
-func readable(f fields.Field, value json.RawMessage) json.RawMessage {
+// shortenDuration shortens the literal of a duration, which an export writes as "720h0m0s".
+func shortenDuration(f fields.Field, value json.RawMessage) json.RawMessage {
 	d, err := time.ParseDuration(strings.Trim(string(value), `"`))
 	if _, isDuration := f.Value.Interface().(config.Duration); !isDuration || err != nil {
 		return value
