@@ -134,7 +134,7 @@ func backupSummary(b wire.BackupStanding) string {
 			text += ", none re-verified"
 		}
 	}
-	for _, g := range labeled([]group{{"in progress", b.Running}, {"DAMAGED", b.Damaged}}) {
+	for _, g := range formatGroups([]group{{"in progress", b.Running}, {"DAMAGED", b.Damaged}}) {
 		text += ", " + g
 	}
 	if b.Failed != "" {

@@ -19,19 +19,19 @@ func History(w *term.Printer, list []wire.Event, incidents bool) {
 	rows := [][]any{}
 	if incidents { // an incident's text already names the members
 		for _, e := range list {
-			rows = append(rows, []any{DateTime(e.At), details(e)})
+			rows = append(rows, []any{DateTime(e.At), eventDetails(e)})
 		}
 		w.Table([]string{"at", "incident"}, rows)
 		return
 	}
 	for _, e := range list {
-		rows = append(rows, []any{DateTime(e.At), e.Kind, OrDash(e.Subject), details(e)})
+		rows = append(rows, []any{DateTime(e.At), e.Kind, OrDash(e.Subject), eventDetails(e)})
 	}
 	w.Table([]string{"at", "kind", "subject", "details"}, rows)
 }
 
-// details describes an event with its duration and, unless it was automatic, its actor.
-func details(e wire.Event) string {
+// eventDetails describes an event with its duration and, unless it was automatic, its actor.
+func eventDetails(e wire.Event) string {
 	text := e.Text
 	from, err := time.Parse(time.RFC3339, e.Since)
 	to, err2 := time.Parse(time.RFC3339, e.Until)
@@ -65,5 +65,5 @@ func Event(w *term.Printer, id string, e wire.Event) {
 		style = term.Green
 	}
 	kind := style.Paint(fmt.Sprintf("%-17s", e.Kind))
-	w.Line("%s  %-6s  %s  %-8s  %s", DateTime(e.At), id, kind, OrDash(e.Subject), OrDash(details(e)))
+	w.Line("%s  %-6s  %s  %-8s  %s", DateTime(e.At), id, kind, OrDash(e.Subject), OrDash(eventDetails(e)))
 }

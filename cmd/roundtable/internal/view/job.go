@@ -118,7 +118,7 @@ func Job(w *term.Printer, j wire.Job) {
 	}
 	if len(j.Dropped) > 0 {
 		w.Line("")
-		droppedFirings(w, j.Dropped)
+		printDroppedRuns(w, j.Dropped)
 	}
 }
 
@@ -139,7 +139,7 @@ func jobState(w *term.Printer, j wire.Job) {
 		field("queued", Plural(j.Queued, "run"))
 	}
 	if f := j.Firing; f != nil {
-		field("current run", firingSummary(*f, w.Now()))
+		field("current run", runSummary(*f, w.Now()))
 		field("message", f.Message)
 		if f.Doubt != "" {
 			field("in doubt", term.Red.Paint(f.Doubt))
@@ -178,7 +178,7 @@ func jobState(w *term.Printer, j wire.Job) {
 	}
 }
 
-func firingSummary(f wire.JobFiring, now time.Time) string {
+func runSummary(f wire.JobFiring, now time.Time) string {
 	text := fmt.Sprintf("%d (%s)", f.Number, strings.TrimSpace(string(f.Trigger)+" "+f.Subject))
 	if f.Trigger == fsm.TriggerRemoval {
 		text = "removing " + f.Subject

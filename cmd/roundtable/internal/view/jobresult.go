@@ -159,7 +159,7 @@ func SpanOfDoubt(s wire.JobSpan) (times, blocks string) {
 	return times, blockSpan(s.From, s.To)
 }
 
-func droppedFirings(w *term.Printer, list []wire.DroppedFirings) {
+func printDroppedRuns(w *term.Printer, list []wire.DroppedFirings) {
 	rows := [][]any{}
 	for _, d := range list {
 		block := "-"

@@ -14,7 +14,7 @@ const maxPastLeases = 8
 // Lease prints the lease, the candidates for it and earlier leases.
 func Lease(w *term.Printer, l wire.Lease) {
 	w.Para("", "lease     ", leaseLine(l))
-	if l.Epoch > 0 && !fenced(l) {
+	if l.Epoch > 0 && !revokedByRecovery(l) {
 		w.Para("", "granted   ", fmt.Sprintf("from slot %d (%s); now is slot %d", l.First, DateTime(l.FirstAt), l.Slot))
 	}
 	if l.Reserve != nil {
@@ -43,14 +43,14 @@ func Lease(w *term.Printer, l wire.Lease) {
 	w.Table([]string{"epoch", "holder", "first", "last", "from", "end"}, rows)
 }
 
-// fenced reports whether a recovery revoked the lease, so that it has no holder.
-func fenced(l wire.Lease) bool { return l.Released && l.Holder == "" }
+// revokedByRecovery reports whether a recovery revoked the lease, so that it has no holder.
+func revokedByRecovery(l wire.Lease) bool { return l.Released && l.Holder == "" }
 
 func leaseLine(l wire.Lease) string {
 	switch {
 	case l.Epoch == 0:
 		return "none yet: " + l.Reason
-	case fenced(l):
+	case revokedByRecovery(l):
 		return fmt.Sprintf("epoch %d, without a holder since the recovery: %s", l.Epoch, l.Reason)
 	case l.Released:
 		return fmt.Sprintf("epoch %d, released by %s at slot %d: %s", l.Epoch, l.Holder, l.Last, l.Reason)

@@ -31,7 +31,9 @@ func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert, withH
 			notes = append(notes, m.ID+" is not fit: "+m.Reason)
 		}
 		head, lag, peers, clock := numericCells(m)
-		rows = append(rows, []any{memberID(m), role(m), nodeState(m), head, lag, peers, clock, fits, finalizerState(m)})
+		rows = append(rows, []any{
+			memberID(m), roleCell(m), nodeState(m), head, lag, peers, clock, fits, finalizerState(m),
+		})
 	}
 	header := []string{"member", "role", "node", "head", "lag", "peers", "clock", "fit", "finalizer"}
 	if slices.ContainsFunc(list, func(m wire.Member) bool { return m.Role == wire.RoleRelay }) {
@@ -94,7 +96,8 @@ func Versions(w *term.Printer, list []wire.Member) {
 	rows := [][]any{}
 	for _, m := range list {
 		rows = append(rows, []any{
-			m.ID, OrDash(m.Version), OrDash(m.NodeVersion), nodeVersion(m.Home), settings(m), Relative(m.Started, w.Now()),
+			m.ID, OrDash(m.Version), OrDash(m.NodeVersion), nodeVersion(m.Home), settingsCell(m),
+			Relative(m.Started, w.Now()),
 		})
 	}
 	w.Rows([]string{"member", "version", "nodeos", "runs", "set", "started?"}, rows)
@@ -108,7 +111,7 @@ func Member(w *term.Printer, m wire.Member) {
 			w.Field(11, name, value)
 		}
 	}
-	field("role", role(m))
+	field("role", roleCell(m))
 	switch {
 	case m.Alive:
 		field("alive", "yes")
@@ -132,7 +135,7 @@ func Member(w *term.Printer, m wire.Member) {
 	if m.Alive {
 		field("clock", fmt.Sprintf("%+d ms", m.ClockOffsetMs))
 	}
-	field("set", settings(m))
+	field("set", settingsCell(m))
 	field("vote", map[string]any{
 		"voter": "yes", "nonvoter": term.Yellow.Paint("no"), "none": term.Yellow.Paint("no: it is not in the raft group"),
 	}[m.Suffrage])
@@ -162,7 +165,7 @@ func memberID(m wire.Member) any {
 	return m.ID
 }
 
-func role(m wire.Member) any {
+func roleCell(m wire.Member) any {
 	text := m.Role
 	if m.Leader {
 		text += ", leader"
@@ -233,8 +236,8 @@ func tagName(tag string) string {
 	return tag
 }
 
-// settings lists the operator's settings for a member.
-func settings(m wire.Member) any {
+// settingsCell lists the operator's settings for a member.
+func settingsCell(m wire.Member) any {
 	var list []string
 	if m.Priority != 0 {
 		list = append(list, "priority "+strconv.Itoa(m.Priority))

@@ -242,19 +242,19 @@ func memberStates(o wire.Operation) string {
 	for _, id := range o.Members {
 		switch {
 		case o.Outcome == fsm.Running || slices.Contains(o.Done, id) || slices.Contains(o.Undone, id):
-		case stopped(o, id):
+		case mayHaveStopped(o, id):
 			down = append(down, id)
 		default:
 			rest = append(rest, id)
 		}
 	}
-	return strings.Join(labeled([]group{
+	return strings.Join(formatGroups([]group{
 		{"done", o.Done}, {"rolled back", o.Undone}, {"not confirmed running", down}, {"unchanged", rest},
 	}), "; ")
 }
 
-// stopped reports whether an operation may have stopped a member's node.
-func stopped(o wire.Operation, member string) bool {
+// mayHaveStopped reports whether an operation may have stopped a member's node.
+func mayHaveStopped(o wire.Operation, member string) bool {
 	return slices.ContainsFunc(o.Steps, func(s wire.Step) bool {
 		return opstep.Of(s.Name).Rolls && slices.ContainsFunc(s.Parts, func(p wire.Part) bool { return p.Member == member })
 	})
@@ -265,8 +265,8 @@ type group struct {
 	ids   []string
 }
 
-// labeled formats each group that is not empty as "label: a, b".
-func labeled(groups []group) (texts []string) {
+// formatGroups formats each group that is not empty as "label: a, b".
+func formatGroups(groups []group) (texts []string) {
 	for _, g := range groups {
 		if len(g.ids) > 0 {
 			texts = append(texts, g.label+": "+strings.Join(g.ids, ", "))

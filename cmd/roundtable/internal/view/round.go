@@ -138,7 +138,7 @@ const maxShownWindows = 12
 func Round(w *term.Printer, r wire.Round) {
 	w.Para("", "round     ", RoundLine(r))
 	if r.Yielded != nil {
-		w.Para("", "holder    ", outsideNode(r.Yielded))
+		w.Para("", "holder    ", outsideNodeText(r.Yielded))
 	}
 	style := term.Plain
 	switch {

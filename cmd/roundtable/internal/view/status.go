@@ -79,7 +79,7 @@ func printHolder(w *term.Printer, o wire.Overview) {
 // holderLine is like holder, but a member without a leader cannot know what happened after the last lease it saw.
 func holderLine(o wire.Overview) string {
 	if l := o.Lease; o.Leader == "" && l.Epoch > 0 && l.SlotsLeft < 0 && l.Yielded == nil {
-		if fenced(l) {
+		if revokedByRecovery(l) {
 			return "unknown without a quorum"
 		}
 		return "unknown without a quorum; " + l.Holder + " had the lease until " + Clock(l.LastAt)
@@ -101,12 +101,12 @@ func nameWithHost(members []wire.Member, id string) string {
 func holder(l wire.Lease, now string) string {
 	switch {
 	case l.Yielded != nil && l.Epoch > 0 && (l.Released || l.SlotsLeft < 0):
-		return outsideNode(l.Yielded)
+		return outsideNodeText(l.Yielded)
 	case l.Epoch == 0:
 		return "nobody yet"
 	case l.Outdated:
 		return "unknown: this member is cut off; the last lease that it saw ended at " + Clock(l.LastAt)
-	case fenced(l):
+	case revokedByRecovery(l):
 		return "nobody since the recovery"
 	case l.Released:
 		return "nobody: " + l.Holder + " released the lease"
@@ -121,8 +121,8 @@ func holder(l wire.Lease, now string) string {
 	return l.Holder + ", for " + Age(at.Sub(first))
 }
 
-// outsideNode describes who signs while production is yielded.
-func outsideNode(y *wire.Yielded) string {
+// outsideNodeText describes who signs while production is yielded.
+func outsideNodeText(y *wire.Yielded) string {
 	return "none: a node outside of this cluster produces from " + DateTime(y.FromAt) + " on"
 }
 
