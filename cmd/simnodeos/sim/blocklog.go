@@ -79,7 +79,7 @@ func (l *blockLog) last() uint32 { return l.cur.last }
 // openBlockLog opens the existing log. It returns nil if there is none.
 func openBlockLog(f folders, rule strideRule) (*blockLog, error) {
 	if rule.noLog {
-		return nil, errors.Join(removeIfThere(f.log()), removeIfThere(f.index()))
+		return nil, errors.Join(removeIfExists(f.log()), removeIfExists(f.index()))
 	}
 	l := &blockLog{dirs: f, rule: rule}
 	paths, err := filepath.Glob(filepath.Join(f.retained, "blocks-*-*.log"))
@@ -236,7 +236,7 @@ func (l *blockLog) append(b *Block) error {
 	if l.failure != nil {
 		return l.failure
 	}
-	if l.cur.pruned && before/pruneEvery != l.cur.end/pruneEvery {
+	if l.cur.pruned && before/pruneIntervalBytes != l.cur.end/pruneIntervalBytes {
 		return l.cur.prune(l.rule.retain)
 	}
 	if l.rule.stride > 0 && b.Num()%l.rule.stride == 0 {

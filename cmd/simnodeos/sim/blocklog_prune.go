@@ -16,8 +16,8 @@ const (
 	logPruned = 1 << 31
 	countSize = 4
 
-	// pruneEvery is how many bytes a log grows between two prunings: nodeos' 4 MiB, scaled down like the blocks.
-	pruneEvery = 4 << 10
+	// pruneIntervalBytes is how much a log grows between two prunings: nodeos' 4 MiB, scaled down like the blocks.
+	pruneIntervalBytes = 4 << 10
 )
 
 // checkRetention refuses to both prune and split the log.

@@ -8,19 +8,19 @@ import (
 	"strings"
 )
 
-// front is one listening address of the API and the categories that it serves.
-type front struct {
+// apiListener is one listening address of the API and the categories that it serves.
+type apiListener struct {
 	address    string
 	validate   bool     // check the Host header
 	categories []string // nil: all
 }
 
-func (f front) serves(h handler) bool {
+func (f apiListener) serves(h handler) bool {
 	return f.categories == nil || h.category == "node" || slices.Contains(f.categories, h.category)
 }
 
 // supportedAPIs lists the paths that an address serves.
-func (s *httpServer) supportedAPIs(f front) response {
+func (s *httpServer) supportedAPIs(f apiListener) response {
 	var apis []string
 	for path, h := range s.handlers {
 		if f.serves(h) && !strings.HasPrefix(path, "/sim/") {
@@ -55,7 +55,7 @@ func (s *httpServer) listenByCategory() error {
 			s.node.log.log(logHTTP, levelError, site{"http_plugin.cpp", 257, "create_beast_server"}, "http service failed to start for %s: Bad address", a)
 			return err
 		}
-		s.serve(l, front{a, s.validate && network == "tcp", by[a]})
+		s.serve(l, apiListener{a, s.validate && network == "tcp", by[a]})
 		s.node.logInfo(site{"listener.hpp", 150, "log_listening"}, "start listening on %s for API categories: %s", a, strings.Join(by[a], " "))
 	}
 	return nil

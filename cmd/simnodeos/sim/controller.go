@@ -37,10 +37,10 @@ type controller struct {
 	state  *stateFile
 	safety *safetyFile
 
-	finalizers *finalizers
-	pool       []transaction
-	mind       *deepMind
-	history    *history
+	finalizers  *finalizers
+	pool        []transaction
+	deepMindOut *deepMind
+	history     *history
 
 	// Called on the main thread:
 	info     func()       // head or irreversible block changed
@@ -189,7 +189,7 @@ func (c *controller) switchForks(best *node, branch []*node) int {
 	if old.num == best.num && old.block.Producer == best.block.Producer {
 		c.log.log(logDefault, levelWarn, site{"controller.cpp", 4483, "operator()"}, "%s double produced block %d", best.block.Producer, best.num)
 	}
-	c.mind.switchFork(old.id, best.id)
+	c.deepMindOut.switchFork(old.id, best.id)
 	ours := map[Hash]bool{}
 	removed := c.forks.branch(old)
 	for _, n := range removed {
@@ -248,11 +248,11 @@ func (c *controller) commit(n *node) {
 	if c.history.add(n) != nil {
 		return // the main loop ends
 	}
-	c.mind.block(n, n.parent)
+	c.deepMindOut.block(n, n.parent)
 	c.head = n
 	votes := c.finalizers.applied(n)
 	if err := errors.Join(c.state.touch(n.id), c.safety.vote(n, votes)); err != nil {
-		dieOf(syscall.SIGBUS) // as nodeos does when writing its mapped state to a full disk
+		dieBySignal(syscall.SIGBUS) // as nodeos does when writing its mapped state to a full disk
 	}
 	c.voted(votes)
 	_, root := c.forks.heads()

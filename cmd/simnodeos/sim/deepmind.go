@@ -44,7 +44,7 @@ func (n *Node) initDeepMind() error {
 		}
 		d.tracer = r
 	}
-	n.chain.mind = d
+	n.chain.deepMindOut = d
 	return nil
 }
 
@@ -85,10 +85,10 @@ func (d *deepMind) print(lines []byte, err error) {
 
 // tearDeepMind serves /sim/tear.
 func (n *Node) tearDeepMind([]byte) response {
-	if n.chain.mind == nil {
+	if n.chain.deepMindOut == nil {
 		return failure(400, "Invalid Request", 0, "sim", "deep-mind is off")
 	}
-	n.chain.mind.tear.Store(true)
+	n.chain.deepMindOut.tear.Store(true)
 	return ok200(resultOK)
 }
 

@@ -112,7 +112,7 @@ func (w *blockTrace) transaction(id Hash, actions ...action) {
 		executed += 1 + len(notified)
 	}
 	var p tx.Packer
-	w.packPlace(&p, id)
+	w.packBlockRef(&p, id)
 	p.Uint8(1) // it has a receipt
 	packReceiptHeader(&p)
 	p.Uint64(0) // elapsed
@@ -135,8 +135,8 @@ func (a action) notifies() []string {
 	return []string{args.caller, args.to}
 }
 
-// packPlace packs the ids of a transaction and its block, with the block's number and time.
-func (w *blockTrace) packPlace(p *tx.Packer, id Hash) {
+// packBlockRef packs the ids of a transaction and its block, with the block's number and time.
+func (w *blockTrace) packBlockRef(p *tx.Packer, id Hash) {
 	p.Raw(id[:])
 	p.Uint32(w.node.num)
 	p.Uint32(w.node.block.Slot)
@@ -160,7 +160,7 @@ func (w *blockTrace) packActionTrace(p *tx.Packer, id Hash, ordinal int, run exe
 	p.Uint8(0)   // not context-free
 	p.Uint64(0)  // elapsed
 	p.String("") // console
-	w.packPlace(p, id)
+	w.packBlockRef(p, id)
 	p.Raw([]byte{0, 0, 0, 0}) // no RAM deltas, exception, error code or return value
 }
 

@@ -141,7 +141,7 @@ func blockNumber(text string) uint32 {
 func readTrace(trace []byte) (step recordedStep, ok bool) {
 	const executed, softFail = 0, 1
 	r := unpacker{rest: trace}
-	step.block = r.skipPlace()
+	step.block = r.skipBlockRef()
 	if !r.present() {
 		return step, false
 	}
@@ -184,7 +184,7 @@ func (r *unpacker) actionTrace() (run execution) {
 	run.data = r.take(r.length())
 	r.take(1 + 8)
 	r.take(r.length()) // console
-	r.skipPlace()
+	r.skipBlockRef()
 	r.take(16 * r.length()) // RAM deltas
 	if r.present() {
 		r.err = errors.New("the action has failed")
@@ -196,8 +196,8 @@ func (r *unpacker) actionTrace() (run execution) {
 	return run
 }
 
-// skipPlace reads what blockTrace.packPlace packs, and returns the block number.
-func (r *unpacker) skipPlace() uint32 {
+// skipBlockRef reads what blockTrace.packBlockRef packs, and returns the block number.
+func (r *unpacker) skipBlockRef() uint32 {
 	r.take(32)
 	num := uint32(r.uint64()) // the upper half is the block's time
 	if r.present() {

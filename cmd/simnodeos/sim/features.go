@@ -75,7 +75,7 @@ func (n *Node) features() error {
 // active feature.
 func (n *Node) activatedFeatures([]byte) response {
 	var parts []string
-	for line := range strings.Lines(readSim(n.opts.get("sim-feature-file"))) {
+	for line := range strings.Lines(readSimFile(n.opts.get("sim-feature-file"))) {
 		words := strings.Fields(line)
 		if len(words) == 0 || words[0][0] == '#' {
 			continue
@@ -108,8 +108,8 @@ func featureNamed(name string) feature {
 	return feature{name: name, digest: digest, description: digest}
 }
 
-// readSim returns the current content of one of the stand-in's own files.
-func readSim(path string) string {
+// readSimFile returns the current content of one of the stand-in's own files.
+func readSimFile(path string) string {
 	if path == "" {
 		return ""
 	}

@@ -24,7 +24,7 @@ import (
 type contractState [][]string
 
 func readContractState(file string) (c contractState) {
-	for line := range strings.Lines(readSim(file)) {
+	for line := range strings.Lines(readSimFile(file)) {
 		if words := strings.Fields(line); len(words) > 1 {
 			c = append(c, words)
 		}

@@ -43,8 +43,8 @@ type historyLog struct {
 // A branch is the ids of consecutive blocks.
 type branch []Hash
 
-// place returns the index for a block's number. It may be out of range.
-func (b branch) place(id Hash) int {
+// indexOf returns the index for a block's number. It may be out of range.
+func (b branch) indexOf(id Hash) int {
 	if len(b) == 0 {
 		return 0
 	}
@@ -52,7 +52,7 @@ func (b branch) place(id Hash) int {
 }
 
 func (b branch) has(id Hash) bool {
-	i := b.place(id)
+	i := b.indexOf(id)
 	return 0 <= i && i < len(b) && b[i] == id
 }
 
@@ -70,7 +70,7 @@ func (b branch) stepFor(id, parent Hash) historyStep {
 	switch {
 	case b.has(id):
 		return historySkip
-	case b.has(parent), b.place(id) == 0:
+	case b.has(parent), b.indexOf(id) == 0:
 		return historyWrite
 	}
 	return historyRefuse
@@ -142,7 +142,7 @@ func openHistoryLog(stem string) (*historyLog, error) {
 		if length > len(rest) || binary.LittleEndian.Uint64(rest[length-offsetSize:]) != uint64(l.size) {
 			break
 		}
-		if err := l.enter(header.Block, length); err != nil {
+		if err := l.indexEntry(header.Block, length); err != nil {
 			return nil, err
 		}
 	}
@@ -169,12 +169,12 @@ func (l *historyLog) add(n *node) error {
 	if _, err := l.file.WriteAt(entry, l.size); err != nil {
 		return err
 	}
-	return errors.Join(l.enter(n.id, len(entry)), l.trimIndex())
+	return errors.Join(l.indexEntry(n.id, len(entry)), l.trimIndex())
 }
 
-// enter indexes the next entry in the file as the log's last block.
-func (l *historyLog) enter(id Hash, length int) error {
-	at := l.ids.place(id)
+// indexEntry indexes the next entry in the file as the log's last block.
+func (l *historyLog) indexEntry(id Hash, length int) error {
+	at := l.ids.indexOf(id)
 	if at < 0 || at > len(l.ids) {
 		return fmt.Errorf("%s has entries out of order", l.file.Name())
 	}

@@ -82,7 +82,7 @@ func (s *httpServer) listen() error {
 		if err != nil {
 			return err
 		}
-		s.serve(l, front{address: path})
+		s.serve(l, apiListener{address: path})
 		s.node.logInfo(site{"listener.hpp", 150, "log_listening"}, "start listening on Unix socket %s for API categories: all", path)
 	}
 	switch s.address {
@@ -101,12 +101,12 @@ func (s *httpServer) listen() error {
 	default:
 		return nil
 	}
-	s.serve(l, front{address: s.address, validate: s.validate})
+	s.serve(l, apiListener{address: s.address, validate: s.validate})
 	s.node.logInfo(site{"listener.hpp", 150, "log_listening"}, "start listening on %s resolved from %s for API categories: all", s.address, s.address)
 	return nil
 }
 
-func (s *httpServer) serve(l net.Listener, f front) {
+func (s *httpServer) serve(l net.Listener, f apiListener) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.listeners = append(s.listeners, l)
@@ -160,7 +160,7 @@ func (s *httpServer) validHost(header string, c net.Conn) bool {
 	return slices.ContainsFunc(s.node.opts.all("http-alias"), func(alias string) bool { return hostOf(alias) == hostOf(header) })
 }
 
-func (s *httpServer) session(c net.Conn, f front) {
+func (s *httpServer) session(c net.Conn, f apiListener) {
 	defer s.wg.Done()
 	defer func() {
 		s.mu.Lock()
@@ -190,7 +190,7 @@ func (s *httpServer) session(c net.Conn, f front) {
 		if answer.status == 0 { // the process is exiting
 			return
 		}
-		keep := req.ProtoAtLeast(1, 1) && !req.Close && truth(s.node.opts.get("http-keep-alive"))
+		keep := req.ProtoAtLeast(1, 1) && !req.Close && isTrue(s.node.opts.get("http-keep-alive"))
 		if _, err := io.WriteString(c, format(answer, req, keep)); err != nil || !keep {
 			return
 		}
@@ -220,7 +220,7 @@ func format(a response, req *http.Request, keep bool) string {
 	return b.String()
 }
 
-func (s *httpServer) answer(f front, method, path string, body []byte) response {
+func (s *httpServer) answer(f apiListener, method, path string, body []byte) response {
 	if method == http.MethodOptions {
 		return response{status: 200, body: "{}", late: true}
 	}

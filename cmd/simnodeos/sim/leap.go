@@ -9,8 +9,8 @@ import (
 
 const (
 	leapVersion = "v5.0.3"
-	// leapSyncing is the head age beyond which Leap starts no speculative blocks.
-	leapSyncing = 5 * time.Second
+	// leapSyncingAge is the head age beyond which Leap starts no speculative blocks.
+	leapSyncingAge = 5 * time.Second
 )
 
 // arrivals are the received blocks that the main thread has not processed yet.

@@ -16,10 +16,10 @@ var (
 	siteReplayProgress = site{"controller.cpp", 1786, "replay_block_log"}
 )
 
-const replayReportEvery = 500 // blocks
+const replayReportInterval = 500 // blocks
 
-// claimData plans the startup and opens the state, which is dirty from then on.
-func (n *Node) claimData() error {
+// openData plans the startup and opens the state, which is dirty from then on.
+func (n *Node) openData() error {
 	for _, step := range []func() error{n.features, n.opts.checkRetention, n.prepareFolders} {
 		if err := step(); err != nil {
 			return err
@@ -35,7 +35,7 @@ func (n *Node) claimData() error {
 	if err != nil {
 		return errors.Join(err, n.chain.disk.close())
 	}
-	if err := n.leaveEmptyLog(); err != nil {
+	if err := n.createEmptyLog(); err != nil {
 		return err
 	}
 	n.preload()
@@ -49,8 +49,8 @@ func (n *Node) claimData() error {
 	return err
 }
 
-// leaveEmptyLog creates blocks.log without a header, as nodeos does before it loads a snapshot (fact 81).
-func (n *Node) leaveEmptyLog() error {
+// createEmptyLog creates blocks.log without a header, as nodeos does before it loads a snapshot (fact 81).
+func (n *Node) createEmptyLog() error {
 	if n.startPlan.source != fromSnapshot || n.chain.disk != nil || n.opts.strides().noLog {
 		return nil
 	}
@@ -86,7 +86,7 @@ func (n *Node) reachHead() error {
 		n.loadRows()
 		n.logInfo(siteSnapshotLoaded, "Snapshot loaded, head: %d : %s", p.headNum, p.head)
 	}
-	c.mind.start(p.headNum)
+	c.deepMindOut.start(p.headNum)
 	if err := n.ensureLog(p); err != nil {
 		return err
 	}
@@ -98,17 +98,17 @@ func (n *Node) reachHead() error {
 		if tip, err = c.applyFromLog(rule, tip); err != nil {
 			return err
 		}
-		if tip.num%replayReportEvery == 0 {
+		if tip.num%replayReportInterval == 0 {
 			n.logInfo(siteReplayProgress, "%d of %d", tip.num, c.disk.last())
 		}
 	}
 	if tip != p.base {
 		n.logInfo(ownSite, "applied blocks %d to %d", p.base.num+1, tip.num)
 	}
-	if err := c.growForks(rule, tip, p); err != nil {
+	if err := c.loadForkDB(rule, tip, p); err != nil {
 		return err
 	}
-	return errors.Join(removeIfThere(n.dirs.forkDB()), removeIfThere(n.dirs.head())) // fact 16
+	return errors.Join(removeIfExists(n.dirs.forkDB()), removeIfExists(n.dirs.head())) // fact 16
 }
 
 // ensureLog creates the block log if the plan asks for one.
@@ -139,13 +139,13 @@ func (c *controller) applyFromLog(rule finality, parent *node) (*node, error) {
 	if err := c.history.add(child); err != nil {
 		return nil, err
 	}
-	c.mind.block(child, parent)
+	c.deepMindOut.block(child, parent)
 	child.parent = nil // or the whole log would stay in memory
 	return child, nil
 }
 
-// growForks adds those of the plan's reversible blocks that descend from root, and sets the head.
-func (c *controller) growForks(rule finality, root *node, p startPlan) error {
+// loadForkDB adds those of the plan's reversible blocks that descend from root, and sets the head.
+func (c *controller) loadForkDB(rule finality, root *node, p startPlan) error {
 	c.forks, c.head = newForkDB(rule, root), root
 	for _, b := range p.reversible {
 		if c.forks.find(b.Previous) == nil {

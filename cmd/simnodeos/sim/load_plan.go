@@ -71,7 +71,7 @@ func planStart(in inventory) (startPlan, error) {
 	p := startPlan{source: in.source(), genesis: g}
 	switch p.source {
 	case fromLastStop:
-		if p.failure = in.stopDefect(); p.failure == nil {
+		if p.failure = in.resumeError(); p.failure == nil {
 			p.continueFrom(in.stoppedAt(), in.forks, in.log)
 		}
 	case fromSnapshot:
@@ -164,7 +164,7 @@ func (in inventory) conflict() error {
 		return errPartialLog
 	case in.source() == fromSnapshot && !log.empty():
 		if num := in.snapshot.Head.Block.Num(); !log.has(num) && log.first != num+1 {
-			return log.lacks(num)
+			return log.missingBlockError(num)
 		}
 	}
 	return nil
@@ -181,8 +181,8 @@ func (in inventory) stoppedAt() *savedHead {
 	return nil
 }
 
-// stopDefect returns why the node cannot resume from its last shutdown (N5).
-func (in inventory) stopDefect() error {
+// resumeError returns why the node cannot resume from its last shutdown (N5).
+func (in inventory) resumeError() error {
 	switch head := in.stoppedAt(); {
 	case head == nil && !in.leap:
 		return errNoHead
@@ -194,7 +194,7 @@ func (in inventory) stopDefect() error {
 		return errStateBehindLog
 	}
 	if num := in.forks.Root.Block.Num(); !in.log.empty() && !in.log.has(num) {
-		return in.log.lacks(num)
+		return in.log.missingBlockError(num)
 	}
 	return nil
 }
@@ -238,7 +238,7 @@ var (
 
 func refuseStart(why string) error { return configError(why, "", ownSite) }
 
-func (l *logExtent) lacks(num uint32) error {
+func (l *logExtent) missingBlockError(num uint32) error {
 	why := fmt.Sprintf("block %d is outside the block log, which has %d to %d", num, l.first, l.last)
 	return newError(3190000, markBlockLog, "cannot start", why, "", ownSite)
 }

@@ -92,7 +92,7 @@ func (l *logger) setDefault() {
 }
 
 // load reads logging.json. A file that does not exist gives nodeos' default: info to standard error, and deep
-// mind to standard output.
+// deepMindOut to standard output.
 func (l *logger) load(path string) error {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -246,8 +246,8 @@ func (l *logger) write(fd int, text string) {
 	}
 }
 
-// lastWords is called on exit. If standard error has no reader, nodeos dies of SIGPIPE at this point.
-func (l *logger) lastWords() {
+// dieIfStderrBroken is called on exit. If standard error has no reader, nodeos dies of SIGPIPE at this point.
+func (l *logger) dieIfStderrBroken() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.broken {

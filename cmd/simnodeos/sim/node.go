@@ -38,7 +38,7 @@ type Node struct {
 
 	term     chan struct{} // closed at the first SIGTERM or SIGINT
 	tasks    chan func()
-	quitted  bool
+	quitting bool
 	quits    int // "appbase quit called" lines written
 	info     atomic.Pointer[chainInfo]
 	produced atomic.Int64  // blocks
@@ -51,7 +51,7 @@ func Main(args []string) int {
 	if name := os.Getenv(helperName); name != "" {
 		return runHelper(name)
 	}
-	opts, argErr := parseArgs(builtIn(args))
+	opts, argErr := parseArgs(withBuildArgs(args))
 	if opts.flag("sim-leap") {
 		Version = leapVersion
 	}
@@ -68,7 +68,7 @@ func Main(args []string) int {
 	}
 	n.logInfo(mainSite(158, "main"), "nodeos started")
 	code := n.run(argErr)
-	n.log.lastWords()
+	n.log.dieIfStderrBroken()
 	return code
 }
 
@@ -145,7 +145,7 @@ func printStdout(text string) { _, _ = os.Stdout.WriteString(text) }
 func (n *Node) signals() {
 	fatal := make(chan os.Signal, 1)
 	signal.Notify(fatal, syscall.SIGSEGV, syscall.SIGABRT)
-	go func() { dieOf((<-fatal).(syscall.Signal)) }()
+	go func() { dieBySignal((<-fatal).(syscall.Signal)) }()
 	ch := make(chan os.Signal, 8)
 	signal.Notify(ch, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
 	go func() {
@@ -206,7 +206,7 @@ func (n *Node) call(f func()) bool {
 
 // quit ends the main loop after the task that calls it. Main thread only.
 func (n *Node) quit() {
-	n.quitted = true
+	n.quitting = true
 	n.quitLines()
 }
 
@@ -301,7 +301,8 @@ func (n *Node) startNetwork() error {
 	nw := &network{
 		clock: n.clock, log: n.log, chain: n.chain, agent: o.get("agent-name"), maxNodes: int(o.num("p2p-max-nodes-per-host")),
 		clients: int(o.num("max-clients")), latency: o.duration("sim-p2p-latency"), loss: o.float("sim-p2p-loss"),
-		deaf: o.flag("sim-never-sync"), cycle: o.duration("sim-p2p-reconnect"), cuts: newCuts(), conns: map[int]*peer{}, wanted: map[string]*want{},
+		ignoreBlocks: o.flag("sim-never-sync"), cycle: o.duration("sim-p2p-reconnect"), cuts: newCuts(),
+		conns: map[int]*peer{}, wanted: map[string]*want{},
 	}
 	nw.ctx, nw.cancel = context.WithCancel(context.Background())
 	n.net, nw.relayed = nw, n.relayed
@@ -351,13 +352,13 @@ func (n *Node) cannotListen(endpoint string, err error) {
 
 // loop runs production and posted tasks until quit. Signals have priority, then a block that is due (B6).
 func (n *Node) loop() {
-	for !n.quitted {
+	for !n.quitting {
 		switch wait := n.production.untilStep(); {
 		case n.interrupted():
 			n.quit()
 		case wait <= 0:
 			n.production.step()
-			if n.production.failed && !n.quitted {
+			if n.production.failed && !n.quitting {
 				n.runWaitingTask()
 			}
 		default:
@@ -385,7 +386,7 @@ func (n *Node) runTask(wait time.Duration) {
 		if n.production.untilStep() <= 0 && !n.interrupted() {
 			n.production.step()
 		}
-		if !n.quitted {
+		if !n.quitting {
 			task()
 		}
 	}

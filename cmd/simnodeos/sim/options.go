@@ -90,8 +90,8 @@ var optionSpecs = func() map[string]optionSpec {
 	return specs
 }()
 
-// composing lists the options whose values from the command line and config.ini are combined.
-var composing = []string{"plugin", "p2p-peer-address", "producer-name", "signature-provider"}
+// additiveOptions lists the options whose values from the command line and config.ini are combined.
+var additiveOptions = []string{"plugin", "p2p-peer-address", "producer-name", "signature-provider"}
 
 // intOptions must hold whole numbers, or nodeos refuses to start. Only their syntax is checked.
 var intOptions = []string{
@@ -223,7 +223,7 @@ func (o *options) readConfig() error {
 		if spec.def != "" && (value == spec.def || spec.def == "1" && value == "true" || spec.def == "0" && value == "false") {
 			same[name] = true
 		}
-		if spec.flag && !truth(value) || given[name] && !slices.Contains(composing, name) {
+		if spec.flag && !isTrue(value) || given[name] && !slices.Contains(additiveOptions, name) {
 			continue // a false flag counts as absent; the command line overrides
 		}
 		o.settings = append(o.settings, setting{name, value, false})
@@ -322,7 +322,7 @@ func (o *options) flag(name string) bool {
 	if optionSpecs[name].flag {
 		return o.set(name)
 	}
-	return truth(o.get(name))
+	return isTrue(o.get(name))
 }
 
 func (o *options) num(name string) int64 {
@@ -373,7 +373,7 @@ func (o *options) nonDefault() string {
 	return strings.Join(parts, ", ")
 }
 
-func truth(s string) bool {
+func isTrue(s string) bool {
 	switch strings.ToLower(s) {
 	case "1", "true", "yes", "on":
 		return true

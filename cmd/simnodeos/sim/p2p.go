@@ -16,27 +16,27 @@ import (
 // network is the p2p layer: it listens, dials and tracks connections. Like nodeos' net threads, its goroutines add
 // blocks to the fork database themselves and then notify the main thread. Safe for concurrent use.
 type network struct {
-	clock     clock
-	log       *logger
-	chain     *controller
-	agent     string
-	address   string // p2p_address in our handshakes, without the node id
-	nodeID    Hash
-	maxNodes  int // per host; 0 means no limit
-	clients   int // max-clients
-	latency   time.Duration
-	loss      float64
-	deaf      bool // neither accept nor request blocks
-	cycle     time.Duration
-	cuts      *cuts
-	relayed   func(*peer, signedTransaction)
-	mute      atomic.Bool // see watchdogs.go
-	incoming  func()      // tells the main thread that blocks have arrived
-	listeners []net.Listener
-	ctx       context.Context // done when the network closes
-	cancel    context.CancelFunc
-	wg        sync.WaitGroup
-	closeOnce sync.Once
+	clock        clock
+	log          *logger
+	chain        *controller
+	agent        string
+	address      string // p2p_address in our handshakes, without the node id
+	nodeID       Hash
+	maxNodes     int // per host; 0 means no limit
+	clients      int // max-clients
+	latency      time.Duration
+	loss         float64
+	ignoreBlocks bool // neither accept nor request blocks
+	cycle        time.Duration
+	cuts         *cuts
+	relayed      func(*peer, signedTransaction)
+	mute         atomic.Bool // see watchdogs.go
+	incoming     func()      // tells the main thread that blocks have arrived
+	listeners    []net.Listener
+	ctx          context.Context // done when the network closes
+	cancel       context.CancelFunc
+	wg           sync.WaitGroup
+	closeOnce    sync.Once
 
 	mu     sync.Mutex
 	next   int              // connection ids
@@ -249,7 +249,7 @@ func (n *network) broadcast(nd *node, from *peer) {
 		return
 	}
 	for _, p := range n.peers() {
-		if p == from || !p.ready() || !p.learn(nd.id) {
+		if p == from || !p.ready() || !p.markKnown(nd.id) {
 			continue
 		}
 		if n.loss > 0 && rand.Float64() < n.loss {

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	syncSpan    = 1000             // blocks asked for at once (sync-fetch-span)
-	heartbeat   = 30 * time.Second // nodeos checks every 10 s whether a peer has been silent for 20 s
-	knownBlocks = 4096
+	syncSpan       = 1000             // blocks asked for at once (sync-fetch-span)
+	heartbeat      = 30 * time.Second // nodeos checks every 10 s whether a peer has been silent for 20 s
+	maxKnownBlocks = 4096
 )
 
 // peer is one connection. One goroutine reads and another writes; both end when it is closed.
@@ -93,14 +93,14 @@ func (p *peer) lastHandshake() Handshake {
 
 func (p *peer) ready() bool { return p.lastHandshake().NodeID != Hash{} }
 
-// learn notes that the peer has (or is being sent) a block. It returns false if that was already known.
-func (p *peer) learn(id Hash) bool {
+// markKnown notes that the peer has (or is being sent) a block. It returns false if that was already known.
+func (p *peer) markKnown(id Hash) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.known[id] {
 		return false
 	}
-	if len(p.known) >= knownBlocks {
+	if len(p.known) >= maxKnownBlocks {
 		clear(p.known)
 	}
 	p.known[id] = true
@@ -199,7 +199,7 @@ func (p *peer) reader() {
 		if !p.waitLink("in") {
 			return
 		}
-		if p.unheard(kind) {
+		if p.isMuted(kind) {
 			continue
 		}
 		if err := p.handle(kind, data); err != nil {
@@ -234,7 +234,7 @@ func (p *peer) handle(kind byte, data []byte) error {
 		if err := json.Unmarshal(data, &h); err != nil {
 			return err
 		}
-		return p.greeted(h)
+		return p.handleHandshake(h)
 	case msgGoAway:
 		var g goAway
 		if err := json.Unmarshal(data, &g); err != nil {
@@ -253,7 +253,7 @@ func (p *peer) handle(kind byte, data []byte) error {
 		if err != nil {
 			return err
 		}
-		return p.gotBlock(b)
+		return p.handleBlock(b)
 	case msgVote:
 		var v vote
 		if err := json.Unmarshal(data, &v); err != nil {
@@ -273,7 +273,7 @@ func (p *peer) handle(kind byte, data []byte) error {
 		if err := json.Unmarshal(data, &e); err != nil {
 			return err
 		}
-		p.synced(e)
+		p.handleEndOfBlocks(e)
 	}
 	return nil
 }
@@ -293,8 +293,8 @@ func (p *peer) sendHandshake() {
 	})
 }
 
-// sendAway sends the peer the reason and then closes the connection.
-func (p *peer) sendAway(reason error) error {
+// sendGoAway sends the peer the reason and then closes the connection.
+func (p *peer) sendGoAway(reason error) error {
 	p.net.info(1829, "operator()", "sent a go away message: %s, closing connection %d", reason, p.id)
 	if frame, err := encodeMessage(msgGoAway, goAway{reason.Error()}); err == nil {
 		_ = p.conn.SetWriteDeadline(time.Now().Add(time.Second))

@@ -155,7 +155,7 @@ func (s situation) obstacle() *obstacle {
 func (s situation) announcesUnsigned(prompted bool) bool {
 	age := s.now.Sub(slotStart(s.head.slot))
 	switch {
-	case s.leap && age > leapSyncing:
+	case s.leap && age > leapSyncingAge:
 		return false
 	case s.ours:
 		return true

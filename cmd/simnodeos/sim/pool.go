@@ -42,7 +42,7 @@ func (n *Node) admit(t transaction, from *peer, dry bool) *chainRefusal {
 	if _, duplicate := pending.Recent[t.id]; duplicate && !t.expires.Before(slotStart(slot)) {
 		return duplicateRefusal(t.id)
 	}
-	if !c.refers(t) {
+	if !c.hasRefBlock(t) {
 		return &chainRefusal{3040007, "invalid_ref_block_exception", "Invalid Reference Block",
 			"This chain lacks the block that the transaction refers to"}
 	}
@@ -65,8 +65,8 @@ func (n *Node) admit(t transaction, from *peer, dry bool) *chainRefusal {
 	return nil
 }
 
-// refers reports whether the transaction's reference block is on this chain, or is too old to check.
-func (c *controller) refers(t transaction) bool {
+// hasRefBlock reports whether the transaction's reference block is on this chain, or is too old to check.
+func (c *controller) hasRefBlock(t transaction) bool {
 	back := uint32(uint16(c.head.num) - t.refNum) // the reference has only the lower bits
 	if back >= c.head.num {
 		return false

@@ -103,7 +103,7 @@ func (p *production) planNextSlot(prompted bool) {
 		s = p.situation()
 		next = s.plan()
 	}
-	if p.node.quitted { // a new head can make the node exit (fact 69)
+	if p.node.quitting { // a new head can make the node exit (fact 69)
 		return
 	}
 	p.wake = next.wake
@@ -145,7 +145,7 @@ func (p *production) situation() situation {
 	s.producer = c.sched.producer(s.slot())
 	s.ours = slices.Contains(p.node.producers, s.producer)
 	s.authority = c.sched.authAt(s.slot(), s.producer)
-	s.hasKey = p.signers.relevant(s.authority)
+	s.hasKey = p.signers.canSign(s.authority)
 	s.highest = p.highest[s.producer]
 	return s
 }

@@ -19,7 +19,7 @@ func (p *production) blocksArrived() {
 // mustCatchUp reports whether waiting blocks must be applied before acting on a plan made for the current head (B18,
 // B19).
 func (p *production) mustCatchUp(next plan) bool {
-	if next.action == actionHold || next.action == actionTerminate || p.node.quitted {
+	if next.action == actionHold || next.action == actionTerminate || p.node.quitting {
 		return false
 	}
 	return !p.producing || !next.signs() || p.node.chain.headLacksIrreversible()
@@ -44,7 +44,7 @@ func (p *production) catchUp() bool {
 		if c.forks.find(n.id) != nil && better(n, c.head) {
 			p.moveHead(n)
 		}
-		if p.node.quitted {
+		if p.node.quitting {
 			break
 		}
 		p.log.receivedByLeap(n, c.head)

@@ -110,7 +110,7 @@ func (s *schedule) at(slot uint32) (names []string, version int) {
 	defer s.mu.Unlock()
 	if time.Since(s.read) > 50*time.Millisecond {
 		s.read, s.later = time.Now(), nil
-		for line := range strings.Lines(readSim(s.path)) {
+		for line := range strings.Lines(readSimFile(s.path)) {
 			from, list, ok := strings.Cut(strings.TrimSpace(line), " ")
 			if n, err := strconv.ParseUint(from, 10, 32); ok && err == nil {
 				s.later = append(s.later, parseChange(uint32(n), list))

@@ -278,7 +278,7 @@ func (s signers) sign(auth authority, digest Hash) ([]string, error) {
 	return sigs, nil
 }
 
-// relevant reports whether any provider can sign for the authority.
-func (s signers) relevant(auth authority) bool {
+// canSign reports whether any provider can sign for the authority.
+func (s signers) canSign(auth authority) bool {
 	return slices.ContainsFunc(auth.keys, func(k k1.PublicKey) bool { _, ok := s[k]; return ok })
 }

@@ -18,14 +18,14 @@ func (p *keosdProvider) read(status int, body string) (string, error) {
 		return "", newError(0, "exception", "unspecified", "URL not found: "+p.url, `{"url":`+quoteJSON(p.url)+`}`,
 			clientSite(328, "post_sync"))
 	case http.StatusInternalServerError:
-		return "", refusalIn(body)
+		return "", parseException(body)
 	default:
-		return signatureIn(body)
+		return parseSignatureBody(body)
 	}
 }
 
-// refusalIn returns the exception that the signer has sent.
-func refusalIn(body string) *chainError {
+// parseException returns the exception that the signer has sent.
+func parseException(body string) *chainError {
 	var answer struct {
 		Error struct {
 			Code       *int64
@@ -46,8 +46,8 @@ func refusalIn(body string) *chainError {
 	return refusal
 }
 
-// signatureIn returns the text of a signature, which signers.sign verifies.
-func signatureIn(body string) (string, error) {
+// parseSignatureBody returns the text of a signature, which signers.sign verifies.
+func parseSignatureBody(body string) (string, error) {
 	text, kind := looseString(body)
 	if kind != "" {
 		return "", newError(7, "bad_cast_exception", "Bad Cast", "Invalid cast from "+kind+" to string",

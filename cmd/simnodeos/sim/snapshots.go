@@ -59,7 +59,7 @@ func (s *snapshots) write(head *node) error {
 
 // irreversible finishes the snapshots up to that block and starts the scheduled ones.
 func (s *snapshots) irreversible(n *node) {
-	s.settle(n)
+	s.resolvePending(n)
 	head := s.node.chain.head.num
 	var left []*snapshotRequest
 	for _, r := range s.asked {

@@ -38,8 +38,8 @@ func (s *snapshots) create(answer snapshotAnswer) {
 	s.pending = append(s.pending, &pendingSnapshot{head, []snapshotAnswer{answer}})
 }
 
-// settle answers the requests up to the height of a block that has become irreversible.
-func (s *snapshots) settle(irreversible *node) {
+// resolvePending answers the requests up to the height of a block that has become irreversible.
+func (s *snapshots) resolvePending(irreversible *node) {
 	var left []*pendingSnapshot
 	for _, p := range s.pending {
 		var err error
@@ -71,7 +71,7 @@ func (s *snapshots) publish(block *node) error {
 
 // discard removes the snapshot of a block that was forked out (B33).
 func (s *snapshots) discard(block *node) error {
-	err := removeIfThere(s.node.snapshotPath(block.id, ".pending-"))
+	err := removeIfExists(s.node.snapshotPath(block.id, ".pending-"))
 	s.node.logInfo(site{"pending_snapshot.hpp", 57, "finalize"},
 		"Dropping the snapshot of block %s, which a fork replaced", block.id)
 	return errors.Join(errForkedOut, err)

@@ -17,10 +17,10 @@ func TestRequestsForOneBlockShareASnapshot(t *testing.T) {
 	s := &snapshots{node: n, pending: []*pendingSnapshot{{head, []snapshotAnswer{answer}}}}
 
 	s.create(answer)
-	if s.settle(&node{num: 4}); len(outcomes) != 0 {
+	if s.resolvePending(&node{num: 4}); len(outcomes) != 0 {
 		t.Fatalf("got %v while the block is reversible, want no answer", outcomes)
 	}
-	s.settle(head)
+	s.resolvePending(head)
 	s.create(answer)
 	exists := errSnapshotExists(n.snapshotPath(head.id, ""))
 	if len(outcomes) != 3 || outcomes[0] != nil || outcomes[1] != nil || !errors.Is(outcomes[2], exists) {

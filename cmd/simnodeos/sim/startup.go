@@ -36,7 +36,7 @@ func (n *Node) initialize() error {
 			"         Explicit values will override future changes to application defaults. Consider commenting out or\n         removing these items.\n")
 	}
 	n.logInfo(chainSite(493), "initializing chain plugin")
-	if err := n.claimData(); err != nil {
+	if err := n.openData(); err != nil {
 		return n.pluginFailed("chain_plugin", err, chainSite(1130))
 	}
 	if err := n.initDeepMind(); err != nil {

@@ -133,7 +133,7 @@ func openState(f folders, size stateSize, genesis json.RawMessage) (*stateFile, 
 // corrupt page crashes it.
 func (s *stateFile) check() (err error) {
 	if s.head, err = readStateHead(s.file); errors.Is(err, errStateHead) {
-		dieOf(syscall.SIGSEGV)
+		dieBySignal(syscall.SIGSEGV)
 	} else if err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (s *stateFile) check() (err error) {
 	}
 	sum, err := s.sum(nil, s.head.Runs)
 	if err == nil && sum != s.head.Sum {
-		dieOf(syscall.SIGSEGV)
+		dieBySignal(syscall.SIGSEGV)
 	}
 	return err
 }
@@ -286,8 +286,8 @@ func (s *stateFile) close(head Hash) error {
 	return errors.Join(err, s.mark(0), s.file.Close())
 }
 
-// dieOf kills the process silently with sig. Go's own handler would print a trace and exit with code 2.
-func dieOf(sig syscall.Signal) {
+// dieBySignal kills the process silently with sig. Go's own handler would print a trace and exit with code 2.
+func dieBySignal(sig syscall.Signal) {
 	_ = unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{})
 	var standard struct { // kernel_sigaction: SIG_DFL, no flags
 		handler, flags, restorer uintptr

@@ -93,7 +93,7 @@ func snapshotHead(line []byte, chain Hash, block *Block, data int64, leap bool) 
 		b = le.AppendUint64(b, uint64(int64(8+len(name)+1+len(row))+more))
 		return append(append(append(le.AppendUint64(b, 1), name...), 0), row...)
 	}
-	b := le.AppendUint32(le.AppendUint32(nil, snapshotTotem), 1)
+	b := le.AppendUint32(le.AppendUint32(nil, nodeosSnapshotMagic), 1)
 	version, beforeID := uint32(8), []byte{0, 1} // as under Savanna
 	if leap {
 		version, beforeID = 6, le.AppendUint32(nil, block.Num())
@@ -106,8 +106,8 @@ func snapshotHead(line []byte, chain Hash, block *Block, data int64, leap bool) 
 }
 
 const (
-	snapshotTotem = 0x30510550
-	ownSection    = "simnodeos"
+	nodeosSnapshotMagic = 0x30510550
+	ownSection          = "simnodeos"
 )
 
 // skipToOwnSection reads up to the row of ownSection. The caller notices if the file ends before that.
@@ -140,7 +140,7 @@ func readSnapshot(path string) (*snapshotFile, error) {
 	}
 	in := bufio.NewReader(file)
 	var s snapshotFile
-	if first, err := in.Peek(4); err == nil && binary.LittleEndian.Uint32(first) == snapshotTotem {
+	if first, err := in.Peek(4); err == nil && binary.LittleEndian.Uint32(first) == nodeosSnapshotMagic {
 		skipToOwnSection(in)
 	}
 	line, err := in.ReadBytes('\n')
@@ -172,7 +172,7 @@ func readJSON(path string, v any) error {
 
 // removeState empties state/, and removes the fork database.
 func (f folders) removeState() error {
-	return errors.Join(removeInside(f.state), removeIfThere(f.forkDB()))
+	return errors.Join(removeInside(f.state), removeIfExists(f.forkDB()))
 }
 
 func removeInside(dir string) error {
@@ -186,7 +186,7 @@ func removeInside(dir string) error {
 	return err
 }
 
-func removeIfThere(path string) error {
+func removeIfExists(path string) error {
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}

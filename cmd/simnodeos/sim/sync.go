@@ -2,8 +2,8 @@ package sim
 
 import "errors"
 
-// greeted handles a handshake. It rejects incompatible peers, and requests blocks from a peer that is ahead.
-func (p *peer) greeted(h Handshake) error {
+// handleHandshake handles a handshake. It rejects incompatible peers, and requests blocks from a peer that is ahead.
+func (p *peer) handleHandshake(h Handshake) error {
 	n := p.net
 	p.mu.Lock()
 	first := p.hello.NodeID == Hash{}
@@ -12,9 +12,9 @@ func (p *peer) greeted(h Handshake) error {
 	p.mu.Unlock()
 	switch {
 	case h.ChainID != n.chain.chainID:
-		return p.sendAway(errWrongChain)
+		return p.sendGoAway(errWrongChain)
 	case h.NodeID == n.nodeID:
-		return p.sendAway(errSelf)
+		return p.sendGoAway(errSelf)
 	}
 	if p.outgoing != nil {
 		n.mu.Lock()
@@ -23,20 +23,20 @@ func (p *peer) greeted(h Handshake) error {
 	}
 	if first {
 		if loser := n.duplicate(p); loser == p {
-			return p.sendAway(errDuplicatePeer)
+			return p.sendGoAway(errDuplicatePeer)
 		} else if loser != nil {
-			_ = loser.sendAway(errDuplicatePeer)
+			_ = loser.sendGoAway(errDuplicatePeer)
 		}
 	}
 	best, root := n.chain.forks.heads()
 	if h.RootNum > 0 && h.RootNum <= root.num {
 		if id, ok := n.chain.idAt(h.RootNum); ok && id != h.RootID {
 			n.warn(3395, "handle_message", "%s Peer chain is forked, sending: forked go away", p)
-			return p.sendAway(errForked)
+			return p.sendGoAway(errForked)
 		}
 	}
 	switch {
-	case n.deaf:
+	case n.ignoreBlocks:
 	case h.HeadNum <= root.num || n.chain.forks.find(h.HeadID) != nil:
 		p.catchUp(h)
 	case h.RootNum > best.num:
@@ -85,14 +85,14 @@ func (p *peer) serve(r request) {
 			break
 		}
 		num++
-		p.learn(b.ID())
+		p.markKnown(b.ID())
 		p.send(msgBlock, b)
 	}
 	p.send(msgEnd, endOfBlocks{Last: num, Head: best.num})
 }
 
-// synced handles the end of the requested blocks: it requests more, or compares heads again.
-func (p *peer) synced(e endOfBlocks) {
+// handleEndOfBlocks handles the end of the requested blocks: it requests more, or compares heads again.
+func (p *peer) handleEndOfBlocks(e endOfBlocks) {
 	p.mu.Lock()
 	was := p.asked
 	more := was && e.Last < e.Head && e.Last > p.from
@@ -108,14 +108,14 @@ func (p *peer) synced(e endOfBlocks) {
 	}
 }
 
-// gotBlock adds a block to the fork database and relays it. An unlinkable block ends the connection, unless we are
+// handleBlock adds a block to the fork database and relays it. An unlinkable block ends the connection, unless we are
 // still fetching its ancestors.
-func (p *peer) gotBlock(b *Block) error {
+func (p *peer) handleBlock(b *Block) error {
 	n := p.net
-	if n.deaf {
+	if n.ignoreBlocks {
 		return nil
 	}
-	p.learn(b.ID())
+	p.markKnown(b.ID())
 	fresh, err := n.chain.receive(b)
 	if err != nil {
 		p.mu.Lock()

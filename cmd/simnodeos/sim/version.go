@@ -40,5 +40,5 @@ func afterSpring12() bool {
 
 func fullVersion() string { return Version + "-" + commit() }
 
-// builtIn puts the build's own arguments before the others.
-func builtIn(args []string) []string { return append(strings.Fields(Args), args...) }
+// withBuildArgs puts the build's own arguments before the others.
+func withBuildArgs(args []string) []string { return append(strings.Fields(Args), args...) }

@@ -17,8 +17,8 @@ func (n *Node) mute(body []byte) response {
 	return ok200(resultOK)
 }
 
-// unheard reports whether a message is dropped because the peer is muted.
-func (p *peer) unheard(kind byte) bool {
+// isMuted reports whether a message is dropped because the peer is muted.
+func (p *peer) isMuted(kind byte) bool {
 	return kind != msgHandshake && kind != msgGoAway && (p.mute.Load() || p.net.mute.Load())
 }
 
@@ -26,7 +26,7 @@ func (p *peer) unheard(kind byte) bool {
 // sim-space-file.
 func (o *options) simulatedSpace(what string) (size, free uint64, ok bool) {
 	if file := o.get("sim-space-file"); file != "" {
-		for line := range strings.Lines(readSim(file)) {
+		for line := range strings.Lines(readSimFile(file)) {
 			if n, _ := fmt.Sscanf(line, what+" %d %d", &size, &free); n == 2 {
 				return size, free, true
 			}
