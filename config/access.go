@@ -48,7 +48,7 @@ func (c *Config) checkNotWritable(found *problems, paths ...[2]string) {
 // is normal in containers, which have no other users, so it does not prevent startup.
 func (c *Config) OpenVolume() error {
 	for _, open := range security.OpenToWriters(c.Manager.Home) {
-		if c.tolerated(open) {
+		if c.isTolerated(open) {
 			return open
 		}
 	}
@@ -73,10 +73,10 @@ func (c *Config) writableByOthers(path string) []*security.OpenError {
 	if path == "" {
 		return nil
 	}
-	return slices.DeleteFunc(security.OpenToWriters(path), c.tolerated)
+	return slices.DeleteFunc(security.OpenToWriters(path), c.isTolerated)
 }
 
-func (c *Config) tolerated(o *security.OpenError) bool { return o.Volume && o.Path == c.Manager.Home }
+func (c *Config) isTolerated(o *security.OpenError) bool { return o.Volume && o.Path == c.Manager.Home }
 
 // checkTemplate rejects a template that is too large, or that contains a private key and is readable by others.
 func (c *Config) checkTemplate(found *problems) {

@@ -191,7 +191,7 @@ func (c *Config) checkBackup(found *problems) {
 		}
 		found.add(c, "backup.repository", hint, "there is no such repository")
 	}
-	c.between(found, "backup.parallel", b.Parallel, 0, 64, "the default, 0, transfers 8 packs at a time")
+	c.checkRange(found, "backup.parallel", b.Parallel, 0, 64, "the default, 0, transfers 8 packs at a time")
 	limits := []struct {
 		key         string
 		d           Duration
@@ -209,7 +209,7 @@ func (c *Config) checkBackup(found *problems) {
 			found.add(c, l.key, l.hint, "must be %s to %s", l.least, l.most)
 		}
 	}
-	c.oneOf(found, "backup.auto_restore", b.AutoRestore, RestoreLast, RestoreFirst, RestoreOff)
+	c.checkOneOf(found, "backup.auto_restore", b.AutoRestore, RestoreLast, RestoreFirst, RestoreOff)
 	for _, name := range slices.Sorted(maps.Keys(b.Repositories)) {
 		c.checkRepository(found, name, b.Repositories[name])
 	}
@@ -234,7 +234,7 @@ func (c *Config) checkRepository(found *problems, name string, r Repository) {
 		}
 	}
 	for key, n := range map[string]int{"keep_last": r.KeepLast, "keep_daily": r.KeepDaily, "keep_weekly": r.KeepWeekly, "keep_monthly": r.KeepMonthly} {
-		c.between(found, at(key), n, 0, 10_000, "leave it out to turn this rule off")
+		c.checkRange(found, at(key), n, 0, 10_000, "leave it out to turn this rule off")
 	}
 }
 
@@ -272,14 +272,14 @@ func (c *Config) Missing() error {
 	b := c.Backup
 	for key, file := range map[string]string{"backup.pre_hook": b.PreHook, "backup.post_hook": b.PostHook, "backup.volume_driver": b.VolumeDriver} {
 		if file != "" {
-			c.executable(&found, key, file)
+			c.checkExecutable(&found, key, file)
 			c.checkNotWritable(&found, [2]string{key, file})
 		}
 	}
 	for name, r := range b.Repositories {
 		at := repositoriesKey + "." + name + "."
 		if before := len(found); r.EnvFile != "" {
-			c.readable(&found, at+"env_file", r.EnvFile, true)
+			c.checkReadable(&found, at+"env_file", r.EnvFile, true)
 			if _, err := store.ReadEnv(r.EnvFile); err != nil && len(found) == before {
 				found.add(c, at+"env_file", store.Hint(err), "%v", err)
 			}
@@ -288,7 +288,7 @@ func (c *Config) Missing() error {
 			continue
 		}
 		before := len(found)
-		if c.readable(&found, at+"encryption_key_file", r.EncryptionKeyFile, true); len(found) > before {
+		if c.checkReadable(&found, at+"encryption_key_file", r.EncryptionKeyFile, true); len(found) > before {
 			continue
 		}
 		var keys []age.Identity

@@ -22,15 +22,15 @@ func (c *Config) Changes(to *Config, class Class) []string {
 	var list []string
 	others := to.fields()
 	for i, f := range c.fields() {
-		if f.class == class && !same(f.value, others[i].value) {
+		if f.class == class && !equalValues(f.value, others[i].value) {
 			list = append(list, f.key)
 		}
 	}
 	return list
 }
 
-// same compares two values, treating empty and nil as equal.
-func same(a, b reflect.Value) bool {
+// equalValues compares two values, treating empty and nil as equal.
+func equalValues(a, b reflect.Value) bool {
 	if k := a.Kind(); (k == reflect.Slice || k == reflect.Map) && a.Len() == 0 && b.Len() == 0 {
 		return true
 	}
@@ -56,13 +56,13 @@ func (c *Config) Adopt(from *Config, classes ...Class) *Config {
 // Check validates a configuration whose defaults are already filled in.
 func (c *Config) Check() error { return c.validate() }
 
-// Words formats the problems in err and their hints on one line, for the log and the history. It lists no more than
-// "most" problems. It includes no secrets.
-func Words(err error, most int) string {
+// Words formats the problems in err and their hints on one line, for the log and the history. It lists at most limit
+// problems, and includes no secrets.
+func Words(err error, limit int) string {
 	all := Problems(err)
 	var list []string
 	for i, p := range all {
-		if i == most {
+		if i == limit {
 			list = append(list, "and more")
 			break
 		}

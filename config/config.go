@@ -433,7 +433,7 @@ func (c *Config) Hosts() []string {
 	}
 	list = append(list, c.TLS.Hosts...)
 	slices.Sort(list)
-	return slices.DeleteFunc(slices.Compact(list), func(h string) bool { return loopback(h) || unspecified(h) })
+	return slices.DeleteFunc(slices.Compact(list), func(h string) bool { return isLoopback(h) || isUnspecified(h) })
 }
 
 func hostOf(addr string) string {

@@ -58,7 +58,7 @@ func (l *problems) add(c *Config, key, hint, format string, args ...any) {
 		file = "configuration"
 	}
 	*l = append(*l, &Problem{
-		File: file, Key: key, Value: hideMisplacedSecret(c.show(key)),
+		File: file, Key: key, Value: hideMisplacedSecret(c.formatValue(key)),
 		Message: fmt.Sprintf(format, args...), Hint: hint,
 	})
 }

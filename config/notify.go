@@ -63,8 +63,8 @@ func (c *Config) checkNotify(found *problems) {
 	if d := n.Repeat.D(); d != 0 && d < 5*time.Second {
 		found.add(c, "notify.repeat", `the default is 4h, and "0s" turns repeats off`, "must be at least 5s")
 	}
-	c.oneOf(found, "notify.format", n.Format, FormatJSON, FormatSlack, FormatDiscord, FormatTelegram, FormatNtfy)
-	c.oneOf(found, "notify.severity", n.Severity, "critical", "warning", "info")
+	c.checkOneOf(found, "notify.format", n.Format, FormatJSON, FormatSlack, FormatDiscord, FormatTelegram, FormatNtfy)
+	c.checkOneOf(found, "notify.severity", n.Severity, "critical", "warning", "info")
 	for _, kind := range n.History {
 		if !kindPattern.MatchString(kind) {
 			found.add(c, "notify.history", "`roundtable history` shows the kinds, such as lease.transferred", "%q is not a kind of history event", kind)
@@ -78,18 +78,19 @@ func (c *Config) CheckReceivers() error {
 	n := c.Notify
 	var found problems
 	if n.OnEvent != "" {
-		c.executable(&found, "notify.on_event", n.OnEvent)
+		c.checkExecutable(&found, "notify.on_event", n.OnEvent)
 		c.checkNotWritable(&found, [2]string{"notify.on_event", n.OnEvent})
 	}
 	if n.WebhookFile != "" {
-		if c.readable(&found, "notify.webhook_file", n.WebhookFile, true); len(found) == 0 || keyOf(found[len(found)-1]) != "notify.webhook_file" {
+		if c.checkReadable(&found, "notify.webhook_file", n.WebhookFile, true); len(found) == 0 ||
+			keyOf(found[len(found)-1]) != "notify.webhook_file" {
 			if _, err := n.Webhook(); err != nil {
 				found.add(c, "notify.webhook_file", webhookHint(n.Format), "%v", err)
 			}
 		}
 	}
 	if before := len(found); n.HeartbeatFile != "" {
-		c.readable(&found, "notify.heartbeat_file", n.HeartbeatFile, true)
+		c.checkReadable(&found, "notify.heartbeat_file", n.HeartbeatFile, true)
 		if _, err := n.Heartbeat(); err != nil && len(found) == before {
 			found.add(c, "notify.heartbeat_file", webhookHint(FormatJSON), "%v", err)
 		}
@@ -169,7 +170,7 @@ var privateName = regexp.MustCompile(`(?i)^[^.]*$|\.(svc|local|internal|home\.ar
 // isPrivateHost reports whether a host is this machine or in a private network.
 func isPrivateHost(host string) bool {
 	if ip, err := netip.ParseAddr(host); err == nil {
-		return loopback(host) || ip.IsPrivate() || sharedAddresses.Contains(ip.Unmap())
+		return isLoopback(host) || ip.IsPrivate() || sharedAddresses.Contains(ip.Unmap())
 	}
-	return loopback(host) || privateName.MatchString(host)
+	return isLoopback(host) || privateName.MatchString(host)
 }

@@ -52,7 +52,8 @@ func (c *Config) checkPublicAPI(found *problems) {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(p.Members)) {
-		if host, _, err := splitAddr(p.Members[id], false); err != nil || unspecified(host) || !idPattern.MatchString(id) {
+		if host, _, err := splitAddr(p.Members[id], false); err != nil || isUnspecified(host) ||
+			!idPattern.MatchString(id) {
 			found.add(c, "public_api.members", `write { ID = "host:port" } of each`, "%q of %q is not a host:port that can be reached", p.Members[id], id)
 		}
 	}
@@ -69,8 +70,8 @@ func (c *Config) checkPublicAPI(found *problems) {
 	if p.MaxBody < 1 {
 		found.add(c, "public_api.max_body", "2MiB is nodeos' default", "must be 1 byte or more")
 	}
-	c.between(found, "public_api.max_connections", p.MaxConnections, 1, 100_000, "the default is 1000")
-	c.between(found, "public_api.max_requests", p.MaxRequests, 1, 10_000,
+	c.checkRange(found, "public_api.max_connections", p.MaxConnections, 1, 100_000, "the default is 1000")
+	c.checkRange(found, "public_api.max_requests", p.MaxRequests, 1, 10_000,
 		"the default is 64: nodeos answers most requests one at a time")
 	if p.Timeout.D() < 100*time.Millisecond || p.Timeout.D() > time.Hour {
 		found.add(c, "public_api.timeout", "remove it to get the default", "must be 100ms to 1h")

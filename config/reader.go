@@ -102,7 +102,7 @@ func (c *Config) checkReader(found *problems) {
 	r := c.Reader
 	c.checkStoreURL(found, "reader.store", r.Store)
 	if before := len(*found); r.EnvFile != "" {
-		c.readable(found, "reader.env_file", r.EnvFile, true)
+		c.checkReadable(found, "reader.env_file", r.EnvFile, true)
 		if _, err := store.ReadEnv(r.EnvFile); err != nil && len(*found) == before {
 			found.add(c, "reader.env_file", store.Hint(err), "%v", err)
 		}
@@ -121,8 +121,9 @@ func (c *Config) checkReader(found *problems) {
 	if r.MaxBacklog < minBacklog {
 		found.add(c, "reader.max_backlog", "the default is 8GiB", "must be %s or more", Size(minBacklog))
 	}
-	c.between(found, "reader.max_replay", r.MaxReplay, 0, math.MaxInt32, "1000000 blocks are almost six days of a chain")
-	c.between(found, "reader.max_streams", r.MaxStreams, 1, 10_000, "the default is 100")
+	c.checkRange(found, "reader.max_replay", r.MaxReplay, 0, math.MaxInt32,
+		"1000000 blocks are almost six days of a chain")
+	c.checkRange(found, "reader.max_streams", r.MaxStreams, 1, 10_000, "the default is 100")
 }
 
 // checkReaderRole rejects settings that do not apply to a reader.
@@ -172,10 +173,10 @@ func (c *Config) checkReaderAccess(found *problems) {
 	case r.Cert != "" && !r.TLS:
 		found.add(c, "reader.cert", "remove it, or set reader.tls = true", "has no effect without TLS")
 	case r.Cert != "":
-		c.readable(found, "reader.cert", r.Cert, false)
-		c.readable(found, "reader.key", r.Key, true)
+		c.checkReadable(found, "reader.cert", r.Cert, false)
+		c.checkReadable(found, "reader.key", r.Key, true)
 	}
-	if host := hostOf(r.Listen); !r.TLS && r.Auth && !loopback(host) {
+	if host := hostOf(r.Listen); !r.TLS && r.Auth && !isLoopback(host) {
 		found.add(c, "reader.tls", "listen on 127.0.0.1, or set reader.auth = false",
 			"tokens would cross the network unencrypted")
 	}

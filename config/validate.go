@@ -107,17 +107,18 @@ func (c *Config) checkManager(found *problems) {
 		found.add(c, "manager.id", "give each manager its own id: 1 to 63 letters, digits, dots, dashes", "is not an id")
 	}
 	for _, group := range m.OwnSettings {
-		c.oneOf(found, "manager.own_settings", group, sharedconf.Groups()...)
+		c.checkOneOf(found, "manager.own_settings", group, sharedconf.Groups()...)
 	}
 	if m.Home == "" {
 		found.add(c, "manager.home", "name the folder for this manager's files", "is missing")
 	}
-	c.oneOf(found, "manager.log_level", m.LogLevel, "debug", "info", "warn", "error")
+	c.checkOneOf(found, "manager.log_level", m.LogLevel, "debug", "info", "warn", "error")
 	if m.StopDelay < 0 || m.StopDelay.D() > maxStopDelay {
 		found.add(c, "manager.stop_delay", "two or three intervals of your load balancer's check suffice, such as 10s", "must be 0s to %s", maxStopDelay)
 	}
-	c.oneOf(found, "manager.log_format", m.LogFormat, "text", "json")
-	c.oneOf(found, "manager.agent_check_role", m.AgentCheckRole, "holder", "standby", "ready", "synced", "leader", "live", "public")
+	c.checkOneOf(found, "manager.log_format", m.LogFormat, "text", "json")
+	c.checkOneOf(found, "manager.agent_check_role", m.AgentCheckRole,
+		"holder", "standby", "ready", "synced", "leader", "live", "public")
 	if !idPattern.MatchString(c.Cluster.Name) {
 		found.add(c, "cluster.name", "give the cluster a name, the same on all members: 1 to 63 letters, digits, dots, dashes", "is not a name")
 	}
@@ -179,7 +180,7 @@ func (c *Config) checkAddresses(found *problems) {
 		}
 		ports[port] = key
 		switch {
-		case loopback(host):
+		case isLoopback(host):
 		case c.Sandbox:
 			found.add(c, key, "listen on 127.0.0.1, or remove sandbox = true and set up TLS",
 				"a sandbox has no TLS and stays on loopback")
@@ -188,7 +189,8 @@ func (c *Config) checkAddresses(found *problems) {
 		case key != "node.p2p" && c.TLS.Off:
 			found.add(c, key, "listen on 127.0.0.1, or remove tls.off = true and set up [tls]",
 				"without TLS, only loopback addresses are allowed")
-		case unspecified(host) && c.Manager.Advertise == "" && key != "manager.agent_check" && key != "public_api.listen":
+		case isUnspecified(host) && c.Manager.Advertise == "" &&
+			key != "manager.agent_check" && key != "public_api.listen":
 			found.add(c, key, "set manager.advertise to the name or address at which the other members reach this one",
 				"listens on all addresses, so it is unknown which one the other members should use")
 		}
@@ -198,7 +200,7 @@ func (c *Config) checkAddresses(found *problems) {
 			"is not a host that others could reach")
 	}
 	for _, a := range c.Manager.Join {
-		if host, _, err := splitAddr(a, false); err != nil || unspecified(host) {
+		if host, _, err := splitAddr(a, false); err != nil || isUnspecified(host) {
 			found.add(c, "manager.join", `write host:port of each, such as ["10.0.0.2:9060"]`, "%q is not a host:port that can be reached", a)
 		}
 	}
@@ -237,10 +239,10 @@ func (c *Config) checkTLS(found *problems) {
 		return
 	}
 	for key, file := range map[string]string{"tls.ca": c.TLS.CA, "tls.cert": c.TLS.Cert, "tls.key": c.TLS.Key, "tls.gossip_key": c.TLS.GossipKey} {
-		c.readable(found, key, file, key == "tls.key" || key == "tls.gossip_key")
+		c.checkReadable(found, key, file, key == "tls.key" || key == "tls.gossip_key")
 	}
 	if _, err := os.Stat(c.TLS.CAKey); err == nil || c.set["tls.ca_key"] {
-		c.readable(found, "tls.ca_key", c.TLS.CAKey, true)
+		c.checkReadable(found, "tls.ca_key", c.TLS.CAKey, true)
 	}
 	for _, h := range c.TLS.Hosts {
 		if err := security.CheckHost(h); err != nil {
@@ -254,9 +256,9 @@ func (c *Config) checkNode(found *problems) {
 	if _, err := exec.LookPath(n.Path); err != nil {
 		found.add(c, "node.path", "name the nodeos program with its full path", "cannot be started: %v", err)
 	}
-	c.oneOf(found, "node.fence", n.Fence, "gate", "pause")
+	c.checkOneOf(found, "node.fence", n.Fence, "gate", "pause")
 	if n.ConfigTemplate != "" {
-		c.readable(found, "node.config_template", n.ConfigTemplate, false)
+		c.checkReadable(found, "node.config_template", n.ConfigTemplate, false)
 		c.checkTemplate(found)
 	}
 	c.checkConfigMap(found)
@@ -279,7 +281,7 @@ func (c *Config) checkNode(found *problems) {
 		found.add(c, "node.snapshot_every", "by default it depends on how long a snapshot takes; 0s turns snapshots off",
 			"must be 1m or more")
 	}
-	c.between(found, "node.snapshot_keep", n.SnapshotKeep, 1, 1000,
+	c.checkRange(found, "node.snapshot_keep", n.SnapshotKeep, 1, 1000,
 		"the default is 3: if one is damaged, the one before it is used")
 	if n.CrashBudget < 1 {
 		found.add(c, "node.crash_budget", "the default is 5", "must be 1 or more")
@@ -310,7 +312,7 @@ func setsBlockSigner(arg string) bool {
 
 func (c *Config) checkSigner(found *problems) {
 	s := c.Signer
-	c.oneOf(found, "signer.kind", s.Kind, "file", "keosd")
+	c.checkOneOf(found, "signer.kind", s.Kind, "file", "keosd")
 	if c.Node.Fence != "gate" {
 		return
 	}
@@ -321,7 +323,7 @@ func (c *Config) checkSigner(found *problems) {
 	}
 	switch s.Kind {
 	case "file":
-		c.readable(found, "signer.key_file", s.KeyFile, true)
+		c.checkReadable(found, "signer.key_file", s.KeyFile, true)
 	case "keosd":
 		u, err := url.Parse(s.URL)
 		switch {
@@ -331,7 +333,7 @@ func (c *Config) checkSigner(found *problems) {
 			found.add(c, "signer.url", "move the socket to a shorter path", "the socket's path has %d characters, the system's limit is %d", len(u.Path), maxSocketPath)
 		case u.Scheme == "unix" && strings.HasPrefix(u.Path, "/") && u.Host == "":
 		case (u.Scheme == "http" || u.Scheme == "https") && u.Host != "":
-			if u.Scheme == "http" && !loopback(u.Hostname()) {
+			if u.Scheme == "http" && !isLoopback(u.Hostname()) {
 				found.add(c, "signer.url", "use https, or a keosd on this machine", "plain HTTP to another machine lets anybody on the network path ask for signatures")
 			}
 		default:
@@ -353,7 +355,7 @@ func (c *Config) checkFinalizer(found *problems) {
 		}
 		return
 	}
-	c.readable(found, "finalizer.key_file", f.KeyFile, true)
+	c.checkReadable(found, "finalizer.key_file", f.KeyFile, true)
 	switch {
 	case f.Account == "":
 		found.add(c, "finalizer.account", "name the producer whose finalizer keys the members have", "is missing: there are several producers")
@@ -389,7 +391,7 @@ func (c *Config) checkUpgrade(found *problems) {
 		found.add(c, "upgrade.binary", "the default is nodeos", "is missing")
 	}
 	if u.TokenFile != "" {
-		c.readable(found, "upgrade.token_file", u.TokenFile, true)
+		c.checkReadable(found, "upgrade.token_file", u.TokenFile, true)
 	}
 	for _, tag := range slices.Sorted(maps.Keys(u.Folders)) { // a folder need not exist until it is used
 		wrong("upgrade.folders", versions.CheckTag(tag))
@@ -401,10 +403,10 @@ func (c *Config) checkUpgrade(found *problems) {
 			found.add(c, "upgrade.folders", "name the folder that contains it", "%q has no folder", tag)
 		}
 	}
-	c.between(found, "upgrade.connection_retries", u.ConnectionRetries, 0, 1000, "the default is 5")
-	c.between(found, "upgrade.keep", u.Keep, 0, 1000, "the default is 3")
+	c.checkRange(found, "upgrade.connection_retries", u.ConnectionRetries, 0, 1000, "the default is 5")
+	c.checkRange(found, "upgrade.keep", u.Keep, 0, 1000, "the default is 3")
 	if u.Hook != "" {
-		c.executable(found, "upgrade.hook", u.Hook)
+		c.checkExecutable(found, "upgrade.hook", u.Hook)
 	}
 	if u.HookTimeout.D() < time.Second || u.HookTimeout.D() > maxStepTimeout {
 		found.add(c, "upgrade.hook_timeout", "the default is 5m", "must be 1s to %s", maxStepTimeout)
@@ -417,17 +419,17 @@ func (c *Config) checkUpgrade(found *problems) {
 		found.add(c, "upgrade.min_ready", "the default is 5m on a main net; 0s turns the wait off",
 			"must be 0s to %s", maxMinReady)
 	}
-	c.oneOf(found, "upgrade.rollout", u.Rollout, RolloutAuto, RolloutManual)
+	c.checkOneOf(found, "upgrade.rollout", u.Rollout, RolloutAuto, RolloutManual)
 }
 
-func (c *Config) between(found *problems, key string, n, least, most int, hint string) {
+func (c *Config) checkRange(found *problems, key string, n, least, most int, hint string) {
 	if n < least || n > most {
 		found.add(c, key, hint, "must be %d to %d", least, most)
 	}
 }
 
-// executable checks that a file exists and can be run.
-func (c *Config) executable(found *problems, key, file string) {
+// checkExecutable checks that a file exists and can be run.
+func (c *Config) checkExecutable(found *problems, key, file string) {
 	if err := redact.CheckPath(file); err != nil {
 		found.add(c, key, missingProgramHint, "cannot be run: %v", err)
 	} else if _, err := exec.LookPath(file); err != nil {
@@ -435,8 +437,8 @@ func (c *Config) executable(found *problems, key, file string) {
 	}
 }
 
-// readable checks that a file is readable and, if private, only by its owner.
-func (c *Config) readable(found *problems, key, file string, private bool) {
+// checkReadable checks that a file is readable and, if private, only by its owner.
+func (c *Config) checkReadable(found *problems, key, file string, private bool) {
 	info, err := os.Stat(file) // stat first: opening a pipe would wait for a writer
 	if err == nil && info.Mode().IsRegular() {
 		var f *os.File
@@ -466,7 +468,7 @@ func (c *Config) readable(found *problems, key, file string, private bool) {
 	}
 }
 
-func (c *Config) oneOf(found *problems, key, value string, known ...string) {
+func (c *Config) checkOneOf(found *problems, key, value string, known ...string) {
 	if !slices.Contains(known, value) {
 		found.add(c, key, "write one of "+strings.Join(known, ", "), "is not known")
 	}
@@ -485,7 +487,7 @@ func splitAddr(addr string, zero bool) (host, port string, err error) {
 	return host, port, nil
 }
 
-func loopback(host string) bool {
+func isLoopback(host string) bool {
 	if host == "localhost" {
 		return true
 	}
@@ -493,7 +495,7 @@ func loopback(host string) bool {
 	return err == nil && ip.IsLoopback()
 }
 
-func unspecified(host string) bool {
+func isUnspecified(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return host == "" || err == nil && ip.IsUnspecified()
 }
