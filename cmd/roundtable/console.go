@@ -172,8 +172,6 @@ func (con *console) showLine(v any, format string, args ...any) error {
 // showRecord prints one element of a stream: a line of JSON, or a YAML document.
 func (con *console) showRecord(raw []byte) error { return writeRecord(con.out, con.format, raw) }
 
-// All times are printed in UTC and say so, whatever TZ is: members, operators and the chain may be in different zones.
-
 // confirm prompts on a terminal and requires --yes otherwise. Call it before changing anything. question is called only
 // if there is a prompt.
 func (con *console) confirm(what string, question func() (string, error)) error {
