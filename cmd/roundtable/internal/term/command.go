@@ -16,8 +16,8 @@ var (
 		docker kubectl aws gcloud roundtable`)
 	// proseWords lists English words that never appear unquoted in a command.
 	proseWords = strings.Fields(`an and are as at because before but by can does for from has if in is it its lists of
-		once or prints puts says shows so than that the then there this to unless until was when where which while will with
-		without`)
+		once or prints puts says shows so than that the then there this to unless until was when where which while will
+		with without`)
 	operators = []string{"|", "&&", "||", ">", ">>", "<"}
 
 	sgr       = regexp.MustCompile("\x1b\\[[0-9;]*m")
