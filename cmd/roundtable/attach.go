@@ -180,12 +180,12 @@ func checkHomeForAttach(home string) error {
 func checkAttach(l *setup.Options, o *attach.Options) error {
 	switch {
 	case (l.Cluster == "") == (l.Join == ""):
-		return exit.Usagef("--cluster NAME founds one with this node, --join - joins one: roundtable members add",
-			"name either --cluster or --join")
+		return exit.Usagef("--cluster NAME creates a cluster; --join - joins one, after roundtable members add",
+			"specify either --cluster or --join")
 	case (o.StartCommand == "") != (o.StopCommand == ""), (o.ManagerStart == "") != (o.ManagerStop == ""):
 		return exit.Usagef("a rollback needs both", "start and stop commands must be given together")
 	case o.Unit != "" && o.StartCommand != "":
-		return exit.Usagef("the unit starts and stops it", "--unit cannot be combined with --start-command")
+		return exit.Usagef("the unit already starts and stops nodeos", "--unit cannot be combined with --start-command")
 	case o.ManagerStart == "" && os.Geteuid() != 0:
 		return exit.Usagef("run it as root: sudo roundtable attach ...", "only root can change services")
 	}

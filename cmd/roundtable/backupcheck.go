@@ -108,7 +108,7 @@ func selectRepositories(home string, from directRepository, args []string) (list
 		return nil, nil, exit.Usagef("there are: "+view.OrDash(strings.Join(c.Backup.RepositoryNames(), ", ")),
 			"no repository %q in the config.toml of %s", args[0], home)
 	}
-	return nil, nil, exit.New(exit.Failed, "the config.toml of "+home+" names no repository",
+	return nil, nil, exit.New(exit.Failed, "the config.toml of "+home+" defines no repository",
 		"add a section [backup.repositories.NAME] with its url: docs/reference/config.md")
 }
 

@@ -46,7 +46,7 @@ func restoreArgs(cmd *cobra.Command, args []string) error {
 func restoreSnapshot(cmd *cobra.Command, con *console, cl *client.Client, member string, req wire.SnapshotRestoreRequest) (err error) {
 	onHost := localHome(cl) != ""
 	if member == "" && !onHost {
-		return exit.Usagef("add --member ID: the node that gets the snapshot", "name the member to restore")
+		return exit.Usagef("add --member ID: the node that gets the snapshot", "specify the member to restore")
 	}
 	if onHost && req.Snapshot != "" && !source.IsURL(req.Snapshot) {
 		if req.Snapshot, err = filepath.Abs(req.Snapshot); err != nil {

@@ -91,7 +91,7 @@ named by --to, which a node can then use as its data folder.`,
 			return exit.Usagef("give both to read the repository directly, or neither and --member ID to restore a member",
 				"--url and --to go together")
 		case from.url == "" && req.Member == "":
-			return exit.Usagef("add --member ID: the node that gets the backup", "name the member to restore")
+			return exit.Usagef("add --member ID: the node that gets the backup", "specify the member to restore")
 		}
 		if err := from.validate(cmd, "member", "limit", "queue", "replace-history"); err != nil {
 			return err

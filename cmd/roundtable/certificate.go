@@ -160,7 +160,7 @@ must be on this host.`,
 func requestCertificate(ctx context.Context, client *http.Client, servers []string, request []byte) (security.Issued, error) {
 	if len(servers) == 0 {
 		return security.Issued{}, exit.New(exit.Failed, "this home does not have the cluster's CA key",
-			"name the API of the member that has it: --server https://HOST:9080")
+			"specify a member that has the key: --server https://HOST:9080")
 	}
 	var all []error
 	for _, url := range servers {
@@ -171,7 +171,8 @@ func requestCertificate(ctx context.Context, client *http.Client, servers []stri
 		}
 		all = append(all, fmt.Errorf("%s: %w", url, err))
 	}
-	return security.Issued{}, exit.New(exit.Failed, fmt.Sprintf("no member signed it:\n%v", errors.Join(all...)),
+	return security.Issued{}, exit.New(exit.Failed,
+		fmt.Sprintf("no member signed the certificate:\n%v", errors.Join(all...)),
 		"use the member that has tls/ca.key")
 }
 

@@ -61,8 +61,9 @@ the command changes nothing and succeeds. Needs the admin role.`,
 // explainOlderManager explains the 404 from a manager that predates the cluster-version routes.
 func explainOlderManager(err error) error {
 	if refusedWith(err, http.StatusNotFound) {
-		return exit.New(exit.Failed, "the manager that answered does not know this request: it runs an older version of Roundtable",
-			"upgrade and restart it, or name an upgraded member with --server URL")
+		return exit.New(exit.Failed,
+			"the manager that answered does not support this request: it runs an older version of Roundtable",
+			"upgrade and restart it, or select an upgraded member with --server URL")
 	}
 	return err
 }

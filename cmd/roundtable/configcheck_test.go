@@ -46,7 +46,7 @@ func TestConfigCheck(t *testing.T) {
 func TestConfigCheckWarnsOfAMissingSnapshot(t *testing.T) {
 	p := newPatient(t)
 	p.edit(`genesis = "genesis.json"`, `snapshot = "/gone/snapshot.bin"`)
-	const missing = "would keep the node stopped"
+	const missing = "would prevent the node from starting"
 	expect := func(when, want string) {
 		t.Helper()
 		for _, flags := range [][]string{nil, {"--output", "json"}} {
@@ -136,7 +136,7 @@ func TestDoctorWarnsOfAMissingSnapshotWhileTheNodeRuns(t *testing.T) {
 	p.edit(`genesis = "genesis.json"`, `snapshot = "/gone/snapshot.bin"`)
 	p.write("node/data/state/shared_memory.bin", "state")
 	p.run(func(*wire.Overview) {})
-	p.expect(doctor.Warning, "chain data", "would keep the node stopped")
+	p.expect(doctor.Warning, "chain data", "would prevent the node from starting")
 }
 
 func TestConfigCheckRefusesAnotherMembersFile(t *testing.T) {

@@ -270,7 +270,7 @@ func TestDoctorRunsNodeos(t *testing.T) {
 	p := newPatient(t)
 	p.host.CheckProgram, p.host.Rehearse = node.CheckProgram, attach.Rehearsal.Run
 	p.write("nodeos", "#!/bin/sh\nexec "+sim+` "$@"`)
-	p.expect(doctor.OK, "nodeos config", "starts with it")
+	p.expect(doctor.OK, "nodeos config", "starts with this configuration")
 	p.write("nodeos.ini", "chain-state-db-size = 1\n")
 	p.expect(doctor.Failed, "nodeos config", "Unknown option 'chain-state-db-size'")
 	p.write("nodeos", "#!/bin/sh\nexec "+sim+` "$@" --sim-start-line none`)

@@ -192,7 +192,8 @@ func checkDrill(names []string, p drill.Plan) error {
 	case p.Runs < 1:
 		return exit.Usagef("the number of runs, at least 1", "--runs %d is too low", p.Runs)
 	case p.Only < 0 || p.Only > p.Runs:
-		return exit.Usagef("the number of a run, with the --runs and --seed of that drill", "--only %d of %d runs", p.Only, p.Runs)
+		return exit.Usagef("the number of a run, with the --runs and --seed of that drill",
+			"--only %d is outside the %d runs", p.Only, p.Runs)
 	case p.Length < 0 || p.Longest < 0:
 		return exit.Usagef("such as 5s", "a fault cannot last %s", min(p.Length, p.Longest))
 	case p.Baselines && (p.Sandbox.FullBlocks || p.Sandbox.Witnesses > 0):

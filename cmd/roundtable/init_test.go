@@ -172,8 +172,8 @@ func TestInitBadInput(t *testing.T) {
 		code int
 		want string
 	}{
-		"nothing":    {nil, exit.Usage, "name either"},
-		"two forms":  {append([]string{"--home", "H", "--join", "x"}, founder...), exit.Usage, "name either"},
+		"nothing":    {nil, exit.Usage, "specify --id"},
+		"two forms":  {append([]string{"--home", "H", "--join", "x"}, founder...), exit.Usage, "specify --id"},
 		"no home":    {founder, exit.Usage, "--home is missing"},
 		"no cluster": {[]string{"--home", "H", "--id", "m1", "--advertise", "h"}, exit.Usage, "--cluster and --producers"},
 		"a bad id": {[]string{

@@ -100,15 +100,16 @@ func (l *startLog) peerTimeout(peers int, onlyMember bool) time.Duration {
 // snapshotObstacle returns evidence that an unsynced node was given the wrong snapshot, or nil if there is none.
 func snapshotObstacle(ctx context.Context, c *config.Config, o wire.Overview, self wire.Member,
 	log *startLog) *obstacle {
-	const fix = "take a complete snapshot of your chain for --snapshot"
+	const fix = "pass a complete snapshot of your chain to --snapshot"
 	switch {
 	case self.Node == "stopped" && log.defect != "":
 		return &obstacle{"its snapshot cannot be used: " + log.defect, fix, 0}
 	case self.Node == "failed" && strings.Contains(self.Reason, string(node.CauseBadSnapshot)):
-		return &obstacle{self.Reason, fix + "; Leap cannot load one that Spring has made", definiteMisconfigTimeout}
+		return &obstacle{self.Reason, fix + "; Leap cannot load a snapshot made by Spring", definiteMisconfigTimeout}
 	case onDifferentChain(ctx, c, o, self):
 		return &obstacle{"its node is on a different chain from the cluster, whose chain id is " + o.ChainID,
-			"take a snapshot of that chain for --snapshot; if yours is right, first correct the other members", 0}
+			"pass a snapshot of that chain to --snapshot; " +
+				"if this node is on the right chain, fix the other members first", 0}
 	case self.Node != "running" || self.Peers > 0:
 		return nil
 	}
@@ -118,10 +119,10 @@ func snapshotObstacle(ctx context.Context, c *config.Config, o wire.Overview, se
 	}
 	who := "its peers are"
 	if timeout == syncTimeout {
-		who = "no peer has answered but one that is"
+		who = "the only peer that answered is"
 	}
 	return &obstacle{fmt.Sprintf("the node is running, at block %d, and %s on another chain", self.Head.Num, who),
-		"take a snapshot of your chain for --snapshot, or correct p2p-peer-address", timeout}
+		"pass a snapshot of your chain to --snapshot, or correct p2p-peer-address", timeout}
 }
 
 // onDifferentChain reports whether a node is on a different chain from a fit member, or is loading a snapshot of a

@@ -147,7 +147,7 @@ func stopForCorrection(ctx context.Context, con *console, home string, stop func
 	if s := stateOf(o); s.Needed && s.Lease.Holder != "" && s.Lease.Yielded == 0 {
 		return exit.New(exit.Failed,
 			"the cluster is producing, and has no majority without this member: it was not stopped",
-			"first take its vote away with roundtable members demote "+o.Member+instance.Flag(home)+
+			"first revoke its vote with roundtable members demote "+o.Member+instance.Flag(home)+
 				"; give it back afterwards with members promote")
 	}
 	con.printf("Stopping the member to apply the correction.")

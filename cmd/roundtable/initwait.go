@@ -98,7 +98,7 @@ func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wi
 	case firststart.Joining:
 		return unreachableObstacle("joining the cluster", c)
 	case firststart.Voting:
-		return unreachableObstacle("waiting for its vote", c)
+		return unreachableObstacle("waiting to become a voter", c)
 	case firststart.Syncing:
 		log.follow(ctx, cl, self)
 		return cmp.Or(snapshotObstacle(ctx, c, o, self, log), nodeObstacle(self, firststart.IsBehind(o, self)))
@@ -141,7 +141,8 @@ func nodeObstacle(self wire.Member, behind bool) *obstacle {
 		return &obstacle{self.Reason, correctFiles, failureTimeout}
 	case running && behind && self.Peers == 0:
 		return &obstacle{state + ", behind the chain and without peers",
-			"check p2p-peer-address in your nodeos.ini, and that the firewall lets this host reach them", syncTimeout}
+			"check p2p-peer-address in your nodeos.ini, and that the firewall lets this host reach those peers",
+			syncTimeout}
 	case running && behind:
 		return &obstacle{text: fmt.Sprintf("%s, behind the chain, with %d peers", state, self.Peers), timeout: syncTimeout}
 	case self.Node == "starting":

@@ -114,7 +114,7 @@ func checkIsolated(m machine, home string, uid int) error {
 		if n.ExposedTo(uid) {
 			return exit.New(exit.Failed,
 				fmt.Sprintf("the manager would run as nodeos' user (uid %d), who can read the keys of %s", uid, n.Name.Unit()),
-				"run this nodeos as a user of its own first, or accept the risk with --allow-shared-user")
+				"run this nodeos as a separate user first, or accept the risk with --allow-shared-user")
 		}
 	}
 	return err

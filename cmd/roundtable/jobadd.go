@@ -79,7 +79,7 @@ func readJobFile(file string, stdin io.Reader) (string, error) {
 	if file != "-" {
 		f, err := os.Open(file)
 		if err != nil {
-			return "", exit.New(exit.Failed, err.Error(), "name the job's TOML file, or - for stdin")
+			return "", exit.New(exit.Failed, err.Error(), "specify the job's TOML file, or - for stdin")
 		}
 		defer func() { _ = f.Close() }()
 		name, input = file, f
@@ -87,7 +87,7 @@ func readJobFile(file string, stdin io.Reader) (string, error) {
 	text, err := io.ReadAll(io.LimitReader(input, maxJobFileSize+1))
 	switch {
 	case err != nil:
-		return "", exit.New(exit.Failed, err.Error(), "name the job's TOML file, or - for stdin")
+		return "", exit.New(exit.Failed, err.Error(), "specify the job's TOML file, or - for stdin")
 	case len(text) > maxJobFileSize:
 		return "", exit.New(exit.Failed, fmt.Sprintf("%s is larger than %d KiB", name, maxJobFileSize>>10),
 			"is it the right file?")

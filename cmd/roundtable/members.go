@@ -99,7 +99,7 @@ expires after --ttl. --wait waits until the member has joined and is a voter. Ne
 		if o, err := overview(); err == nil {
 			warnIfNoCAKey(con.err, o, id, localHome(cl))
 		}
-		return awaitMember(cmd, con, cl, "the joining of "+id, id+" has joined and votes", func(ctx context.Context) string {
+		return awaitMember(cmd, con, cl, "adding "+id, id+" has joined and votes", func(ctx context.Context) string {
 			switch m, err := cl.Member(ctx, id); {
 			case err != nil:
 				return id + " has not joined yet"
@@ -211,9 +211,10 @@ func voteCommand(name, short, long, suffrage string) *cobra.Command {
 			}); err != nil {
 			return err
 		}
-		return awaitMember(cmd, con, cl, "the change of "+id, id+" is a "+suffrage, func(ctx context.Context) string {
-			return suffrageMismatch(ctx, cl, id, suffrage)
-		})
+		return awaitMember(cmd, con, cl, "the vote change for "+id, id+" is a "+suffrage,
+			func(ctx context.Context) string {
+				return suffrageMismatch(ctx, cl, id, suffrage)
+			})
 	}), shortWaitTimeout)
 }
 

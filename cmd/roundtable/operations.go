@@ -85,7 +85,7 @@ func followOperation(cmd *cobra.Command, args []string, con *console, cl *client
 	case 1:
 		return w.operation(ctx, running[0])
 	}
-	return exit.Usagef("name one of them", "several operations are running: %s", strings.Join(running, ", "))
+	return exit.Usagef("specify one of them", "several operations are running: %s", strings.Join(running, ", "))
 }
 
 func cancelCommand() *cobra.Command {

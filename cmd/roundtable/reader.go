@@ -172,11 +172,11 @@ func openDeepMind(name string, con *console) (in io.ReadCloser, size int64, err 
 	} else {
 		if strings.HasSuffix(name, ".dbin.zst") {
 			return nil, 0, exit.Usagef("to show its blocks: roundtable reader print "+name,
-				"%s is a block file, not deep mind", name)
+				"%s is a block file, not a deep-mind log", name)
 		}
 		if file, err = os.Open(name); err != nil {
 			return nil, 0, exit.New(exit.Failed, err.Error(),
-				"name a file of deep mind, or - for stdin. For the subcommands see: roundtable reader --help")
+				"specify a deep-mind log file, or - for stdin. For the subcommands see: roundtable reader --help")
 		}
 		in = file
 	}
@@ -184,7 +184,7 @@ func openDeepMind(name string, con *console) (in io.ReadCloser, size int64, err 
 	case err == nil && info.IsDir():
 		in.Close()
 		return nil, 0, exit.New(exit.Failed, name+" is a folder",
-			"name a file of deep mind. To look for gaps in a store: roundtable reader check "+name)
+			"specify a deep-mind log file. To look for gaps in a store: roundtable reader check "+name)
 	case err == nil && info.Mode().IsRegular():
 		size = info.Size()
 	}

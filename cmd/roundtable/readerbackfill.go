@@ -140,7 +140,7 @@ func runBackfill(ctx context.Context, job backfill.Job, name string, con *consol
 			return
 		}
 		shown = con.now()
-		text := fmt.Sprintf("waiting for block %d, after %s of deep mind", first, view.Size(s.Bytes))
+		text := fmt.Sprintf("waiting for block %d, after %s of deep-mind output", first, view.Size(s.Bytes))
 		if s.Last != 0 {
 			done := 100 * int(s.Last-first+1) / int(last-first+1)
 			text = fmt.Sprintf("%s  block %d of %d to %d", term.Bar(done), s.Last, first, last)

@@ -260,7 +260,8 @@ func leaseText(l fsm.Lease) string {
 	case l.Epoch == 0:
 		return "none yet"
 	case l.Fenced():
-		return fmt.Sprintf("epoch %d, of a recovery: without a holder, nothing is signed before slot %d", l.Epoch, l.Last+1)
+		return fmt.Sprintf("epoch %d, from a recovery: without a holder, nothing is signed before slot %d",
+			l.Epoch, l.Last+1)
 	case l.Released:
 		return fmt.Sprintf("epoch %d of %s, released at slot %d", l.Epoch, l.Holder, l.Last)
 	}
@@ -349,7 +350,7 @@ func printRecoverySteps(con *console, self, join string, r *manager.Recovery, lo
 	con.out.Line("  Its group is %s: members of the old group cannot connect to it.", r.Found().Group)
 	if !s.Cluster.NoProducer {
 		con.out.Line("  No member signs before slot %d (%s).", first, view.Stamp(time.UnixMilli(first.UnixMilli())))
-		con.out.Line("  It also waits until a window of ours has stayed empty, which can take two more rounds.")
+		con.out.Line("  It also waits until one of our windows has stayed empty, which can take two more rounds.")
 	}
 	con.out.Line("Now:")
 	con.out.Line("  1. Start the manager of %s.", self)

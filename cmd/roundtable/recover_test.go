@@ -105,7 +105,7 @@ func TestRecoverPrompt(t *testing.T) {
 			"m1 of t, raft group ", "lease        epoch 1 of m2, slots 100 to 104", "Recovered: m1 is the only member.",
 			"It is a witness", "The cluster is in maintenance", "one machine at a time", "If its config.toml has no manager.join, add this first",
 		}},
-		{"", exit.OK, []string{"epoch 2, of a recovery: without a holder",
+		{"", exit.OK, []string{"epoch 2, from a recovery: without a holder",
 			"m1 is already running without m2, m3: there is nothing to do."}},
 	} {
 		s := newTerminal(t, 24, 200).typed(t, c.typed+"\n")

@@ -255,7 +255,7 @@ the key, they cannot be read.`,
 			return err
 		}
 		if err := durable.Create(args[0], text); err != nil {
-			hint := "name another file, in an existing folder"
+			hint := "choose another file, in an existing folder"
 			if errors.Is(err, os.ErrExist) {
 				hint = "nothing was changed: overwriting a key would make its backups unreadable"
 			}

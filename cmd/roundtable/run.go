@@ -81,7 +81,7 @@ func manageCommand() *cobra.Command {
 	var check bool
 	c := &cobra.Command{
 		Use: "manage", Short: "Run the manager of a keeper", Hidden: true, Args: cobra.NoArgs,
-		Long: "Runs one incarnation of a manager. It is started by roundtable run, and exits with it.",
+		Long: "Runs one manager process. It is started by roundtable run, and exits with it.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if protocol != keeper.Protocol {
 				return exit.Usagef("restart the service", "the keeper's protocol %d is not supported", protocol)

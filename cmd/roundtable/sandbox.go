@@ -37,7 +37,7 @@ and the kill cost at most 2 slots (7 with --fixed-lease).
 			if o.Nodeos != "" { // other problems with the program surface when it starts
 				warnings, err := node.CheckProgram(ctx, node.Program{Path: o.Nodeos})
 				if errors.Is(err, node.ErrGateUnsupported) {
-					return exit.New(exit.Failed, err.Error(), "name another program with --nodeos")
+					return exit.New(exit.Failed, err.Error(), "choose another binary with --nodeos")
 				}
 				for _, warning := range warnings {
 					fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s: %s\n", o.Nodeos, warning)

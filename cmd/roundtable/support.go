@@ -55,7 +55,7 @@ the archive. It works without a quorum, and on the host of a stopped manager. Ne
 			return err
 		}
 		if err := r.write(now); err != nil {
-			return exit.New(exit.Failed, "cannot write the archive: "+err.Error(), "name a new file with --file")
+			return exit.New(exit.Failed, "cannot write the archive: "+err.Error(), "specify a new file with --file")
 		}
 		return con.showValue(r, func(w *term.Printer) {
 			w.Line("wrote %s", r.File)

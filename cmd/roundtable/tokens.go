@@ -23,7 +23,7 @@ func tokenCommand() *cobra.Command {
   read     see the cluster's status
   operate  also run operations, such as handoffs and maintenance
   admin    also manage members and tokens
-  worker   only claim the work of jobs and report on it
+  worker   only claim job runs and report their results
 
 The cluster stores only hashes, so a token is shown just once, when it is created. Managing tokens
 needs the admin role.`,
@@ -60,7 +60,7 @@ func tokenShowCommand() *cobra.Command {
 			return err
 		}
 		return con.showValue(t, func(w *term.Printer) {
-			w.Line("token %s of %s", t.ID, t.Name)
+			w.Line("token %s (%s)", t.ID, t.Name)
 			w.Line("  role      %s", t.Role)
 			w.Line("  created   %s by %s", view.DateTime(t.Created), view.OrDash(t.Actor))
 			w.Line("  expires   %s", expiry(t.Expires, con.now()))
@@ -85,7 +85,7 @@ func tokenCreateCommand() *cobra.Command {
 	cmd := remote(&cobra.Command{
 		Use: "create NAME", Aliases: []string{"add"}, Short: "Create a token and print its secret once", Args: cobra.ExactArgs(1),
 		Long: `Creates a token and prints it, and nothing else, to stdout. The token is not stored, so it cannot be
-shown again. The event list records the token's name with each change that it makes. The roles are
+shown again. The event list records the token's name with every change made using the token. The roles are
 read, operate, admin, and worker (for a job's remote worker).`,
 		Example: "roundtable token create alice --role operate --ttl 90d > alice.token",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
@@ -98,11 +98,12 @@ read, operate, admin, and worker (for a job's remote worker).`,
 		}
 		body := wire.TokenRequest{Name: args[0], Role: role, TTL: ttl}
 		return change(cmd.Context(), con, bind(cl.CreateToken, body), func(w *term.Printer, v wire.NewToken) {
-			until := "without expiration"
+			until := "never expires"
 			if v.Expires != "" {
-				until = "until " + view.DateTime(v.Expires)
+				until = "is valid until " + view.DateTime(v.Expires)
 			}
-			con.err.Line("token %s of %s, with the role %s, %s; it is shown only this once:", v.ID, v.Name, v.Role, until)
+			con.err.Line("token %s (%s) has the role %s and %s; it will not be shown again:",
+				v.ID, v.Name, v.Role, until)
 			w.Line("%s", v.Token)
 		})
 	})
@@ -124,12 +125,12 @@ the name is unique.`,
 			return err
 		}
 		if err := con.confirm("revoke a token", func() (string, error) {
-			return fmt.Sprintf("Revoke token %s of %s, with the role %s?", t.ID, t.Name, t.Role), nil
+			return fmt.Sprintf("Revoke token %s (%s), with the role %s?", t.ID, t.Name, t.Role), nil
 		}); err != nil {
 			return err
 		}
 		return change(cmd.Context(), con, bind(cl.RevokeToken, t.ID), func(w *term.Printer, v wire.Removed) {
-			w.Line("token %s of %s is revoked", v.ID, t.Name)
+			w.Line("token %s (%s) is revoked", v.ID, t.Name)
 		})
 	}))
 }
@@ -156,5 +157,6 @@ func findToken(ctx context.Context, cl *client.Client, name string) (wire.Token,
 	case 1:
 		return found[0], nil
 	}
-	return wire.Token{}, exit.Usagef("name one of: "+strings.Join(ids, ", "), "%d tokens are named %q", len(found), name)
+	return wire.Token{}, exit.Usagef("specify one of these IDs: "+strings.Join(ids, ", "),
+		"%d tokens are named %q", len(found), name)
 }
