@@ -91,18 +91,18 @@ func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, erro
 func (j Job) writeConfig(ctx context.Context, dir string) error {
 	tiersUp, err := node.TiersUp(ctx, node.Program{Path: j.Nodeos})
 	if err != nil {
-		return hint.With(fmt.Errorf("cannot run %s: %w", j.Nodeos, err), "name the program with --nodeos")
+		return hint.With(fmt.Errorf("cannot run %s: %w", j.Nodeos, err), "specify the binary with --nodeos")
 	}
 	template, err := node.ParseINI(j.Template)
 	if err != nil {
-		return hint.With(err, "correct the file that --nodeos-config names")
+		return hint.With(err, "correct the --nodeos-config file")
 	}
 	hasPeers := len(j.Peers) > 0
 	for _, s := range template {
 		hasPeers = hasPeers || s.Key == "p2p-peer-address"
 		if nodeargs.IsPath(s.Key) && filepath.IsAbs(s.Value) && strings.HasSuffix(s.Key, "-dir") {
 			return hint.With(fmt.Errorf("%s names a folder that all ranges and other nodes would share", s.Key),
-				"remove it from the file that --nodeos-config names: each range has its folders in --work-dir")
+				"remove it from the --nodeos-config file: each range has its folders in --work-dir")
 		}
 	}
 	if !hasPeers {

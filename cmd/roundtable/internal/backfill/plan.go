@@ -65,7 +65,7 @@ func Plan(genesis string, snapshots []string, stop uint32) ([]Range, error) {
 		plan = append(plan, r)
 	}
 	if len(plan) == 0 {
-		return nil, hint.New("these snapshots give no range",
+		return nil, hint.New("these snapshots do not form a range",
 			"name two snapshots that are a bundle apart, or one and a later --stop-block")
 	}
 	return plan, nil
