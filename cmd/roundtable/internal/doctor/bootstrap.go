@@ -26,7 +26,7 @@ func CheckBootstrap(c *config.Config) error {
 	if origin.File == "" {
 		return fmt.Errorf("cannot check [bootstrap]: %w", problem)
 	}
-	return hint.With(fmt.Errorf("bootstrap.snapshot would keep the node stopped: %w", problem),
+	return hint.With(fmt.Errorf("bootstrap.snapshot would prevent the node from starting: %w", problem),
 		"install a complete copy with roundtable home put FILE, or correct or remove bootstrap.snapshot")
 }
 

@@ -32,7 +32,7 @@ func (v chainView) close() {
 // unusableReason returns why the chain's current state cannot be read, or "".
 func (v chainView) unusableReason() string {
 	if v.api == nil {
-		return "the node is not running; name an API of the chain with --chain-api URL"
+		return "the node is not running; specify a chain API with --chain-api URL"
 	}
 	return v.stale
 }
@@ -79,12 +79,12 @@ func (e *exam) checkChain(ctx context.Context) {
 	}
 	switch {
 	case len(all) == 0:
-		l.unknown("it is known once the node has loaded its data")
+		l.unknown("the node must load its data first")
 	case own.id == "":
-		l.unknown("the node's is known once it has loaded its data; it must be %.64s, as given by %s%s",
+		l.unknown("the node must load its data first; its chain id must be %.64s, as given by %s%s",
 			all[0].id, all[0].source, agreed)
 	case control.IsDefaultChain(own.id):
-		l.warn("unless this is a test, name a snapshot of your chain in [bootstrap]",
+		l.warn("unless this is a test, set a snapshot of your chain in [bootstrap]",
 			"%s has %s, the default chain of a nodeos without data", own.source, own.id)
 	default:
 		l.ok("%.64s, as given by %s%s", own.id, own.source, agreed)
@@ -111,7 +111,7 @@ func (e *exam) ownChainID(ctx context.Context) chainID {
 	}
 	info, err := e.tryGenesis(ctx)
 	if errors.Is(err, node.ErrTrial) {
-		e.checkFor("chain data", "").fail("name the genesis.json of your chain", "%s: %v", e.origin.Text, err)
+		e.checkFor("chain data", "").fail("use your chain's genesis.json", "%s: %v", e.origin.Text, err)
 	}
 	return chainID{"the genesis", info.ChainID}
 }

@@ -114,7 +114,7 @@ func (e *exam) checkPlans(ctx context.Context) {
 func (e *exam) checkClaim() {
 	l := e.checkFor("claim", "")
 	if e.jobsErr != nil {
-		l.unknown("it needs the list of the cluster's jobs")
+		l.unknown("the cluster's jobs cannot be listed")
 		return
 	}
 	isClaim := func(a wire.JobAction) bool { return strings.Contains(a.Name, "claim") }

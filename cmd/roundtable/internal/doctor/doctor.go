@@ -71,7 +71,7 @@ func Examine(ctx context.Context, o Options) Report {
 	e := &exam{Options: o}
 	if e.checkConfig(); e.cfg == nil {
 		e.checkAccess([]string{o.Home}, []string{filepath.Join(o.Home, "config.toml")})
-		e.checkFor("other checks", "").unknown("they need a config.toml that can be read")
+		e.checkFor("other checks", "").unknown("config.toml cannot be read")
 		return e.report()
 	}
 	manager.HideSecrets(e.cfg)

@@ -34,7 +34,7 @@ func (e *exam) checkSigner(ctx context.Context) {
 		return
 	}
 	if err := redact.CheckPath(s.KeyFile); err != nil {
-		l.fail("name the file with the producer's private key", "signer.key_file: %v", err)
+		l.fail("set it to the file with the producer's private key", "signer.key_file: %v", err)
 		return
 	}
 	file, err := gate.NewFileSigner(s.KeyFile)
@@ -128,7 +128,7 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 		l.fail("report this as a bug", "a finalizer of type %T cannot be checked", finalizer)
 		return
 	case e.start == nil:
-		l.unknown("it needs a valid configuration of nodeos")
+		l.unknown("nodeos' configuration is invalid")
 		return
 	case len(keys) == 0:
 		l.warn("add a signature-provider with its own BLS key to "+finalizerkey.File,

@@ -43,18 +43,18 @@ func (e *exam) checkNodeos(ctx context.Context, previewErr error) {
 	case errors.Is(previewErr, nodeupdate.ErrNoPreview):
 		settings.unknown("%v", previewErr)
 	case previewErr != nil && !e.skipIfInvalid(settings, "node.config_template", "node.args", "node.http", "node.p2p"):
-		settings.failWith(previewErr, "correct node.config_template, or the file that is named")
+		settings.failWith(previewErr, "correct node.config_template, or the file named in the error")
 	}
 	switch {
 	case !e.nodeIsDown():
 		e.checkRunningNodeos(program, settings)
 		e.checkNextProgram(ctx, program)
 	case e.start == nil:
-		program.unknown("it needs a valid configuration")
+		program.unknown("the configuration is invalid")
 	case e.mayRun(program) && e.checkProgram(ctx, program):
 		e.dryRun(ctx, settings)
 	default:
-		settings.unknown("it needs a nodeos that works")
+		settings.unknown("nodeos cannot be run")
 	}
 	e.checkData(ctx)
 	e.checkRecovery(ctx)
@@ -124,11 +124,11 @@ func (e *exam) checkRunningNodeos(program, settings line) {
 	switch {
 	case e.start == nil:
 	case self.Node != "running" || self.Home == nil:
-		settings.unknown("nodeos has not started with it yet")
+		settings.unknown("nodeos has not started with this configuration yet")
 	case self.Home.Offers != "" && self.Home.Offers != self.Home.RunsConfig:
 		settings.unknown("a change is waiting for its rollout, which tries it on a standby first")
 	default:
-		settings.ok("the node is running with it")
+		settings.ok("the node is running with this configuration")
 	}
 }
 
@@ -179,11 +179,12 @@ func (e *exam) dryRun(ctx context.Context, l line) {
 	case refused:
 		l.failWith(err, "")
 	case err != nil:
-		l.unknown("trial run of nodeos: %v", err)
+		l.unknown("dry run of nodeos: %v", err)
 	case len(e.start.Notes) > 0:
-		l.ok("nodeos starts with it on an empty chain; overridden: %s", strings.Join(e.start.Notes, "; "))
+		l.ok("nodeos starts with this configuration on an empty chain; overridden: %s",
+			strings.Join(e.start.Notes, "; "))
 	default:
-		l.ok("nodeos starts with it on an empty chain")
+		l.ok("nodeos starts with this configuration on an empty chain")
 	}
 }
 
@@ -196,7 +197,7 @@ func (e *exam) isNodeStuck() bool {
 
 const (
 	springSnapshotMessage = "%s was made by Spring, and Leap cannot load it"
-	leapSnapshotFix       = "use a snapshot that Leap has made (version 6), or run Spring"
+	leapSnapshotFix       = "use a snapshot made by Leap (version 6), or run Spring"
 )
 
 // isSpringSnapshotForLeap reports whether the node's source is known to be too new for its nodeos version.
@@ -210,7 +211,7 @@ func (e *exam) isSpringSnapshotForLeap(ctx context.Context) bool {
 func (e *exam) checkData(ctx context.Context) {
 	l, o := e.checkFor("chain data", ""), e.origin
 	if e.start == nil {
-		l.unknown("it needs a valid configuration of nodeos")
+		l.unknown("nodeos' configuration is invalid")
 		return
 	}
 	singleStartArgs := slices.DeleteFunc(slices.Clone(o.OneOffs), func(name string) bool {
@@ -226,7 +227,8 @@ func (e *exam) checkData(ctx context.Context) {
 			message, advice := hint.Split(err)
 			l.warn(advice, "%s", message)
 		} else if e.origin.File == e.cfg.Bootstrap.Snapshot && e.isSpringSnapshotForLeap(ctx) {
-			l.warn(leapSnapshotFix, "bootstrap.snapshot would keep the node stopped: "+springSnapshotMessage, o.Text)
+			l.warn(leapSnapshotFix,
+				"bootstrap.snapshot would prevent the node from starting: "+springSnapshotMessage, o.Text)
 		}
 		switch {
 		case e.isNodeStuck():
@@ -249,7 +251,7 @@ func (e *exam) checkData(ctx context.Context) {
 		l.fail("stop that nodeos, or bring it into the cluster with roundtable attach", "%s", user)
 	case e.originErr != nil:
 		message, advice := hint.Split(e.originErr)
-		l.fail(cmp.Or(advice, "name a chain snapshot or the genesis in [bootstrap] of config.toml, or copy blocks and "+
+		l.fail(cmp.Or(advice, "set a chain snapshot or the genesis in [bootstrap] of config.toml, or copy blocks and "+
 			"state into "+e.start.DataDir), "%s", message)
 	case e.isSpringSnapshotForLeap(ctx):
 		if o.File == e.cfg.Bootstrap.Snapshot || slices.Contains(o.OneOffs, "--snapshot") {

@@ -113,7 +113,7 @@ func (e *exam) checkNeighbors() {
 		for _, err := range n.Conflicts(e.cfg) {
 			l.failWith(err, "")
 		}
-		const ownUser = "run each instance as a user of its own"
+		const ownUser = "run each instance as a separate user"
 		if n.ExposedTo(os.Geteuid()) {
 			l.warn(ownUser, "user %s, who runs this manager, can read its keys", userName())
 		} else if n.UID == 0 {
