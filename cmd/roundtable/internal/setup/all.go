@@ -90,7 +90,8 @@ func createAll(host Host, opts Options) error {
 		}
 	}
 	if !opts.DemoChain && slices.ContainsFunc(missing, func(m homeSpec) bool { return !m.witness }) {
-		host.printf("Next: give each node its chain: name a chain snapshot or the genesis in [bootstrap] of its config.toml.")
+		host.printf("Next: give each node its chain: " +
+			"set a chain snapshot or the genesis in [bootstrap] of its config.toml.")
 	}
 	return nil
 }

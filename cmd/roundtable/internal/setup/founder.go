@@ -131,7 +131,7 @@ func printNextSteps(host Host, m homeSpec) {
 		host.printf("  The producer's key stays in %s; config.toml names it.", m.keyFile)
 	}
 	if !m.witness && m.Start.Snapshot == "" {
-		host.printf("  Give the node its chain: name a chain snapshot or the genesis in [bootstrap] of %s,",
+		host.printf("  Give the node its chain: set a chain snapshot or the genesis in [bootstrap] of %s,",
 			filepath.Join(m.home, "config.toml"))
 		host.printf("    or copy blocks and state into %s. It waits for that.", filepath.Join(m.home, "node", "data"))
 	}

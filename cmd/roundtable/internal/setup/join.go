@@ -170,7 +170,8 @@ func sendJoin(ctx context.Context, host Host, join security.Join, request wire.J
 		}
 		all = append(all, fmt.Errorf("%s: %w", url, err))
 	}
-	return j, exit.New(exit.Unreachable, fmt.Sprintf("no member let %s in:\n%v", join.Member, errors.Join(all...)), hint)
+	return j, exit.New(exit.Unreachable,
+		fmt.Sprintf("no member admitted %s:\n%v", join.Member, errors.Join(all...)), hint)
 }
 
 // ReadJoinString returns the join string, read from stdin if given is "-". That keeps it off the command line, which

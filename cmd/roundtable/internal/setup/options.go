@@ -65,7 +65,7 @@ func (opts *Options) Check() error {
 	switch {
 	case forms != 1:
 		return exit.Usagef("to set up this host, run: roundtable init --start; for the other forms, "+seeHelp,
-			"name either --id (the first member), or --join (an invited one), or --dir and --members (all at once)")
+			"specify --id (the first member), --join (an invited member), or --dir and --members (all at once)")
 	case opts.Dir == "" != (len(opts.Members) == 0):
 		return exit.Usagef(seeHelp, "--dir and --members go together")
 	case opts.Dir == "" && opts.Home == "":

@@ -33,7 +33,7 @@ func Put(home, name string, open Input) error {
 	defer source.Close()
 	path := filepath.Join(home, name)
 	if _, err := os.Stat(home); err != nil {
-		return hint.With(err, "name the manager's home with --home or --instance")
+		return hint.With(err, "specify the manager's home with --home or --instance")
 	}
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		return hint.With(fmt.Errorf("%s is a folder", path), "to put the file into it, end its name with a slash")

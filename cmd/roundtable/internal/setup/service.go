@@ -59,7 +59,7 @@ func (s *Service) send(verb string) error {
 	_, _ = io.WriteString(s.commands, verb+"\n") // a dead shell is detected by the reads below
 	output, _ := s.replies.ReadString(0)
 	if status, _ := s.replies.ReadString('\n'); status != "0\n" {
-		return hint.With(fmt.Errorf("%s did not %s: %s", s.name.Unit(), verb, strings.Trim(output, "\n\x00")),
+		return hint.With(fmt.Errorf("%s failed to %s: %s", s.name.Unit(), verb, strings.Trim(output, "\n\x00")),
 			"see why with journalctl -u "+s.name.Service()+", then run this command again")
 	}
 	return nil

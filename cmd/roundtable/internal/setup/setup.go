@@ -82,7 +82,7 @@ func checkNodeos(ctx context.Context, host Host, opts Options) error {
 	}
 	switch {
 	case errors.Is(err, node.ErrGateUnsupported):
-		return exit.New(exit.Failed, err.Error(), "nothing was changed; name another program with --nodeos")
+		return exit.New(exit.Failed, err.Error(), "nothing was changed; choose another binary with --nodeos")
 	case err != nil && ctx.Err() == nil:
 		host.printf("Not checked: %v", err)
 	}
