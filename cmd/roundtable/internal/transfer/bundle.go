@@ -129,7 +129,7 @@ func readBundle(c *config.Config, r io.Reader) (*bundle, error) {
 	block, _ := pem.Decode(text)
 	switch {
 	case len(text) == 0:
-		return nil, hint.New("the input is empty", "correct what the export has reported, and "+again)
+		return nil, hint.New("the input is empty", "fix any errors that the export reported, and "+again)
 	case !bytes.Contains(text, []byte(blockType)):
 		return nil, hint.New("the input is not an export", again)
 	case block == nil || block.Type != blockType || block.Headers["Checksum"] != checksum(block):
