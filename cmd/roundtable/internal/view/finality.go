@@ -20,7 +20,7 @@ func printFinality(w *term.Printer, o wire.Overview) {
 	case wire.FinalityOff:
 		line = "none: the chain has no instant finality"
 	case wire.FinalizerNone:
-		line = "none: no key of ours is in the chain's finalizer policy"
+		line = "none: none of our keys is in the chain's finalizer policy"
 	case wire.FinalizerActive:
 		now, err := time.Parse(time.RFC3339, o.At)
 		if err != nil {

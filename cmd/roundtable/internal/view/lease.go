@@ -55,7 +55,7 @@ func leaseLine(l wire.Lease) string {
 	case l.Released:
 		return fmt.Sprintf("epoch %d, released by %s at slot %d: %s", l.Epoch, l.Holder, l.Last, l.Reason)
 	case l.SlotsLeft < 0:
-		return fmt.Sprintf("epoch %d, of %s, ended with slot %d, %s ago: %s", l.Epoch, l.Holder, l.Last,
+		return fmt.Sprintf("epoch %d, held by %s, ended with slot %d, %s ago: %s", l.Epoch, l.Holder, l.Last,
 			Plural(int(-l.SlotsLeft), "slot"), l.Reason)
 	case l.Last < l.Slot:
 		return fmt.Sprintf("epoch %d, %s may sign up to slot %d (%s), and its next extension is due: %s", l.Epoch, l.Holder,

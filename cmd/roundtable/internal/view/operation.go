@@ -26,7 +26,7 @@ func Purpose(o wire.Operation) string {
 	case isBackupTask(o):
 		return taskPurpose(o)
 	case o.Parent != "":
-		return fmt.Sprintf("%s -> %s, of %s", o.From, o.To, o.Parent)
+		return fmt.Sprintf("%s -> %s, part of %s", o.From, o.To, o.Parent)
 	case o.To != "":
 		return fmt.Sprintf("%s -> %s (%s)", o.From, o.To, o.When)
 	case o.Tag != "":

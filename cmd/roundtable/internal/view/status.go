@@ -159,7 +159,7 @@ func printSigning(w *term.Printer, o wire.Overview) {
 	}
 	missed := o.Round.Missed > 0 || o.Round.Current != nil && o.Round.Current.Missed > 0
 	if r := s.LastRefusal; r != nil && missed && !slices.Contains(leaseRefusals, r.Reason) {
-		w.Para("", "refused   ", "last by the gate of "+r.Member+" at "+Clock(r.At)+": "+r.Detail)
+		w.Para("", "refused   ", "last by "+r.Member+"'s gate at "+Clock(r.At)+": "+r.Detail)
 	}
 	for _, k := range s.Keys {
 		w.Para("", "key       ", k.Key+": "+keyUse(k, s.Known)+"; "+keyOwners(k))
