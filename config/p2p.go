@@ -23,7 +23,7 @@ func (c *Config) checkP2P(found *problems) {
 	for _, peer := range c.Node.Peers {
 		_, _, rest := options.SplitEndpoint(peer)
 		if host, _, err := splitAddr(options.HostPort(peer), false); err != nil || host == "" || !p2pSuffix.MatchString(rest) {
-			found.add(c, "node.peers", `write host:port of each, such as ["10.0.0.2:9876", "[2001:db8::3]:9876:blk"]`,
+			found.add(c, "node.peers", `write each as host:port, such as ["10.0.0.2:9876", "[2001:db8::3]:9876:blk"]`,
 				"%q is not a host:port that can be reached", peer)
 		}
 	}

@@ -54,7 +54,8 @@ func (c *Config) checkPublicAPI(found *problems) {
 	for _, id := range slices.Sorted(maps.Keys(p.Members)) {
 		if host, _, err := splitAddr(p.Members[id], false); err != nil || isUnspecified(host) ||
 			!idPattern.MatchString(id) {
-			found.add(c, "public_api.members", `write { ID = "host:port" } of each`, "%q of %q is not a host:port that can be reached", p.Members[id], id)
+			found.add(c, "public_api.members", `write each entry as { ID = "host:port" }`,
+				"%q for %q is not a host:port that can be reached", p.Members[id], id)
 		}
 	}
 	// nodeos sends these verbatim, so accept any valid header text.

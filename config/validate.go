@@ -134,7 +134,7 @@ func (c *Config) checkManager(found *problems) {
 			if !chainname.Valid(p) {
 				found.add(c, key, "an account is 1 to 12 of the characters a-z, 1-5 and dot", "%q is not an account name", p)
 			} else if slices.Contains(list[:i], p) {
-				found.add(c, key, "name each producer once", "%q is listed twice", p)
+				found.add(c, key, "list each producer once", "%q is listed twice", p)
 			}
 		}
 	}
@@ -201,7 +201,8 @@ func (c *Config) checkAddresses(found *problems) {
 	}
 	for _, a := range c.Manager.Join {
 		if host, _, err := splitAddr(a, false); err != nil || isUnspecified(host) {
-			found.add(c, "manager.join", `write host:port of each, such as ["10.0.0.2:9060"]`, "%q is not a host:port that can be reached", a)
+			found.add(c, "manager.join", `write each as host:port, such as ["10.0.0.2:9060"]`,
+				"%q is not a host:port that can be reached", a)
 		}
 	}
 }
@@ -254,7 +255,7 @@ func (c *Config) checkTLS(found *problems) {
 func (c *Config) checkNode(found *problems) {
 	n := c.Node
 	if _, err := exec.LookPath(n.Path); err != nil {
-		found.add(c, "node.path", "name the nodeos program with its full path", "cannot be started: %v", err)
+		found.add(c, "node.path", "use the full path of the nodeos binary", "cannot be started: %v", err)
 	}
 	c.checkOneOf(found, "node.fence", n.Fence, "gate", "pause")
 	if n.ConfigTemplate != "" {
@@ -337,7 +338,7 @@ func (c *Config) checkSigner(found *problems) {
 				found.add(c, "signer.url", "use https, or a keosd on this machine", "plain HTTP to another machine lets anybody on the network path ask for signatures")
 			}
 		default:
-			found.add(c, "signer.url", "write http://host:port, or unix:///path/to/keosd.sock", "is not the URL of a keosd")
+			found.add(c, "signer.url", "write http://host:port, or unix:///path/to/keosd.sock", "is not a keosd URL")
 		}
 	}
 }
@@ -453,9 +454,9 @@ func (c *Config) checkReadable(found *problems, key, file string, private bool) 
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && strings.HasPrefix(key, "tls."):
-		found.add(c, key, "roundtable init creates it; or put the file there, or name another one"+note, "%v", err)
+		found.add(c, key, "roundtable init creates it; or put the file there, or change the path"+note, "%v", err)
 	case errors.Is(err, fs.ErrNotExist):
-		found.add(c, key, "put the file there, or name another one"+note, "%v", err)
+		found.add(c, key, "put the file there, or change the path"+note, "%v", err)
 	case err != nil:
 		found.add(c, key, "it must be readable by the user that runs roundtable"+note, "%v", err)
 	case !info.Mode().IsRegular():
