@@ -27,7 +27,7 @@ func ListenLocal(path string) (net.Listener, error) {
 	if err != nil {
 		return nil, hint.With(fmt.Errorf("api: local socket: %w", err), "use a home with a short path")
 	}
-	if err := os.Chmod(path, 0o600); err != nil { // withLocalUser rejects other users who connect first
+	if err := os.Chmod(path, 0o600); err != nil { // withLocalUser rejects other users who connect before this
 		return nil, fmt.Errorf("api: local socket: %w", errors.Join(err, l.Close()))
 	}
 	return l, nil

@@ -126,7 +126,8 @@ func (s *Snapshot) checkMaintenance(alerts *Alerts) {
 	}
 }
 
-// setSince returns when a setting was switched on, according to the events of a kind about subject; 0 if it is off.
+// setSince returns when a setting was switched on, according to the events of a kind about subject. It returns 0
+// unless the latest event shows it as on.
 func (s *Snapshot) setSince(kind, subject string, on func(fsm.Event) bool) (at int64) {
 	for _, e := range slices.Backward(s.State.History) {
 		if e.Kind != kind || e.Subject != subject {

@@ -15,8 +15,8 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// NoProducer reports whether the cluster only runs relays and never signs. A member that starts without a majority may
-// have no state yet.
+// NoProducer reports whether the cluster only serves clients and never signs. A member that starts without a majority
+// may have no state yet.
 func (s *Snapshot) NoProducer() bool {
 	return s.State.Cluster.NoProducer || s.Peers[s.Self].Report.Service != ""
 }

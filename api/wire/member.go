@@ -61,8 +61,8 @@ type Member struct {
 	LastVoteAt string `json:"last_vote_at,omitempty"` // of an active finalizer: see Finality.LastVoteAt
 }
 
-// NodeHistory is the history that a member's node keeps. Restoring a chain snapshot taken between FitsFrom and FitsTo
-// replaces only the node's state. Any other restore shortens the history.
+// NodeHistory is the history that a member's node keeps. Restoring a chain snapshot of any block from FitsFrom to
+// FitsTo replaces only the node's state. Any other restore shortens the history.
 type NodeHistory struct {
 	Keeps    []string `json:"keeps"`     // full block log, state history, traces
 	FitsFrom uint32   `json:"fits_from"` // both are 0 if no snapshot fits

@@ -55,7 +55,7 @@ type Operation struct {
 	Undone    []string `json:"undone,omitempty"`    // members that were rolled back
 	Fault     string   `json:"fault,omitempty"`     // why no further member is started
 	Canceling bool     `json:"canceling,omitempty"` // it stops after the current member, or once its node is back
-	WayBack   string   `json:"way_back,omitempty"`  // failed upgrade: the command that rolls the nodes back
+	WayBack   string   `json:"way_back,omitempty"`  // failed upgrade: command to roll back the upgraded nodes
 }
 
 // Values of Operation.Undo and UpgradeRequest.Undo.

@@ -67,7 +67,7 @@ type Reader struct {
 	ListenError string         `json:"listen_error,omitempty"` // why it is not listening; it keeps reading, and retries
 	TLS         bool           `json:"tls"`
 	Streams     int            `json:"streams"`             // open streams
-	TokenIDs    []string       `json:"token_ids,omitempty"` // its clients' tokens in the last 8 days
+	TokenIDs    []string       `json:"token_ids,omitempty"` // IDs of its clients' tokens in the last 8 days
 	Counters    ReaderCounters `json:"counters"`
 }
 
