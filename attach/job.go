@@ -15,8 +15,8 @@ type job struct {
 	ended time.Time // valid after done
 }
 
-// launch starts a job. It ignores ctx and is stopped only by job.kill, because a node must not die with the command
-// that started it.
+// launch starts a job. Only job.kill stops it, not canceling ctx, because a node must not die with the command that
+// started it.
 func (s *Steps) launch(ctx context.Context, run func(context.Context) error) *job {
 	ctx, kill := context.WithCancel(context.WithoutCancel(ctx))
 	j := &job{kill: kill, done: make(chan struct{})}

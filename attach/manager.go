@@ -86,7 +86,7 @@ func (m *move) canStartManager() bool {
 	return r.hasHome() && !r.Others && r.Step != Kept && !r.retired() && (r.installed() || m.service != nil)
 }
 
-// installed reports whether the drop-ins for the manager's unit are in place.
+// installed reports whether the files that attach adds for the manager's unit are in place.
 func (r *Record) installed() bool {
 	return len(r.Files) == 0 || slices.ContainsFunc(r.Files, func(file string) bool {
 		_, err := os.Stat(file)

@@ -27,7 +27,7 @@ type move struct {
 	command string // attach or detach
 	host    host
 	round   Round
-	service map[string]string // drop-ins for the manager's unit, if not yet installed
+	service map[string]string // the unit's drop-in and tmpfiles configuration, if not yet installed
 
 	signs        bool // the old node signs when it runs, so the move affects production
 	yielded      bool // the cluster has confirmed a yield, and nothing has suggested a takeover since

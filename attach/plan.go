@@ -61,7 +61,7 @@ type Plan struct {
 
 	kept    string // the old API address, if nodeos keeps serving only the old paths there
 	record  *Record
-	service map[string]string // files by path below /etc; nil without systemd
+	service map[string]string // files by path below /etc; nil unless systemd runs the manager
 	unit    service           // the source of those files
 
 	groups     []int // the old node's supplementary groups

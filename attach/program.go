@@ -34,7 +34,7 @@ func runNodeos(ctx context.Context, p node.Program, option string, user *syscall
 
 // checkGate tests nodeos with a signing gate, as its user.
 func (p *Plan) checkGate(ctx context.Context) error {
-	tempHome, err := p.makeTrialDir() // replaces the home, which does not exist yet
+	tempHome, err := p.makeTrialDir() // stands in for the home, which does not exist yet
 	if err != nil {
 		return err
 	}

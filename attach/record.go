@@ -24,7 +24,7 @@ type Step string
 
 // The steps of attach, then those of detach.
 const (
-	Preparing Step = "preparing" // the member is being set up; the old node still runs
+	Preparing Step = "preparing" // setting up the home, the service and the raft vote; the old node still runs
 	Stopping  Step = "stopping"  // the old node is being stopped; the cluster grants no lease
 	Taking    Step = "taking"    // the old node has exited, and the cluster may have taken over
 	Attached  Step = "attached"

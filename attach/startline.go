@@ -14,7 +14,7 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 )
 
-// riskyOption is a nodeos option that does harm if it is used at every start.
+// riskyOption is a nodeos option that does harm if a start command uses it again.
 type riskyOption struct {
 	name     string
 	destroys bool // it deletes data; the others make the start fail or take long

@@ -89,7 +89,7 @@ func (e rejectedError) Unwrap() []error { return []error{e.problem, e.why} }
 // locksMemory reports whether a setting needs the service's resource limits, which the caller's shell does not have.
 func locksMemory(s node.Setting) bool { return s.Key == "database-map-mode" && s.Value == "locked" }
 
-// isolatedArgs omits the arguments that reach outside of the trial, or would allocate as much memory as the live state.
+// isolatedArgs omits the arguments that reach outside of the trial, or would allocate as much space as the live state.
 func isolatedArgs(args nodeargs.Line) []string {
 	risky := []string{
 		"blocks-dir", "blocks-retained-dir", "blocks-archive-dir", "state-dir", "snapshots-dir", "finalizers-dir",
