@@ -27,7 +27,7 @@ func (m ConfigMap) String() string {
 
 const (
 	responseTimeout = 10 * time.Second
-	watchDuration   = time.Minute // the server then ends the watch; the next one resumes with a fresh token
+	watchDuration   = time.Minute // the server then ends the watch; the next one resumes with the current token
 	minRetryDelay   = 200 * time.Millisecond
 	maxRetryDelay   = 10 * time.Second
 	maxResponseSize = 8 << 20 // a ConfigMap has at most 1 MiB, in JSON a few times as much
