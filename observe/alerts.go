@@ -60,7 +60,7 @@ func warning(code, hint string) status.AlertType {
 func (w *Watcher) alerts(v *node.View, now time.Time) []wire.Alert {
 	list := w.evaluate(v, now)
 	for i, a := range list {
-		if a.Hint != "" { // a Hint is a command, which is unknown for an unmanaged node
+		if a.Hint != "" { // move the advice to Text: Hint is for commands, and none is known for an unmanaged node
 			list[i].Text, list[i].Hint = a.Text+"; "+a.Hint, ""
 		}
 	}
@@ -147,7 +147,7 @@ func checkHost(alerts *status.Alerts, v *node.View, now time.Time) {
 	}
 }
 
-// losses returns a producer's windows with missed slots since its last complete one.
+// losses returns a producer's windows with missed slots since its last window without a miss.
 func (w *Watcher) losses(producer string) (series slotloss.Series) {
 	for _, x := range slices.Backward(w.counted.windows) {
 		if x.Producer == producer {
