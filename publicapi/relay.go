@@ -82,7 +82,7 @@ func (r *relay) send(ctx context.Context, q query) (response, error) {
 	return response{}, failure
 }
 
-// sendWhileClosed prefers other members, but falls back to the local node.
+// sendWhileClosed prefers other members, but falls back to the local node if Config.Fallback allows it.
 func (r *relay) sendWhileClosed(ctx context.Context, q query) (response, error) {
 	responsive, failed := r.split(r.server.cfg.Substitutes(q.path, false))
 	if resp, done, err := r.sendToMembers(ctx, q, responsive); done {

@@ -96,7 +96,7 @@ type Config struct {
 	// Members returns the host:port of the public APIs that may answer any request. It may be nil.
 	Members func() []string
 
-	// Fallback reports whether the closed node may still be askedif no member responds. Nil means never.
+	// Fallback reports whether the closed node may still be queried if no member responds. Nil means never.
 	Fallback func() bool
 
 	// Producing reports whether the node is producing blocks or is about to. Other members serve public requests
