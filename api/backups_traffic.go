@@ -34,7 +34,7 @@ func monthlyDownload(state *fsm.State, p fsm.Plan, now time.Time) int64 {
 			continue
 		}
 		size := s.Newest.Of.Stored
-		if s.Kind == fsm.CopiesData { // it shares packs with earlier ones, so only bounds are known
+		if s.Kind == fsm.CopiesData { // data backups share packs, so only bounds on the size are known
 			most := s.Newest.Of.Data
 			if state.VersionInUse() >= repositorySizeSince {
 				most = min(most, s.Stored)

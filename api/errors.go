@@ -124,7 +124,7 @@ func (s *Server) writeError(w http.ResponseWriter, r *http.Request, err error) {
 	switch {
 	case status >= http.StatusInternalServerError:
 		s.cfg.Log.Warn("request failed", "method", r.Method, "route", r.Pattern, "status", status, "err", err)
-	case status == http.StatusUnauthorized, status == http.StatusForbidden: // throttleFailure limits the rate
+	case status == http.StatusUnauthorized, status == http.StatusForbidden: // rate-limited by throttleFailure
 		s.cfg.Log.Warn("request refused",
 			"method", r.Method, "route", r.Pattern, "reason", rejected.reason, "client", r.RemoteAddr)
 	}

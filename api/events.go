@@ -148,7 +148,8 @@ type eventStream struct {
 	alerts     []alertKey // nil until first sent
 }
 
-// The keys hold the fields whose change is worth an event. A lease extension, or a number in an alert's text, is not.
+// These types hold the fields whose change triggers an event. A lease extension, or a new number in an alert's text,
+// does not.
 type (
 	leaseKey struct {
 		epoch    uint64

@@ -95,7 +95,7 @@ func (s *Server) errNoNode() error {
 // pendingCommand describes what to wait for after a command has started.
 type pendingCommand struct {
 	operation uint64                         // must succeed; 0 if there is none
-	done      func(*fsm.State) (bool, error) // must then become true; may be nil
+	done      func(*fsm.State) (bool, error) // polled after that until it returns true; may be nil
 	undo      fsm.Command                    // proposed if the operation fails; may be nil
 	timeout   time.Duration                  // defaults to maxWait
 }

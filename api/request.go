@@ -15,7 +15,7 @@ import (
 	"roundtable/internal/lib/duration"
 )
 
-// Request is an admitted request. Its context carries the client's name, which the history records with each change.
+// Request is a request that has passed the access checks. Its context carries the client's name, which the history records with each change.
 type Request struct {
 	*http.Request
 	server *Server

@@ -96,7 +96,7 @@ type follower struct {
 	client     *Client
 	after      wire.Cursor // of the last history event handled
 	handle     func(Event) error
-	connected  bool // at least once
+	connected  bool // a stream was opened at least once
 	discovered bool
 }
 
@@ -202,7 +202,7 @@ func (f *follower) dispatch(eventType, id, data string) error {
 		f.after, e.History = e.ID, new(wire.Event)
 		target = e.History
 	case wire.EventGap:
-		if f.after == (wire.Cursor{}) { // the caller only requested what is left
+		if f.after == (wire.Cursor{}) { // the caller asked for whatever history remains
 			return nil
 		}
 		target = &e.Gap

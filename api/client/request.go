@@ -278,7 +278,7 @@ func (e *endpoint) readResponse(resp *http.Response) (*Response, error) {
 	if len(body) > maxResponse {
 		return nil, fmt.Errorf("the response exceeds %d MiB", maxResponse>>20)
 	}
-	seconds, _ := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 16) // absent or a date: no retry
+	seconds, _ := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 16) // no retry if absent or a date
 	return &Response{
 		Status: resp.StatusCode, Body: body, Server: e.Server, retryAfter: time.Duration(seconds) * time.Second,
 	}, nil

@@ -100,7 +100,7 @@ func (c *Client) nextWork(ctx context.Context, w Worker) (wire.Work, error) {
 			if unknownSince = cmp.Or(unknownSince, asked); asked.Sub(unknownSince) >= tokenGrace {
 				return wire.Work{}, err
 			}
-		case rejection.Status != http.StatusConflict && rejection.Status != http.StatusNotFound: // 404: an old member
+		case rejection.Status != http.StatusConflict && rejection.Status != http.StatusNotFound: // 404: older version
 			return wire.Work{}, err
 		}
 		if err != nil {

@@ -53,8 +53,8 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 	return view
 }
 
-// LiveOperation is like Operation, but uses the members' reports to show when it is waiting for a changed node to show
-// that it works.
+// LiveOperation is like Operation, but uses the members' reports to add any wait for an upgraded or reconfigured node
+// to be confirmed working.
 func LiveOperation(state *fsm.State, o fsm.Operation, peers map[string]health.Peer, now time.Time) wire.Operation {
 	view := Operation(state, o, now.UnixMilli())
 	if wait := operations.ProofWait(state, o, peers, now); wait != "" {

@@ -84,7 +84,7 @@ func (s *Snapshot) checkAlarms(alerts *Alerts, heads map[string]int64) {
 	applies := map[alertKey]bool{}
 	for _, e := range slices.Backward(s.State.History) {
 		name, isAlarm := alarmName(e)
-		if !isAlarm || name == "finality" { // checkFinality has current data
+		if !isAlarm || name == "finality" { // checkFinality reports finality from current data
 			continue
 		}
 		key, problem := alertKey{code: e.Kind, subject: e.Subject}, problemOf(e)

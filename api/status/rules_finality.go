@@ -59,7 +59,7 @@ func (s *Snapshot) checkVMRestores(alerts *Alerts) {
 // checkFinalizerSetup reports the results of the members' checks of their [finalizer] sections.
 func (s *Snapshot) checkFinalizerSetup(alerts *Alerts) {
 	ids := s.State.MemberIDs()
-	seenBy := map[string][]string{} // by problem: most are on the chain, so all members report the same one
+	seenBy := map[string][]string{} // by problem, since most are on-chain and reported by every member
 	var overprivileged []string
 	for _, id := range ids {
 		switch f := s.Peers[id].Report.Finality; {

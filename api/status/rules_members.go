@@ -22,7 +22,7 @@ const (
 	maxReaderNodeLag = 20 // slots
 )
 
-// deaf reports whether a member reports that it receives no gossip.
+// deaf reports whether a live member has said that no gossip reaches it.
 func (s *Snapshot) deaf(id string) bool { return s.Peers[id].Alive && s.Peers[id].Report.DeafAt != "" }
 
 func (s *Snapshot) checkGossipReception(alerts *Alerts) {
@@ -143,7 +143,7 @@ func (s *Snapshot) suggestRepair(id string, d *Draft) {
 	switch r := s.Peers[id].Report; {
 	case r.Problems&health.NodeOutdated != 0:
 		d.Hint(hintRollout)
-	case !s.onOurChain(r) && s.allNodesOn(r.Chain): // as after the reset of a test chain
+	case !s.onOurChain(r) && s.allNodesOn(r.Chain): // for example after a test chain was reset
 		d.Detail("; all running nodes agree on that chain").Hint("roundtable config set chain_id=ID")
 	case slices.ContainsFunc(r.Watch.Rooms, func(room health.Room) bool { return room.Exhausted }): // see state_full
 	case r.Node == "failed" && crashedWithNewBinary(r.Stability):

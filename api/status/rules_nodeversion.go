@@ -58,7 +58,7 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 			Hint("roundtable restart --rolling --wait")
 	case !differ(tags):
 		d.Detail("; install the same one on every host first").Hint("roundtable restart --rolling --wait")
-	case last.ID != 0 && last.Crashed() && shouldRollBack(s.State, last): // and a member's previous version is unknown
+	case last.ID != 0 && last.Crashed() && shouldRollBack(s.State, last): // previous version unknown on a member
 		other := slices.IndexFunc(tags, func(tag string) bool { return tag != last.Roll.Upgrade.Tag })
 		d.Detail("; %s has crashed", last.Roll.Upgrade.Tag).Hint("roundtable upgrade %s --yes --wait", tags[other])
 	case last.ID != 0 && slices.Contains(tags, last.Roll.Upgrade.Tag):

@@ -18,7 +18,7 @@ const transferElections = 2
 
 // flapping reports whether there were too many elections within the last minute that the history does not explain.
 func (s *Snapshot) flapping() bool {
-	const window = time.Minute + 5*time.Second // the election follows its event
+	const window = time.Minute + 5*time.Second // the margin covers an election that comes after its event
 	limit, extraPerTransfer := flappingElections, 0
 	if !s.State.FixedLease() {
 		limit, extraPerTransfer = limit+transferElections, 1

@@ -10,7 +10,7 @@ const (
 	Read    Role = "read"
 	Operate Role = "operate"
 	Admin   Role = "admin"
-	Worker  Role = "worker" // claims and reports on job work
+	Worker  Role = "worker" // claims job runs and reports their results
 	Peer    Role = "member" // requires another member's certificate
 	Host    Role = "host"   // requires the manager's local socket
 )

@@ -40,9 +40,9 @@ type Job struct {
 	Actor      string        `json:"actor,omitempty"` // who added it through the API
 
 	FromFile   bool               `json:"from_file"`
-	Members    []string           `json:"members,omitempty"`    // those with the effective version of its file
+	Members    []string           `json:"members,omitempty"`    // members with the effective version of its file
 	Outdated   []string           `json:"outdated,omitempty"`   // members that have another version
-	Unconfined []UnconfinedMember `json:"unconfined,omitempty"` // where its program can read the manager's keys
+	Unconfined []UnconfinedMember `json:"unconfined,omitempty"` // members where its program can read the manager's keys
 	Refused    []RefusedJobFile   `json:"refused,omitempty"`    // files with its name
 
 	Next      string `json:"next,omitempty"` // time of the next run, if known
@@ -87,7 +87,7 @@ type JobDefinition struct {
 	Backoff string `json:"backoff"`
 	Space   uint64 `json:"space,omitempty"`
 
-	Program bool            `json:"program"` // its file names a program
+	Program bool            `json:"program"` // its file specifies a program
 	Action  *JobAction      `json:"action,omitempty"`
 	Needs   string          `json:"needs,omitempty"` // the capability a worker must have
 	Params  json.RawMessage `json:"params,omitempty"`

@@ -34,7 +34,7 @@ type OtherNode struct {
 	VotedAt  string `json:"voted_at,omitempty"`  // the last vote of our active finalizer key, if no member has that key
 }
 
-// Reserve is how much earlier than one slot ahead the holder extends the lease, or the length of a fixed lease.
+// Reserve is the margin, beyond one slot, by which the holder extends its lease early, or the length of a fixed lease.
 type Reserve struct {
 	Fixed   bool   `json:"fixed"`
 	Ms      *int64 `json:"ms,omitempty"` // nil if unknown
@@ -46,7 +46,7 @@ type Reserve struct {
 
 // Values of Reserve.Cause. A newer holder may report others.
 const (
-	ReserveConstant    = "constant"     // one slot, plus one for each of ClusterConfig.Slots above 4
+	ReserveConstant    = "constant"     // one slot, plus the amount by which ClusterConfig.Slots exceeds 4
 	ReserveCommit      = "commit"       // slow commits of extensions
 	ReservePause       = "pause"        // pauses of the holder's manager
 	ReserveAlone       = "alone"        // no other member could take over
