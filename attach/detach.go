@@ -148,7 +148,7 @@ func (m *move) prepareReturn(ctx context.Context, state State) error {
 	}
 	switch {
 	case refusal != nil && state.Members > 0 && state.holder() == "" && m.r.Step != Attached:
-		return m.fallBack(context.WithoutCancel(ctx), refusal) // an interrupted run has left no signer
+		return m.fallBack(context.WithoutCancel(ctx), refusal) // an interrupted run left no signer
 	case refusal != nil || state.holder() == "":
 		return refusal
 	}

@@ -174,7 +174,7 @@ func (p *Plan) checkAccounts(cluster []string) error {
 	return nil
 }
 
-// matchRegistrations notes whether the old node has the registered key of each of its accounts.
+// matchRegistrations records whether the old node has the registered key of each of its accounts.
 func (e *evidence) matchRegistrations(registered []node.Producer) {
 	if len(registered) > 0 {
 		e.registered = answerOf(!slices.ContainsFunc(registered, func(r node.Producer) bool { return !hasKey(r, e.keys) }))

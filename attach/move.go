@@ -20,7 +20,7 @@ const (
 	exitTimeout  = 15 * time.Minute // for a node to exit after its stop command; extended while it is busy
 )
 
-// move is one run of attach or detach, with what it has observed so far.
+// move holds the state of one run of attach or detach, including its observations so far.
 type move struct {
 	*Steps
 	r       *Record
@@ -34,7 +34,7 @@ type move struct {
 	oldWorking   bool // the old node was confirmed working and has not been stopped since
 	moving       bool // a move has begun, so giving up may leave no signer
 	urgent       bool // the cluster holds the lease, but must give it up without waiting for a gap
-	noStrays     bool // the start command has never run, so there can be no strays
+	noStrays     bool // the start command has never run, so skip Record.stray
 	startChecked bool // the old node's start command has passed checkOneTimeOptions
 	early        bool // the cluster may take over while the old node writes its state
 	votesOutside bool // from the latest State

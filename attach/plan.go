@@ -263,7 +263,7 @@ func (p *Plan) decide(o Options) (err error) {
 	return p.checkAccounts(p.Producers)
 }
 
-// planService plans the manager's unit, or notes what the operator's own command must provide.
+// planService plans the manager's unit, or lists what the operator's own command must provide.
 func (p *Plan) planService(ctx context.Context, s *System, o Options, layout dataLayout) error {
 	n, old := &p.Node, s.Proc.Tuning(p.Node.PID)
 	t := tuner{settings: p.Settings, systemd: o.ManagerStart == "", instance: instance.Of(o.Home)}

@@ -17,7 +17,7 @@ type PublicSettings struct {
 	Paths            []string // besides the standard ones
 }
 
-// publicAPI carries over the settings of the old node's public port, and notes what that port no longer offers.
+// publicAPI carries over the settings of the old node's public port, and lists what that port no longer offers.
 func (p *Plan) publicAPI() {
 	if p.Public == "" {
 		return

@@ -113,11 +113,11 @@ func executionDirectives(name instance.Name, unit string) (all []directive) {
 // makeTrialDir creates the trial run's folder next to the home, because /tmp may be hidden from the service.
 func (p *Plan) makeTrialDir() (string, error) {
 	parent := filepath.Dir(p.unit.home)
-	if parent == instance.HomesDir { // the unit hides that too
+	if parent == instance.HomesDir { // the unit hides that folder too
 		parent = filepath.Dir(parent)
 	}
 	others := trialdir.Places("")
-	if p.service != nil { // the unit hides all of those
+	if p.service != nil { // the unit hides all the usual places
 		others = []string{"/opt"}
 	}
 	return trialdir.Make(append([]string{fsutil.NearestExisting(parent)}, others...)...)

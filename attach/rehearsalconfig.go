@@ -15,7 +15,7 @@ import (
 // trialConfig returns the isolated config.ini for the plan, and the address of its API.
 func (p *Plan) trialConfig(ctx context.Context) (config []byte, address string, err error) {
 	producers := p.Producers
-	if len(producers) == 0 && !p.NoProducer { // the cluster that it joins will name them
+	if len(producers) == 0 && !p.NoProducer { // a placeholder, since the cluster that it joins defines them
 		producers = []string{"eosio"}
 	}
 	r := Rehearsal{Template: p.Settings.Template, DataDir: p.Node.DataDir, Producers: producers}

@@ -16,7 +16,7 @@ import (
 // State is the cluster's state as reported by this member's manager.
 type State struct {
 	Members int    // total count
-	Voter   bool   // this member votes
+	Voter   bool   // this member is a raft voter
 	Node    string // the state of this member's node
 	Fit     string // a member that could produce now, if any
 	Ready   bool   // this member's node could produce now
@@ -65,7 +65,7 @@ type Steps struct {
 	Say     func(format string, args ...any) // prints a progress message
 	Now     func() time.Time
 
-	// NoSigner confirms that no member signs or will sign. It stands in when the cluster cannot be told to yield from
+	// NoSigner confirms that no member signs or will sign. It replaces the yield when that cannot be requested from
 	// this host.
 	NoSigner bool
 	// AllowOneStart lets the old node start even though an option such as --delete-all-blocks may take effect again.

@@ -122,7 +122,7 @@ func (v service) sandbox() (all []directive) {
 	if slices.Contains(writable, "/") {
 		return []directive{{"ProtectSystem", "no"}, {"ProtectHome", "no"}, {"PrivateTmp", "no"}}
 	}
-	if uses(sharedTemp...) { // the shared ones are read-only, and the manager needs temporary files too
+	if uses(sharedTemp...) { // the shared temp folders would be read-only, but the manager needs them too
 		all = append(all, directive{"PrivateTmp", "no"}, directive{"ReadWritePaths", "/tmp /var/tmp"})
 	}
 	switch {

@@ -73,7 +73,7 @@ type oldNodeStop struct {
 	*move
 	stop     *job
 	began    time.Time
-	initial  []running.Process // the processes at that time
+	initial  []running.Process // the node's processes when the stop began
 	orphaned time.Time         // when they had all exited, leaving orphans
 	signaled bool              // the orphans were sent SIGTERM
 	head     uint32

@@ -143,7 +143,7 @@ func (c *converter) convertSetting(s options.Setting, line string) error {
 	case s.Key == "private-key": // EOSIO 1.x format: ["PUBLIC","PRIVATE"]
 		f := strings.Split(strings.Trim(s.Value, `[] `), ",")
 		return c.key(strings.Trim(f[len(f)-1], `" `))
-	case s.Key == "http-server-address", s.Key == "protocol-features-dir", c.moved[s.Key] != "": // noted elsewhere
+	case s.Key == "http-server-address", s.Key == "protocol-features-dir", c.moved[s.Key] != "": // reported elsewhere
 		return nil
 	case managedOptions[s.Key] != "":
 		c.s.change("%s: %s", s.Key, managedOptions[s.Key])

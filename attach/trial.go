@@ -67,7 +67,7 @@ func (r Rehearsal) Run(ctx context.Context) error {
 	}
 	masked := strings.Split(output, "\n")
 	for i, line := range masked {
-		masked[i] = node.Mask(line) // it may hide all that follows a secret
+		masked[i] = node.Mask(line) // line by line, because Mask may hide everything after a secret
 	}
 	// The trial has its own values for folders and ports, so an error about those says nothing about the node.
 	why := nodeargs.FindRejection(strings.Join(masked, "\n"))

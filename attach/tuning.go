@@ -17,7 +17,7 @@ import (
 )
 
 // tuner compares the old node's tuning with what the new one would inherit. It carries a difference over as a directive
-// of the unit, or notes that it is lost.
+// of the unit, or reports that it is lost.
 type tuner struct {
 	instance   instance.Name
 	settings   *Settings
@@ -184,7 +184,7 @@ func (p *Plan) environment(inherits bool) {
 	}
 }
 
-// libraries makes the paths in a dynamic linker variable absolute, and notes that the service must see them.
+// libraries makes the paths in a dynamic linker variable absolute, and records that the service must see them.
 func (p *Plan) libraries(name, value string) string {
 	if name != "LD_LIBRARY_PATH" && name != "LD_PRELOAD" {
 		return value
@@ -209,7 +209,7 @@ func (p *Plan) environ() []string {
 	return env
 }
 
-// log notes where nodeos' output will go, and that its old log file stops growing.
+// log reports where nodeos' output will go, and that its old log file stops growing.
 func (t *tuner) log(old running.Tuning) {
 	t.settings.change("nodeos' log: now in the manager's, where its lines begin differently; " +
 		"see the manual, The lines of nodeos")
@@ -218,7 +218,7 @@ func (t *tuner) log(old running.Tuning) {
 	}
 }
 
-// noteUnitCommands notes the commands that the old unit runs around nodeos, such as one that mounts a tmpfs.
+// noteUnitCommands lists the commands that the old unit runs around nodeos, such as one that mounts a tmpfs.
 func (p *Plan) noteUnitCommands(ctx context.Context, s *System, unit string) {
 	if unit == "" {
 		return
@@ -232,7 +232,7 @@ func (p *Plan) noteUnitCommands(ctx context.Context, s *System, unit string) {
 	}
 }
 
-// notePeers notes the peers that were added through the API, and so are in no configuration file.
+// notePeers lists the peers that were added through the API, and so are in no configuration file.
 func (p *Plan) notePeers(ctx context.Context) {
 	address := p.Node.Endpoint("net_ro")
 	if address == "" || !p.Node.Has("net_api_plugin") {
