@@ -184,7 +184,7 @@ func (c *Client) connectionProblem(ctx context.Context, name string, err error) 
 		return NewProblem(ErrSource, "install the certificate of its CA on this machine, and check the clock", "the certificate of %s is not trusted", name).Because(err)
 	case errors.Is(err, errDowngrade), errors.Is(err, errTooManyRedirects):
 		return NewProblem(ErrSource, "the connection may have been intercepted: use the final https URL", "%s is refused", name).Because(err)
-	case name == urlmask.Hidden: // what was taken for the host and port may be part of a credential
+	case name == urlmask.Hidden: // the apparent host and port may be part of a credential
 		return NewProblem(ErrConnection,
 			"check the network, the host's name and the proxy, and percent-encode / ? and # in credentials",
 			"the download failed: %s", withoutAddresses(err))

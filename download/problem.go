@@ -9,7 +9,7 @@ import (
 
 // Kinds of problems. Every error of this package is a *Problem of one of these kinds, except a context's error.
 var (
-	ErrSource     = errors.New("the source cannot be used") // invalid, or the response is something else
+	ErrSource     = errors.New("the source cannot be used") // an invalid source or an unexpected response
 	ErrMissing    = errors.New("the file is missing")       // 404
 	ErrConnection = errors.New("the connection was lost")
 	ErrStalled    = errors.New("the download stalled")
