@@ -19,7 +19,7 @@ func Write(path string, data []byte) error {
 // Create writes a new file. If it exists, Create changes nothing and returns fs.ErrExist.
 func Create(path string, data []byte) error {
 	return write(path, data, func(temporary, path string) error {
-		if err := os.Link(temporary, path); err != nil { // unlike a rename it never replaces
+		if err := os.Link(temporary, path); err != nil { // unlike a rename, a link never overwrites
 			return err
 		}
 		return os.Remove(temporary)
