@@ -28,8 +28,8 @@ func FormatDuration(d time.Duration) string {
 	return fmt.Sprintf("%d d %d h", d/day, d%day/time.Hour)
 }
 
-// FormatSize formats a number of bytes for display, in the binary units that nodeos uses: "512 B", "1.5 MiB", "120
-// GiB".
+// FormatSize formats a number of bytes for display, in the binary units that nodeos uses: "512 B", "1.5 MiB",
+// "120 GiB".
 func FormatSize(bytes int64) string {
 	units, value := []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"}, float64(bytes)
 	for ; value >= 1023.5; value /= 1024 {
