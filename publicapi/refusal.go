@@ -25,7 +25,7 @@ type refusal struct {
 }
 
 var (
-	unknownPath = &refusal{http.StatusNotFound, "unknown_path", "Unknown Endpoint"} // nodeos' text
+	unknownPath = &refusal{http.StatusNotFound, "unknown_path", "Unknown Endpoint"} // nodeos' message
 	wrongMethod = &refusal{http.StatusMethodNotAllowed, "method", "use GET or POST"}
 	tooLarge    = &refusal{http.StatusRequestEntityTooLarge, "too_large", "the request is larger than this server accepts"}
 	badBody     = &refusal{http.StatusBadRequest, "bad_body", "the request's body could not be read"}
