@@ -35,7 +35,7 @@ type CertManager struct {
 	log          *slog.Logger
 	loaded       atomic.Pointer[credentials]
 	hosts        atomic.Pointer[[]string] // the certificate's hosts
-	hostsChanged chan struct{}            // the hosts changed
+	hostsChanged chan struct{}            // signaled by SetHosts
 	admittedAt   atomic.Pointer[func(member string) int64]
 	jitter       float64 // 0..1: keeps members that were created together from renewing together
 

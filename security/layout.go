@@ -11,9 +11,9 @@ import (
 	"roundtable/internal/lib/textlimit"
 )
 
-// Found creates a cluster's CA and gossip key in the home of its first member, and returns the CA and the content of
-// the gossip key file. Like Admit, it replaces nothing: it reuses the files of an interrupted attempt, and fails if
-// they are inconsistent.
+// Found creates a new cluster's CA and gossip key in its founder's home, and returns the CA and the content of the
+// gossip key file. Like Admit, it replaces nothing: it reuses the files of an interrupted attempt, and fails if they
+// are inconsistent.
 func Found(f Files, cluster string, now time.Time) (ca *CA, gossipKey []byte, err error) {
 	if ca, err = f.found(cluster, now); err != nil {
 		return nil, nil, err

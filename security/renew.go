@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/lib/backoff"
 )
 
-// A certificate is renewed when a third of its lifetime is left, or up to a further thirtieth earlier.
+// A certificate is renewed when a third of its lifetime is left, or, with jitter, up to a thirtieth of it earlier.
 const (
 	renewDivisor  = 3
 	spreadDivisor = 30
