@@ -58,7 +58,7 @@ func start(
 // watcher is used by a single goroutine.
 type watcher struct {
 	log      *slog.Logger
-	notifier *fsnotify.Watcher // nil: there are no notifications
+	notifier *fsnotify.Watcher // nil if notifications are unavailable
 	interval time.Duration
 	paths    []string
 	sums     map[string]string // last fingerprint of each path
