@@ -64,7 +64,7 @@ const fullWeight = "up 100%" // a bare "up" would leave a weight of 0 in place
 // agentLine returns the response for HAProxy. Before its node stops, a member reports weight 0, so that it keeps its
 // connections but gets no new ones. "drain" would need a later "ready", which would also undo an operator's drain.
 func (s *Server) agentLine(check string) string {
-	problem, _ := s.health(check)
+	problem, _ := s.healthProblem(check)
 	reason := " #" + strings.Join(strings.Fields(problem), " ")
 	switch public := s.cfg.Public(); {
 	case check != "public" && problem == "":

@@ -21,7 +21,7 @@ func TestAgentSendsOneLineAndLimitsConnections(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error, 1)
 		go func() { ended <- s.ServeAgent(ctx, l, role) }()
-		why, _ := s.health(role)
+		why, _ := s.healthProblem(role)
 		for _, send := range []string{"", "holder\n"} {
 			got := agent(t, l.Addr().String(), send)
 			if want := map[bool]string{true: "up\n", false: "down #" + why + "\n"}[why == ""]; got != want {

@@ -80,8 +80,8 @@ func (b *backups) Collect(ch chan<- prometheus.Metric) {
 // isPlanned reports whether an enabled plan has an action for a kind of backup in a repository.
 func isPlanned(state *fsm.State, action, repository, kind string) bool {
 	for _, p := range state.Plans {
-		ofKind := p.Task.Copies == kind || p.Task.Copies == "" // a verify plan may cover any kind
-		if !p.Disabled && p.Name == action && p.Task.Repository == repository && ofKind {
+		coversKind := p.Task.Copies == kind || p.Task.Copies == "" // a verify plan may cover any kind
+		if !p.Disabled && p.Name == action && p.Task.Repository == repository && coversKind {
 			return true
 		}
 	}

@@ -44,7 +44,8 @@ func (b *backups) restoreSelf(kind, parameter string) Handler {
 			return Response{}, err
 		}
 		req := operations.RestoreRequest{Backup: backup.ID, Member: b.cfg.Self}
-		req.AcceptHistoryLoss, err = parseSwitch(r, "accept_history_loss", false, "lets it shorten the node's history")
+		req.AcceptHistoryLoss, err = parseBoolParam(r, "accept_history_loss", false,
+			"lets it shorten the node's history")
 		if err != nil {
 			return Response{}, err
 		}

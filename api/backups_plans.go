@@ -243,13 +243,13 @@ func (b *backups) parsePlan(r *Request, q wire.PlanRequest) (p fsm.Plan, err err
 	}
 	for _, f := range []struct {
 		name, text string
-		most       time.Duration
+		maximum    time.Duration
 		millis     *int64
 	}{
 		{"every", q.Every, maxKeep, &p.Every}, {"jitter", q.Jitter, day, &p.Jitter},
 		{"blackout", q.Blackout, maxLimit, &p.Blackout}, {"late", q.Late, maxKeep, &p.Late},
 	} {
-		d, err := durationField(f.name, f.text, time.Second, f.most)
+		d, err := durationField(f.name, f.text, time.Second, f.maximum)
 		if err != nil {
 			return p, err
 		}

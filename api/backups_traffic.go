@@ -35,11 +35,11 @@ func monthlyDownload(state *fsm.State, p fsm.Plan, now time.Time) int64 {
 		}
 		size := s.Newest.Of.Stored
 		if s.Kind == fsm.CopiesData { // data backups share packs, so only bounds on the size are known
-			most := s.Newest.Of.Data
+			upperBound := s.Newest.Of.Data
 			if state.VersionInUse() >= repositorySizeSince {
-				most = min(most, s.Stored)
+				upperBound = min(upperBound, s.Stored)
 			}
-			size = max(size, most)
+			size = max(size, upperBound)
 		}
 		bytes += runs[s.Kind] * float64(size)
 	}

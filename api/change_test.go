@@ -216,7 +216,7 @@ func TestHealthDoesNotWaitForTheDisk(t *testing.T) {
 	s := w.server(t)
 	start := time.Now()
 	for _, role := range healthChecks {
-		if _, known := s.health(role); !known {
+		if _, known := s.healthProblem(role); !known {
 			t.Errorf("%s is not known", role)
 		}
 	}

@@ -17,18 +17,18 @@ func (s *Server) getClusterVersion(*Request) (Response, error) {
 func (s *Server) postFinalize(r *Request) (Response, error) {
 	changed := true // also if Change repeats the result of an earlier request
 	_, err := r.Change(nil, func(ctx context.Context, key string) (uint64, error) {
-		seen := s.source.quickSnapshot()
-		v := seen.ClusterVersion()
+		snap := s.source.quickSnapshot()
+		v := snap.ClusterVersion()
 		switch {
 		case v.Finalized:
 			changed = false
-			return seen.State.Index, nil
+			return snap.State.Index, nil
 		case !v.Ready:
 			return 0, control.Refuse(fsm.ErrNotYet, status.Obstacles(v),
 				"nothing was changed; every member must run the new version, so upgrade or start it, or remove it if it is lost")
 		}
 		c := fsm.FinalizeUpgrade{Version: v.Newest, Members: map[string]string{}}
-		for id, m := range seen.State.Members {
+		for id, m := range snap.State.Members {
 			c.Members[id] = m.Incarnation
 		}
 		return s.cfg.Control.Change(ctx, c, key)

@@ -68,7 +68,7 @@ func (s *Server) patchConfig(r *Request) (Response, error) {
 			return Response{}, err
 		}
 	}
-	warning := s.droppedBy(body.Overlay)
+	warning := s.overlayDropWarning(body.Overlay)
 	index, err := r.Change(body, func(ctx context.Context, key string) (uint64, error) {
 		return s.changeConfig(ctx, key, fsm.PatchCluster{
 			ChainID: body.ChainID, Producers: body.Producers, Slots: body.Slots, Overlay: body.Overlay,
@@ -78,8 +78,9 @@ func (s *Server) patchConfig(r *Request) (Response, error) {
 	return Response{Body: wire.ConfigSet{Index: index, Config: s.configView(), Warning: warning}}, err
 }
 
-// droppedBy names the list entries that a new overlay would drop from the current overlay and from the local node.
-func (s *Server) droppedBy(overlay *string) string {
+// overlayDropWarning names the list entries that a new overlay would drop from the current overlay and from the local
+// node.
+func (s *Server) overlayDropWarning(overlay *string) string {
 	if overlay == nil {
 		return ""
 	}

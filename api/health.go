@@ -11,7 +11,7 @@ var healthChecks = []string{"live", "ready", "synced", "holder", "standby", "lea
 
 // getHealth responds with 200, or with 503 and the reason in one line. It never blocks.
 func (s *Server) getHealth(r *Request) (Response, error) {
-	switch problem, known := s.health(r.PathValue("role")); {
+	switch problem, known := s.healthProblem(r.PathValue("role")); {
 	case !known:
 		return Response{}, unknownHealthCheck()
 	case problem != "":
@@ -24,7 +24,7 @@ func (s *Server) getHealth(r *Request) (Response, error) {
 func (s *Server) getAllHealth(*Request) (Response, error) {
 	var list []string
 	for _, check := range healthChecks {
-		problem, _ := s.health(check)
+		problem, _ := s.healthProblem(check)
 		list = append(list, check+": "+cmp.Or(problem, "ok"))
 	}
 	return Response{Body: strings.Join(list, "\n")}, nil
@@ -35,9 +35,9 @@ func unknownHealthCheck() error {
 		"the checks are: /health/"+strings.Join(healthChecks, ", /health/"))
 }
 
-// health returns why this member fails a check, or "" if it passes. It handles what depends on this process;
+// healthProblem returns why this member fails a check, or "" if it passes. It handles what depends on this process;
 // status.Snapshot.Health has the checks that depend on the cluster.
-func (s *Server) health(check string) (problem string, known bool) {
+func (s *Server) healthProblem(check string) (problem string, known bool) {
 	switch {
 	case check == "live":
 		return "", true

@@ -10,8 +10,9 @@ import (
 	"roundtable/fsm"
 )
 
-// ownerOf returns the other member that a host belongs to, or "". A host shared by several members belongs to none.
-func ownerOf(host, member string, members map[string]fsm.Member) string {
+// otherMemberAtHost returns the other member that a host belongs to, or "". A host shared by several members belongs to
+// none.
+func otherMemberAtHost(host, member string, members map[string]fsm.Member) string {
 	var owners []string
 	for id, m := range members {
 		if id != member && strings.EqualFold(id, host) {

@@ -68,7 +68,7 @@ func (s *Server) byToken(header []string) (Identity, error) {
 	}
 	t, known := s.state().Tokens[id]
 	switch {
-	case !known && s.starting():
+	case !known && s.isCatchingUp():
 		return Identity{}, unavailable(wire.CodeStarting, "this manager has just started and does not know all tokens yet",
 			"retry in a second, or try another member")
 	case subtle.ConstantTimeCompare([]byte(security.HashToken(secret)), []byte(t.Hash)) != 1 || !known:
@@ -84,8 +84,8 @@ func (s *Server) byToken(header []string) (Identity, error) {
 	return Identity{Actor: "token:" + t.Name, Role: wire.Role(t.Role)}, nil
 }
 
-// starting reports whether this manager has not yet applied what the cluster had committed when it started.
-func (s *Server) starting() bool {
+// isCatchingUp reports whether this manager has not yet applied what the cluster had committed when it started.
+func (s *Server) isCatchingUp() bool {
 	if s.caughtUp.Load() {
 		return false
 	}

@@ -50,7 +50,8 @@ func (r *Request) Decode(v any) error {
 	var kind *json.UnmarshalTypeError
 	switch {
 	case errors.As(err, &kind) && kind.Field != "":
-		return badInput(fieldsHint(v), "field %q must be %s, not %s", kind.Field, jsonKind(kind.Type), article(kind.Value))
+		return badInput(fieldsHint(v), "field %q must be %s, not %s",
+			kind.Field, jsonKind(kind.Type), withArticle(kind.Value))
 	case err != nil && strings.HasPrefix(err.Error(), "json: unknown field "):
 		return badInput(fieldsHint(v), "unknown field %.64s", strings.TrimPrefix(err.Error(), "json: unknown field "))
 	case err != nil:
@@ -128,8 +129,8 @@ func jsonKind(t reflect.Type) string {
 	return "a " + t.String()
 }
 
-// article puts an article before a JSON type.
-func article(found string) string {
+// withArticle puts an article before a JSON type.
+func withArticle(found string) string {
 	switch kind, value, number := strings.Cut(found, " "); {
 	case number && kind == "number": // a number out of range
 		return fmt.Sprintf("%.32s", value)

@@ -129,7 +129,7 @@ func (s *Server) checkCSR(member, csr string) error {
 		return csrError(err)
 	}
 	for _, h := range hosts {
-		if other := ownerOf(h, member, s.state().Members); other != "" {
+		if other := otherMemberAtHost(h, member, s.state().Members); other != "" {
 			return conflict(wire.CodeJoinHost, fmt.Sprintf("%.64q is the id or the host of the member %s", h, other),
 				"give each member its own host name")
 		}

@@ -88,10 +88,10 @@ func (s *Server) checkRate(r *http.Request, client Identity, required wire.Role)
 	}
 	l := s.limiters.of(key)
 	mutates := r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions
-	switch working := required == wire.Worker && hasRole(client.Role, required); {
-	case working && !l.work.Allow():
+	switch isWorker := required == wire.Worker && hasRole(client.Role, required); {
+	case isWorker && !l.work.Allow():
 		return rateLimited(workRate, "claims and reports", name)
-	case !working && mutates && !l.changes.Allow():
+	case !isWorker && mutates && !l.changes.Allow():
 		return rateLimited(changeRate, "changes", name)
 	}
 	if !l.reads.Allow() {

@@ -76,7 +76,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if !v.CertificateEnds.IsZero() {
 		out.Value(metricCertificate, v.CertificateEnds.Sub(v.Now).Seconds(), "member")
 	}
-	problem, _ := s.health("ready")
+	problem, _ := s.healthProblem("ready")
 	out.Flag(metricReady, problem == "")
 	out.Counts(metricAPIRefused, s.Refused())
 	out.Counts(metricNotified, s.cfg.Notified())
@@ -119,7 +119,7 @@ func (c *collector) lease(v *status.Snapshot, out metrics.Writer) {
 	}
 	e := c.server.cfg.Control.Extensions()
 	out.Count(metricExtensions, e.Seconds.Count)
-	out.Count(metricUnextended, e.Failed)
+	out.Count(metricExtendFailures, e.Failed)
 	out.Histogram(metricExtend, e.Seconds)
 	out.Count(metricDoubled, v.Doubled)
 }
@@ -145,7 +145,7 @@ func (c *collector) raft(v *status.Snapshot, out metrics.Writer) {
 	for rule, n := range r.Refused {
 		refused += n
 		if strings.HasPrefix(rule, "lease.") {
-			out.Count(metricLeaseRefuse, n, rule)
+			out.Count(metricLeaseRefused, n, rule)
 		}
 	}
 	out.Count(metricRaftRefused, refused)
@@ -169,7 +169,7 @@ func (c *collector) members(v *status.Snapshot, out metrics.Writer) {
 	for _, m := range members {
 		out.Flag(metricHolder, m.Role == wire.RoleHolder, m.ID)
 		out.Flag(metricUp, m.Alive, m.ID)
-		out.Flag(metricMaintained, m.Maintenance, m.ID)
+		out.Flag(metricMemberMaintenance, m.Maintenance, m.ID)
 		if v.State.Members[m.ID].TakesTransactions() {
 			out.Flag(metricFit, m.Fit, m.ID)
 		}
@@ -188,8 +188,8 @@ func (c *collector) members(v *status.Snapshot, out metrics.Writer) {
 	}
 }
 
-// drift returns the age of a block in seconds.
-func drift(now time.Time, head chain.Block) float64 {
+// headAgeSeconds returns the age of a block in seconds.
+func headAgeSeconds(now time.Time, head chain.Block) float64 {
 	if head.Slot == 0 {
 		return 0
 	}

@@ -62,11 +62,11 @@ func (n *LocalNode) collect(v *status.Snapshot, out metrics.Writer) {
 		out.Value(metricNodeLIB, float64(n.LIB))
 		out.Value(metricNodeLag, float64(v.Lag(n.Head)))
 		out.Value(metricHeadNumber, float64(n.Head.Num))
-		out.Value(metricHeadDrift, drift(v.Now, n.Head))
+		out.Value(metricHeadDrift, headAgeSeconds(v.Now, n.Head))
 	}
 	if running {
 		out.Value(metricNodePeers, float64(n.Peers))
-		out.Value(metricOldPeers, float64(n.Peers))
+		out.Value(metricLegacyPeers, float64(n.Peers))
 		out.Flag(metricNodePaused, n.Paused)
 	}
 	out.Count(metricNodeStarts, n.Starts)

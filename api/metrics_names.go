@@ -38,13 +38,13 @@ var (
 		"1 if the lease always reaches lease.slots ahead: fixed_lease is on, or a member runs an older version.")
 	metricExtensions = coreMetrics.Counter("lease_extensions_total",
 		"Lease extensions that this member committed; one or two per second while it is the holder.")
-	metricUnextended = coreMetrics.Counter("lease_extension_failures_total",
+	metricExtendFailures = coreMetrics.Counter("lease_extension_failures_total",
 		"This member's lease extensions that were not committed within a slot. If this rises steadily, check "+
 			"raft_apply_seconds, the leader's disk and the network.")
 	metricExtend = coreMetrics.Histogram("lease_extend_seconds",
 		"Time from proposing a lease extension until it is known to be committed. If it nears 0.5 s, "+
 			"check the leader's disk and the network.")
-	metricLeaseRefuse = coreMetrics.Counter("lease_refused_total",
+	metricLeaseRefused = coreMetrics.Counter("lease_refused_total",
 		"This member's proposals refused by a lease rule. "+
 			"A few are normal when the holder changes; report a steady rate as a bug.", "rule")
 	metricChanges = coreMetrics.Counter("lease_changes_total",
@@ -114,8 +114,9 @@ var (
 	metricOffset = coreMetrics.Gauge("clock_offset_seconds",
 		"Offset of a member's clock from the members' median, as that member reports it. Beyond 0.5 s, the member "+
 			"cannot be holder or leader: fix its time synchronization.", "id")
-	metricMaintenance = coreMetrics.Gauge("maintenance", "1 during cluster maintenance: no failover, even if the holder dies.")
-	metricMaintained  = coreMetrics.Gauge("member_maintenance",
+	metricMaintenance = coreMetrics.Gauge("maintenance",
+		"1 during cluster maintenance: no failover, even if the holder dies.")
+	metricMemberMaintenance = coreMetrics.Gauge("member_maintenance",
 		"1 if a member is in maintenance, so that it never becomes the holder automatically.", "id")
 
 	metricNodeInfo = coreMetrics.Gauge("member_node_info",
@@ -153,15 +154,17 @@ var (
 	// These keep the names that node-manager gave them.
 	metricHeadNumber = coreMetrics.UnprefixedGauge("head_block_number", "Head block number.")
 	metricHeadDrift  = coreMetrics.UnprefixedGauge("head_block_time_drift", "Age of the head block in seconds.")
-	metricReady      = coreMetrics.UnprefixedGauge("ready", "1 if /health/ready passes: member joined, leader known, node running.")
-	metricOldPeers   = coreMetrics.UnprefixedGauge("nodeos_connected_peers_total",
+	metricReady      = coreMetrics.UnprefixedGauge("ready",
+		"1 if /health/ready passes: member joined, leader known, node running.")
+	metricLegacyPeers = coreMetrics.UnprefixedGauge("nodeos_connected_peers_total",
 		"Connected p2p peers. This is a gauge despite its name, which is kept for compatibility.")
 	metricDBSize = coreMetrics.UnprefixedGauge("nodeos_db_size_info_bytes",
 		"Bytes of nodeos' state database: size, used, free and reclaimable. nodeos stops when no space is free, "+
 			"so raise chain-state-db-size-mb before then.", "metric")
 	metricProducing = coreMetrics.UnprefixedGauge("nodeos_is_block_producer", "1 if the node is running and not paused.")
 
-	metricOldBackups = coreMetrics.UnprefixedGauge("successful_backups", "Cluster backups completed since this manager started.")
+	metricLegacyBackups = coreMetrics.UnprefixedGauge("successful_backups",
+		"Cluster backups completed since this manager started.")
 
 	metricRequests   = requestMetrics.Counter("api_requests_total", "Requests served.", "route", "code")
 	metricAPISeconds = requestMetrics.Histogram("api_request_seconds",

@@ -30,14 +30,14 @@ func (read observed) Collect(ch chan<- prometheus.Metric) {
 		out.Value(metricNodeHead, float64(n.Head.Num))
 		out.Value(metricNodeLIB, float64(n.LIB))
 		out.Value(metricHeadNumber, float64(n.Head.Num))
-		out.Value(metricHeadDrift, drift(n.Now, n.Head))
+		out.Value(metricHeadDrift, headAgeSeconds(n.Now, n.Head))
 	}
 	if !n.Up {
 		return
 	}
 	if n.Peers != nil {
 		out.Value(metricNodePeers, float64(*n.Peers))
-		out.Value(metricOldPeers, float64(*n.Peers))
+		out.Value(metricLegacyPeers, float64(*n.Peers))
 	}
 	if n.Paused != nil {
 		out.Flag(metricNodePaused, *n.Paused)

@@ -62,7 +62,7 @@ func (t *totals) collect(v *status.Snapshot, out metrics.Writer) {
 	out.Counts(metricChanges, t.changes)
 	out.Count(metricAlarms, t.alarms)
 	t.operations(v, out)
-	out.Count(metricOldBackups, t.outcomes[[2]string{fsm.KindBackup, string(fsm.Done)}])
+	out.Count(metricLegacyBackups, t.outcomes[[2]string{fsm.KindBackup, string(fsm.Done)}])
 }
 
 // operations counts finished operations, and reports the progress of the oldest running one of each kind.

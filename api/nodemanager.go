@@ -46,7 +46,7 @@ func (s *Server) getHealthz(*Request) (Response, error) {
 		problem = "the member is in maintenance"
 	}
 	for _, check := range []string{"ready", "synced"} {
-		reason, _ := s.health(check)
+		reason, _ := s.healthProblem(check)
 		problem = cmp.Or(problem, reason)
 	}
 	if problem != "" {
@@ -107,7 +107,7 @@ const (
 
 // commandRoute responds like node-manager: immediately, or with ?sync=true once the command is done.
 func (s *Server) commandRoute(name string, start func(*Request) (pendingCommand, error), query ...string) Route {
-	return trigger("/v1/"+name, wire.Operate, func(r *Request) (resp Response, err error) {
+	return postWithoutBody("/v1/"+name, wire.Operate, func(r *Request) (resp Response, err error) {
 		wait, err := parseSync(r)
 		if err != nil {
 			return resp, err
@@ -138,7 +138,7 @@ func (s *Server) commandRoute(name string, start func(*Request) (pendingCommand,
 
 // parseSync returns how long the client waits, according to ?sync=.
 func parseSync(r *Request) (time.Duration, error) {
-	if sync, err := parseSwitch(r, "sync", false, "waits until it is done"); !sync {
+	if sync, err := parseBoolParam(r, "sync", false, "waits until it is done"); !sync {
 		return 0, err
 	}
 	return maxWait, nil
@@ -147,11 +147,11 @@ func parseSync(r *Request) (time.Duration, error) {
 // acceptsDowntime reports whether a command may stop this member's node when no other node can cover for it. On a
 // relay, the command itself counts as consent. A producer would miss slots, which the caller must accept explicitly.
 func acceptsDowntime(r *Request) (bool, error) {
-	return parseSwitch(r, "accept_downtime", r.server.self().Relay, "lets it stop a node that no other can cover for")
+	return parseBoolParam(r, "accept_downtime", r.server.self().Relay, "lets it stop a node that no other can cover for")
 }
 
-// parseSwitch reads a boolean parameter. effect completes the hint "?name=true".
-func parseSwitch(r *Request, name string, fallback bool, effect string) (bool, error) {
+// parseBoolParam reads a boolean parameter. effect completes the hint "?name=true".
+func parseBoolParam(r *Request, name string, fallback bool, effect string) (bool, error) {
 	text := cmp.Or(r.URL.Query().Get(name), strconv.FormatBool(fallback))
 	on, err := strconv.ParseBool(text)
 	if err != nil {

@@ -181,14 +181,14 @@ func (rt Route) checkInput(r *Request) error {
 	}
 	// A mutating request may always have the body {}, so that a caller need not know which routes have fields.
 	body, err := io.ReadAll(r.Body)
-	if err != nil || len(body) > 0 && (rt.Method == http.MethodGet || !noFields.Match(body)) {
+	if err != nil || len(body) > 0 && (rt.Method == http.MethodGet || !emptyObjectPattern.Match(body)) {
 		return badInput("send it without a body", "%s %s takes no body", r.Method, rt.Path)
 	}
 	return nil
 }
 
-// noFields matches the bodies that Request.Decode treats as an empty object.
-var noFields = regexp.MustCompile(`^\s*(\{\s*\}\s*)?$`)
+// emptyObjectPattern matches the bodies that Request.Decode treats as an empty object.
+var emptyObjectPattern = regexp.MustCompile(`^\s*(\{\s*\}\s*)?$`)
 
 // rawBody is a response body that is already encoded.
 type rawBody struct {

@@ -23,7 +23,7 @@ func (s *Server) builtInRoutes() []Route {
 		patch("/cluster/config", wire.Admin, s.patchConfig),
 		post("/cluster/maintenance", wire.Operate, s.postMaintenance),
 		get("/cluster/version", wire.Read, s.getClusterVersion),
-		trigger("/cluster/version/finalize", wire.Admin, s.postFinalize),
+		postWithoutBody("/cluster/version/finalize", wire.Admin, s.postFinalize),
 
 		get("/cluster/lease", wire.Read, s.cached(func(v *status.Snapshot) any { return v.LeaseDetails() })),
 		post("/cluster/handoff", wire.Operate, s.postHandoff, "wait"),
@@ -47,7 +47,7 @@ func (s *Server) builtInRoutes() []Route {
 		post("/cluster/members", wire.Admin, s.postMember),
 		post("/cluster/join", wire.None, s.postJoin), // authenticated by its invite
 		post("/cluster/certificate", wire.Peer, s.postCertificate),
-		trigger("/v1/finalizer/reset", wire.Host, s.resetFinalizer),
+		postWithoutBody("/v1/finalizer/reset", wire.Host, s.resetFinalizer),
 
 		get("/cluster/tokens", wire.Admin, s.getTokens),
 		post("/cluster/tokens", wire.Admin, s.postToken),
@@ -77,8 +77,8 @@ func post(path string, role wire.Role, h Handler, query ...string) Route {
 	return Route{Method: http.MethodPost, Path: path, Role: role, Query: query, Body: true, Handle: h}
 }
 
-// trigger is a POST without a body.
-func trigger(path string, role wire.Role, h Handler, query ...string) Route {
+// postWithoutBody is a POST without a body.
+func postWithoutBody(path string, role wire.Role, h Handler, query ...string) Route {
 	return Route{Method: http.MethodPost, Path: path, Role: role, Query: query, Handle: h}
 }
 

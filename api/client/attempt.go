@@ -56,9 +56,9 @@ func (a *Attempt) Report(r wire.WorkReport) {
 	}
 }
 
-// take returns the next report, whether it has changes, and whether more reports are pending. The cursor and state are
-// sent with the last items, or else a failure could lose those items for good.
-func (a *Attempt) take() (r wire.WorkReport, hasChanges, more bool) {
+// nextReport returns the next report, whether it has changes, and whether more reports are pending. The cursor and
+// state are sent with the last items, or else a failure could lose those items for good.
+func (a *Attempt) nextReport() (r wire.WorkReport, hasChanges, more bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if items := a.pending.Items; len(items) > maxReportItems {
@@ -129,7 +129,7 @@ func (r *reporter) keepAlive(ctx context.Context, a *Attempt, returned <-chan st
 			return nil
 		case <-time.After(reportInterval):
 		}
-		if report, hasChanges, _ := a.take(); hasChanges || time.Since(r.sent) >= heartbeatInterval {
+		if report, hasChanges, _ := a.nextReport(); hasChanges || time.Since(r.sent) >= heartbeatInterval {
 			if err := r.send(ctx, report); err != nil {
 				return err
 			}
@@ -139,8 +139,8 @@ func (r *reporter) keepAlive(ctx context.Context, a *Attempt, returned <-chan st
 
 // finish sends what is left, and ends the attempt with the result of Worker.Do.
 func (r *reporter) finish(ctx context.Context, a *Attempt, result error) error {
-	last, _, more := a.take()
-	for ; more; last, _, more = a.take() {
+	last, _, more := a.nextReport()
+	for ; more; last, _, more = a.nextReport() {
 		if err := r.send(ctx, last); err != nil {
 			return err
 		}

@@ -47,9 +47,9 @@ type Client struct {
 	first      *endpoint // the first configured server, for routes that are about one member
 	transports []*http.Transport
 
-	mu        sync.Mutex
-	endpoints []*endpoint // in order of preference; the slice is replaced, never modified
-	answered  string      // URL of the server that answered last
+	mu              sync.Mutex
+	endpoints       []*endpoint // in order of preference; the slice is replaced, never modified
+	lastAnsweredURL string      // URL of the server that answered last
 }
 
 // New validates cfg and returns a client. It does not connect.
@@ -64,7 +64,7 @@ func New(cfg Config) (*Client, error) {
 		if config == nil {
 			config = &tls.Config{MinVersion: tls.VersionTLS13}
 		}
-		remote = c.own(&http.Transport{
+		remote = c.configureTransport(&http.Transport{
 			TLSClientConfig: config, Proxy: http.ProxyFromEnvironment, OnProxyConnectResponse: checkProxy,
 		})
 	}
@@ -76,9 +76,11 @@ func New(cfg Config) (*Client, error) {
 		case indexOf(c.endpoints, e.URL) >= 0:
 			continue
 		case e.Local():
-			e.transport = c.own(&http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-				return (&net.Dialer{}).DialContext(ctx, "unix", e.socket())
-			}})
+			e.transport = c.configureTransport(&http.Transport{
+				DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+					return (&net.Dialer{}).DialContext(ctx, "unix", e.socket())
+				},
+			})
 		case cfg.Token != "" && !e.confidential():
 			return nil, fmt.Errorf("%w to %s", ErrCleartext, e.URL)
 		default:
@@ -98,8 +100,8 @@ func New(cfg Config) (*Client, error) {
 	return c, nil
 }
 
-// own applies Config.KeepAlive to t and registers it for Close.
-func (c *Client) own(t *http.Transport) *http.Transport {
+// configureTransport applies Config.KeepAlive to t and registers it for Close.
+func (c *Client) configureTransport(t *http.Transport) *http.Transport {
 	t.DisableKeepAlives, t.IdleConnTimeout = !c.cfg.KeepAlive, time.Minute
 	c.transports = append(c.transports, t)
 	return t
@@ -159,9 +161,9 @@ func (c *Client) recordAnswer(e *endpoint) (previous *endpoint) {
 	c.Prefer(e.Server)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if i := indexOf(c.endpoints, c.answered); i >= 0 && c.answered != e.URL {
+	if i := indexOf(c.endpoints, c.lastAnsweredURL); i >= 0 && c.lastAnsweredURL != e.URL {
 		previous = c.endpoints[i]
 	}
-	c.answered = e.URL
+	c.lastAnsweredURL = e.URL
 	return previous
 }

@@ -62,7 +62,7 @@ func (c *Client) Follow(ctx context.Context, after wire.Cursor, handle func(Even
 		case opened && c.cfg.Direct:
 			return fmt.Errorf("%s: the stream ended: %w", e.URL, err)
 		case opened:
-			c.notify(Notice{Kind: NoticeStreamLost, Server: c.named(e), Err: err})
+			c.notify(Notice{Kind: NoticeStreamLost, Server: c.withMemberID(e), Err: err})
 			if time.Since(started) > reconnectDelay { // otherwise servers that hang up at once would cause a busy loop
 				errs = nil
 			}
@@ -82,8 +82,8 @@ func (c *Client) Follow(ctx context.Context, after wire.Cursor, handle func(Even
 	}
 }
 
-// named returns e's Server with the member id that may have been discovered since.
-func (c *Client) named(e *endpoint) Server {
+// withMemberID returns e's Server with the member id that may have been discovered since.
+func (c *Client) withMemberID(e *endpoint) Server {
 	list := c.snapshot()
 	return list[indexOf(list, e.URL)].Server
 }

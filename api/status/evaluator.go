@@ -52,7 +52,7 @@ func NewEvaluator(read func() *Snapshot, rules ...Rule) (*Evaluator, error) {
 	if read == nil {
 		return nil, errors.New("status: a function that reads snapshots is required")
 	}
-	runs := &nodeRuns{}
+	runs := &lastHeadTimes{}
 	builtin := Rule{Check: func(s *Snapshot, alerts *Alerts) { s.checkBuiltin(alerts, runs) }}
 	for _, t := range alert.Types() {
 		builtin.Types = append(builtin.Types, builtinType(t))
@@ -114,10 +114,10 @@ func (e *Evaluator) evaluate(s *Snapshot) []wire.Alert {
 		for _, r := range e.rules {
 			r.Check(s, alerts)
 		}
-		e.lastHeard.keep(s, alerts)
+		e.lastHeard.reraise(s, alerts)
 		s.makeHintsSafe(alerts)
 	})
-	e.lastHeard.note(s, list)
+	e.lastHeard.record(s, list)
 	for i := range list {
 		e.nameCluster(&list[i], s.Self)
 	}

@@ -26,18 +26,18 @@ func (s *Snapshot) makeHintsSafe(alerts *Alerts) {
 	for _, d := range alerts.drafts {
 		begins := func(command string) bool { return strings.HasPrefix(d.alert.Hint, command) }
 		switch {
-		case slices.ContainsFunc(gateOpeningCommands, begins) && s.sawDoubled():
+		case slices.ContainsFunc(gateOpeningCommands, begins) && s.sawDoubleSigning():
 			d.Hint("roundtable history --kind alarm").onHost = false
 		case begins(hintTakeover) && s.otherNode().Seen:
 			d.Hint(hintLease)
-		case strings.Contains(d.alert.Hint, " --yes") && s.hasNodeWithoutCover(): // --yes would accept its downtime
+		case strings.Contains(d.alert.Hint, " --yes") && s.hasIrreplaceableNode(): // --yes would accept its downtime
 			d.alert.Hint = strings.ReplaceAll(d.alert.Hint, " --yes", "")
 		}
 	}
 }
 
-// hasNodeWithoutCover reports whether there is a node that no other node could ever replace.
-func (s *Snapshot) hasNodeWithoutCover() bool {
+// hasIrreplaceableNode reports whether there is a node that no other node could ever replace.
+func (s *Snapshot) hasIrreplaceableNode() bool {
 	unique := func(id string) bool { return serving.Unique(s.State, s.Peers, id) != "" }
 	return s.State.OnlyNode() != "" || slices.ContainsFunc(s.State.MemberIDs(), unique)
 }

@@ -33,12 +33,12 @@ type incident struct {
 	text      string // replaces Event.Text; "" for missed slots without a known cause
 
 	blameFrom, blameTo int64  // slots missed in this period belong to it; Unix ms, 0 for none
-	lost               string // the holder that a failover replaced
+	lostHolder         string // the holder that a failover replaced
 	routine            bool   // it is an incident only if slots were missed
 
-	missed  int
-	windows int  // with missed slots, if they have no known cause
-	filled  bool // it includes a range counted in bulk, so windows is too low
+	missed        int
+	windows       int  // with missed slots, if they have no known cause
+	countedInBulk bool // it includes a range counted in bulk, so windows is too low
 }
 
 // Incidents condenses a history to one event per problem, newest first. now is in Unix milliseconds.
@@ -58,7 +58,7 @@ func incidents(history []fsm.Event, now int64) []*incident {
 			released = e
 		}
 		if i := incidentOf(e, now); i != nil {
-			i.coverVacancy(released)
+			i.extendOverVacancy(released)
 			list = append(list, i)
 		}
 	}
@@ -67,8 +67,8 @@ func incidents(history []fsm.Event, now int64) []*incident {
 	return slices.DeleteFunc(list, func(i *incident) bool { return i.routine && i.missed == 0 })
 }
 
-// coverVacancy attributes the slots between a release and a much later grant to that grant's incident.
-func (i *incident) coverVacancy(released fsm.Event) {
+// extendOverVacancy attributes the slots between a release and a much later grant to that grant's incident.
+func (i *incident) extendOverVacancy(released fsm.Event) {
 	if i.Kind != "lease.granted" || released.At == 0 || released.At >= i.blameFrom {
 		return
 	}
@@ -87,10 +87,10 @@ func (i *incident) headline() string {
 		return "there was no raft leader"
 	case i.Kind == fsm.ProductionWithheld:
 		return "nodeos did not produce on " + i.Subject
-	case i.blameFrom < i.At-blameBeforeMs: // see coverVacancy
+	case i.blameFrom < i.At-blameBeforeMs: // see extendOverVacancy
 		return "no member could take over"
-	case i.lost != "":
-		return "the holder " + i.lost + " failed"
+	case i.lostHolder != "":
+		return "the holder " + i.lostHolder + " failed"
 	}
 	return "production moved to " + i.Subject
 }
@@ -102,7 +102,7 @@ func (i *incident) view() wire.Event {
 		view.Text = i.text
 	case i.text != "":
 		view.Text = i.text + "; " + missed
-	case i.windows > 1 && !i.filled:
+	case i.windows > 1 && !i.countedInBulk:
 		view.Text = fmt.Sprintf("%s in %d windows", missed, i.windows)
 	default:
 		view.Text = missed
@@ -121,7 +121,7 @@ func incidentOf(e fsm.Event, now int64) *incident {
 		i.blameFrom, i.blameTo = e.At-blameBeforeMs, e.At+blameAfterMs
 		switch d := e.Details(); {
 		case d.Cause == fsm.CauseFailover:
-			i.text, i.lost = "failover from "+d.Lost+" to "+e.Subject+format.Prefixed(": ", d.Reason), d.Lost
+			i.text, i.lostHolder = "failover from "+d.Lost+" to "+e.Subject+format.Prefixed(": ", d.Reason), d.Lost
 		case d.Reason != "":
 			i.text, i.routine = e.Subject+" got the lease: "+d.Reason, true
 		default:
@@ -150,9 +150,9 @@ func mergeMemberOutages(list []*incident) []*incident {
 	open := map[string]*incident{} // by member
 	return slices.DeleteFunc(list, func(i *incident) (merged bool) {
 		switch last := open[i.Subject]; {
-		case i.lost != "":
-			open[i.lost] = i
-		case i.Kind == fsm.MemberLost && last != nil && last.lost == i.Subject && i.At-last.At < seriesGapMs &&
+		case i.lostHolder != "":
+			open[i.lostHolder] = i
+		case i.Kind == fsm.MemberLost && last != nil && last.lostHolder == i.Subject && i.At-last.At < seriesGapMs &&
 			i.Since < last.At+blameBeforeMs: // a holder that was merely slow keeps reporting after its failover
 			last.Since = i.Since
 			return true
@@ -160,7 +160,7 @@ func mergeMemberOutages(list []*incident) []*incident {
 			open[i.Subject] = i
 		case i.Kind == fsm.MemberBack && last != nil:
 			last.text += "; "
-			if last.lost != "" {
+			if last.lostHolder != "" {
 				last.text += i.Subject + " was "
 			}
 			last.text, last.Until = last.text+i.Text, i.Until
@@ -189,7 +189,7 @@ func addMissedSlots(list []*incident, history []fsm.Event) []*incident {
 	for _, e := range counts {
 		d := e.Details()
 		missed, start, end := latest[d.First], d.First.UnixMilli(), (d.Last + 1).UnixMilli()
-		if cause := blame(list, start, end); cause != nil {
+		if cause := findCause(list, start, end); cause != nil {
 			share := min(missed, cause.explainedSlots(start, end))
 			cause.missed += share
 			missed -= share
@@ -205,7 +205,7 @@ func addMissedSlots(list []*incident, history []fsm.Event) []*incident {
 		series.Index, series.At, series.Since, series.Until = e.Index, e.At, min(series.Since, start), max(series.Until, end)
 		series.missed += missed
 		series.windows++
-		series.filled = series.filled || e.Kind == "round.filled"
+		series.countedInBulk = series.countedInBulk || e.Kind == "round.filled"
 	}
 	return list
 }
@@ -225,9 +225,9 @@ func (i *incident) explainedSlots(start, end int64) int {
 	return int((end - start) / chain.SlotMillis)
 }
 
-// blame returns the incident that explains slots missed between start and end, or nil. A lost quorum takes precedence,
-// since the failover that follows is not the holder's fault. Routine incidents come last.
-func blame(list []*incident, start, end int64) (cause *incident) {
+// findCause returns the incident that explains slots missed between start and end, or nil. A lost quorum takes
+// precedence, since the failover that follows is not the holder's fault. Routine incidents come last.
+func findCause(list []*incident, start, end int64) (cause *incident) {
 	for _, i := range list {
 		switch {
 		case i.explainedSlots(start, end) == 0:

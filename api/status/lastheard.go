@@ -14,11 +14,11 @@ type lastHeard struct {
 	alerts []wire.Alert
 }
 
-// note updates the alerts of the members that are alive.
-func (l *lastHeard) note(s *Snapshot, current []wire.Alert) {
+// record updates the alerts of the members that are alive.
+func (l *lastHeard) record(s *Snapshot, current []wire.Alert) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.alerts = slices.DeleteFunc(l.alerts, func(a wire.Alert) bool { return !s.silent(a.Member) })
+	l.alerts = slices.DeleteFunc(l.alerts, func(a wire.Alert) bool { return !s.isSilent(a.Member) })
 	for _, a := range current {
 		if t := alert.Of(a.Code); s.Peers[a.Member].Alive && a.Severity != wire.Info && !t.Silence && !t.Lapses && !t.Past {
 			l.alerts = append(l.alerts, a)
@@ -26,21 +26,21 @@ func (l *lastHeard) note(s *Snapshot, current []wire.Alert) {
 	}
 }
 
-// keep raises the alerts of silent members again. None of them is critical, since production does not depend on those
-// members.
-func (l *lastHeard) keep(s *Snapshot, alerts *Alerts) {
+// reraise raises the alerts of silent members again. None of them is critical, since production does not depend on
+// those members.
+func (l *lastHeard) reraise(s *Snapshot, alerts *Alerts) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, a := range l.alerts {
 		raised := func(d *Draft) bool { return keyOf(d.alert) == keyOf(a) }
-		if s.silent(a.Member) && !slices.ContainsFunc(alerts.drafts, raised) {
+		if s.isSilent(a.Member) && !slices.ContainsFunc(alerts.drafts, raised) {
 			alerts.Add(a.Code, "%s", a.Summary).Detail(", as last reported").
 				Member(a.Member).Subject(a.Subject).Severity(wire.Warning).Hint("")
 		}
 	}
 }
 
-func (s *Snapshot) silent(id string) bool {
+func (s *Snapshot) isSilent(id string) bool {
 	_, member := s.State.Members[id]
 	return member && !s.Peers[id].Alive
 }

@@ -44,7 +44,7 @@ func (s *Snapshot) Lease() wire.Lease {
 		Epoch: l.Epoch, Holder: l.Holder, Released: l.Released,
 		First: l.First, FirstAt: format.Slot(l.First), Last: l.Last, LastAt: format.Slot(l.Last),
 		Slot: s.slot(), Reason: s.leaseReason(), Reserve: new(s.Reserve()), Yielded: s.yielded(),
-		Outdated: !s.Held() && s.outdated(),
+		Outdated: !s.Held() && s.stateIsStale(),
 	}
 	if s.NoProducer() {
 		view.Reason = "this cluster has no producer"
@@ -89,7 +89,7 @@ func (s *Snapshot) leaseReason() string {
 	switch {
 	case s.holderSilent():
 		return s.silenceText() + "; " + s.silenceOutlook()
-	case elsewhere != "" && !s.Held() && s.State.Yielded == nil && !s.outdated(): // outlasts a new leader's wait
+	case elsewhere != "" && !s.Held() && s.State.Yielded == nil && !s.stateIsStale(): // outlasts a new leader's wait
 		return elsewhere
 	case s.Leading && s.LeaseCause == control.LeaseNoCandidate:
 		return reasonNoCandidate
@@ -103,7 +103,7 @@ func (s *Snapshot) leaseReason() string {
 		return "this member's history contradicts that of " + s.Peers[s.Self].Report.DisagreesWith
 	case s.quorumLost(): // blocks without a known lease may be from the other members
 		return "a new lease needs a quorum; if the other members still reach each other, one of them may be signing"
-	case s.outdated():
+	case s.stateIsStale():
 		return "this member's raft log does not advance, so ask another member"
 	}
 	return s.inferredReason()
@@ -118,7 +118,7 @@ func (s *Snapshot) inferredReason() string {
 	switch fence := control.Fence(s.State, s.Peers, s.slot()); {
 	case s.Leaderless():
 		return reasonNoLeader
-	case s.deaf(s.Self):
+	case s.receivesNoGossip(s.Self):
 		return "this member receives no reports, so ask another member"
 	case s.Uptime < time.Minute && s.Peers[s.Self].Report.Incarnation != s.State.Members[s.Self].Incarnation:
 		return "this member has just started, and its log may be out of date"
@@ -141,7 +141,8 @@ func (s *Snapshot) inferredReason() string {
 func (s *Snapshot) holderSilent() bool {
 	holder := s.State.Lease.Holder
 	seen := s.Peers[holder].Seen
-	return s.Held() && holder != s.Self && !s.deaf(s.Self) && (seen.IsZero() || s.Now.Sub(seen) > control.Fresh)
+	return s.Held() && holder != s.Self && !s.receivesNoGossip(s.Self) &&
+		(seen.IsZero() || s.Now.Sub(seen) > control.Fresh)
 }
 
 // silenceText describes how long the holder has been silent.

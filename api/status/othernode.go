@@ -11,7 +11,7 @@ import (
 
 // otherNode returns the evidence of a node outside the cluster that has our keys.
 func (s *Snapshot) otherNode() wire.OtherNode {
-	other := wire.OtherNode{Seen: s.sawDoubled(), Blind: !slices.ContainsFunc(s.State.MemberIDs(), s.watchesChain)}
+	other := wire.OtherNode{Seen: s.sawDoubleSigning(), Blind: !slices.ContainsFunc(s.State.MemberIDs(), s.watchesChain)}
 	if block, ok := control.SignedElsewhere(s.State, s.Peers, s.slot()); ok {
 		other.Seen, other.Block, other.SignedAt = true, block.Num, format.Slot(block.Slot)
 	}
@@ -28,8 +28,8 @@ func (s *Snapshot) watchesChain(id string) bool {
 	return p.Alive && p.Report.Node == "running" && p.Report.Unsure == ""
 }
 
-// sawDoubled reports whether any member has seen a block of ours that another node signed during a lease.
-func (s *Snapshot) sawDoubled() bool {
+// sawDoubleSigning reports whether any member has seen a block of ours that another node signed during a lease.
+func (s *Snapshot) sawDoubleSigning() bool {
 	for id := range s.State.Members {
 		if s.Peers[id].Report.Doubled > 0 {
 			return true

@@ -21,8 +21,8 @@ func (s *Snapshot) Reserve() wire.Reserve {
 	fixed := func(cause, reason string) wire.Reserve {
 		return wire.Reserve{Fixed: true, Ms: &limit, LimitMs: limit, Cause: cause, Reason: reason}
 	}
-	l, held := s.State.Lease, s.State.FixedLeaseMembers()
-	older := slices.DeleteFunc(slices.Clone(held), func(id string) bool {
+	l, fixedMembers := s.State.Lease, s.State.FixedLeaseMembers()
+	older := slices.DeleteFunc(slices.Clone(fixedMembers), func(id string) bool {
 		return s.entryVersion(id) > s.State.Members[id].EntryVersion
 	})
 	p := s.Peers[l.Holder]
@@ -35,7 +35,7 @@ func (s *Snapshot) Reserve() wire.Reserve {
 		return fixed(wire.ReserveOlderMember, "member "+older[0]+" runs an older version of Roundtable")
 	case len(older) > 1:
 		return fixed(wire.ReserveOlderMember, "members "+strings.Join(older, ", ")+" run an older version of Roundtable")
-	case len(held) > 0:
+	case len(fixedMembers) > 0:
 		return fixed(wire.ReserveOlderMember, "the upgrade of Roundtable is not finalized")
 	case !s.Held():
 		return unknown("no member holds the lease")

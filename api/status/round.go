@@ -36,7 +36,8 @@ func (s *Snapshot) round(hours []fsm.Hour) wire.Round {
 		Producers: []wire.ProducerRound{}, Windows: []wire.Window{},
 		Current: s.currentWindow(), Uncounted: s.uncounted(), Yielded: s.yielded(),
 		Day: s.total(hours, day), Week: s.total(hours, 7*day), Month: s.total(hours, month),
-		CountedSince: wire.FormatMillis(s.countedSince(hours)), ConfirmedUntil: format.Slot(s.outside().Confirmed),
+		CountedSince:   wire.FormatMillis(s.countedSince(hours)),
+		ConfirmedUntil: format.Slot(s.outsideAPIResults().Confirmed),
 	}
 	for _, name := range s.State.Cluster.Producers {
 		r.Producers = append(r.Producers, s.producer(name))
@@ -60,7 +61,7 @@ func (s *Snapshot) round(hours []fsm.Hour) wire.Round {
 func (s *Snapshot) producer(name string) wire.ProducerRound {
 	p, known := s.State.Round.Producers[name]
 	switch {
-	case !known, (s.Leaderless() || s.outdated()) && !s.Held(): // without a leader the stored state is not updated
+	case !known, (s.Leaderless() || s.stateIsStale()) && !s.Held(): // without a leader the stored state is not updated
 		p.State = fsm.Unknown
 	case p.State == fsm.ProducingNow && !s.Held():
 		p.State = fsm.NotProducing

@@ -11,7 +11,7 @@ const recentPeriod = time.Hour
 
 // checkBuiltin runs the built-in rules. Their order ranks alerts of equal severity: double signing, lost production,
 // risks to production at the next failure, and the rest.
-func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *nodeRuns) {
+func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *lastHeadTimes) {
 	rollout := operations.StatusOfRollout(s.State, s.Peers, s.Now)
 	producing := !s.NoProducer()
 	for _, rule := range []struct {

@@ -56,15 +56,15 @@ func problemOf(e fsm.Event) *configProblem {
 // alarmName returns the name of an alarm, such as dirty, or false if e is not an alarm.
 func alarmName(e fsm.Event) (string, bool) { return strings.CutPrefix(e.Kind, "alarm.") }
 
-// nodeRuns remembers when each member's node was last seen following the chain. A stopped node reports no head, so
+// lastHeadTimes remembers when each member's node was last seen following the chain. A stopped node reports no head, so
 // without this an old alarm about a node that could not start would reappear with every restart.
-type nodeRuns struct {
+type lastHeadTimes struct {
 	mu   sync.Mutex
 	head map[string]int64 // time of the latest head in Unix ms, by member
 }
 
 // update records the heads in s and returns those of all current members.
-func (n *nodeRuns) update(s *Snapshot) map[string]int64 {
+func (n *lastHeadTimes) update(s *Snapshot) map[string]int64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	heads := make(map[string]int64, len(s.State.Members))
@@ -79,7 +79,7 @@ func (n *nodeRuns) update(s *Snapshot) map[string]int64 {
 }
 
 // checkAlarms reports the latest alarm of each kind and subject if it still applies, and the configuration problems
-// that have no alarm. heads is the result of nodeRuns.update.
+// that have no alarm. heads is the result of lastHeadTimes.update.
 func (s *Snapshot) checkAlarms(alerts *Alerts, heads map[string]int64) {
 	applies := map[alertKey]bool{}
 	for _, e := range slices.Backward(s.State.History) {
@@ -97,7 +97,7 @@ func (s *Snapshot) checkAlarms(alerts *Alerts, heads map[string]int64) {
 		if _, superseded := applies[key]; superseded {
 			continue
 		}
-		present, known := s.alarmCause(e, problem, heads[e.Subject])
+		present, known := s.alarmCausePresent(e, problem, heads[e.Subject])
 		if applies[key] = known && present || !known && s.age(e.At) < recentPeriod; !applies[key] {
 			continue
 		}
@@ -123,8 +123,8 @@ func (s *Snapshot) checkAlarms(alerts *Alerts, heads map[string]int64) {
 	}
 }
 
-// alarmCause reports whether the cause of an alarm is still present, according to the member's latest report.
-func (s *Snapshot) alarmCause(e fsm.Event, problem *configProblem, headAt int64) (present, known bool) {
+// alarmCausePresent reports whether the cause of an alarm is still present, according to the member's latest report.
+func (s *Snapshot) alarmCausePresent(e fsm.Event, problem *configProblem, headAt int64) (present, known bool) {
 	m, isMember := s.State.Members[e.Subject]
 	switch r := s.Peers[e.Subject].Report; {
 	case !isMember:

@@ -24,7 +24,7 @@ func (s *Snapshot) checkBackupAges(alerts *Alerts) {
 		}
 		switch p.Name {
 		case fsm.KindBackup:
-			if newest := s.newestBackup(p.Task); s.missedRuns(p, newest, 2) {
+			if newest := s.newestBackup(p.Task); s.hasMissedRuns(p, newest, 2) {
 				alerts.Add("backup_old", "the newest backup of plan %s is too old", id).
 					Detail(": it is from %s, and the plan has been due twice since", timeText(newest)).
 					Subject(id).Hint("roundtable plan show %s", id)
@@ -58,7 +58,7 @@ func (s *Snapshot) checkVerificationAges(alerts *Alerts, p fsm.Plan) {
 	var overdue, commands []string
 	for _, b := range kinds {
 		since := s.unverifiedSince(p, b)
-		if s.missedRuns(p, max(since, verifyrest.Until(s.State, p.Task, b.Kind)), runs) {
+		if s.hasMissedRuns(p, max(since, verifyrest.Until(s.State, p.Task, b.Kind)), runs) {
 			overdue = append(overdue, "no "+b.Kind+" backup has been verified since "+timeText(since))
 			commands = append(commands, "roundtable backup verify "+b.Last+" --wait")
 		}
@@ -80,9 +80,9 @@ func (s *Snapshot) unverifiedSince(p fsm.Plan, b *BackupSummary) int64 {
 	return max(b.VerifiedAt, cmp.Or(b.trackedSince, p.Fired, b.oldest))
 }
 
-// missedRuns reports whether a plan should have finished that many runs since a time in Unix ms. It is false if since
-// is 0.
-func (s *Snapshot) missedRuns(p fsm.Plan, since int64, runs int) bool {
+// hasMissedRuns reports whether a plan should have finished that many runs since a time in Unix ms. It is false if
+// since is 0.
+func (s *Snapshot) hasMissedRuns(p fsm.Plan, since int64, runs int) bool {
 	if p.Blocks > 0 {
 		p.Every = int64(p.Blocks) * chain.SlotMillis
 	}

@@ -29,8 +29,8 @@ func (s *Snapshot) lostChain() (latest health.Isolation, lost bool) {
 	return latest, latest.Absent > 0
 }
 
-// outside merges the live members' results from the outside APIs.
-func (s *Snapshot) outside() (merged health.Outside) {
+// outsideAPIResults merges the live members' results from the outside APIs.
+func (s *Snapshot) outsideAPIResults() (merged health.Outside) {
 	for _, p := range s.Peers {
 		if o := p.Report.Outside; p.Alive {
 			merged.Running, merged.Halted = merged.Running || o.Running, merged.Halted || o.Halted
@@ -61,7 +61,7 @@ func (s *Snapshot) isolationCause(isolation health.Isolation) string {
 			healthy = healthy || s.Peers[id].Report.Fit
 		}
 	}
-	switch outside := s.outside(); {
+	switch outside := s.outsideAPIResults(); {
 	case outside.Confirmed > isolation.Since:
 		return "outside APIs have the same blocks, so other producers are down"
 	case !healthy && mostPeers >= nodes:
@@ -83,7 +83,7 @@ func (s *Snapshot) unconfirmedFrom() chain.Slot {
 	if !lost {
 		return 0
 	}
-	return max(isolation.Since-chain.WindowSlots, s.outside().Confirmed+1, s.State.Final.Slot+1)
+	return max(isolation.Since-chain.WindowSlots, s.outsideAPIResults().Confirmed+1, s.State.Final.Slot+1)
 }
 
 // markUnconfirmed flags the windows with unconfirmed blocks.

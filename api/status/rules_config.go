@@ -50,15 +50,16 @@ func (s *Snapshot) checkRollout(alerts *Alerts, rollout operations.RolloutStatus
 		}
 	}
 	o, ok := s.State.Operation(rollout.Operation)
-	if ok && rollout.State == operations.RolloutFailed && !slices.ContainsFunc(s.State.MemberIDs(), s.offersFailedConfig) {
+	if ok && rollout.State == operations.RolloutFailed &&
+		!slices.ContainsFunc(s.State.MemberIDs(), s.hasFailedConfigOnDisk) {
 		alerts.Add(wire.AlertConfigurationFailed, "a node still waits for a rollout of its configuration").
 			Detail(": rollout %d %s", o.ID, o.Outcome).optionalDetail(": ", o.Summary()).
 			Subject("rollout").Since(o.Ended).Hint(hintRollout)
 	}
 }
 
-// offersFailedConfig reports whether the configuration on a member's disk is one that has failed there.
-func (s *Snapshot) offersFailedConfig(id string) bool {
+// hasFailedConfigOnDisk reports whether the configuration on a member's disk is one that has failed there.
+func (s *Snapshot) hasFailedConfigOnDisk(id string) bool {
 	h := s.State.Homes[id]
 	return h.Refused != "" && h.Runs.Offers == h.Refused
 }
@@ -75,7 +76,7 @@ func (s *Snapshot) checkNodeConfigs(alerts *Alerts, rollout operations.RolloutSt
 			postponed = operations.RolloutAfter(s.State, id)
 		}
 		switch {
-		case s.offersFailedConfig(id):
+		case s.hasFailedConfigOnDisk(id):
 			d := alerts.Add(wire.AlertConfigurationFailed, "the new configuration of member %s failed and was rolled back", id)
 			const advice = "correct that member's node.config_template or the overlay, " +
 				"or if the cause was elsewhere, try it again: roundtable rollout"
@@ -92,7 +93,7 @@ func (s *Snapshot) checkNodeConfigs(alerts *Alerts, rollout operations.RolloutSt
 		case rollout.State == operations.RolloutBlocked:
 			d := alerts.Add(wire.AlertConfigurationWaits, "member %s waits for a rollout of its configuration", id).
 				Detail(": %s", rollout.Reason).Member(id)
-			if slices.ContainsFunc(s.State.MemberIDs(), s.offersFailedConfig) { // a rollout would repeat the failure
+			if slices.ContainsFunc(s.State.MemberIDs(), s.hasFailedConfigOnDisk) { // a rollout would repeat the failure
 				d.Hint("roundtable history --kind operation")
 			}
 		}
@@ -108,27 +109,27 @@ func (s *Snapshot) checkMaintenance(alerts *Alerts) {
 	if c := s.State.Cluster; c.Maintenance {
 		alerts.Add(wire.AlertMaintenance, "maintenance is on").optionalDetail(" until ", timeText(c.MaintenanceUntil)).
 			Detail(": automatic failover is OFF").
-			SinceAbout(s.setSince("cluster.set", c.Name, inMaintenance)).Severity(wire.Warning)
+			SinceAbout(s.enabledSince("cluster.set", c.Name, inMaintenance)).Severity(wire.Warning)
 	}
 	for _, id := range s.State.MemberIDs() {
 		m := s.State.Members[id]
 		if m.Maintenance {
 			alerts.Add(wire.AlertMaintenance, "member %s is in maintenance", id).
 				optionalDetail(" until ", timeText(m.Until)).Detail(handoffOnly).Member(id).
-				SinceAbout(s.setSince("member.set", id, inMaintenance)).Planned(m.Until != 0).
+				SinceAbout(s.enabledSince("member.set", id, inMaintenance)).Planned(m.Until != 0).
 				Hint("roundtable maintenance off --member %s", id)
 		}
 		if m.Paused {
 			alerts.Add(wire.AlertMaintenance, "member %s is paused", id).Detail(handoffOnly).
-				Member(id).Subject("production").SinceAbout(s.setSince("member.set", id, paused)).
+				Member(id).Subject("production").SinceAbout(s.enabledSince("member.set", id, paused)).
 				Detail("; to end that, POST /v1/safely_resume_production to the member that should produce").Hint("")
 		}
 	}
 }
 
-// setSince returns when a setting was switched on, according to the events of a kind about subject. It returns 0
+// enabledSince returns when a setting was switched on, according to the events of a kind about subject. It returns 0
 // unless the latest event shows it as on.
-func (s *Snapshot) setSince(kind, subject string, on func(fsm.Event) bool) (at int64) {
+func (s *Snapshot) enabledSince(kind, subject string, on func(fsm.Event) bool) (at int64) {
 	for _, e := range slices.Backward(s.State.History) {
 		if e.Kind != kind || e.Subject != subject {
 			continue

@@ -11,18 +11,19 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// without returns what the cluster would lose if a member's host died now.
-func (s *Snapshot) without(member string) []wire.Risk {
+// risksWithout returns what the cluster would lose if a member's host died now.
+func (s *Snapshot) risksWithout(member string) []wire.Risk {
 	return hostloss.Cluster{State: s.State, Peers: s.Peers, Voters: s.voters(), Candidates: s.Candidates}.Without(member)
 }
 
 // HostLosses returns the risks for each member. It is nil in an outage, or if this member cannot assess the others.
 func (s *Snapshot) HostLosses() (list []wire.HostLoss) {
-	if _, lost := s.lostChain(); lost || !s.Held() && len(s.Serving()) == 0 || s.outdated() || s.deaf(s.Self) {
+	if _, lost := s.lostChain(); lost || !s.Held() && len(s.Serving()) == 0 ||
+		s.stateIsStale() || s.receivesNoGossip(s.Self) {
 		return nil
 	}
 	for _, id := range s.State.MemberIDs() {
-		list = append(list, wire.HostLoss{Member: id, Risks: s.without(id)})
+		list = append(list, wire.HostLoss{Member: id, Risks: s.risksWithout(id)})
 	}
 	return list
 }
@@ -34,7 +35,7 @@ func (s *Snapshot) StopRisk(member string) string {
 	if s.NoProducer() {
 		need = hostloss.Standby
 	}
-	risk := hostloss.Warning(s.without(member), need)
+	risk := hostloss.Warning(s.risksWithout(member), need)
 	if unique := serving.Unique(s.State, s.Peers, member); unique != "" && s.Peers[member].Serves() {
 		risk = cmp.Or(risk, "no other node offers "+unique)
 	}

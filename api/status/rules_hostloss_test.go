@@ -60,11 +60,11 @@ func TestWhatIfAHostDied(t *testing.T) {
 		f := connectedFixture(t)
 		c.plant(f)
 		var got []string
-		for _, r := range f.without("a") {
+		for _, r := range f.risksWithout("a") {
 			got = append(got, r.Need, r.Severity)
 		}
 		if strings.Join(got, " ") != c.want {
-			t.Errorf("%s: got %v, want %q", name, f.without("a"), c.want)
+			t.Errorf("%s: got %v, want %q", name, f.risksWithout("a"), c.want)
 		}
 	}
 }

@@ -20,8 +20,8 @@ func (s *Snapshot) logProblem(id string) string {
 	}
 }
 
-// outdated reports whether the others may have moved on without the local member, leaving its state stale.
-func (s *Snapshot) outdated() bool { return s.quorumLost() || s.logProblem(s.Self) != "" }
+// stateIsStale reports whether the others may have moved on without the local member, leaving its state stale.
+func (s *Snapshot) stateIsStale() bool { return s.quorumLost() || s.logProblem(s.Self) != "" }
 
 // stateFromPreviousRun reports whether the state is still the one that this manager loaded from disk.
 func (s *Snapshot) stateFromPreviousRun() bool {
@@ -55,8 +55,9 @@ func (s *Snapshot) knownMembers() []string {
 	return slices.Compact(ids)
 }
 
-// disagreement returns a live member that rejects another member's history, and that other member; "" if there is none.
-func (s *Snapshot) disagreement() (id, other string) {
+// historyConflict returns a live member that rejects another member's history, and that other member; "" if there is
+// none.
+func (s *Snapshot) historyConflict() (id, other string) {
 	for _, id := range s.knownMembers() {
 		if p := s.Peers[id]; p.Alive && p.Report.DisagreesWith != "" {
 			return id, p.Report.DisagreesWith
@@ -67,7 +68,7 @@ func (s *Snapshot) disagreement() (id, other string) {
 
 // checkHistories reports two conflicting histories while neither has won. A member that is down may break the tie.
 func (s *Snapshot) checkHistories(alerts *Alerts) {
-	id, other := s.disagreement()
+	id, other := s.historyConflict()
 	if id == "" {
 		return
 	}

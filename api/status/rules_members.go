@@ -22,12 +22,14 @@ const (
 	maxReaderNodeLag = 20 // slots
 )
 
-// deaf reports whether a live member has said that no gossip reaches it.
-func (s *Snapshot) deaf(id string) bool { return s.Peers[id].Alive && s.Peers[id].Report.DeafAt != "" }
+// receivesNoGossip reports whether a live member has said that no gossip reaches it.
+func (s *Snapshot) receivesNoGossip(id string) bool {
+	return s.Peers[id].Alive && s.Peers[id].Report.DeafAt != ""
+}
 
 func (s *Snapshot) checkGossipReception(alerts *Alerts) {
 	for _, id := range s.State.MemberIDs() {
-		if s.deaf(id) {
+		if s.receivesNoGossip(id) {
 			alerts.Add(wire.AlertMemberDeaf, "member %s receives no gossip at %s", id, s.Peers[id].Report.DeafAt).
 				Detail(", so it cannot lead or judge the others").
 				Detail(": open that port for UDP and TCP, or correct manager.advertise").Member(id)
@@ -37,7 +39,7 @@ func (s *Snapshot) checkGossipReception(alerts *Alerts) {
 
 // checkMembers reports members that are down or unfit, and what that means for failover and the quorum.
 func (s *Snapshot) checkMembers(alerts *Alerts) {
-	if s.deaf(s.Self) {
+	if s.receivesNoGossip(s.Self) {
 		return // the others' state is unknown; checkGossipReception reports that
 	}
 	members := slices.DeleteFunc(s.Members(), func(m wire.Member) bool {

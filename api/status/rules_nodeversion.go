@@ -38,7 +38,7 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 		}
 	}
 	named := slices.DeleteFunc(slices.Clone(tags), func(tag string) bool { return tag == configuredTag })
-	if !differ(versions) && !differ(named) && (!unfinished || !differ(tags)) {
+	if !hasDifferentValues(versions) && !hasDifferentValues(named) && (!unfinished || !hasDifferentValues(tags)) {
 		return
 	}
 	d := alerts.Add(wire.AlertVersionsDiffer, "the nodes run different versions of nodeos").
@@ -47,16 +47,16 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 		d.Detail("; upgrade %d %s", last.ID, last.Outcome)
 	}
 	failedTrial := func(id string) bool { return s.State.Homes[id].Trial.Failed }
-	switch back, id := rollbackCommand(s.State); {
-	case back != "":
+	switch command, id := rollbackCommand(s.State); {
+	case command != "":
 		if o, _ := s.State.Operation(id); o.Crashed() {
 			d.Detail("; %s has crashed", o.Roll.Upgrade.Tag)
 		}
-		d.Detail("; roll back to the previous one").Hint("%s", back)
-	case !differ(tags) && slices.ContainsFunc(s.State.MemberIDs(), failedTrial):
+		d.Detail("; roll back to the previous one").Hint("%s", command)
+	case !hasDifferentValues(tags) && slices.ContainsFunc(s.State.MemberIDs(), failedTrial):
 		d.Detail("; the new one has failed, so restart once every host has the previous one again").
 			Hint("roundtable restart --rolling --wait")
-	case !differ(tags):
+	case !hasDifferentValues(tags):
 		d.Detail("; install the same one on every host first").Hint("roundtable restart --rolling --wait")
 	case last.ID != 0 && last.Crashed() && shouldRollBack(s.State, last): // previous version unknown on a member
 		other := slices.IndexFunc(tags, func(tag string) bool { return tag != last.Roll.Upgrade.Tag })
@@ -116,6 +116,6 @@ func shouldRollBack(s *fsm.State, o fsm.Operation) bool {
 	return o.Crashed() || rolledBack || failed(o) && o.Roll.Upgrade.UndoAll
 }
 
-func differ(list []string) bool {
+func hasDifferentValues(list []string) bool {
 	return slices.ContainsFunc(list, func(item string) bool { return item != list[0] })
 }

@@ -91,7 +91,7 @@ func (s *Snapshot) addYielded(alerts *Alerts) {
 
 func (s *Snapshot) addNoHolder(alerts *Alerts) {
 	summary := "no member may sign"
-	if id, _ := s.disagreement(); s.outdated() && id == "" {
+	if id, _ := s.historyConflict(); s.stateIsStale() && id == "" {
 		summary = "this member is cut off; as far as it knows, " + summary
 	}
 	d, l := alerts.Add(wire.AlertNoHolder, "%s", summary), s.State.Lease
@@ -108,7 +108,7 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 	if s.stateFromPreviousRun() { // the saved lease may be many minutes older than the last one
 		return
 	}
-	if command != "" && !s.outdated() && !s.deaf(s.Self) {
+	if command != "" && !s.stateIsStale() && !s.receivesNoGossip(s.Self) {
 		d.Hint("%s", command)
 	}
 	switch end := (l.Last + 1).UnixMilli(); {

@@ -16,8 +16,9 @@ const flappingElections = 4
 // transfers the leadership [L14], which causes another election.
 const transferElections = 2
 
-// flapping reports whether there were too many elections within the last minute that the history does not explain.
-func (s *Snapshot) flapping() bool {
+// leaderFlapping reports whether there were too many elections within the last minute that the history does not
+// explain.
+func (s *Snapshot) leaderFlapping() bool {
 	const window = time.Minute + 5*time.Second // the margin covers an election that comes after its event
 	limit, extraPerTransfer := flappingElections, 0
 	if !s.State.FixedLease() {
@@ -43,9 +44,9 @@ func (s *Snapshot) checkElections(alerts *Alerts) bool {
 		return false
 	}
 	farthest, rtt := s.farthestVoter()
-	flapping := s.flapping()
+	flapping := s.leaderFlapping()
 	switch {
-	case s.tooFar(rtt) && (flapping || s.Leaderless()):
+	case s.tooSlowForRaft(rtt) && (flapping || s.Leaderless()):
 		heartbeat := heartbeatFor(rtt)
 		slots := s.MinSlots(heartbeat)
 		alerts.Add(wire.AlertMembersFarApart, "the members are too far apart to keep a raft leader").
@@ -100,8 +101,8 @@ func (s *Snapshot) majorityRoundTrip() time.Duration {
 	return trips[len(voters)/2]
 }
 
-// tooFar reports whether a round trip is known to be too long for raft's timeouts.
-func (s *Snapshot) tooFar(rtt time.Duration) bool {
+// tooSlowForRaft reports whether a round trip is known to be too long for raft's timeouts.
+func (s *Snapshot) tooSlowForRaft(rtt time.Duration) bool {
 	return s.MinSlots != nil && rtt > maxRoundTrip(s.Heartbeat)
 }
 

@@ -90,7 +90,7 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 		missed, due, format.Prefixed(": ", cause))
 	d.optionalDetail("; ", detail).SinceAbout(first)
 	// Latency can cost slots without a leader change, which checkElections would not report.
-	if rtt := s.majorityRoundTrip(); urgent && atStart+atEnd < missed && s.tooFar(rtt) {
+	if rtt := s.majorityRoundTrip(); urgent && atStart+atEnd < missed && s.tooSlowForRaft(rtt) {
 		d.Detail("; the members may be too far apart: the round trip to a majority takes %d ms, raft.heartbeat is %s",
 			rtt.Milliseconds(), s.Heartbeat)
 	}
@@ -124,7 +124,7 @@ func (s *Snapshot) failedDuring(w fsm.Window, history []*incident) bool {
 		}
 	}
 	start := w.First.UnixMilli()
-	cause := blame(history, start, (w.First + chain.WindowSlots).UnixMilli())
+	cause := findCause(history, start, (w.First + chain.WindowSlots).UnixMilli())
 	return cause != nil && !cause.routine || s.refusalDuring(start) != nil
 }
 

@@ -78,8 +78,8 @@ func (s *Snapshot) checkOldHeads(alerts *Alerts) {
 
 const fullRelayRisk = "after a restart, other peers may take your producers' connections; set max-clients = 0"
 
-// reachedLimit returns the max-clients of a relay that has no room for another peer, and otherwise 0.
-func (s *Snapshot) reachedLimit(id string) int {
+// reachedPeerLimit returns the max-clients of a relay that has no room for another peer, and otherwise 0.
+func (s *Snapshot) reachedPeerLimit(id string) int {
 	if r := s.Peers[id].Report.Reach; s.State.Members[id].Relay && s.Peers[id].Alive && r != nil && r.Links != nil {
 		return r.Links.Full
 	}
@@ -88,7 +88,7 @@ func (s *Snapshot) reachedLimit(id string) int {
 
 func (s *Snapshot) checkPeerCapacity(alerts *Alerts) {
 	for _, id := range s.State.MemberIDs() {
-		if limit := s.reachedLimit(id); limit > 0 {
+		if limit := s.reachedPeerLimit(id); limit > 0 {
 			alerts.Add("relay_full", "relay %s is full", id).
 				Detail(", with %d incoming p2p peers: %s", limit, fullRelayRisk).Member(id)
 		}
@@ -100,7 +100,7 @@ func (s *Snapshot) checkPeerCapacity(alerts *Alerts) {
 func (s *Snapshot) RestartRisk(members ...string) string {
 	var full []string
 	for _, id := range s.State.MemberIDs() {
-		if s.reachedLimit(id) > 0 && (len(members) == 0 || slices.Contains(members, id)) {
+		if s.reachedPeerLimit(id) > 0 && (len(members) == 0 || slices.Contains(members, id)) {
 			full = append(full, fmt.Sprintf("relay %s is full", id))
 		}
 	}

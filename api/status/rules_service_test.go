@@ -43,11 +43,11 @@ func TestWhichPeersAreAWayToTheChain(t *testing.T) {
 			c.lost.Members, c.survivors.Members = nodes, nodes
 			f.reach("a").Links, f.reach("b").Links, f.reach("c").Links = &c.lost, &c.survivors, &c.survivors
 			var got string
-			for _, risk := range f.without("a") {
+			for _, risk := range f.risksWithout("a") {
 				got += risk.Severity
 			}
 			if got != c.want {
-				t.Errorf("%s, relays %t: got %v, want %q", name, f.NoProducer(), f.without("a"), c.want)
+				t.Errorf("%s, relays %t: got %v, want %q", name, f.NoProducer(), f.risksWithout("a"), c.want)
 			}
 		}
 	}
@@ -56,7 +56,7 @@ func TestWhichPeersAreAWayToTheChain(t *testing.T) {
 func TestRelaysThatAreAllCutOffMayBeRestarted(t *testing.T) {
 	f := relayFixture(t)
 	f.setOutsidePeers(nil, nodes...)
-	if got := f.without("a"); len(got) != 1 || got[0].Severity != "unknown" {
+	if got := f.risksWithout("a"); len(got) != 1 || got[0].Severity != "unknown" {
 		t.Errorf("got %v, want one unknown risk", got)
 	}
 }

@@ -23,7 +23,7 @@ func TestDifferentSettingsRaiseOneWarning(t *testing.T) {
 	f.want("info settings_differ")
 	f.keepFor(31 * time.Second)
 	f.want("warning settings_differ: member a has different settings from b and c for notifications")
-	if risks := f.without("a"); hostloss.Warning(risks, hostloss.Settings) == "" {
+	if risks := f.risksWithout("a"); hostloss.Warning(risks, hostloss.Settings) == "" {
 		t.Errorf("without a: got %v, want a warning about the settings", risks)
 	}
 	set(sharedconf.Hash("new"), nodes...)

@@ -32,7 +32,7 @@ func (s *Snapshot) checkWatchdogs(alerts *Alerts) {
 		}
 		for _, r := range w.Rooms {
 			if r.Dir != "" {
-				d := alerts.Add(wire.AlertDiskFull, "the disk with %s of member %s %s", r.Dir, id, fullText(r))
+				d := alerts.Add(wire.AlertDiskFull, "the disk with %s of member %s %s", r.Dir, id, fullnessText(r))
 				s.describeSpace(d, id, r).Subject(r.Dir)
 			}
 		}
@@ -70,7 +70,7 @@ func (s *Snapshot) addStranded(alerts *Alerts, id string) {
 // checkStateDatabases reports only the fullest state database, since all have the same content.
 func (s *Snapshot) checkStateDatabases(alerts *Alerts) {
 	if member, fullest, advise := s.fullestState(); member != "" {
-		d := alerts.Add(wire.AlertStateFull, "the state database of member %s %s", member, fullText(fullest))
+		d := alerts.Add(wire.AlertStateFull, "the state database of member %s %s", member, fullnessText(fullest))
 		advise(s.describeSpace(d, member, fullest))
 	}
 }
@@ -113,7 +113,7 @@ func adviseStateSize(d *Draft, size, limit uint64, inArgs []string) {
 	}
 }
 
-func fullText(r health.Room) string {
+func fullnessText(r health.Room) string {
 	if r.Exhausted {
 		return "is full"
 	}

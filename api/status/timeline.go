@@ -53,7 +53,7 @@ func (t *timeline) add(e fsm.Event, entry wire.TimelineEntry) {
 }
 
 func (t *timeline) addIncident(i *incident) {
-	entry := wire.TimelineEntry{Text: i.view().Text, Incident: true, Members: []string{i.Subject, i.lost}}
+	entry := wire.TimelineEntry{Text: i.view().Text, Incident: true, Members: []string{i.Subject, i.lostHolder}}
 	for _, o := range t.state.Operations {
 		if failed(o) && o.Ended == i.At && o.Kind == i.Details().Operation {
 			entry.Operation, entry.Members = idText(o.ID), operationMembers(o)
