@@ -93,7 +93,7 @@ func (p *Plan) chooseHTTPAddress(ctx context.Context, ctr *container) (err error
 		host = "127.0.0.1"
 	}
 	address, n := net.JoinHostPort(host, port), &p.Node
-	grows := slices.ContainsFunc(managerPlugins, func(plugin string) bool { return !n.Has(plugin) })
+	addsAPIs := slices.ContainsFunc(managerPlugins, func(plugin string) bool { return !n.Has(plugin) })
 	hasSocket := n.Get("unix-socket-path") != ""
 	switch {
 	case number == 0: // off, by category, or only inside a container
@@ -102,15 +102,15 @@ func (p *Plan) chooseHTTPAddress(ctx context.Context, ctr *container) (err error
 	case !isLoopback(host) && n.Has("chain_api_plugin"):
 		p.Public = address
 		p.HTTP, err = p.freeAddress(ctx, number+1)
-	case isLoopback(host) && (!grows && !p.NoProducer || !p.hasHTTP()): // assume that a relay's port has clients
+	case isLoopback(host) && (!addsAPIs && !p.NoProducer || !p.hasHTTP()): // assume that a relay's port has clients
 		p.HTTP = address
 	default:
 		p.HTTP, err = p.freeAddress(ctx, distantPort(number))
-		p.kept = address
+		p.keptAPIAddress = address
 		p.keepAPIsAt(address, isLoopback(host))
 		p.Settings.change("nodeos also serves its whole API on %s, for the manager: keep proxies away from it", p.HTTP)
 	}
-	if hasSocket && (grows || p.kept != "") {
+	if hasSocket && (addsAPIs || p.keptAPIAddress != "") {
 		p.keepSocket()
 	}
 	return err
@@ -184,7 +184,7 @@ func (p *Plan) freeAddress(ctx context.Context, first int) (string, error) {
 // privileged reports whether the new node or the public API listens on a port below 1024.
 func (p *Plan) privileged() bool {
 	ports := p.configuredPorts()
-	for _, address := range []string{p.HTTP, p.P2P, p.Public, p.kept} {
+	for _, address := range []string{p.HTTP, p.P2P, p.Public, p.keptAPIAddress} {
 		_, port, _ := net.SplitHostPort(address)
 		number, _ := strconv.Atoi(port)
 		ports = append(ports, number)

@@ -46,14 +46,14 @@ func (r *Record) detachSummary(keep bool) []string {
 // returns to the cluster. If keep is true, the other members continue to produce, and the old node stays stopped. It
 // resumes an interrupted run.
 func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, err error) {
-	if err := s.System.vet(ctx, r); err != nil {
+	if err := s.System.validateRecord(ctx, r); err != nil {
 		return "", err
 	}
 	m := s.newMove(r, "detach")
 	old, err := m.oldNodesWithoutOrphans(ctx)
 	switch {
 	case err != nil:
-	case r.Step == Detached && r.retired():
+	case r.Step == Detached && r.isRetired():
 		return "", &Problem{r.Home + " was detached already", ""}
 	case r.Step == Detached, r.Step == Kept && keep:
 		m.oldWorking = true
@@ -72,7 +72,7 @@ func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, 
 		home, err = m.detach(ctx, len(old) > 0)
 	}
 	if err != nil {
-		return "", m.failed(ctx, err, "see: roundtable status; then repeat the command")
+		return "", m.wrapFailure(ctx, err, "see: roundtable status; then repeat the command")
 	}
 	return home, nil
 }
@@ -80,7 +80,7 @@ func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, 
 // undoPreparation undoes an attach that has left the old node running.
 func (m *move) undoPreparation(ctx context.Context) (string, error) {
 	ctx = context.WithoutCancel(ctx)
-	if state, _ := m.state(ctx); m.signs && state.holder() != "" {
+	if state, _ := m.state(ctx); m.oldSigns && state.holder() != "" {
 		if err := m.yield(ctx, startTimeout); err != nil {
 			return "", err
 		}
@@ -95,21 +95,21 @@ func (m *move) detach(ctx context.Context, oldRunning bool) (string, error) {
 	r := m.r
 	state, err := m.ensureManager(ctx, !oldRunning)
 	if err == nil && !oldRunning {
-		err = m.prepareReturn(ctx, state)
+		err = m.prepareSwitchBack(ctx, state)
 	}
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return "", err
 	}
 	ctx = context.WithoutCancel(ctx)
-	r.Produced = m.signs
-	if !m.signs {
+	r.Produced = m.oldSigns
+	if !m.oldSigns {
 		r.Peers = r.Peers || state.Members != 1
 		if err := m.handOverAndLeave(ctx, state); err != nil {
 			return "", err
 		}
 	}
 	if err := m.toOld(ctx); err != nil {
-		if !m.moving || errors.Is(err, errNoYield) && (oldRunning || state.Members == 0) { // nothing to undo
+		if !m.switchBegun || errors.Is(err, errNoYield) && (oldRunning || state.Members == 0) { // nothing to undo
 			return "", err
 		}
 		return "", m.fallBack(ctx, err)
@@ -135,10 +135,10 @@ func (m *move) ensureManager(ctx context.Context, withNode bool) (State, error) 
 	return m.awaitNode(ctx, withNode && m.starts > 0, stuckTimeout), ctx.Err()
 }
 
-// prepareReturn waits until it is time to start the old node, or returns why it must not start.
-func (m *move) prepareReturn(ctx context.Context, state State) error {
-	refusal := m.checkReturn(ctx, state)
-	if m.signs {
+// prepareSwitchBack waits until it is time to start the old node, or returns why it must not start.
+func (m *move) prepareSwitchBack(ctx context.Context, state State) error {
+	refusal := m.checkSwitchBack(ctx, state)
+	if m.oldSigns {
 		known, err := m.checkThirdNode(ctx, state)
 		if err != nil {
 			return err
@@ -155,8 +155,8 @@ func (m *move) prepareReturn(ctx context.Context, state State) error {
 	return m.awaitGap(ctx, m.round)
 }
 
-// checkReturn decides whether the old node will sign, and refuses to switch back if that is certain to fail.
-func (m *move) checkReturn(ctx context.Context, state State) error {
+// checkSwitchBack decides whether the old node will sign, and refuses to switch back if that is certain to fail.
+func (m *move) checkSwitchBack(ctx context.Context, state State) error {
 	r := m.r
 	config, err := r.oldSettings()
 	if err != nil {
@@ -176,7 +176,7 @@ func (m *move) checkReturn(ctx context.Context, state State) error {
 		r.Paused = true
 	case match.matches:
 		m.Say("the chain wants the old node's key by now, and it is not paused: production goes to it")
-		m.signs = true
+		m.oldSigns = true
 	}
 	return m.checkOneTimeOptions(ctx)
 }
@@ -199,7 +199,7 @@ func (m *move) handOverAndLeave(ctx context.Context, state State) error {
 			"first give production to another node: roundtable yield",
 		}
 	}
-	if state.holder() == r.Member || state.Lease == nil && state.Members > 1 && m.signs {
+	if state.holder() == r.Member || state.Lease == nil && state.Members > 1 && m.oldSigns {
 		m.Say("another member takes over production")
 		if err := m.pollUntil(ctx, startTimeout, "another member", func(ctx context.Context) (string, error) {
 			return "", m.Cluster.HandOver(ctx)
@@ -207,7 +207,7 @@ func (m *move) handOverAndLeave(ctx context.Context, state State) error {
 			return err
 		}
 	}
-	if state.holder() != "" && (m.signs || state.holder() == r.Member) {
+	if state.holder() != "" && (m.oldSigns || state.holder() == r.Member) {
 		if err := m.awaitOtherMember(ctx); err != nil {
 			return err
 		}
@@ -231,7 +231,7 @@ func (s State) yielded() bool { return s.holder() == "" && s.Lease != nil && s.L
 
 // awaitOtherMember waits until another member is seen to produce.
 func (m *move) awaitOtherMember(ctx context.Context) error {
-	p := proof{side: "the cluster", after: m.slot() + 1}
+	p := productionCheck{side: "the cluster", after: m.slot() + 1}
 	return m.pollUntil(ctx, readyTimeout/3, "a block of another member", func(ctx context.Context) (string, error) {
 		state, err := m.state(ctx)
 		if err != nil {
@@ -263,7 +263,7 @@ func (m *move) keepProduction(ctx context.Context) (string, error) {
 		m.Say("production is with a node outside the cluster, and stays there")
 	case state.Members == 1:
 		return "", &Problem{"there is no other member that could keep production", "omit --keep-production"}
-	case r.Step != Attached && m.signs && state.holder() == "" && state.Lease != nil:
+	case r.Step != Attached && m.oldSigns && state.holder() == "" && state.Lease != nil:
 		return "", &Problem{"the cluster does not produce, so there is nothing to keep", "first finish the attach: repeat it"}
 	case state.holder() == "" && state.Lease != nil && !r.Relay:
 		m.Say("no member holds the lease, and this command does not change that")
@@ -314,14 +314,14 @@ func (m *move) removeMember(ctx context.Context) (string, error) {
 		return "", errors.Join(errors.New("the old node has exited in the meantime"), err)
 	}
 	if !m.votesOutside { // otherwise, activating this key would take the vote from another unmanaged node
-		m.noteFinalizerKey()
+		m.warnAboutFinalizerKey()
 	}
 	return m.cleanUp(ctx, Detached)
 }
 
-// noteFinalizerKey warns that the old node might not vote, because a stopping manager makes another member's key the
-// active one.
-func (m *move) noteFinalizerKey() {
+// warnAboutFinalizerKey warns that the old node might not vote, because a stopping manager makes another member's key
+// the active one.
+func (m *move) warnAboutFinalizerKey() {
 	config, _ := m.r.oldSettings()
 	for _, provider := range values(config, "signature-provider") {
 		if key, _, _ := strings.Cut(provider, "="); strings.HasPrefix(key, "PUB_BLS_") && m.r.Peers {

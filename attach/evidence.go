@@ -34,8 +34,8 @@ func (p *Plan) observe(ctx context.Context, s *System) {
 	if err != nil && e.unknownReason == "" {
 		e.unknownReason = err.Error()
 	}
-	e.logsBlocks = producedSince(p.log(ctx, s), time.Now().Add(-round-maxHeadDelay))
-	p.logged = nil
+	e.logShowsProduction = producedSince(p.log(ctx, s), time.Now().Add(-round-maxHeadDelay))
+	p.cachedLog = nil
 }
 
 // queryPaused returns the old node's pause flag, or why it is unknown.
@@ -85,7 +85,7 @@ func (p *Plan) queryChain(ctx context.Context, s *System) (round time.Duration, 
 	}
 	e.schedules, p.Schedule = &schedules, schedules.Active.Names()
 	round = time.Duration(len(p.Schedule)) * window
-	e.current = time.Since(p.info.HeadTime.Time) < round+maxHeadDelay
+	e.inSync = time.Since(p.info.HeadTime.Time) < round+maxHeadDelay
 	if finalizers, err := c.FinalizerInfo(ctx); err == nil {
 		e.savanna = finalizers.Active != nil
 	}
@@ -95,7 +95,7 @@ func (p *Plan) queryChain(ctx context.Context, s *System) (round time.Duration, 
 	}
 	block, signed := lastBlock(ctx, c, p.info.HeadNum, e.accounts, time.Now().Add(-round-window))
 	if e.signed = signed; signed == yes {
-		e.signedHere = origin(p.log(ctx, s), block)
+		e.signedHere = producedLocally(p.log(ctx, s), block)
 	}
 	return round, nil
 }
@@ -132,10 +132,10 @@ func registrations(ctx context.Context, c *node.Client, accounts []string) (all 
 
 // log returns the end of the old node's log, from its file or from the journal; it is empty if the log goes elsewhere.
 func (p *Plan) log(ctx context.Context, s *System) []byte {
-	if p.logged == nil {
-		p.logged = readLog(ctx, s, &p.Node)
+	if p.cachedLog == nil {
+		p.cachedLog = readLog(ctx, s, &p.Node)
 	}
-	return p.logged
+	return p.cachedLog
 }
 
 func readLog(ctx context.Context, s *System, n *running.Node) []byte {
@@ -148,8 +148,8 @@ func readLog(ctx context.Context, s *System, n *running.Node) []byte {
 	return []byte(out)
 }
 
-// origin reports whether a node's log shows that it produced a block (yes) or received it (no).
-func origin(log []byte, block node.BlockInfo) answer {
+// producedLocally reports whether a node's log shows that it produced a block (yes) or received it (no).
+func producedLocally(log []byte, block node.BlockInfo) answer {
 	for e := range blockEvents(log) {
 		if e.Block.Num == block.Num && chain.SameID(e.Block.ID, block.ID) {
 			return answerOf(e.Kind == node.EventProduced)

@@ -31,7 +31,7 @@ func (r *Record) installGuard() error {
 		return nil
 	}
 	return asOwner(filepath.Dir(r.Config), func() error {
-		if guarded, _ := r.guarded(); guarded {
+		if guarded, _ := r.hasGuardFile(); guarded {
 			return r.writeGuard() // it names the home, which may have moved
 		}
 		// Link instead of renaming, because if config.ini were briefly missing, nodeos would start with its defaults.
@@ -49,8 +49,8 @@ func (r *Record) writeGuard() error {
 	return durable.Write(r.Config, []byte(text))
 }
 
-// guarded reports whether config.ini is still the guard file that nodeos refuses.
-func (r *Record) guarded() (bool, error) {
+// hasGuardFile reports whether config.ini is still the guard file that nodeos refuses.
+func (r *Record) hasGuardFile() (bool, error) {
 	if r.Config == "" {
 		return true, nil
 	}
@@ -69,7 +69,7 @@ func (r *Record) restoreConfig() error {
 	}
 	return asOwner(filepath.Dir(r.Config), func() error {
 		if _, err := os.Lstat(savedConfigPath(r.Config)); errors.Is(err, fs.ErrNotExist) {
-			if guarded, _ := r.guarded(); guarded {
+			if guarded, _ := r.hasGuardFile(); guarded {
 				return &Problem{savedConfigPath(r.Config) + " is missing", "put the old node's configuration there"}
 			}
 			return nil // already restored

@@ -18,8 +18,8 @@ import (
 // detachedMarker is part of the name of a home that was detached.
 const detachedMarker = ".detached-"
 
-// retired reports whether the home has been renamed by a detach.
-func (r *Record) retired() bool { return strings.Contains(filepath.Base(r.Home), detachedMarker) }
+// isRetired reports whether the home has been renamed by a detach.
+func (r *Record) isRetired() bool { return strings.Contains(filepath.Base(r.Home), detachedMarker) }
 
 // makeHome creates the home's folder for the manager's user, and records what it already contains.
 func (r *Record) makeHome() error {
@@ -60,7 +60,7 @@ func (m *move) cleanUp(ctx context.Context, last Step) (home string, err error) 
 	if err := r.write(last); err != nil {
 		return "", err
 	}
-	if !r.retired() { // once retired, the unit and data may belong to a new manager
+	if !r.isRetired() { // once retired, the unit and data may belong to a new manager
 		if err := errors.Join(m.System.uninstall(ctx, r), r.dropDataLock()); err != nil {
 			return "", err
 		}

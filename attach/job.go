@@ -28,7 +28,7 @@ func (s *Steps) launch(ctx context.Context, run func(context.Context) error) *jo
 	return j
 }
 
-func (j *job) over() bool {
+func (j *job) finished() bool {
 	select {
 	case <-j.done:
 		return true
@@ -39,12 +39,12 @@ func (j *job) over() bool {
 
 // finishedFor reports whether the command exited at least d ago.
 func (j *job) finishedFor(d time.Duration, now time.Time) bool {
-	return j.over() && now.Sub(j.ended) >= d
+	return j.finished() && now.Sub(j.ended) >= d
 }
 
 // explain adds the command's error, if it has one, to an observed failure.
 func (j *job) explain(err error) error {
-	if j.over() {
+	if j.finished() {
 		return errors.Join(err, j.err)
 	}
 	return err
@@ -69,9 +69,9 @@ func (s *Steps) finishStop(j *job, grace time.Duration) {
 	}
 }
 
-// grace returns the time limit for finishStop. A script may use part of the gap between our windows. systemctl and
-// docker get longer, because killing them would not cancel the work that they have requested.
-func (m *move) grace(script bool) time.Duration {
+// stopGracePeriod returns the time limit for finishStop. A script may use part of the gap between our windows.
+// systemctl and docker get longer, because killing them would not cancel the work that they have requested.
+func (m *move) stopGracePeriod(script bool) time.Duration {
 	if !script {
 		return time.Minute
 	}

@@ -30,7 +30,7 @@ func (p *Plan) ownKeys() []string {
 	if len(p.Node.All("signature-provider"))+len(p.Node.All("private-key")) == 0 {
 		return []string{developmentKey}
 	}
-	return slices.Concat(p.Settings.Public, p.Settings.remote)
+	return slices.Concat(p.Settings.Public, p.Settings.keosdKeys)
 }
 
 // onChainKeys are the on-chain keys of the node's accounts.

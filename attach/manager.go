@@ -83,7 +83,7 @@ func (m *move) liveState(ctx context.Context) (State, error) {
 // canStartManager reports whether the home still belongs to a member.
 func (m *move) canStartManager() bool {
 	r := m.r
-	return r.hasHome() && !r.Others && r.Step != Kept && !r.retired() && (r.installed() || m.service != nil)
+	return r.hasHome() && !r.Others && r.Step != Kept && !r.isRetired() && (r.installed() || m.service != nil)
 }
 
 // installed reports whether the files that attach adds for the manager's unit are in place.
@@ -117,14 +117,14 @@ func (m *move) awaitNode(ctx context.Context, wanted bool, limit time.Duration) 
 func (m *move) stopManager(ctx context.Context) error {
 	script := m.r.Manager.Start != ""
 	foreign := !script && m.System.checkUnitIsFree(m.r.Home) != nil
-	switch left, err := m.stillRunning(); {
+	switch left, err := m.describeRunning(); {
 	case err != nil:
 		return err
-	case m.r.retired() && left != "":
+	case m.r.isRetired() && left != "":
 		return &Problem{"another manager uses " + m.r.Data + " now", "detach that one instead"}
 	case foreign && left != "":
 		return &Problem{m.r.unit() + " does not run the manager in " + m.r.Home, "stop that manager yourself, then try again"}
-	case m.r.retired(), foreign: // the unit may run a new member by now
+	case m.r.isRetired(), foreign: // the unit may run a new member by now
 		return nil
 	case left == "" && m.starts == 0 && script: // the script might act on the stale pid of an earlier manager
 		return nil
@@ -139,7 +139,7 @@ func (m *move) stopManager(ctx context.Context) error {
 		return err
 	})
 	err := m.awaitExit(ctx, "the manager to exit", func(ctx context.Context) (string, error) {
-		left, err := m.stillRunning()
+		left, err := m.describeRunning()
 		if left != "" && m.since(began) > stopTimeout {
 			if state, err := m.state(ctx); err == nil && state.Node != "stopping" && state.Node != "stopped" {
 				return "", &Problem{
@@ -154,13 +154,13 @@ func (m *move) stopManager(ctx context.Context) error {
 		defer stop.kill()
 		return stop.explain(err)
 	}
-	m.finishStop(stop, m.grace(script))
+	m.finishStop(stop, m.stopGracePeriod(script))
 	m.starts = 0
 	return nil
 }
 
-// stillRunning describes what is still running, the manager or its node; "" if neither is.
-func (m *move) stillRunning() (string, error) {
+// describeRunning describes what is still running, the manager or its node; "" if neither is.
+func (m *move) describeRunning() (string, error) {
 	if runs, err := m.host.managerRunning(m.r.Home); runs || err != nil {
 		return "it still runs", err
 	}

@@ -29,22 +29,22 @@ type move struct {
 	round   Round
 	service map[string]string // the unit's drop-in and tmpfiles configuration, if not yet installed
 
-	signs        bool // the old node signs when it runs, so the move affects production
-	yielded      bool // the cluster has confirmed a yield, and nothing has suggested a takeover since
-	oldWorking   bool // the old node was confirmed working and has not been stopped since
-	moving       bool // a move has begun, so giving up may leave no signer
-	urgent       bool // the cluster holds the lease, but must give it up without waiting for a gap
-	noStrays     bool // the start command has never run, so skip Record.stray
-	startChecked bool // the old node's start command has passed checkOneTimeOptions
-	early        bool // the cluster may take over while the old node writes its state
-	votesOutside bool // from the latest State
-	starts       int  // how often this run has started the manager
-	restarts     int  // how many of those starts replaced a manager that had exited
-	start        *job // the old node's start command, if launched by this run
+	oldSigns      bool // the old node signs when it runs, so the move affects production
+	yielded       bool // the cluster has confirmed a yield, and nothing has suggested a takeover since
+	oldWorking    bool // the old node was confirmed working and has not been stopped since
+	switchBegun   bool // a move has begun, so giving up may leave no signer
+	mustYieldNow  bool // the cluster holds the lease, but must give it up without waiting for a gap
+	noStrays      bool // the start command has never run, so skip Record.isStray
+	startChecked  bool // the old node's start command has passed checkOneTimeOptions
+	earlyTakeover bool // the cluster may take over while the old node writes its state
+	votesOutside  bool // from the latest State
+	starts        int  // how often this run has started the manager
+	restarts      int  // how many of those starts replaced a manager that had exited
+	start         *job // the old node's start command, if launched by this run
 }
 
 func (s *Steps) newMove(r *Record, command string) *move {
-	return &move{Steps: s, r: r, command: command, host: s.System.machine(), signs: r.Produced}
+	return &move{Steps: s, r: r, command: command, host: s.System.machine(), oldSigns: r.Produced}
 }
 
 func (s *Steps) since(t time.Time) time.Duration { return s.Now().Sub(t) }
@@ -57,13 +57,13 @@ func (m *move) recordStep(step Step) error {
 	before := m.r.Step
 	err := m.r.write(step)
 	switch {
-	case err != nil && !m.moving:
+	case err != nil && !m.switchBegun:
 		m.r.Step = before
 		return err
 	case err != nil:
 		m.Say("continuing, although the step could not be recorded: %v", err)
 	}
-	m.moving = true
+	m.switchBegun = true
 	return nil
 }
 
@@ -95,7 +95,7 @@ func (s *Steps) pollUntil(
 	defer cancel()
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	last, note := "no answer", s.Now().Add(firstNote)
+	last, nextNotice := "no answer", s.Now().Add(firstNote)
 	for {
 		missing, err := check(limited)
 		if _, final := errors.AsType[*Problem](err); final || missing == "" && err == nil {
@@ -107,9 +107,9 @@ func (s *Steps) pollUntil(
 		if missing != "" {
 			last = missing
 		}
-		if s.Now().After(note) {
+		if s.Now().After(nextNotice) {
 			s.Say("waiting for %s: %s", what, last)
-			note = s.Now().Add(laterNotes)
+			nextNotice = s.Now().Add(laterNotes)
 		}
 		select {
 		case <-limited.Done():
@@ -131,14 +131,14 @@ func (s *noRollbackError) Unwrap() error { return s.error }
 const (
 	onlyOldNodeSigns     = "Only the old node can sign now"
 	onlyClusterSigns     = "Only the cluster can sign now"
-	both                 = "BOTH the old node and the cluster can sign now"
-	nobody               = "NOBODY can sign now"
+	bothCanSign          = "BOTH the old node and the cluster can sign now"
+	nobodyCanSign        = "NOBODY can sign now"
 	signerUnknown        = "It is unknown whether anybody signs now"
 	productionUnaffected = "The old node is not a producer, so production stays where it was"
 )
 
-// failed wraps an error with a description of which side can sign. A Problem's own hint overrides the given one.
-func (m *move) failed(ctx context.Context, err error, hint string) error {
+// wrapFailure wraps an error with a description of which side can sign. A Problem's own hint overrides the given one.
+func (m *move) wrapFailure(ctx context.Context, err error, hint string) error {
 	if p, ok := errors.AsType[*Problem](err); ok && p.Hint != "" {
 		hint = p.Hint
 	}
@@ -157,12 +157,12 @@ func (m *move) describeSigners(ctx context.Context) string {
 		return "The old node runs as " + processList(old) + "."
 	case m.r.Relay:
 		return "The old node is stopped."
-	case !m.signs && runs:
+	case !m.oldSigns && runs:
 		return fmt.Sprintf("%s. It runs as %s.", productionUnaffected, processList(old))
-	case !m.signs:
+	case !m.oldSigns:
 		return productionUnaffected + ". It is stopped."
 	case runs && holder != "":
-		return fmt.Sprintf("%s: stop %s at once, or run roundtable yield.", both, processList(old))
+		return fmt.Sprintf("%s: stop %s at once, or run roundtable yield.", bothCanSign, processList(old))
 	case runs && m.oldWorking:
 		return fmt.Sprintf("%s: it runs as %s.", onlyOldNodeSigns, processList(old))
 	case runs:
@@ -172,7 +172,7 @@ func (m *move) describeSigners(ctx context.Context) string {
 	case !m.yielded && m.r.Step == Attached && state.yielded():
 		return signerUnknown + ": the old node is stopped, and the cluster has yielded to a node outside it."
 	case m.yielded || stateErr == nil && state.Lease != nil:
-		return nobody + ": the old node is stopped, and no member holds the lease."
+		return nobodyCanSign + ": the old node is stopped, and no member holds the lease."
 	}
 	return signerUnknown + ": the old node is stopped, and this host's manager does not answer. Check on another member."
 }

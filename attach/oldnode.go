@@ -19,7 +19,7 @@ import (
 // oldNode is a process that belongs to the old node.
 type oldNode struct {
 	running.Node
-	stray bool // see Record.stray
+	isStray bool // see Record.isStray
 }
 
 // oldNodes returns the old node's processes: the recorded one, any other unmanaged user of the data, and strays. After
@@ -49,16 +49,16 @@ func (m *move) oldNodes() (all []oldNode, err error) {
 	}
 	others, _, err := m.host.Find()
 	for _, n := range others {
-		if r.stray(&n) && !listed(n.PID) {
-			all = append(all, oldNode{Node: n, stray: true})
+		if r.isStray(&n) && !listed(n.PID) {
+			all = append(all, oldNode{Node: n, isStray: true})
 		}
 	}
 	return all, err
 }
 
-// stray reports whether a node looks like the result of the old node's start command, although it runs on other data.
+// isStray reports whether a node looks like the result of the old node's start command, although it runs on other data.
 // That happens with scripts that depend on their folder or environment. It may still sign.
-func (r *Record) stray(n *running.Node) bool {
+func (r *Record) isStray(n *running.Node) bool {
 	const precision = 2 * time.Second // of a process' start time
 	if n.Managed || n.DataDir == r.Data || n.Started.Before(r.Launched.Add(-precision)) {
 		return false
@@ -86,7 +86,7 @@ func processList(nodes []oldNode) string {
 		switch {
 		case n.PID <= 0:
 			all = append(all, "a process in another container")
-		case n.stray:
+		case n.isStray:
 			all = append(all, fmt.Sprintf("pid %d (other data: %s)", n.PID, n.DataDir))
 		default:
 			all = append(all, fmt.Sprintf("pid %d", n.PID))

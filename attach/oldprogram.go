@@ -33,7 +33,7 @@ func (p *Plan) recordProgram() {
 	r, n := p.record, &p.Node
 	r.Program = p.Program
 	if n.Container != "" {
-		r.Image = release(p.info.Version)
+		r.Image = releaseVersion(p.info.Version)
 	} else if _, script := readScript(p.Program); !script && filepath.IsAbs(n.Program) {
 		r.Program = n.Program
 	}
@@ -54,7 +54,9 @@ func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
 		s.Say("not checked: whether %s can read the state, because this member's node does not run", r.Program)
 		return nil
 	}
-	now := node.Program{Path: s.System.executable(nodes[i]), Args: withoutFolders(nodes[i].Args), Env: nodes[i].Env}
+	now := node.Program{
+		Path: s.System.executable(nodes[i]), Args: withoutManagedOptions(nodes[i].Args), Env: nodes[i].Env,
+	}
 	old := node.Program{Path: r.Program, Env: now.Env}
 	if r.Owner.Container == "" && fsutil.SameFile(old.Path, now.Path) {
 		return nil
@@ -62,17 +64,17 @@ func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
 	version := "of unknown version"
 	if state, err := s.newMove(r, "detach").state(ctx); err == nil {
 		if info, err := query(ctx, s.System.machine(), state.NodeAPI, nodeAPI.Info); err == nil {
-			version = release(info.Version)
+			version = releaseVersion(info.Version)
 		}
 	}
-	return r.Manager.asUser(func() error { return s.compare(ctx, r, old, now, version) })
+	return r.Manager.asUser(func() error { return s.compareBinaries(ctx, r, old, now, version) })
 }
 
-// compare implements CheckOldProgram for two different files. version is the version of the running binary.
-func (s *Steps) compare(ctx context.Context, r *Record, old, now node.Program, version string) error {
+// compareBinaries implements CheckOldProgram for two different files. version is the version of the running binary.
+func (s *Steps) compareBinaries(ctx context.Context, r *Record, old, now node.Program, version string) error {
 	fixHint := fmt.Sprintf("install nodeos %s as %s", version, old.Path) + nodeosFlagHint
 	out, err := runNodeos(ctx, old, "--full-version", nil)
-	oldVersion, where := release(out), old.Path
+	oldVersion, where := releaseVersion(out), old.Path
 	if r.Owner.Container != "" {
 		oldVersion, where = cmp.Or(r.Image, oldVersion), "in the "+r.Owner.String()
 		fixHint = "a container cannot get another image, so keep it stopped: roundtable detach --keep-production; " +
@@ -83,7 +85,7 @@ func (s *Steps) compare(ctx context.Context, r *Record, old, now node.Program, v
 	difference := fmt.Sprintf("this member runs nodeos %s, and the old node would run %s (%s)",
 		version, cmp.Or(oldVersion, "an unknown version"), where)
 	reads := false
-	if err == nil && oldVersion != release(out) {
+	if err == nil && oldVersion != releaseVersion(out) {
 		err = errors.New("this host has no copy of that version")
 	} else if err == nil {
 		reads, err = canReadState(ctx, r.Home, old, now)
@@ -130,8 +132,8 @@ func (s *System) executable(n running.Node) string {
 	return exe
 }
 
-// withoutFolders strips the manager's own options and the chain-specific ones from a running node's arguments.
-func withoutFolders(args []string) []string {
+// withoutManagedOptions strips the manager's own options and the chain-specific ones from a running node's arguments.
+func withoutManagedOptions(args []string) []string {
 	return nodeargs.Parse(isolatedArgs(nodeargs.Parse(args))).Without(func(o nodeargs.Option) bool {
 		return o.MayBe("config-dir", "data-dir", "pause-on-startup", "enable-stale-production", "genesis-json")
 	}).Args()

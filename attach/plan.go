@@ -59,10 +59,10 @@ type Plan struct {
 	Env            map[string]string // node.env; the values may be secret
 	CPU            string            // node.cpu
 
-	kept    string // the old API address, if nodeos keeps serving only the old paths there
-	record  *Record
-	service map[string]string // files by path below /etc; nil unless systemd runs the manager
-	unit    service           // the source of those files
+	keptAPIAddress string // the old API address, if nodeos keeps serving only the old paths there
+	record         *Record
+	service        map[string]string // files by path below /etc; nil unless systemd runs the manager
+	unit           service           // the source of those files
 
 	groups     []int // the old node's supplementary groups
 	api        apiEndpoints
@@ -71,13 +71,13 @@ type Plan struct {
 	verdict    verdict
 	role       string          // Options.Role
 	registered []node.Producer // the system contract's entries, for accounts outside the schedule
-	logged     []byte          // the end of the old node's log, while it is searched
+	cachedLog  []byte          // the end of the old node's log, while it is searched
 
-	config     []byte            // the old config.ini
-	features   map[string][]byte // the files in its protocol-features-dir
-	keys       []string          // the public keys of the manager's signer
-	finalizers []string          // the node's public BLS keys
-	checked    []string          // what the trial runs showed, for the plan
+	config       []byte            // the old config.ini
+	features     map[string][]byte // the files in its protocol-features-dir
+	keys         []string          // the public keys of the manager's signer
+	finalizers   []string          // the node's public BLS keys
+	trialResults []string          // what the trial runs showed, for the plan
 }
 
 // Find returns the running node that the options select.
@@ -165,7 +165,7 @@ func draftPlan(ctx context.Context, s *System, o Options) (*Plan, error) {
 		return nil, err
 	}
 	p.observe(ctx, s)
-	p.environment(o.ManagerStart != "")
+	p.planEnvironment(o.ManagerStart != "")
 	for _, step := range []func() error{
 		func() error { return p.checkProgram(ctx) },
 		func() error { return p.convert(ctx, layout) },
@@ -182,8 +182,8 @@ func draftPlan(ctx context.Context, s *System, o Options) (*Plan, error) {
 		}
 	}
 	p.publicAPI()
-	p.notePeers(ctx)
-	p.noteUnitCommands(ctx, s, nodeOwner.Unit)
+	p.listAPIPeers(ctx)
+	p.listUnitCommands(ctx, s, nodeOwner.Unit)
 	p.fillRecord(s, o, nodeOwner)
 	return p, p.record.checkCommands()
 }
@@ -294,7 +294,7 @@ func (p *Plan) planService(ctx context.Context, s *System, o Options, layout dat
 	if old.Capabilities&^(1<<unix.CAP_NET_BIND_SERVICE) != 0 {
 		p.Settings.drop("capabilities (mask %#x), except those that its files and ports need", old.Capabilities)
 	}
-	if slices.Contains(p.unit.writable(), "/") {
+	if slices.Contains(p.unit.writableDirs(), "/") {
 		p.Settings.change("the service's file system is not read-only: nodeos moves files between folders that only share /")
 	}
 	if err := s.checkUnitIsFree(o.Home); err != nil {
@@ -333,10 +333,10 @@ func (p *Plan) fillRecord(s *System, o Options, nodeOwner Owner) {
 	}
 }
 
-// parseSwitch reads a boolean option. It returns otherwise if the value is empty.
-func parseSwitch(value string, otherwise bool) bool {
+// parseSwitch reads a boolean option. It returns fallback if the value is empty.
+func parseSwitch(value string, fallback bool) bool {
 	if value == "" {
-		return otherwise
+		return fallback
 	}
 	is, _ := nodeargs.Bool(value)
 	return is

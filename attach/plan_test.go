@@ -22,7 +22,7 @@ func (m *machine) golden() string {
 	}
 	text := strings.Join(p.Lines(), "\n") + "\n---- nodeos.ini\n" + p.Settings.Template +
 		"---- roundtable.service\n" + p.service[dropInFile(instance.DefaultHome)]
-	if p.Public != "" || p.kept != "" {
+	if p.Public != "" || p.keptAPIAddress != "" {
 		text = strings.ReplaceAll(text, p.HTTP, "127.0.0.1:FREE")
 	}
 	// These depend on where the temporary folder is.

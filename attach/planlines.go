@@ -28,7 +28,7 @@ func (p *Plan) Lines() []string {
 	if len(p.finalizers) == 0 && p.evidence.savanna && !p.NoProducer {
 		add("it has no finalizer key, so it cannot vote in place of another member; see the manual, Finalizer keys")
 	}
-	all = append(all, p.checked...)
+	all = append(all, p.trialResults...)
 	add("made: %s, the manager's home", r.Home)
 	for _, f := range r.Files {
 		add("made: %s", f)

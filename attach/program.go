@@ -47,7 +47,7 @@ func (p *Plan) checkGate(ctx context.Context) error {
 	return asUserWithGroups(p.Node.UID, p.Node.GID, p.groups, func() error {
 		warnings, err := node.CheckProgram(ctx, node.Program{Path: p.Program, Env: p.environ(), Home: tempHome})
 		for _, warning := range warnings {
-			note(&p.checked, "warning: %s: %s", p.Program, warning)
+			addPlanLine(&p.trialResults, "warning: %s: %s", p.Program, warning)
 		}
 		return err
 	})
@@ -69,7 +69,7 @@ func (p *Plan) checkProgram(ctx context.Context) error {
 		name := strings.TrimSpace("nodeos " + p.info.Version)
 		return &Problem{text, "install " + name + " here, and name it if it is elsewhere: --nodeos PATH"}
 	}
-	if got := release(out); p.info.Version != "" && got != release(p.info.Version) {
+	if got := releaseVersion(out); p.info.Version != "" && got != releaseVersion(p.info.Version) {
 		return &Problem{
 			fmt.Sprintf("%s is version %s, but the running node is %s", p.Program, got, p.info.Version),
 			"only the version that wrote the state is sure to read it: install that one, or first restart the old node with this one",
@@ -78,8 +78,8 @@ func (p *Plan) checkProgram(ctx context.Context) error {
 	return nil
 }
 
-// release returns a version without its commit. A nodeos built from a source archive reports "unknown".
-func release(version string) string {
+// releaseVersion returns a version without its commit. A nodeos built from a source archive reports "unknown".
+func releaseVersion(version string) string {
 	if v, err := node.ParseVersion(version); err == nil {
 		return v.String()
 	}

@@ -30,17 +30,17 @@ type observation struct {
 	verified bool       // all prerequisites were checked, so it may count as ready without a block
 }
 
-// proof decides when a side (the old node or the cluster) is confirmed to be producing.
-type proof struct {
-	side  string     // for messages
-	after chain.Slot // blocks up to this slot may be the other side's
-	late  bool       // the previous poll already found a missed window
-	ready time.Time  // when it became ready
+// productionCheck decides when a side (the old node or the cluster) is confirmed to be producing.
+type productionCheck struct {
+	side         string     // for messages
+	after        chain.Slot // blocks up to this slot may be the other side's
+	missedWindow bool       // the previous poll already found a missed window
+	ready        time.Time  // when it became ready
 }
 
 // evaluate returns either the result for the operator, or what is still missing, or a Problem if the side has missed
 // one of our windows.
-func (p *proof) evaluate(s observation) (result, missing string, err error) {
+func (p *productionCheck) evaluate(s observation) (result, missing string, err error) {
 	if s.signed > p.after {
 		return fmt.Sprintf("%s produces: it signed the block of %s", p.side, slotTime(s.signed)), "", nil
 	}
@@ -54,8 +54,8 @@ func (p *proof) evaluate(s observation) (result, missing string, err error) {
 	now, waited := chain.SlotAt(s.now.UnixMilli()), s.now.Sub(p.ready)
 	unsigned := s.round.count(max(chain.SlotAt(p.ready.UnixMilli()), p.after)+2, now-maxBlockDelaySlots)
 	// Require two polls in a row: on a busy host, one observation may be older than its timestamp.
-	wasLate := p.late
-	if p.late = unsigned >= chain.WindowSlots && waited >= firstBlockGrace; p.late && wasLate {
+	wasLate := p.missedWindow
+	if p.missedWindow = unsigned >= chain.WindowSlots && waited >= firstBlockGrace; p.missedWindow && wasLate {
 		return "", "", &Problem{fmt.Sprintf("%s signed none of our last %d slots", p.side, unsigned), ""}
 	}
 	next, scheduled := (now - maxBlockDelaySlots).Next(s.round.Schedule, s.round.ours)

@@ -85,7 +85,7 @@ type Record struct {
 	Found    []string        `json:"found,omitempty"`   // the entries that the home had before attach
 	Retired  string          `json:"retired,omitempty"` // the name under which the home is kept after detach
 
-	untrusted bool // read by root, but writable by another user; see vet
+	untrusted bool // read by root, but writable by another user; see validateRecord
 }
 
 // Endpoint is where a nodeos serves part of its API. The zero value means absent or unknown.
@@ -127,7 +127,7 @@ func ReadRecord(home string) (*Record, error) {
 	}
 	r.Home = home // it may have been moved
 	if os.Geteuid() == 0 && !onlyRootWrites(info) {
-		return &r, r.distrust(info)
+		return &r, r.markUntrusted(info)
 	}
 	return &r, nil
 }

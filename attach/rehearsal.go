@@ -59,9 +59,10 @@ func (p *Plan) trialRun(ctx context.Context, s *System) error {
 	if !p.NoProducer {
 		where += ", and works with the signing gate"
 	}
-	note(&p.checked, "checked: nodeos starts with the new configuration %s", where)
+	addPlanLine(&p.trialResults, "checked: nodeos starts with the new configuration %s", where)
 	if p.service != nil && sandbox == nil {
-		note(&p.checked, "not checked: the sandbox of %s, because systemd does not show that unit", p.record.unit())
+		addPlanLine(&p.trialResults,
+			"not checked: the sandbox of %s, because systemd does not show that unit", p.record.unit())
 	}
 	return nil
 }

@@ -32,19 +32,19 @@ func answerOf(is bool) answer {
 
 // evidence holds the observations about the old node.
 type evidence struct {
-	accounts      []string // its producer-name values
-	keys          []string // the public keys in its configuration
-	edited        bool     // config.ini was changed after startup, so accounts and keys may not be those in use
-	startsPaused  bool     // pause-on-startup
-	paused        answer
-	schedules     *node.Schedules // nil if its chain API did not answer
-	current       bool            // its head block is at most a round old
-	savanna       bool            // nodeos pauses itself when votes are missing
-	signed        answer          // the chain has a block of its accounts from the last round
-	signedHere    answer          // its log shows that it produced (yes) or received (no) that block
-	logsBlocks    bool            // its log has a block that it produced within the last round, for any account
-	registered    answer          // if unscheduled: one of its keys is registered for the account
-	unknownReason string          // why the schedules or the pause flag are unknown
+	accounts           []string // its producer-name values
+	keys               []string // the public keys in its configuration
+	edited             bool     // config.ini was changed after startup, so accounts and keys may not be those in use
+	startsPaused       bool     // pause-on-startup
+	paused             answer
+	schedules          *node.Schedules // nil if its chain API did not answer
+	inSync             bool            // its head block is at most a round old
+	savanna            bool            // nodeos pauses itself when votes are missing
+	signed             answer          // the chain has a block of its accounts from the last round
+	signedHere         answer          // its log shows that it produced (yes) or received (no) that block
+	logShowsProduction bool            // its log has a block that it produced within the last round, for any account
+	registered         answer          // if unscheduled: one of its keys is registered for the account
+	unknownReason      string          // why the schedules or the pause flag are unknown
 }
 
 // verdict is the conclusion on whether the old node is the one that signs for its accounts.
@@ -58,7 +58,7 @@ type verdict struct {
 // alongside the real producer, and a wrong no leaves the account without a signer.
 func (e evidence) evaluate() verdict {
 	switch {
-	case len(e.accounts) == 0 && e.logsBlocks:
+	case len(e.accounts) == 0 && e.logShowsProduction:
 		return verdict{why: "its log shows that it produces, but its config.ini no longer names a producer"}
 	case len(e.accounts) == 0:
 		return verdict{produces: no, why: "it has no producer-name"}
@@ -81,7 +81,7 @@ func (e evidence) evaluate() verdict {
 		return verdict{produces: yes}
 	case e.edited:
 		return verdict{why: "its config.ini was changed after it started, so the keys in use are unknown"}
-	case !e.current:
+	case !e.inSync:
 		return verdict{why: "it is not in sync with the chain"}
 	case with == 0:
 		return verdict{produces: no, why: "the schedule has none of its keys"}
@@ -96,7 +96,7 @@ func (e evidence) evaluate() verdict {
 func (e evidence) outsideSchedule() verdict {
 	absent := strings.Join(e.accounts, ", ") + " is not in the schedule"
 	switch {
-	case e.edited || !e.current || e.registered == unknown:
+	case e.edited || !e.inSync || e.registered == unknown:
 		return verdict{why: absent + ", and its registered key could not be compared", hasNoSlots: true}
 	case e.registered == no:
 		return verdict{produces: no, why: absent + ", and is registered with another key"}
@@ -187,7 +187,7 @@ func hasKey(producer node.Producer, keys []string) bool {
 // becomes a standby by default.
 func (p *Plan) chooseKind(o Options) error {
 	s := p.Settings
-	signs := len(p.evidence.accounts)+len(o.Producers) > 0 || p.evidence.logsBlocks || o.KeyFile != ""
+	signs := len(p.evidence.accounts)+len(o.Producers) > 0 || p.evidence.logShowsProduction || o.KeyFile != ""
 	hasKey := len(s.Public) > 0 || s.Keosd != ""
 	if signs && o.NoProducer {
 		return &Problem{
@@ -196,7 +196,8 @@ func (p *Plan) chooseKind(o Options) error {
 		}
 	}
 	if p.NoProducer = !signs && (o.NoProducer || o.Cluster != "" || !hasKey); p.NoProducer && hasKey {
-		note(&s.dropped, "its block-signing key, which a relay must not have: delete it from the old config.ini too")
+		addPlanLine(&s.dropped,
+			"its block-signing key, which a relay must not have: delete it from the old config.ini too")
 		s.Keys, s.Keosd, s.Public = "", "", nil
 	}
 	return nil

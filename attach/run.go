@@ -93,7 +93,7 @@ func (s *Steps) Attach(ctx context.Context, p *Plan, createHome func() error) er
 	m := s.newMove(p.record, "attach")
 	m.round, m.service, m.oldWorking = p.round(), p.service, true
 	if err := p.begin(); err != nil {
-		return m.failed(ctx, err, "repeat the command")
+		return m.wrapFailure(ctx, err, "repeat the command")
 	}
 	if err := m.prepare(ctx, p, createHome); err != nil {
 		return m.rollBack(context.WithoutCancel(ctx), err)
@@ -116,7 +116,7 @@ func (p *Plan) begin() error {
 func (m *move) prepare(ctx context.Context, p *Plan, createHome func() error) error {
 	r := m.r
 	if len(r.OneStart) > 0 {
-		r.OneStartInFiles = m.System.oneStartOptions(ctx, r).names()
+		r.OneStartInFiles = m.System.findOneTimeOptions(ctx, r).names()
 	}
 	if err := r.Manager.asUser(func() error {
 		if err := p.writeFiles(); err != nil || r.hasHome() {
@@ -175,16 +175,16 @@ func (s *Steps) Resume(ctx context.Context, r *Record) error {
 	case r.Others, !r.installed(), r.Step == Returned, r.Step == Kept, r.Step == Detached:
 		return &Problem{r.Home + " is being detached", "finish that first: roundtable detach"}
 	}
-	if err := s.System.vet(ctx, r); err != nil {
+	if err := s.System.validateRecord(ctx, r); err != nil {
 		return err
 	}
 	m := s.newMove(r, "attach")
 	if err := m.startManager(context.WithoutCancel(ctx)); err != nil {
 		return m.rollBack(context.WithoutCancel(ctx), err)
 	}
-	if m.signs {
+	if m.oldSigns {
 		if err := m.checkSinceInterruption(ctx); err != nil {
-			return m.failed(ctx, err, "repeat the command, or go back: roundtable detach")
+			return m.wrapFailure(ctx, err, "repeat the command, or go back: roundtable detach")
 		}
 	}
 	return m.toClusterOrRollBack(context.WithoutCancel(ctx))
@@ -221,7 +221,7 @@ func (m *move) checkSinceInterruption(ctx context.Context) error {
 func (m *move) toClusterOrRollBack(ctx context.Context) error {
 	err := m.toCluster(ctx, false)
 	if _, final := errors.AsType[*noRollbackError](err); final {
-		return m.failed(ctx, err, "see: roundtable status; then repeat the command, or go back: roundtable detach")
+		return m.wrapFailure(ctx, err, "see: roundtable status; then repeat the command, or go back: roundtable detach")
 	} else if err != nil {
 		return m.rollBack(ctx, err)
 	}
@@ -233,10 +233,10 @@ func (m *move) rollBack(ctx context.Context, reason error) error {
 	hint := "repeat the command to try again, or undo the rest: roundtable detach"
 	m.Say("that failed, rolling back to the old node: %v", reason)
 	state, _ := m.state(ctx)
-	leaves := state.Needed && !m.yielded && (!m.signs || m.oldNodeUntouched())
+	leaves := state.Needed && !m.yielded && (!m.oldSigns || m.oldNodeUntouched())
 	if leaves { // stopping the manager would cost the others their quorum
 		if err := m.leaveCluster(ctx); err != nil {
-			return m.failed(ctx, errors.Join(reason, err), hint)
+			return m.wrapFailure(ctx, errors.Join(reason, err), hint)
 		}
 		hint = "to try again, get a new join string: roundtable members add " + m.r.Member
 	}
@@ -249,14 +249,14 @@ func (m *move) rollBack(ctx context.Context, reason error) error {
 	if err == nil && leaves {
 		_, err = m.cleanUp(ctx, Detached)
 	}
-	return m.failed(ctx, errors.Join(reason, err), hint)
+	return m.wrapFailure(ctx, errors.Join(reason, err), hint)
 }
 
 // returnAfterFailure starts the old node again. If that fails too, another member may still be able to produce.
 func (m *move) returnAfterFailure(ctx context.Context, state State) error {
-	m.moving = true
+	m.switchBegun = true
 	err := m.checkOneTimeOptions(ctx)
-	if err == nil && !m.urgent && state.holder() != "" {
+	if err == nil && !m.mustYieldNow && state.holder() != "" {
 		err = m.awaitGap(ctx, m.round)
 	}
 	if err == nil {

@@ -44,9 +44,9 @@ type service struct {
 	proc       running.Proc
 }
 
-// writable returns the folders to make writable, with symlinks resolved. systemd makes each one a separate mount, and a
-// file cannot be renamed across mounts, so folders that exchange files get their common parent instead.
-func (v service) writable() []string {
+// writableDirs returns the folders to make writable, with symlinks resolved. systemd makes each one a separate mount,
+// and a file cannot be renamed across mounts, so folders that exchange files get their common parent instead.
+func (v service) writableDirs() []string {
 	var all []string
 	for _, dir := range v.writes {
 		all = append(all, nodedirs.Resolve(dir))
@@ -118,7 +118,7 @@ func (v service) sandbox() (all []directive) {
 			return slices.ContainsFunc(dirs, func(dir string) bool { return nodedirs.Within(path, dir) })
 		})
 	}
-	writable := v.writable()
+	writable := v.writableDirs()
 	if slices.Contains(writable, "/") {
 		return []directive{{"ProtectSystem", "no"}, {"ProtectHome", "no"}, {"PrivateTmp", "no"}}
 	}
@@ -141,9 +141,9 @@ func (v service) sandbox() (all []directive) {
 	return all
 }
 
-// volatile returns the data folders that a reboot removes.
-func (v service) volatile() (all []string) {
-	for _, dir := range v.writable() {
+// volatileDirs returns the data folders that a reboot removes.
+func (v service) volatileDirs() (all []string) {
+	for _, dir := range v.writableDirs() {
 		_, inMemory := v.proc.Mount(dir)
 		info, err := os.Stat(dir)
 		if err == nil && info.Mode()&fs.ModeSticky == 0 && (inMemory || nodedirs.Within(dir, "/tmp")) {
@@ -171,7 +171,7 @@ func (v service) files() map[string]string {
 	}
 	tmpfiles.WriteString("# roundtable attach: these folders belong to nodeos' user.\n")
 	fmt.Fprintf(&tmpfiles, "z %s 0700 %d %d -\n", quoted(v.home), v.uid, v.gid)
-	for _, dir := range v.volatile() {
+	for _, dir := range v.volatileDirs() {
 		if info, err := os.Stat(dir); err == nil {
 			uid, gid := ownerOf(info)
 			fmt.Fprintf(&tmpfiles, "d %s %04o %d %d -\n", quoted(dir), info.Mode().Perm(), uid, gid)
@@ -184,7 +184,7 @@ func (v service) files() map[string]string {
 // mountUnits names the mounts that hold the data. A mount that came up after the service would stay hidden or
 // read-only.
 func (v service) mountUnits() (units []string) {
-	for _, dir := range v.writable() {
+	for _, dir := range v.writableDirs() {
 		point, _ := v.proc.Mount(dir)
 		if point == "" || point == "/" {
 			continue

@@ -45,8 +45,8 @@ func (r *Record) managerCommand(line string) shellCommand {
 	return shellCommand{line, r.Manager.Dir, false}
 }
 
-// asRoot reports whether a command keeps root's privileges.
-func (r *Record) asRoot(c shellCommand) bool {
+// runsAsRoot reports whether a command keeps root's privileges.
+func (r *Record) runsAsRoot(c shellCommand) bool {
 	if r.Manager.UID == 0 {
 		return true
 	}
@@ -65,7 +65,7 @@ func (r *Record) checkCommands() error {
 				"correct the command; after an attach, it is in " + filepath.Join(r.Home, RecordName),
 			}
 		}
-		if os.Geteuid() == 0 && !r.asRoot(c) && needsRoot(withoutSwitchTo(r.Manager.UID, c.line), c.dir) {
+		if os.Geteuid() == 0 && !r.runsAsRoot(c) && needsRoot(withoutSwitchTo(r.Manager.UID, c.line), c.dir) {
 			return &Problem{
 				fmt.Sprintf("`%s` needs root, but other users can change %s", c.line, r.userWritableFile(c)),
 				"name a command that works as user " + userName(r.Manager.UID) + ", or move that file to a folder that root owns",
@@ -90,7 +90,7 @@ func (c shellCommand) missingProgram() string {
 
 // describeUser names the user that a command runs as, if that is not the caller.
 func (r *Record) describeUser(c shellCommand) string {
-	if c.line == "" || os.Geteuid() != 0 || r.asRoot(c) {
+	if c.line == "" || os.Geteuid() != 0 || r.runsAsRoot(c) {
 		return ""
 	}
 	return ", as user " + userName(r.Manager.UID)
@@ -99,7 +99,7 @@ func (r *Record) describeUser(c shellCommand) string {
 // shell runs a command line.
 func (s *System) shell(ctx context.Context, r *Record, c shellCommand) error {
 	line, m := c.line, r.Manager
-	if as := credential(m.UID, m.GID, groupsOf(m.UID)); as != nil && !r.asRoot(c) {
+	if as := credential(m.UID, m.GID, groupsOf(m.UID)); as != nil && !r.runsAsRoot(c) {
 		ctx, line = child.WithUser(ctx, as), loginEnv(m.UID)+withoutSwitchTo(m.UID, line)
 	}
 	if c.dir != "" {

@@ -67,7 +67,7 @@ func TestWhoRunsACommand(t *testing.T) {
 			got := user
 			if r.checkCommands() != nil {
 				got = refused
-			} else if r.asRoot([]shellCommand{r.nodeCommand(line), r.managerCommand(line)}[i]) {
+			} else if r.runsAsRoot([]shellCommand{r.nodeCommand(line), r.managerCommand(line)}[i]) {
 				got = root
 			}
 			if got != want[i] {
@@ -120,7 +120,7 @@ func TestRootTakesNoOrdersFromTheOwnersRecord(t *testing.T) {
 		must(t, os.Chown(filepath.Join(home, RecordName), otherUser, otherUser))
 		read, err := ReadRecord(home)
 		must(t, err)
-		return read, s.vet(t.Context(), read)
+		return read, s.validateRecord(t.Context(), read)
 	}
 	for name, change := range map[string]func(*Record){
 		"another unit":      func(r *Record) { r.Owner.Unit = "debug-shell.service" },

@@ -21,7 +21,7 @@ const minClosedTime = time.Second
 
 // watchableAPI returns the old node's producer API, provided that it answers and an early takeover is allowed.
 func (m *move) watchableAPI(ctx context.Context) Endpoint {
-	if !m.early || m.r.Config == "" || m.probe(ctx, m.r.ProducerAPI) != nil {
+	if !m.earlyTakeover || m.r.Config == "" || m.probe(ctx, m.r.ProducerAPI) != nil {
 		return Endpoint{}
 	}
 	return m.r.ProducerAPI
@@ -41,7 +41,7 @@ func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 	if e.api.Address == "" {
 		return nil
 	}
-	guarded, err := e.r.guarded()
+	guarded, err := e.r.hasGuardFile()
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 		if guarded {
 			return nil
 		}
-		e.urgent = true
+		e.mustYieldNow = true
 		return &Problem{"something has rewritten " + e.r.Config + ", so the old node can be started again", ""}
 	}
 	another := slices.ContainsFunc(old, func(n oldNode) bool {

@@ -41,7 +41,7 @@ func (m *move) checkOneTimeOptions(ctx context.Context) error {
 		return nil
 	}
 	r := m.r
-	found := m.System.oneStartOptions(ctx, r)
+	found := m.System.findOneTimeOptions(ctx, r)
 	for _, o := range riskyOptions {
 		where, mentioned := found[o.name]
 		used := slices.Contains(r.OneStart, o.name)
@@ -63,8 +63,8 @@ func (m *move) checkOneTimeOptions(ctx context.Context) error {
 	return nil
 }
 
-// oneStartOptions searches the old node's start command, and the scripts and environment files that it names.
-func (s *System) oneStartOptions(ctx context.Context, r *Record) optionSources {
+// findOneTimeOptions searches the old node's start command, and the scripts and environment files that it names.
+func (s *System) findOneTimeOptions(ctx context.Context, r *Record) optionSources {
 	line, name := r.Owner.Start, "the start command"
 	switch o := r.Owner; { // errors are ignored; checkOneTimeOptions does not treat an empty result as safe
 	case o.Unit != "":

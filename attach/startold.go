@@ -17,7 +17,7 @@ import (
 // oldNodeStart starts the old node and monitors it until it is confirmed to work.
 type oldNodeStart struct {
 	*move
-	proof         proof
+	production    productionCheck
 	ownerRestored bool      // the owner of an already running node has been re-enabled
 	launched      time.Time // when the start command began
 	pid           int       // the node's PID at the last poll
@@ -37,8 +37,8 @@ func (c *oldNodeStart) step(ctx context.Context) (missing string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if i := slices.IndexFunc(old, func(n oldNode) bool { return n.stray }); i >= 0 {
-		c.mustStop = !c.signs || !c.canStartManager() // otherwise fallBack stops it
+	if i := slices.IndexFunc(old, func(n oldNode) bool { return n.isStray }); i >= 0 {
+		c.mustStop = !c.oldSigns || !c.canStartManager() // otherwise fallBack stops it
 		return "", &Problem{
 			fmt.Sprintf("the start command started a node on the wrong data: %s instead of %s", processList(old[i:i+1]), r.Data),
 			"make the command independent of its folder and environment, then try again",
@@ -55,10 +55,10 @@ func (c *oldNodeStart) step(ctx context.Context) (missing string, err error) {
 	}
 	n := &old[max(0, slices.IndexFunc(old, func(n oldNode) bool { return len(n.Settings) > 0 }))].Node
 	if c.seen = c.Now(); n.PID != c.pid {
-		c.pid, c.pidSince, c.resumed, c.proof.ready = n.PID, c.Now(), false, time.Time{}
+		c.pid, c.pidSince, c.resumed, c.production.ready = n.PID, c.Now(), false, time.Time{}
 		c.api = c.findAPI(ctx, n)
 	}
-	if !c.signs {
+	if !c.oldSigns {
 		return c.awaitStandby(ctx, n)
 	}
 	s, err := c.observe(ctx, n)
@@ -67,7 +67,7 @@ func (c *oldNodeStart) step(ctx context.Context) (missing string, err error) {
 	} else if err != nil {
 		return "", err
 	}
-	result, missing, err := c.proof.evaluate(s)
+	result, missing, err := c.production.evaluate(s)
 	if result != "" {
 		c.Say("%s", result)
 	}
@@ -88,7 +88,7 @@ func (c *oldNodeStart) startOrGiveUp(ctx context.Context) (missing string, err e
 	}
 	hint := "fix the cause shown in its log, then repeat the command"
 	switch now := c.Now(); {
-	case !c.seen.IsZero() && c.since(c.seen) > retryDelay && (c.start.over() || c.since(c.seen) > appearTimeout):
+	case !c.seen.IsZero() && c.since(c.seen) > retryDelay && (c.start.finished() || c.since(c.seen) > appearTimeout):
 		return "", &Problem{"the old node exited right after starting", hint}
 	case c.start.finishedFor(appearTimeout, now), c.start.finishedFor(retryDelay, now) && c.start.err != nil,
 		c.since(c.launched) > startTimeout:
@@ -143,7 +143,7 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 	const freshSlots = 2 * chain.WindowSlots
 	info, schedules, err := c.readChain(ctx)
 	if err != nil {
-		c.proof.ready = time.Time{}
+		c.production.ready = time.Time{}
 		return observation{}, err
 	}
 	accounts, keys := c.identity(n)
@@ -156,7 +156,7 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 	} else if info.HeadNum > c.head+1 { // on a busy host, a whole window can pass between two polls
 		var known bool
 		c.round = s.round
-		if s.signed, known = c.latestOwnBlock(ctx, c.api.chain, c.proof.after); !known {
+		if s.signed, known = c.latestOwnBlock(ctx, c.api.chain, c.production.after); !known {
 			return s, errors.New("cannot read its latest blocks")
 		}
 	}
@@ -192,7 +192,7 @@ func (c *oldNodeStart) awaitLoggedBlock(ctx context.Context, n *running.Node) (m
 	if c.logRead = c.Now(); c.r.Resumed && !c.resumed {
 		return missingBlock, c.resume(ctx)
 	}
-	if !producedSince(readLog(ctx, c.System, n), time.UnixMilli(c.proof.after.UnixMilli())) {
+	if !producedSince(readLog(ctx, c.System, n), time.UnixMilli(c.production.after.UnixMilli())) {
 		return missingBlock, nil
 	}
 	c.Say("the old node produces: its log shows a new block")

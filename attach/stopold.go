@@ -64,7 +64,7 @@ func (m *move) stopOld(ctx context.Context) error {
 		m.start.kill() // it may be about to start another nodeos
 		m.start = nil
 	}
-	m.finishStop(e.stop, m.grace(r.Owner.Stop != ""))
+	m.finishStop(e.stop, m.stopGracePeriod(r.Owner.Stop != ""))
 	return nil
 }
 

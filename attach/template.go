@@ -14,9 +14,9 @@ import (
 	"roundtable/node/running"
 )
 
-// oneStartOptions are meant to be used only once. If repeated, they would destroy or replace data, stop the node, or be
+// oneTimeOptions are meant to be used only once. If repeated, they would destroy or replace data, stop the node, or be
 // refused.
-var oneStartOptions = []string{
+var oneTimeOptions = []string{
 	"snapshot", "genesis-json", "genesis-timestamp", "delete-all-blocks", "delete-state-history", "replay-blockchain",
 	"hard-replay-blockchain", "truncate-at-block", "terminate-at-block",
 }
@@ -24,7 +24,7 @@ var oneStartOptions = []string{
 // oneTimeOptionNames returns the names of a node's one-time options.
 func oneTimeOptionNames(n *running.Node) (names []string) {
 	for _, s := range n.Settings {
-		if slices.Contains(oneStartOptions, s.Key) && !slices.Contains(names, s.Key) {
+		if slices.Contains(oneTimeOptions, s.Key) && !slices.Contains(names, s.Key) {
 			names = append(names, s.Key)
 		}
 	}
@@ -46,17 +46,17 @@ type Settings struct {
 	Keosd    string   // for signer.url
 	Changes  []string // what is different, without secrets
 
-	dropped []string // what is not carried over, without secrets
-	remote  []string // the public keys that the old node signs with through Keosd
-	reads   []string // files that the node must be able to read
-	sockets []string // sockets that the node creates
+	dropped   []string // what is not carried over, without secrets
+	keosdKeys []string // the public keys that the old node signs with through Keosd
+	reads     []string // files that the node must be able to read
+	sockets   []string // sockets that the node creates
 }
 
-func (s *Settings) change(format string, args ...any) { note(&s.Changes, format, args...) }
+func (s *Settings) change(format string, args ...any) { addPlanLine(&s.Changes, format, args...) }
 
-func (s *Settings) drop(format string, args ...any) { note(&s.dropped, format, args...) }
+func (s *Settings) drop(format string, args ...any) { addPlanLine(&s.dropped, format, args...) }
 
-func note(lines *[]string, format string, args ...any) {
+func addPlanLine(lines *[]string, format string, args ...any) {
 	if text := node.Mask(fmt.Sprintf(format, args...)); !slices.Contains(*lines, text) {
 		*lines = append(*lines, text)
 	}
@@ -120,7 +120,7 @@ func (c *converter) convertArgument(g options.Setting) error {
 	switch {
 	case slices.Contains([]string{"config-dir", "data-dir", "config", "logconf"}, g.Key):
 		return nil
-	case strings.Contains(g.Value, "#") && !slices.Contains(oneStartOptions, g.Key): // it would start a comment
+	case strings.Contains(g.Value, "#") && !slices.Contains(oneTimeOptions, g.Key): // it would start a comment
 		c.s.Args = append(c.s.Args, "--"+g.Key+"="+g.Value)
 		return nil
 	case g.Key == "force-all-checks": // not allowed in config.ini
@@ -135,7 +135,7 @@ func (c *converter) convertArgument(g options.Setting) error {
 // convertSetting converts a setting; line is its original text.
 func (c *converter) convertSetting(s options.Setting, line string) error {
 	switch {
-	case slices.Contains(oneStartOptions, s.Key):
+	case slices.Contains(oneTimeOptions, s.Key):
 		c.s.drop("--%s: it is a one-time option", s.Key)
 		return nil
 	case s.Key == "signature-provider":
@@ -220,7 +220,7 @@ func (c *converter) keosd(public, url string) error {
 	if c.s.Keosd != "" && c.s.Keosd != url {
 		return &Problem{"config.ini names more than one keosd", "Roundtable signs with one: import all keys into it"}
 	}
-	c.s.Keosd, c.s.remote = url, append(c.s.remote, canonicalKey(public))
+	c.s.Keosd, c.s.keosdKeys = url, append(c.s.keosdKeys, canonicalKey(public))
 	c.s.change("signature-provider of %s: signer.url in config.toml, the same keosd", public)
 	return nil
 }

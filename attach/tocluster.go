@@ -19,9 +19,9 @@ const (
 // toCluster stops the old node and, if it was the producer, lets the cluster take over. If lastResort is true, any
 // member's node is enough; otherwise this member's node must be ready too.
 func (m *move) toCluster(ctx context.Context, lastResort bool) error {
-	m.early = m.signs && !lastResort
+	m.earlyTakeover = m.oldSigns && !lastResort
 	err := m.stopOld(ctx)
-	if m.early = false; err != nil {
+	if m.earlyTakeover = false; err != nil {
 		return err
 	}
 	if err := m.recordStep(Taking); err != nil {
@@ -40,7 +40,7 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 		return err
 	}
 	switch {
-	case m.signs:
+	case m.oldSigns:
 		m.Say("%s", t.result)
 	case m.r.Relay:
 		m.Say("the node of %s is synced and serving", m.r.Member)
@@ -65,13 +65,13 @@ type takeover struct {
 	*move
 	lastResort bool
 	last       State
-	result     string    // evidence that the cluster works; empty until then
-	oldPID     int       // an old node that is running again
-	oldSince   time.Time // when oldPID appeared
-	ownSince   time.Time // when the manager's node became the data's only user
-	reason     string    // why this member is unfit
-	reasonAt   time.Time // when reason last changed
-	proof      *proof    // nil before the cluster has taken over
+	result     string           // evidence that the cluster works; empty until then
+	oldPID     int              // an old node that is running again
+	oldSince   time.Time        // when oldPID appeared
+	ownSince   time.Time        // when the manager's node became the data's only user
+	reason     string           // why this member is unfit
+	reasonAt   time.Time        // when reason last changed
+	production *productionCheck // nil before the cluster has taken over
 }
 
 func (t *takeover) step(ctx context.Context) (missing string, err error) {
@@ -86,12 +86,12 @@ func (t *takeover) step(ctx context.Context) (missing string, err error) {
 	if state.Node == "failed" && !t.lastResort {
 		return "", &Problem{"nodeos failed to start under the manager: " + state.Reason, ""}
 	}
-	if t.signs && t.result == "" {
-		if missing, err = t.produce(ctx, state); err != nil {
+	if t.oldSigns && t.result == "" {
+		if missing, err = t.takeOverProduction(ctx, state); err != nil {
 			missing = err.Error()
 		}
 		if _, final := errors.AsType[*Problem](err); final {
-			t.urgent = true
+			t.mustYieldNow = true
 			return "", err
 		}
 	}
@@ -103,7 +103,8 @@ func (t *takeover) step(ctx context.Context) (missing string, err error) {
 	if missing != t.reason || state.Node != "running" && state.Node != "failed" {
 		t.reason, t.reasonAt = missing, t.Now()
 	}
-	if missing != "" && t.since(t.reasonAt) > stuckTimeout && (t.proof == nil || t.proof.ready.IsZero() || t.result != "") {
+	if missing != "" && t.since(t.reasonAt) > stuckTimeout &&
+		(t.production == nil || t.production.ready.IsZero() || t.result != "") {
 		return "", &Problem{missing, ""}
 	}
 	return missing, nil
@@ -116,7 +117,7 @@ func (t *takeover) checkOld() (missing string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if guarded, err := t.r.guarded(); err != nil {
+	if guarded, err := t.r.hasGuardFile(); err != nil {
 		return "", err
 	} else if !guarded && !t.lastResort {
 		return "", &Problem{"something has rewritten " + t.r.Config + ", so the old node can be started again", hint}
@@ -128,16 +129,16 @@ func (t *takeover) checkOld() (missing string, err error) {
 	if old[0].PID != t.oldPID || t.oldSince.IsZero() {
 		t.oldPID, t.oldSince = old[0].PID, t.Now()
 	} else if t.since(t.oldSince) > minUptime {
-		t.urgent = true
+		t.mustYieldNow = true
 		return "", &Problem{"the old node was started again: " + processList(old), hint}
 	}
 	return processList(old) + " uses the data", nil
 }
 
-// produce takes over production as soon as that is safe, and then waits until the cluster is confirmed to be producing.
-func (t *takeover) produce(ctx context.Context, state State) (missing string, err error) {
-	if state.holder() == "" && (t.proof == nil || state.Lease != nil && state.Lease.Yielded != 0) {
-		if missing, err := t.mayTakeOver(state); missing != "" || err != nil {
+// takeOverProduction takes over as soon as that is safe, and then waits until the cluster is confirmed to be producing.
+func (t *takeover) takeOverProduction(ctx context.Context, state State) (missing string, err error) {
+	if state.holder() == "" && (t.production == nil || state.Lease != nil && state.Lease.Yielded != 0) {
+		if missing, err := t.takeoverBlocker(state); missing != "" || err != nil {
 			return missing, err
 		}
 		t.yielded = false // even if the response is lost
@@ -145,15 +146,16 @@ func (t *takeover) produce(ctx context.Context, state State) (missing string, er
 			return "", err
 		}
 	}
-	if t.proof == nil {
-		t.proof = &proof{side: "the cluster", after: t.slot()}
+	if t.production == nil {
+		t.production = &productionCheck{side: "the cluster", after: t.slot()}
 	}
-	t.result, missing, err = t.proof.evaluate(t.observeCluster(state))
+	t.result, missing, err = t.production.evaluate(t.observeCluster(state))
 	return missing, err
 }
 
-// mayTakeOver requires that the manager's node holds the data. From then on, no old node can start on it.
-func (t *takeover) mayTakeOver(state State) (missing string, err error) {
+// takeoverBlocker returns why the cluster cannot take over yet, or "". It requires that the manager's node holds the
+// data. From then on, no old node can start on it.
+func (t *takeover) takeoverBlocker(state State) (missing string, err error) {
 	if !t.lastResort && state.Node != "running" {
 		runs, err := t.managedNodeRunning()
 		if t.ownSince = cmp.Or(t.ownSince, t.Now()); !runs {
@@ -192,11 +194,11 @@ func (m *move) observeCluster(state State) observation {
 
 // fallBack gives production to the cluster after the old node has failed to take over.
 func (m *move) fallBack(ctx context.Context, reason error) error {
-	if !m.signs || !m.canStartManager() {
+	if !m.oldSigns || !m.canStartManager() {
 		return reason
 	}
 	m.Say("that failed, going back to the cluster: %v", reason)
-	m.moving = true
+	m.switchBegun = true
 	if err := m.toCluster(ctx, true); err != nil {
 		return errors.Join(reason, fmt.Errorf("the cluster did not take over either: %w", err))
 	}

@@ -15,7 +15,7 @@ import (
 // toOld stops the manager, starts the old node, and waits until it is confirmed to work.
 func (m *move) toOld(ctx context.Context) error {
 	r := m.r
-	if m.signs {
+	if m.oldSigns {
 		if err := m.ensureYield(ctx); err != nil {
 			return err
 		}
@@ -35,9 +35,9 @@ func (m *move) toOld(ctx context.Context) error {
 	if err := errors.Join(r.restoreConfig(), r.dropDataLock()); err != nil {
 		return err
 	}
-	c := &oldNodeStart{move: m, proof: proof{side: "the old node", after: m.slot() + 1}}
+	c := &oldNodeStart{move: m, production: productionCheck{side: "the old node", after: m.slot() + 1}}
 	limit := readyTimeout
-	if m.signs && r.Peers && !r.Others {
+	if m.oldSigns && r.Peers && !r.Others {
 		limit /= 3 // another member could be producing meanwhile
 	}
 	err := m.pollUntil(ctx, limit, "the old node", c.step)

@@ -26,8 +26,8 @@ type tuner struct {
 	cpu        string // node.cpu
 }
 
-// carry keeps a setting if systemd runs the manager. Otherwise it is left to the operator's command.
-func (t *tuner) carry(what string, directives ...directive) {
+// carryOver keeps a setting if systemd runs the manager. Otherwise it is left to the operator's command.
+func (t *tuner) carryOver(what string, directives ...directive) {
 	if !t.systemd {
 		t.settings.drop("%s; set it in --manager-start if nodeos needs it", what)
 		return
@@ -67,14 +67,14 @@ func (t *tuner) tune(old, base running.Tuning) {
 	drop := t.settings.drop
 	t.affinity(old, base.CPUs)
 	if what := fmt.Sprintf("nice value %d", old.Nice); old.Nice < base.Nice {
-		t.carry(what, directive{"Nice", strconv.Itoa(old.Nice)})
+		t.carryOver(what, directive{"Nice", strconv.Itoa(old.Nice)})
 	} else if old.Nice > base.Nice {
 		drop("%s", what)
 	}
 	if old.OOMScore != base.OOMScore && t.systemd && old.OOMScore > -serviceOOMProtection {
 		drop("OOM score adjustment %d: the service has %d", old.OOMScore, -serviceOOMProtection)
 	} else if score := strconv.Itoa(old.OOMScore); old.OOMScore != base.OOMScore {
-		t.carry("OOM score adjustment "+score, directive{"OOMScoreAdjust", score})
+		t.carryOver("OOM score adjustment "+score, directive{"OOMScoreAdjust", score})
 	}
 	if old.Umask != "" && old.Umask != base.Umask {
 		drop("umask %s: new files, such as snapshots, are made with %s", old.Umask, base.Umask)
@@ -104,7 +104,7 @@ func (t *tuner) affinity(old running.Tuning, base string) {
 	case !strings.ContainsAny(others, ",-"):
 		t.settings.drop("CPU affinity %s of the threads besides the main one: the manager would have to share that CPU", others)
 	default:
-		t.carry("CPU affinity "+others, directive{"CPUAffinity", others})
+		t.carryOver("CPU affinity "+others, directive{"CPUAffinity", others})
 		if t.systemd {
 			inherited = others
 		}
@@ -127,7 +127,7 @@ func (t *tuner) limits(old, base map[string]string) {
 		case limit.directive == "":
 			t.settings.drop("%s", what)
 		case parseLimit(value) > parseLimit(base[limit.name]):
-			t.carry(what, directive{limit.directive, strings.Replace(value, unlimited, "infinity", 1)})
+			t.carryOver(what, directive{limit.directive, strings.Replace(value, unlimited, "infinity", 1)})
 		}
 	}
 }
@@ -155,10 +155,10 @@ var (
 	}
 )
 
-// environment keeps the variables that affect nodeos and lists the others, never with their values. If inherits is
+// planEnvironment keeps the variables that affect nodeos and lists the others, never with their values. If inherits is
 // true, the manager gets this process's environment. A container's variables are not kept, since they refer to its own
 // libraries.
-func (p *Plan) environment(inherits bool) {
+func (p *Plan) planEnvironment(inherits bool) {
 	var inherited, lost []string
 	if inherits {
 		inherited = os.Environ()
@@ -171,7 +171,7 @@ func (p *Plan) environment(inherits bool) {
 			if p.Env == nil {
 				p.Env = map[string]string{}
 			}
-			p.Env[name] = p.libraries(name, value)
+			p.Env[name] = p.absoluteLibraryPaths(name, value)
 		case name != "" && !slices.ContainsFunc(sessionVariables, prefixed) && !slices.Contains(inherited, variable):
 			lost = append(lost, name)
 		}
@@ -184,8 +184,9 @@ func (p *Plan) environment(inherits bool) {
 	}
 }
 
-// libraries makes the paths in a dynamic linker variable absolute, and records that the service must see them.
-func (p *Plan) libraries(name, value string) string {
+// absoluteLibraryPaths makes the paths in a dynamic linker variable absolute, and records that the service must see
+// them.
+func (p *Plan) absoluteLibraryPaths(name, value string) string {
 	if name != "LD_LIBRARY_PATH" && name != "LD_PRELOAD" {
 		return value
 	}
@@ -218,8 +219,8 @@ func (t *tuner) log(old running.Tuning) {
 	}
 }
 
-// noteUnitCommands lists the commands that the old unit runs around nodeos, such as one that mounts a tmpfs.
-func (p *Plan) noteUnitCommands(ctx context.Context, s *System, unit string) {
+// listUnitCommands lists the commands that the old unit runs around nodeos, such as one that mounts a tmpfs.
+func (p *Plan) listUnitCommands(ctx context.Context, s *System, unit string) {
 	if unit == "" {
 		return
 	}
@@ -232,8 +233,8 @@ func (p *Plan) noteUnitCommands(ctx context.Context, s *System, unit string) {
 	}
 }
 
-// notePeers lists the peers that were added through the API, and so are in no configuration file.
-func (p *Plan) notePeers(ctx context.Context) {
+// listAPIPeers lists the peers that were added through the API, and so are in no configuration file.
+func (p *Plan) listAPIPeers(ctx context.Context) {
 	address := p.Node.Endpoint("net_ro")
 	if address == "" || !p.Node.Has("net_api_plugin") {
 		return

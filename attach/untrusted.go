@@ -21,8 +21,8 @@ import (
 // In earlier releases, attached.json belonged to the home's owner, who can also replace a root-owned file. Root acts on
 // such a record only as that user, or where root's own files confirm it.
 
-// distrust marks a record as untrusted, and attributes it to the owner of its file, or else of its home.
-func (r *Record) distrust(file fs.FileInfo) error {
+// markUntrusted marks a record as untrusted, and attributes it to the owner of its file, or else of its home.
+func (r *Record) markUntrusted(file fs.FileInfo) error {
 	uid, _ := ownerOf(file)
 	if home, err := os.Stat(r.Home); uid == 0 && err == nil {
 		uid, _ = ownerOf(home)
@@ -43,9 +43,9 @@ func (r *Record) distrust(file fs.FileInfo) error {
 	return nil
 }
 
-// vet replaces the fields of an untrusted record that root can derive itself, and refuses a record that it cannot
-// confirm.
-func (s *System) vet(ctx context.Context, r *Record) error {
+// validateRecord replaces the fields of an untrusted record that root can derive itself, and refuses a record that it
+// cannot confirm.
+func (s *System) validateRecord(ctx context.Context, r *Record) error {
 	if !r.untrusted {
 		return r.checkCommands()
 	}
@@ -55,7 +55,7 @@ func (s *System) vet(ctx context.Context, r *Record) error {
 	if r.Retired != filepath.Base(r.Retired) || !strings.Contains(r.Retired, detachedMarker) {
 		r.Retired = ""
 	}
-	unverified := s.unconfirmed(ctx, r)
+	unverified := s.unconfirmedReason(ctx, r)
 	if unverified == "" {
 		// Detach removes the evidence, and may have to be repeated. So a record without command lines is trusted from
 		// now on.
@@ -70,9 +70,9 @@ func (s *System) vet(ctx context.Context, r *Record) error {
 	}
 }
 
-// unconfirmed describes the first entry of a record that would need root privileges but that root cannot confirm, or
-// "".
-func (s *System) unconfirmed(ctx context.Context, r *Record) string {
+// unconfirmedReason describes the first entry of a record that would need root privileges but that root cannot confirm,
+// or "".
+func (s *System) unconfirmedReason(ctx context.Context, r *Record) string {
 	o := r.Owner
 	for _, line := range []string{o.Start, o.Stop, r.Manager.Start, r.Manager.Stop} {
 		if needsRoot(withoutSwitchTo(r.Manager.UID, line), r.Dir) {
