@@ -27,7 +27,7 @@ func compile(def definition) (*ABI, error) {
 		variants[i] = c.variant(d)
 	}
 	for i, d := range def.Aliases {
-		aliases[i] = *target(&aliases[i], d.Name)
+		aliases[i] = *resolveAlias(&aliases[i], d.Name)
 	}
 	return &ABI{
 		actions: index(def.Actions, c.resolve),
@@ -124,8 +124,8 @@ func (c compiler) named(name string) *node {
 	return &node{err: fmt.Errorf("the ABI does not define the type %.64q", name)}
 }
 
-// target resolves an alias to its underlying type.
-func target(n *node, name string) *node {
+// resolveAlias resolves an alias to its underlying type.
+func resolveAlias(n *node, name string) *node {
 	for range maxDepth {
 		if n.kind != kindAlias {
 			return n

@@ -68,9 +68,9 @@ func compileFirehose(def definition) *ABI {
 		variants[i], objects[i] = c.variant(d)
 	}
 	for i, d := range def.Aliases {
-		aliases[i] = *target(&aliases[i], d.Name)
+		aliases[i] = *resolveAlias(&aliases[i], d.Name)
 	}
-	object := func(name string) *node { return supported(c.lookup(name).object) }
+	object := func(name string) *node { return firstSupported(c.lookup(name).object) }
 	return &ABI{
 		actions:  index(def.Actions, object),
 		tables:   index(def.Tables, object),
@@ -80,8 +80,8 @@ func compileFirehose(def definition) *ABI {
 	}
 }
 
-// supported returns the first node that is not nil.
-func supported(candidates ...*node) *node {
+// firstSupported returns the first node that is not nil.
+func firstSupported(candidates ...*node) *node {
 	for _, n := range candidates {
 		if n != nil {
 			return n
@@ -113,7 +113,7 @@ func (c firehoseCompiler) step(name string) resolvedName {
 func (c firehoseCompiler) structure(d structDef) node {
 	n := node{kind: kindStruct, fields: make([]field, len(d.Fields))}
 	if d.Base != "" {
-		n.elem = supported(c.step(d.Base).object)
+		n.elem = firstSupported(c.step(d.Base).object)
 	}
 	for i, f := range d.Fields {
 		n.fields[i] = newField(f.Name, c.resolve(f.Type))
@@ -126,7 +126,7 @@ func (c firehoseCompiler) variant(d variantDef) (all, structs node) {
 	structs = node{kind: kindObjectVariant, fields: make([]field, len(d.Types))}
 	for i, name := range d.Types {
 		m := c.step(name)
-		structs.fields[i].typ = supported(m.structure)
+		structs.fields[i].typ = firstSupported(m.structure)
 		switch {
 		case m.structure != nil:
 			all.fields[i].typ = m.object
@@ -162,7 +162,7 @@ func (c firehoseCompiler) resolve(typ string) *node {
 		}
 		if !array {
 			m := c.lookup(typ)
-			*link = supported(c.variants[typ], m.structure, m.standard)
+			*link = firstSupported(c.variants[typ], m.structure, m.standard)
 			return outermost
 		}
 	}

@@ -15,12 +15,12 @@ type pathError struct {
 
 func (e *pathError) Error() string { return strings.TrimPrefix(e.path, ".") + ": " + e.err.Error() }
 
-func inField(name string, err error) error { return within("."+printable(name), err) }
+func inField(name string, err error) error { return prependStep("."+printable(name), err) }
 
-func inElement(i int, err error) error { return within(fmt.Sprintf("[%d]", i), err) }
+func inElement(i int, err error) error { return prependStep(fmt.Sprintf("[%d]", i), err) }
 
-// within prepends a step to the error's path.
-func within(step string, err error) error {
+// prependStep prepends a step to the error's path.
+func prependStep(step string, err error) error {
 	if inner, ok := errors.AsType[*pathError](err); ok {
 		return &pathError{step + inner.path, inner.err}
 	}
