@@ -18,13 +18,13 @@ const (
 	wordOffset         // ns
 	wordRate           // parts per billion by which the clock runs fast since base
 	wordBase           // the machine's clock in Unix ns
-	words
+	wordCount
 )
 
-const size = words * 8
+const fileSize = wordCount * 8
 
 // page is a memory-mapped clock file.
-type page [words]int64
+type page [wordCount]int64
 
 // Clock is a wall clock shifted by a clock file. It is safe for concurrent use; a nil Clock is valid.
 type Clock struct{ page *page }
@@ -90,7 +90,7 @@ func Write(path string, offset time.Duration, ratePPB int64) error {
 	atomic.StoreInt64(&p[wordRate], ratePPB)
 	atomic.StoreInt64(&p[wordBase], time.Now().UnixNano())
 	atomic.AddInt64(&p[wordVersion], 1)
-	if err := unix.Munmap(unsafe.Slice((*byte)(unsafe.Pointer(p)), size)); err != nil {
+	if err := unix.Munmap(unsafe.Slice((*byte)(unsafe.Pointer(p)), fileSize)); err != nil {
 		return fmt.Errorf("clock: %w", err)
 	}
 	return nil
@@ -106,15 +106,15 @@ func open(path string) (*page, error) {
 	if err != nil {
 		return nil, fmt.Errorf("clock: %w", err)
 	}
-	if info.Size() > size {
+	if info.Size() > fileSize {
 		return nil, fmt.Errorf("clock: %s: %w", path, errors.Join(errNotClockFile, fs.ErrInvalid))
 	}
-	if info.Size() < size { // new file; all zeros means no shift
-		if err := f.Truncate(size); err != nil {
+	if info.Size() < fileSize { // new file; all zeros means no shift
+		if err := f.Truncate(fileSize); err != nil {
 			return nil, fmt.Errorf("clock: %w", err)
 		}
 	}
-	b, err := unix.Mmap(int(f.Fd()), 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+	b, err := unix.Mmap(int(f.Fd()), 0, fileSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
 	if err != nil {
 		return nil, fmt.Errorf("clock: map %s: %w", path, err)
 	}
