@@ -261,10 +261,10 @@ func (c *Client) Small(ctx context.Context, r Request) (text []byte, err error) 
 }
 
 // parseContentRange parses a Content-Range: "bytes 5-9/10" gives 5 and 10. whole is -1 if unknown.
-func parseContentRange(s string) (from, whole int64, ok bool) {
+func parseContentRange(s string) (from, total int64, ok bool) {
 	var to int64
-	if n, err := fmt.Sscanf(s, "bytes %d-%d/%d", &from, &to, &whole); err == nil && n == 3 {
-		return from, whole, from >= 0 && to >= from && whole > to
+	if n, err := fmt.Sscanf(s, "bytes %d-%d/%d", &from, &to, &total); err == nil && n == 3 {
+		return from, total, from >= 0 && to >= from && total > to
 	}
 	if n, err := fmt.Sscanf(s, "bytes %d-%d/*", &from, &to); err == nil && n == 2 {
 		return from, -1, from >= 0 && to >= from

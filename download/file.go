@@ -18,11 +18,11 @@ import (
 	"roundtable/durable"
 )
 
-// The files of a download. The partial file survives if the process is killed; the metadata file ("note") next to it
+// The files of a download. The partial file survives if the process is killed; the metadata file next to it
 // identifies its source.
 const (
-	partName = "asset.part"
-	noteName = "asset.json"
+	partName     = "asset.part"
+	metadataName = "asset.json"
 )
 
 const (
@@ -47,8 +47,8 @@ type File struct {
 	Step func(op string)
 }
 
-// note identifies the file of a partial download. It is written before the first byte of the partial file.
-type note struct {
+// metadata identifies the file of a partial download. It is written before the first byte of the partial file.
+type metadata struct {
 	Source   string `json:"source"` // in display form
 	SHA256   string `json:"sha256"`
 	Size     int64  `json:"size,omitempty"`     // total size, 0 if the server does not report it
@@ -58,7 +58,7 @@ type note struct {
 
 // validator returns the If-Range value, which lets the server check that the partial download is still valid. A date
 // cannot distinguish two versions from the same second, so it needs a checksum.
-func (n note) validator() string {
+func (n metadata) validator() string {
 	if n.ETag != "" || n.SHA256 == "" {
 		return n.ETag
 	}
@@ -73,8 +73,8 @@ type fetch struct {
 	resumed bool // some data is from an earlier attempt
 }
 
-func (f *fetch) part() string { return filepath.Join(f.Dir, partName) }
-func (f *fetch) note() string { return filepath.Join(f.Dir, noteName) }
+func (f *fetch) partPath() string     { return filepath.Join(f.Dir, partName) }
+func (f *fetch) metadataPath() string { return filepath.Join(f.Dir, metadataName) }
 
 // Fetch downloads a file, checks its SHA-256 and returns its path. It resumes an earlier attempt if the server confirms
 // that the file is unchanged. Resuming an earlier process's attempt also requires a checksum, because a machine crash
@@ -85,7 +85,7 @@ func (c *Client) Fetch(ctx context.Context, file File) (path string, size int64,
 		f.discard()
 	} else if n, have := f.previousAttempt(); have > 0 && have == n.Size { // interrupted after the download
 		if size, err := f.verify(ctx); err == nil || ctx.Err() != nil {
-			return f.part(), size, err
+			return f.partPath(), size, err
 		}
 	}
 	for {
@@ -104,14 +104,14 @@ func (c *Client) Fetch(ctx context.Context, file File) (path string, size int64,
 			return "", 0, err
 		}
 		if f.SHA256 == "" {
-			return f.part(), f.size(), nil
+			return f.partPath(), f.size(), nil
 		}
 		size, err = f.verify(ctx)
 		if errors.Is(err, ErrChecksum) && f.resumed {
 			f.resumed = false // start over once, in case of a power failure or an undetected change
 			continue
 		}
-		return f.part(), size, err
+		return f.partPath(), size, err
 	}
 }
 
@@ -122,21 +122,21 @@ func (f *fetch) mayKeepPart(err error) bool {
 }
 
 // previousAttempt reads the state of an earlier attempt at the same file; anything else is deleted.
-func (f *fetch) previousAttempt() (n note, have int64) {
-	text, err := os.ReadFile(f.note())
+func (f *fetch) previousAttempt() (n metadata, have int64) {
+	text, err := os.ReadFile(f.metadataPath())
 	if err == nil {
 		err = json.Unmarshal(text, &n)
 	}
 	if err != nil || n.Source != f.source || n.SHA256 != f.SHA256 {
 		f.discard()
-		return note{}, 0
+		return metadata{}, 0
 	}
 	return n, f.size()
 }
 
 // size is the size of the partial download.
 func (f *fetch) size() int64 {
-	info, err := os.Stat(f.part())
+	info, err := os.Stat(f.partPath())
 	if err != nil {
 		return 0
 	}
@@ -159,7 +159,8 @@ func Discard(dir string) {
 // Reclaim frees the disk space of a downloaded file up to its current offset. This ends the download: the next Fetch
 // starts over. It fails if the file system cannot punch holes.
 func Reclaim(file *os.File) error {
-	if err := os.Remove(filepath.Join(filepath.Dir(file.Name()), noteName)); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := os.Remove(filepath.Join(filepath.Dir(file.Name()), metadataName)); err != nil &&
+		!errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	at, err := file.Seek(0, io.SeekCurrent)
@@ -186,16 +187,19 @@ func (f *fetch) try(ctx context.Context) error {
 	defer resp.Body.Close()
 	switch resp.StatusCode {
 	case http.StatusRequestedRangeNotSatisfiable:
-		return f.inconsistent("the file is shorter than the part already downloaded")
+		return f.restartAfterMismatch("the file is shorter than the part already downloaded")
 	case http.StatusPartialContent:
-		from, whole, ok := parseContentRange(resp.Header.Get("Content-Range"))
-		if !ok || from != have || n.Size > 0 && whole >= 0 && whole != n.Size {
-			return f.inconsistent("the server sent a different range than was requested")
+		from, total, ok := parseContentRange(resp.Header.Get("Content-Range"))
+		if !ok || from != have || n.Size > 0 && total >= 0 && total != n.Size {
+			return f.restartAfterMismatch("the server sent a different range than was requested")
 		}
 		f.resumed = true
 	default:
 		have = 0
-		n = note{Source: f.source, SHA256: f.SHA256, Size: max(resp.ContentLength, 0), Modified: resp.Header.Get("Last-Modified")}
+		n = metadata{
+			Source: f.source, SHA256: f.SHA256,
+			Size: max(resp.ContentLength, 0), Modified: resp.Header.Get("Last-Modified"),
+		}
 		if tag := resp.Header.Get("ETag"); strings.HasPrefix(tag, `"`) { // a weak one (W/) does not guarantee identical bytes
 			n.ETag = tag
 		}
@@ -203,8 +207,8 @@ func (f *fetch) try(ctx context.Context) error {
 	return f.write(resp.Body, n, have)
 }
 
-// inconsistent discards the partial download after contradictory responses; the next attempt starts over.
-func (f *fetch) inconsistent(how string) error {
+// restartAfterMismatch discards the partial download after contradictory responses; the next attempt starts over.
+func (f *fetch) restartAfterMismatch(how string) error {
 	f.discard()
 	return NewProblem(ErrConnection, "try again", "%s: %s", f.source, how)
 }
@@ -226,7 +230,7 @@ func (f *fetch) copy(ctx context.Context) error {
 	if err != nil {
 		return unreadable(err)
 	}
-	err = f.write(contextReader{ctx, from}, note{Source: f.source, SHA256: f.SHA256, Size: info.Size()}, 0)
+	err = f.write(contextReader{ctx, from}, metadata{Source: f.source, SHA256: f.SHA256, Size: info.Size()}, 0)
 	if p := (*Problem)(nil); err != nil && ctx.Err() == nil && !errors.As(err, &p) {
 		return unreadable(err)
 	}
@@ -234,7 +238,7 @@ func (f *fetch) copy(ctx context.Context) error {
 }
 
 // write appends a body to the existing bytes.
-func (f *fetch) write(body io.Reader, n note, have int64) error {
+func (f *fetch) write(body io.Reader, n metadata, have int64) error {
 	tooLong := func(size int64) error {
 		return NewProblem(ErrSource, "is it the right file?", "%s has %d MiB, more than the %d MiB allowed", f.source, size>>20, f.Most>>20)
 	}
@@ -246,26 +250,26 @@ func (f *fetch) write(body io.Reader, n note, have int64) error {
 	}
 	flags := os.O_WRONLY | os.O_CREATE
 	if have == 0 {
-		flags |= os.O_TRUNC // before writing the note, so that it never describes another file's bytes
+		flags |= os.O_TRUNC // before the metadata is written, so that it never describes another file's bytes
 	}
-	to, err := os.OpenFile(f.part(), flags, 0o600)
+	to, err := os.OpenFile(f.partPath(), flags, 0o600)
 	if err != nil {
-		return Broken(f.part(), err)
+		return Broken(f.partPath(), err)
 	}
 	defer to.Close()
 	if have == 0 {
 		f.Step("truncate the part")
 		text, err := json.Marshal(n)
 		if err != nil {
-			return Broken(f.note(), err)
+			return Broken(f.metadataPath(), err)
 		}
-		if err := durable.Write(f.note(), text); err != nil {
-			return Broken(f.note(), err)
+		if err := durable.Write(f.metadataPath(), text); err != nil {
+			return Broken(f.metadataPath(), err)
 		}
 		f.Step("write the note")
 	}
 	if _, err := to.Seek(have, io.SeekStart); err != nil {
-		return Broken(f.part(), err)
+		return Broken(f.partPath(), err)
 	}
 	buffer := make([]byte, chunkSize)
 	for at := have; ; {
@@ -277,14 +281,14 @@ func (f *fetch) write(body io.Reader, n note, have int64) error {
 			case f.Most > 0 && at > f.Most:
 				return tooLong(at)
 			case n.Size > 0 && at > n.Size:
-				return f.inconsistent("the server sent more data than it announced")
+				return f.restartAfterMismatch("the server sent more data than it announced")
 			case at/spaceCheckBytes != was/spaceCheckBytes:
 				if err := f.Room(max(n.Size-was, 0), n.Size); err != nil {
 					return err
 				}
 			}
 			if _, err := to.Write(buffer[:k]); err != nil {
-				return Broken(f.part(), err)
+				return Broken(f.partPath(), err)
 			}
 			if at/chunkSize != was/chunkSize {
 				f.Step("write to the part")
@@ -296,7 +300,7 @@ func (f *fetch) write(body io.Reader, n note, have int64) error {
 			return NewProblem(ErrConnection, "try again: the download will resume", "%s ended too early", f.source)
 		case errors.Is(err, io.EOF):
 			if err := to.Sync(); err != nil {
-				return Broken(f.part(), err)
+				return Broken(f.partPath(), err)
 			}
 			f.Step("sync the part")
 			return nil
@@ -308,9 +312,9 @@ func (f *fetch) write(body io.Reader, n note, have int64) error {
 
 // verify computes the SHA-256 of the download and deletes it if it is wrong.
 func (f *fetch) verify(ctx context.Context) (size int64, err error) {
-	file, err := os.Open(f.part())
+	file, err := os.Open(f.partPath())
 	if err != nil {
-		return 0, Broken(f.part(), err)
+		return 0, Broken(f.partPath(), err)
 	}
 	defer file.Close()
 	sum, size, err := Sum(ctx, file, f.Report)
