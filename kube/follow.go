@@ -153,9 +153,9 @@ func (p Pod) watch(ctx context.Context, c *http.Client, m ConfigMap, version str
 		return "", err
 	}
 	defer body.Close()
-	left := &io.LimitedReader{R: body}
-	for events := json.NewDecoder(left); ; {
-		left.N = maxResponseSize
+	limited := &io.LimitedReader{R: body}
+	for events := json.NewDecoder(limited); ; {
+		limited.N = maxResponseSize
 		var e struct {
 			Type   string `json:"type"`
 			Object object `json:"object"`
