@@ -104,7 +104,7 @@ func (w *Watcher) checkProduction(alerts *status.Alerts, v *node.View, now time.
 		i := slices.IndexFunc(w.counted.windows, func(x wire.Window) bool { return x.Producer == name })
 		if i >= 0 && w.counted.windows[i].Missed > 0 {
 			last := w.counted.windows[i]
-			ordinary = ordinary && w.losses(name).Ordinary()
+			ordinary = ordinary && w.recentLosses(name).Ordinary()
 			missed = append(missed, fmt.Sprintf("%s missed %d of %d slots in its window at %s",
 				name, last.Missed, last.Due, chain.Clock(last.First.UnixMilli())))
 		}
@@ -147,8 +147,8 @@ func checkHost(alerts *status.Alerts, v *node.View, now time.Time) {
 	}
 }
 
-// losses returns a producer's windows with missed slots since its last window without a miss.
-func (w *Watcher) losses(producer string) (series slotloss.Series) {
+// recentLosses returns a producer's windows with missed slots since its last window without a miss.
+func (w *Watcher) recentLosses(producer string) (series slotloss.Series) {
 	for _, x := range slices.Backward(w.counted.windows) {
 		if x.Producer == producer {
 			series = series.Add(x.Slots, x.Missed)
