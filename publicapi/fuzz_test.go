@@ -61,7 +61,8 @@ func FuzzRequest(f *testing.F) {
 		for _, asked := range w.node.taken() {
 			method, rest, _ := strings.Cut(asked, " ")
 			path, _, _ := strings.Cut(rest, " ")
-			if method != http.MethodPost || !slices.Contains(reads, path) && !slices.Contains(writes, path) && (path != more || CheckPath(more) != nil) {
+			if method != http.MethodPost || !slices.Contains(readPaths, path) && !slices.Contains(writePaths, path) &&
+				(path != more || CheckPath(more) != nil) {
 				t.Errorf("the node was asked %q", asked)
 			}
 			for _, part := range privateAPIs {

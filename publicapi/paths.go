@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// reads are always allowed. They change nothing, so they may be retried.
-var reads = []string{
+// readPaths are always allowed. They change nothing, so they may be retried.
+var readPaths = []string{
 	"/v1/chain/compute_transaction",
 	"/v1/chain/get_abi",
 	"/v1/chain/get_account",
@@ -42,8 +42,8 @@ var reads = []string{
 	supportedPath,
 }
 
-// writes are always allowed too. They are not retried, because nodeos rejects a duplicate transaction.
-var writes = []string{
+// writePaths are always allowed too. They are not retried, because nodeos rejects a duplicate transaction.
+var writePaths = []string{
 	"/v1/chain/push_transaction",
 	"/v1/chain/push_transactions",
 	"/v1/chain/send_transaction",
@@ -87,18 +87,18 @@ func CheckPath(path string) error {
 // paths is the allow list; the value is whether a request may be retried.
 type paths map[string]bool
 
-// allow returns the built-in paths plus those in more that CheckPath accepts.
-func allow(more []string) paths {
-	all := make(paths, len(reads)+len(writes)+len(more))
+// newAllowList returns the built-in paths plus those in more that CheckPath accepts.
+func newAllowList(more []string) paths {
+	all := make(paths, len(readPaths)+len(writePaths)+len(more))
 	for _, path := range more {
 		if CheckPath(path) == nil {
 			all[strings.Clone(path)] = false
 		}
 	}
-	for _, path := range writes {
+	for _, path := range writePaths {
 		all[path] = false
 	}
-	for _, path := range reads {
+	for _, path := range readPaths {
 		all[path] = true
 	}
 	return all
@@ -108,7 +108,7 @@ func allow(more []string) paths {
 // for paths added by the operator.
 func searchesHistory(path string) bool {
 	return blockPaths[path] != "" || path == headerStatePath ||
-		!slices.Contains(reads, path) && !slices.Contains(writes, path)
+		!slices.Contains(readPaths, path) && !slices.Contains(writePaths, path)
 }
 
 // canonical returns a request's path, if it is allowed. As in nodeos, it must match exactly: nothing is cleaned,

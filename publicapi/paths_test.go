@@ -29,7 +29,7 @@ func TestCheckPath(t *testing.T) {
 			t.Errorf("%q: %v, want %v", path, err, want)
 		}
 	}
-	for _, path := range slices.Concat(reads, writes) {
+	for _, path := range slices.Concat(readPaths, writePaths) {
 		if err := CheckPath(path); err != nil {
 			t.Errorf("a fixed path: %v", err)
 		}

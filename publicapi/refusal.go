@@ -31,9 +31,9 @@ var (
 	badBody     = &refusal{http.StatusBadRequest, "bad_body", "the request's body could not be read"}
 	busy        = &refusal{http.StatusServiceUnavailable, "busy", "too many large requests are under way, try again"}
 	closed      = &refusal{http.StatusServiceUnavailable, "closed", "no node is synced and ready, try again"}
-	gone        = &refusal{http.StatusBadGateway, "gone", "the client has gone"}
+	clientGone  = &refusal{http.StatusBadGateway, "gone", "the client has gone"}
 	timeout     = &refusal{http.StatusGatewayTimeout, "timeout", "the node did not answer in time" + maybeAccepted}
-	broken      = &refusal{http.StatusBadGateway, "failed", "the node did not answer" + maybeAccepted}
+	nodeFailed  = &refusal{http.StatusBadGateway, "failed", "the node did not answer" + maybeAccepted}
 
 	tooManyConnections = &refusal{http.StatusServiceUnavailable, "connections", "too many connections, try again"}
 )
@@ -43,7 +43,7 @@ const maybeAccepted = "; a transaction may have been accepted anyway"
 var outcomes = []string{
 	outcomeNode, outcomeMember, outcomeCache,
 	tooManyConnections.outcome, unknownPath.outcome, wrongMethod.outcome, tooLarge.outcome,
-	badBody.outcome, busy.outcome, closed.outcome, gone.outcome, timeout.outcome, broken.outcome,
+	badBody.outcome, busy.outcome, closed.outcome, clientGone.outcome, timeout.outcome, nodeFailed.outcome,
 }
 
 var errBusy = errors.New("too many large requests are under way")
@@ -66,12 +66,12 @@ func (s *Server) fail(q query, err error) response {
 	case errors.Is(err, errClosed):
 		return s.refuse(closed)
 	case errors.Is(err, context.Canceled):
-		return s.refuse(gone)
+		return s.refuse(clientGone)
 	case errors.Is(err, context.DeadlineExceeded):
 		return s.refuse(timeout)
 	}
 	s.cfg.Log.Debug("a request failed", "path", q.path, logkey.Err, err)
-	return s.refuse(broken)
+	return s.refuse(nodeFailed)
 }
 
 // refuse counts a refusal and returns its response.

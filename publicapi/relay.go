@@ -63,7 +63,7 @@ func (r *relay) send(ctx context.Context, q query) (response, error) {
 	case q.forwarded:
 		return r.queryNode(ctx, q)
 	case open && s.hasSigningKey() && s.cfg.Producing(): // public traffic must not cost the node blocks
-		responsive, _ := r.split(s.cfg.Substitutes(q.path, true))
+		responsive, _ := r.splitByFailure(s.cfg.Substitutes(q.path, true))
 		if resp, done, err := r.sendToMembers(ctx, q, responsive); done {
 			return resp, err
 		}
@@ -75,7 +75,7 @@ func (r *relay) send(ctx context.Context, q query) (response, error) {
 	if failure == nil || !q.retryable(ctx, failure) {
 		return resp, failure
 	}
-	responsive, failed := r.split(s.cfg.Substitutes(q.path, false))
+	responsive, failed := r.splitByFailure(s.cfg.Substitutes(q.path, false))
 	if resp, done, err := r.sendToMembers(ctx, q, append(responsive, failed...)); done {
 		return resp, err
 	}
@@ -84,7 +84,7 @@ func (r *relay) send(ctx context.Context, q query) (response, error) {
 
 // sendWhileClosed prefers other members, but falls back to the local node if Config.Fallback allows it.
 func (r *relay) sendWhileClosed(ctx context.Context, q query) (response, error) {
-	responsive, failed := r.split(r.server.cfg.Substitutes(q.path, false))
+	responsive, failed := r.splitByFailure(r.server.cfg.Substitutes(q.path, false))
 	if resp, done, err := r.sendToMembers(ctx, q, responsive); done {
 		return resp, err
 	}
@@ -139,7 +139,7 @@ func (r *relay) sendToMembers(
 			return response{}, true, ctx.Err()
 		}
 		r.server.cfg.Log.Debug("the public API of a member does not answer", logkey.Peer, member.Address, logkey.Err, err)
-		if r.avoid(member.Address); !q.retryable(ctx, err) {
+		if r.recordFailure(member.Address); !q.retryable(ctx, err) {
 			return response{}, true, q.cause(ctx, err)
 		}
 	}
@@ -201,15 +201,15 @@ func (r *relay) post(ctx context.Context, q query, addr string) (resp response, 
 	return resp, err
 }
 
-// avoid records that a member did not respond.
-func (r *relay) avoid(addr string) {
+// recordFailure records that a member did not respond.
+func (r *relay) recordFailure(addr string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.failedAt[addr] = time.Now()
 }
 
-// split separates the members that recently failed from the others.
-func (r *relay) split(members []offer.Substitute) (responsive, failed []offer.Substitute) {
+// splitByFailure separates the members that recently failed from the others.
+func (r *relay) splitByFailure(members []offer.Substitute) (responsive, failed []offer.Substitute) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, member := range members {

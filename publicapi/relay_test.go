@@ -44,7 +44,7 @@ func TestAShorterLogMayNotDenyABlock(t *testing.T) {
 				return []offer.Substitute{{Address: other.addr(), HasAllBlocks: hasAll}}
 			}
 		})
-		for _, path := range reads {
+		for _, path := range readPaths {
 			if strings.Contains(path, "_block") {
 				w.expect(want, "", http.MethodPost, path, `{"block_num_or_id":3}`)
 			}

@@ -147,7 +147,7 @@ func (s *Server) respond(ctx context.Context, q query, set *rules) response {
 		return s.fail(q, err)
 	}
 	if q.path == supportedPath {
-		return s.supported(resp, set.paths)
+		return s.filterSupported(resp, set.paths)
 	}
 	return resp
 }

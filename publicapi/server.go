@@ -166,7 +166,7 @@ func New(cfg Config) *Server {
 func (s *Server) configure(set Settings) {
 	s.cache.setLimit(set.Cache)
 	set.MaxBody = cmp.Or(set.MaxBody, defaultMaxBody)
-	s.rules.Store(&rules{set, allow(set.Paths), set.corsHeaders()})
+	s.rules.Store(&rules{set, newAllowList(set.Paths), set.corsHeaders()})
 }
 
 // Serve serves a listener until ctx is done, and closes it. Requests in progress get a short grace period. Call it

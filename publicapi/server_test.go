@@ -377,7 +377,7 @@ func TestMembers(t *testing.T) {
 	other.sync()
 	w.expect(http.StatusOK, "of "+other.node.addr(), http.MethodGet, "/v1/chain/get_info", "")
 	w.expect(http.StatusOK, "of "+other.node.addr(), http.MethodPost, "/v1/chain/send_transaction", "{}")
-	if got, _ := w.relay.split(w.cfg.Substitutes("", false)); got[0].Address != other.addr {
+	if got, _ := w.relay.splitByFailure(w.cfg.Substitutes("", false)); got[0].Address != other.addr {
 		t.Error("the silent member is asked first again")
 	}
 	w.sync()

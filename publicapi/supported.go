@@ -11,8 +11,8 @@ import (
 // supportedPath lists a node's endpoints.
 const supportedPath = "/v1/node/get_supported_apis"
 
-// supported filters a node's response to supportedPath down to the allowed paths. Errors pass through unchanged.
-func (s *Server) supported(resp response, open paths) response {
+// filterSupported filters a node's response to supportedPath down to the allowed paths. Errors pass through unchanged.
+func (s *Server) filterSupported(resp response, open paths) response {
 	if resp.status != http.StatusOK {
 		return resp
 	}
@@ -25,7 +25,7 @@ func (s *Server) supported(resp response, open paths) response {
 		body = bytes.NewReader(resp.body)
 	}
 	if json.NewDecoder(io.LimitReader(body, maxBufferedResponse)).Decode(&list) != nil {
-		return s.refuse(broken)
+		return s.refuse(nodeFailed)
 	}
 	list.APIs = slices.DeleteFunc(list.APIs, func(path string) bool {
 		_, ok := open[path]
