@@ -46,9 +46,9 @@ const (
 func OpenToWriters(path string) (open []*OpenError) {
 	shared := false // the parent has the sticky bit, so only an entry's owner may replace it
 	_ = durable.Walk(path, func(at string, info fs.FileInfo) error {
-		mode, before := info.Mode(), shared
+		mode, inStickyDir := info.Mode(), shared
 		shared = false
-		if owner := ownerOf(info); before && owner != 0 && int(owner) != os.Geteuid() {
+		if owner := ownerOf(info); inStickyDir && owner != 0 && int(owner) != os.Geteuid() {
 			open = append(open, &OpenError{Path: at, Mode: mode, Hint: fmt.Sprintf("it belongs to user %d, in a folder that all may write into: choose another folder", owner)})
 			return nil
 		}

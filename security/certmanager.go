@@ -171,10 +171,10 @@ func (k *CertManager) Refused() map[string]uint64 {
 func (k *CertManager) reportProblem(what string, err error) {
 	k.mu.Lock()
 	text := fmt.Sprintf("%s: %v", what, err)
-	again := k.problem == text
+	repeated := k.problem == text
 	k.problem = text
 	k.mu.Unlock()
-	if !again {
+	if !repeated {
 		k.log.Warn("tls: "+what, "err", err, "hint", "see: roundtable certificate show")
 	}
 }

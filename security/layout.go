@@ -15,7 +15,7 @@ import (
 // gossip key file. Like Admit, it replaces nothing: it reuses the files of an interrupted attempt, and fails if they
 // are inconsistent.
 func Found(f Files, cluster string, now time.Time) (ca *CA, gossipKey []byte, err error) {
-	if ca, err = f.found(cluster, now); err != nil {
+	if ca, err = f.loadOrCreateCA(cluster, now); err != nil {
 		return nil, nil, err
 	}
 	gossipKey, err = readOrCreate(f.GossipKey, func() ([]byte, error) { return NewGossipKey(), nil })
@@ -28,7 +28,7 @@ func Found(f Files, cluster string, now time.Time) (ca *CA, gossipKey []byte, er
 	return ca, gossipKey, nil
 }
 
-func (f Files) found(cluster string, now time.Time) (*CA, error) {
+func (f Files) loadOrCreateCA(cluster string, now time.Time) (*CA, error) {
 	if _, err := os.Stat(f.CA); err == nil {
 		ca, _, err := f.ca()
 		if errors.Is(err, ErrNoCA) {

@@ -104,8 +104,8 @@ func verifyServer(s tls.ConnectionState, member string, pool *x509.CertPool, now
 	if err := verify(s.PeerCertificates, pool, x509.ExtKeyUsageServerAuth, now); err != nil {
 		return err
 	}
-	if is := Peer(&s); member != "" && is != member {
-		return fmt.Errorf("security: this is %q, not %q", is, member)
+	if actual := Peer(&s); member != "" && actual != member {
+		return fmt.Errorf("security: this is %q, not %q", actual, member)
 	}
 	return nil
 }
@@ -116,11 +116,11 @@ const dialTimeout = 3 * time.Second
 // Transport returns a transport that calls other members' APIs as this member. who returns the member at an address
 // (host:port); other addresses are not dialed. Each request uses a new connection: requests are rare, and an idle
 // connection may be dead.
-func (k *CertManager) Transport(who func(address string) (member string, ok bool)) *http.Transport {
+func (k *CertManager) Transport(memberAt func(address string) (member string, ok bool)) *http.Transport {
 	return &http.Transport{
 		DisableKeepAlives: true,
 		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			member, ok := who(address)
+			member, ok := memberAt(address)
 			if !ok {
 				return nil, fmt.Errorf("security: no member is at %s", address)
 			}

@@ -57,8 +57,8 @@ type renewal struct {
 	at       time.Time // when to try next
 }
 
-// plan schedules the next attempt after a file change, a renewal or a failure.
-func (k *CertManager) plan(r renewal) renewal {
+// scheduleRenewal schedules the next attempt after a file change, a renewal or a failure.
+func (k *CertManager) scheduleRenewal(r renewal) renewal {
 	c, now := k.loaded.Load().leaf(), k.cfg.Now()
 	switch {
 	case r.failures > 0:
@@ -86,11 +86,11 @@ func (k *CertManager) renewIfDue(ctx context.Context, r renewal) renewal {
 	if err == nil {
 		k.clearProblem()
 		k.log.Info("tls: certificate renewed", "until", k.loaded.Load().leaf().NotAfter.UTC().Format(time.RFC3339))
-		return k.plan(renewal{})
+		return k.scheduleRenewal(renewal{})
 	}
 	if ctx.Err() != nil {
 		return r
 	}
 	k.reportProblem("the certificate expires at "+c.NotAfter.UTC().Format(time.RFC3339)+" and was not renewed", err)
-	return k.plan(renewal{failures: r.failures + 1})
+	return k.scheduleRenewal(renewal{failures: r.failures + 1})
 }

@@ -18,16 +18,16 @@ import (
 // trust a new CA, and renewals spread that trust. UseCA starts signing with it. ForgetCAs removes the old CA, member by
 // member, once every certificate is from the new one. A running manager picks up the changed files.
 
-// nextCA and lastCA are the paths of the keys of the next and the previous CA.
-func (f Files) nextCA() string { return f.CAKey + ".next" }
-func (f Files) lastCA() string { return f.CAKey + ".last" }
+// nextCAKey and previousCAKey are the paths of the keys of the next and the previous CA.
+func (f Files) nextCAKey() string     { return f.CAKey + ".next" }
+func (f Files) previousCAKey() string { return f.CAKey + ".last" }
 
 // LastCA returns the path of the previous CA's key, or "" if there is none.
 func (f Files) LastCA() string {
-	if _, err := os.Stat(f.lastCA()); err != nil {
+	if _, err := os.Stat(f.previousCAKey()); err != nil {
 		return ""
 	}
-	return f.lastCA()
+	return f.previousCAKey()
 }
 
 // NewCA generates the next CA alongside the signing one, and adds it to this member's trusted CAs. It is idempotent,
@@ -40,7 +40,7 @@ func (f Files) NewCA(cluster string, now time.Time) error {
 	if f.CAKey == "" {
 		return ErrNoCA
 	}
-	text, err := readOrCreate(f.nextCA(), func() ([]byte, error) {
+	text, err := readOrCreate(f.nextCAKey(), func() ([]byte, error) {
 		key, err := newKey()
 		if err != nil {
 			return nil, err
@@ -55,7 +55,7 @@ func (f Files) NewCA(cluster string, now time.Time) error {
 	}
 	key, err := parseKey(text)
 	if err != nil {
-		return fmt.Errorf("security: %s: %w", f.nextCA(), err)
+		return fmt.Errorf("security: %s: %w", f.nextCAKey(), err)
 	}
 	ca, err := newCA(key, cluster, now)
 	if err != nil {
@@ -66,9 +66,9 @@ func (f Files) NewCA(cluster string, now time.Time) error {
 
 // UseCA makes the next CA the signing one. The previous CA's key is kept next to it.
 func (f Files) UseCA() error {
-	next, err := textlimit.ReadFile(f.nextCA())
+	next, err := textlimit.ReadFile(f.nextCAKey())
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("security: there is no next CA: %s", f.nextCA())
+		return fmt.Errorf("security: there is no next CA: %s", f.nextCAKey())
 	}
 	if err != nil {
 		return fmt.Errorf("security: %w", err)
@@ -82,12 +82,12 @@ func (f Files) UseCA() error {
 	}
 	last, err := textlimit.ReadFile(f.CAKey)
 	if err == nil {
-		err = durable.Write(f.lastCA(), last)
+		err = durable.Write(f.previousCAKey(), last)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("security: %w", err)
 	}
-	if err := os.Rename(f.nextCA(), f.CAKey); err != nil {
+	if err := os.Rename(f.nextCAKey(), f.CAKey); err != nil {
 		return fmt.Errorf("security: %w", err)
 	}
 	return durable.Sync(filepath.Dir(f.CAKey))
@@ -111,8 +111,8 @@ func (f Files) ForgetCAs() (gone []string, err error) {
 		return nil, err
 	}
 	for _, c := range m.cas {
-		if print := Fingerprint(c); print != issuer {
-			gone = append(gone, print)
+		if fingerprint := Fingerprint(c); fingerprint != issuer {
+			gone = append(gone, fingerprint)
 		}
 	}
 	if len(gone) == 0 {

@@ -20,10 +20,10 @@ const (
 func (k *CertManager) Run(ctx context.Context) error {
 	// The first notification comes at once, because the files may have changed since Open.
 	changes := watch.Files(ctx, k.log, k.cfg.CA, k.cfg.Cert, k.cfg.Key)
-	r := k.plan(renewal{})
+	r := k.scheduleRenewal(renewal{})
 	next := time.NewTimer(0)
 	defer next.Stop()
-	var again <-chan time.Time // set while the files are unusable
+	var retry <-chan time.Time // set while the files are unusable
 	failedReloads := 0
 	for {
 		next.Reset(max(r.at.Sub(k.cfg.Now()), 0))
@@ -32,19 +32,19 @@ func (k *CertManager) Run(ctx context.Context) error {
 			r = k.renewIfDue(ctx, r)
 			continue
 		case <-k.hostsChanged:
-			r = k.plan(renewal{})
+			r = k.scheduleRenewal(renewal{})
 			continue
-		case <-again:
+		case <-retry:
 		case _, open := <-changes:
 			if !open {
 				return nil // ctx is done
 			}
 		}
-		again = nil
+		retry = nil
 		before := k.loaded.Load()
 		err := k.Reload()
 		if k.loaded.Load() != before {
-			r = k.plan(renewal{})
+			r = k.scheduleRenewal(renewal{})
 		}
 		switch {
 		case err == nil:
@@ -54,10 +54,10 @@ func (k *CertManager) Run(ctx context.Context) error {
 			failedReloads = 0
 		case failedReloads == 0:
 			failedReloads++
-			again = time.After(reloadGrace)
+			retry = time.After(reloadGrace)
 		default:
 			k.reportProblem("the files in the tls folder cannot be used", err)
-			again = time.After(reloadInterval)
+			retry = time.After(reloadInterval)
 		}
 	}
 }
