@@ -49,7 +49,7 @@ func start(
 ) <-chan []string {
 	w := &watcher{
 		log: log, notifier: notifier, interval: interval, paths: paths,
-		sums: map[string]string{}, out: make(chan []string),
+		fingerprints: map[string]string{}, out: make(chan []string),
 	}
 	go w.run(ctx)
 	return w.out
@@ -57,14 +57,14 @@ func start(
 
 // watcher is used by a single goroutine.
 type watcher struct {
-	log      *slog.Logger
-	notifier *fsnotify.Watcher // nil if notifications are unavailable
-	interval time.Duration
-	paths    []string
-	sums     map[string]string // last fingerprint of each path
-	names    []string          // entries on which the paths currently depend (trail.go)
-	failure  string            // last error from watching a folder; "" if none
-	out      chan []string
+	log          *slog.Logger
+	notifier     *fsnotify.Watcher // nil if notifications are unavailable
+	interval     time.Duration
+	paths        []string
+	fingerprints map[string]string // last fingerprint of each path
+	names        []string          // entries on which the paths currently depend (trail.go)
+	failure      string            // last error from watching a folder; "" if none
+	out          chan []string
 }
 
 func (w *watcher) run(ctx context.Context) {
@@ -78,7 +78,7 @@ func (w *watcher) run(ctx context.Context) {
 	poll := time.NewTimer(clock.NextTick(w.interval))
 	defer poll.Stop()
 	var debounced <-chan time.Time
-	w.arm()
+	w.updateWatches()
 	w.changed()
 	waiting := slices.Clone(w.paths)
 	for {
@@ -93,7 +93,7 @@ func (w *watcher) run(ctx context.Context) {
 			waiting = nil
 			continue
 		case e := <-events:
-			if w.concerns(e.Name) {
+			if w.isRelevant(e.Name) {
 				debounced = time.After(debounceDelay)
 			}
 			continue
@@ -105,7 +105,7 @@ func (w *watcher) run(ctx context.Context) {
 		case <-poll.C:
 			poll.Reset(clock.NextTick(w.interval))
 		}
-		w.arm()
+		w.updateWatches()
 		for _, path := range w.changed() {
 			if !slices.Contains(waiting, path) {
 				waiting = append(waiting, path)
@@ -118,8 +118,8 @@ func (w *watcher) run(ctx context.Context) {
 func (w *watcher) changed() []string {
 	var list []string
 	for _, path := range w.paths {
-		if now := fingerprint(path); w.sums[path] != now {
-			w.sums[path] = now
+		if now := fingerprint(path); w.fingerprints[path] != now {
+			w.fingerprints[path] = now
 			list = append(list, path)
 		}
 	}
@@ -137,14 +137,14 @@ func fingerprint(path string) string {
 		b, err = textlimit.ReadFile(path)
 	}
 	if err != nil {
-		return "error: " + reason(err).Error()
+		return "error: " + withoutPath(err).Error()
 	}
 	hash := sha256.Sum256(b)
 	return string(hash[:])
 }
 
-// reason strips the path from a file system error.
-func reason(err error) error {
+// withoutPath strips the path from a file system error.
+func withoutPath(err error) error {
 	var no syscall.Errno
 	if errors.As(err, &no) {
 		return no
@@ -152,25 +152,25 @@ func reason(err error) error {
 	return err
 }
 
-// arm watches exactly the folders on which the paths currently depend.
-func (w *watcher) arm() {
+// updateWatches watches exactly the folders on which the paths currently depend.
+func (w *watcher) updateWatches() {
 	if w.notifier == nil {
 		return
 	}
 	for range maxLinks { // repeat if a symlink was retargeted before its folder was watched
 		names := trails(w.paths)
-		if slices.Equal(names, w.names) && w.listen() {
+		if slices.Equal(names, w.names) && w.watchFolders() {
 			return
 		}
 		w.names = names
-		w.listen()
+		w.watchFolders()
 	}
 }
 
-// listen watches the folders that contain w.names. It returns false if one has disappeared.
-func (w *watcher) listen() bool {
+// watchFolders watches the folders that contain w.names. It returns false if one has disappeared.
+func (w *watcher) watchFolders() bool {
 	var folders []string
-	failure, all := "", true
+	failure, allExist := "", true
 	for _, name := range w.names {
 		dir := filepath.Dir(name)
 		if slices.Contains(folders, dir) {
@@ -179,7 +179,7 @@ func (w *watcher) listen() bool {
 		folders = append(folders, dir)
 		switch err := w.notifier.Add(dir); { // even if already watched: the folder may have been replaced
 		case errors.Is(err, os.ErrNotExist):
-			all = false
+			allExist = false
 		case err != nil:
 			failure = dir + ": " + err.Error()
 		}
@@ -193,11 +193,11 @@ func (w *watcher) listen() bool {
 		w.log.Warn("file changes will be noticed a few seconds late", "err", failure)
 	}
 	w.failure = failure
-	return all
+	return allExist
 }
 
-// concerns reports whether an event is about one of w.names, or its parent folder.
-func (w *watcher) concerns(event string) bool {
+// isRelevant reports whether an event is about one of w.names, or its parent folder.
+func (w *watcher) isRelevant(event string) bool {
 	event = filepath.Clean(event) // events in the root folder begin with two slashes
 	return slices.ContainsFunc(w.names, func(name string) bool { return name == event || filepath.Dir(name) == event })
 }

@@ -304,7 +304,7 @@ func TestNoOtherFolder(t *testing.T) {
 	}
 	concerned := &watcher{names: []string{"/a/b", "/c"}}
 	for event, want := range map[string]bool{"/a/b": true, "/a": true, "//c": true, "/a/bc": false, "/a/b/c": false, "/b": false} {
-		if got := concerned.concerns(event); got != want {
+		if got := concerned.isRelevant(event); got != want {
 			t.Errorf("%s: %v", event, got)
 		}
 	}
