@@ -87,7 +87,7 @@ func TestEditors(t *testing.T) {
 }
 
 func TestADirtyBuildIsItsOwnVersion(t *testing.T) {
-	if got, want := release("v1.2.2-04bdb089edc7e3c3f954e0aab4a7f3cb48635788-dirty\n"), release("v1.2.2"); got != want {
+	if got, want := releaseVersion("v1.2.2-04bdb089edc7e3c3f954e0aab4a7f3cb48635788-dirty\n"), releaseVersion("v1.2.2"); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

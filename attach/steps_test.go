@@ -107,7 +107,7 @@ func (w *world) checkFailure(o outcome, signedBefore bool) {
 	}
 	signers := w.signers()
 	for prefix, want := range map[string][]string{
-		onlyOldNodeSigns: {oldSide}, onlyClusterSigns: {clusterSide}, nobody: nil,
+		onlyOldNodeSigns: {oldSide}, onlyClusterSigns: {clusterSide}, nobodyCanSign: nil,
 	} {
 		if strings.HasPrefix(stopped.Now, prefix) && !slices.Equal(signers, want) && !w.third {
 			w.violate("the signers are %v, but: %s", signers, stopped.Now)
@@ -344,7 +344,7 @@ func TestDetachRollsBack(t *testing.T) {
 // TestKilledNodeLeavesProductionToAStandby: the stop script leaves a state that neither node can use.
 func TestKilledNodeLeavesProductionToAStandby(t *testing.T) {
 	model(t, setup{Stop: "kills"}, 0, func(w *world) { w.expect(w.attach(fault{}), false, onlyClusterSigns) })
-	model(t, setup{Stop: "kills", Fewer: 2}, 0, func(w *world) { w.expect(w.attach(fault{}), false, nobody) })
+	model(t, setup{Stop: "kills", Fewer: 2}, 0, func(w *world) { w.expect(w.attach(fault{}), false, nobodyCanSign) })
 }
 
 // TestFailedStandbyKeepsTheQuorum: the only other member must not lose its quorum to a failed attach.

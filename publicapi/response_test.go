@@ -112,7 +112,7 @@ func TestQueuedRequestIsDroppedWhenItsClientLeaves(t *testing.T) {
 		w.relay.permits <- struct{}{}
 	}
 	w.dial(post(getAccount)).Close()
-	w.until("the request is dropped", func() bool { return w.Metrics().Requests[gone.outcome] == 1 })
+	w.until("the request is dropped", func() bool { return w.Metrics().Requests[clientGone.outcome] == 1 })
 	if asked := w.node.taken(); len(asked) != 0 {
 		t.Errorf("the node received %q", asked)
 	}
