@@ -37,7 +37,8 @@ func (b *backups) restoreSelf(kind, parameter string) Handler {
 	return func(r *Request) (Response, error) {
 		query := r.URL.Query()
 		if tag := query.Get("backupTag"); tag != "" && tag != "default" {
-			return Response{}, badInput("name the backup with backupName", "backups have no tags, so there is no %.64q", tag)
+			return Response{}, badInput("specify the backup with backupName",
+				"backups have no tags, so there is no %.64q", tag)
 		}
 		backup, err := b.findOfKind(kind, query.Get(parameter))
 		if err != nil {
@@ -45,7 +46,7 @@ func (b *backups) restoreSelf(kind, parameter string) Handler {
 		}
 		req := operations.RestoreRequest{Backup: backup.ID, Member: b.cfg.Self}
 		req.AcceptHistoryLoss, err = parseBoolParam(r, "accept_history_loss", false,
-			"lets it shorten the node's history")
+			"allows shortening the node's history")
 		if err != nil {
 			return Response{}, err
 		}

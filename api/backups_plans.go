@@ -197,13 +197,13 @@ func checkPlanFields(q wire.PlanRequest) error {
 	case q.Action != fsm.KindBackup && q.Action != fsm.KindVerify && q.Action != fsm.KindSweep:
 		return badInput("a restore cannot be planned", `"action" must be backup, verify or sweep, not %.32q`, q.Action)
 	case q.Action == fsm.KindSweep && (q.Kind != "" || q.Keep != ""):
-		return badInput("leave them out", `"kind" and "keep" are for backups, not for a %s`, q.Action)
+		return badInput("omit them", `"kind" and "keep" are for backups, not for a %s`, q.Action)
 	case q.Action == fsm.KindVerify && q.Keep != "":
-		return badInput("leave it out", `"keep" is for backups, not for a verify plan`)
+		return badInput("omit it", `"keep" is for backups, not for a verify plan`)
 	case (q.Action == fsm.KindBackup || q.Kind != "") && !slices.Contains(backupKinds, q.Kind):
 		return badBackupKind(q.Kind)
 	case q.Trial && q.Action != fsm.KindVerify, q.Unknown && q.Action != fsm.KindSweep:
-		return badInput("leave it out", `"trial" is for a verify, "unknown" for a sweep, not for a %s`, q.Action)
+		return badInput("omit it", `"trial" is for a verify, "unknown" for a sweep, not for a %s`, q.Action)
 	case countTrue(q.Every != "", q.Cron != "", q.Blocks != 0) != 1:
 		return badInput(`such as "every":"24h", "cron":"30 3 * * *" (UTC), or "blocks":172800`,
 			`one of "every", "cron" and "blocks" must be given`)

@@ -61,8 +61,8 @@ func (b *backups) parseSnapshotRestore(
 			return req, err
 		}
 		return req, control.Refuse(operations.ErrBackupRefused,
-			"this is "+b.cfg.Self+", and members do not pass a snapshot's file or URL on",
-			"run the command on the host of "+member+", or with --server, that member's API and an admin token")
+			"this is "+b.cfg.Self+", and members do not forward a snapshot's file or URL",
+			"run the command on the host of "+member+", or use --server with that member's API and an admin token")
 	}
 	from, err := datasource.Parse(body.Snapshot, body.SHA256)
 	if err != nil {

@@ -127,7 +127,7 @@ func (s *Server) checkOverlay(lines string) error {
 	case privateKeys.MatchString(lines):
 		return conflict(fsm.ErrConfig.Rule, "the overlay holds a private key",
 			"all members share the overlay, and two nodes must not share a key: "+
-				"put it into its member's template, or the producer's key into the signer")
+				"put a member's key in its own template, and the producer's key in the signer")
 	case s.cfg.Overlay != nil:
 		return s.cfg.Overlay(lines)
 	}

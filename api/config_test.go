@@ -20,7 +20,7 @@ func TestUnfinishedRolloutIsReported(t *testing.T) {
 			w.apply(t, fsm.FinishOperation{ID: o.ID, Step: fsm.StepRestart, Number: o.Number(), Outcome: fsm.Failed, Reason: "x"})
 			w.homes(t)
 		},
-		"a node still waits for a rollout of its configuration": func(w *world) {
+		"a node is still waiting for a rollout of its configuration": func(w *world) {
 			w.apply(t, fsm.CancelOperation{ID: w.newest().ID})
 		},
 	} {

@@ -74,7 +74,7 @@ var clusterErrors = []struct {
 	{cluster.ErrQuorum, http.StatusConflict, wire.CodeMemberQuorum,
 		"nothing was changed; start the members that are down first, or add one"},
 	{cluster.ErrTransfer, http.StatusConflict, wire.CodeLeaderTransfer,
-		"the raft leader has not changed; check roundtable raft --all, then try again or name another member"},
+		"the raft leader has not changed; check roundtable raft --all, then try again or choose another member"},
 }
 
 // toError is the only mapping from errors to responses.

@@ -64,7 +64,8 @@ func (s *Server) identify(r *http.Request) (Identity, error) {
 func (s *Server) byToken(header []string) (Identity, error) {
 	secret, id, ok := parseBearer(header)
 	if !ok {
-		return Identity{}, unauthenticated(reasonBadToken, "the Authorization header holds no token of a roundtable cluster")
+		return Identity{}, unauthenticated(reasonBadToken,
+			"the Authorization header does not contain a roundtable token")
 	}
 	t, known := s.state().Tokens[id]
 	switch {
@@ -72,7 +73,7 @@ func (s *Server) byToken(header []string) (Identity, error) {
 		return Identity{}, unavailable(wire.CodeStarting, "this manager has just started and does not know all tokens yet",
 			"retry in a second, or try another member")
 	case subtle.ConstantTimeCompare([]byte(security.HashToken(secret)), []byte(t.Hash)) != 1 || !known:
-		return Identity{}, unauthenticated(reasonBadToken, "the token is not known here")
+		return Identity{}, unauthenticated(reasonBadToken, "this member does not recognize the token")
 	}
 	if s.cfg.UsedTokens != nil {
 		s.cfg.UsedTokens.Note(id, s.cfg.Now())
@@ -134,7 +135,8 @@ func authorize(c Identity, required wire.Role) error {
 	case c.Role == wire.None:
 		return unauthenticated(reasonNoToken, "this needs a token")
 	case required == wire.Peer:
-		return forbidden("this needs another member's certificate; you are "+c.Actor, "the managers do it automatically")
+		return forbidden("this needs another member's certificate; you are "+c.Actor,
+			"this endpoint is only for calls between managers")
 	case required == wire.Host:
 		return forbidden("this must be run on a manager's own machine, as root or as its user; you are "+c.Actor,
 			"run the command on that host, without --server and without a token")

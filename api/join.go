@@ -47,7 +47,7 @@ func (s *Server) postJoin(r *Request) (Response, error) {
 	}
 	if state, _ := s.cfg.Cluster.View(); body.NoProducer && !state.Cluster.NoProducer {
 		return Response{}, control.Refuse(fsm.ErrMemberBad, "a relay cannot join a cluster that signs",
-			"found a cluster for the relays with --cluster NAME --no-producer; for a standby, pass --key-file")
+			"create a cluster for the relays with --cluster NAME --no-producer; for a standby, pass --key-file")
 	}
 	issued, err := s.cfg.Authority.Sign([]byte(body.CSR), body.ID)
 	if errors.Is(err, security.ErrNoCA) {
@@ -184,7 +184,7 @@ func (s *Server) postCertificate(r *Request) (Response, error) {
 }
 
 var errNoCAKey = unavailable(wire.CodeJoinNoCA, "the key of the cluster's CA is not on this member",
-	"try the member that has it, which is where roundtable init created it")
+	"try the member that has the key, normally the founder")
 
 // forwardJoin forwards a join to a member that has the CA's key. A request from a member is not forwarded again.
 func (s *Server) forwardJoin(r *Request, body wire.JoinRequest) (Response, error) {

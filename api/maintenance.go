@@ -32,7 +32,7 @@ func (s *Server) postMaintenance(r *Request) (Response, error) {
 	case err != nil:
 		return Response{}, err
 	case d != 0 && !*body.On:
-		return Response{}, badInput("leave it out", `"for" applies only when maintenance is switched on`)
+		return Response{}, badInput("omit it", `"for" applies only when maintenance is switched on`)
 	case d != 0:
 		until = s.cfg.Now().Add(d).UnixMilli()
 	}

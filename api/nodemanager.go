@@ -147,7 +147,8 @@ func parseSync(r *Request) (time.Duration, error) {
 // acceptsDowntime reports whether a command may stop this member's node when no other node can cover for it. On a
 // relay, the command itself counts as consent. A producer would miss slots, which the caller must accept explicitly.
 func acceptsDowntime(r *Request) (bool, error) {
-	return parseBoolParam(r, "accept_downtime", r.server.self().Relay, "lets it stop a node that no other can cover for")
+	return parseBoolParam(r, "accept_downtime", r.server.self().Relay,
+		"allows stopping a node that no other node can cover for")
 }
 
 // parseBoolParam reads a boolean parameter. effect completes the hint "?name=true".
@@ -291,7 +292,7 @@ func (s *Server) haltNode(r *Request) (c pendingCommand, err error) {
 // resumeNode ends the maintenance, which starts the node. A node that has failed is restarted.
 func (s *Server) resumeNode(r *Request) (c pendingCommand, err error) {
 	if v := r.URL.Query().Get("debug-firehose-logs"); v != "" && v != "false" {
-		return c, badInput("leave it out",
+		return c, badInput("omit it",
 			`nodeos has no Firehose logs here: "debug-firehose-logs" must be false, not %.32q`, v)
 	}
 	switch {
@@ -304,7 +305,8 @@ func (s *Server) resumeNode(r *Request) (c pendingCommand, err error) {
 	c.done = func(*fsm.State) (bool, error) {
 		n := s.node()
 		if (n.State == "failed" || n.State == "backoff") && n.Starts > starts {
-			return false, conflict(operations.ErrRestart.Rule, "the node does not start", "see the reason in: roundtable status")
+			return false, conflict(operations.ErrRestart.Rule, "the node failed to start",
+				"see the reason in: roundtable status")
 		}
 		return n.State == "running", nil
 	}

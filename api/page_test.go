@@ -112,9 +112,9 @@ func TestRefusedLoginIsExplainedAndRateLimited(t *testing.T) {
 	expired := w.token(t, "old", "admin", now.UnixMilli())
 	for body, want := range map[string]string{
 		`{"token":"` + expired + `"}`:                                            "the token old expired at",
-		`{"token":"` + tokens[wire.Admin][:len(tokens[wire.Admin])-4] + `aaaa"}`: "the token is not known here",
-		`{"token":"hello"}`:                                                      "no token of a roundtable cluster",
-		`{"token":""}`:                                                           "no token of a roundtable cluster",
+		`{"token":"` + tokens[wire.Admin][:len(tokens[wire.Admin])-4] + `aaaa"}`: "does not recognize the token",
+		`{"token":"hello"}`:                                                      "does not contain a roundtable token",
+		`{"token":""}`:                                                           "does not contain a roundtable token",
 	} {
 		s.limiters.forget()
 		got := browse(s, http.MethodPost, "/session", body, nil, nil)

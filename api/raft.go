@@ -90,7 +90,7 @@ func retransferReason(state *fsm.State, leader string, voters int) string {
 	if state.FixedLease() || !state.Lease.Open() || state.Lease.Holder != leader || voters < 3 {
 		return ""
 	}
-	return leader + " holds the lease, so it passes the leadership on after a second " +
+	return leader + " holds the lease, so it will transfer the leadership after a second " +
 		"if the other voters are healthy: " +
 		"a failover is faster when it needs no election"
 }

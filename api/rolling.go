@@ -119,14 +119,17 @@ func checkUpgrade(state *fsm.State, u wire.UpgradeRequest) error {
 		return badInput("an upgrade waits for one of them, or starts immediately",
 			`only one of "at_block", "feature" and "row" may be given`)
 	case u.HardFork && u.AtBlock == 0:
-		return badInput(`give "at_block": the block at which all nodes stop and are switched`, "a hard fork needs its block")
+		return badInput(`give "at_block": the block at which all nodes stop and are switched`,
+			"a hard fork needs a block number")
 	case u.Undo != "" && u.Undo != wire.UndoMember && u.Undo != wire.UndoAll:
 		return badInput(`"member" rolls back the member that failed, "all" also those already upgraded`,
 			`"undo" must be "member" or "all", not %.32q`, u.Undo)
 	case u.HardFork && u.Undo == wire.UndoAll:
-		return badInput("the old version cannot follow the chain past the fork", `a hard fork takes no "undo" of "all"`)
+		return badInput("the old version cannot follow the chain past the fork",
+			`a hard fork does not allow "undo":"all"`)
 	case u.HardFork && u.Snapshot:
-		return badInput("each member takes one automatically if the new version needs it", `a hard fork takes no "snapshot"`)
+		return badInput("each member takes one automatically if the new version needs it",
+			`a hard fork does not allow "snapshot"`)
 	case u.Row != nil && (u.Row.Code == "" || u.Row.Table == "" || u.Row.Field == ""):
 		return badInput(`such as {"code":"eosio","scope":"eosio","table":"global","key":"","field":"flag","value":"1"}`,
 			`"row" needs "code", "table" and "field"`)
@@ -142,7 +145,7 @@ func checkUpgrade(state *fsm.State, u wire.UpgradeRequest) error {
 			return err
 		}
 		if slices.Contains(u.Members[:i], id) {
-			return badInput("name each once", "the member %q is named twice", id)
+			return badInput("list each member once", "the member %q is named twice", id)
 		}
 	}
 	return nil

@@ -63,15 +63,15 @@ func (s *Snapshot) checkCatalog(alerts *Alerts) {
 	switch room := s.State.BackupRoom(); {
 	case room >= operations.CatalogueReserve:
 	case room > 0:
-		alerts.Add(wire.AlertCatalogueFull, "the catalogue of backups is nearly full").
+		alerts.Add(wire.AlertCatalogueFull, "the backup catalog is nearly full").
 			Detail(", there is room for %d more of %d: %s", room, fsm.MaxBackups, advice)
 	default:
 		blocked := slices.DeleteFunc(slices.Sorted(maps.Keys(s.State.Plans)), func(id string) bool {
 			return s.State.Plans[id].Name != fsm.KindBackup || s.State.Plans[id].Disabled
 		})
-		alerts.Add(wire.AlertCatalogueFull, "the catalogue of backups is full").
+		alerts.Add(wire.AlertCatalogueFull, "the backup catalog is full").
 			Detail(", it holds %d: no backup can be made", fsm.MaxBackups).
-			optionalDetail(", and these plans wait: ", strings.Join(blocked, ", ")).Detail("; %s", advice)
+			optionalDetail(", and these plans are waiting: ", strings.Join(blocked, ", ")).Detail("; %s", advice)
 	}
 }
 

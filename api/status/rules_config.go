@@ -52,7 +52,7 @@ func (s *Snapshot) checkRollout(alerts *Alerts, rollout operations.RolloutStatus
 	o, ok := s.State.Operation(rollout.Operation)
 	if ok && rollout.State == operations.RolloutFailed &&
 		!slices.ContainsFunc(s.State.MemberIDs(), s.hasFailedConfigOnDisk) {
-		alerts.Add(wire.AlertConfigurationFailed, "a node still waits for a rollout of its configuration").
+		alerts.Add(wire.AlertConfigurationFailed, "a node is still waiting for a rollout of its configuration").
 			Detail(": rollout %d %s", o.ID, o.Outcome).optionalDetail(": ", o.Summary()).
 			Subject("rollout").Since(o.Ended).Hint(hintRollout)
 	}

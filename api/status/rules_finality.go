@@ -22,7 +22,7 @@ func (s *Snapshot) checkFinality(alerts *Alerts) {
 	f := s.finality()
 	if f.Stands > 0 && !s.chainIsNew() {
 		alerts.Add(wire.AlertFinalityStands, "no block has become final for %s", secondsText(f.Stands)).
-			Detail(": more than a third of the chain's finalizers do not vote, or our nodes are cut off from them").
+			Detail(": more than a third of the chain's finalizers are not voting, or our nodes are cut off from them").
 			Detail("; %s", s.ownFinalizerText(f.Key)).SinceAbout(s.secondsAgo(f.Stands))
 	}
 	if f.Silent < finalizerGraceSeconds {
@@ -33,7 +33,7 @@ func (s *Snapshot) checkFinality(alerts *Alerts) {
 	d := alerts.Add(wire.AlertFinalizerSilent, "our finalizer has not voted for %s", secondsText(f.Silent)).
 		optionalDetail(", and the cluster could not make another key active: ", f.Trouble).
 		Detail("; the active key %s... %s", f.Key, s.keyOwnerText(owner)).
-		Detail("; this costs no slot, but the chain lacks our vote").Member(owner).SinceAbout(s.secondsAgo(f.Silent))
+		Detail("; this costs no slot, but we are not voting").Member(owner).SinceAbout(s.secondsAgo(f.Silent))
 	if id, key := s.replacementFinalizer(owner); id != "" {
 		d.Detail("; the key of member %s can be activated", id).
 			Hint("%s", finalizerkey.ActivateCommand(s.finalizerAccount(), key))

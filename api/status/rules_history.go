@@ -17,7 +17,7 @@ func (s *Snapshot) checkNodeHistories(alerts *Alerts) {
 			id, h.Kinds).Member(id).Detail(": %s", h.Needs())
 		switch {
 		case h.Bootstrap:
-			d.Detail("; the source in [bootstrap] does not: name one that does, or none")
+			d.Detail("; the source in [bootstrap] does not fit: configure one that does, or remove it")
 		case h.Fit.Empty() && !h.Rejected:
 			d.Detail("; repair the logs, a block log with spring-util block-log")
 		case !h.Fit.Empty():

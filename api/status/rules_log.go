@@ -72,7 +72,7 @@ func (s *Snapshot) checkHistories(alerts *Alerts) {
 	if id == "" {
 		return
 	}
-	d := alerts.Add(wire.AlertHistoriesDiffer, "members %s and %s disagree about the past",
+	d := alerts.Add(wire.AlertHistoriesDiffer, "members %s and %s have conflicting raft histories",
 		min(id, other), max(id, other)).
 		Detail(", as happens when hosts are restored from VM snapshots; the history that has a majority wins")
 	if !s.Leaderless() || s.anotherMemberProducing() {

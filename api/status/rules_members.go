@@ -31,7 +31,7 @@ func (s *Snapshot) checkGossipReception(alerts *Alerts) {
 	for _, id := range s.State.MemberIDs() {
 		if s.receivesNoGossip(id) {
 			alerts.Add(wire.AlertMemberDeaf, "member %s receives no gossip at %s", id, s.Peers[id].Report.DeafAt).
-				Detail(", so it cannot lead or judge the others").
+				Detail(", so it cannot be the leader or assess the other members").
 				Detail(": open that port for UDP and TCP, or correct manager.advertise").Member(id)
 		}
 	}
@@ -153,7 +153,7 @@ func (s *Snapshot) suggestRepair(id string, d *Draft) {
 			Hint("roundtable restart %s --wait", id)
 	case r.Watch.History.Waits(): // see checkNodeHistories; restoring any other backup loses history
 	case r.Forked && r.Watch.History.Kept():
-		d.Detail("; a restore takes it off that fork, but %s", r.Watch.History.Loss()).Hint(restore, id)
+		d.Detail("; a restore moves it off that fork, but %s", r.Watch.History.Loss()).Hint(restore, id)
 	case r.Problems&health.NodeDamaged != 0 && r.Watch.History.Kept():
 	case r.Problems&health.NodeDamaged != 0:
 		d.Detail("; it needs a backup, or a chain snapshot in its snapshots folder").Hint(restore, id)

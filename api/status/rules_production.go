@@ -113,7 +113,7 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 	}
 	switch end := (l.Last + 1).UnixMilli(); {
 	case l.Epoch == 0:
-		d.Detail("; there was no lease yet")
+		d.Detail("; no lease has been granted yet")
 	case l.Fenced(): // after a recovery there is no previous holder to name
 	case l.Released: // by a graceful stop; the leader normally grants it again within a slot or two
 		d.Detail("; %s released the lease at %s", l.Holder, timeText(end)).

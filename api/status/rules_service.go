@@ -70,7 +70,7 @@ func (s *Snapshot) checkOldHeads(alerts *Alerts) {
 		Detail(": the newest block is %s old", secondsText(age.Seconds())).
 		SinceAbout((newest + serving.MaxHeadAge).UnixMilli())
 	if len(old) < len(all) {
-		d.Detail(", and no other member offers as much").Severity(wire.Warning)
+		d.Detail(", and no other member can replace them").Severity(wire.Warning)
 	} else {
 		d.Detail("; the chain has halted, or the nodes are cut off or overloaded")
 	}

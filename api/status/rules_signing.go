@@ -86,5 +86,5 @@ func retentionText(k health.SigningKey) string {
 	if k.Wanted == 0 {
 		return "until the chain has shown that it is not needed"
 	}
-	return "as long as the chain wants it (" + strings.Join(k.Wanted.Names(), ", ") + ")"
+	return "as long as the chain requires it (" + strings.Join(k.Wanted.Names(), ", ") + ")"
 }

@@ -43,7 +43,7 @@ func TestProductionAlerts(t *testing.T) {
 		},
 		"no lease yet": func(f *fixture) {
 			f.State.Lease = fsm.Lease{}
-			f.want("critical no_holder: no member may sign: *; there was no lease yet")
+			f.want("critical no_holder: no member may sign: *; no lease has been granted yet")
 		},
 		"released": func(f *fixture) {
 			f.State.Lease.Released = true
@@ -294,7 +294,7 @@ func TestFinalityAlerts(t *testing.T) {
 			f.want("warning finalizer_silent: our finalizer has not voted for 40 s, " + // notifications cut the rest
 				"and the cluster could not make another key active: no CPU; " +
 				"the active key " + silent.Key + "... belongs to member c, whose node is starting; " +
-				"this costs no slot, but the chain lacks our vote; the key of member a can be activated")
+				"this costs no slot, but we are not voting; the key of member a can be activated")
 		},
 		"an unregistered key comes with its command": func(f *fixture) {
 			finality(f, health.Finality{Unregistered: health.KeySet("").With(key("a")).With(key("b"))}, nodes...)
@@ -514,13 +514,13 @@ func TestCatalogueAlerts(t *testing.T) {
 	fill(fsm.MaxBackups - operations.CatalogueReserve)
 	f.want()
 	fill(fsm.MaxBackups - operations.CatalogueReserve + 1)
-	f.want("warning catalogue_full: the catalogue of backups is nearly full, there is room for 63 more of 512: unpin")
+	f.want("warning catalogue_full: the backup catalog is nearly full, there is room for 63 more of 512: unpin")
 	fill(fsm.MaxBackups)
-	f.want("warning catalogue_full: the catalogue of backups is full, it holds 512: no backup can be made; unpin")
+	f.want("warning catalogue_full: the backup catalog is full, it holds 512: no backup can be made; unpin")
 	f.State.Plans = map[string]fsm.Plan{
 		"hourly": {Name: fsm.KindBackup}, "tidy": {Name: fsm.KindSweep}, "off": {Name: fsm.KindBackup, Disabled: true},
 	}
-	f.want("warning catalogue_full*no backup can be made, and these plans wait: hourly; unpin")
+	f.want("warning catalogue_full*no backup can be made, and these plans are waiting: hourly; unpin")
 }
 
 func TestBackupFailureOutlivesItsCatalogueEntry(t *testing.T) {
