@@ -65,7 +65,7 @@ func (s *System) checkWritable(ctx context.Context, f allowedFolder) error {
 	unit, err := s.Run(ctx, "systemctl", "cat", name.Unit())
 	sandbox := executionDirectives(name, unit)
 	if err != nil || len(sandbox) == 0 {
-		return &Problem{"systemd does not show " + name.Unit(), "install the package, and repeat the command"}
+		return &Problem{"systemd has no usable " + name.Unit(), "install the package, and repeat the command"}
 	}
 	writesAs, err := s.tryWrite(ctx, name, sandbox, f.dir)
 	if f.owner != f.service && writesAs != strconv.Itoa(f.owner) {

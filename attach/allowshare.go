@@ -23,7 +23,7 @@ func (s *System) uidMismatchError(ctx context.Context, f allowedFolder) *Problem
 			"  systemctl stop %[1]s && usermod -u %[2]d %[3]s && chown -hR --from=%[4]d %[2]d %[5]s && systemctl start %[1]s",
 			name.Service(), f.owner, name.User(), f.service, shellQuoted(f.home+"/"))}
 	}
-	remedy := fmt.Sprintf("this host's service cannot take that UID. Choose another folder; or let the share map all "+
+	remedy := fmt.Sprintf("this host's service cannot use that UID. Choose another folder; or let the share map all "+
 		"hosts to that UID (NFS: all_squash,anonuid=%d), and repeat this command", f.owner)
 	if f.service != 0 {
 		remedy += fmt.Sprintf(".\nOr give the folder to this host's UID. "+

@@ -19,13 +19,13 @@ func (r *Record) detachSummary(keep bool) []string {
 	leaves, starts := r.Member+" leaves the cluster and is stopped.", old+" starts with its old configuration."
 	switch {
 	case r.Step == Preparing:
-		return []string{old + " keeps its node.", "The manager is stopped, and its home is kept under another name."}
+		return []string{old + " keeps its node.", "The manager is stopped, and its home is renamed."}
 	case r.Relay && keep:
 		return []string{r.Member + " leaves the cluster.", old + " stays stopped."}
 	case r.Relay:
 		return []string{
 			leaves, starts, "Its ports are closed in between, which takes minutes with a large state.",
-			"A public API that you have added ends: point your proxy back at nodeos.",
+			"Any public API that you added stops: point your proxy back at nodeos.",
 		}
 	case keep:
 		return []string{r.Member + " leaves the cluster, which continues to produce.", old + " stays stopped."}
@@ -39,7 +39,7 @@ func (r *Record) detachSummary(keep bool) []string {
 				"each window that passes costs 12 slots.",
 		}
 	}
-	return []string{leaves, starts, "If the chain wants its key by now and it is not paused, the cluster yields to it."}
+	return []string{leaves, starts, "If the chain now requires its key and it is not paused, the cluster yields to it."}
 }
 
 // Detach restores the node's original setup, and returns the home's new path. If the old node does not work, production
@@ -172,10 +172,10 @@ func (m *move) checkSwitchBack(ctx context.Context, state State) error {
 		return r.missingKeyError(match)
 	case r.Produced, passive:
 	case scheduleErr != nil || state.Members == 0:
-		m.Say("cannot read which key the chain wants: the old node will start paused")
+		m.Say("cannot read which key the chain requires: the old node will start paused")
 		r.Paused = true
 	case match.matches:
-		m.Say("the chain wants the old node's key by now, and it is not paused: production goes to it")
+		m.Say("the chain now requires the old node's key, and that node is not paused: production goes to it")
 		m.oldSigns = true
 	}
 	return m.checkOneTimeOptions(ctx)
@@ -195,7 +195,7 @@ func (m *move) handOverAndLeave(ctx context.Context, state State) error {
 	r := m.r
 	if state.holder() == r.Member && state.Members == 1 {
 		return &Problem{
-			r.Member + " is the only member and produces, and the old node would not sign",
+			r.Member + " is the only member and is producing, and the old node would not sign",
 			"first give production to another node: roundtable yield",
 		}
 	}
@@ -232,7 +232,7 @@ func (s State) yielded() bool { return s.holder() == "" && s.Lease != nil && s.L
 // awaitOtherMember waits until another member is seen to produce.
 func (m *move) awaitOtherMember(ctx context.Context) error {
 	p := productionCheck{side: "the cluster", after: m.slot() + 1}
-	return m.pollUntil(ctx, readyTimeout/3, "a block of another member", func(ctx context.Context) (string, error) {
+	return m.pollUntil(ctx, readyTimeout/3, "a block from another member", func(ctx context.Context) (string, error) {
 		state, err := m.state(ctx)
 		if err != nil {
 			return "", err
@@ -258,13 +258,15 @@ func (m *move) keepProduction(ctx context.Context) (string, error) {
 		return "", err
 	case r.Others: // an interrupted run has removed the member
 	case state.Members == 0:
-		return "", &Problem{"the manager does not answer", "it must run for this: roundtable status"}
+		return "", &Problem{"the manager does not answer", "start it first, and check: roundtable status"}
 	case r.Step == Attached && state.yielded():
 		m.Say("production is with a node outside the cluster, and stays there")
 	case state.Members == 1:
 		return "", &Problem{"there is no other member that could keep production", "omit --keep-production"}
 	case r.Step != Attached && m.oldSigns && state.holder() == "" && state.Lease != nil:
-		return "", &Problem{"the cluster does not produce, so there is nothing to keep", "first finish the attach: repeat it"}
+		return "", &Problem{
+			"the cluster is not producing, so there is nothing to keep", "first repeat the attach to finish it",
+		}
 	case state.holder() == "" && state.Lease != nil && !r.Relay:
 		m.Say("no member holds the lease, and this command does not change that")
 	}

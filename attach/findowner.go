@@ -13,7 +13,7 @@ import (
 	"roundtable/node/running"
 )
 
-const commandsHint = "name the commands that start and stop it: --start-command CMD --stop-command CMD"
+const commandsHint = "specify the commands that start and stop it: --start-command CMD --stop-command CMD"
 
 // owner finds what starts and stops a node, and checks that it can be used for that.
 func (s *System) owner(ctx context.Context, n *running.Node, c *container, o Options) (Owner, error) {
@@ -28,7 +28,8 @@ func (s *System) owner(ctx context.Context, n *running.Node, c *container, o Opt
 		if help, _ := s.Run(ctx, "podman", "update", "--help"); !strings.Contains(help, "--restart") {
 			err = &Problem{
 				"this podman cannot switch off the restart policy of " + nodeOwner.Name,
-				fmt.Sprintf("name the commands: --start-command 'podman start %s' --stop-command 'podman stop -t 600 %[1]s'", nodeOwner.Name),
+				fmt.Sprintf("specify the commands: --start-command 'podman start %s' "+
+					"--stop-command 'podman stop -t 600 %[1]s'", nodeOwner.Name),
 			}
 		}
 	case nodeOwner.Start != "":
@@ -115,7 +116,7 @@ func owner(n *running.Node, c *container, start, stop string) (Owner, error) {
 	case n.UserUnit != "":
 		return Owner{}, &Problem{
 			n.UserUnit + " belongs to a user's own systemd",
-			"name the commands: --start-command 'systemctl --user --machine=USER@ start " + n.UserUnit +
+			"specify the commands: --start-command 'systemctl --user --machine=USER@ start " + n.UserUnit +
 				"', and the same with stop",
 		}
 	}
@@ -125,7 +126,7 @@ func owner(n *running.Node, c *container, start, stop string) (Owner, error) {
 			continue
 		}
 		if _, err := os.Stat(scripts[1]); err == nil {
-			hint = fmt.Sprintf("name the commands that start and stop it, which run as its user; for example: "+
+			hint = fmt.Sprintf("specify the commands that start and stop it, which run as its user; for example: "+
 				"--start-command %s --stop-command %s", shellQuoted(scripts[0]), shellQuoted(scripts[1]))
 			break
 		}

@@ -70,7 +70,7 @@ func (p *Plan) chooseSigner(ctx context.Context, keyFile string) error {
 		p.keys = keosd.Keys()
 	}
 	if len(p.keys) == 0 {
-		return &Problem{"nodeos' configuration has no key for blocks", keyFileHint}
+		return &Problem{"nodeos' configuration has no block-signing key", keyFileHint}
 	}
 	return p.checkKeys(p.Producers)
 }
@@ -111,7 +111,7 @@ func CheckKeys(keys, accounts []string, schedules *node.Schedules, registered []
 	for _, e := range entries(schedules, accounts) {
 		if !hasKey(e.Producer, keys) {
 			return &Problem{
-				fmt.Sprintf("the %s schedule wants %s to sign with %s, but this member would only have %s",
+				fmt.Sprintf("the %s schedule requires %s to sign with %s, but this member would only have %s",
 					e.schedule, e.Name, strings.Join(e.Keys, " or "), strings.Join(keys, ", ")),
 				keyFileHint,
 			}

@@ -23,7 +23,7 @@ const (
 func (m *move) startManager(ctx context.Context) error {
 	var start *job
 	tries := 0
-	err := m.pollUntil(ctx, startTimeout, "the manager's answer", func(ctx context.Context) (string, error) {
+	err := m.pollUntil(ctx, startTimeout, "the manager to answer", func(ctx context.Context) (string, error) {
 		_, stateErr := m.state(ctx)
 		if stateErr == nil || start != nil && !start.finishedFor(appearTimeout, m.Now()) {
 			return "", stateErr
@@ -162,7 +162,7 @@ func (m *move) stopManager(ctx context.Context) error {
 // describeRunning describes what is still running, the manager or its node; "" if neither is.
 func (m *move) describeRunning() (string, error) {
 	if runs, err := m.host.managerRunning(m.r.Home); runs || err != nil {
-		return "it still runs", err
+		return "it is still running", err
 	}
 	if runs, err := m.managedNodeRunning(); runs || err != nil {
 		return "its node is still running", err
@@ -201,7 +201,7 @@ func (m *move) yield(ctx context.Context, limit time.Duration) error {
 func (m *move) leaveCluster(ctx context.Context) error {
 	const limit = 30 * time.Second
 	r := m.r
-	m.Say("%s leaves the cluster", r.Member)
+	m.Say("%s is leaving the cluster", r.Member)
 	r.Others, r.Peers = true, true
 	if err := r.write(r.Step); err != nil {
 		return err

@@ -166,7 +166,8 @@ func (m *move) describeSigners(ctx context.Context) string {
 	case runs && m.oldWorking:
 		return fmt.Sprintf("%s: it runs as %s.", onlyOldNodeSigns, processList(old))
 	case runs:
-		return fmt.Sprintf("%s: the old node runs as %s, but was not seen to work.", signerUnknown, processList(old))
+		return fmt.Sprintf("%s: the old node runs as %s, but is not confirmed to be working.",
+			signerUnknown, processList(old))
 	case holder != "":
 		return fmt.Sprintf("%s: %s holds the lease, and the old node is stopped.", onlyClusterSigns, holder)
 	case !m.yielded && m.r.Step == Attached && state.yielded():

@@ -51,7 +51,7 @@ func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
 		}
 	}
 	if i < 0 {
-		s.Say("not checked: whether %s can read the state, because this member's node does not run", r.Program)
+		s.Say("not checked: whether %s can read the state, because this member's node is not running", r.Program)
 		return nil
 	}
 	now := node.Program{
@@ -77,8 +77,8 @@ func (s *Steps) compareBinaries(ctx context.Context, r *Record, old, now node.Pr
 	oldVersion, where := releaseVersion(out), old.Path
 	if r.Owner.Container != "" {
 		oldVersion, where = cmp.Or(r.Image, oldVersion), "in the "+r.Owner.String()
-		fixHint = "a container cannot get another image, so keep it stopped: roundtable detach --keep-production; " +
-			"or, if you have replaced its nodeos, name a copy on this host: roundtable detach --nodeos PATH"
+		fixHint = "a container's image cannot be changed, so keep it stopped: roundtable detach --keep-production; " +
+			"or, if you have replaced its nodeos, specify a copy on this host: roundtable detach --nodeos PATH"
 	} else if cannotRun(err) {
 		return &Problem{fmt.Sprintf("the old nodeos, %s, does not run (%v)", old.Path, err), fixHint}
 	}
@@ -94,7 +94,7 @@ func (s *Steps) compareBinaries(ctx context.Context, r *Record, old, now node.Pr
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
-		s.Say("%s; it is unknown whether that can read the state: %v", difference, err)
+		s.Say("%s; it is unknown whether that version can read the state: %v", difference, err)
 	case !reads:
 		return &Problem{difference + ", which cannot read the state", fixHint}
 	case oldVersion != version:

@@ -108,16 +108,18 @@ func (o Options) Find(s *System) (*running.Node, error) {
 		for _, n := range all {
 			list = append(list, fmt.Sprintf("%d (%s)", n.PID, n.DataDir))
 		}
-		return nil, &Problem{"several nodeos run here: " + strings.Join(list, ", "), "name one: --unit NAME, or --pid PID"}
+		return nil, &Problem{
+			"several nodeos run here: " + strings.Join(list, ", "), "select one: --unit NAME, or --pid PID",
+		}
 	case unit != "":
 		return nil, &Problem{
 			"no nodeos is running under " + unit,
-			"start it first; for another one name its process: --pid PID",
+			"start it first; or select another process: --pid PID",
 		}
 	}
 	return nil, &Problem{
 		"no unmanaged nodeos is running here",
-		"start it first, or name its process: --pid PID. For a new node, use: roundtable init",
+		"start it first, or specify its process: --pid PID. For a new node, use: roundtable init",
 	}
 }
 
@@ -252,7 +254,8 @@ func (p *Plan) decide(o Options) (err error) {
 	}
 	if o.Cluster != "" && len(p.Producers) == 0 && !p.NoProducer {
 		return &Problem{
-			"nodeos' configuration names no producer", "name the account that the cluster is to sign for: --producers ACCOUNT",
+			"nodeos' configuration names no producer",
+			"specify the account that the cluster should sign for: --producers ACCOUNT",
 		}
 	}
 	p.evidence.keys = p.ownKeys()

@@ -85,7 +85,7 @@ func (p *Plan) describeKeys() string {
 	case len(entries(p.evidence.schedules, p.Producers)) == 0:
 		return "not checked: the keys, because the schedule has no account to compare them with"
 	}
-	return "checked: this member will have the keys that the schedule wants"
+	return "checked: this member will have the keys that the schedule requires"
 }
 
 func (p *Plan) describeStop() string {
@@ -97,7 +97,7 @@ func (p *Plan) describeStop() string {
 	case !p.inSchedule():
 		return ", at once; none of the slots is ours"
 	case gap == 0:
-		return "; every slot is ours, so those until nodeos is back are missed unless another member takes over"
+		return "; every slot is ours, so slots are missed until nodeos is back, unless another member takes over"
 	default:
 		return fmt.Sprintf(", when our window ends; the next one begins %s later", meter.FormatDuration(gap))
 	}

@@ -67,7 +67,7 @@ func (p *Plan) checkProgram(ctx context.Context) error {
 			text = "nodeos is only in the container, and the manager starts it on this host"
 		}
 		name := strings.TrimSpace("nodeos " + p.info.Version)
-		return &Problem{text, "install " + name + " here, and name it if it is elsewhere: --nodeos PATH"}
+		return &Problem{text, "install " + name + " here, or specify its path: --nodeos PATH"}
 	}
 	if got := releaseVersion(out); p.info.Version != "" && got != releaseVersion(p.info.Version) {
 		return &Problem{

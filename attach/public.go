@@ -54,7 +54,7 @@ func (p *Plan) publicAPI() {
 		}
 	}
 	if len(closed) > 0 {
-		s.drop("%s no longer serves %s; nodeos has that at %s", p.Public, strings.Join(closed, ", "), p.HTTP)
+		s.drop("%s no longer serves %s; nodeos still serves them at %s", p.Public, strings.Join(closed, ", "), p.HTTP)
 	}
 	if parseSwitch(n.Get("http-validate-host"), true) {
 		s.drop("http-validate-host: %s accepts any Host header", p.Public)

@@ -62,7 +62,7 @@ func (p *Plan) trialRun(ctx context.Context, s *System) error {
 	addPlanLine(&p.trialResults, "checked: nodeos starts with the new configuration %s", where)
 	if p.service != nil && sandbox == nil {
 		addPlanLine(&p.trialResults,
-			"not checked: the sandbox of %s, because systemd does not show that unit", p.record.unit())
+			"not checked: the sandbox of %s, because systemd reports no settings for that unit", p.record.unit())
 	}
 	return nil
 }
@@ -80,7 +80,7 @@ func (p *Plan) sandbox(ctx context.Context, s *System) ([]directive, error) {
 	if err != nil {
 		return nil, &Problem{
 			"systemd has no usable " + name.Unit() + ": " + err.Error(),
-			"install the package, or name your own commands: --manager-start CMD --manager-stop CMD",
+			"install the package, or specify your own commands: --manager-start CMD --manager-stop CMD",
 		}
 	}
 	if installed := executionDirectives(name, unit); len(installed) > 0 {

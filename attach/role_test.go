@@ -27,7 +27,7 @@ func (m *machine) editConfig() {
 // TestStandbyWithASpareKey: a node whose key the chain does not have is not the producer, although it is not paused.
 func TestStandbyWithASpareKey(t *testing.T) {
 	m := newMachine(t, spareINI)
-	m.refuses("active schedule wants mybp to sign with K1", "--key-file")
+	m.refuses("active schedule requires mybp to sign with K1", "--key-file")
 	m.passKeyFile()
 	p := m.planHas("does not produce: the schedule has none of its keys", "roundtable takeover")
 	if p.record.Produced || p.record.Paused {
@@ -181,7 +181,7 @@ func TestProducerOutsideTheSchedule(t *testing.T) {
 func TestKeysAreCheckedAgainstEverySchedule(t *testing.T) {
 	m := newMachine(t, producerINI)
 	m.chain.paused, m.chain.pending = true, m.key(1)
-	m.refuses("pending schedule wants mybp to sign with K2")
+	m.refuses("pending schedule requires mybp to sign with K2")
 	m.chain.change(func() { m.chain.pending, m.chain.proposed = "", m.key(1) })
 	m.refuses("proposed schedule")
 	m.options.KeyFile = m.write("key", "not a key\n")

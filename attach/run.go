@@ -131,10 +131,10 @@ func (m *move) prepare(ctx context.Context, p *Plan, createHome func() error) er
 		return err
 	}
 	var state State
-	if err := m.pollUntil(ctx, startTimeout, "the member's vote", func(ctx context.Context) (_ string, err error) {
+	if err := m.pollUntil(ctx, startTimeout, "the member's raft vote", func(ctx context.Context) (_ string, err error) {
 		state, err = m.state(ctx)
 		if err == nil && !state.Voter {
-			return "it has none yet", nil
+			return "it is not a voter yet", nil
 		}
 		return "", err
 	}); err != nil {

@@ -231,7 +231,7 @@ func TestTuningIsKeptOrNamed(t *testing.T) {
 		t.Errorf("node.env is %q", p.Env)
 	}
 	m.write("proc/41/status", status+"3\n")
-	m.planHas("not carried over: CPU affinity 3 of the threads besides", "changed: CPU affinity 3 of the main thread")
+	m.planHas("not carried over: CPU affinity 3 of all threads except", "changed: CPU affinity 3 of the main thread")
 	for others, unit := range map[string]string{"0-7": "!CPUAffinity", "4-7": "CPUAffinity=4-7\n"} {
 		m.write("proc/41/task/42/status", status+others+"\n")
 		m.planHas("!not carried over: CPU affinity")

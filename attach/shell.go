@@ -68,7 +68,8 @@ func (r *Record) checkCommands() error {
 		if os.Geteuid() == 0 && !r.runsAsRoot(c) && needsRoot(withoutSwitchTo(r.Manager.UID, c.line), c.dir) {
 			return &Problem{
 				fmt.Sprintf("`%s` needs root, but other users can change %s", c.line, r.userWritableFile(c)),
-				"name a command that works as user " + userName(r.Manager.UID) + ", or move that file to a folder that root owns",
+				"specify a command that works as user " + userName(r.Manager.UID) +
+					", or move that file to a folder that root owns",
 			}
 		}
 	}

@@ -177,7 +177,7 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 	}
 	fresh := info.Head().Slot+freshSlots >= c.slot()
 	if !fresh && c.since(c.headAt) < minReadyTime { // a stalled head fails once it has missed a window
-		s.missing = fmt.Sprintf("it is catching up: its head is the block of %s", slotTime(info.Head().Slot))
+		s.missing = fmt.Sprintf("it is catching up: its head block is from %s", slotTime(info.Head().Slot))
 	}
 	s.verified = fresh && match.complete && err == nil && !paused
 	return s, nil
@@ -207,14 +207,15 @@ func (c *oldNodeStart) resume(ctx context.Context) error {
 		return &Problem{"the old node starts paused, and has no API to resume it", "remove its pause-on-startup"}
 	}
 	if c.resumed = err == nil; c.resumed {
-		c.Say("the old node started paused and was resumed, as before the attach; its next start pauses it again")
+		c.Say("the old node started paused and was resumed, as before the attach; a restart will pause it again")
 	}
 	return err
 }
 
 func (r *Record) missingKeyError(s keyMatch) error {
 	return &Problem{
-		"the old node could not sign: the chain wants " + strings.Join(s.missingKeys, ", ") + ", and it has no such key",
+		"the old node could not sign: the chain requires " + strings.Join(s.missingKeys, ", ") +
+			", and it has no such key",
 		"add the key as a signature-provider to " + savedConfigPath(r.Config) + "; or leave production with the other members: " +
 			"roundtable detach --keep-production",
 	}

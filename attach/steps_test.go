@@ -350,7 +350,7 @@ func TestKilledNodeLeavesProductionToAStandby(t *testing.T) {
 // TestFailedStandbyKeepsTheQuorum: the only other member must not lose its quorum to a failed attach.
 func TestFailedStandbyKeepsTheQuorum(t *testing.T) {
 	model(t, setup{Role: "paused", Node: "fails", Fewer: 1}, 0, func(w *world) {
-		w.expect(w.attach(fault{}), false, "m1 leaves the cluster")
+		w.expect(w.attach(fault{}), false, "m1 is leaving the cluster")
 		w.expectAsBefore()
 	})
 }
@@ -361,7 +361,7 @@ func TestRotatedKey(t *testing.T) {
 		w.expect(w.attach(fault{}), true, "")
 		w.do(func() { w.key = "KEY3" })
 		o := w.detach(fault{})
-		if w.expect(o, false, "the chain wants KEY3"); o.steps > 0 {
+		if w.expect(o, false, "the chain requires KEY3"); o.steps > 0 {
 			t.Errorf("it did not refuse at once:\n%s", o.messages)
 		}
 		w.must(os.WriteFile(savedConfigPath(w.config), []byte(w.ini+"signature-provider = KEY3=KEY:secret\n"), 0o600))

@@ -31,7 +31,7 @@ func (m *move) stopOld(ctx context.Context) error {
 	// The manager's node must not start before the stop command has finished, because the command may mistake it for
 	// the old one.
 	if release, err := m.host.reserve(r.Data); err != nil {
-		m.Say("the manager's node may start before the stop command is over: %v", err)
+		m.Say("the manager's node may start before the stop command has finished: %v", err)
 	} else {
 		defer release()
 	}

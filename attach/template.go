@@ -89,7 +89,7 @@ func (c *converter) convert(text string) error {
 		case len(one) == 0:
 			c.lines = append(c.lines, node.Mask(line))
 		case overridden(one[0].Key):
-			c.s.change("%s: the command line has another value", one[0].Key)
+			c.s.change("%s: overridden by the command line", one[0].Key)
 		default:
 			if err := c.convertSetting(one[0], line); err != nil {
 				return err
@@ -103,12 +103,12 @@ func (c *converter) convert(text string) error {
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.moved)) {
 		c.lines = append(c.lines, key+" = "+nodeargs.QuotePath(c.moved[key]))
-		c.s.change("%s: %s, where this host has that folder", key, c.moved[key])
+		c.s.change("%s: %s, the folder's path on this host", key, c.moved[key])
 	}
 	c.s.Template = strings.Join(c.lines, "\n") + "\n"
 	if c.s.Keys != "" && c.s.Keosd != "" {
 		return &Problem{
-			"config.ini has a private key for blocks and a keosd",
+			"config.ini has both a block-signing private key and a keosd",
 			"Roundtable signs with one of them: remove the signature-provider lines that are not used",
 		}
 	}
@@ -157,7 +157,7 @@ func (c *converter) convertSetting(s options.Setting, line string) error {
 		}
 		if *list = append(*list, at); at != nodedirs.Under(c.node.DataDir, path) {
 			line = s.Key + " = " + prefix + at
-			c.s.change("%s: %s, where this host has that file", s.Key, at)
+			c.s.change("%s: %s, the file's path on this host", s.Key, at)
 		}
 	}
 	if before, comment, found := strings.Cut(line, "#"); found {

@@ -47,7 +47,7 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 	default:
 		m.Say("the node of %s is ready to produce; it signs nothing until it gets the lease", m.r.Member)
 		if m.r.Founded && t.last.holder() == "" {
-			m.Say("production stays with the node outside of the cluster that has it, until roundtable takeover")
+			m.Say("production stays with the node outside the cluster until you run roundtable takeover")
 		}
 	}
 	if lastResort && !t.last.Ready && m.command == "attach" {
@@ -112,7 +112,8 @@ func (t *takeover) step(ctx context.Context) (missing string, err error) {
 
 // checkOld makes sure that the old node stays stopped.
 func (t *takeover) checkOld() (missing string, err error) {
-	const hint = "stop the supervisor or timer that starts it, or name commands that do: --stop-command, --start-command"
+	const hint = "stop the supervisor or timer that starts it, or specify commands that stop and start it: " +
+		"--stop-command, --start-command"
 	old, err := t.oldNodes()
 	if err != nil {
 		return "", err

@@ -102,7 +102,8 @@ func (t *tuner) affinity(old running.Tuning, base string) {
 	switch others := cmp.Or(old.OtherCPUs, old.CPUs); {
 	case others == "" || others == base:
 	case !strings.ContainsAny(others, ",-"):
-		t.settings.drop("CPU affinity %s of the threads besides the main one: the manager would have to share that CPU", others)
+		t.settings.drop("CPU affinity %s of all threads except the main one: the manager would have to share that CPU",
+			others)
 	default:
 		t.carryOver("CPU affinity "+others, directive{"CPUAffinity", others})
 		if t.systemd {
@@ -212,7 +213,7 @@ func (p *Plan) environ() []string {
 
 // log reports where nodeos' output will go, and that its old log file stops growing.
 func (t *tuner) log(old running.Tuning) {
-	t.settings.change("nodeos' log: now in the manager's, where its lines begin differently; " +
+	t.settings.change("nodeos' log: now part of the manager's log, with a different line prefix; " +
 		"see the manual, The lines of nodeos")
 	if filepath.IsAbs(old.Log) && !nodedirs.Within(old.Log, "/dev") {
 		t.settings.drop("the log file %s, which stops growing", old.Log)
