@@ -7,7 +7,7 @@ import (
 	"roundtable/internal/antelope/chainname"
 )
 
-var errName = errors.New("must be a name: up to 12 of a-z, 1-5 and dots, perhaps a 13th up to j, no dot at the end")
+var errName = errors.New("must be a name: up to 12 of a-z, 1-5 and dots, optionally a 13th up to j, no dot at the end")
 
 // AppendName appends a name as a string: 5 bits for each of 12 characters, starting at the top, and 4 for the 13th.
 func AppendName(dst []byte, v uint64) []byte { return chainname.Append(dst, v) }
