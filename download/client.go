@@ -45,7 +45,7 @@ type Request struct {
 
 // Reasons not to follow a redirect.
 var (
-	errDowngrade        = errors.New("it leads from https to http")
+	errDowngrade        = errors.New("it redirects from https to http")
 	errTooManyRedirects = errors.New("there are too many redirects")
 )
 
@@ -117,7 +117,8 @@ func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.
 	case s == http.StatusOK, s == http.StatusPartialContent, s == http.StatusRequestedRangeNotSatisfiable:
 		return resp, nil
 	case s == http.StatusNotFound, s == http.StatusGone:
-		err = NewProblem(ErrMissing, "check the URL, and that the server has the file", "%s answers %d: it is not there", name, s)
+		err = NewProblem(ErrMissing, "check the URL, and that the server has the file",
+			"%s returned %d: file not found", name, s)
 	case s == http.StatusUnauthorized, s == http.StatusForbidden:
 		err = NewProblem(ErrSource, "check the password or token; the server may also limit requests", "%s answers %d", name, s)
 	case s == http.StatusTooManyRequests, s >= http.StatusInternalServerError:

@@ -321,7 +321,7 @@ func (f *fetch) verify(ctx context.Context) (size int64, err error) {
 	if err == nil && sum != f.SHA256 {
 		f.discard()
 		err = NewProblem(ErrChecksum, "nothing was kept; find out which of the two is right before you try again",
-			"%s has SHA-256 %s, and must have %s (says the %s)", f.source, sum, f.SHA256, f.By)
+			"%s has SHA-256 %s, but should have %s (according to the %s)", f.source, sum, f.SHA256, f.By)
 	}
 	return size, err
 }

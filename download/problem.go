@@ -68,7 +68,7 @@ func isDiskFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.I
 // Broken returns the Problem for a local path that cannot be read or written.
 func Broken(path string, err error) error {
 	if isDiskFull(err) {
-		return NewProblem(ErrNoSpace, "free some room on that disk", "no room at %s", path).Because(err)
+		return NewProblem(ErrNoSpace, "free up space on that disk", "no room at %s", path).Because(err)
 	}
 	return NewProblem(ErrFolder, "the folder must be writable, and belong to the user that runs roundtable", "%s", path).Because(err)
 }
