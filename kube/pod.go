@@ -87,11 +87,11 @@ func (m ConfigMap) statusError(status int, detail string) error {
 	case http.StatusUnauthorized:
 		return &Error{"the API server refuses the service account's token (401)", "does the account still exist? A new pod gets a new token"}
 	case http.StatusForbidden:
-		return &Error{"the API server forbids it (403): " + detail, fmt.Sprintf(
+		return &Error{"the API server denies access (403): " + detail, fmt.Sprintf(
 			"the service account needs a Role in namespace %s with the rule {apiGroups: [\"\"], resources: [configmaps], resourceNames: [%s], verbs: [list, watch]}, and a RoleBinding", m.Namespace, m.Name)}
 	case http.StatusNotFound:
 		return &Error{"the API server does not serve ConfigMaps (404): " + detail,
-			"does KUBERNETES_SERVICE_HOST lead to the API server?"}
+			"does KUBERNETES_SERVICE_HOST point to the API server?"}
 	}
 	return &Error{fmt.Sprintf("the API server answers with %d: %s", status, detail), ""}
 }
