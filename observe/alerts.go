@@ -83,7 +83,7 @@ func (w *Watcher) evaluate(v *node.View, now time.Time) []wire.Alert {
 func checkSync(alerts *status.Alerts, v *node.View, now time.Time) {
 	switch lag := v.Lag(now); {
 	case v.Stuck:
-		alerts.Add(alertNodeStuck, "nodeos answers get_info, but no request that needs its main thread")
+		alerts.Add(alertNodeStuck, "nodeos answers get_info, but not requests that need its main thread")
 	case lag > maxHeadAge:
 		alerts.Add(alertHeadOld, "its newest block, %d, is %s old", v.Head.Num, meter.FormatDuration(lag))
 	}
@@ -129,7 +129,7 @@ func (w *Watcher) checkProduction(alerts *status.Alerts, v *node.View, now time.
 
 func (w *Watcher) checkFinality(alerts *status.Alerts, v *node.View, now time.Time) {
 	if silent := now.Sub(w.silentSince); !w.silentSince.IsZero() && silent >= finalizerGrace {
-		alerts.Add(wire.AlertFinalizerSilent, "the finalizer of our producer has not voted for %s, others do",
+		alerts.Add(wire.AlertFinalizerSilent, "the finalizer of our producer has not voted for %s, while others do",
 			meter.FormatDuration(silent)).Since(w.silentSince.UnixMilli())
 	}
 	if age := now.Sub(v.LIBAt); v.Lag(now) <= maxHeadAge && !v.LIBAt.IsZero() && v.LIB > 1 && age >= maxLIBAge {

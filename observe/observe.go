@@ -153,7 +153,7 @@ func (w *Watcher) Complete() error {
 		missing(v.ScheduleKnown, "schedule"), missing(v.DB.Size > 0, "size"):
 		return errors.New("it has not answered everything yet")
 	case len(w.cfg.Producers) > 0 && w.blocks.newest() < v.Head.Num:
-		return fmt.Errorf("block %d is read, the head is %d", w.blocks.newest(), v.Head.Num)
+		return fmt.Errorf("only blocks up to %d have been read, the head is %d", w.blocks.newest(), v.Head.Num)
 	}
 	return nil
 }
@@ -193,7 +193,7 @@ func (w *Watcher) Status() Status {
 		}
 	}
 	if len(w.cfg.Producers) == 0 {
-		s.Unknown = append(s.Unknown, "whose windows to count (name the account: --producers)")
+		s.Unknown = append(s.Unknown, "whose windows to count (specify the account: --producers)")
 	}
 	return s
 }
