@@ -31,7 +31,7 @@ var (
 	badBody     = &refusal{http.StatusBadRequest, "bad_body", "the request's body could not be read"}
 	busy        = &refusal{http.StatusServiceUnavailable, "busy", "too many large requests are under way, try again"}
 	closed      = &refusal{http.StatusServiceUnavailable, "closed", "no node is synced and ready, try again"}
-	clientGone  = &refusal{http.StatusBadGateway, "gone", "the client has gone"}
+	clientGone  = &refusal{http.StatusBadGateway, "gone", "the client disconnected"}
 	timeout     = &refusal{http.StatusGatewayTimeout, "timeout", "the node did not answer in time" + maybeAccepted}
 	nodeFailed  = &refusal{http.StatusBadGateway, "failed", "the node did not answer" + maybeAccepted}
 
