@@ -49,7 +49,10 @@ func OpenToWriters(path string) (open []*OpenError) {
 		mode, inStickyDir := info.Mode(), shared
 		shared = false
 		if owner := ownerOf(info); inStickyDir && owner != 0 && int(owner) != os.Geteuid() {
-			open = append(open, &OpenError{Path: at, Mode: mode, Hint: fmt.Sprintf("it belongs to user %d, in a folder that all may write into: choose another folder", owner)})
+			open = append(open, &OpenError{
+				Path: at, Mode: mode,
+				Hint: fmt.Sprintf("it belongs to user %d, in a world-writable folder: choose another folder", owner),
+			})
 			return nil
 		}
 		// symlinks can pass through a folder twice

@@ -81,7 +81,7 @@ func LoadCA(bundlePEM, keyPEM []byte) (*CA, error) {
 			return &CA{c, key}, nil
 		}
 	}
-	return nil, errors.New("security: the CA's key belongs to none of the CA certificates beside it")
+	return nil, errors.New("security: the CA's key matches none of the CA certificates in the bundle")
 }
 
 // Cert returns the CA's certificate as PEM.

@@ -46,7 +46,7 @@ func ParseJoin(text string) (Join, error) {
 	var j Join
 	rest, ok := strings.CutPrefix(strings.TrimSpace(text), joinPrefix)
 	if !ok || len(rest) > maxJoin {
-		return j, fmt.Errorf("%w: it begins with %s", ErrJoin, joinPrefix)
+		return j, fmt.Errorf("%w: it must begin with %s", ErrJoin, joinPrefix)
 	}
 	b, err := base64.RawURLEncoding.DecodeString(rest)
 	if err != nil || len(b) < joinSumSize {
@@ -65,7 +65,7 @@ func ParseJoin(text string) (Join, error) {
 // check rejects a join that could point to anything other than a cluster over TLS.
 func (j Join) check() error {
 	if j.Member == "" || len(j.APIs) == 0 || len(j.CAs) == 0 {
-		return fmt.Errorf("%w: it names no member, no address or no CA", ErrJoin)
+		return fmt.Errorf("%w: its member, address or CA is missing", ErrJoin)
 	}
 	for _, api := range j.APIs {
 		if u, err := url.Parse(api); err != nil || u.Scheme != "https" || u.Host == "" {
@@ -74,11 +74,11 @@ func (j Join) check() error {
 	}
 	for _, f := range j.CAs {
 		if b, err := hex.DecodeString(f); err != nil || len(b) != sha256.Size {
-			return fmt.Errorf("%w: it holds no fingerprint of a CA", ErrJoin)
+			return fmt.Errorf("%w: it has an invalid CA fingerprint", ErrJoin)
 		}
 	}
 	if _, err := ParseInvite(j.Invite); err != nil {
-		return fmt.Errorf("%w: it holds no invite", ErrJoin)
+		return fmt.Errorf("%w: it has no valid invite", ErrJoin)
 	}
 	return nil
 }
