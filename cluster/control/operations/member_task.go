@@ -283,7 +283,7 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 		c.pauseAt(limited, "prove "+j.step)
 		err = j.withCause(limited, c.awaitHealthy(limited, j.reportSecondHalf))
 	}
-	if !workStarted || errors.Is(context.Cause(ctx), context.Canceled) { // the next process will repeat the step
+	if !workStarted || errors.Is(context.Cause(ctx), context.Canceled) { // on shutdown, the next process retries
 		return "", err
 	}
 	keep, cancelKeep := c.whileNodeWorks(context.WithoutCancel(ctx), rollbackTimeout+c.limit(0))

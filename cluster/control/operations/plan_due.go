@@ -28,8 +28,8 @@ func NextDue(p fsm.Plan, after time.Time) (time.Time, error) {
 	return next, nil
 }
 
-// Closest returns the shortest gap between two due times of a cron expression, capped at a day. It checks 24h divided
-// by least due times, up to a year ahead.
+// Closest returns the shortest gap between two due times of a cron expression, capped at a day. It checks at most
+// 24h/least due times, and at most a year ahead.
 func Closest(cron string, after time.Time, least time.Duration) (time.Duration, error) {
 	closest := 24 * time.Hour
 	due, err := NextDue(fsm.Plan{Cron: cron}, after)

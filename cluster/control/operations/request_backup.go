@@ -245,7 +245,8 @@ func (m *Coordinator) backupID() string {
 }
 
 // cannotTask returns why no member can start a backup operation now, or "". Without a leader it returns "", because the
-// reports are unreliable, and the proposal's error is more useful. Unknown members are left for the state to refuse.
+// reports are unreliable, and the proposal's error names the members that were tried. Unknown members are left for the
+// state to refuse.
 func (m *Coordinator) cannotTask(s *fsm.State, kind string, t fsm.Task) string {
 	if leader, _ := m.cluster.Leader(); leader == "" {
 		return ""

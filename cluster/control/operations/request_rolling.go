@@ -187,7 +187,8 @@ func (m *Coordinator) startRolling(
 }
 
 // mayRoll is like cannotRoll, but skips the cases that this member cannot evaluate. Without a leader the reports are
-// unreliable, and the proposal's error is more useful. Unknown members are left for the state to refuse.
+// unreliable, and the proposal's error names the members that were tried. Unknown members are left for the state to
+// refuse.
 func (m *Coordinator) mayRoll(s *fsm.State, roll *fsm.Roll) string {
 	members := roll.Members
 	if leader, _ := m.cluster.Leader(); leader == "" {

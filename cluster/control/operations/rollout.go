@@ -42,7 +42,7 @@ type rolloutController struct {
 
 func (*rolloutController) Name() string { return "rollout" }
 
-// Reconcile starts the rollout that planRollout returns, after logging any crashes that would rule it out.
+// Reconcile starts the rollout that planRollout returns, once any crashes that would rule it out are in the raft log.
 func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now, peers := c.now(), c.cluster.Peers()
 	view := newPlanView(planInput{state: s, peers: peers, at: now})
@@ -216,8 +216,7 @@ func (m *Coordinator) limit(asked time.Duration) time.Duration {
 	return defaultLimit
 }
 
-// runsWrong reports whether a member runs the wrong version or configuration because an operation ended while it was
-// down.
+// runsWrong reports whether a member runs the wrong version or configuration because an operation ended in its absence.
 func runsWrong(want fsm.Home, runs fsm.Runs) bool {
 	return want.Tag != "" && runs.Tag != want.Tag || mustRevert(want, runs.Config)
 }

@@ -30,7 +30,7 @@ type stepRun struct {
 	workedAt   time.Time // only for observe
 
 	resultCause fsm.Cause // reported on success; only for the work's goroutine
-	// mayDamage attributes any later data damage to this step. Only for the work's goroutine.
+	// mayDamage means that this step is blamed if the data is damaged when it ends. Only for the work's goroutine.
 	mayDamage bool
 
 	mu   sync.Mutex
