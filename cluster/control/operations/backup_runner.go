@@ -34,8 +34,8 @@ type BackupRunner interface {
 	// Replace stops the node, moves its data aside, installs the fetched data and starts the node. It returns once
 	// nodeos' HTTP API responds.
 	Replace(ctx context.Context, t BackupTask, say func(percent int, text string)) error
-	// Settle commits or rolls back a Replace. If back is true, the node failed its health check, so the previous data
-	// is restored and the node is started on it.
+	// Settle commits or rolls back a Replace. If back is true, the node has failed its health check, so the previous
+	// data is restored and the node is started on it.
 	Settle(ctx context.Context, t BackupTask, back bool) error
 	// Check reads all of a backup; with t.Trial it also starts a node on it in a scratch folder. what is a summary for
 	// the operator. It may return ErrDamaged.

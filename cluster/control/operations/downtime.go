@@ -63,7 +63,7 @@ func (m *Coordinator) mayAskForDowntime(s *fsm.State) bool {
 	return s.OnlyNode() != "" || m.planView(s, fsm.Operation{}).firstUnique(s.MemberIDs()) != ""
 }
 
-// admit rechecks the members' reports until it passes, or every live member has had time to report again.
+// admit retries a check of the members' reports until it passes or every live member has had time to report again.
 func (m *Coordinator) admit(ctx context.Context, check func(*fsm.State) error) error {
 	return recheck.For(ctx, control.Fresh, func() error {
 		s, _ := m.cluster.View()

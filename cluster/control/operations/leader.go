@@ -68,7 +68,7 @@ func (c *operationLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	return again, errs
 }
 
-// note stores why operations wait, and logs new reasons.
+// note stores why operations are waiting, and logs new reasons.
 func (c *operationLeader) note(s *fsm.State, reasons map[uint64]string) {
 	c.waiting.set(reasons)
 	for id, reason := range reasons {

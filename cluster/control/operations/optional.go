@@ -11,8 +11,8 @@ import (
 	"roundtable/internal/feature/capability"
 )
 
-// Routine snapshots and scheduled backups are optional, since nobody is waiting for them. So they must never cost us
-// our vote, or the last fit standby while another one is broken. They wait, or run on another member.
+// Routine snapshots and scheduled backups are optional, since nobody is waiting for them. So they must never interrupt
+// our finalizer vote, or halt the last fit standby while another one is broken. They wait, or run on another member.
 
 // hasActiveKey reports whether a member's node casts our vote, according to its report.
 func (p *planView) hasActiveKey(id string) bool {
@@ -20,7 +20,7 @@ func (p *planView) hasActiveKey(id string) bool {
 	return slices.ContainsFunc(p.state.Members[id].Finalizers, func(key string) bool { return health.KeyStart(key) == active })
 }
 
-// silencesVote returns why halting a member's node would silence our vote, or "".
+// silencesVote returns why halting a member's node would stop us from voting, or "".
 func (p *planView) silencesVote(id string) string {
 	if !p.hasActiveKey(id) {
 		return ""

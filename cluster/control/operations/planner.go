@@ -37,7 +37,7 @@ type decision struct {
 	proof     bool // wait is for a changed node to prove stable
 }
 
-// planView is a snapshot of an operation and the members, as the planners see it.
+// planView is the planners' view of an operation and the members.
 type planView struct {
 	planInput
 	step   fsm.Step

@@ -66,7 +66,8 @@ type ScanRequest struct {
 	Queue      time.Duration
 }
 
-// Backup starts a backup and returns the operation's id. key is an idempotency key, "" for none, here and below.
+// Backup starts a backup and returns the operation's id. In this and the following methods, key is an optional
+// idempotency key.
 func (m *Coordinator) Backup(ctx context.Context, r BackupRequest, key string) (uint64, error) {
 	t := fsm.Task{Copies: r.Copies, Member: r.Member, Repository: r.Repository, Keep: r.Keep.Milliseconds(), Backup: m.backupID()}
 	return m.startTask(ctx, fsm.KindBackup, t, r.Limit, r.Queue, key)
@@ -147,7 +148,7 @@ func (m *Coordinator) checkTask(ctx context.Context, s *fsm.State, kind string, 
 		return nil
 	}
 	if kind == fsm.KindBackup && s.OnlyNode() == "" && m.mayAskForDowntime(s) {
-		t.Downtime = true // name the obstacle that consent would not remove
+		t.Downtime = true // report the blocker that would remain even with consent
 		reason = cmp.Or(m.cannotTask(s, kind, *t), reason)
 	}
 	return control.Refuse(ErrBackupRefused, reason, m.taskHint(s, kind, *t))

@@ -15,7 +15,7 @@ const (
 	planTimeout     = fsm.PlanTime * time.Millisecond
 	stageTimeout    = time.Hour        // allows for a slow download
 	busyTimeout     = time.Hour        // for a staged upgrade to wait for another operation
-	snapshotTimeout = 30 * time.Minute // nodeos writes a whole chain state
+	snapshotTimeout = 30 * time.Minute // nodeos has to write the whole chain state
 	handOverTimeout = 5 * time.Minute  // up to three handoffs, each after one of our windows
 	armTimeout      = time.Minute
 	resumeTimeout   = 2 * time.Minute
@@ -33,7 +33,7 @@ const (
 	minForkLeadBlocks = 20
 )
 
-// rollPlan is a snapshot of a rolling operation, as the planner sees it.
+// rollPlan is the planner's view of a rolling operation.
 type rollPlan struct {
 	planView
 	roll fsm.Roll

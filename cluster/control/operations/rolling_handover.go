@@ -89,7 +89,7 @@ func (p *rollPlan) moveProduction(preferred []string) decision {
 	case to == "":
 		return p.waitUntil(p.planDeadline(), "no standby can take over: "+
 			cmp.Or(control.Reasons(control.Rank(p.state, p.peers, p.at, false)), "none has reported yet"))
-	case p.late(): // it would not finish in time
+	case p.late(): // a handoff would not finish in time
 		return p.waitUntil(p.planDeadline(), "production was not handed over in time")
 	}
 	return decision{handoff: to}

@@ -12,7 +12,7 @@ import (
 // firstSnapshot chooses the standby for the chain snapshot that an operator requested before any node stops.
 func (p *rollPlan) firstSnapshot() decision {
 	for _, id := range p.weakestFirst(p.state.Left(p.op)) {
-		// nodeos does nothing else while it writes.
+		// nodeos blocks while it writes a snapshot, so it must not be needed for production.
 		if _, moving := p.state.HandoffOf(id); id != p.holder && p.unhealthyReason(id) == "" && !moving {
 			return p.turn(fsm.StepSnapshot, snapshotTimeout, "", id)
 		}

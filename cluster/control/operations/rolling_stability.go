@@ -131,7 +131,7 @@ func (p *planView) changes(id string) bool {
 }
 
 // forgottenHost returns a reason if a restart would move the target off the binary that it has just started on another
-// member. That happens if the operator reinstalls the old package on all hosts but one.
+// member. That can happen if the operator reinstalls the old package on all hosts but one.
 func (p *rollPlan) forgottenHost(target string) string {
 	own := p.peers[target].Report.Stability
 	for _, id := range p.roll.Done {

@@ -76,11 +76,11 @@ func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	return time.Second, err
 }
 
-// planRollout returns the configurations to roll out automatically, by member: those that live members offer and that
-// have not failed there. It returns none during another operation or the cluster's maintenance. It skips a
-// configuration whose rollout an operator canceled, and for a while one whose rollout failed without affecting a node.
-// While a failed configuration is still on a member's disk it returns none at all, because the other members' files may
-// contain the same mistake, distributed a minute later by a ConfigMap, for example.
+// planRollout returns the configurations to roll out automatically, by member: the pending ones ("offers") that live
+// members report and that have not failed there. It returns none during another operation or the cluster's maintenance.
+// It skips a configuration whose rollout an operator canceled, and for a while one whose rollout failed without
+// affecting a node. While a failed configuration is still on a member's disk it returns none at all, because the other
+// members' files may contain the same mistake, distributed a minute later by a ConfigMap, for example.
 func planRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) map[string]string {
 	offers := map[string]string{}
 	if s.Cluster.Maintenance || disrupted(s) || failedOffer(s) != "" {

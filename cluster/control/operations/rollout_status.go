@@ -80,7 +80,7 @@ func (p *planView) rolloutStatus() RolloutStatus {
 	return status
 }
 
-// rolloutOrder ranks the members' states; the last one that occurs is the cluster's.
+// rolloutOrder ranks the members' states; the highest-ranked one becomes the cluster's state.
 var rolloutOrder = []string{RolloutApplied, RolloutBlocked, RolloutFailed, RolloutDue}
 
 // memberRollout returns the status of a member that planRollout has skipped.

@@ -37,7 +37,7 @@ func (p *planView) awaitedRelay(id string) string {
 }
 
 // substitutes returns the live members that would cover for a relay, and that no operation has taken out of service.
-// Once the loss of what only this relay offers is accepted, any member that serves will do.
+// Once the loss of what only this relay offers is accepted, any serving member will do.
 func (p *planView) substitutes(id string) (others []health.Peer) {
 	anyWillDo := p.acceptsLoss(id) && p.unique(id) != ""
 	for _, other := range p.state.MemberIDs() {
@@ -53,8 +53,8 @@ func (p *planView) substitutes(id string) (others []health.Peer) {
 // unique describes what only this member offers, or returns "".
 func (p *planView) unique(id string) string { return serving.Unique(p.state, p.peers, id) }
 
-// acceptsLoss reports whether this relay may be stopped although it offers something unique. Consent is checked when a
-// rolling operation starts or a plan is added. It is assumed afterward, so that a relay that becomes unique later
+// acceptsLoss reports whether this relay may be stopped even though it offers something unique. Consent is checked when
+// a rolling operation starts or a plan is added. It is assumed afterward, so that a relay that becomes unique later
 // blocks neither the operation nor the plan.
 func (p *planView) acceptsLoss(id string) bool {
 	switch roll, task := p.op.Roll, p.op.Task; {

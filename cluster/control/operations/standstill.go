@@ -90,7 +90,7 @@ func (p *planView) otherSnapshot() string {
 // afterSnapshots returns the earliest deadline for an operation that had to wait for other chain snapshots.
 func (p *planView) afterSnapshots() int64 {
 	var ended int64
-	if t := p.state.Standstill; t.Until <= p.millis()+time.Second.Milliseconds() { // its clock may be a little ahead
+	if t := p.state.Standstill; t.Until <= p.millis()+time.Second.Milliseconds() { // a clock may be slightly ahead
 		ended = t.Until
 	}
 	for _, o := range p.state.Operations {
@@ -176,7 +176,7 @@ func acceptsStandstill(m fsm.Member, own capability.Snapshots) bool {
 func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPlan {
 	brief := own.Takes < briefSnapshotLimit
 	p.snapshotConsent = acceptsStandstill(p.state.Members[id], own)
-	// The only node gets a released lease back at once.
+	// A lone node counts as producing even after a release, since it gets the lease back at once.
 	produces := id == p.holder || p.state.OnlyNode() == id && p.state.Lease.Holder == id && p.state.Yielded == nil
 	switch {
 	case !snapshotDue(own, p.at):

@@ -183,7 +183,8 @@ func (c *stepRunner) pauseAt(ctx context.Context, moment string) {
 const stopPollInterval = 200 * time.Millisecond
 
 // runExclusive runs work that stops the node, as soon as that is allowed. Meanwhile this member reports itself unfit
-// and no other work may touch the node. An earlier operation may still be starting it. each is called before each wait.
+// and no other work may touch the node. It first waits for any earlier operation that is still starting the node. The
+// each callback runs before every wait.
 func (c *stepRunner) runExclusive(ctx context.Context, j *stepRun, each func(), work func() error) error {
 	for !c.stops.TryLock() {
 		j.say(0, "waits: an earlier operation is still starting the node")
@@ -243,7 +244,7 @@ func (c *stepRunner) stopBlockedReason(ctx context.Context, j *stepRun) string {
 	case !j.at(o) || part.Member != c.id:
 		return "its step is over"
 	case s.Lease.Open() && s.Lease.Holder == c.id && (o.Kind != fsm.KindRestore || s.Lease.Incarnation == c.incarnation):
-		return holdsReason // an earlier process's lease is unusable, and the node to restore may be the only one
+		return holdsReason // a restore ignores a previous process's unusable lease: there may be no other node
 	case g.Permitted > g.Closed:
 		return "waits for its signing gate to close"
 	}

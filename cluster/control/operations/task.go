@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// taskPlanTimeout is how long a backup operation waits for a fit member before it starts.
+	// taskPlanTimeout is how long a backup operation waits for a member that can run it.
 	taskPlanTimeout = 10 * time.Minute
 	// windowMarginSlots is the margin around our windows in which no standby's node is stopped: 10 s.
 	windowMarginSlots = 20
 )
 
-// taskPlan is a snapshot of a backup operation, as the planner sees it.
+// taskPlan is the planner's view of a backup operation.
 type taskPlan struct {
 	planView
 	task fsm.Task
@@ -28,7 +28,7 @@ type taskPlan struct {
 
 // planTask decides the next step of a backup operation. It depends only on its input, so every leader makes the same
 // decision. One member is chosen and performs all steps. The step that stops its node waits until that costs nothing
-// (backupStopBlocker). A failed operation ends; a plan may retry it.
+// (backupStopBlocker). A failed operation ends; a scheduled plan may retry it.
 //
 // Reports may be outdated or wrong. Whatever they say, the state and the member itself (member_task.go) refuse to stop a
 // node that holds the lease.
@@ -65,8 +65,8 @@ func planTask(in planInput) decision {
 	return p.turn(next, p.task.Member)
 }
 
-// awaitMembers is like waitUntil, but gives up early if the step's member is unavailable, or if the standby that would
-// have to cover for it is. since is when the wait began.
+// awaitMembers is like waitUntil, but gives up early if the step's member or the standby that would cover for it is
+// unavailable. since is when the wait began.
 func (p *taskPlan) awaitMembers(deadline, since int64, reason string) decision {
 	own := p.task.Member
 	if own == "" {
@@ -108,7 +108,7 @@ func (p *taskPlan) planQueued() decision {
 	return p.turn(fsm.StepValidate)
 }
 
-// begin chooses the member as soon as one is fit.
+// begin chooses the member as soon as one can run the task.
 func (p *taskPlan) begin() decision {
 	if p.task.Given {
 		if d, ok := p.handOverFirst(); ok {
@@ -116,7 +116,7 @@ func (p *taskPlan) begin() decision {
 		}
 	}
 	id, why, reason := p.choose(p.op.Kind, p.task)
-	// nodeos does nothing else while it writes
+	// nodeos blocks while it writes a snapshot, so stay clear of our windows.
 	if reason == "" && p.task.Copies == fsm.CopiesSnapshot &&
 		!farFromOurWindows(p.state, p.slot(), windowMarginSlots, false) {
 		reason = "too close to the producer's window"
@@ -149,7 +149,7 @@ func (p *planView) startBlocker(kind string, t fsm.Task, id string) string {
 	}
 	switch {
 	case p.state.Standstill.Active(p.millis()):
-		return "" // start now to block further turns, then wait for this one
+		return "" // start now so that no other node is granted a halt, then wait for the current one to end
 	case t.Copies == fsm.CopiesData:
 		return p.withoutStandby(id)
 	case t.Plan != "":
@@ -161,10 +161,10 @@ func (p *planView) startBlocker(kind string, t fsm.Task, id string) string {
 func (p *planView) slot() chain.Slot { return chain.SlotAt(p.millis()) }
 
 // choose returns the member for a task: the requested one or, among those able to do it, the weakest candidate for
-// production, so that the best standby stays ready to take over. Members that failed at this task come last; before
-// them come the holder, the active finalizer, those busy with another backup operation, and those whose repositories
-// are unknown. why explains the choice. reason says why the task cannot start now, or is ""; if no member is able, it
-// lists the reason for each.
+// production, so that the best standby stays ready to take over. The following are used only if necessary, from most to
+// least preferred: members whose repositories are unknown, members busy with another backup operation, the active
+// finalizer, the holder, and members that failed at this task. rationale explains the choice. blocker says why the task
+// cannot start now, or is ""; if no member is able, it lists the reason for each.
 func (p *planView) choose(kind string, t fsm.Task) (id, why, reason string) {
 	if p.op.Task == nil { // a request or a plan, not yet an operation
 		in := p.planInput
@@ -223,7 +223,7 @@ func (p *planView) unableReason(kind string, t fsm.Task, id string) string {
 	case !t.Given && p.lacksRepository(id, t.Repository):
 		return fmt.Sprintf("has no repository %q in its configuration", t.Repository)
 	case id == p.holder && kind == fsm.KindRestore && p.state.Lease.Incarnation != p.state.Members[id].Incarnation:
-		return "" // an earlier process's lease is unusable, and its node may be the only one
+		return "" // allowed: the lease belongs to its previous process and is unusable, and there may be no other node
 	case id == p.holder && t.Given && p.bestStandby() == "":
 		return "is the holder, and no standby can take over"
 	case id == p.holder && t.Given:
@@ -283,8 +283,9 @@ func (p *taskPlan) planRunningStep() decision {
 
 // backupStopBlocker returns why a standby's node must not be stopped now for a backup or a restore, or "". The holder
 // must be fit and producing, and no other node may be stopped. With three or more nodes, another fit standby must
-// remain; with two, the holder runs alone. If the schedule has long enough gaps, none of our windows may be near. A
-// node that is unfit for production anyway may always be stopped, and during an outage there is nothing to lose.
+// remain; with two, the holder runs alone. If the schedule has long enough gaps, the stop must not be close to one of
+// our windows. A node that is unfit for production anyway may always be stopped, and during an outage there is nothing
+// to lose.
 func (p *planView) backupStopBlocker(id string) string {
 	candidate := p.unfitReason(id) == ""
 	switch reason := p.unproductive(); {

@@ -4,7 +4,8 @@ import (
 	"sync"
 )
 
-// waits stores why operations or plans wait, from this member's last decisions as the leader. Safe for concurrent use.
+// waits stores why operations or plans are waiting, based on this member's last decisions as the leader. Safe for
+// concurrent use.
 type waits[K comparable] struct {
 	mu   sync.Mutex
 	text map[K]string
