@@ -44,17 +44,17 @@ func (m *Coordinator) askForDowntime(ctx context.Context, s *fsm.State, members 
 		}
 		p := m.planView(s, fsm.Operation{})
 		id = p.firstUnique(members)
-		cost = "no other node offers " + p.unique(id)
+		cost = "no other node offers " + p.uniqueService(id)
 	} else if s.Cluster.NoProducer {
 		cost = "nothing is served"
 	}
 	return control.Refuse(downtime.ErrUnconfirmed,
 		fmt.Sprintf("%s while %s is unavailable, which on a main net takes minutes", cost, id),
-		"to accept that, add --yes "+inAPI("accept_downtime"))
+		"to accept that, add --yes "+apiConsentHint("accept_downtime"))
 }
 
-// inAPI completes a hint with how to give consent through the API.
-func inAPI(name string) string {
+// apiConsentHint completes a hint with how to give consent through the API.
+func apiConsentHint(name string) string {
 	return fmt.Sprintf("(API: %s in the JSON body, or ?%[1]s=true on a /v1 route)", name)
 }
 
@@ -75,7 +75,7 @@ func (m *Coordinator) admit(ctx context.Context, check func(*fsm.State) error) e
 func (m *Coordinator) admitRoll(ctx context.Context, roll *fsm.Roll, refusal *fsm.Refusal) error {
 	return m.admit(ctx, func(s *fsm.State) error {
 		roll.Downtime = false
-		reason := m.mayRoll(s, roll)
+		reason := m.rollRequestBlocker(s, roll)
 		if reason == "" {
 			return nil
 		}
@@ -83,7 +83,7 @@ func (m *Coordinator) admitRoll(ctx context.Context, roll *fsm.Roll, refusal *fs
 			return control.Refuse(refusal, reason, rollHint)
 		}
 		roll.Downtime = true
-		if reason = m.mayRoll(s, roll); reason != "" {
+		if reason = m.rollRequestBlocker(s, roll); reason != "" {
 			return control.Refuse(refusal, reason, rollHint)
 		}
 		return m.askForDowntime(ctx, s, roll.Members...)
@@ -94,8 +94,8 @@ func (m *Coordinator) admitRoll(ctx context.Context, roll *fsm.Roll, refusal *fs
 func (m *Coordinator) needsDowntime(s *fsm.State, t fsm.Task) bool {
 	accepted := t
 	accepted.Downtime = true
-	return m.mayAskForDowntime(s) && m.cannotTask(s, fsm.KindBackup, t) != "" &&
-		m.cannotTask(s, fsm.KindBackup, accepted) == ""
+	return m.mayAskForDowntime(s) && m.taskBlocker(s, fsm.KindBackup, t) != "" &&
+		m.taskBlocker(s, fsm.KindBackup, accepted) == ""
 }
 
 // giveUpLease releases the lease so that the only node can stop, early in a gap between our windows. The member stays

@@ -64,12 +64,12 @@ func (c *operationLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		}
 		errs = errors.Join(errs, c.do(ctx, s, o, d))
 	}
-	c.note(s, reasons)
+	c.recordWaits(s, reasons)
 	return again, errs
 }
 
-// note stores why operations are waiting, and logs new reasons.
-func (c *operationLeader) note(s *fsm.State, reasons map[uint64]string) {
+// recordWaits stores why operations are waiting, and logs new reasons.
+func (c *operationLeader) recordWaits(s *fsm.State, reasons map[uint64]string) {
 	c.waiting.set(reasons)
 	for id, reason := range reasons {
 		if control.WithoutNumbers(reason) != c.logged[id] {
@@ -107,7 +107,7 @@ func (c *operationLeader) do(ctx context.Context, s *fsm.State, o fsm.Operation,
 		if !o.Disruptive() { // only an operation that may stop nodes can have children
 			parent = 0
 		}
-		command = control.NewHandoff(d.handoff, ownHandoff, parent, c.now())
+		command = control.NewHandoff(d.handoff, plannerHandoffTiming, parent, c.now())
 		key = c.handoffKey(s, o)
 	default:
 		return nil

@@ -202,7 +202,7 @@ func versionName(tag string) string {
 func (c *rollingMember) restartWhenAllowed(ctx context.Context, j *stepRun, tag, config string) error {
 	each := func() {
 		if j.step == fsm.StepFork {
-			c.giveUpFork(ctx, j)
+			c.releaseLeaseAtFork(ctx, j)
 		}
 	}
 	return c.runExclusive(ctx, j, each, func() error { return c.updater.Become(ctx, tag, config, j.reportFirstHalf) })
@@ -279,9 +279,9 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 	if err := c.awaitForkBlock(ctx, j); err != nil {
 		return "", err
 	}
-	c.giveUpFork(ctx, j) // immediately, since the holder's lease is useless now
+	c.releaseLeaseAtFork(ctx, j) // immediately, since the holder's lease is useless now
 	for until := c.now().Add(propagationTimeout); c.now().Before(until) && !c.allNodesHave(u.AtBlock); {
-		c.giveUpFork(ctx, j)
+		c.releaseLeaseAtFork(ctx, j)
 		j.say(20, fmt.Sprintf("waits for the other nodes to reach block %d", u.AtBlock))
 		if !control.Sleep(ctx, forkPollInterval) {
 			return "", ctx.Err()
@@ -321,9 +321,9 @@ func (c *rollingMember) awaitForkBlock(ctx context.Context, j *stepRun) error {
 	return nil
 }
 
-// giveUpFork releases the lease at the block of the hard fork. The leader learns of new heads with a delay, so this member
-// may get the lease after the block.
-func (c *rollingMember) giveUpFork(ctx context.Context, j *stepRun) {
+// releaseLeaseAtFork releases the lease at the block of the hard fork. The leader learns of new heads with a delay, so
+// this member may get the lease after the block.
+func (c *rollingMember) releaseLeaseAtFork(ctx context.Context, j *stepRun) {
 	if s, _ := c.cluster.View(); c.lease.Holds(s.Lease) {
 		if err := c.lease.Release(ctx, s.Lease, fmt.Sprintf("the hard fork at block %d", j.roll.Upgrade.AtBlock)); err != nil {
 			j.say(10, "cannot release the lease yet: "+err.Error())

@@ -131,7 +131,7 @@ func (c *rollingMember) awaitSnapshotTurn(ctx context.Context, j *stepRun) error
 	for {
 		s, _ := c.cluster.View()
 		o, _ := s.Operation(j.op)
-		reason := cmp.Or(c.planView(s, o).otherSnapshot(), snapshotDelay(s, o, c.id))
+		reason := cmp.Or(c.planView(s, o).snapshotWaitReason(), snapshotDelayReason(s, o, c.id))
 		if reason == "" {
 			return nil
 		}
@@ -142,9 +142,10 @@ func (c *rollingMember) awaitSnapshotTurn(ctx context.Context, j *stepRun) error
 	}
 }
 
-// snapshotDelay returns why a member must not take its snapshot for a hard fork yet, or "". Standbys take turns, so that
-// one can always take over. The holder waits until the planner has moved production, unless it has the only node.
-func snapshotDelay(s *fsm.State, o fsm.Operation, id string) string {
+// snapshotDelayReason returns why a member must not take its snapshot for a hard fork yet, or "". Standbys take turns,
+// so that one can always take over. The holder waits until the planner has moved production, unless it has the only
+// node.
+func snapshotDelayReason(s *fsm.State, o fsm.Operation, id string) string {
 	holds := func(member string) bool { return s.Lease.Open() && s.Lease.Holder == member }
 	parts := o.Current().Parts
 	if _, moving := s.HandoffOf(id); moving {

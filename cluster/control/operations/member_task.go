@@ -192,7 +192,7 @@ func (m *Coordinator) upToDate(ctx context.Context) bool {
 // snapshot makes nodeos write a chain snapshot. If the node restarts for another reason, the snapshot is lost and is
 // requested again.
 func (c *taskMember) snapshot(ctx context.Context, j *stepRun, t BackupTask) error {
-	if err := c.passKey(ctx, j.scheduled()); err != nil {
+	if err := c.transferKey(ctx, j.scheduled()); err != nil {
 		return err
 	}
 	defer c.awaitCaughtUp(ctx, 0)
@@ -286,7 +286,7 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 	if !workStarted || errors.Is(context.Cause(ctx), context.Canceled) { // on shutdown, the next process retries
 		return "", err
 	}
-	keep, cancelKeep := c.whileNodeWorks(context.WithoutCancel(ctx), rollbackTimeout+c.limit(0))
+	keep, cancelKeep := c.withNodeStallTimeout(context.WithoutCancel(ctx), rollbackTimeout+c.limit(0))
 	defer cancelKeep()
 	if err != nil {
 		if back := c.restorePreviousData(keep, t); back != nil {

@@ -20,8 +20,8 @@ func (p *planView) hasActiveKey(id string) bool {
 	return slices.ContainsFunc(p.state.Members[id].Finalizers, func(key string) bool { return health.KeyStart(key) == active })
 }
 
-// silencesVote returns why halting a member's node would stop us from voting, or "".
-func (p *planView) silencesVote(id string) string {
+// voteLossReason returns why halting a member's node would stop us from voting, or "".
+func (p *planView) voteLossReason(id string) string {
 	if !p.hasActiveKey(id) {
 		return ""
 	}
@@ -44,9 +44,9 @@ func (p *planView) silencesVote(id string) string {
 	return ""
 }
 
-// takesLastStandby returns a reason if halting a member's node would leave no fit standby because another one is out of
-// service, or "". A two-node cluster is expected to have no standby at times.
-func (p *planView) takesLastStandby(id string) string {
+// lastStandbyReason returns a reason if halting a member's node would leave no fit standby because another one is out
+// of service, or "". A two-node cluster is expected to have no standby at times.
+func (p *planView) lastStandbyReason(id string) string {
 	if !p.expectsStandby(id, func(string) bool { return true }) {
 		return ""
 	}
@@ -55,9 +55,9 @@ func (p *planView) takesLastStandby(id string) string {
 
 var errKeyNotMoved = errors.New("the active finalizer key could not be passed on, and the chain would lack our vote")
 
-// passKey moves the active finalizer key away before the node halts. For optional work it fails unless the chain shows
-// that the key is elsewhere.
-func (m *Coordinator) passKey(ctx context.Context, optional bool) error {
+// transferKey moves the active finalizer key away before the node halts. For optional work it fails unless the chain
+// shows that the key is elsewhere.
+func (m *Coordinator) transferKey(ctx context.Context, optional bool) error {
 	m.beforeStop(ctx)
 	n := m.node.View()
 	if !optional || len(n.Finalizers) == 0 || !n.Savanna || n.State != "running" {

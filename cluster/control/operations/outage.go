@@ -16,10 +16,10 @@ const outageSlots = 20
 // node costs nothing.
 func (p *planView) outage() bool {
 	_, handingOver := p.child()
-	return !handingOver && p.longWithoutLease() && p.noneIsFit()
+	return !handingOver && p.leaseLongVacant() && p.noneIsFit()
 }
 
-func (p *planView) longWithoutLease() bool { return p.slot() > p.state.Lease.Last+outageSlots }
+func (p *planView) leaseLongVacant() bool { return p.slot() > p.state.Lease.Last+outageSlots }
 
 // noneIsFit reports whether no member could sign. Only reports show that, so a leader without them cannot tell.
 func (p *planView) noneIsFit() bool {
@@ -44,14 +44,14 @@ func (p *planView) nothingToProtect() bool {
 	if !askedSince || p.state.Cluster.NoProducer || p.state.Yielded != nil {
 		return false
 	}
-	return p.longWithoutLease() || (!l.Open() || p.slot() > l.Last+1) && p.noneIsFit()
+	return p.leaseLongVacant() || (!l.Open() || p.slot() > l.Last+1) && p.noneIsFit()
 }
 
-// firstUp returns the member whose node is restarted first in an outage; "" if there is no outage. It is never the
-// holder of an open lease. Unless an operator has asked, its node must be down, because nothing automatic may interrupt
-// a startup or a rebuild. Once the node responds, it gets the lease as the only usable member, and its own blocks prove
-// it healthy. The others follow as usual.
-func (p *planView) firstUp(ids []string) string {
+// firstToRestart returns the member whose node is restarted first in an outage; "" if there is no outage. It is never
+// the holder of an open lease. Unless an operator has asked, its node must be down, because nothing automatic may
+// interrupt a startup or a rebuild. Once the node responds, it gets the lease as the only usable member, and its own
+// blocks prove it healthy. The others follow as usual.
+func (p *planView) firstToRestart(ids []string) string {
 	asked := p.nothingToProtect() && p.noneIsFit()
 	if !asked && !p.outage() {
 		return ""

@@ -37,7 +37,7 @@ func TestNothingIsRefusedToProtectStoppedProduction(t *testing.T) {
 	}
 	request := starting("").look()
 	request.requested = true
-	if roll, restore := request.cannotRoll(all), request.backupStopBlocker("b"); roll != "" || restore != "" {
+	if roll, restore := request.rollBlocker(all), request.backupStopBlocker("b"); roll != "" || restore != "" {
 		t.Errorf("got %q for a rollout and %q for a restore, want no refusal", roll, restore)
 	}
 }
@@ -46,7 +46,7 @@ func TestARolloutThatKeptANodeDownIsNotRepeated(t *testing.T) {
 	rejected := []fsm.Part{{Member: "b", Ended: 1, Fault: "no memory", Cause: fsm.CauseRejected}}
 	o := fsm.Operation{Kind: fsm.KindRollout, Outcome: fsm.Failed, Roll: &fsm.Roll{Members: []string{"b"}}}
 	o.Steps = []fsm.Step{{Name: fsm.StepRestart, Parts: rejected}, {Name: fsm.StepUndo, Parts: rejected}}
-	if !didHarm(o) {
+	if !harmedNode(o) {
 		t.Error("got a harmless failure, want one that only an operator repeats")
 	}
 }

@@ -19,11 +19,11 @@ func NextDue(p fsm.Plan, after time.Time) (time.Time, error) {
 	case p.Every > 0:
 		return time.UnixMilli(due.Step(p.Due, p.Every, after.UnixMilli())), nil
 	case p.Cron == "":
-		return time.Time{}, noPlan("the plan is scheduled by blocks, not by time")
+		return time.Time{}, newPlanError("the plan is scheduled by blocks, not by time")
 	}
 	next, err := due.Cron(p.Cron, time.UTC, after)
 	if err != nil {
-		return time.Time{}, noPlan(err.Error())
+		return time.Time{}, newPlanError(err.Error())
 	}
 	return next, nil
 }
@@ -52,7 +52,7 @@ func (e *PlanError) Error() string { return e.Unwrap().Error() }
 // Unwrap returns the refusal.
 func (e *PlanError) Unwrap() error { return control.Refuse(fsm.ErrPlan, e.Problem, fsm.ErrPlan.Hint) }
 
-func noPlan(problem string) error { return &PlanError{problem} }
+func newPlanError(problem string) error { return &PlanError{problem} }
 
 // FiresAt returns the earliest time at which a time-based plan fires: its due time plus its jitter. It is the same on
 // every leader.
@@ -70,8 +70,8 @@ type planStatus struct {
 	block  uint32
 }
 
-// planStanding returns the state of a plan. head is for plans scheduled by blocks; 0 if unknown.
-func planStanding(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
+// statusOfPlan returns the state of a plan. head is for plans scheduled by blocks; 0 if unknown.
+func statusOfPlan(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 	if p.Blocks != 0 {
 		fires := uint64(p.DueBlock) + uint64(due.Jitter(p.ID, int64(p.DueBlock), p.Jitter/chain.SlotMillis))
 		h := uint64(head)
@@ -82,7 +82,7 @@ func planStanding(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 			next += (h - next + uint64(p.Blocks)) / uint64(p.Blocks) * uint64(p.Blocks)
 		}
 		if next > 1<<32-1 {
-			return d, noPlan("its next block would exceed the highest block number")
+			return d, newPlanError("its next block would exceed the highest block number")
 		}
 		d.block = uint32(next)
 		return d, nil

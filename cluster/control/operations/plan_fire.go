@@ -35,7 +35,7 @@ func planFire(in fireInput) (*fsm.FirePlan, string) {
 	if p.Disabled {
 		return nil, ""
 	}
-	d, err := planStanding(p, in.at, in.bestNum())
+	d, err := statusOfPlan(p, in.at, in.bestHeadNum())
 	if err != nil {
 		return nil, err.Error()
 	}
@@ -133,14 +133,15 @@ func (in fireInput) backupToVerify() string {
 	for i := range uint64(len(kinds)) {
 		kind := kinds[(turn+i)%uint64(len(kinds))]
 		if verifyrest.Until(in.state, in.plan.Task, kind) <= in.at.UnixMilli() {
-			return toVerify(in.state, in.plan.Task, kind)
+			return nextToVerify(in.state, in.plan.Task, kind)
 		}
 	}
 	return ""
 }
 
-// toVerify returns the next backup of a kind to verify: the newest unverified one, or else the least recently verified.
-func toVerify(s *fsm.State, t fsm.Task, kind string) string {
+// nextToVerify returns the next backup of a kind to verify: the newest unverified one, or else the least recently
+// verified.
+func nextToVerify(s *fsm.State, t fsm.Task, kind string) string {
 	best := fsm.Backup{}
 	verified := func(b fsm.Backup) int64 {
 		if t.Trial && !b.Trial || b.Suspect {

@@ -44,13 +44,13 @@ type planView struct {
 	best   chain.Slot
 	holder string // the holder of the open lease; "" if there is none, or the operation may stop it
 
-	interrupts      bool // the operation may stop the only node
-	snapshotConsent bool // the operator accepts downtime for the local chain snapshot that is being planned
+	downtimeAccepted bool // the operation may stop the only node
+	snapshotConsent  bool // the operator accepts downtime for the local chain snapshot that is being planned
 }
 
 func newPlanView(in planInput) planView {
 	p := planView{planInput: in, step: in.op.Current(), best: control.BestHead(in.state, in.peers)}
-	if p.interrupts = in.state.MayInterrupt(in.op); in.state.Lease.Open() && !p.interrupts {
+	if p.downtimeAccepted = in.state.MayInterrupt(in.op); in.state.Lease.Open() && !p.downtimeAccepted {
 		p.holder = in.state.Lease.Holder
 	}
 	return p
@@ -121,10 +121,10 @@ func (p *planView) waitBecause(format string, args ...any) decision {
 
 // waitUntil is like waitBecause, but fails the operation after the deadline.
 func (p *planView) waitUntil(deadline int64, reason string) decision {
-	if other := p.otherSnapshot(); other != "" {
+	if other := p.snapshotWaitReason(); other != "" {
 		return p.waitBecause("%s", other)
 	}
-	if p.millis() <= max(deadline, p.since.Add(newLeaderGrace).UnixMilli(), p.afterSnapshots(), p.stabilityDeadline()) {
+	if p.millis() <= max(deadline, p.since.Add(newLeaderGrace).UnixMilli(), p.snapshotWaitDeadline(), p.stabilityDeadline()) {
 		return p.waitBecause("%s", reason)
 	}
 	return p.finish(fsm.Failed, reason)

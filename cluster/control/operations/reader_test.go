@@ -56,15 +56,15 @@ func TestRollingWithAReader(t *testing.T) {
 func TestAHeldReaderIsLeftOut(t *testing.T) {
 	w := rollingAt(fsm.KindRestart, fsm.StepValidate).reader("b", "")
 	w.s.Homes["b"] = fsm.Home{Runs: fsm.Runs{Auto: true, Config: "old", Offers: "new"}}
-	if ids, offers := allButHeld(w.s, w.peers), planRollout(w.s, w.peers, w.at); ids != nil || offers["b"] != "new" {
+	if ids, offers := restartableMembers(w.s, w.peers), planRollout(w.s, w.peers, w.at); ids != nil || offers["b"] != "new" {
 		t.Errorf("not held: members %q, offers %q", ids, offers)
 	}
 	w.reader("b", "stop_block")
-	ids, offers := allButHeld(w.s, w.peers), planRollout(w.s, w.peers, w.at)
+	ids, offers := restartableMembers(w.s, w.peers), planRollout(w.s, w.peers, w.at)
 	if !slices.Equal(ids, []string{"a", "c"}) || len(offers) > 0 {
 		t.Errorf("held: members %q, offers %q", ids, offers)
 	}
-	for _, why := range []string{w.look().cannotRoll([]string{"b"}), w.look().memberRollout("b").Reason} {
+	for _, why := range []string{w.look().rollBlocker([]string{"b"}), w.look().memberRollout("b").Reason} {
 		if why != "the reader of b keeps its node stopped" {
 			t.Errorf("%q", why)
 		}
@@ -77,7 +77,7 @@ func TestBackupsWithAReader(t *testing.T) {
 	if id, _, reason := w.look().choose(fsm.KindBackup, task); id != "b" || reason != "" {
 		t.Errorf("a backup is made by %q: %s", id, reason)
 	}
-	if why := w.look().withoutStandby("c"); why != "" {
+	if why := w.look().noStandbyLeftReason("c"); why != "" {
 		t.Errorf("two producers and a reader count as three producers: %s", why)
 	}
 	if id, _, _ := w.sick("b").look().choose(fsm.KindBackup, task); id != "c" {

@@ -22,17 +22,17 @@ func (p *rollPlan) notReady(reason, culprit string) decision {
 	if d.finish == nil || d.finish.Outcome != fsm.Failed || p.op.Kind == fsm.KindRestart || culprit == "" || p.roll.Fault != "" || culprit == p.holder || !p.alive(culprit) || !slices.Contains(p.roll.Done, culprit) {
 		return d
 	}
-	return p.turn(fsm.StepUndo, p.limit(), reason, culprit)
+	return p.advanceTo(fsm.StepUndo, p.limit(), reason, culprit)
 }
 
 // stopBlocker returns why a standby's node must not be stopped now, or "". The holder must be producing, the holder and
 // all finished members must be fit, and the standby's manager must be alive. culprit is the member with the problem.
 func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit string) {
-	if reason := p.unproductive(); reason != "" {
+	if reason := p.notProducingReason(); reason != "" {
 		return reason, p.holder
 	}
 	for _, id := range done {
-		if _, ok := p.state.Members[id]; !ok || id == target || isHeldReader(p.peers[id]) {
+		if _, ok := p.state.Members[id]; !ok || id == target || isReaderWithStoppedNode(p.peers[id]) {
 			continue
 		}
 		// An unconfirmed member never gets the lease, however healthy it is.
@@ -66,11 +66,11 @@ func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit st
 // needsNoHolder reports whether no node here has to produce: the cluster has no producer, production was given to a
 // node outside it, an operator has accepted the downtime, or production has stopped anyway.
 func (p *planView) needsNoHolder() bool {
-	return p.state.Cluster.NoProducer || p.interrupts || p.state.Yielded != nil && p.holder == "" || p.nothingToProtect()
+	return p.state.Cluster.NoProducer || p.downtimeAccepted || p.state.Yielded != nil && p.holder == "" || p.nothingToProtect()
 }
 
-// unproductive returns why production is not reliable now, or "".
-func (p *planView) unproductive() string {
+// notProducingReason returns why production is not reliable now, or "".
+func (p *planView) notProducingReason() string {
 	l := p.state.Lease
 	switch {
 	case p.needsNoHolder():
@@ -102,9 +102,9 @@ func (p *planView) unhealthyReason(id string) string {
 	return control.NodeUnfit(p.state, id, p.peers[id], p.best, p.at)
 }
 
-// isHeldReader reports whether a member is a reader that keeps its node stopped. Such a node cannot pass a health
-// check, and after the reader's stop block it never will.
-func isHeldReader(p health.Peer) bool {
+// isReaderWithStoppedNode reports whether a member is a reader that keeps its node stopped. Such a node cannot pass a
+// health check, and after the reader's stop block it never will.
+func isReaderWithStoppedNode(p health.Peer) bool {
 	return p.Alive && p.Report.Reader != nil && p.Report.Reader.Held != ""
 }
 
@@ -153,7 +153,7 @@ func (p *planView) weakestFirst(ids []string) []string {
 		}
 	}
 	slices.SortStableFunc(list, func(a, b string) int {
-		return control.CompareBool(p.cutsOff(a) != "", p.cutsOff(b) != "")
+		return control.CompareBool(p.chainCutoffReason(a) != "", p.chainCutoffReason(b) != "")
 	})
 	return list
 }

@@ -85,7 +85,7 @@ func (m *Coordinator) Restore(ctx context.Context, r RestoreRequest, key string)
 				why = fmt.Sprintf("the backup only starts at block %d", b.Of.First)
 			}
 			return 0, control.Refuse(ErrBackupRefused, fmt.Sprintf("the restore %s, and %s", h.Loss(), why),
-				"to accept that, use roundtable backup restore "+inAPI("accept_history_loss"))
+				"to accept that, use roundtable backup restore "+apiConsentHint("accept_history_loss"))
 		}
 		t.KeepHistory = s.Understood(fsm.StartOperation{Task: &fsm.Task{KeepHistory: true}}) == nil
 	}
@@ -127,7 +127,7 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 	if err := m.admit(ctx, func(s *fsm.State) error { return m.checkTask(ctx, s, kind, &t, queue > 0) }); err != nil {
 		return 0, err
 	}
-	return m.cluster.Propose(ctx, m.strictIf(limit, m.newTask(kind, t, queue)), key)
+	return m.cluster.Propose(ctx, m.withStrictLimit(limit, m.newTask(kind, t, queue)), key)
 }
 
 // checkTask refuses a backup operation that cannot start, and marks one that may interrupt an irreplaceable node.
@@ -143,13 +143,13 @@ func (m *Coordinator) checkTask(ctx context.Context, s *fsm.State, kind string, 
 	if _, waits := s.WaitsFor(fsm.Operation{Kind: kind, Task: t}); waits && mayQueue {
 		return nil // fitness is checked when it starts
 	}
-	reason := m.cannotTask(s, kind, *t)
+	reason := m.taskBlocker(s, kind, *t)
 	if reason == "" {
 		return nil
 	}
 	if kind == fsm.KindBackup && s.OnlyNode() == "" && m.mayAskForDowntime(s) {
 		t.Downtime = true // report the blocker that would remain even with consent
-		reason = cmp.Or(m.cannotTask(s, kind, *t), reason)
+		reason = cmp.Or(m.taskBlocker(s, kind, *t), reason)
 	}
 	return control.Refuse(ErrBackupRefused, reason, m.taskHint(s, kind, *t))
 }
@@ -245,10 +245,10 @@ func (m *Coordinator) backupID() string {
 	return now.Format("20060102-150405-") + hex.EncodeToString(sum[:4])
 }
 
-// cannotTask returns why no member can start a backup operation now, or "". Without a leader it returns "", because the
-// reports are unreliable, and the proposal's error names the members that were tried. Unknown members are left for the
-// state to refuse.
-func (m *Coordinator) cannotTask(s *fsm.State, kind string, t fsm.Task) string {
+// taskBlocker returns why no member can start a backup operation now, or "". Without a leader it returns "", because
+// the reports are unreliable, and the proposal's error names the members that were tried. Unknown members are left for
+// the state to refuse.
+func (m *Coordinator) taskBlocker(s *fsm.State, kind string, t fsm.Task) string {
 	if leader, _ := m.cluster.Leader(); leader == "" {
 		return ""
 	}

@@ -59,7 +59,7 @@ func (m *Coordinator) firstDue(s *fsm.State, p fsm.Plan) (int64, uint32, error) 
 	case p.Blocks != 0:
 		head := m.headNum(s)
 		if head == 0 {
-			return 0, 0, noPlan("the plan is scheduled by blocks, and the head block is not known yet")
+			return 0, 0, newPlanError("the plan is scheduled by blocks, and the head block is not known yet")
 		}
 		return 0, head + min(p.Blocks, 1<<32-1-head), nil
 	case p.Every <= 0 && p.Cron == "":

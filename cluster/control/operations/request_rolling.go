@@ -47,7 +47,7 @@ func (m *Coordinator) Restart(ctx context.Context, r RestartRequest, key string)
 	if r.Member != "" {
 		roll.Members = []string{r.Member}
 	} else {
-		roll.Members = allButHeld(s, m.cluster.Peers())
+		roll.Members = restartableMembers(s, m.cluster.Peers())
 	}
 	if err := m.admitRoll(ctx, roll, ErrRestart); err != nil {
 		return 0, err
@@ -60,7 +60,7 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 	s, _ := m.cluster.View()
 	named := len(r.Members) > 0
 	if !named {
-		r.Members = allButHeld(s, m.cluster.Peers())
+		r.Members = restartableMembers(s, m.cluster.Peers())
 	}
 	roll := &fsm.Roll{Members: r.Members, Limit: m.limit(r.Limit).Milliseconds(), Upgrade: &r.Upgrade}
 	if r.HardFork {
@@ -90,14 +90,14 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 // cannotPauseRE matches the versions that lack pause_at_block: Leap 5.0 and Spring 1.0.
 var cannotPauseRE = regexp.MustCompile(`^v?[15]\.0\.\d`)
 
-// allButHeld returns the members for an operation on all nodes: nil, which lets the state choose them, unless a reader
-// keeps its node stopped.
-func allButHeld(s *fsm.State, peers map[string]health.Peer) []string {
+// restartableMembers returns the members for an operation on all nodes: nil, which lets the state choose them, unless a
+// reader keeps its node stopped.
+func restartableMembers(s *fsm.State, peers map[string]health.Peer) []string {
 	ids := s.MemberIDs()
-	if !slices.ContainsFunc(ids, func(id string) bool { return isHeldReader(peers[id]) }) {
+	if !slices.ContainsFunc(ids, func(id string) bool { return isReaderWithStoppedNode(peers[id]) }) {
 		return nil
 	}
-	return slices.DeleteFunc(ids, func(id string) bool { return !s.Members[id].HasNode() || isHeldReader(peers[id]) })
+	return slices.DeleteFunc(ids, func(id string) bool { return !s.Members[id].HasNode() || isReaderWithStoppedNode(peers[id]) })
 }
 
 // resolveTimeout bounds the request for a checksum from the source; it must fit within the time limit of an API
@@ -128,7 +128,7 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 	var members []string
 	peers := m.cluster.Peers()
 	for _, id := range s.MemberIDs() {
-		if r := s.Homes[id].Runs; r.Offers != "" && r.Offers != r.Config && !isHeldReader(peers[id]) {
+		if r := s.Homes[id].Runs; r.Offers != "" && r.Offers != r.Config && !isReaderWithStoppedNode(peers[id]) {
 			configs[id], members = r.Offers, append(members, id)
 		}
 	}
@@ -183,13 +183,13 @@ func (m *Coordinator) startRolling(
 		wait = min(queue, maxWait)
 	}
 	c.Deadline = m.now().Add(wait).UnixMilli()
-	return m.cluster.Propose(ctx, m.strictIf(limit, c), key)
+	return m.cluster.Propose(ctx, m.withStrictLimit(limit, c), key)
 }
 
-// mayRoll is like cannotRoll, but skips the cases that this member cannot evaluate. Without a leader the reports are
-// unreliable, and the proposal's error names the members that were tried. Unknown members are left for the state to
-// refuse.
-func (m *Coordinator) mayRoll(s *fsm.State, roll *fsm.Roll) string {
+// rollRequestBlocker is like rollBlocker, but skips the cases that this member cannot evaluate. Without a leader the
+// reports are unreliable, and the proposal's error names the members that were tried. Unknown members are left for the
+// state to refuse.
+func (m *Coordinator) rollRequestBlocker(s *fsm.State, roll *fsm.Roll) string {
 	members := roll.Members
 	if leader, _ := m.cluster.Leader(); leader == "" {
 		return ""
@@ -204,21 +204,21 @@ func (m *Coordinator) mayRoll(s *fsm.State, roll *fsm.Roll) string {
 			}
 		}
 	}
-	return m.requestView(s, fsm.Operation{Roll: roll}).cannotRoll(members)
+	return m.requestView(s, fsm.Operation{Roll: roll}).rollBlocker(members)
 }
 
-// cannotRoll returns why the nodes of these members cannot be restarted one at a time, or "". Another member must be able
-// to produce meanwhile.
-func (m *Coordinator) cannotRoll(s *fsm.State, members []string) string {
+// rollBlocker returns why the nodes of these members cannot be restarted one at a time, or "". Another member must be
+// able to produce meanwhile.
+func (m *Coordinator) rollBlocker(s *fsm.State, members []string) string {
 	p := newPlanView(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
-	return p.cannotRoll(members)
+	return p.rollBlocker(members)
 }
 
-func (p *planView) cannotRoll(members []string) string {
-	if p.firstUp(members) != "" {
+func (p *planView) rollBlocker(members []string) string {
+	if p.firstToRestart(members) != "" {
 		return ""
 	}
-	if reason := p.unproductive(); reason != "" && p.holder == "" {
+	if reason := p.notProducingReason(); reason != "" && p.holder == "" {
 		return reason
 	}
 	var dead []string
@@ -230,15 +230,15 @@ func (p *planView) cannotRoll(members []string) string {
 	if len(dead) > 0 {
 		return "these members are not alive: " + strings.Join(dead, ", ")
 	}
-	if i := slices.IndexFunc(members, func(id string) bool { return isHeldReader(p.peers[id]) }); i >= 0 {
+	if i := slices.IndexFunc(members, func(id string) bool { return isReaderWithStoppedNode(p.peers[id]) }); i >= 0 {
 		return "the reader of " + members[i] + " keeps its node stopped"
 	}
 	if id := p.firstUnique(members); id != "" && !p.acceptsLoss(id) {
-		return p.endsService(id) + "; to accept that, run: roundtable rollout --yes" // for requests, see admitRoll
+		return p.serviceLossReason(id) + "; to accept that, run: roundtable rollout --yes" // for requests, see admitRoll
 	}
 	if !slices.ContainsFunc(members, func(id string) bool { return p.state.Members[id].Relay && !p.peers[id].Serves() }) {
 		for _, id := range members { // otherwise the broken node goes first, and may then cover for the others
-			if reason := p.endsService(id); reason != "" {
+			if reason := p.serviceLossReason(id); reason != "" {
 				return reason
 			}
 		}
@@ -250,7 +250,7 @@ func (p *planView) cannotRoll(members []string) string {
 			fit++
 		}
 	}
-	switch reason := p.unproductive(); {
+	switch reason := p.notProducingReason(); {
 	case slices.Contains(members, p.holder) && fit == 0 && !p.nothingToProtect():
 		others := slices.DeleteFunc(candidates, func(c control.Candidate) bool { return c.ID == p.holder })
 		return "no standby could take over from " + p.holder + ": " + cmp.Or(control.Reasons(others), "there is no other member")
@@ -263,5 +263,5 @@ func (p *planView) cannotRoll(members []string) string {
 // headNum returns the highest known head.
 func (m *Coordinator) headNum(s *fsm.State) uint32 {
 	p := newPlanView(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
-	return p.bestNum()
+	return p.bestHeadNum()
 }

@@ -18,13 +18,13 @@ func (c *snapshotRestores) Start(ctx context.Context, r capability.SnapshotResto
 	t := c.task(r)
 	c.proposing.Store(t.Backup, true)
 	defer c.proposing.Delete(t.Backup)
-	if err := c.keepSource(t, r); err != nil {
+	if err := c.saveSource(t, r); err != nil {
 		return 0, err
 	}
 	if err := c.admit(ctx, func(s *fsm.State) error { return c.checkTask(ctx, s, fsm.KindRestore, &t, r.Queue > 0) }); err != nil {
 		return 0, err
 	}
-	return c.cluster.Propose(ctx, c.strictIf(r.Limit, c.newTask(fsm.KindRestore, t, r.Queue)), key)
+	return c.cluster.Propose(ctx, c.withStrictLimit(r.Limit, c.newTask(fsm.KindRestore, t, r.Queue)), key)
 }
 
 // task returns the part of a request that may be replicated.
@@ -35,8 +35,8 @@ func (c *snapshotRestores) task(r capability.SnapshotRestore) fsm.Task {
 	}
 }
 
-// keepSource stores the snapshot's source on this member, or refuses the request.
-func (c *snapshotRestores) keepSource(t fsm.Task, r capability.SnapshotRestore) error {
+// saveSource stores the snapshot's source on this member, or refuses the request.
+func (c *snapshotRestores) saveSource(t fsm.Task, r capability.SnapshotRestore) error {
 	var err error
 	switch o := c.Local(); {
 	case c.store == nil:

@@ -61,7 +61,7 @@ func (c *snapshotRestores) StartLocal(r capability.SnapshotRestore, actor string
 	t := c.task(r)
 	c.proposing.Store(t.Backup, true)
 	defer c.proposing.Delete(t.Backup)
-	if err := c.keepSource(t, r); err != nil {
+	if err := c.saveSource(t, r); err != nil {
 		return 0, err
 	}
 	now := c.now().UnixMilli()
@@ -264,7 +264,7 @@ func (c *snapshotRestores) replace(ctx, limited context.Context, t BackupTask) e
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	keep, cancel := c.whileNodeWorks(ctx, rollbackTimeout+c.limit(0))
+	keep, cancel := c.withNodeStallTimeout(ctx, rollbackTimeout+c.limit(0))
 	defer cancel()
 	if err != nil {
 		err = cmp.Or(context.Cause(limited), err)

@@ -116,7 +116,7 @@ func (c *sweepController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	for _, repository := range planSweep(s, c.now()) {
 		t := fsm.Task{Repository: repository, Limit: c.taskLimit(fsm.KindSweep, 0).Milliseconds()}
 		t.Avoid = failedSweepers(s, repository, c.now())
-		if c.cannotTask(s, fsm.KindSweep, t) != "" {
+		if c.taskBlocker(s, fsm.KindSweep, t) != "" {
 			continue
 		}
 		err := control.Propose(ctx, c.cluster, c.newTask(fsm.KindSweep, t, 0), "")

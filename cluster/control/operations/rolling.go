@@ -80,7 +80,7 @@ func (p *rollPlan) planStep() decision {
 		if fault := p.crashFault(); fault != "" {
 			return p.finish(fsm.Failed, fault)
 		}
-		return p.endOnLast()
+		return p.finishOnLastMember()
 	case fsm.StepResume:
 		return p.resume()
 	}
@@ -123,7 +123,7 @@ func (p *rollPlan) planDeadline() int64 {
 	return min(last+fsm.PlanTime, p.op.Deadline) // a member's clock may be ahead
 }
 
-func (p *rollPlan) turn(step string, deadline time.Duration, fault string, members ...string) decision {
+func (p *rollPlan) advanceTo(step string, deadline time.Duration, fault string, members ...string) decision {
 	maxDeadline := fsm.MaxStep * time.Millisecond
 	if step == fsm.StepStage || step == fsm.StepTrigger {
 		maxDeadline = maxWait
@@ -145,7 +145,7 @@ func (p *rollPlan) planQueued() decision {
 	case p.state.Waits(p.op):
 		return p.wait("another operation must finish first")
 	}
-	return p.turn(fsm.StepValidate, planTimeout, "")
+	return p.advanceTo(fsm.StepValidate, planTimeout, "")
 }
 
 // planValidation starts the operation once all members are ready for it.
@@ -170,14 +170,14 @@ func (p *rollPlan) planValidation() decision {
 	case p.state.Needless(p.op) && !slices.ContainsFunc(left, p.down):
 		return p.finish(fsm.Done, "all nodes already run "+p.roll.Upgrade.Tag)
 	}
-	return p.turn(fsm.StepStage, stageTimeout, "", left...)
+	return p.advanceTo(fsm.StepStage, stageTimeout, "", left...)
 }
 
 // begin chooses the step after staging: a trigger, a snapshot, arming, or the first member.
 func (p *rollPlan) begin() decision {
 	u := p.roll.Upgrade
 	waited := p.step.Name != fsm.StepStage
-	head := p.bestNum()
+	head := p.bestHeadNum()
 	switch {
 	case u.HardFork && head == 0:
 		return p.waitUntil(p.planDeadline(), "the head block is not known yet")
@@ -185,7 +185,7 @@ func (p *rollPlan) begin() decision {
 		return p.finish(fsm.Failed, fmt.Sprintf("too late for the hard fork at block %d: the head is block %d", u.AtBlock, head))
 	case !waited && u.HardFork && head+armBlocks < u.AtBlock,
 		!waited && (!u.HardFork && u.AtBlock != 0 || u.Feature != "" || u.Row != nil):
-		return p.turn(fsm.StepTrigger, maxWait, "", p.state.Left(p.op)...)
+		return p.advanceTo(fsm.StepTrigger, maxWait, "", p.state.Left(p.op)...)
 	}
 	for _, other := range p.state.RunningOperations() {
 		if other.ID != p.op.ID && other.Disruptive() {
@@ -195,7 +195,7 @@ func (p *rollPlan) begin() decision {
 	}
 	switch reverting := p.awaitedRevert(); {
 	case u.HardFork:
-		return p.turn(fsm.StepArm, armTimeout, "", p.state.Left(p.op)...)
+		return p.advanceTo(fsm.StepArm, armTimeout, "", p.state.Left(p.op)...)
 	case reverting != "":
 		return p.waitUntil(p.planDeadline()+busyTimeout.Milliseconds(),
 			reverting+" must return to its previous configuration first")
@@ -230,7 +230,7 @@ func (p *rollPlan) planRunningStep() decision {
 		if fault := p.step.Faults(); fault != "" {
 			return p.finish(fsm.Failed, fault)
 		}
-		return p.relieveHolder(p.planDeadline())
+		return p.handOverForSnapshot(p.planDeadline())
 	}
 	for i, id := range at {
 		if !p.alive(id) {
@@ -250,17 +250,17 @@ func (p *rollPlan) next() decision {
 		return d
 	}
 	if len(left) == 0 {
-		return p.endOnLast()
+		return p.finishOnLastMember()
 	}
-	if reason := p.refusedElsewhere(); reason != "" {
+	if reason := p.earlierFailureReason(); reason != "" {
 		return p.finish(fsm.Failed, reason)
 	}
 	step := fsm.StepRestart
 	if p.op.Kind == fsm.KindUpgrade {
 		step = fsm.StepSwitch
 	}
-	if id := p.firstUp(left); id != "" {
-		return p.turn(step, p.stepLimit(id), "", id)
+	if id := p.firstToRestart(left); id != "" {
+		return p.advanceTo(step, p.stepLimit(id), "", id)
 	}
 	if p.holder == "" && !p.needsNoHolder() {
 		return p.waitUntil(p.planDeadline(), "nobody holds the lease")
@@ -271,7 +271,7 @@ func (p *rollPlan) next() decision {
 	}
 	standbys := p.weakestFirst(slices.DeleteFunc(slices.Clone(left), func(id string) bool { return id == p.holder }))
 	target := append(standbys, p.holder)[0]
-	if reason := p.forgottenHost(target); reason != "" {
+	if reason := p.binaryMismatchReason(target); reason != "" {
 		return p.finish(fsm.Failed, reason)
 	}
 	d, waits := p.awaitStability(target)
@@ -287,5 +287,5 @@ func (p *rollPlan) next() decision {
 	if waits {
 		return d
 	}
-	return p.turn(step, p.stepLimit(target), "", target)
+	return p.advanceTo(step, p.stepLimit(target), "", target)
 }

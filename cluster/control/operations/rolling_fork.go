@@ -12,8 +12,8 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// bestNum returns the highest head among the live members.
-func (p *planView) bestNum() uint32 {
+// bestHeadNum returns the highest head among the live members.
+func (p *planView) bestHeadNum() uint32 {
 	var best uint32
 	for id := range maps.Keys(p.state.Members) {
 		if p.alive(id) && serving.OnChain(p.state.Cluster.ChainID, p.peers[id].Report.Chain) {
@@ -25,7 +25,7 @@ func (p *planView) bestNum() uint32 {
 
 // planFork starts the hard fork once all nodes are set to pause at its block.
 func (p *rollPlan) planFork(fault string) decision {
-	at, head := p.roll.Upgrade.AtBlock, p.bestNum()
+	at, head := p.roll.Upgrade.AtBlock, p.bestHeadNum()
 	switch {
 	case fault != "":
 		return p.finish(fsm.Failed, fault)
@@ -35,14 +35,14 @@ func (p *rollPlan) planFork(fault string) decision {
 		return p.finish(fsm.Failed, fmt.Sprintf("too late for the hard fork at block %d: the head is block %d", at, head))
 	}
 	until := 2 * time.Duration(at-head) * chain.SlotMillis * time.Millisecond
-	return p.turn(fsm.StepFork, until+p.limit(), "", p.state.Left(p.op)...)
+	return p.advanceTo(fsm.StepFork, until+p.limit(), "", p.state.Left(p.op)...)
 }
 
 // planAfterFork continues after the hard fork.
 func (p *rollPlan) planAfterFork(fault string) decision {
 	switch {
 	case fault == "":
-		return p.turn(fsm.StepResume, resumeTimeout, "")
+		return p.advanceTo(fsm.StepResume, resumeTimeout, "")
 	case len(p.roll.Done) == 0:
 		return p.undo(fault)
 	}
@@ -51,7 +51,7 @@ func (p *rollPlan) planAfterFork(fault string) decision {
 
 // resume ends the operation once every node has a block after the hard fork.
 func (p *rollPlan) resume() decision {
-	at, head := p.roll.Upgrade.AtBlock, p.bestNum()
+	at, head := p.roll.Upgrade.AtBlock, p.bestHeadNum()
 	stuck := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool { return p.peers[id].Report.Head.Num > at })
 	switch {
 	case head > at && len(stuck) == 0:

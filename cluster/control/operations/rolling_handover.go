@@ -23,11 +23,11 @@ func (p *planView) child() (fsm.Operation, bool) {
 // isOwnHandoff reports whether the planner started a handoff (leader.go). Handoffs by an operator or by a stopping manager have
 // "now" or an actor.
 func (p *rollPlan) isOwnHandoff(o fsm.Operation) bool {
-	return o.Parent == p.op.ID && o.Handoff != nil && o.Handoff.When == ownHandoff && o.Actor == ""
+	return o.Parent == p.op.ID && o.Handoff != nil && o.Handoff.When == plannerHandoffTiming && o.Actor == ""
 }
 
-// ownHandoff is the timing of the planner's handoffs.
-const ownHandoff = "safe"
+// plannerHandoffTiming is the timing of the planner's handoffs.
+const plannerHandoffTiming = "safe"
 
 // failedHandoffTargets returns the targets of the planner's failed handoffs since its last successful one, oldest first, and the last
 // handoff.
@@ -74,14 +74,14 @@ func (p *rollPlan) moveProduction(preferred []string) decision {
 		if reason, culprit := p.stopBlocker(p.holder, p.mustBeFit()); reason != "" {
 			return p.notReady(reason, culprit)
 		}
-		return p.turn(fsm.StepHandOver, handOverTimeout, "")
+		return p.advanceTo(fsm.StepHandOver, handOverTimeout, "")
 	}
 	failed, last := p.failedHandoffTargets()
 	if len(failed) >= maxHandOverTries {
 		return p.finish(fsm.Failed, fmt.Sprintf("production cannot be handed over: handoff %d to %s: %s", last.ID, last.Handoff.To, last.Reason))
 	}
 	to := p.successor(failed, preferred)
-	switch reason := p.unproductive(); {
+	switch reason := p.notProducingReason(); {
 	case reason != "":
 		return p.waitUntil(p.planDeadline(), reason)
 	case to == "" && p.millis() < p.step.Since+control.Fresh.Milliseconds() && p.bestStandby() != "":
@@ -95,8 +95,8 @@ func (p *rollPlan) moveProduction(preferred []string) decision {
 	return decision{handoff: to}
 }
 
-// endOnLast ends a finished operation. If requested, the member restarted last takes over production first.
-func (p *rollPlan) endOnLast() decision {
+// finishOnLastMember ends a finished operation. If requested, the member restarted last takes over production first.
+func (p *rollPlan) finishOnLastMember() decision {
 	done := p.finish(fsm.Done, "")
 	signers := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool { return p.state.Members[id].Reader })
 	if len(signers) == 0 || p.roll.Cancel || p.holder == "" {
@@ -119,14 +119,14 @@ func (p *rollPlan) endOnLast() decision {
 	case p.step.Name == fsm.StepTakeOver && p.late():
 		return p.finish(fsm.Done, fmt.Sprintf("all members are done, but %s did not take over in time", last))
 	}
-	if reason := cmp.Or(p.unproductive(), control.Unfit(p.state, last, p.peers[last], p.best, p.at, false)); reason != "" {
+	if reason := cmp.Or(p.notProducingReason(), control.Unfit(p.state, last, p.peers[last], p.best, p.at, false)); reason != "" {
 		if p.millis() > max(p.planDeadline(), p.since.Add(newLeaderGrace).UnixMilli()) {
 			return p.finish(fsm.Done, fmt.Sprintf("all members are done, but %s did not take over: %s", last, reason))
 		}
 		return p.waitBecause("waiting for %s to take over: %s", last, reason)
 	}
 	if p.step.Name != fsm.StepTakeOver {
-		return p.turn(fsm.StepTakeOver, handOverTimeout, "")
+		return p.advanceTo(fsm.StepTakeOver, handOverTimeout, "")
 	}
 	return decision{handoff: last}
 }
@@ -146,7 +146,7 @@ func (p *rollPlan) handBack() decision {
 		return p.finish(fsm.Done, fmt.Sprintf("all members are done, but production did not return to %s: %s", to, reason))
 	}
 	failed, last := p.failedHandoffTargets()
-	switch reason := cmp.Or(p.unproductive(), p.absenceReason(to), p.unfitReason(to)); {
+	switch reason := cmp.Or(p.notProducingReason(), p.absenceReason(to), p.unfitReason(to)); {
 	case slices.Contains(failed, to):
 		return stays(fmt.Sprintf("handoff %d: %s", last.ID, last.Reason))
 	case p.millis() > p.planDeadline()-fsm.PlanTime+handBackTimeout.Milliseconds():

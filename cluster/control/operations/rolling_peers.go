@@ -29,12 +29,12 @@ func (p *rollPlan) peersBlocker(id string) (reason string, blamed bool) {
 // haltedHeadAge is the head age at which a node's health check considers the chain halted.
 const haltedHeadAge = 20 * time.Second
 
-var errBlocksEnded = errors.New("no member has had a block since its node stopped: check the new p2p-peer-address")
+var errBlocksStopped = errors.New("no member has had a block since its node stopped: check the new p2p-peer-address")
 
-// blocksEndedWith reports whether the last block arrived while a rollout was restarting this node. That looks like a
-// halted chain, but more likely the node was our last link to it, and its remaining peers get their blocks only from
+// blocksStoppedDuring reports whether the last block arrived while a rollout was restarting this node. That looks like
+// a halted chain, but more likely the node was our last link to it, and its remaining peers get their blocks only from
 // us.
-func blocksEndedWith(o fsm.Operation, n control.NodeView, now time.Time) bool {
+func blocksStoppedDuring(o fsm.Operation, n control.NodeView, now time.Time) bool {
 	head := time.UnixMilli(n.Head.Slot.UnixMilli())
 	duringRestart := head.UnixMilli() > o.Current().Since && head.Before(n.Started.Add(time.Second))
 	return o.Kind == fsm.KindRollout && o.Current().Name == fsm.StepRestart && duringRestart &&

@@ -86,7 +86,7 @@ func TestBlocksThatEndWithARestart(t *testing.T) {
 			return time.UnixMilli(o.Current().Since).Add(seconds * time.Second)
 		}
 		n := control.NodeView{Started: at(10), Head: chain.Block{Slot: chain.SlotAt(at(c.head).UnixMilli())}}
-		if got := blocksEndedWith(o, n, at(c.now)); got != c.want {
+		if got := blocksStoppedDuring(o, n, at(c.now)); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}

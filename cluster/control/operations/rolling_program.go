@@ -18,13 +18,13 @@ func (p *rollPlan) afterProgramChecks() decision {
 		return p.next()
 	}
 	for _, id := range p.state.Left(p.op) {
-		switch own := p.peers[id].Report.Stability; {
-		case !own.Checks || !p.alive(id):
-		case own.CheckedFor != p.op.ID && p.millis() < p.planDeadline()-fsm.PlanTime/2:
+		switch reported := p.peers[id].Report.Stability; {
+		case !reported.Checks || !p.alive(id):
+		case reported.CheckedFor != p.op.ID && p.millis() < p.planDeadline()-fsm.PlanTime/2:
 			return p.waitBecause("%s is checking its new program", id)
-		case own.CheckedFor == p.op.ID && own.Refusal != "":
+		case reported.CheckedFor == p.op.ID && reported.Refusal != "":
 			return p.finish(fsm.Failed,
-				"no node was stopped; restore the previous nodeos binary on "+id+": "+own.Refusal)
+				"no node was stopped; restore the previous nodeos binary on "+id+": "+reported.Refusal)
 		}
 	}
 	return p.next()

@@ -134,7 +134,7 @@ func (w *model) plan() {
 	case d.finish != nil:
 		c = *d.finish
 	case d.handoff != "":
-		c = control.NewHandoff(d.handoff, ownHandoff, o.ID, w.at)
+		c = control.NewHandoff(d.handoff, plannerHandoffTiming, o.ID, w.at)
 	default:
 		return
 	}

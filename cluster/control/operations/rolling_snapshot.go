@@ -14,19 +14,19 @@ func (p *rollPlan) firstSnapshot() decision {
 	for _, id := range p.weakestFirst(p.state.Left(p.op)) {
 		// nodeos blocks while it writes a snapshot, so it must not be needed for production.
 		if _, moving := p.state.HandoffOf(id); id != p.holder && p.unhealthyReason(id) == "" && !moving {
-			return p.turn(fsm.StepSnapshot, snapshotTimeout, "", id)
+			return p.advanceTo(fsm.StepSnapshot, snapshotTimeout, "", id)
 		}
 	}
 	if slices.Equal(p.state.Left(p.op), []string{p.holder}) {
-		return p.relieveHolder(p.planDeadline())
+		return p.handOverForSnapshot(p.planDeadline())
 	}
 	return p.waitUntil(p.planDeadline(), "no fit standby to make the chain snapshot")
 }
 
-// relieveHolder moves production so that the holder can take a chain snapshot, and fails the upgrade if that is not
-// possible by the deadline. The upgrade is not disruptive yet, so the handoff is a separate operation rather than its
-// child.
-func (p *rollPlan) relieveHolder(deadline int64) decision {
+// handOverForSnapshot moves production so that the holder can take a chain snapshot, and fails the upgrade if that is
+// not possible by the deadline. The upgrade is not disruptive yet, so the handoff is a separate operation rather than
+// its child.
+func (p *rollPlan) handOverForSnapshot(deadline int64) decision {
 	var tried []string
 	for _, o := range p.state.Operations {
 		switch {

@@ -64,7 +64,7 @@ func TestSnapshotDelay(t *testing.T) {
 		w        *operationFixture
 		id, want string
 	}{{all, "a", holdsReason}, {all, "b", ""}, {all, "c", "has its chain snapshot and waits for b"}, {only, "a", ""}} {
-		if got := snapshotDelay(c.w.s, c.w.op, c.id); got != c.want {
+		if got := snapshotDelayReason(c.w.s, c.w.op, c.id); got != c.want {
 			t.Errorf("%s of %d: %q, want %q", c.id, len(c.w.now().Parts), got, c.want)
 		}
 	}

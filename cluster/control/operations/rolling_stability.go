@@ -37,10 +37,10 @@ func (p *rollPlan) crashOf(id string) string {
 	return ""
 }
 
-// refusedElsewhere returns why a rollout stops because an earlier one failed, or "". Either its overlay has been
+// earlierFailureReason returns why a rollout stops because an earlier one failed, or "". Either its overlay has been
 // discarded since it began, or it is automatic and another member's file was refused, so its own files may have the
 // same mistake.
-func (p *rollPlan) refusedElsewhere() string {
+func (p *rollPlan) earlierFailureReason() string {
 	if p.op.Kind != fsm.KindRollout {
 		return ""
 	}
@@ -130,13 +130,13 @@ func (p *planView) changes(id string) bool {
 	return p.peers[id].Report.Stability.Replaced
 }
 
-// forgottenHost returns a reason if a restart would move the target off the binary that it has just started on another
-// member. That can happen if the operator reinstalls the old package on all hosts but one.
-func (p *rollPlan) forgottenHost(target string) string {
-	own := p.peers[target].Report.Stability
+// binaryMismatchReason returns a reason if a restart would move the target off the binary that it has just started on
+// another member. That can happen if the operator reinstalls the old package on all hosts but one.
+func (p *rollPlan) binaryMismatchReason(target string) string {
+	reported := p.peers[target].Report.Stability
 	for _, id := range p.roll.Done {
-		same := own.Program != 0 && p.peers[id].Report.Stability.Program == own.Program
-		if p.op.Kind == fsm.KindRestart && own.Replaced && same && p.op.ChangedAt(id) != 0 {
+		same := reported.Program != 0 && p.peers[id].Report.Stability.Program == reported.Program
+		if p.op.Kind == fsm.KindRestart && reported.Replaced && same && p.op.ChangedAt(id) != 0 {
 			return fmt.Sprintf("%s already runs the same program as %s, but would restart onto another: "+
 				"install the same package on its host", target, id)
 		}
@@ -146,9 +146,9 @@ func (p *rollPlan) forgottenHost(target string) string {
 
 func (p *rollPlan) halted() bool { return p.best+haltedSlots <= p.slot() }
 
-// awaitsFix reports whether the change may be the fix for a halted chain. A halt during the trial (rolling_trial.go)
+// mayFixHalt reports whether the change may be the fix for a halted chain. A halt during the trial (rolling_trial.go)
 // counts only after a round and a minute, since it is more likely that a few producers have missed their turn.
-func (p *rollPlan) awaitsFix() bool {
+func (p *rollPlan) mayFixHalt() bool {
 	duringTrial := len(p.roll.Done) > 0 && p.step.Name == fsm.StepHandOver
 	haltTolerance := chain.Slot(len(p.state.Round.Schedule))*chain.WindowSlots + 3*haltedSlots
 	return p.halted() && (!duringTrial || p.best.UnixMilli() < p.op.Started || p.best+haltTolerance <= p.slot())
@@ -157,9 +157,9 @@ func (p *rollPlan) awaitsFix() bool {
 // worthProtecting reports whether the operation would change a good node, which should wait for another to prove
 // stable. Waiting gains nothing if the target is itself broken, or if the chain has halted.
 func (p *rollPlan) worthProtecting(target string) bool {
-	own := p.peers[target].Report // a running node counts as good, since a moment of overload must not end the wait
-	good := own.Node == "running" && !p.down(target) && !own.Stability.Failing()
-	return p.changes(target) && p.state.Members[target].TakesTransactions() && good && !p.awaitsFix()
+	reported := p.peers[target].Report // a running node counts as good, since a moment of overload must not end the wait
+	good := reported.Node == "running" && !p.down(target) && !reported.Stability.Failing()
+	return p.changes(target) && p.state.Members[target].TakesTransactions() && good && !p.mayFixHalt()
 }
 
 // couldProduce reports whether a member is the holder, or could become it by a failover.
@@ -175,12 +175,12 @@ func (p *rollPlan) provingNode(target string) (first string) {
 	}
 	sooner := func(a, b int64) bool { return a != 0 && (b == 0 || a < b) }
 	for _, id := range p.state.MemberIDs() {
-		switch own := p.peers[id].Report.Stability; {
+		switch reported := p.peers[id].Report.Stability; {
 		case id == target || !p.state.Members[id].TakesTransactions() || p.state.Unconfirmed(id):
-		case !own.Unproven && p.couldProduce(id):
+		case !reported.Unproven && p.couldProduce(id):
 			return ""
-		case !own.Unproven:
-		case first == "" || sooner(own.ReadyAt, p.peers[first].Report.Stability.ReadyAt):
+		case !reported.Unproven:
+		case first == "" || sooner(reported.ReadyAt, p.peers[first].Report.Stability.ReadyAt):
 			first = id
 		}
 	}
@@ -196,13 +196,13 @@ func (p *rollPlan) awaitStability(target string) (d decision, waits bool) {
 	if id == "" {
 		return d, false
 	}
-	own := p.peers[id].Report.Stability
-	if own.CrashedAt > p.op.Started {
+	reported := p.peers[id].Report.Stability
+	if reported.CrashedAt > p.op.Started {
 		return p.finish(fsm.Failed,
-			fmt.Sprintf("%s is the last good node, and %s's node has crashed: %s", target, id, own.Exit)), true
+			fmt.Sprintf("%s is the last good node, and %s's node has crashed: %s", target, id, reported.Exit)), true
 	}
 	reason := "waits"
-	if left := time.UnixMilli(own.ReadyAt).Sub(p.at); own.ReadyAt != 0 && p.alive(id) {
+	if left := time.UnixMilli(reported.ReadyAt).Sub(p.at); reported.ReadyAt != 0 && p.alive(id) {
 		reason += " " + meter.FormatDuration(max(left, time.Second).Round(time.Second))
 	}
 	reason += fmt.Sprintf(" for %s to run without a crash (upgrade.min_ready), since %s is the last good node", id, target)

@@ -57,7 +57,7 @@ func (p *rollPlan) awaitWindow(target string) decision {
 	}
 	switch {
 	case p.step.Name != fsm.StepHandOver:
-		return p.turn(fsm.StepHandOver, maxStabilityWait, "")
+		return p.advanceTo(fsm.StepHandOver, maxStabilityWait, "")
 	case target == p.holder:
 		return p.moveProduction(p.roll.Done)
 	}
@@ -115,13 +115,13 @@ func (p *rollPlan) checkTrial() (d decision, ok bool) {
 	})
 	for i, f := range failovers {
 		id := f.Lost.Holder
-		switch own := p.peers[id].Report; {
-		case own.Stability.EndedAt > p.step.Since:
+		switch reported := p.peers[id].Report; {
+		case reported.Stability.EndedAt > p.step.Since:
 			return p.blame(id, "its node died while it was the holder with the change"), true
 		case p.millis() < f.At+leaseLossReportTimeout.Milliseconds():
 			return p.waitBecause("%s has lost the lease", id), true
-		case p.alive(id) && own.Incarnation == f.Lost.Incarnation && !own.Fit && p.state.Lease.Epoch == f.Lost.Epoch+1:
-			return p.blame(id, "its node failed while it was the holder with the change: "+own.Reason), true
+		case p.alive(id) && reported.Incarnation == f.Lost.Incarnation && !reported.Fit && p.state.Lease.Epoch == f.Lost.Epoch+1:
+			return p.blame(id, "its node failed while it was the holder with the change: "+reported.Reason), true
 		case i > 0:
 			return p.blame(id, "it lost the lease, in the second failover with the change"), true
 		}
@@ -208,7 +208,7 @@ func (p *rollPlan) returnProductionFirst(d decision) decision {
 // trialUpdate returns the entry that a member's report calls for: a crash after a change whose operation has ended, or
 // the end of a trial. It returns nil if there is none.
 func (p *planView) trialUpdate(id string) fsm.Command {
-	t, own, runs := p.state.TrialOf(id), p.peers[id].Report.Stability, p.state.Homes[id].Runs
+	t, reported, runs := p.state.TrialOf(id), p.peers[id].Report.Stability, p.state.Homes[id].Runs
 	o, listed := p.state.Operation(t.Operation)
 	if _, working := p.state.Working(id); t.Operation == 0 || working || listed && o.Outcome == fsm.Running {
 		return nil
@@ -216,14 +216,14 @@ func (p *planView) trialUpdate(id string) fsm.Command {
 	recent := p.millis()-t.Since < maxStabilityWait.Milliseconds()
 	// If the node has had another change since, blaming a rollout would revert a configuration that may be proven.
 	hasIt := runs.Tag == t.Tag && runs.Config == t.Config &&
-		(own.ChangedAt <= o.Ended || o.Kind == fsm.KindUpgrade && recent)
-	crashed := (own.Early || t.Failed) && own.CrashedAt > t.Since && hasIt
+		(reported.ChangedAt <= o.Ended || o.Kind == fsm.KindUpgrade && recent)
+	crashed := (reported.Early || t.Failed) && reported.CrashedAt > t.Since && hasIt
 	// A standby may not get a window for months. By then, a crash is not the fault of its last change.
-	awaitsWindow := own.Untried && trial.InSchedule(p.state) && recent
+	awaitsWindow := reported.Untried && trial.InSchedule(p.state) && recent
 	switch {
 	case crashed && listed && o.Kind != fsm.KindRestart && slices.Contains(o.Roll.Done, id) && o.Roll.Crashed[id] == "":
-		return fsm.NoteCrash{ID: o.ID, Member: id, Exit: own.Exit}
-	case !p.alive(id) || own.Unproven || awaitsWindow || t.Failed && own.Untried:
+		return fsm.NoteCrash{ID: o.ID, Member: id, Exit: reported.Exit}
+	case !p.alive(id) || reported.Unproven || awaitsWindow || t.Failed && reported.Untried:
 		return nil
 	}
 	return fsm.EndTrial{Member: id, Operation: t.Operation}

@@ -61,7 +61,7 @@ func (p *rollPlan) undo(fault string) decision {
 			return d
 		}
 	}
-	return p.turn(fsm.StepUndo, p.limit(), fault, target)
+	return p.advanceTo(fsm.StepUndo, p.limit(), fault, target)
 }
 
 // previousVersionUnknown reports whether the version before an upgrade is unknown, since the node could not start then.

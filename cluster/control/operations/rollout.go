@@ -62,7 +62,7 @@ func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 		return wait, nil
 	}
 	members := slices.Sorted(maps.Keys(offers))
-	if reason := c.cannotRoll(s, members); reason != "" {
+	if reason := c.rollBlocker(s, members); reason != "" {
 		return 0, nil // it would fail anyway
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -88,7 +88,7 @@ func planRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) map[
 	}
 	for id, h := range s.Homes {
 		m, ok := s.Members[id]
-		if p := peers[id]; !p.Alive || p.Report.Incarnation != m.Incarnation || isHeldReader(p) {
+		if p := peers[id]; !p.Alive || p.Report.Incarnation != m.Incarnation || isReaderWithStoppedNode(p) {
 			continue
 		}
 		if !ok || !m.HasNode() || !h.Runs.Auto || h.Runs.Offers == "" || h.Runs.Offers == h.Runs.Config || h.Runs.Overlaid != s.Cluster.Overlaid {
@@ -135,7 +135,7 @@ func failedOffer(s *fsm.State) string {
 			return id
 		}
 		o, tried := lastRollout(s, id, s.Homes[id].Runs.Offers)
-		if tried && stillCounts(s, o, id) && (didHarm(o) || failedTrial(s, o)) {
+		if tried && outcomeApplies(s, o, id) && (harmedNode(o) || failedTrial(s, o)) {
 			return id
 		}
 	}
@@ -149,16 +149,16 @@ func failedTrial(s *fsm.State, o fsm.Operation) bool {
 	return o.Roll.Verdict != nil && o.Outcome != fsm.Running || atHandOver && s.Understood(fsm.FailTrial{}) != nil
 }
 
-// stillCounts reports whether the outcome of a rollout applies to what a member offers now. Setting a new overlay
+// outcomeApplies reports whether the outcome of a rollout applies to what a member offers now. Setting a new overlay
 // resets it, as a request to try again. Discarding an overlay does not, although that brings earlier configurations
 // back.
-func stillCounts(s *fsm.State, o fsm.Operation, member string) bool {
+func outcomeApplies(s *fsm.State, o fsm.Operation, member string) bool {
 	return o.ID >= s.Cluster.Overlaid || s.Homes[member].Runs.Overlaid == s.Cluster.Overlaid && discardedBy(s) != 0
 }
 
-// didHarm reports whether a failed rollout has crashed or damaged a node, or kept it from starting, whether or not its
-// rollback succeeded. Only an operator repeats such a rollout.
-func didHarm(o fsm.Operation) bool {
+// harmedNode reports whether a failed rollout has crashed or damaged a node, or kept it from starting, whether or not
+// its rollback succeeded. Only an operator repeats such a rollout.
+func harmedNode(o fsm.Operation) bool {
 	passedOnce := func(id string) bool {
 		return slices.ContainsFunc(o.Steps, func(step fsm.Step) bool {
 			part, _ := step.Part(id)
@@ -181,7 +181,7 @@ func disrupted(s *fsm.State) bool {
 // attempt.
 func postponed(s *fsm.State, member, config string, now time.Time) bool {
 	last, tried := lastRollout(s, member, config)
-	if !tried || !stillCounts(s, last, member) {
+	if !tried || !outcomeApplies(s, last, member) {
 		return false
 	}
 	tries := slices.DeleteFunc(rolloutsOfOverlay(s), func(o fsm.Operation) bool { return o.Roll.Configs[member] != config })
@@ -261,7 +261,7 @@ func (c *wrongVersionController) Reconcile(ctx context.Context, s *fsm.State) (t
 		if now.Sub(c.since[id]) < wrongVersionDelay || now.Before(c.next[id]) {
 			continue
 		}
-		if reason := c.cannotRoll(s, []string{id}); reason != "" {
+		if reason := c.rollBlocker(s, []string{id}); reason != "" {
 			continue
 		}
 		c.next[id] = now.Add(backoff.Delay(wrongVersionRetryDelay, maxWrongVersionRetryDelay, c.tries[id]))

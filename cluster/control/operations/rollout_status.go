@@ -54,8 +54,8 @@ func (p *planView) rolloutStatus() RolloutStatus {
 	}
 	if offers := withoutUnique(p.state, p.peers, planRollout(p.state, p.peers, p.at)); len(offers) > 0 {
 		members := slices.Sorted(maps.Keys(offers))
-		switch reason := p.cannotRoll(members); {
-		case reason != "" && p.holder == "" && !p.longWithoutLease(): // it will soon become a failover or an outage
+		switch reason := p.rollBlocker(members); {
+		case reason != "" && p.holder == "" && !p.leaseLongVacant(): // it will soon become a failover or an outage
 			return RolloutStatus{State: RolloutDue, Reason: reason}
 		case reason != "":
 			return RolloutStatus{State: RolloutBlocked, Reason: reason}
@@ -97,7 +97,7 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 		untried := runs.Overlaid != 0 && runs.Config != s.Homes[id].Config // it applied the overlay without a rollout
 		switch {
 		case untried && p.peers[id].Report.Node == "running":
-		case untried && p.alive(id) && p.peers[id].Report.Node == "starting" && p.longWithoutLease():
+		case untried && p.alive(id) && p.peers[id].Report.Node == "starting" && p.leaseLongVacant():
 			return RolloutStatus{State: RolloutDue, Reason: "the node of " + id + " is starting with the new configuration"}
 		case untried && p.down(id):
 			return blocked("the node of %s is not running", id)
@@ -107,11 +107,11 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 		return RolloutStatus{State: RolloutApplied}
 	case !p.alive(id):
 		return blocked("%s is not alive", id)
-	case isHeldReader(p.peers[id]):
+	case isReaderWithStoppedNode(p.peers[id]):
 		return blocked("the reader of %s keeps its node stopped", id)
 	case !current:
 		return blocked("%s has not accepted the overlay%s", id, lastConfigAlarm(s, id))
-	case tried && last.Outcome != fsm.Done && stillCounts(s, last, id) &&
+	case tried && last.Outcome != fsm.Done && outcomeApplies(s, last, id) &&
 		(failedOffer(s) != "" || postponed(s, id, runs.Offers, p.at)):
 		return RolloutStatus{State: RolloutFailed, Operation: last.ID, Reason: fmt.Sprintf("rollout %d %s", last.ID, last.Outcome)}
 	case failedOffer(s) != "":

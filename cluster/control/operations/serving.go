@@ -14,12 +14,12 @@ import (
 // These rules keep an operation from cutting off a relay's clients. One relay covers for another if it offers at least
 // the same APIs and history. What no other relay offers is unique, and interrupting it needs the operator's consent.
 
-// endsService explains why stopping a member would leave its clients without service, or returns "".
-func (p *planView) endsService(id string) string {
-	if !p.peers[id].Serves() || p.interrupts || len(p.substitutes(id)) > 0 {
+// serviceLossReason explains why stopping a member would leave its clients without service, or returns "".
+func (p *planView) serviceLossReason(id string) string {
+	if !p.peers[id].Serves() || p.downtimeAccepted || len(p.substitutes(id)) > 0 {
 		return ""
 	}
-	if unique := p.unique(id); unique != "" && !p.acceptsLoss(id) {
+	if unique := p.uniqueService(id); unique != "" && !p.acceptsLoss(id) {
 		return fmt.Sprintf("no other node offers %s if %s is unavailable", unique, id)
 	}
 	return fmt.Sprintf("no other node would serve the clients of %s while it is unavailable", id)
@@ -39,7 +39,7 @@ func (p *planView) awaitedRelay(id string) string {
 // substitutes returns the live members that would cover for a relay, and that no operation has taken out of service.
 // Once the loss of what only this relay offers is accepted, any serving member will do.
 func (p *planView) substitutes(id string) (others []health.Peer) {
-	anyWillDo := p.acceptsLoss(id) && p.unique(id) != ""
+	anyWillDo := p.acceptsLoss(id) && p.uniqueService(id) != ""
 	for _, other := range p.state.MemberIDs() {
 		_, stopped := p.state.Working(other)
 		peer := p.peers[other]
@@ -50,8 +50,8 @@ func (p *planView) substitutes(id string) (others []health.Peer) {
 	return others
 }
 
-// unique describes what only this member offers, or returns "".
-func (p *planView) unique(id string) string { return serving.Unique(p.state, p.peers, id) }
+// uniqueService describes what only this member offers, or returns "".
+func (p *planView) uniqueService(id string) string { return serving.Unique(p.state, p.peers, id) }
 
 // acceptsLoss reports whether this relay may be stopped even though it offers something unique. Consent is checked when
 // a rolling operation starts or a plan is added. It is assumed afterward, so that a relay that becomes unique later
@@ -64,7 +64,7 @@ func (p *planView) acceptsLoss(id string) bool {
 		canRunWithoutLoss := func(other string) bool {
 			m := p.state.Members[other]
 			return m.HasNode() && !m.Maintenance && p.alive(other) && !p.down(other) &&
-				!p.lacksRepository(other, task.Repository) && p.unique(other) == ""
+				!p.lacksRepository(other, task.Repository) && p.uniqueService(other) == ""
 		}
 		accepted := task.Downtime || task.Plan != ""
 		return accepted && (task.Member == id || !slices.ContainsFunc(p.state.MemberIDs(), canRunWithoutLoss))
@@ -79,10 +79,10 @@ func (p *planView) costOfPlan(t fsm.Task) (cost string) {
 		if t.Member != "" && t.Member != id || !p.state.Members[id].HasNode() || p.lacksRepository(id, t.Repository) {
 			continue
 		}
-		if p.unique(id) == "" {
+		if p.uniqueService(id) == "" {
 			return ""
 		}
-		cost = fmt.Sprintf("no other node offers %s while %s is unavailable for a backup", p.unique(id), id)
+		cost = fmt.Sprintf("no other node offers %s while %s is unavailable for a backup", p.uniqueService(id), id)
 	}
 	return cost
 }
@@ -90,7 +90,7 @@ func (p *planView) costOfPlan(t fsm.Task) (cost string) {
 // firstUnique returns the first of the members that is serving and irreplaceable, or "".
 func (p *planView) firstUnique(members []string) string {
 	for _, id := range members {
-		if p.peers[id].Serves() && p.unique(id) != "" {
+		if p.peers[id].Serves() && p.uniqueService(id) != "" {
 			return id
 		}
 	}

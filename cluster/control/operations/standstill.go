@@ -30,7 +30,7 @@ func serializeHalts(in planInput, d decision) decision {
 	if p.peers[id].Report.Node != "running" { // a node that is down loses nothing
 		return d
 	}
-	if reason := p.otherSnapshot(); reason != "" {
+	if reason := p.snapshotWaitReason(); reason != "" {
 		return p.waitBecause("%s", reason)
 	}
 	for _, o := range p.state.RunningOperations() {
@@ -39,7 +39,7 @@ func serializeHalts(in planInput, d decision) decision {
 		}
 	}
 	advances := p.op.Roll != nil && p.op.Roll.Fault == "" && d.turn.Fault == "" // so a handoff precedes a stop
-	if reason := p.indispensable(id); reason != "" && (d.turn.Step != fsm.StepHandOver || advances) {
+	if reason := p.indispensableReason(id); reason != "" && (d.turn.Step != fsm.StepHandOver || advances) {
 		return p.waitUntil(min(p.op.Deadline, max(p.step.Since, p.lastReport())+silenceLimit.Milliseconds()), reason)
 	}
 	if other := p.awaitedRelay(id); other != "" {
@@ -51,12 +51,14 @@ func serializeHalts(in planInput, d decision) decision {
 	return d
 }
 
-// indispensable returns a reason if a member's node is the last one serving, or the others' only link to the chain; or
-// "".
-func (p *planView) indispensable(id string) string { return cmp.Or(p.cutsOff(id), p.endsService(id)) }
+// indispensableReason returns a reason if a member's node is the last one serving, or the others' only link to the
+// chain; or "".
+func (p *planView) indispensableReason(id string) string {
+	return cmp.Or(p.chainCutoffReason(id), p.serviceLossReason(id))
+}
 
-// cutsOff returns a reason if a member's node is the others' only link to the chain; or "".
-func (p *planView) cutsOff(id string) string {
+// chainCutoffReason returns a reason if a member's node is the others' only link to the chain; or "".
+func (p *planView) chainCutoffReason(id string) string {
 	c := hostloss.Cluster{State: p.state, Peers: p.peers, Candidates: control.Rank(p.state, p.peers, p.at, false)}
 	if risk := hostloss.Warning(c.Without(id), hostloss.Chain); risk != "" {
 		return fmt.Sprintf("without the node of %s, %s", id, risk)
@@ -72,23 +74,23 @@ func (p *planView) lastReport() (at int64) {
 	return at
 }
 
-// hasTurn reports whether it is a member's turn for a local chain snapshot.
-func (p *planView) hasTurn(id string) bool {
+// hasSnapshotTurn reports whether it is a member's turn for a local chain snapshot.
+func (p *planView) hasSnapshotTurn(id string) bool {
 	return p.state.Standstill.Member == id && p.state.Standstill.Active(p.millis())
 }
 
-// otherSnapshot describes a chain snapshot in progress that is not part of this operation; "" if there is none.
-func (p *planView) otherSnapshot() string {
+// snapshotWaitReason describes a chain snapshot in progress that is not part of this operation; "" if there is none.
+func (p *planView) snapshotWaitReason() string {
 	for _, id := range p.state.MemberIDs() {
-		if o, halted := p.state.Halted(id); p.hasTurn(id) || halted && o.ID != p.op.ID {
+		if o, halted := p.state.Halted(id); p.hasSnapshotTurn(id) || halted && o.ID != p.op.ID {
 			return fmt.Sprintf("waiting for %s to finish a chain snapshot", id)
 		}
 	}
 	return ""
 }
 
-// afterSnapshots returns the earliest deadline for an operation that had to wait for other chain snapshots.
-func (p *planView) afterSnapshots() int64 {
+// snapshotWaitDeadline returns the earliest deadline for an operation that had to wait for other chain snapshots.
+func (p *planView) snapshotWaitDeadline() int64 {
 	var ended int64
 	if t := p.state.Standstill; t.Until <= p.millis()+time.Second.Milliseconds() { // a clock may be slightly ahead
 		ended = t.Until
@@ -186,16 +188,16 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 	case p.state.OnlyNode() == id && p.snapshotConsent:
 		early := !produces || farFromOurWindows(p.state, p.slot(), 1, true)
 		return snapshotPlan{now: early && p.mayTakeTurn(id, own), sole: true}
-	case !brief && p.silencesVote(id) != "":
-		return snapshotPlan{blocked: p.silencesVote(id)}
+	case !brief && p.voteLossReason(id) != "":
+		return snapshotPlan{blocked: p.voteLossReason(id)}
 	case !p.mayTakeTurn(id, own):
 		return snapshotPlan{}
 	case produces && p.untilOurSlot() >= 3*own.Takes+control.PassKeyTime:
 		return snapshotPlan{now: true}
-	case !brief && p.takesLastStandby(id) != "":
-		return snapshotPlan{blocked: p.takesLastStandby(id)}
-	case !brief && p.indispensable(id) != "":
-		return snapshotPlan{blocked: p.indispensable(id)}
+	case !brief && p.lastStandbyReason(id) != "":
+		return snapshotPlan{blocked: p.lastStandbyReason(id)}
+	case !brief && p.indispensableReason(id) != "":
+		return snapshotPlan{blocked: p.indispensableReason(id)}
 	case !produces:
 		return snapshotPlan{now: true}
 	case brief && own.Age(p.at) < own.Every: // a small state is rebuilt quickly, so its first snapshot is not worth a handoff
@@ -230,8 +232,8 @@ func (p *planView) mayTakeTurn(id string, own capability.Snapshots) bool {
 		p.state.MayStandStill(id, p.millis()) == nil && p.isNext(id, own.Every) && !p.nearHardFork(own.Takes)
 }
 
-// logsTurns reports whether a member's turns can go through the log.
-func logsTurns(s *fsm.State, id string) bool {
+// canLogTurns reports whether a member's turns can go through the log.
+func canLogTurns(s *fsm.State, id string) bool {
 	return s.Understood(fsm.SetStandstill{}) == nil && !s.Unconfirmed(id)
 }
 
@@ -240,7 +242,7 @@ func logsTurns(s *fsm.State, id string) bool {
 func (p *planView) isNext(id string, every time.Duration) bool {
 	ids := p.state.MemberIDs()
 	own, last := slices.Index(ids, id), p.state.Standstill
-	if !logsTurns(p.state, id) {
+	if !canLogTurns(p.state, id) {
 		return int(p.at.UnixNano()/int64(min(clockTurnLength, every))%int64(len(ids))) == own
 	}
 	before := (own - slices.Index(ids, last.Member) - 1 + len(ids)) % len(ids)

@@ -115,7 +115,7 @@ func (m *Coordinator) inTurn(ctx context.Context, halted bool, work func(*turn) 
 }
 
 func (t *turn) propose(ctx context.Context, c fsm.SetStandstill) error {
-	if s, _ := t.cluster.View(); !logsTurns(s, t.id) {
+	if s, _ := t.cluster.View(); !canLogTurns(s, t.id) {
 		return nil
 	}
 	return control.Propose(ctx, t.cluster, c, "")
@@ -134,7 +134,7 @@ func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, 
 	slow := local.LocalSnapshots().Takes >= briefSnapshotLimit && !plan.sole // a lone node has nobody to hand over to
 	if slow {
 		// The key moves first, so that production is not moved for nothing.
-		if err := t.passKey(ctx, true); err != nil {
+		if err := t.transferKey(ctx, true); err != nil {
 			return err
 		}
 	}
@@ -190,7 +190,7 @@ func (t *turn) handOver(ctx context.Context, to string) error {
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	t.log.Info("moving production for a chain snapshot", logkey.Peer, to)
-	id, err := t.cluster.Propose(ctx, control.NewHandoff(to, ownHandoff, 0, t.now()), "")
+	id, err := t.cluster.Propose(ctx, control.NewHandoff(to, plannerHandoffTiming, 0, t.now()), "")
 	for ; err == nil; err = clock.Sleep(ctx, stopPollInterval) {
 		s, _ := t.cluster.View()
 		switch o, _ := s.Operation(id); o.Outcome {
@@ -204,8 +204,8 @@ func (t *turn) handOver(ctx context.Context, to string) error {
 	return err
 }
 
-// whileNodeWorks returns a context that is canceled when the node has made no progress for the given duration.
-func (m *Coordinator) whileNodeWorks(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+// withNodeStallTimeout returns a context that is canceled when the node has made no progress for the given duration.
+func (m *Coordinator) withNodeStallTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	idle := func() time.Duration { return m.now().Sub(m.node.View().WorkedAt) }
 	return hang.WithTimeout(ctx, limit, context.DeadlineExceeded, idle)
 }
@@ -213,13 +213,13 @@ func (m *Coordinator) whileNodeWorks(ctx context.Context, limit time.Duration) (
 // awaitCaughtUp returns when the node has kept up with the others for a while after a chain snapshot, or is not going
 // to catch up.
 func (m *Coordinator) awaitCaughtUp(ctx context.Context, steady time.Duration) {
-	ctx, cancel := m.whileNodeWorks(ctx, m.limit(0))
+	ctx, cancel := m.withNodeStallTimeout(ctx, m.limit(0))
 	defer cancel()
 	for since := time.Now(); ctx.Err() == nil; control.Sleep(ctx, stopPollInterval) {
 		switch n := m.node.View(); {
 		case n.State != "running":
 			return
-		case !n.Healthy || n.Head.Slot+2 < min(m.bestOther(), chain.SlotAt(m.now().UnixMilli())):
+		case !n.Healthy || n.Head.Slot+2 < min(m.bestOtherHead(), chain.SlotAt(m.now().UnixMilli())):
 			since = time.Now()
 		case time.Since(since) >= steady:
 			return

@@ -16,8 +16,8 @@ import (
 // extendable reports whether all members support extending a deadline.
 func extendable(s *fsm.State) bool { return s.Understood(fsm.ReportOperation{Deadline: 1}) == nil }
 
-// strictIf sets Strict if the request specified a limit.
-func (m *Coordinator) strictIf(limit time.Duration, c fsm.StartOperation) fsm.StartOperation {
+// withStrictLimit sets Strict if the request specified a limit.
+func (m *Coordinator) withStrictLimit(limit time.Duration, c fsm.StartOperation) fsm.StartOperation {
 	s, _ := m.cluster.View()
 	c.Strict = limit > 0 && extendable(s)
 	return c

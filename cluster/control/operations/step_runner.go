@@ -201,7 +201,7 @@ func (c *stepRunner) runExclusive(ctx context.Context, j *stepRun, each func(), 
 		return ctx.Err()
 	}
 	c.lease.SetNodeBusy(true)
-	if err := c.passKey(ctx, j.scheduled()); err != nil || ctx.Err() != nil {
+	if err := c.transferKey(ctx, j.scheduled()); err != nil || ctx.Err() != nil {
 		return cmp.Or(ctx.Err(), err)
 	}
 	return work()
@@ -253,18 +253,18 @@ func (c *stepRunner) stopBlockedReason(ctx context.Context, j *stepRun) string {
 
 // awaitHealthy returns once the node has passed its health check.
 func (c *stepRunner) awaitHealthy(ctx context.Context, say func(percent int, text string)) error {
-	if err := c.updater.Prove(ctx, c.bestOther, c.connected, say); err != nil {
+	if err := c.updater.Prove(ctx, c.bestOtherHead, c.connected, say); err != nil {
 		return err
 	}
 	s, _ := c.cluster.View()
-	if o, _, ok := c.mine(s); ok && s.Cluster.NoProducer && blocksEndedWith(o, c.node.View(), c.now()) {
-		return errBlocksEnded
+	if o, _, ok := c.mine(s); ok && s.Cluster.NoProducer && blocksStoppedDuring(o, c.node.View(), c.now()) {
+		return errBlocksStopped
 	}
 	return nil
 }
 
-// bestOther returns the newest head among the other live members.
-func (m *Coordinator) bestOther() chain.Slot {
+// bestOtherHead returns the newest head among the other live members.
+func (m *Coordinator) bestOtherHead() chain.Slot {
 	s, _ := m.cluster.View()
 	return control.OthersHead(s, m.cluster.Peers(), m.id)
 }

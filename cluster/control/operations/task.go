@@ -62,31 +62,31 @@ func planTask(in planInput) decision {
 			return p.awaitMembers(p.op.Deadline, p.step.Parts[0].Ended, reason)
 		}
 	}
-	return p.turn(next, p.task.Member)
+	return p.advanceTo(next, p.task.Member)
 }
 
 // awaitMembers is like waitUntil, but gives up early if the step's member or the standby that would cover for it is
 // unavailable. since is when the wait began.
 func (p *taskPlan) awaitMembers(deadline, since int64, reason string) decision {
-	own := p.task.Member
-	if own == "" {
-		own, _, _ = p.choose(p.op.Kind, p.task)
+	member := p.task.Member
+	if member == "" {
+		member, _, _ = p.choose(p.op.Kind, p.task)
 	}
-	if why := p.unavailable(own, since); own != "" && why != "" {
-		return p.finish(fsm.Failed, own+" "+why)
+	if why := p.unavailableReason(member, since); member != "" && why != "" {
+		return p.finish(fsm.Failed, member+" "+why)
 	}
-	if own != "" && reason != p.withoutStandby(own) {
+	if member != "" && reason != p.noStandbyLeftReason(member) {
 		return p.waitUntil(deadline, reason)
 	}
 	for _, id := range p.state.MemberIDs() {
-		if why := p.unavailable(id, 0); why != "" && p.state.Members[id].MaySign() && !slices.ContainsFunc(p.state.MemberIDs(), p.starting) {
+		if why := p.unavailableReason(id, 0); why != "" && p.state.Members[id].MaySign() && !slices.ContainsFunc(p.state.MemberIDs(), p.starting) {
 			return p.waitUntil(since+silenceLimit.Milliseconds(), reason)
 		}
 	}
 	return p.waitUntil(deadline, reason)
 }
 
-func (p *taskPlan) turn(step string, members ...string) decision {
+func (p *taskPlan) advanceTo(step string, members ...string) decision {
 	limit := time.Duration(p.task.Limit) * time.Millisecond
 	switch {
 	case step == fsm.StepValidate:
@@ -105,7 +105,7 @@ func (p *taskPlan) planQueued() decision {
 	case p.state.Waits(p.op):
 		return p.wait("another operation must finish first")
 	}
-	return p.turn(fsm.StepValidate)
+	return p.advanceTo(fsm.StepValidate)
 }
 
 // begin chooses the member as soon as one can run the task.
@@ -115,27 +115,27 @@ func (p *taskPlan) begin() decision {
 			return d
 		}
 	}
-	id, why, reason := p.choose(p.op.Kind, p.task)
+	id, rationale, reason := p.choose(p.op.Kind, p.task)
 	// nodeos blocks while it writes a snapshot, so stay clear of our windows.
 	if reason == "" && p.task.Copies == fsm.CopiesSnapshot &&
 		!farFromOurWindows(p.state, p.slot(), windowMarginSlots, false) {
 		reason = "too close to the producer's window"
 	}
-	if reason == "" && p.task.Copies == fsm.CopiesSnapshot && p.expectsStandby(id, p.alive) && !p.halfway() {
+	if reason == "" && p.task.Copies == fsm.CopiesSnapshot && p.expectsStandby(id, p.alive) && !p.startWaitHalfElapsed() {
 		reason = "waiting for another standby to become fit"
 	}
 	if reason != "" {
 		return p.awaitMembers(max(p.op.Deadline, p.step.Since+taskPlanTimeout.Milliseconds()), p.step.Since, reason)
 	}
-	d := p.turn(p.op.NextStep(), id)
-	d.turn.Why = why
+	d := p.advanceTo(p.op.NextStep(), id)
+	d.turn.Why = rationale
 	return d
 }
 
-// halfway reports whether half of the time allowed for starting has passed. From then on a backup that an operator
-// requested matters more than a standby that may never become fit.
-func (p *taskPlan) halfway() bool {
-	return p.millis() > max(p.step.Since+taskPlanTimeout.Milliseconds()/2, p.afterSnapshots()-fsm.PlanTime/2)
+// startWaitHalfElapsed reports whether half of the time allowed for starting has passed. From then on a backup that an
+// operator requested matters more than a standby that may never become fit.
+func (p *taskPlan) startWaitHalfElapsed() bool {
+	return p.millis() > max(p.step.Since+taskPlanTimeout.Milliseconds()/2, p.snapshotWaitDeadline()-fsm.PlanTime/2)
 }
 
 // startBlocker returns why a backup operation should not start yet even though the member is fit, namely that a later
@@ -144,16 +144,16 @@ func (p *planView) startBlocker(kind string, t fsm.Task, id string) string {
 	if kind != fsm.KindBackup {
 		return ""
 	}
-	if reason := p.unproductive(); reason != "" {
+	if reason := p.notProducingReason(); reason != "" {
 		return reason
 	}
 	switch {
 	case p.state.Standstill.Active(p.millis()):
 		return "" // start now so that no other node is granted a halt, then wait for the current one to end
 	case t.Copies == fsm.CopiesData:
-		return p.withoutStandby(id)
+		return p.noStandbyLeftReason(id)
 	case t.Plan != "":
-		return p.takesLastStandby(id)
+		return p.lastStandbyReason(id)
 	}
 	return ""
 }
@@ -165,7 +165,7 @@ func (p *planView) slot() chain.Slot { return chain.SlotAt(p.millis()) }
 // least preferred: members whose repositories are unknown, members busy with another backup operation, the active
 // finalizer, the holder, and members that failed at this task. rationale explains the choice. blocker says why the task
 // cannot start now, or is ""; if no member is able, it lists the reason for each.
-func (p *planView) choose(kind string, t fsm.Task) (id, why, reason string) {
+func (p *planView) choose(kind string, t fsm.Task) (id, rationale, blocker string) {
 	if p.op.Task == nil { // a request or a plan, not yet an operation
 		in := p.planInput
 		in.op.Task = &t
@@ -201,17 +201,17 @@ func (p *planView) choose(kind string, t fsm.Task) (id, why, reason string) {
 			control.CompareBool(p.peers[a].Report.Repositories == nil, p.peers[b].Report.Repositories == nil),
 		)
 	})
-	why = "named in the request"
+	rationale = "named in the request"
 	if t.Member == "" {
-		why = "the least needed for production among " + strings.Join(able, ", ")
+		rationale = "the least needed for production among " + strings.Join(able, ", ")
 		if len(able) == 1 {
-			why = "the only member that can do it"
+			rationale = "the only member that can do it"
 		}
 		if len(reasons) > 0 {
-			why += ": " + strings.Join(reasons, "; ")
+			rationale += ": " + strings.Join(reasons, "; ")
 		}
 	}
-	return able[0], why, p.startBlocker(kind, t, able[0])
+	return able[0], rationale, p.startBlocker(kind, t, able[0])
 }
 
 // unableReason returns why a member cannot do a task, or "".
@@ -232,18 +232,18 @@ func (p *planView) unableReason(kind string, t fsm.Task, id string) string {
 		return "is the holder and cannot be restored"
 	case id == p.holder && (kind == fsm.KindBackup || kind == fsm.KindVerify):
 		return "holds the lease"
-	case kind == fsm.KindRestore && isHeldReader(p.peers[id]): // the restored node could not start
+	case kind == fsm.KindRestore && isReaderWithStoppedNode(p.peers[id]): // the restored node could not start
 		return "is a reader that keeps its node stopped"
 	case stopped:
 		return fmt.Sprintf("is busy with %s %d", other.Kind, other.ID)
 	case t.Member == "" && p.state.Members[id].Maintenance:
 		return "is in maintenance"
-	case kind == fsm.KindBackup && p.unhealthyReason(id) != "" && !p.hasTurn(id):
+	case kind == fsm.KindBackup && p.unhealthyReason(id) != "" && !p.hasSnapshotTurn(id):
 		return p.unhealthyReason(id)
-	case kind == fsm.KindBackup && t.Plan != "" && !p.interrupts && p.silencesVote(id) != "":
-		return p.silencesVote(id)
-	case kind == fsm.KindBackup && p.indispensable(id) != "":
-		return "is needed: " + p.indispensable(id)
+	case kind == fsm.KindBackup && t.Plan != "" && !p.downtimeAccepted && p.voteLossReason(id) != "":
+		return p.voteLossReason(id)
+	case kind == fsm.KindBackup && p.indispensableReason(id) != "":
+		return "is needed: " + p.indispensableReason(id)
 	}
 	if handoff, ok := p.state.HandoffOf(id); ok && t.Copies == fsm.CopiesSnapshot && kind == fsm.KindBackup {
 		return fmt.Sprintf("is involved in handoff %d", handoff.ID)
@@ -275,7 +275,7 @@ func (p *taskPlan) planRunningStep() decision {
 	if reason := p.absenceReason(id); reason != "" {
 		return p.waitBecause("%s: %s, which %s", p.step.Name, id, reason)
 	}
-	if p.step.Name == fsm.StepCopy && !p.task.Cancel && !p.interrupts && p.outage() { // its node may be the only one left
+	if p.step.Name == fsm.StepCopy && !p.task.Cancel && !p.downtimeAccepted && p.outage() { // its node may be the only one left
 		return decision{cancel: &fsm.CancelOperation{ID: p.op.ID, Reason: "its node is needed: no other member can produce"}}
 	}
 	return p.wait("%s: %s: %s", p.step.Name, id, cmp.Or(part.Text, "starting"))
@@ -288,7 +288,7 @@ func (p *taskPlan) planRunningStep() decision {
 // to lose.
 func (p *planView) backupStopBlocker(id string) string {
 	candidate := p.unfitReason(id) == ""
-	switch reason := p.unproductive(); {
+	switch reason := p.notProducingReason(); {
 	case p.absenceReason(id) != "":
 		return id + " " + p.absenceReason(id)
 	case p.down(id) && p.outage():
@@ -306,7 +306,7 @@ func (p *planView) backupStopBlocker(id string) string {
 	if !candidate {
 		return ""
 	}
-	if reason := p.withoutStandby(id); reason != "" {
+	if reason := p.noStandbyLeftReason(id); reason != "" {
 		return reason
 	}
 	if !farFromOurWindows(p.state, p.slot(), windowMarginSlots, true) {
@@ -315,9 +315,9 @@ func (p *planView) backupStopBlocker(id string) string {
 	return ""
 }
 
-// withoutStandby returns a reason if stopping a member's node would leave the holder without a fit standby. With fewer
-// than three nodes that may sign it returns "".
-func (p *planView) withoutStandby(id string) string {
+// noStandbyLeftReason returns a reason if stopping a member's node would leave the holder without a fit standby. With
+// fewer than three nodes that may sign it returns "".
+func (p *planView) noStandbyLeftReason(id string) string {
 	nodes := 0
 	for _, m := range p.state.Members {
 		if m.MaySign() {
@@ -341,11 +341,11 @@ func (p *planView) withoutStandby(id string) string {
 func farFromOurWindows(s *fsm.State, now chain.Slot, margin chain.Slot, early bool) bool {
 	sched := s.Round.Schedule
 	n := len(sched)
-	own := func(slot chain.Slot) bool { return s.Cluster.Ours(sched[slot.Owner(n)]) }
+	isOurs := func(slot chain.Slot) bool { return s.Cluster.Ours(sched[slot.Owner(n)]) }
 	longest, run := 0, 0
 	first := now.WindowFirst()
 	for i := range 2 * n { // twice, to see a gap across the end of a round
-		if run++; own(first + chain.Slot(i)*chain.WindowSlots) {
+		if run++; isOurs(first + chain.Slot(i)*chain.WindowSlots) {
 			run = 0
 		}
 		longest = max(longest, run)
@@ -353,14 +353,14 @@ func farFromOurWindows(s *fsm.State, now chain.Slot, margin chain.Slot, early bo
 	switch enough := 2*margin + chain.WindowSlots; {
 	case longest >= n || chain.Slot(longest)*chain.WindowSlots < enough:
 		return true
-	case own(now):
+	case isOurs(now):
 		return false
 	default:
 		next, last := first, first
-		for !own(next) {
+		for !isOurs(next) {
 			next += chain.WindowSlots
 		}
-		for !own(last) {
+		for !isOurs(last) {
 			last -= chain.WindowSlots
 		}
 		last = last.WindowLast()

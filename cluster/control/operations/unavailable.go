@@ -22,9 +22,9 @@ const (
 	holderLimit = 30 * time.Second
 )
 
-// unavailable returns why an operation stops waiting for a member, or "". standbySince is when the operation began to
-// need that member as a standby, in Unix ms; 0 if it does not.
-func (p *planView) unavailable(id string, standbySince int64) string {
+// unavailableReason returns why an operation stops waiting for a member, or "". standbySince is when the operation
+// began to need that member as a standby, in Unix ms; 0 if it does not.
+func (p *planView) unavailableReason(id string, standbySince int64) string {
 	if p.awaitsRepair(id) {
 		return "has a node that cannot load its data"
 	}
@@ -35,10 +35,10 @@ func (p *planView) unavailable(id string, standbySince int64) string {
 	if p.at.Sub(p.peers[id].Seen) > limit && p.at.Sub(p.since) > limit {
 		return fmt.Sprintf("has not reported for %s", limit)
 	}
-	if id != p.holder || standbySince == 0 || p.otherSnapshot() != "" { // after a snapshot, production may return
+	if id != p.holder || standbySince == 0 || p.snapshotWaitReason() != "" { // after a snapshot, production may return
 		return ""
 	}
-	since := max(standbySince, p.state.Lease.First.UnixMilli(), p.afterSnapshots()-fsm.PlanTime)
+	since := max(standbySince, p.state.Lease.First.UnixMilli(), p.snapshotWaitDeadline()-fsm.PlanTime)
 	if _, moving := p.state.HandoffOf(id); !moving && p.millis() > since+holderLimit.Milliseconds() {
 		return "has become the holder"
 	}
@@ -63,7 +63,7 @@ func (p *planView) giveUp() (d decision, ok bool) {
 		if len(p.step.Parts) == 1 && p.step.Name != fsm.StepStage && part.Has(fsm.CauseHoldsLease) {
 			standbySince = p.step.Since
 		}
-		if why := p.unavailable(part.Member, standbySince); why != "" && !ended(part) {
+		if why := p.unavailableReason(part.Member, standbySince); why != "" && !ended(part) {
 			return decision{giveUp: &fsm.ReportOperation{
 				ID: p.op.ID, Number: p.op.Number(), Member: part.Member, Incarnation: p.state.Members[part.Member].Incarnation,
 				Percent: part.Percent, Text: part.Text, Ended: true, Fault: "it " + why, Cause: fsm.CauseGivenUp,
