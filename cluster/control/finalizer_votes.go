@@ -44,7 +44,7 @@ func (m *Manager) finality(n NodeView) health.Finality {
 	f := b.setup.read()
 	f.Key, f.Stopping = health.KeyStart(n.Votes.Key), b.passing.Load() > 0 || m.busy.Load()
 	f.WentBack, f.AwaitsFinal = b.wentBack.Load(), len(n.Finalizers) > 0 && !m.finalSinceStart(n)
-	if f.Check != health.CheckFailed { // otherwise Problem already gives the reason
+	if f.Check != health.CheckFailed { // otherwise Problem gives the reason, and a report has no room for both
 		f.Trouble = b.trouble
 	}
 	if checker, ok := m.finalizer.(FinalizerChecker); ok {

@@ -24,7 +24,8 @@ import (
 const (
 	// wentBackMargin allows for a clock that is still behind after the restore, and for blocks that arrived early.
 	wentBackMargin = 30 * slotsPerSecond
-	// voteMargin is how far before it started a node may still vote for a block, plus a few seconds (fact 68).
+	// voteMargin is how much older than the node's start time a block may be and still get its vote, plus a few seconds
+	// (fact 68).
 	voteMargin     = 35 * slotsPerSecond
 	slotsPerSecond = chain.Slot(1000 / chain.SlotMillis)
 )

@@ -157,7 +157,8 @@ type forkController struct{ *Manager }
 
 func (*forkController) Name() string { return "fork" }
 
-// Reconcile asks until the node has confirmed the block. A node that no longer has that block does not count as forked.
+// Reconcile asks until the node has confirmed the block. A node that does not store such old blocks does not count as
+// forked.
 func (c *forkController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	n := c.node.View()
 	check := forkCheck{run: n.Run, final: s.Final}

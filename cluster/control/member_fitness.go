@@ -39,8 +39,8 @@ const (
 // Members that gave up the lease recently come last, the most recent at the very end, because a member whose signer is
 // unresponsive looks fit to the others and would get the lease back again and again. Before them come members whose
 // node may soon run out of space, or be stopped by a backup or restore, which would have to wait while they hold the
-// lease. While the holder is testing an upgrade or a new configuration, members without that change come before those
-// with it.
+// lease. While the holder is on trial with a new version or configuration, members without that change come before
+// those with it.
 func Rank(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool) []Candidate {
 	return rankBy(s, peers, now, planned, Unfit, "")
 }
