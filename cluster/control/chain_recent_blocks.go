@@ -109,7 +109,7 @@ func (k *recentBlocks) near(slot chain.Slot) (before, after seenBlock) {
 func (k *recentBlocks) foreign(s *fsm.State) (b seenBlock, since chain.Slot, ok bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.newest <= s.Lease.Last { // the usual case, at every report
+	if k.newest <= s.Lease.Last { // fast path, since this runs for every report
 		k.since = 0
 		return b, 0, false
 	}

@@ -69,7 +69,7 @@ func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	if put, ok := entry.(fsm.PutWindow); ok && put.Window.First.WindowLast() <= local.final {
 		c.noteCorrected(s, put.Window.First)
 	}
-	c.slot = 0 // there may be more
+	c.slot = 0 // run again at once, since there may be more to propose
 	return again, nil
 }
 

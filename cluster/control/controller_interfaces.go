@@ -96,7 +96,7 @@ type Votes struct {
 	HasOthers   bool       // there are other finalizers
 }
 
-// Refusal is nodeos' reason for not producing in a slot of ours.
+// Refusal is nodeos' reason for not producing in one of our slots.
 type Refusal struct {
 	Reason string    // nodeos' message
 	At     time.Time // by our clock; zero: never
@@ -138,7 +138,7 @@ type GateView struct {
 	Permitted uint64     // epoch that may sign; 0 for none
 	Closed    uint64     // highest permanently closed epoch
 	Started   chain.Slot // slot of our newest block that the node started
-	Signed    Record     // the newest record
+	Signed    Record     // the most recent Record
 	Given     chain.Slot // newest slot for which a signature was issued
 	Wanted    chain.Slot // newest slot whose request had to wait for an extension [L4]
 	// SignerFailed is the newest slot for which the signer failed or did not answer in time.

@@ -108,9 +108,9 @@ type Manager struct {
 	resumes          atomic.Uint64 // resumes sent to the node; each cancels a scheduled pause
 	handing          atomic.Uint64 // epoch whose gate a handoff closed and whose transfer is in progress
 	stopping         atomic.Bool   // the manager is stopping and must not get the lease
-	doubled          atomic.Uint64 // blocks of ours that this cluster did not sign, or signed differently
+	doubled          atomic.Uint64 // blocks by our producers that this cluster did not sign, or signed differently
 	extensions       *meter.Histogram
-	failedExtensions atomic.Uint64 // failed extensions
+	failedExtensions atomic.Uint64
 	leaving          atomic.Uint64 // epoch of the newest release that was logged
 	decision         atomic.Pointer[leaseDecision]
 	reserve          atomic.Pointer[health.Reserve] // nil unless this member extends the lease slot by slot
@@ -131,8 +131,8 @@ type Manager struct {
 	incidents        incidents
 }
 
-// NewManager returns a Manager; it starts nothing. The cluster can be set later with SetCluster, since creating it
-// requires Admit.
+// NewManager returns a Manager; it starts no goroutines. The cluster can be set later with SetCluster, since creating
+// it requires Admit.
 func NewManager(c Config) *Manager {
 	if c.Now == nil {
 		c.Now = time.Now
@@ -201,7 +201,8 @@ func (m *Manager) SetNodeBusy(busy bool) {
 // Resumes counts how often the controllers have resumed the node. Each resume cancels a scheduled pause at a block.
 func (m *Manager) Resumes() uint64 { return m.resumes.Load() }
 
-// Doubled counts the blocks of ours that this member saw and that this cluster did not sign, or signed differently.
+// Doubled counts suspected double signatures: blocks by our producers that this cluster did not sign, or signed
+// differently, as seen by this member.
 func (m *Manager) Doubled() uint64 { return m.doubled.Load() }
 
 // Extensions has statistics of the lease extensions that this member proposed.
@@ -358,8 +359,8 @@ func handoffInProgress(s *fsm.State) (handoff bool, parent uint64) {
 // per second.
 const reportPropagationDelay = 400 * time.Millisecond
 
-// giveUp releases the lease of a stopping member after the others have received its report. Otherwise the leader might see
-// it as the only fit member and grant it the lease again.
+// giveUp releases the lease of a stopping member after the others have received its report. Otherwise the leader might
+// see it as the only fit member and grant it the lease again.
 func (m *Manager) giveUp(ctx context.Context, l fsm.Lease, reason string) error {
 	Sleep(ctx, reportPropagationDelay)
 	return m.Release(ctx, l, reason)

@@ -136,7 +136,7 @@ type finalizerController struct {
 	tries   int       // consecutive attempts that did not bring our vote back
 	next    time.Time // earliest time of the next attempt
 	sent    string    // the key of the last attempt, while it is not active
-	failed  []string  // keys that were active without voting since our last vote
+	failed  []string  // keys that became active but did not vote, since our last vote
 	repairs int       // finalizerSetup.repairs at the last attempt
 
 	key, owner string // the active key and its member, kept after that member is removed

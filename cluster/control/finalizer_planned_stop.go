@@ -37,9 +37,10 @@ var (
 	errTooSlow         = errors.New("no other key became active in time")
 )
 
-// PassKey moves the active finalizer key away from a member whose node is about to stop, normally this one. It returns
-// once another member's key is irreversibly active, or after PassKeyTime. It returns immediately if the member does not
-// have the active key or the key cannot move. A failure is only logged, since it must not keep the node from stopping.
+// PassKey transfers the active finalizer key away from a member whose node is about to stop, normally this one. It
+// returns once another member's key is irreversibly active, or after PassKeyTime. It returns immediately if the member
+// does not have the active key or the key cannot move. A failure is only logged, since it must not keep the node from
+// stopping.
 func (m *Manager) PassKey(ctx context.Context, from string) {
 	if m.node == nil {
 		return
@@ -62,6 +63,7 @@ func (m *Manager) PassKey(ctx context.Context, from string) {
 	defer cancel()
 	began := time.Now()
 	if err := p.run(ctx); err != nil {
+		// The wording is frozen. It means that the key could not be moved off the stopping node.
 		m.log.Warn("the active finalizer key stays with a node that stops", logkey.Peer, from, logkey.Reason, err,
 			"hint", "the chain lacks our vote until that node is back or another key is active")
 	} else if p.needed {
@@ -99,7 +101,7 @@ func (p *keyTransfer) run(ctx context.Context) error {
 		return nil
 	}
 	if p.stopping.Load() {
-		Sleep(ctx, reportPropagationDelay) // the others may be stopping, too
+		Sleep(ctx, reportPropagationDelay) // wait for reports, since the others may be stopping too
 	}
 	var final uint32 // a block in which the policy no longer has the member's key
 	for ; ctx.Err() == nil; Sleep(ctx, transferPollInterval) {
@@ -152,11 +154,11 @@ func (p *keyTransfer) votes(ctx context.Context) Votes {
 	return p.node.View().Votes
 }
 
-// send activates a successor's key when that is due. An error means that no member will do so.
+// send activates a successor's key when that is due. It returns an error only if no member can send the transaction.
 func (p *keyTransfer) send(ctx context.Context, n NodeView) error {
 	s, _ := p.cluster.View()
 	keys, err := p.replacementKeys(s, p.from, n.Head.Slot)
-	if errors.Is(err, errUnsafeSuccessor) && p.finalizer != nil { // this may clear up in time
+	if errors.Is(err, errUnsafeSuccessor) && p.finalizer != nil { // the successor may become safe before the timeout
 		p.err = err
 		return nil
 	}

@@ -56,7 +56,7 @@ func planScheduledHandoff(
 	reason := HandoffBlocker(s, to)
 	_, known := s.Members[h.To]
 	_, parent := handoffInProgress(s)
-	start, _ := forVacancy(NewHandoff(to, h.When, parent, now), s, peers, now) // if it is refused, no member can sign
+	start, _ := forVacancy(NewHandoff(to, h.When, parent, now), s, peers, now) // an error is reported below as a vacancy
 	if missingFinal(s, peers[to].Report) {
 		start.Vacant = false // a handoff planned before the outage is not consent to lose final blocks
 	}

@@ -14,8 +14,8 @@ import (
 // entry could record, because they were signed after the last extension, or before the first lease [L17].
 
 // unrecordedBlocks returns why a node with this head must not produce yet, or "". A lease that was never released may
-// have been used up to its last slot. Only the holder's node, or the node of a member that outlived the lease, can tell
-// whether it was.
+// have been used up to its last slot. Only the holder's node, or that of a member that outlived the lease, can show how
+// far it was used.
 func unrecordedBlocks(s *fsm.State, peers map[string]health.Peer, head chain.Slot) string {
 	l := s.Lease
 	if !l.Open() || head >= l.Last || !chain.Gapless(s.Round.Schedule, s.Cluster.Ours) {

@@ -49,7 +49,8 @@ func withoutForks(w fsm.Window, punctual bool) fsm.Window {
 	return w
 }
 
-// damagedWindows returns our windows since the last round without a missed slot, newest first.
+// damagedWindows returns our windows since the last round without a missed slot, newest first. This file calls them
+// damaged.
 func damagedWindows(s *fsm.State) (list []fsm.Window) {
 	whole := map[string]bool{} // by producer
 	for _, w := range slices.Backward(s.Round.Windows) {

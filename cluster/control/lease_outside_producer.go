@@ -14,9 +14,9 @@ import (
 )
 
 // The account may also produce outside this cluster: on the node that the cluster replaces, or on one that was started
-// while all members were down. Each member reports the newest block of ours on its chain that no lease covers. The leader
-// grants no lease until a whole round has passed without such a block, or an operator confirms that the other node is
-// stopped (TakeOver).
+// while all members were down. Each member reports the newest block by our producers on its chain that no lease covers.
+// The leader grants no lease until a whole round has passed without such a block, or an operator confirms that the
+// other node is stopped (TakeOver).
 
 const (
 	// defaultRoundSlots is the assumed round length if the schedule is unknown.
@@ -36,7 +36,8 @@ func roundOf(schedule []string) chain.Slot {
 	return chain.Slot(len(schedule)) * chain.WindowSlots
 }
 
-// foreignReport returns this member's report of blocks of ours that were signed elsewhere; nil if there are none.
+// foreignReport returns this member's report of blocks by our producers that were signed elsewhere; nil if there are
+// none.
 func (m *Manager) foreignReport(s *fsm.State, n NodeView) *health.Foreign {
 	b, since, ok := m.seenBlocks.foreign(s)
 	proved := false
@@ -112,8 +113,8 @@ func SignedElsewhere(s *fsm.State, peers map[string]health.Peer, now chain.Slot)
 	return foreignBlock(s, peers, now)
 }
 
-// foreignBlock returns the newest reported block of ours that no node of this cluster can have signed. A lagging member
-// may report a block whose lease it has not applied; s has that lease.
+// foreignBlock returns the newest reported block by our producers that no node of this cluster can have signed. A
+// lagging member may report a block whose lease it has not applied; s has that lease.
 func foreignBlock(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (newest health.Foreign, ok bool) {
 	for _, id := range s.MemberIDs() {
 		r := peers[id].Report
@@ -150,7 +151,7 @@ const nextBlockSlots = 2
 const takeOverTimeout = 5 * time.Second
 
 // TakeOver grants the lease even though the account recently produced elsewhere, because an operator confirms that the
-// other node is stopped. If the newest such block is recent, it first waits until slots of ours pass without a block;
+// other node is stopped. If the newest such block is recent, it first waits until our slots pass without a block;
 // ctx bounds the wait.
 func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 	wait, cancel := context.WithTimeout(ctx, takeOverTimeout)

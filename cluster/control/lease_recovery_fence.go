@@ -36,8 +36,8 @@ func Fence(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	return unrecordedBlocks(s, peers, BestHead(s, peers))
 }
 
-// survivorWaits is the recovered cluster's side of the fence. No takeover shortens the wait, because an operator can
-// see that the lost members are off, but not that they will stay off.
+// survivorWaits returns why the recovered cluster must wait at the fence, or "". No takeover shortens the wait, because
+// an operator can see that the lost members are off, but not that they will stay off.
 func survivorWaits(s *fsm.State, now chain.Slot) string {
 	if !s.Lease.Fenced() || now >= RecoveredFrom(s) {
 		return ""
@@ -47,7 +47,7 @@ func survivorWaits(s *fsm.State, now chain.Slot) string {
 		chain.Clock(RecoveredFrom(s).UnixMilli()))
 }
 
-// maybeSuperseded is the part of the old group's side of the fence that needs an operator.
+// maybeSuperseded returns why the old group needs an operator to pass the fence, or "".
 func maybeSuperseded(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	_, missing := possibleSurvivors(s, peers, now)
 	if len(missing) == 0 {

@@ -63,13 +63,13 @@ func planRelease(in releaseInput) string {
 	case in.clock != 0:
 		return fmt.Sprintf("clock %d ms off the median", in.clock.Milliseconds())
 	case in.logLag >= maxLogLag && (in.gate.Given > in.now || !ours(in.state, in.now+1) || in.logLag >= maxLogLag+slotTime):
-		return "its raft log does not advance" // right after a block, which leaves the successor the most time
+		return "its raft log does not advance" // timed right after a block, to give the successor the most time
 	case in.cutOff != "":
 		return in.cutOff
 	// An unhealthy node is given cutOffTimeout unless one of our slots is coming up.
 	case in.node.State != "running" || !in.node.Healthy && ourSlotWithin(in.state, in.now, resumeLeadSlots):
 		return "node not healthy: " + in.node.Reason
-	case in.withheld != "": // another member would only do better if it is not cut off
+	case in.withheld != "": // release only if another member is not cut off too
 		if in.final != "" {
 			return fmt.Sprintf("nodeos does not produce: %s, while %s sees blocks become final", in.withheld, in.final)
 		}

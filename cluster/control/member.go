@@ -88,7 +88,7 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	if reflect.DeepEqual(have, want) {
 		return 0, nil
 	}
-	want.Until, want.Paused = 0, false // the state keeps its own values
+	want.Until, want.Paused = 0, false // PutMember does not change these
 	err := Propose(ctx, c.cluster, fsm.PutMember{Member: want}, "")
 	// A paused node still votes, so one with another member's finalizer key must stop. A version that is too old for
 	// the log also stops at once, as does a reader among older members, which would mistake it for a producer.
@@ -145,7 +145,7 @@ func (*configController) Name() string { return "config" }
 // Reconcile proposes this manager's initial configuration if the cluster has none.
 func (c *configController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	want := s.Cluster.Version1()
-	if want.Name == "" && c.awaitTakeover && s.Yielded == nil { // first, since a configured cluster grants the lease
+	if want.Name == "" && c.awaitTakeover && s.Yielded == nil { // yield before a lease can be granted
 		return 0, Propose(ctx, c.cluster, fsm.Yield{From: c.slotNow(), Reason: "the cluster is new"}, "")
 	}
 	if want.Name == "" {

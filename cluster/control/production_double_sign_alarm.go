@@ -16,10 +16,10 @@ import (
 // member sees the block before the grant.
 const suspectSlots = 8
 
-// watchController compares every block of ours on the chain, read from the local node's API, with the leases, with what
-// this gate signed, and with what the other members report as signed [S10]. A mismatch closes the gate permanently.
-// Gossip reports are unauthenticated, so they close no gate on their own. The member is asked directly, and if it does
-// not confirm its report or does not answer, only an alarm is raised.
+// watchController compares every block by our producers on the chain, read from the local node's API, with the leases,
+// with what this gate signed, and with what the other members report as signed [S10]. A mismatch closes the gate
+// permanently. Gossip reports are unauthenticated, so they close no gate on their own. The member is asked directly,
+// and if it does not confirm its report or does not answer, only an alarm is raised.
 type watchController struct {
 	*Manager
 
@@ -27,7 +27,7 @@ type watchController struct {
 	epoch   uint64 // epoch at the last check
 	pending []seenBlock
 	heard   []seenBlock              // from the node's log, on any fork
-	logged  map[chain.Slot]seenBlock // the first logged block of ours in each slot; only for Reconcile
+	logged  map[chain.Slot]seenBlock // the first logged block by our producers in each slot; only for Reconcile
 	recent  []seenBlock              // our newest blocks that passed the checks; only for Reconcile
 	alarmed time.Time                // time of the last alarm for gossip or log lines; only for Reconcile
 }

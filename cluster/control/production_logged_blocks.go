@@ -22,7 +22,7 @@ func (m *Manager) Heard(b chain.Block, producer string) {
 	}
 }
 
-// listen looks for slots of ours with two blocks. If ours wins the fork, the other block never appears in the node's API,
+// listen looks for our slots with two blocks. If ours wins the fork, the other block never appears in the node's API,
 // only in its log. Since a peer can forge a log line, this only raises an alarm in the history; it is not counted and
 // closes no gate.
 func (c *watchController) listen(ctx context.Context, s *fsm.State, heard []seenBlock) {

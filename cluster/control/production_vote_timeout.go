@@ -22,7 +22,7 @@ const (
 	// resumeInterval is the interval between resume calls in and near our windows while our finalizer is not voting.
 	// Each one resets nodeos' 6 s timer.
 	resumeInterval = 3 * time.Second
-	// resumeLeadSlots is how long before a window of ours the resume calls start.
+	// resumeLeadSlots is how long before one of our windows the resume calls start.
 	resumeLeadSlots = 4 // slots
 )
 
@@ -32,7 +32,7 @@ type voteTimeoutInput struct {
 	now     chain.Slot
 	resumed time.Time // when we last sent a resume, by our clock
 	at      time.Time
-	near    bool // a slot of ours is near, or the schedule is unknown
+	near    bool // one of our slots is near, or the schedule is unknown
 	limited bool // nodeos is scheduled to pause at a block; a resume would cancel that
 }
 
@@ -68,7 +68,8 @@ func (n NodeView) ownLate(now chain.Slot) bool {
 	return n.Votes.Key != "" && n.Votes.Own+maxVoteLag < min(n.Votes.Others, now)
 }
 
-// ourSlotWithin reports whether a slot of ours is due within that many slots, or may be because the schedule is unknown.
+// ourSlotWithin reports whether one of our slots is due within that many slots, or may be because the schedule is
+// unknown.
 func ourSlotWithin(s *fsm.State, now, within chain.Slot) bool {
 	for slot := now; slot <= now+within; slot++ {
 		if len(s.Round.Schedule) == 0 || ours(s, slot) {
