@@ -81,8 +81,8 @@ func wrongChainReason(s *fsm.State, reported string) string {
 		reported, note(reported), bound[:min(len(bound), chainDigits)], note(bound))
 }
 
-// mayBind refuses an operator's chain id that would stop production, or leave no member fit.
-func mayBind(s *fsm.State, peers map[string]health.Peer, id string, now chain.Slot) error {
+// checkChainID refuses an operator's chain id that would stop production, or leave no member fit.
+func checkChainID(s *fsm.State, peers map[string]health.Peer, id string, now chain.Slot) error {
 	if id == s.Cluster.ChainID {
 		return nil
 	}

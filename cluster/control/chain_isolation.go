@@ -17,7 +17,7 @@ const emptyWindowSlots = 8
 func planIsolation(
 	s *fsm.State, n NodeView, blocks func(first, last chain.Slot) (int, bool), now chain.Slot, before health.Isolation,
 ) health.Isolation {
-	round := roundOf(n.Schedule)
+	round := roundSlots(n.Schedule)
 	if len(n.Schedule) == 0 || n.Head.Num == 0 || now < round+emptyWindowSlots {
 		return before
 	}

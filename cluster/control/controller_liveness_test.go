@@ -60,16 +60,16 @@ func TestOneOfTwoControllersWithOneNameHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewManager(Config{Record: fsm.Member{ID: "m1"}, Cluster: newGroup(fsm.New(), nil)})
 		ctx, cancel := context.WithCancel(t.Context())
-		hangs, well := &hangingController{free: make(chan struct{})}, &hangingController{free: make(chan struct{})}
+		nodeHangs, well := &hangingController{free: make(chan struct{})}, &hangingController{free: make(chan struct{})}
 		close(well.free)
 		var running sync.WaitGroup
-		running.Go(func() { m.Loop(ctx, hangs) })
+		running.Go(func() { m.Loop(ctx, nodeHangs) })
 		running.Go(func() { m.Loop(ctx, well) })
 		time.Sleep(time.Minute)
 		if _, silent := m.Slowest(); silent < 50*time.Second {
 			t.Errorf("one hangs for a minute: the slowest has been silent for %v", silent)
 		}
-		close(hangs.free)
+		close(nodeHangs.free)
 		cancel()
 		running.Wait()
 	})

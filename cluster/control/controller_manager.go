@@ -106,7 +106,7 @@ type Manager struct {
 	clocks           clocks
 	busy             atomic.Bool   // an operation has stopped the node or is starting it
 	resumes          atomic.Uint64 // resumes sent to the node; each cancels a scheduled pause
-	handing          atomic.Uint64 // epoch whose gate a handoff closed and whose transfer is in progress
+	transferEpoch    atomic.Uint64 // epoch whose gate a handoff closed and whose transfer is in progress
 	stopping         atomic.Bool   // the manager is stopping and must not get the lease
 	doubled          atomic.Uint64 // blocks by our producers that this cluster did not sign, or signed differently
 	extensions       *meter.Histogram
@@ -287,7 +287,7 @@ func (m *Manager) Lead(ctx context.Context, since time.Time) {
 	defer wg.Wait()
 	start(&configController{m})
 	start(&clockController{m})
-	start(&deafLeader{Manager: m, since: since})
+	start(&noGossipLeader{Manager: m, since: since})
 	start(&presenceLeader{Manager: m, since: since})
 	start(&maintenanceLeader{m})
 	if m.first.NoProducer {
@@ -319,16 +319,16 @@ func (m *Manager) StepAside(ctx context.Context) error {
 		switch {
 		case running: // a handoff is running, possibly the one we need
 		case asked:
-			return m.giveUp(ctx, l, "the manager is stopping")
+			return m.releaseOnStop(ctx, l, "the manager is stopping")
 		case s.Cluster.Maintenance:
-			return m.giveUp(ctx, l, "the manager is stopping; the cluster is in maintenance, so production waits for it to come back")
+			return m.releaseOnStop(ctx, l, "the manager is stopping; the cluster is in maintenance, so production waits for it to come back")
 		default:
 			asked = true
 			if _, err := m.startHandoff(ctx, "", "now", parent, ""); errors.Is(err, fsm.ErrBusy) || errors.Is(err, fsm.ErrEnded) {
 				asked = false // another handoff came first, or the parent ended: retry at the next change
 			} else if err != nil {
 				m.log.Warn("handoff before the stop failed", "err", err)
-				return m.giveUp(ctx, l, "the manager is stopping and there is no fit standby")
+				return m.releaseOnStop(ctx, l, "the manager is stopping and there is no fit standby")
 			} else {
 				continue
 			}
@@ -359,9 +359,9 @@ func handoffInProgress(s *fsm.State) (handoff bool, parent uint64) {
 // per second.
 const reportPropagationDelay = 400 * time.Millisecond
 
-// giveUp releases the lease of a stopping member after the others have received its report. Otherwise the leader might
-// see it as the only fit member and grant it the lease again.
-func (m *Manager) giveUp(ctx context.Context, l fsm.Lease, reason string) error {
+// releaseOnStop releases the lease of a stopping member after the others have received its report. Otherwise the leader
+// might see it as the only fit member and grant it the lease again.
+func (m *Manager) releaseOnStop(ctx context.Context, l fsm.Lease, reason string) error {
 	Sleep(ctx, reportPropagationDelay)
 	return m.Release(ctx, l, reason)
 }

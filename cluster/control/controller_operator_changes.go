@@ -13,25 +13,25 @@ import (
 // is an idempotency key, "" for none: repeating a key has no further effect.
 func (m *Manager) Change(ctx context.Context, c fsm.Command, key string) (uint64, error) {
 	if p, ok := c.(fsm.PatchCluster); ok {
-		if err := m.mayPatch(p); err != nil {
+		if err := m.checkPatch(p); err != nil {
 			return 0, err
 		}
 	}
 	return m.cluster.Propose(ctx, c, key)
 }
 
-// mayPatch makes the checks that the state machine cannot. It rejects a lease too short for this manager's raft timing
-// (an election could then move production), an overlay too long for an entry, and a chain id or producers that the
-// nodes contradict.
-func (m *Manager) mayPatch(c fsm.PatchCluster) error {
+// checkPatch makes the checks that the state machine cannot. It rejects a lease too short for this manager's raft
+// timing (an election could then move production), an overlay too long for an entry, and a chain id or producers that
+// the nodes contradict.
+func (m *Manager) checkPatch(c fsm.PatchCluster) error {
 	s, _ := m.cluster.View()
 	if c.Producers != nil && len(*c.Producers) > 0 {
-		if err := maySetProducers(s, m.record, *c.Producers); err != nil {
+		if err := checkProducers(s, m.record, *c.Producers); err != nil {
 			return err
 		}
 	}
 	if c.ChainID != nil {
-		if err := mayBind(s, m.cluster.Peers(), *c.ChainID, m.slotNow()); err != nil {
+		if err := checkChainID(s, m.cluster.Peers(), *c.ChainID, m.slotNow()); err != nil {
 			return err
 		}
 	}

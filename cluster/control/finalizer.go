@@ -54,7 +54,7 @@ func planFinalizer(in finalizerInput) string {
 	whose := "member " + in.member + ", whose key is active, "
 	// A departing manager's key may keep voting, because a reload keeps its node, and detach hands the key to a plain
 	// nodeos.
-	stops := r.Finality.Stopping && in.peer.Alive || (r.Leaving || r.Finality.Stopping) && in.silent > 0
+	isStopping := r.Finality.Stopping && in.peer.Alive || (r.Leaving || r.Finality.Stopping) && in.silent > 0
 	switch {
 	case !in.holds || !in.node.Healthy || in.node.State != "running":
 		return ""
@@ -62,7 +62,7 @@ func planFinalizer(in finalizerInput) string {
 		return ""
 	case in.removed:
 		return whose + "was removed"
-	case stops && !slices.Contains(in.node.Finalizers, v.Key):
+	case isStopping && !slices.Contains(in.node.Finalizers, v.Key):
 		return whose + "is stopping"
 	case in.silent >= downMemberTimeout && in.member != "" && (!in.peer.Alive || r.Node != "running"):
 		return whose + "is down"
@@ -82,9 +82,9 @@ func (m *Manager) replacementKeys(s *fsm.State, from string, head chain.Slot) ([
 	whyNone := errNoSuccessor
 	for _, c := range Rank(s, peers, m.now(), false) {
 		p := peers[c.ID]
-		stays := p.Alive && !p.Report.Leaving && !p.Report.Finality.Stopping
+		staying := p.Alive && !p.Report.Leaving && !p.Report.Finality.Stopping
 		switch {
-		case c.ID == from || !stays || p.Report.Node != "running" || p.Report.Head.Slot+maxHeadAgeSlots < head:
+		case c.ID == from || !staying || p.Report.Node != "running" || p.Report.Head.Slot+maxHeadAgeSlots < head:
 		case !p.Report.Finality.MayTakeVote():
 			whyNone = fmt.Errorf("member %s %w", c.ID, errUnsafeSuccessor)
 		default:
@@ -160,11 +160,11 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 		holds: c.maySign(s.Lease, c.gate.View()) && c.slotNow() <= s.Lease.Last && !nearFork(s, n),
 		node:  n, silent: c.timeSinceVote(now), member: c.owner, peer: c.cluster.Peers()[c.owner], removed: c.owner != "" && !member,
 	})
-	if reason == "" && !n.ownLate(c.slotNow()) { // reset for the next outage
+	if reason == "" && !n.ownVoteIsLate(c.slotNow()) { // reset for the next outage
 		c.sent, c.tries, c.next, c.failed = "", 0, time.Time{}, nil
 		c.voteState.setActivationError("")
 	}
-	if repairs := c.voteState.setup.repaired(); repairs != c.repairs {
+	if repairs := c.voteState.setup.repairCount(); repairs != c.repairs {
 		c.repairs, c.tries, c.next = repairs, 0, time.Time{}
 	}
 	if reason == "" || now.Before(c.next) {

@@ -61,14 +61,14 @@ func (f *finalizerSetup) takeCheckRequest() (checkRequested bool) {
 	return checkRequested
 }
 
-func (f *finalizerSetup) repaired() int {
+func (f *finalizerSetup) repairCount() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.repairs
 }
 
-// checked records the result of a check.
-func (f *finalizerSetup) checked(problem string, unregistered health.KeySet) {
+// setResult records the result of a check.
+func (f *finalizerSetup) setResult(problem string, unregistered health.KeySet) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	// A key that controls the account does work, so the check passes with a warning.
@@ -82,8 +82,8 @@ func (f *finalizerSetup) checked(problem string, unregistered health.KeySet) {
 	}
 }
 
-// unchecked records that a check is overdue. An earlier failure stands until a check passes.
-func (f *finalizerSetup) unchecked(why error) {
+// setOverdue records that a check is overdue. An earlier failure stands until a check passes.
+func (f *finalizerSetup) setOverdue(why error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.result != health.CheckFailed {
@@ -157,7 +157,7 @@ func (c *finalizerCheckController) Reconcile(ctx context.Context, s *fsm.State) 
 		err = c.check(ctx, s, now)
 	}
 	if err != nil && now.Sub(c.due) >= checkOverdueAfter {
-		c.voteState.setup.unchecked(err)
+		c.voteState.setup.setOverdue(err)
 	}
 	return 0, nil
 }
@@ -174,7 +174,7 @@ func (c *finalizerCheckController) check(ctx context.Context, s *fsm.State, now 
 	for _, key := range keys {
 		unregistered = unregistered.With(key)
 	}
-	c.voteState.setup.checked(problem, unregistered)
+	c.voteState.setup.setResult(problem, unregistered)
 	for _, id := range s.MemberIDs() {
 		own := s.Members[id].Finalizers
 		if problem == "" && len(own) > 0 && !slices.ContainsFunc(own, func(key string) bool { return !unregistered.Has(key) }) {

@@ -32,9 +32,9 @@ const (
 
 // Reasons why a key cannot be transferred.
 var (
-	errNoSender        = errors.New("no [finalizer] section permits actfinkey")
-	errFinalityStalled = errors.New("finality has stalled, so no other key can become active")
-	errTooSlow         = errors.New("no other key became active in time")
+	errCannotSendActfinkey = errors.New("no [finalizer] section permits actfinkey")
+	errFinalityStalled     = errors.New("finality has stalled, so no other key can become active")
+	errTooSlow             = errors.New("no other key became active in time")
 )
 
 // PassKey transfers the active finalizer key away from a member whose node is about to stop, normally this one. It
@@ -66,7 +66,7 @@ func (m *Manager) PassKey(ctx context.Context, from string) {
 		// The wording is frozen. It means that the key could not be moved off the stopping node.
 		m.log.Warn("the active finalizer key stays with a node that stops", logkey.Peer, from, logkey.Reason, err,
 			"hint", "the chain lacks our vote until that node is back or another key is active")
-	} else if p.needed {
+	} else if p.sawOwnKey {
 		took := time.Since(began).Round(time.Millisecond)
 		m.log.Info("the active finalizer key was passed on", logkey.Peer, from, "after", took)
 	}
@@ -85,11 +85,11 @@ type keyTransfer struct {
 	from string
 	keys []string // that member's keys
 
-	needed  bool      // one of those keys was seen in a policy
-	sent    string    // the key of the last accepted transaction
-	next    time.Time // earliest time of the next transaction
-	refused int
-	err     error // the last refusal
+	sawOwnKey bool      // one of those keys was seen in a policy
+	sent      string    // the key of the last accepted transaction
+	next      time.Time // earliest time of the next transaction
+	refused   int
+	err       error // the last refusal
 }
 
 func (p *keyTransfer) run(ctx context.Context) error {
@@ -108,8 +108,8 @@ func (p *keyTransfer) run(ctx context.Context) error {
 		v, n := p.votes(ctx), p.node.View()
 		switch {
 		case p.uses(v):
-			p.needed, final = true, 0
-		case p.needed && final == 0:
+			p.sawOwnKey, final = true, 0
+		case p.sawOwnKey && final == 0:
 			final = n.Head.Num + 1 // the view may be a block behind
 		}
 		switch {
@@ -172,12 +172,12 @@ func (p *keyTransfer) send(ctx context.Context, n NodeView) error {
 		if able && p.from == p.id {
 			return nil
 		}
-		return cmp.Or(p.err, errNoSender)
+		return cmp.Or(p.err, errCannotSendActfinkey)
 	}
-	switch stays := slices.Contains(keys, p.sent); {
-	case p.now().Before(p.next) && (stays || p.sent == ""):
+	switch sentKeyStillEligible := slices.Contains(keys, p.sent); {
+	case p.now().Before(p.next) && (sentKeyStillEligible || p.sent == ""):
 		return nil
-	case stays:
+	case sentKeyStillEligible:
 		keys = []string{p.sent}
 	}
 	p.sent, p.err = p.activate(ctx, keys, "member "+p.from+", whose key is active, is stopping")

@@ -51,11 +51,11 @@ func (m *Manager) finality(n NodeView) health.Finality {
 		f.Account = checker.Account()
 	}
 	switch slot := chain.SlotAt(now.UnixMilli()); {
-	case n.State != "running" || !n.ownLate(slot):
+	case n.State != "running" || !n.ownVoteIsLate(slot):
 		b.late = time.Time{}
 	case b.late.IsZero() || b.key != n.Votes.Key:
 		b.late, b.key = now, n.Votes.Key
-	case n.othersVote(slot):
+	case n.othersAreVoting(slot):
 		f.Silent = int(now.Sub(b.late).Seconds())
 	}
 	// A halted chain has nothing left to finalize, except with instant finality, where missing finality is what stops
@@ -69,8 +69,8 @@ func (m *Manager) finality(n NodeView) health.Finality {
 	return f
 }
 
-// policyOf returns which members have a key in the chain's finalizer policies; nil if the node cannot tell.
-func policyOf(s *fsm.State, n NodeView) *health.Policy {
+// finalizerPolicy returns which members have a key in the chain's finalizer policies; nil if the node cannot tell.
+func finalizerPolicy(s *fsm.State, n NodeView) *health.Policy {
 	if n.Voters == nil {
 		return nil
 	}

@@ -82,7 +82,7 @@ func (c *timelineController) Reconcile(ctx context.Context, s *fsm.State) (time.
 	if due && hasKey {
 		c.record.Extend(now)
 	}
-	changed := c.judge(n, peers, now)
+	changed := c.updateWentBack(n, peers, now)
 	c.voteState.wentBack.Store(c.record.WentBack)
 	var err error
 	if due || changed {
@@ -119,8 +119,8 @@ func (c *timelineController) store() {
 	c.failing = err != nil
 }
 
-// judge sets or clears record.WentBack, and reports whether it did.
-func (c *timelineController) judge(n NodeView, peers map[string]health.Peer, now chain.Slot) (changed bool) {
+// updateWentBack sets or clears record.WentBack, and reports whether it did.
+func (c *timelineController) updateWentBack(n NodeView, peers map[string]health.Peer, now chain.Slot) (changed bool) {
 	switch evidence := c.evidence(n, peers); {
 	case evidence != "":
 		c.log.Warn("this member went back in time, and so did its safety.dat", logkey.Reason, evidence)

@@ -45,10 +45,10 @@ func (c *scheduledHandoffLeader) Reconcile(ctx context.Context, s *fsm.State) (t
 	return again, errs
 }
 
-// planScheduledHandoff decides whether a due handoff starts, is skipped, or waits for whatever blocks it. led is when
-// this member became the leader.
+// planScheduledHandoff decides whether a due handoff starts, is skipped, or waits for whatever blocks it. leaderSince
+// is when this member became the leader.
 func planScheduledHandoff(
-	s *fsm.State, peers map[string]health.Peer, id string, led, now time.Time,
+	s *fsm.State, peers map[string]health.Peer, id string, leaderSince, now time.Time,
 ) (fsm.FireHandoff, bool) {
 	h := s.Handoffs[id]
 	over := time.UnixMilli(h.At).Add(maxHandoffDelay)
@@ -56,7 +56,7 @@ func planScheduledHandoff(
 	reason := HandoffBlocker(s, to)
 	_, known := s.Members[h.To]
 	_, parent := handoffInProgress(s)
-	start, _ := forVacancy(NewHandoff(to, h.When, parent, now), s, peers, now) // an error is reported below as a vacancy
+	start, _ := markIfVacant(NewHandoff(to, h.When, parent, now), s, peers, now) // an error is reported below as a vacancy
 	if missingFinal(s, peers[to].Report) {
 		start.Vacant = false // a handoff planned before the outage is not consent to lose final blocks
 	}
@@ -76,7 +76,7 @@ func planScheduledHandoff(
 	}
 	switch {
 	case now.After(over):
-		if led.After(over) || reason == "" {
+		if leaderSince.After(over) || reason == "" {
 			reason = "the cluster had no leader at that time"
 		}
 		return fsm.FireHandoff{ID: id, Skip: fmt.Sprintf("it was due at %s: %s", chain.UTC(h.At), reason)}, true

@@ -29,12 +29,12 @@ func stranded(s *fsm.State, peers map[string]health.Peer, now time.Time) bool {
 	return s.Cluster.Maintenance || !slices.ContainsFunc(Rank(s, peers, now, false), func(c Candidate) bool { return c.Fit })
 }
 
-// grantsHandoffs reports whether every member understands a grant for a handoff.
-func grantsHandoffs(s *fsm.State) bool { return s.Understood(fsm.GrantHandoff{}) == nil }
+// supportsHandoffGrants reports whether every member understands a grant for a handoff.
+func supportsHandoffGrants(s *fsm.State) bool { return s.Understood(fsm.GrantHandoff{}) == nil }
 
 // leaderMovesLease reports whether the leader moves the lease for a running handoff if its source does not.
 func leaderMovesLease(s *fsm.State, o fsm.Operation) bool {
-	return o.Handoff != nil && o.Handoff.Epoch == s.Lease.Epoch && (o.Vacant || s.Cluster.Maintenance) && grantsHandoffs(s)
+	return o.Handoff != nil && o.Handoff.Epoch == s.Lease.Epoch && (o.Vacant || s.Cluster.Maintenance) && supportsHandoffGrants(s)
 }
 
 // planHandoffGrant returns the grant of a vacant lease to the target of a running handoff; false if there is no such handoff,
@@ -45,18 +45,18 @@ func planHandoffGrant(in leaseInput) (leaseDecision, bool) {
 		if !leaderMovesLease(s, o) {
 			continue
 		}
-		to, through := o.Handoff.To, membersPastFork(s, in.at)
+		to, pastFork := o.Handoff.To, membersPastFork(s, in.at)
 		best := BestHead(s, withoutOwnBlocks(s, in.peers, s.Lease.Holder))
-		if Unfit(s, to, in.peers[to], best, in.at, true) != "" || len(through) > 0 && !slices.Contains(through, to) {
+		if Unfit(s, to, in.peers[to], best, in.at, true) != "" || len(pastFork) > 0 && !slices.Contains(pastFork, to) {
 			continue
 		}
-		if missingFinal(s, in.peers[to].Report) && !rollsBack(in, o) {
+		if missingFinal(s, in.peers[to].Report) && !abandonsFinalBlock(in, o) {
 			return leaseDecision{reason: "the node of " + to + " lacks our last final block"}, true
 		}
 		if why := unsureReason(in, to); why != "" {
 			return leaseDecision{reason: why}, true
 		}
-		if why := newerBlocks(in, to); why != "" {
+		if why := newerBlocksReason(in, to); why != "" {
 			return leaseDecision{reason: why, coldStart: true}, true
 		}
 		g := newGrant(in, to)
@@ -66,18 +66,18 @@ func planHandoffGrant(in leaseInput) (leaseDecision, bool) {
 	return leaseDecision{}, false
 }
 
-// rollsBack reports whether a handoff is an operator's decision to abandon our last final block. That is the case if it
-// was requested while no member could sign, and no running node has that block.
-func rollsBack(in leaseInput, o fsm.Operation) bool {
+// abandonsFinalBlock reports whether a handoff is an operator's decision to abandon our last final block. That is the
+// case if it was requested while no member could sign, and no running node has that block.
+func abandonsFinalBlock(in leaseInput, o fsm.Operation) bool {
 	return o.Vacant && o.Parent == 0 && BestHead(in.state, in.peers) < finalSlot(in.state)
 }
 
-// forVacancy sets Vacant on a handoff's start command if the lease is stranded, or refuses the handoff if it could only
-// expire.
-func forVacancy(start fsm.StartOperation, s *fsm.State, peers map[string]health.Peer, now time.Time) (fsm.StartOperation, error) {
+// markIfVacant sets Vacant on a handoff's start command if the lease is stranded, or refuses the handoff if it could
+// only expire.
+func markIfVacant(start fsm.StartOperation, s *fsm.State, peers map[string]health.Peer, now time.Time) (fsm.StartOperation, error) {
 	switch {
 	case !stranded(s, peers, now):
-	case grantsHandoffs(s):
+	case supportsHandoffGrants(s):
 		start.Vacant = true
 	case s.Cluster.Maintenance:
 		return start, Refuse(fsm.ErrHandoff, "no member holds the lease, and a member's version is too old for such a handoff",

@@ -104,7 +104,7 @@ func (*incidentController) Name() string { return "incidents" }
 
 // Reconcile proposes at most one line.
 func (c *incidentController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	now, why := c.now(), c.refusedSlot()
+	now, why := c.now(), c.skippedSlotReason()
 	leader, _ := c.cluster.Leader()
 	c.incidents.observeLeader(leader, now)
 	switch {
@@ -201,27 +201,27 @@ func (c *presenceLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dura
 
 // expectedSince returns when this leader could first have heard from a member: when it began to lead, or when the
 // member joined.
-func expectedSince(s *fsm.State, id string, led time.Time) time.Time {
+func expectedSince(s *fsm.State, id string, leaderSince time.Time) time.Time {
 	for _, e := range slices.Backward(s.History) {
-		if e.Kind == "member.joined" && e.Subject == id && e.At > led.UnixMilli() {
+		if e.Kind == "member.joined" && e.Subject == id && e.At > leaderSince.UnixMilli() {
 			return time.UnixMilli(e.At)
 		}
 	}
-	return led
+	return leaderSince
 }
 
-// planPresence returns the next history line about a member's presence. led is the result of expectedSince. A flapping
-// member keeps two lines: when it was first lost, and its latest state.
-func planPresence(last fsm.Event, id string, p health.Peer, led, now time.Time) (fsm.NoteIncident, bool) {
+// planPresence returns the next history line about a member's presence. leaderSince is the result of expectedSince. A
+// flapping member keeps two lines: when it was first lost, and its latest state.
+func planPresence(last fsm.Event, id string, p health.Peer, leaderSince, now time.Time) (fsm.NoteIncident, bool) {
 	lost, here := last.Kind == fsm.MemberLost, p.Alive && now.Sub(p.Seen) <= Fresh
 	seen := p.Seen
 	if seen.IsZero() {
-		seen = led
+		seen = leaderSince
 	}
 	n := fsm.NoteIncident{Name: fsm.MemberLost, Subject: id, Since: seen.UnixMilli(),
 		Text: silenceReason(seen.UnixMilli(), p.Report.Leaving)}
 	switch {
-	case !lost && !here && now.Sub(seen) >= memberLostTimeout && now.Sub(led) >= memberLostTimeout/2:
+	case !lost && !here && now.Sub(seen) >= memberLostTimeout && now.Sub(leaderSince) >= memberLostTimeout/2:
 		if isRecurrence(last, n.Since) {
 			n.Joins, n.Times = last.Index, max(last.Times, 1)+1
 			n.Text += fmt.Sprintf("; lost %d times within a short time", n.Times)

@@ -13,10 +13,10 @@ import (
 // split permanently. The state has our last final block (lease_final_block.go). This file covers the few blocks that no
 // entry could record, because they were signed after the last extension, or before the first lease [L17].
 
-// unrecordedBlocks returns why a node with this head must not produce yet, or "". A lease that was never released may
-// have been used up to its last slot. Only the holder's node, or that of a member that outlived the lease, can show how
-// far it was used.
-func unrecordedBlocks(s *fsm.State, peers map[string]health.Peer, head chain.Slot) string {
+// unrecordedBlocksReason returns why a node with this head must not produce yet, or "". A lease that was never released
+// may have been used up to its last slot. Only the holder's node, or that of a member that outlived the lease, can show
+// how far it was used.
+func unrecordedBlocksReason(s *fsm.State, peers map[string]health.Peer, head chain.Slot) string {
 	l := s.Lease
 	if !l.Open() || head >= l.Last || !chain.Gapless(s.Round.Schedule, s.Cluster.Ours) {
 		return ""
@@ -29,7 +29,7 @@ func unrecordedBlocks(s *fsm.State, peers map[string]health.Peer, head chain.Slo
 		if !hasHead(p) || p.Report.Incarnation != m.Incarnation {
 			continue
 		}
-		if ranThrough(m, l) || id == l.Holder && p.Report.Head.Slot <= head {
+		if outlivedLease(m, l) || id == l.Holder && p.Report.Head.Slot <= head {
 			return ""
 		}
 	}
@@ -56,10 +56,10 @@ func hasHead(p health.Peer) bool {
 // them may have kept a block that the last holder's node lost.
 const coldStartSlots = 40
 
-// newerBlocks returns why a candidate has to wait for the blocks of another member's node, or "".
-func newerBlocks(in leaseInput, candidate string) string {
+// newerBlocksReason returns why a candidate has to wait for the blocks of another member's node, or "".
+func newerBlocksReason(in leaseInput, candidate string) string {
 	s := in.state
-	if why := unrecordedBlocks(s, in.peers, in.peers[candidate].Report.Head.Slot); why != "" && !in.takeOver {
+	if why := unrecordedBlocksReason(s, in.peers, in.peers[candidate].Report.Head.Slot); why != "" && !in.takeOver {
 		return why
 	}
 	if schedule := s.Round.Schedule; !in.mayWait || len(schedule) > 0 && !chain.Gapless(schedule, s.Cluster.Ours) {
@@ -72,7 +72,7 @@ func newerBlocks(in leaseInput, candidate string) string {
 			continue
 		}
 		switch hasHead := hasHead(p); {
-		case hasHead && p.Report.Incarnation == m.Incarnation && ranThrough(m, s.Lease):
+		case hasHead && p.Report.Incarnation == m.Incarnation && outlivedLease(m, s.Lease):
 			return "" // an ordinary failover
 		case hasHead && p.Report.Head.Slot > in.peers[candidate].Report.Head.Slot:
 			why = fmt.Sprintf("waiting for %s to receive the newest blocks of %s", candidate, id)
@@ -83,7 +83,7 @@ func newerBlocks(in leaseInput, candidate string) string {
 	return why
 }
 
-// ranThrough reports whether a member's manager has been running since before the end of a lease.
-func ranThrough(m fsm.Member, l fsm.Lease) bool {
+// outlivedLease reports whether a member's manager has been running since before the end of a lease.
+func outlivedLease(m fsm.Member, l fsm.Lease) bool {
 	return l.Epoch > 0 && chain.SlotAt(m.Started) <= l.Last
 }

@@ -252,7 +252,7 @@ func TestWhenALeadingHolderPassesTheLeadershipOn(t *testing.T) {
 		"and the lease is vacant":       {all(deaf("a"), leaseReleased), 1},
 	}.check(t, unchanged, func(c *scene) (attempts int) {
 		c.SetCluster(refusingTransfer{c.group, &attempts, nil})
-		c.reconcile(t, &deafLeader{Manager: c.Manager, since: timeOf(90)})
+		c.reconcile(t, &noGossipLeader{Manager: c.Manager, since: timeOf(90)})
 		return attempts
 	})
 }

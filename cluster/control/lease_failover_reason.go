@@ -12,8 +12,8 @@ import (
 
 // The reason for a TakeOver grant starts with one of these prefixes.
 const (
-	takenBack = "taken back by an operator"
-	takenOver = "taken over by an operator"
+	takenBackPrefix = "taken back by an operator"
+	takenOverPrefix = "taken over by an operator"
 )
 
 // grantReason returns why the lease is granted to a member. Only takeovers and failovers have details.
@@ -24,16 +24,16 @@ func grantReason(in leaseInput, id string) (string, fsm.Details) {
 	case l.Epoch == 0:
 		text = "first lease"
 	case in.takeOver && in.state.Yielded != nil:
-		return takeOverReason(takenBack + " from a node outside of this cluster")
+		return takeOverReason(takenBackPrefix + " from a node outside of this cluster")
 	case in.takeOver:
-		return takeOverReason(takenOver)
+		return takeOverReason(takenOverPrefix)
 	case l.Fenced():
 		text = "the first lease after a recovery"
 	case id != l.Holder && l.Released:
 		why := cmp.Or(leaseDetails(in.state, "lease.released", l.Epoch).Reason, "no reason is known")
 		return failoverReason(l.Holder, "the lease was released: "+why)
 	case id != l.Holder:
-		return failoverReason(l.Holder, lostHolder(in))
+		return failoverReason(l.Holder, lostHolderReason(in))
 	case l.Released:
 		text = "the lease was released"
 	case in.state.Members[l.Holder].Incarnation != l.Incarnation:
@@ -63,8 +63,8 @@ func leaseDetails(s *fsm.State, kind string, epoch uint64) fsm.Details {
 	return fsm.Details{}
 }
 
-// lostHolder returns why the holder failed to extend its lease, as far as the leader knows.
-func lostHolder(in leaseInput) string {
+// lostHolderReason returns why the holder failed to extend its lease, as far as the leader knows.
+func lostHolderReason(in leaseInput) string {
 	l := in.state.Lease
 	m, known := in.state.Members[l.Holder]
 	p := in.peers[l.Holder]

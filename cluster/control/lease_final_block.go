@@ -16,8 +16,10 @@ import (
 // final block with its extensions and its release, and only an operator can give the lease to a node that is missing it
 // [L17].
 
-// recordsFinal reports whether every member understands entries with a final block.
-func recordsFinal(s *fsm.State) bool { return s.EntryVersion() >= fsm.Needs(fsm.Grant{Rollback: true}) }
+// supportsFinalBlock reports whether every member understands entries with a final block.
+func supportsFinalBlock(s *fsm.State) bool {
+	return s.EntryVersion() >= fsm.Needs(fsm.Grant{Rollback: true})
+}
 
 // finalSlot returns the slot that a node's head must have reached. Without a recorded block, as before an upgrade is
 // finalized, that is the start of our newest irreversible window.
@@ -36,9 +38,9 @@ func finalSlot(s *fsm.State) chain.Slot {
 // missingFinal reports whether a member's node is missing our last final block, according to a report.
 func missingFinal(s *fsm.State, r health.Report) bool { return r.Forked || r.Head.Slot < finalSlot(s) }
 
-// behindRecord describes how a member's node lags the blocks recorded in the state, or returns "". While a member is
-// signing, reports trail the state slightly, so the very last block is required only for a vacant lease.
-func behindRecord(s *fsm.State, id string, r health.Report, now chain.Slot) string {
+// behindStateReason describes how a member's node lags the blocks recorded in the state, or returns "". While a member
+// is signing, reports trail the state slightly, so the very last block is required only for a vacant lease.
+func behindStateReason(s *fsm.State, id string, r health.Report, now chain.Slot) string {
 	var problem string
 	switch {
 	case r.Forked:
@@ -113,7 +115,7 @@ func (c *bestChain) newest(head chain.Block, match func(seenBlock) bool) (chain.
 func (m *Manager) newFinal(s *fsm.State) chain.Block {
 	n := m.node.View()
 	b, _ := m.best.newest(n.Head, func(b seenBlock) bool { return b.block.Num <= n.LIB && s.Cluster.Ours(b.producer) })
-	if b.Num <= max(s.Final.Num, 1) || !recordsFinal(s) || m.forked(s, n) {
+	if b.Num <= max(s.Final.Num, 1) || !supportsFinalBlock(s) || m.forked(s, n) {
 		return chain.Block{}
 	}
 	return b

@@ -44,7 +44,7 @@ func TestWhoLacksOurFinalBlock(t *testing.T) {
 	rows[string]{
 		"its report trails the holder": {unchanged, ""},
 		"the lease is vacant":          {leaseReleased, "behind our last final block"},
-	}.check(t, finalAt(102), func(c *scene) string { return behindRecord(c.s, "b", c.peers["b"].Report, c.slot) })
+	}.check(t, finalAt(102), func(c *scene) string { return behindStateReason(c.s, "b", c.peers["b"].Report, c.slot) })
 }
 
 func TestWhichFinalBlockIsRecorded(t *testing.T) {

@@ -124,8 +124,8 @@ func TestWhyALeaseWasGranted(t *testing.T) {
 		"it ran out":       {unchanged, "the holder's lease ran out"},
 		"it released":      {leaseReleased, "the lease was released"},
 		"it restarted":     {restarted, "the holder was restarted"},
-		"a takeover":       {takingOver, takenOver},
-		"after a yield":    {all(takingOver, yieldedFrom(105)), takenBack},
+		"a takeover":       {takingOver, takenOverPrefix},
+		"after a yield":    {all(takingOver, yieldedFrom(105)), takenBackPrefix},
 		"ahead of a yield": {yieldedFrom(120), "the holder's lease ran out"},
 	}.check(t, atSlot(110), func(c *scene) string {
 		reason, details := grantReason(c.input(), "a")
@@ -144,7 +144,7 @@ func TestWhyALeaseWasGranted(t *testing.T) {
 		"its clock is off":   {func(c *scene) { c.in.offsets = map[string]time.Duration{"a": time.Second} }, "1000 ms off"},
 		"its gate is sealed": {reports("a", func(r *health.Report) { r.Sealed = "jump" }), "sealed: jump"},
 		"its node is unfit":  {nodeOf("a", "running"), "its node is not fit."},
-	}.check(t, atSlot(110), func(c *scene) string { return lostHolder(c.input()) + "." })
+	}.check(t, atSlot(110), func(c *scene) string { return lostHolderReason(c.input()) + "." })
 }
 
 func TestDetailsAreThoseOfTheRightEvent(t *testing.T) {

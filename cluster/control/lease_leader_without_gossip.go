@@ -12,23 +12,23 @@ import (
 // operation. If gossip is blocked everywhere, the next leader is no better. So each one keeps leading for a while: long
 // enough to take a vacant lease itself, and much longer while production runs.
 const (
-	deafTenureVacant = (firstReportWaitSlots + graceSlots) * slotTime
-	deafTenure       = 20 * time.Second
+	noGossipTenureVacant = (firstReportWaitSlots + graceSlots) * slotTime
+	noGossipTenure       = 20 * time.Second
 )
 
-// deafLeader transfers the leadership if this member receives no gossip; it runs only while this member leads.
-type deafLeader struct {
+// noGossipLeader transfers the leadership if this member receives no gossip; it runs only while this member leads.
+type noGossipLeader struct {
 	*Manager
 	since time.Time // when it became the leader, or last tried to step down
 }
 
-func (*deafLeader) Name() string { return "deaf" }
+func (*noGossipLeader) Name() string { return "deaf" }
 
 // Reconcile transfers the leadership to the voter that is ready first.
-func (c *deafLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	address, tenure := c.cluster.Peers()[c.id].Report.DeafAt, deafTenure
+func (c *noGossipLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
+	address, tenure := c.cluster.Peers()[c.id].Report.DeafAt, noGossipTenure
 	if vacant(s, c.slotNow()) {
-		tenure = deafTenureVacant
+		tenure = noGossipTenureVacant
 	}
 	if address == "" || c.now().Sub(c.since) < tenure {
 		return 0, nil

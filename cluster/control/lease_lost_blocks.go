@@ -37,10 +37,10 @@ func lostSlots(w fsm.Window, l fsm.Lease) (n int) {
 	return n
 }
 
-// withoutForks returns a window without the losses that another holder would have had too. A window's first blocks are
-// lost when the producer before us is late, and the later ones show that our blocks get through. Its last blocks are
-// lost when the next producer is late to receive them, which is not the holder's fault if the holder was on time.
-func withoutForks(w fsm.Window, punctual bool) fsm.Window {
+// withoutForkLosses returns a window without the losses that another holder would have had too. A window's first blocks
+// are lost when the producer before us is late, and the later ones show that our blocks get through. Its last blocks
+// are lost when the next producer is late to receive them, which is not the holder's fault if the holder was on time.
+func withoutForkLosses(w fsm.Window, punctual bool) fsm.Window {
 	first, last := slotloss.AtEdges(w.Slots)
 	if !punctual {
 		last = 0
@@ -98,7 +98,7 @@ func planStepDown(s *fsm.State, successors []string, now chain.Slot, punctual []
 	}
 	total := 0
 	for _, w := range damagedWindows(s) {
-		total += lostSlots(withoutForks(w, slices.Contains(punctual, w.First)), tenure)
+		total += lostSlots(withoutForkLosses(w, slices.Contains(punctual, w.First)), tenure)
 	}
 	if total <= slotloss.Tolerated {
 		return ""

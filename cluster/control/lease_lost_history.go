@@ -13,8 +13,8 @@ import (
 // not even a takeover, because an operator can vouch for an outside node, but not for one of our members that is
 // signing [S15].
 
-// awaitsLostLease returns why a lease that is missing from the log may still be active, or "".
-func awaitsLostLease(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
+// lostLeaseReason returns why a lease that is missing from the log may still be active, or "".
+func lostLeaseReason(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	if now <= s.LostLeaseEnd {
 		return "waiting for a lease from the lost history to expire at " + chain.Clock(s.LostLeaseEnd.UnixMilli())
 	}
@@ -41,13 +41,13 @@ func unloggedSlot(s *fsm.State, r health.Report) chain.Slot {
 	return last
 }
 
-// unheardSigner returns a silent member that may be signing, if no running manager outlived the last lease. The log may
+// silentSigner returns a silent member that may be signing, if no running manager outlived the last lease. The log may
 // then be an old copy. Any lease missing from it was committed before the last of these managers started, so it ends by
 // the returned slot.
-func unheardSigner(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (id string, until chain.Slot) {
+func silentSigner(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (id string, until chain.Slot) {
 	for _, other := range s.MemberIDs() {
 		switch m, r := s.Members[other], peers[other].Report; {
-		case r.Incarnation == m.Incarnation && ranThrough(m, s.Lease):
+		case r.Incarnation == m.Incarnation && outlivedLease(m, s.Lease):
 			return "", 0
 		case r.Incarnation == m.Incarnation && chain.SlotAt(m.Started) <= now+1: // or its clock was wrong
 			until = max(until, chain.SlotAt(m.Started)+fsm.MaxLease)

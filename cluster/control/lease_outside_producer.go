@@ -28,8 +28,8 @@ const (
 	peerConnectSlots = 40
 )
 
-// roundOf returns the length of a round.
-func roundOf(schedule []string) chain.Slot {
+// roundSlots returns the length of a round.
+func roundSlots(schedule []string) chain.Slot {
 	if len(schedule) == 0 {
 		return defaultRoundSlots
 	}
@@ -47,7 +47,7 @@ func (m *Manager) foreignReport(s *fsm.State, n NodeView) *health.Foreign {
 	if !ok {
 		return nil
 	}
-	until := b.block.Slot + roundOf(n.Schedule) + countDelaySlots
+	until := b.block.Slot + roundSlots(n.Schedule) + countDelaySlots
 	if m.slotNow() > until {
 		return nil
 	}
@@ -70,11 +70,11 @@ func (m *Manager) foreignUnknownReason(s *fsm.State, n NodeView) string {
 	if n.Behind > 0 {
 		return fmt.Sprintf("its node is %d blocks behind its p2p peers", n.Behind)
 	}
-	if from := m.firstOwnSlot(s, max(now-min(now, roundOf(n.Schedule)), l.Last+1), now); n.Unseen >= from {
+	if from := m.firstOwnSlot(s, max(now-min(now, roundSlots(n.Schedule)), l.Last+1), now); n.Unseen >= from {
 		return fmt.Sprintf("its node has not received the chain's last round yet: our window of %s is missing",
 			chain.Clock(from.WindowFirst().UnixMilli()))
 	}
-	return m.awaitsTurn(s, n, now)
+	return m.turnWaitReason(s, n, now)
 }
 
 // firstOwnSlot returns the first slot in a span that may have been ours, or the span's end. Only our slots can show
@@ -140,7 +140,7 @@ func grantedAfter(s *fsm.State, slot chain.Slot) bool {
 		next = s.Past[i]
 	}
 	confirmed := leaseDetails(s, "lease.granted", next.Epoch).Cause == fsm.CauseTakeOver
-	return next.First > slot+roundOf(s.Round.Schedule) || confirmed
+	return next.First > slot+roundSlots(s.Round.Schedule) || confirmed
 }
 
 // nextBlockSlots is how long TakeOver waits for the other node's next block. The newest one may arrive late, and
@@ -167,7 +167,7 @@ func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 				return 0, refuseTakeOver(d.reason, "")
 			}
 			if seen && d.grant != nil {
-				text := fmt.Sprintf("%s from another node, whose last block was %d in slot %d", takenOver, f.Num, f.Slot)
+				text := fmt.Sprintf("%s from another node, whose last block was %d in slot %d", takenOverPrefix, f.Num, f.Slot)
 				d.grant.Reason, d.grant.Details = takeOverReason(text)
 			}
 			if y := s.Yielded; y != nil {

@@ -79,7 +79,7 @@ func TestAForeignBlockIsJudgedByTheNextLease(t *testing.T) {
 
 func TestWhatATakeoverProposes(t *testing.T) {
 	rows[string]{
-		"nobody was seen":            {unchanged, takenOver + "."},
+		"nobody was seen":            {unchanged, takenOverPrefix + "."},
 		"another node was seen":      {signsElsewhere(106), "whose last block was 106"},
 		"the lease is held":          {atSlot(102), "refused"},
 		"a yield that has not begun": {all(atSlot(102), yieldedFrom(120)), "lease.reclaim"},

@@ -21,24 +21,24 @@ const resumeSlots = 90
 
 // RecoveredFrom returns the first slot in which a recovered cluster may grant its lease. s must have a fenced lease.
 func RecoveredFrom(s *fsm.State) chain.Slot {
-	return s.Lease.Last + resumeSlots + roundOf(s.Round.Schedule) + countDelaySlots
+	return s.Lease.Last + resumeSlots + roundSlots(s.Round.Schedule) + countDelaySlots
 }
 
 // Fence explains why the lease cannot be granted, and what to do, if the cause is the fence or blocks that only an
 // absent node may have. Otherwise it returns "".
 func Fence(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
-	if wait := survivorWaits(s, now); wait != "" {
+	if wait := survivorWaitReason(s, now); wait != "" {
 		return wait
 	}
-	if doubt := maybeSuperseded(s, peers, now); doubt != "" {
-		return doubt
+	if superseded := supersededReason(s, peers, now); superseded != "" {
+		return superseded
 	}
-	return unrecordedBlocks(s, peers, BestHead(s, peers))
+	return unrecordedBlocksReason(s, peers, BestHead(s, peers))
 }
 
-// survivorWaits returns why the recovered cluster must wait at the fence, or "". No takeover shortens the wait, because
-// an operator can see that the lost members are off, but not that they will stay off.
-func survivorWaits(s *fsm.State, now chain.Slot) string {
+// survivorWaitReason returns why the recovered cluster must wait at the fence, or "". No takeover shortens the wait,
+// because an operator can see that the lost members are off, but not that they will stay off.
+func survivorWaitReason(s *fsm.State, now chain.Slot) string {
 	if !s.Lease.Fenced() || now >= RecoveredFrom(s) {
 		return ""
 	}
@@ -47,8 +47,8 @@ func survivorWaits(s *fsm.State, now chain.Slot) string {
 		chain.Clock(RecoveredFrom(s).UnixMilli()))
 }
 
-// maybeSuperseded returns why the old group needs an operator to pass the fence, or "".
-func maybeSuperseded(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
+// supersededReason returns why the old group needs an operator to pass the fence, or "".
+func supersededReason(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	_, missing := possibleSurvivors(s, peers, now)
 	if len(missing) == 0 {
 		return ""
@@ -88,9 +88,9 @@ func possibleSurvivors(s *fsm.State, peers map[string]health.Peer, now chain.Slo
 // turnTakingVersion is the entry version that introduced taking turns.
 const turnTakingVersion = 7
 
-// awaitsTurn returns why this member's node must not get the first lease after a recovery, or after a restart that may
-// have followed one; "" if it may.
-func (m *Manager) awaitsTurn(s *fsm.State, n NodeView, now chain.Slot) string {
+// turnWaitReason returns why this member's node must not get the first lease after a recovery, or after a restart that
+// may have followed one; "" if it may.
+func (m *Manager) turnWaitReason(s *fsm.State, n NodeView, now chain.Slot) string {
 	side, why := fence.Survivor, "the lost members may have resumed"
 	if !s.Lease.Fenced() {
 		unlikely, likely := possibleSurvivors(s, m.cluster.Peers(), now)
@@ -109,7 +109,7 @@ func (m *Manager) awaitsTurn(s *fsm.State, n NodeView, now chain.Slot) string {
 // window is empty, because a node that is cut off has no blocks either.
 func (m *Manager) fenceView(s *fsm.State, n NodeView) fence.Chain {
 	return fence.Chain{
-		Round: roundOf(n.Schedule),
+		Round: roundSlots(n.Schedule),
 		Ours: func(slot chain.Slot) bool {
 			name, _ := m.seenBlocks.owner(slot) // "" if it is unknown
 			return s.Cluster.Ours(name)

@@ -74,10 +74,10 @@ func planRelease(in releaseInput) string {
 			return fmt.Sprintf("nodeos does not produce: %s, while %s sees blocks become final", in.withheld, in.final)
 		}
 	case countUnsignedSlots(in) > silentSlots:
-		return fmt.Sprintf("%d slots of ours went by unsigned", countUnsignedSlots(in)) + refusalSince(in)
+		return fmt.Sprintf("%d slots of ours went by unsigned", countUnsignedSlots(in)) + refusalSuffix(in)
 	case in.hasSuccessor && in.gate.SignerFailed >= max(l.First, in.now-aheadSlots):
 		return "the signer failed or was too slow"
-	case in.hasSuccessor && hangs(in):
+	case in.hasSuccessor && nodeHangs(in):
 		return "a slot of ours went by unsigned"
 	case in.hasSuccessor:
 		return in.outcome
@@ -85,11 +85,11 @@ func planRelease(in releaseInput) string {
 	return ""
 }
 
-// hangs reports whether nodeos has left a slot unsigned for longer than maxSigningDelay, although nothing kept it from
-// signing. If nodeos is paused or gives a reason, it gets silentSlots instead, because another node would probably do
-// the same.
-func hangs(in releaseInput) bool {
-	if in.state.FixedLease() || in.long || in.node.PausedKnown && in.node.Paused || refusalSince(in) != "" {
+// nodeHangs reports whether nodeos has left a slot unsigned for longer than maxSigningDelay, although nothing kept it
+// from signing. If nodeos is paused or gives a reason, it gets silentSlots instead, because another node would probably
+// do the same.
+func nodeHangs(in releaseInput) bool {
+	if in.state.FixedLease() || in.long || in.node.PausedKnown && in.node.Paused || refusalSuffix(in) != "" {
 		return false
 	}
 	in.now = slotAt(in.at.Add(-maxSigningDelay)) + 1
@@ -109,8 +109,8 @@ func hasFreshSuccessor(s *fsm.State, successors []string, now time.Time) bool {
 	return len(successors) > 0
 }
 
-// refusalSince returns the reason that nodeos gave for the silent slots, if any.
-func refusalSince(in releaseInput) string {
+// refusalSuffix returns the reason that nodeos gave for the silent slots, if any.
+func refusalSuffix(in releaseInput) string {
 	r := in.node.Refused
 	if r.Reason == "" || chain.SlotAt(r.At.UnixMilli())+silentSlots < in.now {
 		return ""
@@ -150,9 +150,9 @@ type releaseController struct {
 // healthy, but all its blocks are lost.
 const cutOffTimeout = 3 * time.Second
 
-// cutOff returns why the node has been cut off from the chain for too long; "" if it has not, or if no other member is
-// fit.
-func (c *releaseController) cutOff(s *fsm.State) string {
+// cutOffReason returns why the node has been cut off from the chain for too long; "" if it has not, or if no other
+// member is fit.
+func (c *releaseController) cutOffReason(s *fsm.State) string {
 	peers, now := withoutUndelivered(s, c.cluster.Peers()), c.now()
 	reason := ""
 	if best := OthersHead(s, peers, c.id); c.node.View().Head.Slot+maxHeadLag < best {
@@ -191,23 +191,23 @@ func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	in := releaseInput{
 		state: s, gate: c.gate.View(), node: node, now: now, at: at,
 		ours: c.Holds(l), owner: c.seenBlocks.owner,
-		inTransfer: c.handing.Load() == l.Epoch,
+		inTransfer: c.transferEpoch.Load() == l.Epoch,
 	}
-	if ahead, _, wrong := c.clocks.judge(c.now()); wrong {
+	if ahead, _, wrong := c.clocks.status(c.now()); wrong {
 		in.clock = ahead
 	}
 	if !in.ours {
 		c.epoch, c.resumed, c.apart = 0, 0, time.Time{}
 		return 0, nil
 	}
-	in.cutOff = c.cutOff(s)
+	in.cutOff = c.cutOffReason(s)
 	if c.epoch != l.Epoch {
 		c.epoch, c.resumed, c.delivery, c.logLag = l.Epoch, 0, delivery{punctual: c.delivery.punctual}, logLag{}
 	}
 	applied, _ := c.cluster.View()
 	in.logLag = c.logLag.observe(applied.Lease, l, at)
 	if in.withheld = c.Withheld(); in.withheld != "" {
-		c.resumed, in.final = 0, c.finalElsewhere(s)
+		c.resumed, in.final = 0, c.memberWithNewerFinal(s)
 	}
 	if c.resumed == 0 && node.PausedKnown && !node.Paused {
 		c.resumed = now

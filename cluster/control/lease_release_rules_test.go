@@ -65,7 +65,7 @@ func TestWhenAHolderIsCutOff(t *testing.T) {
 			counted(72, damaged), earlier(fsm.Lease{Holder: "b", First: 60, Last: 99}), dead("c")), ""},
 	}.check(t, base, func(c *scene) string {
 		controller := &releaseController{Manager: c.Manager, apart: c.now().Add(-cutOffTimeout)}
-		reason := controller.cutOff(c.s)
+		reason := controller.cutOffReason(c.s)
 		if r := c.report(c.s); r.Fit && !r.Forked && !controller.apart.IsZero() {
 			return "a healthy holder counts as cut off"
 		}

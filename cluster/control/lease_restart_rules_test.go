@@ -26,7 +26,7 @@ func TestWhenTheLastHolderMayHaveMoreBlocks(t *testing.T) {
 		"it did before it died":            {all(nodeOf("a", "backoff"), dead("a")), true},
 		"it did in another process":        {all(nodeOf("a", "backoff"), replacedProcess("a")), true},
 	}.check(t, allRestarted, func(c *scene) bool {
-		return unrecordedBlocks(c.s, c.peers, c.peers["b"].Report.Head.Slot) != ""
+		return unrecordedBlocksReason(c.s, c.peers, c.peers["b"].Report.Head.Slot) != ""
 	})
 }
 
@@ -43,7 +43,7 @@ func TestWhoseBlocksACandidateWaitsFor(t *testing.T) {
 		"not a dead holder, in a takeover": {
 			all(dead("a"), takingOver, func(c *scene) { c.s.Lease.Released = false }), ""},
 	}.check(t, all(allRestarted, leaseReleased, func(c *scene) { c.in.mayWait = true }), func(c *scene) string {
-		return newerBlocks(c.input(), "b")
+		return newerBlocksReason(c.input(), "b")
 	})
 }
 
@@ -70,7 +70,7 @@ func TestWhichUnheardMemberMayStillSign(t *testing.T) {
 		"a start by a clock far ahead":            {all(unheard("c"), startedAt(9000, "b")), `"c" until 126`},
 		"only its own manager outlived the lease": {all(unheard("c"), startedAt(50, "c")), `"c" until 126`},
 	}.check(t, allRestarted, func(c *scene) string {
-		id, until := unheardSigner(c.s, c.peers, c.slot)
+		id, until := silentSigner(c.s, c.peers, c.slot)
 		return fmt.Sprintf("%q until %d", id, until)
 	})
 }
@@ -148,14 +148,14 @@ func TestARecoveredClusterWaitsForItsTurn(t *testing.T) {
 		c.Manager.node = countingNode{c.node, 0}
 	}), func(c *scene) (getsTurn bool) {
 		for slot := chain.Slot(300); slot < 300+2*chain.WindowSlots; slot++ {
-			getsTurn = getsTurn || c.awaitsTurn(c.s, c.node.view, slot) == ""
+			getsTurn = getsTurn || c.turnWaitReason(c.s, c.node.view, slot) == ""
 		}
 		return getsTurn
 	})
 }
 
 func TestAClockAtItsStartSeesNoLostLease(t *testing.T) {
-	if c := newScene(t); awaitsLostLease(c.s, c.peers, 5) != "" {
-		t.Errorf("got %q, want no wait", awaitsLostLease(c.s, c.peers, 5))
+	if c := newScene(t); lostLeaseReason(c.s, c.peers, 5) != "" {
+		t.Errorf("got %q, want no wait", lostLeaseReason(c.s, c.peers, 5))
 	}
 }

@@ -92,8 +92,8 @@ func (k *clocks) ahead() (ahead, apart time.Duration) {
 	return -offsets[len(offsets)/2], 0
 }
 
-// judge returns ahead's results, and whether this clock has been off long enough to give up a role.
-func (k *clocks) judge(now time.Time) (ahead, apart time.Duration, wrong bool) {
+// status returns ahead's results, and whether this clock has been off long enough to give up a role.
+func (k *clocks) status(now time.Time) (ahead, apart time.Duration, wrong bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	ahead, apart = k.ahead()
@@ -113,14 +113,14 @@ func (k *clocks) offsets(ahead time.Duration) map[string]time.Duration {
 
 // clockOff reports whether this member's clock is too far off to expire anything.
 func (m *Manager) clockOff() bool {
-	ahead, _, _ := m.clocks.judge(m.now())
+	ahead, _, _ := m.clocks.status(m.now())
 	return ahead.Abs() > maxOffset || m.jumped()
 }
 
 // Clock reports whether this member's clock is too far off to start or expire anything, and how far two clocks differ if
 // there is no third one to compare with.
 func (m *Manager) Clock() (off bool, apart time.Duration) {
-	_, apart, _ = m.clocks.judge(m.now())
+	_, apart, _ = m.clocks.status(m.now())
 	return m.clockOff(), apart
 }
 
@@ -135,8 +135,8 @@ func (m *Manager) observeClocks(peers map[string]health.Peer) {
 	m.clocks.observe(seen, m.now())
 }
 
-// planClock returns why a leader should give up the leadership because of its clock, or "". ahead and wrong are results of
-// judge.
+// planClock returns why a leader should give up the leadership because of its clock, or "". ahead and wrong are results
+// of clocks.status.
 func planClock(s *fsm.State, now time.Time, ahead time.Duration, wrong, jumped bool) string {
 	right := chain.SlotAt(now.Add(-ahead).UnixMilli())
 	switch {
@@ -162,7 +162,7 @@ func (*clockController) Name() string { return "clock" }
 // Reconcile transfers the leadership if planClock gives a reason.
 func (c *clockController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now := c.now()
-	ahead, _, wrong := c.clocks.judge(now)
+	ahead, _, wrong := c.clocks.status(now)
 	reason := planClock(s, now, ahead, wrong, c.jumped())
 	if reason == "" {
 		return 0, nil

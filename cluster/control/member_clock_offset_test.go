@@ -78,25 +78,25 @@ func TestClocks(t *testing.T) {
 	}
 	say(map[string]time.Duration{"b": -2 * time.Millisecond, "c": 3 * time.Millisecond})
 	say(map[string]time.Duration{"b": -505 * time.Millisecond, "c": -502 * time.Millisecond}) // all reports were read late
-	if ahead, _, wrong := k.judge(now); ahead.Abs() > 10*time.Millisecond || wrong {
+	if ahead, _, wrong := k.status(now); ahead.Abs() > 10*time.Millisecond || wrong {
 		t.Errorf("one stall counts as a wrong clock: %v, %v", ahead, wrong)
 	}
 	for range clockSamples { // our clock was set forward
 		say(map[string]time.Duration{"b": -700 * time.Millisecond, "c": -705 * time.Millisecond})
 	}
-	if ahead, _, wrong := k.judge(now); ahead < 700*time.Millisecond || wrong {
+	if ahead, _, wrong := k.status(now); ahead < 700*time.Millisecond || wrong {
 		t.Errorf("%v, %v: a clock is given up only after a while", ahead, wrong)
 	}
 	for range 7 {
 		say(map[string]time.Duration{"b": -700 * time.Millisecond, "c": -705 * time.Millisecond})
 	}
-	if _, _, wrong := k.judge(now); !wrong {
+	if _, _, wrong := k.status(now); !wrong {
 		t.Error("a clock that stays wrong is not noticed")
 	}
 	for range clockSamples {
 		say(map[string]time.Duration{"b": -5 * time.Millisecond, "c": 5 * time.Millisecond})
 	}
-	if _, _, wrong := k.judge(now); wrong {
+	if _, _, wrong := k.status(now); wrong {
 		t.Error("a fixed clock still counts as wrong")
 	}
 	life = "second"
@@ -105,7 +105,7 @@ func TestClocks(t *testing.T) {
 		t.Errorf("a member that was started again with a wrong clock is judged by its life before: %v", off)
 	}
 	say(map[string]time.Duration{"b": 900 * time.Millisecond}) // one other is left
-	if ahead, apart, _ := k.judge(now); ahead != 0 || apart != 900*time.Millisecond {
+	if ahead, apart, _ := k.status(now); ahead != 0 || apart != 900*time.Millisecond {
 		t.Errorf("two clocks: ahead %v, apart %v", ahead, apart)
 	}
 }

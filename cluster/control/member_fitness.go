@@ -135,15 +135,15 @@ func OthersHead(s *fsm.State, peers map[string]health.Peer, self string) chain.S
 
 // Unfit returns why a member cannot get the lease, or "".
 func Unfit(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
-	if why := inOperation(s, id, now); why != "" {
+	if why := operationReason(s, id, now); why != "" {
 		return why
 	}
 	return unhealthyReason(s, id, p, best, now, planned)
 }
 
-// unfitByNow is like Unfit, but ignores blocks that are ahead of the clock. When blocks are full, the holder signs
-// several between two reports, so a member that follows it closely may seem to be behind.
-func unfitByNow(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
+// unfitReasonAsOfNow is like Unfit, but ignores blocks that are ahead of the clock. When blocks are full, the holder
+// signs several between two reports, so a member that follows it closely may seem to be behind.
+func unfitReasonAsOfNow(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
 	return Unfit(s, id, p, min(best, slotAt(now)), now, planned)
 }
 
@@ -153,14 +153,14 @@ func NodeUnfit(s *fsm.State, id string, p health.Peer, best chain.Slot, now time
 	if !s.Members[id].Reader {
 		return Unfit(s, id, p, best, now, true)
 	}
-	if why := inOperation(s, id, now); why != "" {
+	if why := operationReason(s, id, now); why != "" {
 		return why
 	}
 	return notReadyReason(s, id, p, best, now, true)
 }
 
-// inOperation describes the operation that is using a member's node, or returns "".
-func inOperation(s *fsm.State, id string, now time.Time) string {
+// operationReason describes the operation that is using a member's node, or returns "".
+func operationReason(s *fsm.State, id string, now time.Time) string {
 	if t := s.Standstill; t.Member == id && t.Halted && t.Active(now.UnixMilli()) {
 		return "its node is writing a chain snapshot, as planned"
 	}
@@ -227,7 +227,7 @@ func notReadyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now
 	case r.Head.Slot+maxHeadLag < best:
 		return fmt.Sprintf("its head is %d slots behind", best-r.Head.Slot)
 	case !planned:
-		return behindRecord(s, id, r, slotAt(now))
+		return behindStateReason(s, id, r, slotAt(now))
 	}
 	return ""
 }

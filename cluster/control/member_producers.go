@@ -16,9 +16,9 @@ func missingAccount(s *fsm.State, id, account string) bool {
 	return len(has) > 0 && !slices.Contains(has, account)
 }
 
-// maySetProducers refuses to add an account that a member would not sign for, or to remove one that it still would.
+// checkProducers refuses to add an account that a member would not sign for, or to remove one that it still would.
 // Member records list no accounts until an upgrade is finalized; before that, only self can be checked.
-func maySetProducers(s *fsm.State, self fsm.Member, want []string) error {
+func checkProducers(s *fsm.State, self fsm.Member, want []string) error {
 	var problems []string
 	for _, id := range s.MemberIDs() {
 		has := s.Members[id].Producers

@@ -15,7 +15,7 @@ func TestProducersFollowTheMembers(t *testing.T) {
 	for want, refusal := range map[string]string{
 		"x": "", "x y": "", "x z": `b does not sign for "z"`, "y": `a still signs for "x"`,
 	} {
-		err := maySetProducers(s, self, strings.Fields(want))
+		err := checkProducers(s, self, strings.Fields(want))
 		if (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
 			t.Errorf("%s: %v", want, err)
 		}

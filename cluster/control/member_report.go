@@ -53,7 +53,7 @@ func differsMaterially(a, b health.Report) bool {
 
 func (m *Manager) report(s *fsm.State) health.Report {
 	r := health.Report{Member: m.id, Incarnation: m.incarnation, At: m.now().UnixMilli(), Node: "none", Stalled: m.cluster.Stalled(), Doubled: m.doubled.Load()}
-	ahead, _, _ := m.clocks.judge(m.now())
+	ahead, _, _ := m.clocks.status(m.now())
 	r.OffsetMs = ahead.Milliseconds()
 	r.EntryVersion = m.record.EntryVersion
 	r.Tells, r.Told = m.told()
@@ -116,7 +116,7 @@ func (m *Manager) report(s *fsm.State) health.Report {
 		r.Fit, r.Reason = false, "its node is being restarted"
 	}
 	r.Withheld, r.Finality, r.Watch = m.Withheld(), m.finality(n), m.watched()
-	r.Policy = policyOf(s, n)
+	r.Policy = finalizerPolicy(s, n)
 	if m.stopping.Load() {
 		r.Leaving, r.Fit, r.Reason = true, false, "its manager is stopping"
 	}

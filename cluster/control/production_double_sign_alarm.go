@@ -66,7 +66,7 @@ func (c *watchController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	pending, heard := c.pending, c.heard
 	c.pending, c.heard, c.epoch = nil, nil, s.Lease.Epoch
 	c.mu.Unlock()
-	c.listen(ctx, s, heard)
+	c.checkLoggedBlocks(ctx, s, heard)
 	if len(pending)+len(c.recent) == 0 {
 		return 0, nil
 	}
@@ -78,7 +78,7 @@ func (c *watchController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 			continue
 		}
 		if b.problem == "" {
-			b.problem = c.contradicted(b.block)
+			b.problem = c.gateMismatchReason(b.block)
 		}
 		switch {
 		case b.problem != "":
@@ -131,7 +131,7 @@ func (c *watchController) recheckRecent(ctx context.Context, signed []signedBloc
 		c.recent = slices.Delete(c.recent, 0, n-comparedBlocks)
 	}
 	c.recent = slices.DeleteFunc(c.recent, func(b seenBlock) bool {
-		if problem := c.contradicted(b.block); problem != "" {
+		if problem := c.gateMismatchReason(b.block); problem != "" {
 			c.alarm(ctx, b, problem)
 			return true
 		}
@@ -179,9 +179,9 @@ func heldBy(s *fsm.State, id, incarnation string, slot chain.Slot) bool {
 	return holds(s.Lease) || slices.ContainsFunc(s.Past, holds)
 }
 
-// contradicted describes how a block differs from the one that this gate signed for its slot; "" if it does not. The
-// height comes from the log line that the gate trusts.
-func (c *watchController) contradicted(b chain.Block) string {
+// gateMismatchReason describes how a block differs from the one that this gate signed for its slot; "" if it does not.
+// The height comes from the log line that the gate trusts.
+func (c *watchController) gateMismatchReason(b chain.Block) string {
 	if own := c.gate.View().Signed.Block; differs(own, b) {
 		return fmt.Sprintf("block %d %s in slot %d: this gate signed block %d %s for it", b.Num, b.ID, b.Slot, own.Num, own.ID)
 	}

@@ -22,10 +22,10 @@ func (m *Manager) Heard(b chain.Block, producer string) {
 	}
 }
 
-// listen looks for our slots with two blocks. If ours wins the fork, the other block never appears in the node's API,
-// only in its log. Since a peer can forge a log line, this only raises an alarm in the history; it is not counted and
-// closes no gate.
-func (c *watchController) listen(ctx context.Context, s *fsm.State, heard []seenBlock) {
+// checkLoggedBlocks looks for our slots with two blocks. If ours wins the fork, the other block never appears in the
+// node's API, only in its log. Since a peer can forge a log line, this only raises an alarm in the history; it is not
+// counted and closes no gate.
+func (c *watchController) checkLoggedBlocks(ctx context.Context, s *fsm.State, heard []seenBlock) {
 	if c.logged == nil {
 		c.logged = map[chain.Slot]seenBlock{}
 	}

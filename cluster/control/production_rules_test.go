@@ -117,7 +117,7 @@ func TestWhatAWithholdingNodeIsComparedWith(t *testing.T) {
 	rows[string]{
 		"a fit member":     {sees, "b"},
 		"not an unfit one": {all(sees, dead("b")), ""},
-	}.check(t, unchanged, func(c *scene) string { return c.finalElsewhere(c.s) })
+	}.check(t, unchanged, func(c *scene) string { return c.memberWithNewerFinal(c.s) })
 
 	c := newScene(t)
 	if c.setWithheld(new(unexplainedPause)); c.refusal.Load() != nil {
@@ -221,7 +221,7 @@ func TestTwoBlocksInTheNodesLog(t *testing.T) {
 		w := s.watching()
 		for _, b := range c.heard {
 			s.offset += unverifiedAlarmInterval
-			w.listen(t.Context(), s.s, []seenBlock{b})
+			w.checkLoggedBlocks(t.Context(), s.s, []seenBlock{b})
 		}
 		if got := s.logged("two blocks of ours"); got != c.want {
 			t.Errorf("%s: got %d alarms, want %d", name, got, c.want)
@@ -239,7 +239,7 @@ func TestTheWatchKeepsLittle(t *testing.T) {
 		heard = append(heard, seenBlock{block: blockOf(slot), producer: "bp"})
 	}
 	pending := len(w.pending)
-	w.listen(t.Context(), c.s, heard)
+	w.checkLoggedBlocks(t.Context(), c.s, heard)
 	c.reconcile(t, w)
 	if c.reconcile(t, w); pending != 1024 || len(w.recent) != comparedBlocks || len(w.logged) != maxLoggedSlots {
 		t.Errorf("got %d pending, %d recent and %d logged blocks, want 1024, %d and %d",

@@ -42,9 +42,9 @@ func planVoteTimeout(in voteTimeoutInput) (resume bool, withheld string) {
 	refused := n.Refused.At.After(in.resumed) // a refusal from before the last resume does not count
 	switch {
 	case !n.PausedKnown || !n.Paused:
-		return !in.limited && in.near && n.ownLate(in.now) && n.othersVote(in.now) &&
+		return !in.limited && in.near && n.ownVoteIsLate(in.now) && n.othersAreVoting(in.now) &&
 			in.at.Sub(in.resumed) >= resumeInterval, ""
-	case !n.Savanna || !n.Votes.HasOthers || n.othersVote(in.now):
+	case !n.Savanna || !n.Votes.HasOthers || n.othersAreVoting(in.now):
 		return true, "" // paused by an operator, or only our own votes are missing
 	case refused && !n.Refused.Others: // only our vote is missing, or an operator paused it
 		return true, ""
@@ -58,13 +58,13 @@ func planVoteTimeout(in voteTimeoutInput) (resume bool, withheld string) {
 // if finality needs our own missing vote, the chain shows no votes at all, although the others do vote.
 const unexplainedPause = "it is paused, and its chain shows no recent votes"
 
-// othersVote reports whether the chain has recent votes of finalizers that are not ours.
-func (n NodeView) othersVote(now chain.Slot) bool {
+// othersAreVoting reports whether the chain has recent votes of finalizers that are not ours.
+func (n NodeView) othersAreVoting(now chain.Slot) bool {
 	return n.Votes.HasOthers && n.Votes.Others+maxVoteAge >= now
 }
 
-// ownLate reports whether our finalizer has stopped voting while the others continue.
-func (n NodeView) ownLate(now chain.Slot) bool {
+// ownVoteIsLate reports whether our finalizer has stopped voting while the others continue.
+func (n NodeView) ownVoteIsLate(now chain.Slot) bool {
 	return n.Votes.Key != "" && n.Votes.Own+maxVoteLag < min(n.Votes.Others, now)
 }
 
@@ -87,8 +87,8 @@ func (m *Manager) Withheld() string {
 	return ""
 }
 
-// refusedSlot returns nodeos' reason for skipping one of our slots, while it stays paused; otherwise "".
-func (m *Manager) refusedSlot() string {
+// skippedSlotReason returns nodeos' reason for skipping one of our slots, while it stays paused; otherwise "".
+func (m *Manager) skippedSlotReason() string {
 	if why := m.Withheld(); why != unexplainedPause {
 		return why
 	}
@@ -103,8 +103,8 @@ func (m *Manager) setWithheld(why *string) {
 	m.withheld.Store(why)
 }
 
-// finalElsewhere returns a fit member whose node sees newer final blocks than this one; "" if there is none.
-func (m *Manager) finalElsewhere(s *fsm.State) string {
+// memberWithNewerFinal returns a fit member whose node sees newer final blocks than this one; "" if there is none.
+func (m *Manager) memberWithNewerFinal(s *fsm.State) string {
 	peers, lib := m.cluster.Peers(), m.node.View().LIB
 	const ahead = 10 // in blocks; a report may be half a second old
 	for _, c := range Rank(s, peers, m.now(), false) {

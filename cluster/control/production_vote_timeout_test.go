@@ -85,7 +85,7 @@ func TestHolderKeepsProducing(t *testing.T) {
 	m.permit(t)
 	m.slot = 104
 	var clock pauses
-	ownVotes, othersVote := true, true
+	ownVotes, othersAreVoting := true, true
 	missed, due := 0, 0
 	step := func() {
 		m.slot++
@@ -95,12 +95,12 @@ func TestHolderKeepsProducing(t *testing.T) {
 		if ownVotes || clock.own.IsZero() {
 			clock.own = now
 		}
-		if othersVote || clock.others.IsZero() {
+		if othersAreVoting || clock.others.IsZero() {
 			clock.others = now
 		}
 		n.Healthy, n.Savanna, n.Votes.Key, n.Votes.HasOthers = true, true, "PUB_BLS_a", true
 		if m.slot%4 == 0 { // the chain is read every 2 s, and its certificates are 2 slots old
-			if othersVote { // otherwise there are no certificates
+			if othersAreVoting { // otherwise there are no certificates
 				n.Votes.Others = m.slot - 2
 				if ownVotes {
 					n.Votes.Own = m.slot - 2
@@ -136,7 +136,7 @@ func TestHolderKeepsProducing(t *testing.T) {
 	if n := len(m.node.calls); n > 70 {
 		t.Errorf("nodeos was told %d times", n)
 	}
-	othersVote = false
+	othersAreVoting = false
 	for range 60 {
 		step()
 	}
@@ -151,7 +151,7 @@ func TestHolderKeepsProducing(t *testing.T) {
 	if m.Withheld() == "" {
 		t.Error("nobody is told why it does not produce")
 	}
-	othersVote = true
+	othersAreVoting = true
 	for range 60 {
 		step()
 		m.node.view.Paused = m.node.view.Paused && m.now().Sub(clock.others) > 6*time.Second // nodeos resumes automatically
@@ -203,11 +203,11 @@ func TestFinalElsewhere(t *testing.T) {
 		g.Reports = all
 	}
 	told(503)
-	if got := m.finalElsewhere(s); got != "" {
+	if got := m.memberWithNewerFinal(s); got != "" {
 		t.Errorf("%s is as far", got)
 	}
 	told(600)
-	if got := m.finalElsewhere(s); got == "" || got == "a" {
+	if got := m.memberWithNewerFinal(s); got == "" || got == "a" {
 		t.Errorf("got %q, want a member other than a", got)
 	}
 }
