@@ -33,7 +33,7 @@ type Config struct {
 	Founded func() error
 
 	TLS        Credentials // nil means plaintext, on loopback only
-	GossipKeys [][]byte    // 32 bytes each; the first encrypts, all decrypt. Without keys, loopback only
+	GossipKeys [][]byte    // 32 bytes each; the first encrypts, all decrypt. None: plaintext, loopback only
 
 	Heartbeat, Election, LeaderLease time.Duration // 300 ms, 300 ms, 0.8 of the heartbeat
 	SnapshotThreshold, TrailingLogs  uint64        // 8192, 1024: they bound the size of Dir

@@ -46,7 +46,7 @@ type rival struct {
 	sender
 	address     string
 	reason      string
-	incarnation string // when it was detected; a new incarnation means that it has adopted our history
+	incarnation string // in our state at detection; a new one means that it has adopted our history
 	heard       time.Time
 }
 
