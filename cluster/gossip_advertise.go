@@ -13,7 +13,7 @@ import (
 // hosts looks up names and this machine's addresses; tests replace it.
 type hosts struct {
 	lookup func(host string) (net.IP, error)
-	last   func(host string) string // its address before the last restart, "" if unknown
+	last   func(host string) string // the host's address before the last restart, "" if unknown
 	own    func() ([]net.IP, error) // addresses of this machine's interfaces
 }
 
@@ -119,8 +119,8 @@ func listed(ips []net.IP) string {
 	return ": " + strings.Join(names, ", ")
 }
 
-// Advertised returns the IP address that a manager with these gossip addresses would give to the others at its first
-// start. If that is not what its name resolves to, note says why. An error means that the manager would not start.
+// Advertised returns the IP address that a manager with these gossip addresses would advertise on first startup. If
+// that is not what its name resolves to, note says why. An error means that the manager would not start.
 func Advertised(bind, advertise string) (ip, note string, err error) {
 	ip, _, note, err = thisHost(context.Background(), nil).advertised(bind, advertise)
 	return ip, note, err

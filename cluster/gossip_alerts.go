@@ -12,8 +12,8 @@ import (
 
 const (
 	maxSharedAlerts = 64 // per member
-	// alertLifetime is how long an alert remains after its member last reported it, which bridges a reload. The alerts
-	// of a silent member stay, because nothing is known to be fixed.
+	// alertLifetime is how long an alert remains after its member last reported it, long enough to survive a reload.
+	// The alerts of a silent member stay, because nothing is known to be fixed.
 	alertLifetime = 5 * beatEvery
 )
 
@@ -32,7 +32,7 @@ func (g *gossip) ownAlerts() []health.Alert {
 	return alerts[:min(len(alerts), maxSharedAlerts)]
 }
 
-// hearAlerts records that a member has reported some alerts, and expires its old ones. The caller holds mu.
+// hearAlerts records a member's reported alerts, and expires its old ones. The caller holds mu.
 func (g *gossip) hearAlerts(id string, alerts []health.Alert, now time.Time) {
 	list := g.alerts[id]
 	if len(list)+len(alerts) == 0 {

@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// A document is a part of a member's state that may not fit into one packet, so it is sent in chunks. IP fragments
-// would not do: some networks drop them. Each heartbeat acknowledges the documents that its sender has of the
-// recipient, by their checksums. A document is sent with every heartbeat until it is acknowledged.
+// A document is a part of a member's state that may not fit into one packet, so it is sent in chunks. IP fragmentation
+// is not an option, because some networks drop fragments. Each heartbeat acknowledges, by checksum, the documents that
+// its sender has received from the recipient. A document is sent with every heartbeat until it is acknowledged.
 
 // The kinds of document. Their values are part of the gossip format; a member ignores those that it does not know.
 const (
@@ -20,15 +20,15 @@ const (
 )
 
 const (
-	// A chunk is: this mark, the kind, the checksum, its index, the number of chunks, the length of the sender's ID,
-	// that ID, and the data. Heartbeats are JSON, and never begin with the mark.
+	// A chunk consists of this marker, the kind, the checksum, its index, the number of chunks, the length of the
+	// sender's ID, that ID, and the data. Heartbeats are JSON, and never start with the marker.
 	chunkMark   = 1
 	chunkHeader = 9
 	chunkData   = 1000
 	maxDocument = 255 * chunkData
 )
 
-// checksums has the checksum of each kind of document. That of an empty one is 0, so it need not be sent.
+// checksums has the checksum of each kind of document. An empty document's is 0, so it is not sent initially.
 type checksums [numDocuments]uint32
 
 // document is the content of a document with its checksum.
@@ -58,7 +58,7 @@ type chunk struct {
 	data               []byte
 }
 
-// parseChunk accepts any bytes. The result does not refer to packet.
+// parseChunk accepts any bytes. The result does not alias packet.
 func parseChunk(packet []byte) (c chunk, ok bool) {
 	if len(packet) < chunkHeader || packet[0] != chunkMark {
 		return c, false
@@ -79,7 +79,7 @@ type assembly struct {
 	chunks [][]byte
 }
 
-// add returns the document once a chunk completes it. A chunk of another version starts over.
+// add returns the document once a chunk completes it. A chunk from a different version restarts the assembly.
 func (a *assembly) add(c chunk) (d document, complete bool) {
 	if a.sum != c.sum || len(a.chunks) != c.count {
 		*a = assembly{c.sum, make([][]byte, c.count)}

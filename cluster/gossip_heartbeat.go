@@ -33,7 +33,7 @@ type beat struct {
 // exchange is the state of the heartbeats and documents between this manager and another.
 type exchange struct {
 	split        bool      // it understands split reports
-	acknowledged checksums // our documents that it has
+	acknowledged checksums // our documents that it has received
 
 	arriving      [numDocuments]assembly
 	received      checksums
@@ -44,14 +44,14 @@ type exchange struct {
 	notifications []byte
 }
 
-// recipient is a copy of what sending to a manager needs, taken under the lock.
+// recipient holds the data needed to send to a manager, copied under the lock.
 type recipient struct {
 	node                   memberlist.Node
 	split                  bool
 	acknowledged, received checksums
 }
 
-// exchangeWith returns the exchange with a manager, which it creates if necessary. The caller holds mu.
+// exchangeWith returns the exchange with a manager, creating it if necessary. The caller holds mu.
 func (g *gossip) exchangeWith(id string) *exchange {
 	if g.exchanges[id] == nil {
 		g.exchanges[id] = &exchange{}
@@ -84,8 +84,8 @@ func (g *gossip) sendHeartbeats(ctx context.Context) {
 	}
 }
 
-// sendBeat sends a heartbeat to every manager that is not known to be gone, after the documents that it lacks. An older
-// manager gets this member's alerts only if legacyAlerts is set.
+// sendBeat sends a heartbeat to every manager that is not known to be gone, preceded by any unacknowledged documents.
+// An older manager gets this member's alerts only if legacyAlerts is set.
 func (g *gossip) sendBeat(legacyAlerts bool) {
 	b, alerts := g.beat(), g.ownAlerts()
 	g.mu.Lock()
@@ -167,7 +167,7 @@ func (g *gossip) receive(packet []byte) {
 	defer g.mu.Unlock()
 	n := g.nodes[b.ID]
 	if n == nil {
-		return // memberlist reports it soon
+		return // unknown sender; memberlist will report it soon
 	}
 	n.Seen, n.Group, n.Applied, n.Stalled, n.Filling = now, b.Group, b.Applied, b.Stalled, b.Filling
 	n.stuck, n.leaving, n.Left = b.Stuck, b.Leaving, b.Leaving && !n.Alive
@@ -225,8 +225,8 @@ func (x *exchange) decode(kind int, data []byte) error {
 	return nil
 }
 
-// joinParts publishes a manager's report. A process has none until its first details have arrived, because their zero
-// values would say that all is well. From then on, its heartbeats alone keep it alive. The caller holds mu.
+// joinParts publishes a manager's report. A process has no report until its first details have arrived, because their
+// zero values would look healthy. From then on, its heartbeats alone keep it alive. The caller holds mu.
 func (g *gossip) joinParts(id string, x *exchange) {
 	if x.liveness != nil && x.details != nil && x.liveness.Incarnation == x.details.Incarnation {
 		report := joinReport(*x.liveness, *x.details)

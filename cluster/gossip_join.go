@@ -60,13 +60,13 @@ func (g *gossip) noteJoin(address string, err error) {
 		return
 	}
 	text := strings.Join(strings.Fields(err.Error()), " ")
-	if _, last, found := strings.Cut(text, "* "); found { // a list of one
+	if _, last, found := strings.Cut(text, "* "); found { // unwrap a single-element multierror
 		text = last
 	}
 	g.joinErrors[address] = text
 }
 
-// joinError returns the last error of reaching a manager; "" if there is none.
+// joinError returns the last error from contacting a manager; "" if there is none.
 func (g *gossip) joinError(id string) string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -76,8 +76,8 @@ func (g *gossip) joinError(id string) string {
 	return g.joinErrors[g.savedAddresses[id]]
 }
 
-// answeredFor is how long a configured address that answered is not tried again although it matches no known manager: its
-// manager may advertise another name.
+// answeredFor is how long to skip a configured address that answered but matches no known manager. Its manager may
+// advertise a different name.
 const answeredFor = time.Minute
 
 // addressesToTry lists the addresses worth trying now.
@@ -147,7 +147,8 @@ func (g *gossip) forget(id string) {
 	g.saveAddresses()
 }
 
-// learnNames remembers the addresses of the live members' hosts. Managers that are not members could fill the disk with theirs.
+// learnNames remembers the addresses of the live members' hosts. Non-members are ignored, since they could fill the
+// disk.
 func (g *gossip) learnNames() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -168,8 +169,8 @@ func (g *gossip) loadAddresses() map[string]string {
 	return readAddresses(g.file(), g.log)
 }
 
-// addresses returns the addresses of all known managers: those heard since the start, and saved ones not heard yet. The
-// latter must be kept in case of another crash before they are heard.
+// addresses returns the addresses of all known managers: those seen since startup, and saved ones not seen yet. The
+// latter are kept in case this process crashes before it hears from them.
 func (g *gossip) addresses() map[string]string {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -10,8 +10,8 @@ import (
 	"roundtable/cluster/health"
 )
 
-// An older manager expects the whole report in the heartbeat, and each alert in a packet of its own. Their texts are
-// cut to fit. This format is used only during an upgrade, with managers whose metadata lacks meta.Split.
+// An older manager expects the whole report in the heartbeat, and each alert in a packet of its own. Their messages are
+// truncated to fit. This format is used only during an upgrade, with managers whose metadata lacks meta.Split.
 
 const maxAlertBytes = 1000
 
@@ -33,7 +33,7 @@ func (g *gossip) sendLegacy(
 	}
 }
 
-// receiveLegacy processes the report or alert in a heartbeat of the older format. The caller holds mu.
+// receiveLegacy processes the report or alert in an old-format heartbeat. The caller holds mu.
 func (g *gossip) receiveLegacy(n *Node, b beat, now time.Time) {
 	var alerts []health.Alert
 	if b.Alert != nil {
@@ -49,7 +49,7 @@ func (g *gossip) receiveLegacy(n *Node, b beat, now time.Time) {
 	g.storeReport(n.ID, *b.Report, now)
 }
 
-// shortened cuts an alert's detail until the alert fits into one packet.
+// shortened truncates an alert's detail until the alert fits into one packet.
 func shortened(a health.Alert) health.Alert {
 	for detail := a.Detail; detail != ""; a.Detail = detail + "..." {
 		if encoded, err := json.Marshal(a); err != nil || len(encoded) <= maxAlertBytes {

@@ -5,7 +5,7 @@ import "roundtable/cluster/health"
 // A report travels in two parts. The heartbeat has the fields that the lease needs, all of bounded size, so that it
 // always fits into one packet. Everything else is in the details, a document of any size (gossip_documents.go).
 
-// textPending stands in for an explanation that the heartbeat announces, until the details with its text arrive.
+// textPending is the placeholder for a message that the heartbeat flags as set, until the details arrive.
 const textPending = "no details yet"
 
 // copyLiveness copies the heartbeat's fields. Add one only if a lease decision must not use an older value.
@@ -18,12 +18,12 @@ func copyLiveness(to, from *health.Report) {
 	to.Stability.Unproven, to.Stability.Untried = from.Stability.Unproven, from.Stability.Untried
 }
 
-// decisiveTexts returns the explanations whose presence matters to the lease. The heartbeat says only which are set.
+// decisiveTexts returns the message fields whose presence matters to the lease. The heartbeat says only which are set.
 func decisiveTexts(r *health.Report) [6]*string {
 	return [...]*string{&r.Reason, &r.Sealed, &r.Unsure, &r.LogProblem, &r.DeafAt, &r.DisagreesWith}
 }
 
-// splitReport returns the two parts of a report. Both name the process, and neither has the notification log.
+// splitReport returns the two parts of a report. Both include the incarnation, and neither has the notification log.
 func splitReport(r health.Report) (liveness, details health.Report) {
 	liveness.Incarnation = r.Incarnation
 	copyLiveness(&liveness, &r)
@@ -37,7 +37,7 @@ func splitReport(r health.Report) (liveness, details health.Report) {
 	return liveness, r
 }
 
-// joinReport reverses splitReport. The details may be older or newer than the heartbeat, which wins.
+// joinReport reverses splitReport. The details may be older or newer than the heartbeat, which takes precedence.
 func joinReport(liveness, details health.Report) health.Report {
 	copyLiveness(&details, &liveness)
 	for i, text := range decisiveTexts(&details) {

@@ -17,7 +17,7 @@ const (
 // watchHearing detects whether this member is deaf. While no heartbeats arrive, it periodically resolves its own name
 // again.
 func (c *Cluster) watchHearing() {
-	unheard, led, leaderless := 0, 0, 0 // numbers of checks since the last fresh heartbeat
+	unheard, led, leaderless := 0, 0, 0 // counts of checks since the last fresh heartbeat
 	for clock.Sleep(c.ctx, hearingCheck) == nil {
 		if c.gossip.hearsAnyone() || len(c.gossip.addresses()) == 0 && len(c.otherVoters()) == 0 {
 			unheard, led, leaderless = 0, 0, 0

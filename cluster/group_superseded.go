@@ -11,8 +11,8 @@ import (
 	"roundtable/logkey"
 )
 
-// A claim is a manager's statement in gossip that it is in another group than ours. Anyone with the gossip key, removed
-// members included, can forge one: it only triggers a check over an authenticated stream.
+// A claim is a manager's statement in gossip that it is in a different group from ours. Anyone with the gossip key,
+// removed members included, can forge one: it only triggers a check over an authenticated stream.
 type claim struct {
 	id, group string
 	raft      string // claimed raft address

@@ -106,7 +106,7 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 			return change{remove, id, string(s.Address), "removed by an operator"}, true
 		}
 	case known && n.Alive && n.Group != "" && n.Group != in.group:
-		return change{}, false // a manager of another group with the same id
+		return change{}, false // a manager with the same id, but in another group
 	case known && n.Alive && n.Raft != "" && n.Raft != string(s.Address):
 		if _, taken := serverAt(servers, n.Raft); !taken {
 			return change{readdress, id, n.Raft, "its address changed"}, true

@@ -46,8 +46,9 @@ func (l *leadership) awaitOther(ctx context.Context, leader string) bool {
 	}
 }
 
-// watchDisk tries to replace a leader whose disk hangs, from due until ctx ends. It asks the leader itself, because a
-// command that was lost on its way to a healthy leader looks the same. It asks early, to have the answer by due.
+// watchDisk tries to replace a leader whose disk hangs, from the time due until ctx ends. It asks the leader itself,
+// because a command that was lost on its way to a healthy leader looks the same. It asks early, to have the answer by
+// then.
 func (c *Cluster) watchDisk(ctx context.Context, leader string, due time.Time) {
 	wait := time.Until(due) - hangThreshold(c.cfg.LeaderLease)
 	for ; clock.Sleep(ctx, wait) == nil; wait = voterPollInterval {

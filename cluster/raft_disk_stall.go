@@ -82,8 +82,8 @@ func (d *diskMonitor) noteFreeze(late time.Duration) {
 	}
 }
 
-// writeCanary writes the canary until ctx ends, and skips it when raft has just written and synced. It hangs as long as
-// the disk does.
+// writeCanary writes the canary until ctx ends, and skips it when raft has just written and synced. It blocks while the
+// disk hangs.
 func (d *diskMonitor) writeCanary(ctx context.Context) {
 	written := d.watch.done.Load()
 	for {
@@ -179,7 +179,8 @@ func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 	mainLoop := make(chan error, 1) // a transfer may also run out of time because no other voter is ready
 	go func() { mainLoop <- c.wait(tctx, c.raft.VerifyLeader) }()
 	s, err := c.firstReady(tctx, c.otherVoters())
-	// A transfer that waits for the main loop, or for a voter whose disk is stalled too, would begin just when the disk is back.
+	// A transfer that waits for the main loop, or for a voter whose disk is stalled too, would start just as the disk
+	// recovers.
 	hangs := errors.Is(<-mainLoop, context.DeadlineExceeded)
 	if err == nil && !hangs && c.Stalled() {
 		err = c.transferTo(tctx, s)

@@ -49,7 +49,7 @@ func needsStreams(a, b raft.Server, holder string) bool {
 
 // warmStreams keeps the streams to the other voters and to the holder open.
 func (c *Cluster) warmStreams() {
-	known := map[raft.ServerID]*atomic.Pointer[streamCheck]{} // nil mid-attempt, so a dead member blocks no other
+	known := map[raft.ServerID]*atomic.Pointer[streamCheck]{} // nil mid-attempt, so dead members block nobody
 	for clock.Sleep(c.ctx, clock.NextTick(2*tick)) == nil {
 		state, _ := c.View()
 		wanted := map[raft.ServerID]*atomic.Pointer[streamCheck]{}

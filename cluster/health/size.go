@@ -8,15 +8,15 @@ import (
 // maxEncoded is the size of a report that fits into an Ethernet frame, with gossip's own fields and encryption.
 const maxEncoded = 1200
 
-// Shortened returns the report with its explanations cut as far as needed to fit into one packet. No explanation is
-// removed altogether, and no other field changes. It is used only for older members, which expect a single packet.
+// Shortened returns the report with its messages truncated as needed to fit into one packet. No message is removed
+// entirely, and no other field changes. It is used only for older members, which expect a single packet.
 func (r Report) Shortened() Report {
 	texts := []*string{
 		&r.Reason, &r.Sealed, &r.Withheld, &r.Unsure, &r.Finality.Trouble, &r.Finality.Problem, &r.Signing.Problem,
 		&r.Signing.Refusal.Detail, &r.Heartbeat.Problem, &r.LogProblem, &r.Unserved, &r.Stability.Refusal,
 	}
 	if r.Reader != nil {
-		reader := *r.Reader // the caller's stays whole
+		reader := *r.Reader // do not modify the caller's value
 		r.Reader = &reader
 		texts = append(texts, &reader.Error, &reader.FirstConflict)
 	}

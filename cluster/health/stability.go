@@ -1,6 +1,6 @@
 package health
 
-// Stability says how stable a node has been with its current version, configuration and program. The zero value means
+// Stability says how stable a node has been with its current version, configuration and binary. The zero value means
 // that it has run them for a long time, or that the member runs an older release. Times are Unix ms by the member's
 // clock.
 type Stability struct {
@@ -10,13 +10,13 @@ type Stability struct {
 	ReadyAt int64 `json:"r,omitempty"`
 	// Untried is set until the node has signed a window. A standby may stay untried indefinitely.
 	Untried bool `json:"w,omitempty"`
-	// Replaced is set if the node's next start would run another program under the same version.
+	// Replaced is set if the node's next start would run a different binary under the same version tag.
 	Replaced bool `json:"p,omitempty"`
-	// Program identifies the running program, if it has been replaced or is a replacement.
+	// Program identifies the running binary, if it has been replaced or is a replacement.
 	Program uint32 `json:"g,omitempty"`
-	// Checks is set if the member checks its replaced program as soon as a restart or rollout begins.
+	// Checks is set if the member checks its replaced binary as soon as a restart or rollout begins.
 	Checks bool `json:"k,omitempty"`
-	// CheckedFor is the last operation for which it has done so, and Refusal why the program failed.
+	// CheckedFor is the last operation for which it ran that check, and Refusal is why the check failed.
 	CheckedFor uint64 `json:"o,omitempty"`
 	Refusal    string `json:"f,omitempty"`
 
@@ -24,7 +24,7 @@ type Stability struct {
 	EndedAt int64 `json:"x,omitempty"`
 	// CrashedAt is the time of a recent crash: the node failed by itself, or its host repeatedly killed it.
 	CrashedAt int64  `json:"c,omitempty"`
-	Exit      string `json:"e,omitempty"` // how it ended
+	Exit      string `json:"e,omitempty"` // how it exited
 	Early     bool   `json:"y,omitempty"` // it crashed before it had ever proved this version and configuration
 	ChangedAt int64  `json:"b,omitempty"` // after a crash: when the setup that crashed was introduced
 }

@@ -2,14 +2,14 @@ package health
 
 import "roundtable/chain"
 
-// Timeline lets members tell each other that they went back in time; package timeline explains how.
+// Timeline lets members detect that one of them was restored from a VM snapshot; package timeline explains how.
 type Timeline struct {
 	// First and Last bound the saved part of the sender's current run; 0 without a finalizer key.
 	First chain.Slot `json:"f,omitempty"`
 	Last  chain.Slot `json:"l,omitempty"`
 
 	Peer    string     `json:"p,omitempty"` // one of the other members
-	PeerRan chain.Slot `json:"e,omitempty"` // the end of that member's previous run, as the sender heard it
+	PeerRan chain.Slot `json:"e,omitempty"` // the end of that member's previous run, as reported to the sender
 }
 
 // MayTakeVote reports whether the member's safety.dat allows its key to become the active one.
