@@ -76,7 +76,7 @@ func (c *Cluster) Raft() RaftStatus {
 		id := string(p.ID)
 		n := nodes[id]
 		// An isolated member takes a long time to declare the others dead, but notices their silence at once.
-		alive := n.Alive && now.Sub(n.Seen) < freshFor
+		alive := n.Alive && now.Sub(n.Seen) < maxReportAge
 		peer := RaftPeer{ID: id, Address: string(p.Address), Suffrage: strings.ToLower(p.Suffrage.String()), Alive: alive, AppliedIndex: n.Applied}
 		if id == c.cfg.ID {
 			peer.Alive, peer.AppliedIndex = true, s.AppliedIndex
@@ -136,7 +136,7 @@ func (c *Cluster) Stalled() bool {
 // Publish sends a report about this member to all others, at most four times a second. It sets Member, Incarnation, At,
 // DeafAt and the fields about the log. A report is fresh for 2.5 s, so publish one about once a second.
 func (c *Cluster) Publish(r health.Report) {
-	r.LogProblem, r.DisagreesWith = c.logProblem(), c.disagreesWith()
+	r.LogProblem, r.DisagreesWith = c.logProblem(), c.unresolvedRival()
 	r.Committed = c.check.commitIndex()
 	if c.deaf.Load() {
 		r.DeafAt = c.gossip.address()

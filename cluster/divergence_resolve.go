@@ -101,8 +101,8 @@ func (c *Cluster) proposeTo(ctx context.Context, r rival, cmd fsm.Command) error
 	return err
 }
 
-// disagreesWith returns a rival if this member has no other leader to follow; otherwise "".
-func (c *Cluster) disagreesWith() string {
+// unresolvedRival returns a rival if this member has no other leader to follow; otherwise "".
+func (c *Cluster) unresolvedRival() string {
 	list := c.rivals.list()
 	if leader, _ := c.Leader(); len(list) == 0 || leader != "" && !c.rivals.has(leader) {
 		return ""

@@ -77,7 +77,7 @@ func (c *Cluster) pollVoters(m motion) {
 	again := time.NewTimer(0)
 	defer again.Stop()
 	for e := c.voterState(); e.supports(m); e = c.voterState() {
-		replies[c.cfg.ID] = e.judge(m)
+		replies[c.cfg.ID] = e.replyTo(m)
 		if id := chooseCandidate(replies, voters, c.cfg.ID); id != "" {
 			if s, answered := c.sendMotion(id, m.asNomination(replies[id].Log)); s.Stood || !answered {
 				c.awaitElection(m.Term, s, voters)
@@ -179,7 +179,7 @@ func (c *Cluster) evaluateMotion(m motion) motionReply {
 	if m.HungAt > 0 {
 		c.disk.probe()
 	}
-	return c.voterState().judge(m)
+	return c.voterState().replyTo(m)
 }
 
 // voterState returns this member's current state, without waiting for raft's main loop or the disk.

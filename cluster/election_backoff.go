@@ -12,21 +12,21 @@ import (
 const maxElectionFactor = 8
 
 // planElectionTimeout doubles the timeout with each term since the last one that had a leader.
-func planElectionTimeout(base time.Duration, term, led uint64) time.Duration {
-	return backoff.Delay(base, maxElectionFactor*base, int(term-led))
+func planElectionTimeout(base time.Duration, term, lastTermWithLeader uint64) time.Duration {
+	return backoff.Delay(base, maxElectionFactor*base, int(term-lastTermWithLeader))
 }
 
 // backOffElections lengthens elections that keep failing. A vote takes three synced writes on each side, and if those
 // outlast a constant timeout, no election ever ends. Terms rise only while a majority answers, so a partition does not
 // lengthen the timeout.
 func (c *Cluster) backOffElections() {
-	led := c.raft.CurrentTerm()
+	lastTermWithLeader := c.raft.CurrentTerm()
 	for clock.Sleep(c.ctx, clock.NextTick(tick)) == nil {
 		term := c.raft.CurrentTerm()
 		if leader, _ := c.raft.LeaderWithID(); leader != "" {
-			led = term
+			lastTermWithLeader = term
 		}
-		conf, want := c.raft.ReloadableConfig(), planElectionTimeout(c.cfg.Election, term, led)
+		conf, want := c.raft.ReloadableConfig(), planElectionTimeout(c.cfg.Election, term, lastTermWithLeader)
 		if conf.HeartbeatTimeout == never || conf.ElectionTimeout == want {
 			continue
 		}

@@ -180,7 +180,7 @@ func (c *Cluster) Lead(ctx context.Context, fn func(ctx context.Context, since t
 				done = s.term
 				continue
 			}
-			if clock.Sleep(ctx, retryPause) != nil {
+			if clock.Sleep(ctx, retryDelay) != nil {
 				return ctx.Err()
 			}
 			select {
@@ -341,7 +341,7 @@ func (c *Cluster) confirmLeader(ctx context.Context, before, to string) error {
 				return nil
 			}
 		}
-		timer := time.NewTimer(retryPause)
+		timer := time.NewTimer(retryDelay)
 		select {
 		case <-changed:
 		case <-timer.C:

@@ -51,9 +51,9 @@ func (e voterState) supports(m motion) bool {
 	return e.term == m.Term && (e.unheard || m.HungAt > 0 && e.log.Index <= m.HungAt)
 }
 
-// judge returns this member's reply. A vote must be written to disk, so a member with a hung disk cannot vote. If the
+// replyTo returns this member's reply. A vote must be written to disk, so a member with a hung disk cannot vote. If the
 // leader's disk hangs, all disks may be hanging, so each member must prove that its own works.
-func (e voterState) judge(m motion) motionReply {
+func (e voterState) replyTo(m motion) motionReply {
 	if !e.supports(m) || !e.votes || e.hangs || m.HungAt > 0 && !e.proven || e.state == raft.Leader {
 		return motionReply{}
 	}

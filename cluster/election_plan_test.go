@@ -32,7 +32,7 @@ func TestJudge(t *testing.T) {
 	} {
 		e := voterState{term: 3, state: raft.Follower, log: log, votes: true, proven: true, unheard: true}
 		c.change(&e)
-		if got := e.judge(c.motion); got != c.want {
+		if got := e.replyTo(c.motion); got != c.want {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}
 	}

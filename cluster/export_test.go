@@ -3,7 +3,7 @@ package cluster
 import "math"
 
 // AskHung reports whether a leader says that its disk hangs.
-func (c *Cluster) AskHung(leader string) bool { return c.askHung(leader) > 0 }
+func (c *Cluster) AskHung(leader string) bool { return c.queryHungIndex(leader) > 0 }
 
 // Canvass puts a motion that every follower supports, as if the last leader had been known some terms ago.
 func (c *Cluster) Canvass(termsAgo uint64) {

@@ -17,7 +17,7 @@ type hosts struct {
 	own    func() ([]net.IP, error) // addresses of this machine's interfaces
 }
 
-func thisHost(ctx context.Context, n *dnsCache) hosts {
+func systemHosts(ctx context.Context, n *dnsCache) hosts {
 	return hosts{
 		lookup: func(host string) (net.IP, error) {
 			ctx, cancel := context.WithTimeout(ctx, selfLookupTimeout)
@@ -56,7 +56,7 @@ func (h hosts) advertised(bind, advertise string) (ip string, port int, note str
 	if literal := net.ParseIP(host); literal != nil {
 		return literal.String(), port, "", nil
 	}
-	listens, _, err := net.SplitHostPort(bind)
+	bindHost, _, err := net.SplitHostPort(bind)
 	if err != nil {
 		return "", 0, "", fmt.Errorf("address %q: %w", bind, err)
 	}
@@ -65,7 +65,7 @@ func (h hosts) advertised(bind, advertise string) (ip string, port int, note str
 	switch {
 	case err != nil:
 		why = fmt.Sprintf("%s cannot be resolved: %v", host, err)
-	case !found.IsLoopback() || listens == host || strings.EqualFold(host, "localhost") || found.Equal(net.ParseIP(listens)):
+	case !found.IsLoopback() || bindHost == host || strings.EqualFold(host, "localhost") || found.Equal(net.ParseIP(bindHost)):
 		return found.String(), port, "", nil
 	default:
 		why = fmt.Sprintf("%s is %s on this machine, probably by /etc/hosts, which no other machine can reach", host, found)
@@ -73,7 +73,7 @@ func (h hosts) advertised(bind, advertise string) (ip string, port int, note str
 	if last := h.last(host); last != "" {
 		return last, port, why, nil
 	}
-	if at := net.ParseIP(listens); at != nil && !at.IsUnspecified() {
+	if at := net.ParseIP(bindHost); at != nil && !at.IsUnspecified() {
 		return at.String(), port, why, nil
 	}
 	candidates, err := h.reachable()
@@ -81,7 +81,7 @@ func (h hosts) advertised(bind, advertise string) (ip string, port int, note str
 		return "", 0, "", fmt.Errorf("%s; cannot list this machine's addresses: %w", why, err)
 	}
 	if len(candidates) != 1 {
-		return "", 0, "", fmt.Errorf("%s; and this machine has %d addresses that others could reach%s", why, len(candidates), listed(candidates))
+		return "", 0, "", fmt.Errorf("%s; and this machine has %d addresses that others could reach%s", why, len(candidates), formatIPList(candidates))
 	}
 	return candidates[0].String(), port, why, nil
 }
@@ -108,7 +108,7 @@ func (h hosts) reachable() ([]net.IP, error) {
 	return v6, nil
 }
 
-func listed(ips []net.IP) string {
+func formatIPList(ips []net.IP) string {
 	var names []string
 	for _, ip := range ips {
 		names = append(names, ip.String())
@@ -122,7 +122,7 @@ func listed(ips []net.IP) string {
 // Advertised returns the IP address that a manager with these gossip addresses would advertise on first startup. If
 // that is not what its name resolves to, note says why. An error means that the manager would not start.
 func Advertised(bind, advertise string) (ip, note string, err error) {
-	ip, _, note, err = thisHost(context.Background(), nil).advertised(bind, advertise)
+	ip, _, note, err = systemHosts(context.Background(), nil).advertised(bind, advertise)
 	return ip, note, err
 }
 
@@ -131,16 +131,16 @@ func (g *gossip) resolveOwnAddress(ctx context.Context) (ip string, port int, no
 	if g.cfg.GossipAdvertise == "" {
 		return "", 0, "", nil
 	}
-	ip, port, note, err = thisHost(ctx, g.cfg.names).advertised(g.cfg.GossipBind, g.cfg.GossipAdvertise)
+	ip, port, note, err = systemHosts(ctx, g.cfg.names).advertised(g.cfg.GossipBind, g.cfg.GossipAdvertise)
 	if host, _, _ := net.SplitHostPort(g.cfg.GossipAdvertise); err == nil && note == "" {
 		g.cfg.names.learn(host, net.ParseIP(ip))
 	}
 	return ip, port, note, err
 }
 
-// followOwnName announces this manager's address if it has changed. A memberlist cannot change its address, so it is
-// recreated.
-func (g *gossip) followOwnName(ctx context.Context) {
+// readvertiseIfMoved announces this manager's address if it has changed. A memberlist cannot change its address, so it
+// is recreated.
+func (g *gossip) readvertiseIfMoved(ctx context.Context) {
 	ip, port, _, err := g.resolveOwnAddress(ctx)
 	if err != nil || ip == "" || port == 0 || ctx.Err() != nil {
 		return

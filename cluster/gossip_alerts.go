@@ -14,11 +14,11 @@ const (
 	maxSharedAlerts = 64 // per member
 	// alertLifetime is how long an alert remains after its member last reported it, long enough to survive a reload.
 	// The alerts of a silent member stay, because nothing is known to be fixed.
-	alertLifetime = 5 * beatEvery
+	alertLifetime = 5 * maxBeatInterval
 )
 
-// heardAlert is another member's alert with the time at which it was last reported.
-type heardAlert struct {
+// receivedAlert is another member's alert with the time at which it was last reported.
+type receivedAlert struct {
 	health.Alert
 	at time.Time
 }
@@ -32,20 +32,20 @@ func (g *gossip) ownAlerts() []health.Alert {
 	return alerts[:min(len(alerts), maxSharedAlerts)]
 }
 
-// hearAlerts records a member's reported alerts, and expires its old ones. The caller holds mu.
-func (g *gossip) hearAlerts(id string, alerts []health.Alert, now time.Time) {
+// recordAlerts records a member's reported alerts, and expires its old ones. The caller holds mu.
+func (g *gossip) recordAlerts(id string, alerts []health.Alert, now time.Time) {
 	list := g.alerts[id]
 	if len(list)+len(alerts) == 0 {
 		return
 	}
-	list = slices.DeleteFunc(list, func(old heardAlert) bool {
+	list = slices.DeleteFunc(list, func(old receivedAlert) bool {
 		same := func(a health.Alert) bool { return old.Code == a.Code && old.Subject == a.Subject }
 		return now.Sub(old.at) > alertLifetime || slices.ContainsFunc(alerts, same)
 	})
 	for _, a := range alerts[:min(len(alerts), maxSharedAlerts-len(list))] {
-		list = append(list, heardAlert{a, now})
+		list = append(list, receivedAlert{a, now})
 	}
-	slices.SortFunc(list, func(a, b heardAlert) int {
+	slices.SortFunc(list, func(a, b receivedAlert) int {
 		return cmp.Or(cmp.Compare(a.Code, b.Code), cmp.Compare(a.Subject, b.Subject))
 	})
 	g.alerts[id], g.cached = list, nil

@@ -69,7 +69,7 @@ func (p pings) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, _ []byt
 	peer := p.peers[n.Name]
 	// One slow probe would make the other clock look ahead for ten reports.
 	earlier := p.trips[n.Name]
-	p.trips[n.Name] = append(earlier[max(0, len(earlier)+1-keptTrips):], rtt)
+	p.trips[n.Name] = append(earlier[max(0, len(earlier)+1-rttSamples):], rtt)
 	peer.RTT = slices.Min(p.trips[n.Name])
 	p.peers[n.Name] = peer
 	p.cached = nil

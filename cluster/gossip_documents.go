@@ -22,10 +22,10 @@ const (
 const (
 	// A chunk consists of this marker, the kind, the checksum, its index, the number of chunks, the length of the
 	// sender's ID, that ID, and the data. Heartbeats are JSON, and never start with the marker.
-	chunkMark   = 1
-	chunkHeader = 9
-	chunkData   = 1000
-	maxDocument = 255 * chunkData
+	chunkMarker     = 1
+	chunkHeaderSize = 9
+	chunkDataSize   = 1000
+	maxDocumentSize = 255 * chunkDataSize
 )
 
 // checksums has the checksum of each kind of document. An empty document's is 0, so it is not sent initially.
@@ -39,13 +39,13 @@ type document struct {
 
 func newDocument(data []byte) document { return document{data, crc32.ChecksumIEEE(data)} }
 
-// packets returns the chunks of a document of at most maxDocument bytes.
+// packets returns the chunks of a document of at most maxDocumentSize bytes.
 func (d document) packets(sender string, kind int) [][]byte {
-	packets := make([][]byte, max(1, (len(d.data)+chunkData-1)/chunkData))
+	packets := make([][]byte, max(1, (len(d.data)+chunkDataSize-1)/chunkDataSize))
 	for i := range packets {
-		header := binary.BigEndian.AppendUint32([]byte{chunkMark, byte(kind)}, d.sum)
+		header := binary.BigEndian.AppendUint32([]byte{chunkMarker, byte(kind)}, d.sum)
 		header = append(header, byte(i), byte(len(packets)), byte(len(sender)))
-		packets[i] = slices.Concat(header, []byte(sender), d.data[i*chunkData:min(len(d.data), (i+1)*chunkData)])
+		packets[i] = slices.Concat(header, []byte(sender), d.data[i*chunkDataSize:min(len(d.data), (i+1)*chunkDataSize)])
 	}
 	return packets
 }
@@ -60,16 +60,16 @@ type chunk struct {
 
 // parseChunk accepts any bytes. The result does not alias packet.
 func parseChunk(packet []byte) (c chunk, ok bool) {
-	if len(packet) < chunkHeader || packet[0] != chunkMark {
+	if len(packet) < chunkHeaderSize || packet[0] != chunkMarker {
 		return c, false
 	}
 	c.kind, c.sum = int(packet[1]), binary.BigEndian.Uint32(packet[2:])
 	c.index, c.count = int(packet[6]), int(packet[7])
-	start := chunkHeader + int(packet[8])
-	if c.kind >= numDocuments || c.index >= c.count || start > len(packet) || len(packet)-start > chunkData {
+	start := chunkHeaderSize + int(packet[8])
+	if c.kind >= numDocuments || c.index >= c.count || start > len(packet) || len(packet)-start > chunkDataSize {
 		return c, false
 	}
-	c.sender, c.data = string(packet[chunkHeader:start]), append([]byte{}, packet[start:]...)
+	c.sender, c.data = string(packet[chunkHeaderSize:start]), append([]byte{}, packet[start:]...)
 	return c, true
 }
 

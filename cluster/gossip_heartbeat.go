@@ -59,26 +59,26 @@ func (g *gossip) exchangeWith(id string) *exchange {
 	return g.exchanges[id]
 }
 
-// sendHeartbeats sends a heartbeat for each new report, at intervals from beatPause to about beatEvery.
+// sendHeartbeats sends a heartbeat for each new report, at intervals from minBeatInterval to about maxBeatInterval.
 func (g *gossip) sendHeartbeats(ctx context.Context) {
-	ticker := time.NewTicker(beatEvery)
+	ticker := time.NewTicker(maxBeatInterval)
 	defer ticker.Stop()
 	var alerted time.Time
 	for {
 		sent := time.Now()
-		withAlerts := sent.Sub(alerted) >= beatEvery
+		withAlerts := sent.Sub(alerted) >= maxBeatInterval
 		if withAlerts {
 			alerted = sent
 		}
 		g.sendBeat(withAlerts)
-		ticker.Reset(beatEvery)
+		ticker.Reset(maxBeatInterval)
 		select {
 		case <-ctx.Done():
 			return
 		case <-g.publish:
 		case <-ticker.C:
 		}
-		if rest := beatPause - time.Since(sent); rest > 0 && clock.Sleep(ctx, rest) != nil {
+		if rest := minBeatInterval - time.Since(sent); rest > 0 && clock.Sleep(ctx, rest) != nil {
 			return
 		}
 	}
@@ -138,7 +138,7 @@ func (g *gossip) sendDocuments(to *recipient, documents [numDocuments]document) 
 		if d.sum == to.acknowledged[kind] {
 			continue
 		}
-		if len(d.data) > maxDocument {
+		if len(d.data) > maxDocumentSize {
 			g.log.Debug("gossip: document too large to send", "kind", kind, "bytes", len(d.data))
 			continue
 		}
@@ -179,10 +179,10 @@ func (g *gossip) receive(packet []byte) {
 	x := g.exchangeWith(b.ID)
 	x.split = true
 	copy(x.acknowledged[:], b.Has)
-	g.hearAlerts(b.ID, x.alerts, now)
+	g.recordAlerts(b.ID, x.alerts, now)
 	if b.Liveness != nil {
 		x.liveness, x.livenessAt = b.Liveness, now
-		g.joinParts(b.ID, x)
+		g.assembleReport(b.ID, x)
 	}
 }
 
@@ -201,7 +201,7 @@ func (g *gossip) receiveChunk(c chunk) {
 		return
 	}
 	x.received[c.kind] = d.sum
-	g.joinParts(c.sender, x)
+	g.assembleReport(c.sender, x)
 }
 
 // decode stores a document that has arrived.
@@ -225,9 +225,9 @@ func (x *exchange) decode(kind int, data []byte) error {
 	return nil
 }
 
-// joinParts publishes a manager's report. A process has no report until its first details have arrived, because their
-// zero values would look healthy. From then on, its heartbeats alone keep it alive. The caller holds mu.
-func (g *gossip) joinParts(id string, x *exchange) {
+// assembleReport publishes a manager's report. A process has no report until its first details have arrived, because
+// their zero values would look healthy. From then on, its heartbeats alone keep it alive. The caller holds mu.
+func (g *gossip) assembleReport(id string, x *exchange) {
 	if x.liveness != nil && x.details != nil && x.liveness.Incarnation == x.details.Incarnation {
 		report := joinReport(*x.liveness, *x.details)
 		report.Told = x.notifications

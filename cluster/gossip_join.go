@@ -17,13 +17,13 @@ import (
 // managers that are silent. Known addresses are saved in a file, so that the first manager, which has no addresses to
 // join, finds the others after a restart.
 func (g *gossip) join(ctx context.Context) {
-	wait := rejoinEvery / 4
-	said := false
+	wait := rejoinInterval / 4
+	logged := false
 	answered := map[string]time.Time{} // when each configured address last answered
 	for {
 		targets := g.addressesToTry(answered)
 		if len(targets) == 0 {
-			wait = rejoinEvery
+			wait = rejoinInterval
 		}
 		for _, t := range targets {
 			n, err := g.list.Load().Join([]string{g.cfg.names.reachable(ctx, t)})
@@ -33,21 +33,21 @@ func (g *gossip) join(ctx context.Context) {
 			g.noteJoin(t, err)
 			if err == nil && n > 0 {
 				answered[t] = time.Now()
-				wait = rejoinEvery / 4
+				wait = rejoinInterval / 4
 				continue
 			}
-			if !said && g.alone() && len(g.cfg.Join) > 0 {
+			if !logged && g.alone() && len(g.cfg.Join) > 0 {
 				g.log.Info("no other manager reached yet, retrying", "address", t, "err", err)
 			}
 		}
-		said = said || len(targets) > 0
+		logged = logged || len(targets) > 0
 		if !g.alone() {
-			said = false
+			logged = false
 		}
 		if clock.Sleep(ctx, wait) != nil {
 			return
 		}
-		wait = backoff.Delay(wait, rejoinMost, 1)
+		wait = backoff.Delay(wait, maxRejoinInterval, 1)
 	}
 }
 
@@ -76,9 +76,9 @@ func (g *gossip) joinError(id string) string {
 	return g.joinErrors[g.savedAddresses[id]]
 }
 
-// answeredFor is how long to skip a configured address that answered but matches no known manager. Its manager may
-// advertise a different name.
-const answeredFor = time.Minute
+// answeredSkipPeriod is how long to skip a configured address that answered but matches no known manager. Its manager
+// may advertise a different name.
+const answeredSkipPeriod = time.Minute
 
 // addressesToTry lists the addresses worth trying now.
 func (g *gossip) addressesToTry(answered map[string]time.Time) []string {
@@ -86,7 +86,7 @@ func (g *gossip) addressesToTry(answered map[string]time.Time) []string {
 	alone := g.alone()
 	known := g.liveAddresses()
 	for _, a := range g.cfg.Join {
-		if !known[a] && (alone || time.Since(answered[a]) > answeredFor) {
+		if !known[a] && (alone || time.Since(answered[a]) > answeredSkipPeriod) {
 			targets = append(targets, a)
 		}
 	}
@@ -147,9 +147,9 @@ func (g *gossip) forget(id string) {
 	g.saveAddresses()
 }
 
-// learnNames remembers the addresses of the live members' hosts. Non-members are ignored, since they could fill the
-// disk.
-func (g *gossip) learnNames() {
+// cacheHostAddresses remembers the addresses of the live members' hosts. Non-members are ignored, since they could fill
+// the disk.
+func (g *gossip) cacheHostAddresses() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for id, n := range g.nodes {

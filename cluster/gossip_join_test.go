@@ -33,7 +33,7 @@ func TestAddressesToTry(t *testing.T) {
 
 	answered["m1:9060"] = time.Now()
 	want("m1 answered, and goes by another name")
-	answered["m1:9060"] = time.Now().Add(-2 * answeredFor)
+	answered["m1:9060"] = time.Now().Add(-2 * answeredSkipPeriod)
 	want("that was long ago", "m1:9060")
 
 	g.nodes["m1"] = &Node{ID: "m1", Gossip: "m1:9060", Alive: true}

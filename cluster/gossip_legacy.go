@@ -28,7 +28,7 @@ func (g *gossip) sendLegacy(
 		return
 	}
 	for _, a := range alerts {
-		b.Alert = new(shortened(a))
+		b.Alert = new(truncateAlert(a))
 		g.sendJSON(to, b)
 	}
 }
@@ -39,7 +39,7 @@ func (g *gossip) receiveLegacy(n *Node, b beat, now time.Time) {
 	if b.Alert != nil {
 		alerts = append(alerts, *b.Alert)
 	}
-	g.hearAlerts(n.ID, alerts, now)
+	g.recordAlerts(n.ID, alerts, now)
 	if b.Report == nil {
 		return
 	}
@@ -49,8 +49,8 @@ func (g *gossip) receiveLegacy(n *Node, b beat, now time.Time) {
 	g.storeReport(n.ID, *b.Report, now)
 }
 
-// shortened truncates an alert's detail until the alert fits into one packet.
-func shortened(a health.Alert) health.Alert {
+// truncateAlert truncates an alert's detail until the alert fits into one packet.
+func truncateAlert(a health.Alert) health.Alert {
 	for detail := a.Detail; detail != ""; a.Detail = detail + "..." {
 		if encoded, err := json.Marshal(a); err != nil || len(encoded) <= maxAlertBytes {
 			break

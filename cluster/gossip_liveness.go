@@ -18,8 +18,9 @@ func copyLiveness(to, from *health.Report) {
 	to.Stability.Unproven, to.Stability.Untried = from.Stability.Unproven, from.Stability.Untried
 }
 
-// decisiveTexts returns the message fields whose presence matters to the lease. The heartbeat says only which are set.
-func decisiveTexts(r *health.Report) [6]*string {
+// leaseRelevantMessages returns the message fields whose presence matters to the lease. The heartbeat says only which
+// are set.
+func leaseRelevantMessages(r *health.Report) [6]*string {
 	return [...]*string{&r.Reason, &r.Sealed, &r.Unsure, &r.LogProblem, &r.DeafAt, &r.DisagreesWith}
 }
 
@@ -27,9 +28,9 @@ func decisiveTexts(r *health.Report) [6]*string {
 func splitReport(r health.Report) (liveness, details health.Report) {
 	liveness.Incarnation = r.Incarnation
 	copyLiveness(&liveness, &r)
-	for i, text := range decisiveTexts(&r) {
+	for i, text := range leaseRelevantMessages(&r) {
 		if *text != "" {
-			*decisiveTexts(&liveness)[i] = "1"
+			*leaseRelevantMessages(&liveness)[i] = "1"
 		}
 	}
 	copyLiveness(&r, &health.Report{})
@@ -40,8 +41,8 @@ func splitReport(r health.Report) (liveness, details health.Report) {
 // joinReport reverses splitReport. The details may be older or newer than the heartbeat, which takes precedence.
 func joinReport(liveness, details health.Report) health.Report {
 	copyLiveness(&details, &liveness)
-	for i, text := range decisiveTexts(&details) {
-		if *decisiveTexts(&liveness)[i] == "" {
+	for i, text := range leaseRelevantMessages(&details) {
+		if *leaseRelevantMessages(&liveness)[i] == "" {
 			*text = ""
 		} else if *text == "" {
 			*text = textPending

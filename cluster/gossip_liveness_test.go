@@ -69,7 +69,7 @@ func TestEveryPacketFitsTheSmallestMTU(t *testing.T) {
 	if err != nil || len(packet) > maxPayload {
 		t.Errorf("got a heartbeat of %d bytes and error %v, want at most %d bytes: %s", len(packet), err, maxPayload, packet)
 	}
-	if got := len(newDocument(make([]byte, maxDocument)).packets(b.ID, docDetails)[0]); got > maxPayload {
+	if got := len(newDocument(make([]byte, maxDocumentSize)).packets(b.ID, docDetails)[0]); got > maxPayload {
 		t.Errorf("got a chunk of %d bytes, want at most %d", got, maxPayload)
 	}
 	t.Logf("the largest heartbeat has %d of %d bytes", len(packet), maxPayload)
@@ -94,7 +94,7 @@ func TestTheHeartbeatOverridesOldDetails(t *testing.T) {
 
 func FuzzChunks(f *testing.F) {
 	f.Add(newDocument([]byte("{}")).packets("m1", docDetails)[0])
-	f.Add([]byte{chunkMark, 0, 0, 0, 0, 0, 200, 201, 255})
+	f.Add([]byte{chunkMarker, 0, 0, 0, 0, 0, 200, 201, 255})
 	f.Fuzz(func(t *testing.T, packet []byte) {
 		if c, ok := parseChunk(packet); ok {
 			if d, complete := new(assembly).add(c); complete && (c.count != 1 || d.sum != c.sum) {

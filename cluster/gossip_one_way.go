@@ -10,29 +10,29 @@ import (
 // its reports, but receives none.
 
 const (
-	hearingCheck = time.Second
-	deafAfter    = 5 // checks without a fresh heartbeat
+	hearingCheckInterval = time.Second
+	maxSilentChecks      = 5 // checks without a fresh heartbeat
 )
 
 // watchHearing detects whether this member is deaf. While no heartbeats arrive, it periodically resolves its own name
 // again.
 func (c *Cluster) watchHearing() {
-	unheard, led, leaderless := 0, 0, 0 // counts of checks since the last fresh heartbeat
-	for clock.Sleep(c.ctx, hearingCheck) == nil {
+	unheard, withLeader, leaderless := 0, 0, 0 // counts of checks since the last fresh heartbeat
+	for clock.Sleep(c.ctx, hearingCheckInterval) == nil {
 		if c.gossip.hearsAnyone() || len(c.gossip.addresses()) == 0 && len(c.otherVoters()) == 0 {
-			unheard, led, leaderless = 0, 0, 0
+			unheard, withLeader, leaderless = 0, 0, 0
 			c.deaf.Store(false)
 			continue
 		}
 		// Having a leader proves that raft reaches the others. A brief election does not reset the count.
 		if leader, _ := c.Leader(); leader != "" && len(c.otherVoters()) > 0 {
-			led, leaderless = led+1, 0
-		} else if leaderless++; leaderless >= deafAfter {
-			led = 0
+			withLeader, leaderless = withLeader+1, 0
+		} else if leaderless++; leaderless >= maxSilentChecks {
+			withLeader = 0
 		}
-		c.deaf.Store(led >= deafAfter)
-		if unheard++; unheard%deafAfter == 0 {
-			c.gossip.followOwnName(c.ctx)
+		c.deaf.Store(withLeader >= maxSilentChecks)
+		if unheard++; unheard%maxSilentChecks == 0 {
+			c.gossip.readvertiseIfMoved(c.ctx)
 		}
 	}
 }
@@ -41,7 +41,7 @@ func (c *Cluster) watchHearing() {
 func (g *gossip) hearsAnyone() bool {
 	now := g.cfg.Now()
 	for _, n := range g.snapshot() {
-		if now.Sub(n.Seen) < freshFor {
+		if now.Sub(n.Seen) < maxReportAge {
 			return true
 		}
 	}

@@ -240,7 +240,7 @@ func planFound(self string, unheard []string, nodes map[string]Node, now time.Ti
 	}
 	for _, id := range ids {
 		switch n := nodes[id]; {
-		case !n.Alive || now.Sub(n.Seen) >= freshFor:
+		case !n.Alive || now.Sub(n.Seen) >= maxReportAge:
 			return keepWaiting, id + " is silent"
 		case n.Founds && id < self:
 			return keepWaiting, id + " may also found the cluster, and has priority"

@@ -31,7 +31,7 @@ func TestPlanFound(t *testing.T) {
 		{"one has a group, and another is silent", []string{"m1:9060"}, fresh, heard(func(n *Node) { n.Group = "g/m3" }), giveUp, "m3 is in the group g/m3"},
 		{"one had a group, and is gone", nil, fresh, Node{Group: "g/m3"}, giveUp, "m3 is in the group g/m3"},
 		{"one is gone", nil, fresh, heard(func(n *Node) { n.Alive = false }), keepWaiting, "m3 is silent"},
-		{"one said nothing of late", nil, fresh, heard(func(n *Node) { n.Seen = now.Add(-freshFor) }), keepWaiting,
+		{"one said nothing of late", nil, fresh, heard(func(n *Node) { n.Seen = now.Add(-maxReportAge) }), keepWaiting,
 			"m3 is silent"},
 		{"one said nothing yet", nil, Node{Alive: true}, fresh, keepWaiting, "m1 is silent"},
 		{"two may, and this one comes first", nil, fresh, heard(func(n *Node) { n.Founds = true }), foundNow, "m1, m3"},

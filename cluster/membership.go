@@ -134,7 +134,7 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 // seconds to notice a loss, long enough to remove one voter too many.
 func (in membershipInput) live(id string) bool {
 	n := in.nodes[id]
-	return id == in.self || n.Alive && in.now.Sub(n.Seen) < freshFor && !n.stuck && !n.Stalled
+	return id == in.self || n.Alive && in.now.Sub(n.Seen) < maxReportAge && !n.stuck && !n.Stalled
 }
 
 // safeWithout reports whether the live voters are a quorum before and after the removal of a voter, and enough voters

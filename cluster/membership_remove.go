@@ -39,9 +39,10 @@ func (c *Cluster) Remove(ctx context.Context, id string) error {
 // responseTimeout is how long a member may take to answer a ping.
 const responseTimeout = time.Second
 
-// mayLoseVote returns an error if the group would have no quorum of live voters without a member's vote. A voter counts if
-// it answers a ping and has stored the log, since gossip takes seconds to notice a loss. It runs on the leader.
-func (c *Cluster) mayLoseVote(ctx context.Context, id string) error {
+// checkQuorumWithout returns an error if the group would have no quorum of live voters without a member's vote. A voter
+// counts if it answers a ping and has stored the log, since gossip takes seconds to notice a loss. It runs on the
+// leader.
+func (c *Cluster) checkQuorumWithout(ctx context.Context, id string) error {
 	s, ok := c.server(id)
 	if !ok || s.Suffrage != raft.Voter {
 		return nil
@@ -70,10 +71,10 @@ func (c *Cluster) mayLoseVote(ctx context.Context, id string) error {
 // handoffFinishTimeout is how long a removal waits for the last steps of a handoff. They usually take a second.
 const handoffFinishTimeout = 5 * time.Second
 
-// afterHandoff returns the state once a handoff that has moved the lease away from a member has ended, or after
+// awaitHandoffEnd returns the state once a handoff that has moved the lease away from a member has ended, or after
 // handoffFinishTimeout. A stopping holder exits right after the transfer, so its removal may arrive before the target's
 // first block is verified.
-func (c *Cluster) afterHandoff(ctx context.Context, id string) *fsm.State {
+func (c *Cluster) awaitHandoffEnd(ctx context.Context, id string) *fsm.State {
 	ctx, cancel := context.WithTimeout(ctx, handoffFinishTimeout)
 	defer cancel()
 	state, _ := c.waitState(ctx, func(s *fsm.State) bool { // removeHere refuses if the handoff is still running
@@ -85,14 +86,14 @@ func (c *Cluster) afterHandoff(ctx context.Context, id string) *fsm.State {
 
 // removeHere removes and bans a member, on the leader. It is idempotent.
 func (c *Cluster) removeHere(ctx context.Context, id, actor string) (uint64, error) {
-	state := c.afterHandoff(ctx, id)
+	state := c.awaitHandoffEnd(ctx, id)
 	_, recorded := state.Members[id]
 	s, listed := c.server(id)
 	if !recorded && !listed {
 		return 0, fmt.Errorf("%w: %s", ErrUnknownMember, id)
 	}
 	// A change that will be refused must have no side effects, such as a new leader.
-	if err := c.mayLoseVote(ctx, id); err != nil {
+	if err := c.checkQuorumWithout(ctx, id); err != nil {
 		return 0, err
 	}
 	if o, ok := state.HandoffOf(id); ok {

@@ -74,7 +74,7 @@ func TestPlanMembership(t *testing.T) {
 		}, "change the address m2"},
 		"demoted, another one silent": {func(in *membershipInput) {
 			in.nonvoter["m3"] = true
-			edit(in, "m2", func(n *Node) { n.Seen = now.Add(-freshFor) })
+			edit(in, "m2", func(n *Node) { n.Seen = now.Add(-maxReportAge) })
 		}, ""},
 		"the leader moved":              {func(in *membershipInput) { in.address = "else:1" }, "change the address m1"},
 		"the leader moved onto another": {func(in *membershipInput) { in.address = "m2:1" }, ""},

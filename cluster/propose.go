@@ -102,7 +102,7 @@ func (c *Cluster) deliver(ctx context.Context, idempotent bool, try func(leaderS
 		if unknown != nil {
 			giveUp = unknown
 		}
-		pause := time.NewTimer(retryPause / 4)
+		pause := time.NewTimer(retryDelay / 4)
 		select {
 		case <-ctx.Done():
 			pause.Stop()
@@ -169,7 +169,7 @@ func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) 
 		return 0, err
 	}
 	if set, ok := e.Command.(fsm.SetMember); ok && set.Nonvoter != nil && *set.Nonvoter {
-		if err := c.mayLoseVote(ctx, set.ID); err != nil {
+		if err := c.checkQuorumWithout(ctx, set.ID); err != nil {
 			return 0, err
 		}
 	}

@@ -56,7 +56,7 @@ func (c *Cluster) watchDisk(ctx context.Context, leader string, due time.Time) {
 			poke(c.disk.wanted) // check our own disk in time for the motion
 		}
 		m := motion{Term: c.raft.CurrentTerm()}
-		if m.HungAt = c.askHung(leader); m.HungAt == 0 {
+		if m.HungAt = c.queryHungIndex(leader); m.HungAt == 0 {
 			continue
 		}
 		if clock.Sleep(ctx, time.Until(due)) != nil {
@@ -69,8 +69,8 @@ func (c *Cluster) watchDisk(ctx context.Context, leader string, due time.Time) {
 	}
 }
 
-// askHung returns the leader's hungAt, or 0 if it does not respond.
-func (c *Cluster) askHung(leader string) uint64 {
+// queryHungIndex returns the leader's hungAt, or 0 if it does not respond.
+func (c *Cluster) queryHungIndex(leader string) uint64 {
 	if leader == c.cfg.ID {
 		return c.hungAt()
 	}

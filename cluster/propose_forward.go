@@ -147,7 +147,7 @@ func (c *Cluster) handleRequest(ctx context.Context, from string, req request) r
 	if req.Op == opSigned && !c.banned(from) { // on any member, not only the leader
 		return response{Number: req.Number, Blocks: c.forwarding.signed(req.Slot)}
 	}
-	if req.Op == opMotion && req.Motion != nil && !c.banned(from) && c.mayPropose(from, nil) == nil { // likewise
+	if req.Op == opMotion && req.Motion != nil && !c.banned(from) && c.checkProposer(from, nil) == nil { // likewise
 		return response{Number: req.Number, Stance: new(c.handleMotion(from, *req.Motion))}
 	}
 	index, err := c.serve(ctx, from, req)
@@ -189,7 +189,7 @@ func (c *Cluster) serve(ctx context.Context, from string, req request) (uint64, 
 		if e.By != from {
 			return 0, fmt.Errorf("%s forwarded an entry of %q", from, e.By)
 		}
-		if err := c.mayPropose(from, e.Command); err != nil {
+		if err := c.checkProposer(from, e.Command); err != nil {
 			return 0, err
 		}
 		c.count.forwardedIn.Add(1)
@@ -199,7 +199,7 @@ func (c *Cluster) serve(ctx context.Context, from string, req request) (uint64, 
 		state, _ := c.View()
 		return state.Index, err
 	case opTransfer:
-		if err := c.mayPropose(from, nil); err != nil {
+		if err := c.checkProposer(from, nil); err != nil {
 			return 0, err
 		}
 		return 0, c.transferHere(ctx, req.Member)
@@ -208,7 +208,7 @@ func (c *Cluster) serve(ctx context.Context, from string, req request) (uint64, 
 	case opPing:
 		return 0, nil
 	case opRemove:
-		if err := c.mayPropose(from, nil); err != nil {
+		if err := c.checkProposer(from, nil); err != nil {
 			return 0, err
 		}
 		return c.removeHere(ctx, req.Member, req.Actor)
@@ -216,8 +216,8 @@ func (c *Cluster) serve(ctx context.Context, from string, req request) (uint64, 
 	return 0, fmt.Errorf("unknown request %q", req.Op)
 }
 
-// mayPropose refuses changes that a member may not make. cmd is nil for requests other than commands.
-func (c *Cluster) mayPropose(from string, cmd fsm.Command) error {
+// checkProposer refuses changes that a member may not make. cmd is nil for requests other than commands.
+func (c *Cluster) checkProposer(from string, cmd fsm.Command) error {
 	state, _ := c.View()
 	return state.MayPropose(from, cmd)
 }

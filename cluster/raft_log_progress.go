@@ -52,7 +52,7 @@ func (c *Cluster) watchProgress() {
 // bestApplied returns the highest applied index among the other live members of this group.
 func (c *Cluster) bestApplied() (best uint64) {
 	for id, n := range c.gossip.snapshot() {
-		if c.isMember(id) && n.Group == c.streams.groupID() && c.cfg.Now().Sub(n.Seen) < freshFor {
+		if c.isMember(id) && n.Group == c.streams.groupID() && c.cfg.Now().Sub(n.Seen) < maxReportAge {
 			best = max(best, n.Applied)
 		}
 	}
@@ -64,14 +64,14 @@ func (c *Cluster) logProblem() string {
 	if failure := c.disk.watch.failure(c.raft.LastIndex()); failure != nil {
 		return "it cannot be written: " + failure.Error()
 	}
-	if id := c.disagreesWith(); id != "" {
+	if id := c.unresolvedRival(); id != "" {
 		return "it contradicts the log of " + id
 	}
 	applied := c.raft.AppliedIndex()
 	if applied >= c.overdueIndex.Load() {
 		return ""
 	}
-	if silence, heard := c.lastContact(); !heard || silence > freshFor {
+	if silence, heard := c.lastContact(); !heard || silence > maxReportAge {
 		return fmt.Sprintf("no leader reaches its raft port since entry %d; check the firewall and the certificates", applied)
 	}
 	return fmt.Sprintf("it lags at entry %d although the leader reaches it; check its disk and its network", applied)

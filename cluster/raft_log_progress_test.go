@@ -39,17 +39,17 @@ func TestAFreezeIsNoStallOfTheDisk(t *testing.T) {
 }
 
 func TestAnAlertFitsAPacketAndExpires(t *testing.T) {
-	a, now := shortened(health.Alert{Code: "x", Detail: strings.Repeat("<é", 900)}), time.Unix(100, 0)
+	a, now := truncateAlert(health.Alert{Code: "x", Detail: strings.Repeat("<é", 900)}), time.Unix(100, 0)
 	if encoded, _ := json.Marshal(a); len(encoded) > maxAlertBytes || !strings.HasPrefix(a.Detail, "<é") {
 		t.Errorf("%d bytes: %s", len(encoded), encoded)
 	}
-	g := &gossip{alerts: map[string][]heardAlert{}}
-	g.hearAlerts("b", []health.Alert{a}, now)
-	g.hearAlerts("b", []health.Alert{a}, now)
-	if g.hearAlerts("b", nil, now.Add(alertLifetime)); len(g.alerts["b"]) != 1 {
+	g := &gossip{alerts: map[string][]receivedAlert{}}
+	g.recordAlerts("b", []health.Alert{a}, now)
+	g.recordAlerts("b", []health.Alert{a}, now)
+	if g.recordAlerts("b", nil, now.Add(alertLifetime)); len(g.alerts["b"]) != 1 {
 		t.Fatalf("got %d alerts, want 1", len(g.alerts["b"]))
 	}
-	if g.hearAlerts("b", nil, now.Add(2*alertLifetime)); len(g.alerts["b"]) != 0 {
+	if g.recordAlerts("b", nil, now.Add(2*alertLifetime)); len(g.alerts["b"]) != 0 {
 		t.Error("it outlives its cause")
 	}
 }

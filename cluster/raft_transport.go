@@ -60,7 +60,7 @@ type transport struct {
 	inflight sync.WaitGroup
 }
 
-const retryPause = 100 * time.Millisecond
+const retryDelay = 100 * time.Millisecond
 
 // AppendEntries implements raft.Transport.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
@@ -86,7 +86,7 @@ func (t *transport) replicate(id raft.ServerID, target raft.ServerAddress, req *
 	req = t.check.stamped(req)
 	err := t.NetworkTransport.AppendEntries(id, target, req, resp)
 	for err != nil && t.stillReplicating(id, target, req.Term) {
-		timer := time.NewTimer(retryPause)
+		timer := time.NewTimer(retryDelay)
 		select {
 		case <-timer.C:
 		case <-t.stop:
