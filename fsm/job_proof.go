@@ -12,8 +12,8 @@ const proofSince = 8
 // cleared the job.
 const unprovenSince = 10
 
-// foundingSince is the entry version starting with which an earlier cluster is assumed to have run until this one was
-// founded.
+// foundingSince is the entry version that introduced the assumption that an earlier cluster may have signed until this
+// one was founded.
 const foundingSince = 11
 
 // Unrecorded is a period that the log has no record of, in Unix ms. Since is 0 if its start is unknown.

@@ -32,9 +32,9 @@ type Lease struct {
 // Open reports whether the state allows the holder to sign.
 func (l Lease) Open() bool { return l.Epoch > 0 && !l.Released }
 
-// Grant creates a new lease. Accepted iff the epoch is the current one plus 1, the holder is allowed to produce, and
-// the incarnation is the one in its record, First > current Last, First <= Last and Last-First < MaxLease. Only the
-// leader proposes it.
+// Grant creates a new lease. Accepted iff the epoch is the current one plus 1, the holder is allowed to produce, the
+// incarnation is the one in its record, First > current Last, First <= Last and Last-First < MaxLease. Only the leader
+// proposes it.
 type Grant struct {
 	Epoch       uint64     `json:"epoch"`
 	Holder      string     `json:"holder"`

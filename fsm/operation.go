@@ -73,7 +73,7 @@ type Handoff struct {
 	To    string `json:"to"`
 	When  string `json:"when"`  // "safe" or "now"
 	From  string `json:"from"`  // holder at the start
-	Epoch uint64 `json:"epoch"` // lease epoch at the start; if it changes early, something else has moved production
+	Epoch uint64 `json:"epoch"` // at the start; if it changes before the transfer, something else moved the lease
 }
 
 // Current returns the current step; zero when the operation has ended.

@@ -17,7 +17,7 @@ type Plan struct {
 	Blocks uint32 `json:"blocks,omitempty"` // interval in blocks; exactly one of the three is set
 	Jitter int64  `json:"jitter,omitempty"` // ms: largest random delay of each firing
 	// Blackout is the time before and after each of our windows in which the plan does not fire, in ms. It applies only
-	// if the schedule leaves a gap.
+	// if the schedule leaves a long enough gap.
 	Blackout int64 `json:"blackout,omitempty"`
 	CatchUp  bool  `json:"catch_up,omitempty"` // run a missed firing once, later; otherwise skip it
 	Late     int64 `json:"late,omitempty"`     // ms after which a firing counts as missed; 0: at the next due time

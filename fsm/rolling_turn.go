@@ -61,7 +61,7 @@ type TurnOperation struct {
 	Members  []string `json:"members,omitempty"` // members that perform the step; empty means the leader
 	Deadline int64    `json:"deadline"`          // Unix ms
 	Fault    string   `json:"fault,omitempty"`   // reason for the rollback; with StepUndo, and with StepHandOver before it
-	Why      string   `json:"why,omitempty"`     // for a backup operation: why this member was chosen. Version 4
+	Why      string   `json:"why,omitempty"`     // with a task's first member step: why it was chosen. Version 4
 }
 
 func (TurnOperation) Kind() string { return "operation.turn" }

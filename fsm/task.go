@@ -16,7 +16,7 @@ const (
 	StepCopy    = "copy"    // node is stopped, copied, started and checked
 	StepStore   = "store"   // the rest is stored, read back and committed
 	StepFetch   = "fetch"   // the backup is downloaded next to the node's data, which stays untouched
-	StepReplace = "replace" // node is stopped, its data swapped for the backup's, started and checked
+	StepReplace = "replace" // stop the node, move its data aside, start on the backup, check
 	StepCheck   = "check"
 	StepSweep   = "sweep"
 	StepScan    = "scan"
@@ -39,7 +39,7 @@ const autoRestoreInterval = 3_600_000
 
 // Task is the request for a backup operation. Version 4.
 type Task struct {
-	Member     string   `json:"member,omitempty"` // who runs it; the leader chooses, except for a restore
+	Member     string   `json:"member,omitempty"` // who runs it; if empty, the leader chooses. A restore needs it
 	Repository string   `json:"repository,omitempty"`
 	Copies     string   `json:"copies,omitempty"`  // for a backup: what is copied
 	Backup     string   `json:"backup,omitempty"`  // id of the backup to make, restore or verify; a new one needs an id that was never used

@@ -89,8 +89,8 @@ func (s *State) checkTaskMember(o Operation, step, id string) error {
 		return ErrMember.with("%q", id)
 	case o.Task.Member != "" && o.Task.Member != id:
 		return ErrStep.with("this operation must run on %q", o.Task.Member)
-	// A dead process's lease does not count, and the node to restore may be the only one. A member that has become the
-	// holder may store copied data; that step waits until it has lost the lease (package operations).
+	// A restore ignores a dead process's lease, which is unusable, since there may be no other node. A member that has
+	// become the holder may store copied data; that step waits until it has lost the lease (package operations).
 	case (o.onNode() || o.Task.Trial) && step != StepStore && s.Lease.Open() && s.Lease.Holder == id && (o.Kind != KindRestore || s.Lease.Incarnation == m.Incarnation) &&
 		!s.MayInterrupt(o):
 		return ErrHolds.with("%q", id)
