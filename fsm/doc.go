@@ -7,4 +7,6 @@
 // Read lease.go first: it holds the rules that guarantee that no slot is ever signed twice (docs/design/lease.md). Then
 // read state.go (what is stored), command.go (how an entry is encoded and applied) and operation.go (the framework for
 // long operations).
+//
+// "Version N" in a comment is the entry version that introduced a command or field (see EntryVersion).
 package fsm

@@ -280,7 +280,7 @@ func (c RemoveJob) apply(s *State, e Entry) error {
 	switch {
 	case err != nil:
 		return err
-	case len(j.Files) > 0: // its members would add it again at once
+	case len(j.Files) > 0: // the members that have the file would add it again at once
 		return ErrJobFile.with("%q", c.ID)
 	case c.Force:
 	case j.Firing != nil && j.Firing.Tx != nil:

@@ -29,7 +29,7 @@ func (i Item) Name() string {
 // Expired reports whether the item should be gone at a time in Unix ms.
 func (i Item) Expired(at int64) bool { return i.Expires != 0 && i.Expires <= at }
 
-// liveKeepSince is the entry version starting with which changing a job's Keep affects existing items.
+// liveKeepSince is the entry version that made a change to a job's Keep apply to existing items.
 const liveKeepSince = 11
 
 // expiryAfter returns when the item expires under a job's Keep.
@@ -102,7 +102,7 @@ func (j *Job) endRemoval(f *Firing, outcome JobOutcome, at int64) {
 	j.Swept = at
 	i := j.itemIndex(f.Trigger.Subject)
 	switch {
-	case i < 0: // forgotten meanwhile
+	case i < 0: // already removed by ForgetItem
 	case outcome == JobDone:
 		j.dropItem(i)
 	default:

@@ -56,7 +56,7 @@ func (s *State) completeUntil() int64 {
 			}
 		}
 	}
-	if at > s.Continuity.At+2*inclusionWindow { // confirmations are more frequent, so a wrong clock stamped that firing
+	if at > s.Continuity.At+2*inclusionWindow { // too long after a confirmation, so the clock was wrong
 		return s.Continuity.At
 	}
 	return at

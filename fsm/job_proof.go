@@ -4,12 +4,12 @@ import (
 	"slices"
 )
 
-// proofSince is the entry version starting with which an action marked as a possible repeat gets an attempt to prove
-// that it is not a repeat. In earlier versions it is in doubt at once.
+// proofSince is the entry version that gave an action marked as a possible repeat an attempt to prove that it is not
+// one. In earlier versions it is in doubt at once.
 const proofSince = 8
 
-// unprovenSince is the entry version starting with which a job's followers need their own proof, unless blocks have
-// cleared the job.
+// unprovenSince is the entry version that made a job's followers need their own proof, unless blocks have cleared the
+// job.
 const unprovenSince = 10
 
 // foundingSince is the entry version that introduced the assumption that an earlier cluster may have signed until this
@@ -114,7 +114,7 @@ func (s *State) markOldFile(j *Job, e Entry) {
 	case modified < s.Unrecorded.Until:
 		lost = s.Unrecorded
 	}
-	if when.After != 0 { // an earlier success would not hold this firing back
+	if when.After != 0 { // an earlier success would not delay this firing
 		lost.Since = max(lost.Since, e.At-when.After)
 	}
 	if lost.Until > 0 && lost.Since < lost.Until+inclusionWindow && s.useVersion(proofSince) {

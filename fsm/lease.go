@@ -56,9 +56,9 @@ type Extend struct {
 	Final       chain.Block `json:"final,omitzero"` // advances State.Final. Version 7
 }
 
-// Release shrinks the lease to what was signed and ends it. Accepted under the conditions of an extension, with First-1
-// <= Signed <= Last. The proposer closes its gate for this epoch first and never reopens it, whatever the outcome [S1].
-// No other member may shrink the range [S3].
+// Release shrinks the lease to what was signed and ends it. Accepted like an extension, with First-1 <= Signed <= Last.
+// The proposer closes its gate for this epoch first and never reopens it, whatever the outcome [S1]. No other member
+// may shrink the range [S3].
 type Release struct {
 	Epoch       uint64      `json:"epoch"`
 	Incarnation string      `json:"incarnation"`

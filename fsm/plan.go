@@ -7,7 +7,7 @@ const (
 )
 
 // Plan is a recurring backup operation, due at a time or at a block. One entry fires it and sets the next due time, so
-// that it fires once even if several members believe they lead. Version 4.
+// that it fires once even if several members believe they are the leader. Version 4.
 type Plan struct {
 	ID     string `json:"id"`
 	Name   string `json:"kind"`             // kind of operation: backup, verify or sweep

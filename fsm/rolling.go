@@ -11,8 +11,8 @@ import (
 // Version 3.
 const (
 	KindRestart = "restart" // stop and start
-	KindUpgrade = "upgrade" // with another version of nodeos
-	KindRollout = "rollout" // with another config.ini
+	KindUpgrade = "upgrade" // with a different version of nodeos
+	KindRollout = "rollout" // with a different config.ini
 )
 
 // The steps of rolling operations; the first one is StepValidate. A step is performed by the leader, or by the members
@@ -177,8 +177,8 @@ func (s *State) Working(member string) (Operation, bool) {
 	return Operation{}, false
 }
 
-// Halted returns the operation for which a member's nodeos is writing a chain snapshot. nodeos does nothing else
-// meanwhile.
+// Halted returns the operation for which a member's nodeos is writing a chain snapshot. nodeos blocks until that is
+// done.
 func (s *State) Halted(member string) (Operation, bool) {
 	for _, o := range s.RunningOperations() {
 		if p, ok := o.Current().Part(member); ok && o.Current().Name == StepSnapshot && p.Ended == 0 {

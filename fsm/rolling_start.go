@@ -48,7 +48,7 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 			return ErrAsked.with("a configuration is given for a member that does not take part")
 		}
 		if !slices.ContainsFunc(r.Members, func(id string) bool { return s.Homes[id].Runs.Overlaid != s.Cluster.Overlaid }) {
-			r.Overlaid = s.Cluster.Overlaid // otherwise the rollout is for an earlier overlay and proves nothing about this one
+			r.Overlaid = s.Cluster.Overlaid // otherwise the rollout is for an earlier overlay and does not test this one
 		}
 	}
 	if u := r.Upgrade; u != nil {

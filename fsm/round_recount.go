@@ -29,8 +29,7 @@ type SettleWindow struct {
 	Window Window `json:"window"`
 }
 
-// NoteGap records that some of our windows passed uncounted, so that the totals are not mistaken for complete. Version
-// 6.
+// NoteGap records that some of our windows passed uncounted, so the totals are not mistaken for complete. Version 6.
 type NoteGap struct {
 	Gap Gap `json:"gap"`
 }

@@ -69,7 +69,7 @@ type Task struct {
 	Cancel bool   `json:"cancel,omitempty"` // an operator asked to stop; the member restarts its node first
 }
 
-// mentionsHistory reports whether a task, which may be nil, has a field of entry version 9.
+// mentionsHistory reports whether t, which may be nil, uses a field added in entry version 9.
 func (t *Task) mentionsHistory() bool { return t != nil && (t.ReplaceHistory || t.KeepHistory) }
 
 // isGiven is a nil-safe accessor for Given.

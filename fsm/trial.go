@@ -92,7 +92,7 @@ func (o Operation) ChangedAt(member string) int64 {
 	return 0
 }
 
-// trialFrom returns the trial that an operation has begun on a member; ok is false if it has not changed its node.
+// trialFrom returns the trial that an operation has begun on a member; ok is false if the node was not changed.
 func (s *State) trialFrom(o Operation, member string) (t Trial, ok bool) {
 	runs := s.Homes[member].Runs
 	t = Trial{Operation: o.ID, Since: o.ChangedAt(member), Tag: runs.Tag, Config: runs.Config}
