@@ -72,7 +72,7 @@ func (PutInvite) Kind() string { return "invite.put" }
 
 func (UseInvite) Kind() string { return "invite.use" }
 
-func (c PutToken) minVersion() uint32 { return sinceIf(6, c.Token.Role == RoleWorker) }
+func (c PutToken) minVersion() uint32 { return versionIf(6, c.Token.Role == RoleWorker) }
 
 func (c PutToken) apply(s *State, e Entry) error {
 	t := c.Token

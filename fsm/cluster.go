@@ -89,9 +89,9 @@ type PatchCluster struct {
 }
 
 func (c SetCluster) minVersion() uint32 {
-	return max(sinceIf(3, c.hasPatchOnlyFields()), sinceIf(5, c.Cluster.MaintenanceUntil != 0),
-		sinceIf(6, c.Cluster.FixedLease),
-		sinceIf(8, c.Cluster.NoProducer))
+	return max(versionIf(3, c.hasPatchOnlyFields()), versionIf(5, c.Cluster.MaintenanceUntil != 0),
+		versionIf(6, c.Cluster.FixedLease),
+		versionIf(8, c.Cluster.NoProducer))
 }
 
 func (c SetCluster) hasPatchOnlyFields() bool {
@@ -100,8 +100,8 @@ func (c SetCluster) hasPatchOnlyFields() bool {
 }
 
 func (c PatchCluster) minVersion() uint32 {
-	return max(sinceIf(3, c.Overlay != nil || c.TakeOver != nil), sinceIf(5, c.Until != 0),
-		sinceIf(6, c.ChainID != nil || c.FixedLease != nil))
+	return max(versionIf(3, c.Overlay != nil || c.TakeOver != nil), versionIf(5, c.Until != 0),
+		versionIf(6, c.ChainID != nil || c.FixedLease != nil))
 }
 
 func (PatchCluster) Kind() string { return "cluster.patch" }

@@ -37,14 +37,14 @@ func (c NoteCrash) apply(s *State, e Entry) error {
 	s.replaceOperation(o)
 	s.updateTrials(o)
 	if o.Outcome != Running && o.Kind == KindRollout {
-		s.refuseAfterEnd(e, o, c.Member)
+		s.revertAfterLateCrash(e, o, c.Member)
 	}
 	return nil
 }
 
-// refuseAfterEnd rolls back a member whose node crashed with the configuration of a finished rollout. If that rollout
-// did not succeed, its other members are rolled back too, and an unproven overlay is discarded.
-func (s *State) refuseAfterEnd(e Entry, o Operation, crashed string) {
+// revertAfterLateCrash rolls back a member whose node crashed with the configuration of a finished rollout. If that
+// rollout did not succeed, its other members are rolled back too, and an unproven overlay is discarded.
+func (s *State) revertAfterLateCrash(e Entry, o Operation, crashed string) {
 	for _, id := range o.Roll.Done {
 		h, exists := s.Homes[id]
 		if exists && h.Config == o.Roll.Configs[id] && (id == crashed || o.Outcome != Done) {

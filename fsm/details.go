@@ -68,7 +68,7 @@ func (d Details) clipped() Details {
 }
 
 // minVersion returns the entry version of a command that carries d.
-func (d Details) minVersion() uint32 { return sinceIf(detailsVersion, d != Details{}) }
+func (d Details) minVersion() uint32 { return versionIf(detailsVersion, d != Details{}) }
 
 // Compatible returns c without its details and causes if some member cannot read them. Its text fields carry the same
 // information, so a failover or an alarm never has to wait for an upgrade.

@@ -33,7 +33,7 @@ func (c FenceHistory) apply(s *State, e Entry) error {
 		}
 	}
 	if lost, marked := c.lostSpan(s, e.At); !marked {
-		s.doubtJobs(e, lost)
+		s.markPossibleRepeats(e, lost)
 	}
 	return nil
 }

@@ -21,13 +21,13 @@ func acceptsDowntime(r *Roll, t *Task) bool { return r != nil && r.Downtime || t
 
 func (c PutPlan) minVersion() uint32 {
 	t := c.Plan.Task
-	return max(sinceIf(8, t.Downtime), sinceIf(9, t.mentionsHistory()), sinceIf(10, t.Given || c.Plan.NoRetry),
-		sinceIf(11, c.Plan.verifiesOneKind()))
+	return max(versionIf(8, t.Downtime), versionIf(9, t.hasHistoryOptions()), versionIf(10, t.Given || c.Plan.NoRetry),
+		versionIf(11, c.Plan.verifiesOneKind()))
 }
 
 func (c FirePlan) minVersion() uint32 {
 	if c.Start == nil || c.Start.Task == nil {
 		return 1
 	}
-	return max(sinceIf(8, c.Start.Task.Downtime), sinceIf(9, c.Start.Task.mentionsHistory()), sinceIf(10, c.Start.Task.Given))
+	return max(versionIf(8, c.Start.Task.Downtime), versionIf(9, c.Start.Task.hasHistoryOptions()), versionIf(10, c.Start.Task.Given))
 }

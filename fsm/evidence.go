@@ -49,9 +49,9 @@ func (o Operation) partAt(name, member string) Part {
 	return Part{}
 }
 
-// proveOverlay forgets the previous overlay once all nodes have the current one, even if no single rollout completed.
+// confirmOverlay forgets the previous overlay once all nodes have the current one, even if no single rollout completed.
 // Otherwise the next mistake in any file would discard it.
-func (s *State) proveOverlay() {
+func (s *State) confirmOverlay() {
 	missingOverlay := func(id string) bool {
 		runs := s.Homes[id].Runs
 		return s.Members[id].HasNode() && (runs.Overlaid != s.Cluster.Overlaid || runs.Offers != "")

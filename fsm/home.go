@@ -46,7 +46,7 @@ func (c PutHome) apply(s *State, _ Entry) error {
 	h := s.Homes[c.Member]
 	h.Runs = c.Runs
 	s.Homes = withKey(s.Homes, c.Member, h)
-	s.proveOverlay()
+	s.confirmOverlay()
 	return nil
 }
 
@@ -101,10 +101,10 @@ func (s *State) revertDesired(member, kind string, id uint64, r Roll) {
 	s.Homes = withKey(s.Homes, member, h)
 }
 
-// endHomes cleans up after an operation: unfinished members return to their previous version and configuration, and an
-// overlay that failed on a node is reverted. Once one member has passed a hard fork, all stay on the new version. A
+// cleanUpHomes cleans up after an operation: unfinished members return to their previous version and configuration, and
+// an overlay that failed on a node is reverted. Once one member has passed a hard fork, all stay on the new version. A
 // finished member is reverted too if it crashed later; in a rollout, one crash reverts them all.
-func (s *State) endHomes(e Entry, o Operation) {
+func (s *State) cleanUpHomes(e Entry, o Operation) {
 	r, failed := o.Roll, false
 	if o.Kind == KindRestart {
 		return
@@ -128,7 +128,7 @@ func (s *State) endHomes(e Entry, o Operation) {
 	case failed:
 		s.discardOverlay(e, o)
 	}
-	s.proveOverlay()
+	s.confirmOverlay()
 }
 
 // discardOverlay restores the previous overlay, because a rollout has failed with the current one.

@@ -107,7 +107,7 @@ type RemoveJob struct {
 func (PutJob) Kind() string { return "job.put" }
 
 func (c PutJob) minVersion() uint32 {
-	return sinceIf(7, c.Spec.When.Follows != "" || len(c.Spec.MoreActions)+len(c.Spec.Action.Cosigners) > 0)
+	return versionIf(7, c.Spec.When.Follows != "" || len(c.Spec.MoreActions)+len(c.Spec.Action.Cosigners) > 0)
 }
 
 func (WithdrawJobFile) Kind() string { return "job.withdraw" }
@@ -143,7 +143,7 @@ func (c PutJob) apply(s *State, e Entry) error {
 			return nil
 		}
 	}
-	if err := s.roomForJob(c.Spec); err != nil {
+	if err := s.checkJobLimits(c.Spec); err != nil {
 		return err
 	}
 	if err := s.checkFollows(c.Spec); err != nil {
@@ -172,7 +172,7 @@ func (c PutJob) apply(s *State, e Entry) error {
 	}
 	j.Spec, j.File, j.Revision, j.Actor = c.Spec, c.File, e.Index, clip(e.Actor)
 	if !known && c.File != nil {
-		s.markOldFile(&j, e)
+		s.markPreexistingJob(&j, e)
 	}
 	s.putJob(j)
 	s.addHistory(e, "job.put", j.Spec.ID, "%s", j.Spec.Kind)
@@ -212,8 +212,8 @@ func (j *Job) setDue(when JobSchedule, due int64) error {
 	return nil
 }
 
-// roomForJob checks the limits that all jobs share, as if spec replaced the job with the same name.
-func (s *State) roomForJob(spec JobSpec) error {
+// checkJobLimits checks the limits that all jobs share, as if spec replaced the job with the same name.
+func (s *State) checkJobLimits(spec JobSpec) error {
 	jobs := withKey(s.Jobs, spec.ID, Job{Spec: spec})
 	size, rate := 0, int64(0)
 	for id, j := range jobs {

@@ -13,7 +13,7 @@ type LostLog struct {
 }
 
 const (
-	lostLogDoubt = "it was due in the part of the log that was lost with the majority"
+	lostLogReason = "it was due in the part of the log that was lost with the majority"
 	// inclusionWindow is how long after it was signed a transaction can still get into a block, in ms.
 	inclusionWindow = 30_000
 )
@@ -61,16 +61,16 @@ func (c FireJob) MayRepeat(j Job) bool {
 
 // markInDoubt makes a firing wait for the operator.
 func (s *State) markInDoubt(j *Job, e Entry, reason string) {
-	j.Firing.Doubt, j.Firing.Trigger.MayRepeat = jobText(reason, maxJobText), true
+	j.Firing.Doubt, j.Firing.Trigger.MayRepeat = truncateJobText(reason, maxJobText), true
 	s.addHistory(e, "job.in_doubt", j.Spec.ID, "firing %d: %s", j.NextFiring(), reason)
 }
 
-// doubtJobs marks as a possible repeat whatever the lost members may have fired. Command and worker jobs are marked
-// too. They run again, but an action that follows them must not. Attempts may be running. An earlier, unresolved mark
-// is widened.
+// markPossibleRepeats marks as a possible repeat whatever the lost members may have fired. Command and worker jobs are
+// marked too. They run again, but an action that follows them must not. Attempts may be running. An earlier, unresolved
+// mark is widened.
 //
 // A cluster that is held at version 6 cannot store the marks, so it disables the affected actions instead.
-func (s *State) doubtJobs(e Entry, lost Unrecorded) {
+func (s *State) markPossibleRepeats(e Entry, lost Unrecorded) {
 	canProve, live, before := s.useVersion(proofSince), s.useVersion(outageSince), s.Jobs
 	if live {
 		s.Unrecorded = s.Unrecorded.followedBy(lost)
@@ -99,13 +99,13 @@ func (s *State) doubtJobs(e Entry, lost Unrecorded) {
 		switch isAction := j.Spec.Kind == JobAction; {
 		case s.useVersion(7):
 			if j.NeedsProof() && !j.InDoubt() && !canProve {
-				s.markInDoubt(&j, e, lostLogDoubt)
+				s.markInDoubt(&j, e, lostLogReason)
 			}
 			s.putJob(j)
 		case isAction && j.MayHaveFired() && !j.Disabled:
 			unmarked.Disabled, unmarked.Queue = true, nil
 			s.putJob(unmarked)
-			s.addHistory(e, "job.disabled", id, "%s", lostLogDoubt)
+			s.addHistory(e, "job.disabled", id, "%s", lostLogReason)
 		}
 	}
 }

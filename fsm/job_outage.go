@@ -33,9 +33,9 @@ func (c ConfirmLog) apply(s *State, e Entry) error {
 		s.markOverdueActions(e)
 	}
 	if c.Outage {
-		s.doubtJobs(e, Unrecorded{Since: min(s.completeUntil(), e.At), Until: e.At})
+		s.markPossibleRepeats(e, Unrecorded{Since: min(s.completeUntil(), e.At), Until: e.At})
 		if e.At < s.Continuity.At-inclusionWindow { // a clock was ahead; jobs must not wait until that time
-			s.endDoubtAt(e.At)
+			s.capLostPeriods(e.At)
 		}
 	}
 	s.Continuity = Continuity{At: e.At, Voters: maps.Clone(c.Voters)}
@@ -62,8 +62,8 @@ func (s *State) completeUntil() int64 {
 	return at
 }
 
-// endDoubtAt shortens the lost periods that extend past a given time.
-func (s *State) endDoubtAt(at int64) {
+// capLostPeriods shortens the lost periods that extend past a given time.
+func (s *State) capLostPeriods(at int64) {
 	s.Unrecorded.Until = min(s.Unrecorded.Until, at)
 	for _, j := range s.Jobs {
 		j.Lost.Until = min(j.Lost.Until, at)

@@ -98,9 +98,9 @@ func (s *State) lostSince(j Job) int64 {
 	return since
 }
 
-// markOldFile marks a new job whose file predates the log's record, since an earlier cluster, or members lost in a
-// recovery, may have fired it [J6]. Only After and AtBlock schedules can be due immediately.
-func (s *State) markOldFile(j *Job, e Entry) {
+// markPreexistingJob marks a new job whose file predates the log's record, since an earlier cluster, or members lost in
+// a recovery, may have fired it [J6]. Only After and AtBlock schedules can be due immediately.
+func (s *State) markPreexistingJob(j *Job, e Entry) {
 	when := j.Spec.When
 	if when.After == 0 && when.AtBlock == 0 {
 		return
@@ -176,7 +176,7 @@ type ClearFiring struct {
 
 func (ClearFiring) Kind() string { return "job.clear" }
 
-func (c ClearFiring) minVersion() uint32 { return sinceIf(unprovenSince, c.Unproven) }
+func (c ClearFiring) minVersion() uint32 { return versionIf(unprovenSince, c.Unproven) }
 
 func (c ClearFiring) apply(s *State, e Entry) error {
 	j, _, err := s.attempt(c.ID, c.Attempt)

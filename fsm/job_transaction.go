@@ -34,7 +34,7 @@ type ExpireTransaction struct {
 
 func (CommitTransaction) Kind() string { return "job.sign" }
 
-func (c CommitTransaction) minVersion() uint32 { return sinceIf(7, len(c.Tx.Cosignatures) > 0) }
+func (c CommitTransaction) minVersion() uint32 { return versionIf(7, len(c.Tx.Cosignatures) > 0) }
 
 func (ExpireTransaction) Kind() string { return "job.expire" }
 

@@ -92,24 +92,24 @@ func (Release) Kind() string { return "lease.release" }
 func (Transfer) Kind() string { return "lease.transfer" }
 
 func (c Grant) minVersion() uint32 {
-	return max(c.Details.minVersion(), sinceIf(finalSince, c.Rollback))
+	return max(c.Details.minVersion(), versionIf(finalSince, c.Rollback))
 }
 
-func (c Extend) minVersion() uint32 { return sinceIf(finalSince, c.Final != chain.Block{}) }
+func (c Extend) minVersion() uint32 { return versionIf(finalSince, c.Final != chain.Block{}) }
 
-func (c Release) minVersion() uint32 { return sinceIf(finalSince, c.Final != chain.Block{}) }
+func (c Release) minVersion() uint32 { return versionIf(finalSince, c.Final != chain.Block{}) }
 
 func (c Grant) apply(s *State, e Entry) error {
 	if c.Epoch != s.Lease.Epoch+1 {
 		return ErrEpoch.with("the grant is for epoch %d, but the next epoch is %d", c.Epoch, s.Lease.Epoch+1)
 	}
-	if err := s.mayHold(c.Holder, c.Incarnation); err != nil {
+	if err := s.checkHolder(c.Holder, c.Incarnation); err != nil {
 		return err
 	}
 	if c.First <= s.Lease.Last {
 		return ErrRange.with("first slot %d is not after the last granted slot %d", c.First, s.Lease.Last)
 	}
-	if err := s.mayGrant(c.First, c.Last); err != nil {
+	if err := s.checkGrantRange(c.First, c.Last); err != nil {
 		return err
 	}
 	if c.Rollback {
@@ -131,13 +131,13 @@ func (c Grant) apply(s *State, e Entry) error {
 }
 
 func (c Extend) apply(s *State, _ Entry) error {
-	if err := s.mayChange(c.Epoch, c.Incarnation); err != nil {
+	if err := s.checkLeaseOwner(c.Epoch, c.Incarnation); err != nil {
 		return err
 	}
 	if c.Last <= s.Lease.Last || c.Last-s.Lease.Last > MaxLease || c.Last > maxSlot {
 		return ErrRange.with("last slot %d must be 1 to %d slots after %d", c.Last, MaxLease, s.Lease.Last)
 	}
-	if err := s.mayReach(c.Last); err != nil {
+	if err := s.checkNotYielded(c.Last); err != nil {
 		return err
 	}
 	s.Lease.Last = c.Last
@@ -162,11 +162,11 @@ func (c Transfer) apply(s *State, e Entry) error {
 	if err := s.release(c.Epoch, c.Incarnation, c.Signed, c.Block); err != nil {
 		return err
 	}
-	if err := s.mayHold(c.To, c.ToIncarnation); err != nil {
+	if err := s.checkHolder(c.To, c.ToIncarnation); err != nil {
 		return err
 	}
 	first := c.Signed + 1
-	if err := s.mayGrant(first, c.Last); err != nil {
+	if err := s.checkGrantRange(first, c.Last); err != nil {
 		return err
 	}
 	if c.Operation != 0 {
@@ -182,19 +182,19 @@ func (c Transfer) apply(s *State, e Entry) error {
 	return nil
 }
 
-// mayGrant refuses a range that is empty or too long, or that a node outside the cluster may sign.
-func (s *State) mayGrant(first, last chain.Slot) error {
+// checkGrantRange refuses a range that is empty or too long, or that a node outside the cluster may sign.
+func (s *State) checkGrantRange(first, last chain.Slot) error {
 	if last < first || last-first >= MaxLease || last > maxSlot {
 		return ErrRange.with("%d..%d is not a range of 1 to %d slots", first, last, MaxLease)
 	}
 	if s.LostLeaseEnd != 0 && first <= s.LostLeaseEnd {
 		return ErrRange.with("a lost history may have leased the slots up to %d", s.LostLeaseEnd)
 	}
-	return s.mayReach(last)
+	return s.checkNotYielded(last)
 }
 
-// mayHold returns the reason why this member and incarnation cannot get the lease, or nil.
-func (s *State) mayHold(id, incarnation string) error {
+// checkHolder returns the reason why this member and incarnation cannot get the lease, or nil.
+func (s *State) checkHolder(id, incarnation string) error {
 	m, ok := s.Members[id]
 	switch {
 	case !ok:
@@ -207,8 +207,8 @@ func (s *State) mayHold(id, incarnation string) error {
 	return nil
 }
 
-// mayChange returns the reason why this incarnation cannot change the lease, or nil.
-func (s *State) mayChange(epoch uint64, incarnation string) error {
+// checkLeaseOwner returns the reason why this incarnation cannot change the lease, or nil.
+func (s *State) checkLeaseOwner(epoch uint64, incarnation string) error {
 	switch {
 	case epoch == 0 || epoch != s.Lease.Epoch:
 		return ErrEpoch.with("got epoch %d, but the lease is at epoch %d", epoch, s.Lease.Epoch)
@@ -222,7 +222,7 @@ func (s *State) mayChange(epoch uint64, incarnation string) error {
 
 // release is the shared half of Release and Transfer.
 func (s *State) release(epoch uint64, incarnation string, signed chain.Slot, block chain.Block) error {
-	if err := s.mayChange(epoch, incarnation); err != nil {
+	if err := s.checkLeaseOwner(epoch, incarnation); err != nil {
 		return err
 	}
 	if signed+1 < s.Lease.First || signed > s.Lease.Last {

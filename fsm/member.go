@@ -92,18 +92,18 @@ func (RemoveMember) Kind() string { return "member.remove" }
 
 func (c PutMember) minVersion() uint32 {
 	m := c.Member
-	return max(sinceIf(2, m.Nonvoter), sinceIf(5, m.Until != 0 || m.Paused), sinceIf(6, m.Reader || m.Firehose != ""),
-		sinceIf(7, len(m.Producers) > 0), sinceIf(8, m.Relay))
+	return max(versionIf(2, m.Nonvoter), versionIf(5, m.Until != 0 || m.Paused), versionIf(6, m.Reader || m.Firehose != ""),
+		versionIf(7, len(m.Producers) > 0), versionIf(8, m.Relay))
 }
 
 func (c SetMember) minVersion() uint32 {
-	return max(sinceIf(2, c.Nonvoter != nil), sinceIf(5, c.Until != 0 || c.Paused != nil))
+	return max(versionIf(2, c.Nonvoter != nil), versionIf(5, c.Until != 0 || c.Paused != nil))
 }
 
-func (c RemoveMember) minVersion() uint32 { return sinceIf(2, c.Ban) }
+func (c RemoveMember) minVersion() uint32 { return versionIf(2, c.Ban) }
 
-// sinceIf returns the given entry version if a field that needs it is used.
-func sinceIf(version uint32, used bool) uint32 {
+// versionIf returns the given entry version if a field that needs it is used.
+func versionIf(version uint32, used bool) uint32 {
 	if used {
 		return version
 	}

@@ -172,16 +172,16 @@ func (FinishOperation) Kind() string { return "operation.finish" }
 func (ExpireOperation) Kind() string { return "operation.expire" }
 
 func (c StartOperation) minVersion() uint32 {
-	return max(sinceIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), sinceIf(4, c.Task != nil), sinceIf(6, c.Vacant),
-		sinceIf(7, c.Strict), sinceIf(evidenceSince, c.Roll != nil && c.Roll.OnEvidence),
-		sinceIf(8, c.Task != nil && c.Task.Prompt || acceptsDowntime(c.Roll, c.Task)),
-		sinceIf(9, c.Task.mentionsHistory()), sinceIf(10, c.Task.isGiven()),
-		sinceIf(9, c.Roll != nil && (len(c.Roll.Crashed) > 0 || c.Roll.Discarded != 0)))
+	return max(versionIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), versionIf(4, c.Task != nil), versionIf(6, c.Vacant),
+		versionIf(7, c.Strict), versionIf(evidenceSince, c.Roll != nil && c.Roll.OnEvidence),
+		versionIf(8, c.Task != nil && c.Task.Prompt || acceptsDowntime(c.Roll, c.Task)),
+		versionIf(9, c.Task.hasHistoryOptions()), versionIf(10, c.Task.isGiven()),
+		versionIf(9, c.Roll != nil && (len(c.Roll.Crashed) > 0 || c.Roll.Discarded != 0)))
 }
 
-func (c FinishOperation) minVersion() uint32 { return sinceIf(3, c.Number != 0) }
+func (c FinishOperation) minVersion() uint32 { return versionIf(3, c.Number != 0) }
 
-func (c ExpireOperation) minVersion() uint32 { return sinceIf(3, c.Number != 0) }
+func (c ExpireOperation) minVersion() uint32 { return versionIf(3, c.Number != 0) }
 
 func (c StartOperation) apply(s *State, e Entry) error { return c.start(s, e, "") }
 
@@ -307,11 +307,11 @@ func (c FinishOperation) apply(s *State, e Entry) error {
 	o, _ := s.Operation(c.ID)
 	switch {
 	case o.Rolling():
-		if err := s.mayFinish(o, c); err != nil {
+		if err := s.checkFinish(o, c); err != nil {
 			return err
 		}
 	case o.Task != nil:
-		if err := s.mayFinishTask(o, c); err != nil {
+		if err := s.checkFinishTask(o, c); err != nil {
 			return err
 		}
 	case c.Outcome == Done && c.Step != StepVerify:
@@ -368,7 +368,7 @@ func (s *State) endOperation(e Entry, id uint64, step string, outcome Outcome, r
 	}
 	if o.Rolling() {
 		s.updateTrials(o)
-		s.endHomes(e, o)
+		s.cleanUpHomes(e, o)
 	}
 	if o.Task != nil {
 		subject = o.Task.Member

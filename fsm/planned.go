@@ -38,7 +38,7 @@ func (PlanHandoff) Kind() string { return "handoff.plan" }
 func (FireHandoff) Kind() string { return "handoff.fire" }
 
 func (c FireHandoff) minVersion() uint32 {
-	return sinceIf(6, c.Start != nil && c.Start.Vacant)
+	return versionIf(6, c.Start != nil && c.Start.Vacant)
 }
 
 func (c FireHandoff) clipped() Command {

@@ -43,7 +43,7 @@ func (s *State) Recovered(r Recovery) *State {
 			next.Banned = putBounded(next.Banned, id, r.At, maxBanned, func(at int64) int64 { return at })
 		}
 	}
-	again := len(members) == len(s.Members) && s.Lease.Fenced()
+	isRepeat := len(members) == len(s.Members) && s.Lease.Fenced()
 	next.Members, next.Lost = members, lost
 	recorded := s.lastRecorded()
 	for _, id := range r.Lost {
@@ -52,8 +52,8 @@ func (s *State) Recovered(r Recovery) *State {
 	if len(lost) > 0 {
 		next.Level = max(next.Level, 2)
 	}
-	next.doubtJobs(Entry{Index: s.Index, At: r.At, By: r.By}, Unrecorded{recorded, max(r.At, r.Beyond.UnixMilli())})
-	if again {
+	next.markPossibleRepeats(Entry{Index: s.Index, At: r.At, By: r.By}, Unrecorded{recorded, max(r.At, r.Beyond.UnixMilli())})
+	if isRepeat {
 		next.Lease.Last = max(s.Lease.Last, r.Beyond)
 		return &next
 	}

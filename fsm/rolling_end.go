@@ -41,11 +41,11 @@ func (ReportOperation) Kind() string { return "operation.report" }
 func (CancelOperation) Kind() string { return "operation.cancel" }
 
 func (c ReportOperation) minVersion() uint32 {
-	return max(sinceIf(4, c.Stored != nil || c.Damaged), sinceIf(detailsVersion, c.Summary != "" || c.Cause != ""),
-		sinceIf(7, c.Deadline != 0), sinceIf(costSince, c.Remaining != 0))
+	return max(versionIf(4, c.Stored != nil || c.Damaged), versionIf(detailsVersion, c.Summary != "" || c.Cause != ""),
+		versionIf(7, c.Deadline != 0), versionIf(costSince, c.Remaining != 0))
 }
 
-func (c CancelOperation) minVersion() uint32 { return sinceIf(8, c.EndBy != 0) }
+func (c CancelOperation) minVersion() uint32 { return versionIf(8, c.EndBy != 0) }
 
 func (c ReportOperation) clipped() Command {
 	c.Text, c.Fault, c.Summary = truncate(c.Text, maxPartText), clip(c.Fault), truncate(c.Summary, maxPartText)
@@ -107,12 +107,12 @@ func (c ReportOperation) apply(s *State, e Entry) error {
 // one. Even if the member's clock is wrong, the deadline never moves earlier, or much later.
 func (o *Operation) report(part Part, at int64) {
 	step := o.Current()
-	was := step.Over()
+	wasOver := step.Over()
 	step.Parts = slices.Clone(step.Parts)
 	step.Parts[slices.IndexFunc(step.Parts, func(p Part) bool { return p.Member == part.Member })] = part
 	o.Steps = slices.Clone(o.Steps)
 	o.Steps[len(o.Steps)-1] = step
-	if !was && step.Over() {
+	if !wasOver && step.Over() {
 		more := int64(PlanTime)
 		if !o.Disruptive() {
 			more = MaxStep // another operation may have to finish first
@@ -149,10 +149,10 @@ func (s *State) Needless(o Operation) bool {
 	})
 }
 
-// mayFinish returns the reason why a rolling operation cannot end with this outcome, or nil. Done requires that all
+// checkFinish returns the reason why a rolling operation cannot end with this outcome, or nil. Done requires that all
 // members are finished, and for a hard fork the resume step; an upgrade with nothing to do also counts as done.
 // Canceled requires that an operator canceled it and, without EndBy, that no node is stopped.
-func (s *State) mayFinish(o Operation, c FinishOperation) error {
+func (s *State) checkFinish(o Operation, c FinishOperation) error {
 	step := o.Current()
 	switch {
 	case c.Number != o.Number():

@@ -96,7 +96,7 @@ func (c TurnOperation) apply(s *State, e Entry) error {
 		return err
 	}
 	if o.Task != nil {
-		return s.turnTask(o, c, e)
+		return s.advanceTask(o, c, e)
 	}
 	if err := s.validateNextStep(o, c, e); err != nil {
 		return err
@@ -139,7 +139,7 @@ func (c TurnOperation) apply(s *State, e Entry) error {
 func (s *State) validateNextStep(o Operation, c TurnOperation, e Entry) error {
 	now, r := o.Current(), *o.Roll
 	fault := r.Fault + c.Fault
-	back := c.Step == StepUndo || c.Step == StepHandOver && o.Kind != KindRestart
+	isRollback := c.Step == StepUndo || c.Step == StepHandOver && o.Kind != KindRestart
 	other, waits := s.blocker(o)
 	switch {
 	case !slices.Contains(nextSteps[o.Kind][now.Name], c.Step):
@@ -152,7 +152,7 @@ func (s *State) validateNextStep(o Operation, c TurnOperation, e Entry) error {
 		return ErrEnded.with("operation %d is being canceled", c.ID)
 	case fault == "" && now.hasFailed() && c.Step != StepResume:
 		return ErrStep.with("step %d, %q, failed or timed out", c.Number, now.Name)
-	case fault == "" && c.Step == StepUndo, fault != "" && !back:
+	case fault == "" && c.Step == StepUndo, fault != "" && !isRollback:
 		return ErrStep.with("cannot go to step %q when the fault is %q", c.Step, clip(fault))
 	}
 	if err := s.checkStepDeadline(e, c.Step, c.Deadline); err != nil {
@@ -239,7 +239,7 @@ func (s *State) checkStepMembers(o Operation, c TurnOperation) error {
 		case stepStopsNodes(c.Step) && o.Kind != KindRestart && known == "" && c.Step != StepSwitch: // another version may fix a node that cannot report what it runs
 			return ErrStep.with("it is unknown what %q runs, so it could not be rolled back", id)
 		case c.Step == StepUndo:
-			if err := o.mayUndo(id); err != nil {
+			if err := o.checkUndo(id); err != nil {
 				return err
 			}
 		case stepStopsNodes(c.Step) && slices.Contains(r.Done, id):
@@ -249,8 +249,8 @@ func (s *State) checkStepMembers(o Operation, c TurnOperation) error {
 	return nil
 }
 
-// mayUndo returns the reason why a member cannot be rolled back, or nil.
-func (o Operation) mayUndo(id string) error {
+// checkUndo returns the reason why a member cannot be rolled back, or nil.
+func (o Operation) checkUndo(id string) error {
 	switch {
 	case !slices.Contains(o.touchedMembers(), id):
 		return ErrStep.with("work on %q never started", id)

@@ -80,7 +80,7 @@ func (PutRound) Kind() string { return "round.put" }
 
 func (PutWindow) Kind() string { return "round.window" }
 
-func (c PutWindow) minVersion() uint32 { return sinceIf(5, c.Window.Slots != "") }
+func (c PutWindow) minVersion() uint32 { return versionIf(5, c.Window.Slots != "") }
 
 // staleRoundWindows is how far back (a minute) a round is refused as delayed. An even older one is accepted, because it
 // means that the previous proposer's clock was ahead, and the round must not freeze until that time.

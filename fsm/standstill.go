@@ -85,7 +85,7 @@ func (s *State) waitsForHandoff(o Operation) bool {
 // needsNodes reports whether an operation stops or halts a node, or may do so with its next entry. So once a planner
 // has seen no active turn, none can begin.
 func (o Operation) needsNodes() bool {
-	if o.Task != nil && !o.onNode() {
+	if o.Task != nil && !o.usesNodeData() {
 		return false
 	}
 	switch step := o.Current(); step.Name {

@@ -69,8 +69,8 @@ type Task struct {
 	Cancel bool   `json:"cancel,omitempty"` // an operator asked to stop; the member restarts its node first
 }
 
-// mentionsHistory reports whether t, which may be nil, uses a field added in entry version 9.
-func (t *Task) mentionsHistory() bool { return t != nil && (t.ReplaceHistory || t.KeepHistory) }
+// hasHistoryOptions reports whether t, which may be nil, uses a field added in entry version 9.
+func (t *Task) hasHistoryOptions() bool { return t != nil && (t.ReplaceHistory || t.KeepHistory) }
 
 // isGiven is a nil-safe accessor for Given.
 func (t *Task) isGiven() bool { return t != nil && t.Given }
@@ -109,9 +109,9 @@ func (o Operation) NextStep() string {
 	return next[0]
 }
 
-// onNode reports whether an operation reads or replaces the data of a member's node. Only one runs per node, because
-// otherwise the part stored in advance and the part copied later would belong to different data.
-func (o Operation) onNode() bool {
+// usesNodeData reports whether an operation reads or replaces the data of a member's node. Only one runs per node,
+// because otherwise the part stored in advance and the part copied later would belong to different data.
+func (o Operation) usesNodeData() bool {
 	return o.Task != nil && (o.Kind == KindBackup || o.Kind == KindRestore)
 }
 
@@ -124,7 +124,7 @@ func (o Operation) writesRepository() bool {
 func (o Operation) conflictsWith(other Operation) bool {
 	return o.Task.Repository == other.Task.Repository &&
 		(o.writesRepository() && other.writesRepository() || o.Kind == KindScan && other.Kind == KindSweep || o.Kind == KindSweep && other.Kind == KindScan) ||
-		o.Task.Member != "" && o.Task.Member == other.Task.Member && o.onNode() && other.onNode()
+		o.Task.Member != "" && o.Task.Member == other.Task.Member && o.usesNodeData() && other.usesNodeData()
 }
 
 // taskBlocker returns the operation that a new or queued backup operation has to wait for: a conflicting one that is

@@ -62,9 +62,9 @@ func (o Operation) clampReportTime(at int64) int64 {
 	return max(1, min(max(at, since), max(o.Deadline, since)))
 }
 
-// mayFinishTask returns the reason why a backup operation cannot end with this outcome, or nil. The leader may report a
-// failure at any time, because it may have lost the member, and others should not wait until the deadline.
-func (s *State) mayFinishTask(o Operation, c FinishOperation) error {
+// checkFinishTask returns the reason why a backup operation cannot end with this outcome, or nil. The leader may report
+// a failure at any time, because it may have lost the member, and others should not wait until the deadline.
+func (s *State) checkFinishTask(o Operation, c FinishOperation) error {
 	step := o.Current()
 	switch {
 	case c.Number != o.Number():

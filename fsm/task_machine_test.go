@@ -216,7 +216,7 @@ func (m *machine) tasks(t failer, before, after *State, e Entry, took bool) {
 		o, _ := after.Operation(turn.ID)
 		l := before.Lease
 		gone := o.Kind == KindRestore && before.Members[l.Holder].Incarnation != l.Incarnation // such a holder can no longer sign
-		if o.Task != nil && (o.onNode() || o.Task.Trial) && turn.Step != StepStore && l.Open() && slices.Contains(turn.Members, l.Holder) && !gone {
+		if o.Task != nil && (o.usesNodeData() || o.Task.Trial) && turn.Step != StepStore && l.Open() && slices.Contains(turn.Members, l.Holder) && !gone {
 			t.Fatalf("the holder does step %q of %s %d", turn.Step, o.Kind, o.ID)
 		}
 	}

@@ -6,7 +6,7 @@ import "slices"
 func (s *State) startTask(c StartOperation, e Entry, o *Operation) error {
 	t := *c.Task
 	t.Cancel, t.Why = false, ""
-	if err := s.mayStartTask(c.Name, t, e); err != nil {
+	if err := s.checkStartTask(c.Name, t, e); err != nil {
 		return err
 	}
 	o.Task = &t
@@ -42,19 +42,19 @@ func (s *State) startTask(c StartOperation, e Entry, o *Operation) error {
 	return nil
 }
 
-// mayStartTask returns the reason to refuse a backup operation, or nil.
-func (s *State) mayStartTask(kind string, t Task, e Entry) error {
+// checkStartTask returns the reason to refuse a backup operation, or nil.
+func (s *State) checkStartTask(kind string, t Task, e Entry) error {
 	if err := s.validateTaskFields(kind, t); err != nil {
 		return err
 	}
 	switch kind {
 	case KindBackup:
-		return s.mayCreateBackup(t)
+		return s.checkCreateBackup(t)
 	case KindRestore, KindVerify:
-		if err := s.mayRead(kind, t); err != nil {
+		if err := s.checkReadBackup(kind, t); err != nil {
 			return err
 		}
-		return s.mayRestoreNow(t, e, maxPromptRestores)
+		return s.checkAutoRestore(t, e, maxPromptRestores)
 	}
 	if t.Backup != "" {
 		return ErrAsked.with("a %s works on a whole repository and takes no backup ID", kind)
@@ -62,8 +62,8 @@ func (s *State) mayStartTask(kind string, t Task, e Entry) error {
 	return nil
 }
 
-// mayCreateBackup returns the reason to refuse a new backup, or nil.
-func (s *State) mayCreateBackup(t Task) error {
+// checkCreateBackup returns the reason to refuse a new backup, or nil.
+func (s *State) checkCreateBackup(t Task) error {
 	_, known := s.Backups[t.Backup]
 	switch {
 	case !isValidBackupID(t.Backup):
@@ -76,8 +76,8 @@ func (s *State) mayCreateBackup(t Task) error {
 	return nil
 }
 
-// mayRead returns the reason to refuse a restore or verification, or nil.
-func (s *State) mayRead(kind string, t Task) error {
+// checkReadBackup returns the reason to refuse a restore or verification, or nil.
+func (s *State) checkReadBackup(kind string, t Task) error {
 	b, known := s.Backups[t.Backup]
 	switch {
 	case t.Given && (known || !isValidBackupID(t.Backup)):
@@ -99,8 +99,8 @@ func (s *State) mayRead(kind string, t Task) error {
 	return nil
 }
 
-// mayRestoreNow returns the reason to refuse an automatic restore, or nil.
-func (s *State) mayRestoreNow(t Task, e Entry, budget int) error {
+// checkAutoRestore returns the reason to refuse an automatic restore, or nil.
+func (s *State) checkAutoRestore(t Task, e Entry, budget int) error {
 	switch {
 	case t.Auto && e.By != t.Member:
 		return ErrAsked.with("a member can request an automatic restore only for its own node")

@@ -507,7 +507,7 @@ func TestOnlyThreeAutomaticRestoresADayArePrompt(t *testing.T) {
 		want    bool
 	}{{1, true}, {2, true}, {3, true}, {4, false}, {64, true}, {65, false}, {1500, true}, {1501, true}} {
 		at := c.minutes * minute
-		err := s.mayRestoreNow(task, Entry{At: at, By: "a"}, maxPromptRestores)
+		err := s.checkAutoRestore(task, Entry{At: at, By: "a"}, maxPromptRestores)
 		if (err == nil) != c.want {
 			t.Fatalf("after %d minutes: got error %v, want accepted %t", c.minutes, err, c.want)
 		}

@@ -2,10 +2,10 @@ package fsm
 
 import "slices"
 
-// turnTask starts the next step of a backup operation (see TurnOperation). It requires that the previous step
+// advanceTask starts the next step of a backup operation (see TurnOperation). It requires that the previous step
 // succeeded; one member performs all steps. There is no rollback. A failed operation ends, and a plan retries it as a
 // new one.
-func (s *State) turnTask(o Operation, c TurnOperation, e Entry) error {
+func (s *State) advanceTask(o Operation, c TurnOperation, e Entry) error {
 	t, now := *o.Task, o.Current()
 	other, waits := s.taskBlocker(o)
 	switch {
@@ -60,7 +60,7 @@ func (s *State) turnTask(o Operation, c TurnOperation, e Entry) error {
 func (s *State) begin(o Operation, t Task, e Entry) error {
 	switch o.Kind {
 	case KindBackup:
-		if err := s.mayCreateBackup(t); err != nil {
+		if err := s.checkCreateBackup(t); err != nil {
 			return err
 		}
 		s.makeRoom(e)
@@ -68,7 +68,7 @@ func (s *State) begin(o Operation, t Task, e Entry) error {
 			ID: t.Backup, Copies: t.Copies, Repository: t.Repository, State: BackupRunning, Member: t.Member, Operation: o.ID, Plan: t.Plan, Created: e.At,
 		})
 	case KindRestore, KindVerify:
-		if err := s.mayRead(o.Kind, t); err != nil {
+		if err := s.checkReadBackup(o.Kind, t); err != nil {
 			return err
 		}
 		budget := maxPromptRestores
@@ -76,7 +76,7 @@ func (s *State) begin(o Operation, t Task, e Entry) error {
 			budget++ // the count now includes this restore
 		}
 		e.By = t.Member // the requester was checked at the start
-		return s.mayRestoreNow(t, e, budget)
+		return s.checkAutoRestore(t, e, budget)
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func (s *State) checkTaskMember(o Operation, step, id string) error {
 		return ErrStep.with("this operation must run on %q", o.Task.Member)
 	// A restore ignores a dead process's lease, which is unusable, since there may be no other node. A member that has
 	// become the holder may store copied data; that step waits until it has lost the lease (package operations).
-	case (o.onNode() || o.Task.Trial) && step != StepStore && s.Lease.Open() && s.Lease.Holder == id && (o.Kind != KindRestore || s.Lease.Incarnation == m.Incarnation) &&
+	case (o.usesNodeData() || o.Task.Trial) && step != StepStore && s.Lease.Open() && s.Lease.Holder == id && (o.Kind != KindRestore || s.Lease.Incarnation == m.Incarnation) &&
 		!s.MayInterrupt(o):
 		return ErrHolds.with("%q", id)
 	}
@@ -102,7 +102,7 @@ func (s *State) checkTaskMember(o Operation, step, id string) error {
 		switch {
 		case other.ID == o.ID:
 		case stepStopsNodes(step) && other.Disruptive(),
-			o.onNode() && other.onNode() && other.Task.Member == id && other.Current().Name != StepQueued:
+			o.usesNodeData() && other.usesNodeData() && other.Task.Member == id && other.Current().Name != StepQueued:
 			return other.busyError()
 		}
 	}

@@ -83,8 +83,8 @@ func (c Reclaim) apply(s *State, e Entry) error {
 	return c.Grant.apply(s, e)
 }
 
-// mayReach refuses a range with a slot that a node outside the cluster may sign [S11].
-func (s *State) mayReach(last chain.Slot) error {
+// checkNotYielded refuses a range with a slot that a node outside the cluster may sign [S11].
+func (s *State) checkNotYielded(last chain.Slot) error {
 	if y := s.Yielded; y != nil && last >= y.From {
 		return ErrYielded.with("since slot %d, so the lease cannot reach slot %d", y.From, last)
 	}
