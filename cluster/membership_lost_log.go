@@ -32,7 +32,7 @@ var fillingKey = []byte("roundtable/filling")
 // never is an effectively infinite heartbeat timeout, for a member that must not become a candidate.
 const never = 100_000 * time.Hour
 
-var errFilling = errors.New("this member has lost its log and has not regained it yet")
+var errFilling = errors.New("this member has lost its log and has not recovered it yet")
 
 // markFilling durably marks this member as filling, before it accepts anything from a leader.
 func (c *Cluster) markFilling() error {

@@ -65,7 +65,7 @@ func (m *Manager) PassKey(ctx context.Context, from string) {
 	if err := p.run(ctx); err != nil {
 		// The wording is frozen. It means that the key could not be moved off the stopping node.
 		m.log.Warn("the active finalizer key stays with a node that stops", logkey.Peer, from, logkey.Reason, err,
-			"hint", "the chain lacks our vote until that node is back or another key is active")
+			"hint", "we will not vote until that node is back or another key is active")
 	} else if p.sawOwnKey {
 		took := time.Since(began).Round(time.Millisecond)
 		m.log.Info("the active finalizer key was passed on", logkey.Peer, from, "after", took)

@@ -149,7 +149,7 @@ func (c *timelineController) evidence(n NodeView, peers map[string]health.Peer) 
 	if v := n.Votes; v.Next == "" && slices.Contains(n.Finalizers, v.Key) && c.record.Lacks(v.Own, voteMargin) {
 		// A node that ran without this manager has recorded its votes, except the last ones before a power loss.
 		if recorded := c.recordedVote(v.Key); recorded != 0 && recorded+voteMargin < v.Own {
-			return fmt.Sprintf("the chain has its vote of %s, but its record ended at %s", stamp(v.Own), stamp(recorded))
+			return fmt.Sprintf("the chain shows it voted at %s, but its record ended at %s", stamp(v.Own), stamp(recorded))
 		}
 	}
 	return ""

@@ -108,7 +108,7 @@ func planStepDown(s *fsm.State, successors []string, now chain.Slot, punctual []
 	if !slices.ContainsFunc(successors, better) {
 		return ""
 	}
-	return fmt.Sprintf("the chain lacks %d of its blocks", total)
+	return fmt.Sprintf("%d of its blocks are missing from the chain", total)
 }
 
 // mayStayOnOwnFork reports whether a holder whose node is behind may keep the lease for now. Before instant finality, a

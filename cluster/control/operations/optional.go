@@ -53,7 +53,7 @@ func (p *planView) lastStandbyReason(id string) string {
 	return "no fit standby would be left: " + control.Reasons(control.Rank(p.state, p.peers, p.at, false))
 }
 
-var errKeyNotMoved = errors.New("the active finalizer key could not be passed on, and the chain would lack our vote")
+var errKeyNotMoved = errors.New("the active finalizer key could not be passed on, so we would stop voting")
 
 // transferKey moves the active finalizer key away before the node halts. For optional work it fails unless the chain
 // shows that the key is elsewhere.

@@ -57,7 +57,7 @@ func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit st
 	}
 	for _, id := range p.state.MemberIDs() {
 		if o, ok := p.state.Working(id); ok && o.ID != p.op.ID {
-			return fmt.Sprintf("the node of %s is stopped by %s %d", id, o.Kind, o.ID), id
+			return fmt.Sprintf("%s's node was stopped by %s %d", id, o.Kind, o.ID), id
 		}
 	}
 	return "", ""

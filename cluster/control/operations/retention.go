@@ -78,7 +78,7 @@ func planRetention(s *fsm.State, repository string, expired func(string, []fsm.B
 		why := ""
 		switch {
 		case b.Expires > 0 && b.Expires <= now.UnixMilli():
-			why = "it was to be kept until " + time.UnixMilli(b.Expires).UTC().Format(time.RFC3339)
+			why = "its retention period ended at " + time.UnixMilli(b.Expires).UTC().Format(time.RFC3339)
 		case slices.Contains(gone, b.ID):
 			why = "no retention rule keeps it"
 		}

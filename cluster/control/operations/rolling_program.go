@@ -21,7 +21,7 @@ func (p *rollPlan) afterProgramChecks() decision {
 		switch reported := p.peers[id].Report.Stability; {
 		case !reported.Checks || !p.alive(id):
 		case reported.CheckedFor != p.op.ID && p.millis() < p.planDeadline()-fsm.PlanTime/2:
-			return p.waitBecause("%s is checking its new program", id)
+			return p.waitBecause("%s is checking its new nodeos binary", id)
 		case reported.CheckedFor == p.op.ID && reported.Refusal != "":
 			return p.finish(fsm.Failed,
 				"no node was stopped; restore the previous nodeos binary on "+id+": "+reported.Refusal)

@@ -48,7 +48,7 @@ func (p *rollPlan) earlierFailureReason() string {
 		return fmt.Sprintf("its overlay was discarded, because rollout %d failed with it", by)
 	}
 	if id := failedOffer(p.state); id != "" && p.op.Actor == "" && !slices.Contains(p.roll.Members, id) {
-		return "the new configuration of " + id + " has failed meanwhile"
+		return "the new configuration of " + id + " has failed since this rollout began"
 	}
 	return ""
 }
@@ -137,7 +137,7 @@ func (p *rollPlan) binaryMismatchReason(target string) string {
 	for _, id := range p.roll.Done {
 		same := reported.Program != 0 && p.peers[id].Report.Stability.Program == reported.Program
 		if p.op.Kind == fsm.KindRestart && reported.Replaced && same && p.op.ChangedAt(id) != 0 {
-			return fmt.Sprintf("%s already runs the same program as %s, but would restart onto another: "+
+			return fmt.Sprintf("%s already runs the same program as %s, but would restart with a different one: "+
 				"install the same package on its host", target, id)
 		}
 	}

@@ -64,7 +64,7 @@ func (p *rollPlan) awaitWindow(target string) decision {
 	d := p.waitForStability(fmt.Sprintf("waits for %s to sign a window, since %s is the last good node",
 		p.holder, target))
 	if d.finish != nil {
-		return p.blame(p.holder, "its node has signed no whole window with the change")
+		return p.blame(p.holder, "its node has not signed a full window with the change")
 	}
 	return d
 }

@@ -124,7 +124,7 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 		return blocked("the configuration of %s changes so often that its next rollout waits until %s", id,
 			RolloutAfter(s, id).UTC().Format("15:04:05 UTC"))
 	case postponed(s, id, runs.Offers, p.at):
-		return blocked("rollout %d has tried the same configuration, so it is not repeated automatically now", last.ID)
+		return blocked("rollout %d already tried this configuration, so it is not retried automatically now", last.ID)
 	}
 	return RolloutStatus{State: RolloutDue, Reason: "another operation must finish first"}
 }

@@ -203,7 +203,7 @@ func (p *planView) choose(kind string, t fsm.Task) (id, rationale, blocker strin
 	})
 	rationale = "named in the request"
 	if t.Member == "" {
-		rationale = "the least needed for production among " + strings.Join(able, ", ")
+		rationale = "the least important for production out of " + strings.Join(able, ", ")
 		if len(able) == 1 {
 			rationale = "the only member that can do it"
 		}
