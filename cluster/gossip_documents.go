@@ -45,7 +45,8 @@ func (d document) packets(sender string, kind int) [][]byte {
 	for i := range packets {
 		header := binary.BigEndian.AppendUint32([]byte{chunkMarker, byte(kind)}, d.sum)
 		header = append(header, byte(i), byte(len(packets)), byte(len(sender)))
-		packets[i] = slices.Concat(header, []byte(sender), d.data[i*chunkDataSize:min(len(d.data), (i+1)*chunkDataSize)])
+		packets[i] = slices.Concat(header, []byte(sender),
+			d.data[i*chunkDataSize:min(len(d.data), (i+1)*chunkDataSize)])
 	}
 	return packets
 }

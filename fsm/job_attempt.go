@@ -250,7 +250,7 @@ func (c ReportAttempt) check(j Job, p Piece) error {
 // setText stores a message, unless it would hide why the firing failed.
 func (j *Job) setText(text string) {
 	if text != "" && !j.Firing.Failed {
-		j.Firing.Text = truncateJobText(text, maxJobText)
+		j.Firing.Text = jobText(text, maxJobText)
 	}
 }
 
@@ -273,7 +273,7 @@ func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 	interrupted := p.Attempt.ID <= f.Marked
 	j.Runner, p.Attempt, p.Ended = p.Attempt.On.Name(), nil, e.At
 	if !f.Failed && (last.Text != "" || p.Failures+p.Laters > 0) { // a retry that succeeds clears the error
-		f.Text = truncateJobText(last.Text, maxJobText)
+		f.Text = jobText(last.Text, maxJobText)
 	}
 	switch last.End {
 	case EndFinal:

@@ -61,7 +61,7 @@ func (c FireJob) MayRepeat(j Job) bool {
 
 // markInDoubt makes a firing wait for the operator.
 func (s *State) markInDoubt(j *Job, e Entry, reason string) {
-	j.Firing.Doubt, j.Firing.Trigger.MayRepeat = truncateJobText(reason, maxJobText), true
+	j.Firing.Doubt, j.Firing.Trigger.MayRepeat = jobText(reason, maxJobText), true
 	s.addHistory(e, "job.in_doubt", j.Spec.ID, "firing %d: %s", j.NextFiring(), reason)
 }
 

@@ -197,7 +197,7 @@ func (c QueueJob) apply(s *State, e Entry) error {
 // queueEvent queues a firing of every job that is triggered by this history line. Doing so in the same entry means that
 // no leader change can lose or repeat it.
 func (s *State) queueEvent(line Event) {
-	t := Trigger{Kind: TriggerEvent, Index: line.Index, At: line.At, Subject: truncateJobText(line.Subject, maxOlderText)}
+	t := Trigger{Kind: TriggerEvent, Index: line.Index, At: line.At, Subject: jobText(line.Subject, maxOlderText)}
 	s.queueAll(t, func(when JobSchedule) bool { return when.On == line.Kind })
 }
 
@@ -385,13 +385,13 @@ func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 		return
 	}
 	r.Firing, r.Trigger, r.Request, r.Attempts = j.NextFiring(), f.Trigger.Kind, f.Trigger.Index, f.Attempts
-	r.Ended, r.Took, r.Text = e.At, max(e.At-f.Started, 0), truncateJobText(f.Text, maxJobText)
+	r.Ended, r.Took, r.Text = e.At, max(e.At-f.Started, 0), jobText(f.Text, maxJobText)
 	if f.Attempts > 0 {
 		r.Runner = j.Runner
 	}
 	j.Results = appendBounded(j.Results, r, maxJobResults)
 	if n := len(j.Results); n > 1 {
-		j.Results[n-2].Text = truncateJobText(j.Results[n-2].Text, maxOlderText)
+		j.Results[n-2].Text = jobText(j.Results[n-2].Text, maxOlderText)
 	}
 	mayRepeat := f.Trigger.MayRepeat || j.Unproven
 	// With an After schedule, the next firing stands in for one that has not succeeded.

@@ -61,8 +61,8 @@ var (
 	ErrItemLimit   = &Refusal{"job.items", "the list of items is full", "keep items for a shorter time"}
 )
 
-// truncateJobText truncates text until its JSON encoding has at most size bytes. Escaping can turn one byte into six.
-func truncateJobText(text string, size int) string {
+// jobText truncates text until its JSON encoding has at most size bytes. Escaping can turn one byte into six.
+func jobText(text string, size int) string {
 	text = truncate(text, size)
 	for over := encodedSize(text) - size; over > 0; over = encodedSize(text) - size {
 		text = truncate(text, len(text)-max(over/6, 1))

@@ -80,9 +80,9 @@ func (c PutJobHost) clipped() Command {
 
 // Clipped returns h as the state stores it.
 func (h JobHost) Clipped() JobHost {
-	stored := JobHost{Unconfined: truncateJobText(h.Unconfined, maxJobText)}
+	stored := JobHost{Unconfined: jobText(h.Unconfined, maxJobText)}
 	for _, f := range h.Faults[:min(len(h.Faults), maxFileFaults)] {
-		stored.Faults = append(stored.Faults, FileFault{truncateJobText(f.File, maxOlderText), truncateJobText(f.Problem, maxJobText)})
+		stored.Faults = append(stored.Faults, FileFault{jobText(f.File, maxOlderText), jobText(f.Problem, maxJobText)})
 	}
 	return stored
 }

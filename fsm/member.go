@@ -92,7 +92,8 @@ func (RemoveMember) Kind() string { return "member.remove" }
 
 func (c PutMember) minVersion() uint32 {
 	m := c.Member
-	return max(versionIf(2, m.Nonvoter), versionIf(5, m.Until != 0 || m.Paused), versionIf(6, m.Reader || m.Firehose != ""),
+	return max(versionIf(2, m.Nonvoter), versionIf(5, m.Until != 0 || m.Paused),
+		versionIf(6, m.Reader || m.Firehose != ""),
 		versionIf(7, len(m.Producers) > 0), versionIf(8, m.Relay))
 }
 

@@ -172,7 +172,8 @@ func (FinishOperation) Kind() string { return "operation.finish" }
 func (ExpireOperation) Kind() string { return "operation.expire" }
 
 func (c StartOperation) minVersion() uint32 {
-	return max(versionIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), versionIf(4, c.Task != nil), versionIf(6, c.Vacant),
+	return max(versionIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), versionIf(4, c.Task != nil),
+		versionIf(6, c.Vacant),
 		versionIf(7, c.Strict), versionIf(evidenceSince, c.Roll != nil && c.Roll.OnEvidence),
 		versionIf(8, c.Task != nil && c.Task.Prompt || acceptsDowntime(c.Roll, c.Task)),
 		versionIf(9, c.Task.hasHistoryOptions()), versionIf(10, c.Task.isGiven()),

@@ -52,7 +52,8 @@ func (s *State) Recovered(r Recovery) *State {
 	if len(lost) > 0 {
 		next.Level = max(next.Level, 2)
 	}
-	next.markPossibleRepeats(Entry{Index: s.Index, At: r.At, By: r.By}, Unrecorded{recorded, max(r.At, r.Beyond.UnixMilli())})
+	next.markPossibleRepeats(Entry{Index: s.Index, At: r.At, By: r.By},
+		Unrecorded{recorded, max(r.At, r.Beyond.UnixMilli())})
 	if isRepeat {
 		next.Lease.Last = max(s.Lease.Last, r.Beyond)
 		return &next

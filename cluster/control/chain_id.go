@@ -26,7 +26,7 @@ func (*chainController) Name() string { return "chain" }
 // Reconcile proposes planBinding's command.
 func (c *chainController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	own := c.node.View().ChainID
-	if own == s.Cluster.ChainID || s.Members[c.id].Incarnation != c.incarnation { // or this member is still replaying its log
+	if own == s.Cluster.ChainID || s.Members[c.id].Incarnation != c.incarnation { // or is replaying its log
 		return 0, nil
 	}
 	if change := planBinding(s, c.cluster.Peers(), own, c.Holds(s.Lease)); change != nil {

@@ -56,7 +56,7 @@ func planScheduledHandoff(
 	reason := HandoffBlocker(s, to)
 	_, known := s.Members[h.To]
 	_, parent := handoffInProgress(s)
-	start, _ := markIfVacant(NewHandoff(to, h.When, parent, now), s, peers, now) // an error is reported below as a vacancy
+	start, _ := markIfVacant(NewHandoff(to, h.When, parent, now), s, peers, now) // a vacancy is handled below
 	if missingFinal(s, peers[to].Report) {
 		start.Vacant = false // a handoff planned before the outage is not consent to lose final blocks
 	}

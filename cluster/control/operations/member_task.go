@@ -274,7 +274,7 @@ const rollbackTimeout = 5 * time.Minute
 // replace installs a backup's data in the node and checks the node. If the check fails, the previous data is restored.
 func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
 	own := c.cluster.Peers()[c.id].Report
-	t.ReplaceHistory = !t.Auto && (t.ReplaceHistory || own.Forked) // a forked node's logs would lead it back to the fork
+	t.ReplaceHistory = !t.Auto && (t.ReplaceHistory || own.Forked) // its logs would lead it back to the fork
 	limited, cancel := c.stoppedContext(ctx, j)
 	defer cancel()
 	workStarted, err := c.runWithNodeStopped(limited, j,

@@ -124,7 +124,8 @@ func (p *planView) waitUntil(deadline int64, reason string) decision {
 	if other := p.snapshotWaitReason(); other != "" {
 		return p.waitBecause("%s", other)
 	}
-	if p.millis() <= max(deadline, p.since.Add(newLeaderGrace).UnixMilli(), p.snapshotWaitDeadline(), p.stabilityDeadline()) {
+	if p.millis() <= max(deadline, p.since.Add(newLeaderGrace).UnixMilli(),
+		p.snapshotWaitDeadline(), p.stabilityDeadline()) {
 		return p.waitBecause("%s", reason)
 	}
 	return p.finish(fsm.Failed, reason)

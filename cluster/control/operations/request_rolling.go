@@ -97,7 +97,9 @@ func restartableMembers(s *fsm.State, peers map[string]health.Peer) []string {
 	if !slices.ContainsFunc(ids, func(id string) bool { return isReaderWithStoppedNode(peers[id]) }) {
 		return nil
 	}
-	return slices.DeleteFunc(ids, func(id string) bool { return !s.Members[id].HasNode() || isReaderWithStoppedNode(peers[id]) })
+	return slices.DeleteFunc(ids, func(id string) bool {
+		return !s.Members[id].HasNode() || isReaderWithStoppedNode(peers[id])
+	})
 }
 
 // resolveTimeout bounds the request for a checksum from the source; it must fit within the time limit of an API
@@ -234,7 +236,7 @@ func (p *planView) rollBlocker(members []string) string {
 		return "the reader of " + members[i] + " keeps its node stopped"
 	}
 	if id := p.firstUnique(members); id != "" && !p.acceptsLoss(id) {
-		return p.serviceLossReason(id) + "; to accept that, run: roundtable rollout --yes" // for requests, see admitRoll
+		return p.serviceLossReason(id) + "; to accept that, run: roundtable rollout --yes" // requests: see admitRoll
 	}
 	if !slices.ContainsFunc(members, func(id string) bool { return p.state.Members[id].Relay && !p.peers[id].Serves() }) {
 		for _, id := range members { // otherwise the broken node goes first, and may then cover for the others

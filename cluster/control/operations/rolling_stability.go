@@ -157,7 +157,7 @@ func (p *rollPlan) mayFixHalt() bool {
 // worthProtecting reports whether the operation would change a good node, which should wait for another to prove
 // stable. Waiting gains nothing if the target is itself broken, or if the chain has halted.
 func (p *rollPlan) worthProtecting(target string) bool {
-	reported := p.peers[target].Report // a running node counts as good, since a moment of overload must not end the wait
+	reported := p.peers[target].Report // any running node is good, so that a brief overload does not end the wait
 	good := reported.Node == "running" && !p.down(target) && !reported.Stability.Failing()
 	return p.changes(target) && p.state.Members[target].TakesTransactions() && good && !p.mayFixHalt()
 }

@@ -120,7 +120,8 @@ func (p *rollPlan) checkTrial() (d decision, ok bool) {
 			return p.blame(id, "its node died while it was the holder with the change"), true
 		case p.millis() < f.At+leaseLossReportTimeout.Milliseconds():
 			return p.waitBecause("%s has lost the lease", id), true
-		case p.alive(id) && reported.Incarnation == f.Lost.Incarnation && !reported.Fit && p.state.Lease.Epoch == f.Lost.Epoch+1:
+		case p.alive(id) && reported.Incarnation == f.Lost.Incarnation && !reported.Fit &&
+			p.state.Lease.Epoch == f.Lost.Epoch+1:
 			return p.blame(id, "its node failed while it was the holder with the change: "+reported.Reason), true
 		case i > 0:
 			return p.blame(id, "it lost the lease, in the second failover with the change"), true

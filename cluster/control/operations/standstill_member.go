@@ -205,7 +205,9 @@ func (t *turn) handOver(ctx context.Context, to string) error {
 }
 
 // withNodeStallTimeout returns a context that is canceled when the node has made no progress for the given duration.
-func (m *Coordinator) withNodeStallTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+func (m *Coordinator) withNodeStallTimeout(
+	ctx context.Context, limit time.Duration,
+) (context.Context, context.CancelFunc) {
 	idle := func() time.Duration { return m.now().Sub(m.node.View().WorkedAt) }
 	return hang.WithTimeout(ctx, limit, context.DeadlineExceeded, idle)
 }

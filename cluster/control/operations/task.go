@@ -121,7 +121,8 @@ func (p *taskPlan) begin() decision {
 		!farFromOurWindows(p.state, p.slot(), windowMarginSlots, false) {
 		reason = "too close to the producer's window"
 	}
-	if reason == "" && p.task.Copies == fsm.CopiesSnapshot && p.expectsStandby(id, p.alive) && !p.startWaitHalfElapsed() {
+	if reason == "" && p.task.Copies == fsm.CopiesSnapshot && p.expectsStandby(id, p.alive) &&
+		!p.startWaitHalfElapsed() {
 		reason = "waiting for another standby to become fit"
 	}
 	if reason != "" {
