@@ -154,7 +154,8 @@ func (p *keyTransfer) votes(ctx context.Context) Votes {
 	return p.node.View().Votes
 }
 
-// send activates a successor's key when that is due. It returns an error only if no member can send the transaction.
+// send activates a successor's key when that is due. It returns an error only if there is no successor, or no member
+// can send the transaction.
 func (p *keyTransfer) send(ctx context.Context, n NodeView) error {
 	s, _ := p.cluster.View()
 	keys, err := p.replacementKeys(s, p.from, n.Head.Slot)
