@@ -11,8 +11,8 @@ import (
 // Setting is one `key = value` of a config.ini. Keys may repeat.
 type Setting = options.Setting
 
-// ParseINI parses a config.ini as nodeos does, but also accepts a leading byte order mark (Roundtable never writes
-// one). The wrapped error names the offending line.
+// ParseINI parses a config.ini as nodeos does, but also accepts a leading byte order mark, which nodeos rejects
+// (Roundtable never writes one). The wrapped error names the offending line.
 func ParseINI(text string) ([]Setting, error) {
 	all, err := nodeargs.ParseINI(strings.TrimPrefix(text, "\ufeff"))
 	if err != nil {

@@ -24,7 +24,7 @@ type HookError struct {
 	Path  string
 	Text  string   // how it exited, or why it failed to start
 	Lines []string // the last lines of its output, masked
-	Err   error    // the context's error if the hook was canceled, or why it failed to start; otherwise nil
+	Err   error    // ctx.Err() if the hook was canceled or timed out, or why it failed to start; otherwise nil
 }
 
 // Error returns the description and the last lines of output.

@@ -49,7 +49,7 @@ type WorkerError struct {
 	Code   int            // exit code, -1 if killed by a signal or never started
 	Signal syscall.Signal // 0 if it exited
 	Lines  []string       // the last lines of stderr, masked
-	Err    error          // the context's error if the worker was canceled, or why it failed to start; otherwise nil
+	Err    error          // ctx.Err() if that stopped the worker, or why it failed to start; otherwise nil
 }
 
 // Error returns the description and the last lines of stderr.

@@ -22,7 +22,7 @@ const (
 	CauseOutOfMemory    Cause = "out_of_memory"   // code 0 or 1: chain-state-db-size-mb is too small
 	CauseNoMemory       Cause = "no_memory"       // code 254: the host is out of memory
 	CauseDirty          Cause = "dirty"           // code 2 and its message: replay needed
-	CauseInUse          Cause = "in_use"          // code 2, but the data is fine: another process has it open (fact 11)
+	CauseInUse          Cause = "in_use"          // like CauseDirty, but the data is fine: another process has it open (fact 11)
 	CauseManagement     Cause = "management"      // code 5: --print-build-info and the like
 	CauseConfig         Cause = "config_error"    // code 254, with a message about an option
 	CausePortInUse      Cause = "port_in_use"     // code 254
@@ -53,7 +53,7 @@ const (
 	CauseNotMounted     Cause = "not_mounted"     // not started: a file system with the node's data is missing
 	CauseUnknown        Cause = "unknown"
 
-	causeOversized Cause = "state_too_large" // code 254: the state file outgrew the host's memory (fact 80)
+	causeOversized Cause = "state_too_large" // code 254: state file enlarged beyond host memory (fact 80)
 )
 
 // Exit describes how a nodeos process exited.

@@ -207,7 +207,7 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 	if err != nil {
 		return nil, nil, err
 	}
-	cmd := exec.Command(s.program.Path, args...) //nolint:noctx // a context would use SIGKILL
+	cmd := exec.Command(s.program.Path, args...) //nolint:noctx // stopped by SIGTERM, not by a context's SIGKILL
 	cmd.Env = environment(s.program.Env)
 
 	var ours, theirs []*os.File // the read ends, and the ends for the child
