@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// maxSilentSlots is how many slots nodeos may spend applying new blocks without starting one of its own. Paused or
+	// maxSilentSlots is how many slots nodeos may spend applying new blocks without starting one. Paused or
 	// not, it starts a block after applying others (fact 57). The unit is slots, because a window of full blocks
 	// arrives at once.
 	maxSilentSlots = 8

@@ -33,7 +33,7 @@ func (c *counters) begin() {
 	}
 }
 
-// setSigningState publishes the gate's standing if it has changed.
+// setSigningState publishes the signing state if it has changed.
 func (c *counters) setSigningState(open bool, sealed string) {
 	if now := c.signingState.Load(); now.open != open || now.sealed != sealed {
 		c.signingState.Store(&signingState{open, sealed})

@@ -13,7 +13,7 @@ import (
 // stdout describes where a requesting process writes its log. The zero value means unknown.
 type stdout struct {
 	target  string // link target in /proc
-	packets bool   // O_DIRECT is set; it is lost if a wrapper reopens the pipe
+	packets bool   // O_DIRECT preserves write boundaries; lost if a wrapper reopens the pipe
 }
 
 // stdoutOf inspects a requester, which must run as the same user and without file capabilities.
