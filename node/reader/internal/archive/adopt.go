@@ -49,7 +49,7 @@ const maxSkippedBundles = 4
 
 // adoptRange reads only the bundles at both ends of a range. An unreadable bundle in a gap stays missing, since another
 // source may fill it. Elsewhere it is accepted like the unread ones in between, so that clients get an error for its
-// blocks instead of a stream that skips them.
+// blocks instead of a stream that starts after them.
 func (a *Archive) adoptRange(ctx context.Context, r Range) error {
 	skipsLeft := 0
 	a.mu.Lock()

@@ -28,7 +28,7 @@ type Config struct {
 	Env       []string // the store's credentials, as from store.ReadEnv
 	EnvFile   string   // the source of Env; reread when it changes
 	Suffix    string   // suffix of one-block file names (see dbin.Suffix); "" = "default"
-	Start     uint32   // the first block to keep; 0 = the earliest available
+	Start     uint32   // the first block to keep; 0 = whichever block arrives first
 	Stop      uint32   // the last block to keep; 0 = no limit
 	OneBlocks bool     // upload each block as a one-block file too
 	// PruneOneBlocks deletes the one-block files with our suffix some time after their bundle has reached the store.

@@ -45,7 +45,7 @@ type shelf struct {
 
 	mu              sync.Mutex
 	bundles         map[uint32]*cachedBundle // by base, including those still downloading
-	idle            list.List                // of *shelved that nobody has borrowed, oldest first
+	idle            list.List                // *cachedBundle values not in use, oldest first
 	idleSize        int
 	reserved        int   // memory of all bundles
 	activeDownloads int   // downloads in progress
