@@ -24,7 +24,7 @@ import (
 type Options struct {
 	Store string   // a store URL (see package backup/store), or a folder
 	Env   []string // its credentials
-	// From and To select the bundles covering these blocks, all of which must exist. 0 means the store's first or last
+	// From and To bound an inclusive range of blocks, whose bundles must all exist. 0 means the store's first or last
 	// bundle.
 	From, To uint32
 	ListOnly bool                  // only list missing and empty bundles, without reading any
