@@ -113,8 +113,8 @@ func (s *Scanner) makeRoom() error {
 	switch {
 	case len(rest) == cap(s.buf), cap(s.buf) > maxKeptBuffer && len(rest) < cap(s.buf)/4:
 		size := min(max(2*len(rest), minBuffer), s.maxLine+1)
+		// Also leave room for the decoded hex.
 		if size > maxKeptBuffer && !s.hasMemory(size+max(size/2, memoryHeadroom)) {
-			// Also leave room for the decoded hex.
 			return fmt.Errorf("%w: it has no newline within %d MiB, which is the limit here",
 				ErrNoMemory, len(rest)>>20)
 		}
