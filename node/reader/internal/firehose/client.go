@@ -17,7 +17,7 @@ import (
 	pbfirehose "roundtable/node/reader/internal/pb/firehose"
 )
 
-// maxResponse exceeds any block likely to result from 200 MiB of deep-mind lines.
+// maxResponse exceeds any block likely to result from deep-mind lines that are 200 MiB long.
 const maxResponse = 1 << 30
 
 // ClientConfig describes a Client.

@@ -61,7 +61,7 @@ func (s *Server) startAt(ctx context.Context, start int64, stop uint32) (positio
 		return position{}, errorf(connect.CodeInvalidArgument,
 			"start_block_num is %d, but block numbers end at %d", start, uint32(noStop))
 	}
-	if start <= int64(stop) { // otherwise fail without waiting for a block
+	if start <= int64(stop) { // otherwise the request is invalid on any chain, so do not wait for a block
 		span, err := s.await(ctx, hasBlocks)
 		if err != nil {
 			return position{}, err
