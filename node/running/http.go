@@ -17,7 +17,7 @@ func (n *Node) Has(plugin string) bool { return nodeargs.HasPlugin(n.Settings, p
 const defaultHTTP = "127.0.0.1:8888"
 
 // HTTP returns the address at which this machine reaches the node's chain API: "127.0.0.1:8888",
-// "unix:///path/of.sock", or "" if unknown.
+// "unix:///path/of.sock", or "" if there is none or it cannot be determined.
 func (n *Node) HTTP() string { return n.address("chain_ro") }
 
 // Endpoint returns the address of a category of the node's API, such as chain_ro or producer_rw; "" if this machine
