@@ -39,8 +39,8 @@ type Request struct {
 	// Binary is nodeos in the asset: a path, or a name in any folder. The default is nodeos. It is ignored if the asset
 	// has a run.toml.
 	Binary string
-	// Checksums is a URL or a file name next to the asset; {asset} is the asset's name. If it is empty, the usual names
-	// are tried.
+	// Checksums locates the checksum file: a URL, or a name next to the asset; {asset} is the asset's name. If it is
+	// empty, the usual names are tried.
 	Checksums string
 	TokenFile string // contains the bearer token for Source's host; "": none
 	// ConnectionRetries is the number of retries without progress after a lost connection.

@@ -58,8 +58,8 @@ func expandPlaceholders(pattern, tag, system, arch string) string {
 	return strings.NewReplacer("{tag}", tag, "{version}", strings.TrimPrefix(tag, "v"), "{os}", system, "{arch}", arch).Replace(pattern)
 }
 
-// withVersionFallback retries a failed lookup with the fork's name stripped from {version}: WAX's packages for the tag
-// ce-v1.3.1wax01 are named after 1.3.1wax01. A mirror may use either.
+// withVersionFallback retries a lookup that found nothing, with the fork's name stripped from {version}: WAX's packages
+// for the tag ce-v1.3.1wax01 are named after 1.3.1wax01. A mirror may use either.
 func withVersionFallback[T any](req Request, lookup func(Request) (T, error)) (T, error) {
 	result, err := lookup(req)
 	notFound := errors.Is(err, ErrMissing) || errors.Is(err, ErrSource) || errors.Is(err, ErrNoChecksum)
