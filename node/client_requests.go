@@ -195,7 +195,7 @@ type FinalizerPolicy struct {
 	} `json:"finalizers"`
 }
 
-// FinalizerVote is a finalizer's last vote in a block's quorum certificate that this node has seen since it started.
+// FinalizerVote is a finalizer's latest vote among the quorum certificates that this node has seen since startup.
 type FinalizerVote struct {
 	Description string `json:"description"`
 	PublicKey   string `json:"public_key"`
@@ -259,7 +259,7 @@ type Connection struct {
 // Connected reports whether the socket is open and the handshake is done.
 func (c Connection) Connected() bool { return c.Open && !c.Connecting && c.Handshake.Generation > 0 }
 
-// Address is the peer's p2p address: the dialed one, otherwise the one the peer reported, which is not verified.
+// Address is the peer's p2p address: the dialed address, or else the unverified one that the peer reported.
 func (c Connection) Address() string {
 	if c.Peer != "" {
 		return c.Peer
@@ -355,14 +355,14 @@ func (c *Client) Resume(ctx context.Context) error {
 }
 
 // PauseAtBlock makes nodeos stop at that block: it neither produces nor accepts later ones, but still answers requests, and Paused does not
-// change (fact 25). NoPauseAtBlock, Resume or a restart ends it. ErrPastBlock if the head is already there.
+// change (fact 25). NoPauseAtBlock, Resume or a restart cancels it. It returns ErrPastBlock if the head is already
+// there.
 func (c *Client) PauseAtBlock(ctx context.Context, num uint32) error {
 	return c.read(ctx, "/v1/producer/pause_at_block", map[string]uint32{"block_num": num}, nil)
 }
 
-// NoPauseAtBlock cancels PauseAtBlock without changing the pause flag. It sets the height that Resume sets, the highest
-// possible one, because resuming and pausing again would let a block begin in between, which a pause does not stop
-// (fact 24).
+// NoPauseAtBlock cancels PauseAtBlock without changing the pause flag. Like Resume, it sets the pause height to the
+// maximum. Resuming and pausing again would let a block start in between, which a pause does not stop (fact 24).
 func (c *Client) NoPauseAtBlock(ctx context.Context) error {
 	return c.PauseAtBlock(ctx, math.MaxUint32)
 }
@@ -407,7 +407,7 @@ func (c *Client) Connect(ctx context.Context, addr string) error {
 	return c.net(ctx, "/v1/net/connect", addr, "added connection", "already connected")
 }
 
-// Disconnect ends a connection made by Connect or p2p-peer-address; an unknown address is not an error.
+// Disconnect closes a connection made by Connect or p2p-peer-address; an unknown address is not an error.
 func (c *Client) Disconnect(ctx context.Context, addr string) error {
 	return c.net(ctx, "/v1/net/disconnect", addr, "connection removed", "no known connection for host")
 }

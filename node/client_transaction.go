@@ -30,7 +30,7 @@ type Transaction struct {
 // with the reason in its Message.
 func (c *Client) SendTransaction(ctx context.Context, t Transaction) (block uint32, err error) {
 	in := struct {
-		Trace       bool        `json:"return_failure_trace"` // true would answer a failed transaction with 202
+		Trace       bool        `json:"return_failure_trace"` // if true, a failed transaction gets status 202
 		Transaction Transaction `json:"transaction"`
 	}{false, t}
 	var answer struct {

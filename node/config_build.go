@@ -77,7 +77,7 @@ type ConfigError struct {
 // Error returns the option, the problem and a remedy.
 func (e *ConfigError) Error() string { return "node: config: " + e.Problem() }
 
-// Problem returns the same as Error without its prefix.
+// Problem is like Error, but omits the prefix.
 func (e *ConfigError) Problem() string {
 	s := e.Key + ": " + e.Text
 	if e.Hint != "" {
@@ -145,7 +145,7 @@ func Build(s Settings) (Built, error) {
 			switch {
 			case p.bls():
 				b.BLSKeys = append(b.BLSKeys, strings.TrimRight(p.public, "="))
-			case s.Fence == FenceGate: // check verified that this is the peer key
+			case s.Fence == FenceGate: // Settings.check verified that this is the peer key
 				t = p.forPeers()
 			default:
 				b.K1Keys = append(b.K1Keys, p.public)
@@ -197,7 +197,7 @@ func Build(s Settings) (Built, error) {
 	}
 	if s.Fence == FenceGate {
 		for _, key := range s.Keys {
-			// Only the socket's path: with a URL path after it nodeos hangs at 100% CPU (fact 47).
+			// Pass only the socket path. With a URL path appended, nodeos hangs at 100% CPU (fact 47).
 			out = append(out, Setting{Key: "signature-provider", Value: key + "=KEOSD:unix://" + s.Socket})
 		}
 	}

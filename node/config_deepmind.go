@@ -14,7 +14,7 @@ import (
 // DeepMind configures a reader's node, which logs everything it executes, never signs and accepts no transactions.
 type DeepMind struct {
 	File string // output path; reopened on each SIGHUP
-	// TiersUp is the result of [TiersUp] for the program. A build without that option refuses to start with it.
+	// TiersUp is the result of [TiersUp] for the program. A build without eos-vm-oc-enable fails to start if it is set.
 	TiersUp bool
 	// NoConsole omits contracts' console output from the blocks.
 	NoConsole bool

@@ -122,7 +122,7 @@ func (c *loggingConfig) add(text []byte, gate *logger) error {
 			alias[a.Name] = a.Name
 			c.Appenders = append(c.Appenders, a)
 		default:
-			refusedAppenders[a.Name] = a.Type // harmless unless a logger uses it
+			refusedAppenders[a.Name] = a.Type // an error only if a logger uses it
 		}
 	}
 	for _, l := range in.Loggers {
@@ -143,7 +143,7 @@ func (c *loggingConfig) add(text []byte, gate *logger) error {
 			continue
 		}
 		l.Appenders = to
-		if l.Name == "default" && l.Enabled != nil { // it reports blocks, and why nodeos exits (fact 76)
+		if l.Name == "default" && l.Enabled != nil { // keep it enabled: it logs blocks and exit reasons (fact 76)
 			l.Enabled = new(true)
 		}
 		if i := slices.IndexFunc(c.Loggers, func(have logger) bool { return have.Name == l.Name }); i >= 0 {

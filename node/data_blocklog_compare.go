@@ -37,7 +37,7 @@ func hasUnindexedBlocks(path string) bool {
 	if err != nil {
 		return true
 	}
-	if head.last == 0 { // every block is followed by its position, and a header is not
+	if head.last == 0 { // a trailing position means a block, since a header has none
 		return end > maxLogHeader || last > 0 && last < end
 	}
 	index, err := os.Open(indexOf(path))
@@ -87,7 +87,7 @@ func (l Layout) Supersedes(log string) (now, soon bool) {
 // logFiles lists blocks.log and the retained strides.
 func (l Layout) logFiles() []string {
 	all := []string{l.log()}
-	strides, _ := l.strides() // an unlisted stride is simply not used as evidence
+	strides, _ := l.strides() // on error, compare only the strides that were listed
 	for _, s := range strides {
 		all = append(all, filepath.Join(l.Retained, s.name+".log"))
 	}

@@ -19,7 +19,7 @@ import (
 type Contents struct {
 	Log         bool           // blocks.log
 	Index       bool           // blocks.index; nodeos does not start without it (fact 18)
-	First, Last uint32         // blocks in blocks.log and its retained strides; 0, 0: none or unknown
+	First, Last uint32         // blocks in blocks.log and its retained strides; 0, 0 if none or unknown
 	Unindexed   bool           // blocks.log may contain blocks that First and Last do not include
 	Pruned      bool           // block-log-retain-blocks: the start of the log is gone
 	Memory      bool           // state/shared_memory.bin
@@ -29,7 +29,7 @@ type Contents struct {
 	Leftovers   []string       // paths of snapshots whose block never became irreversible (fact 22)
 	Safety      bool           // finalizers/ is not empty
 
-	closedByLeap bool // Leap writes no chain_head.dat
+	closedByLeap bool // Leap shut down cleanly; it writes no chain_head.dat
 }
 
 // SnapshotFile is a chain snapshot on disk.
@@ -172,7 +172,7 @@ func (l Layout) strides() ([]stride, error) {
 // with the number of blocks it still has.
 type logHead struct {
 	first, last uint32 // 0, 0 without blocks
-	headerFirst uint32 // the first block according to the header, also without an index
+	headerFirst uint32 // the first block according to the header; set even without an index
 	pruned      bool
 }
 

@@ -20,7 +20,7 @@ import (
 	"roundtable/meter"
 )
 
-// Space is the free space of a file system and the minimum that nodeos requires: below it resource_monitor_plugin stops nodeos (fact 15).
+// Space is the free space of a file system and the minimum below which resource_monitor_plugin stops nodeos (fact 15).
 type Space struct {
 	Dir               string
 	Size, Free, Least uint64 // bytes
@@ -87,7 +87,7 @@ func (s *Supervisor) spacesOf(dirs ...string) (all []Space) {
 func (s *Supervisor) Reserved(dir string) uint64 {
 	var watched []string
 	for _, own := range s.monitoredDirs() {
-		watched = append(watched, fsutil.NearestExisting(own)) // nodeos creates them
+		watched = append(watched, fsutil.NearestExisting(own)) // nodeos may not have created the folder yet
 	}
 	for _, one := range s.spacesOf(watched...) {
 		if SameDisk(dir, one.Dir) {
@@ -163,8 +163,8 @@ func waitForSpace(why func() string) holdCondition {
 		"; it restarts when there is enough space", why, nil}
 }
 
-// hold keeps the node down until the condition clears or a new order arrives. It does not use up the crash budget, and
-// the node restarts automatically afterwards.
+// hold keeps the node down until the condition clears or a new order (a start or stop request) arrives. It does not use
+// up the crash budget, and the node restarts automatically afterwards.
 func (s *Supervisor) hold(ctx context.Context, exit Exit, w holdCondition) {
 	s.mu.Lock()
 	seq := s.status.served // an order placed in the meantime takes effect immediately

@@ -29,12 +29,14 @@ type DataFile struct {
 
 // Files lists the files a node needs to resume after a stop (fact 18), sorted by name: the block log with its index and retained strides, the
 // fork database, and the whole state directory. The list is complete only after a clean stop (Supervisor.StoppedCleanly), because fork_db.dat
-// and chain_head.dat do not exist while nodeos is running. Immutable and appended files may be stored before the stop.
+// and chain_head.dat do not exist while nodeos is running. Immutable and appended files may be backed up before the
+// node stops.
 //
 // An appended file can start over: with blocks-log-stride the full blocks.log is renamed to a stride and replaced by an empty one, so before
-// resuming a partly stored file, check its size and its beginning.
+// resuming a partly stored file, check its size and its first bytes.
 //
-// Not included: snapshots, finalizers (never), archived strides (nodeos no longer reads them), state history, and data moved aside by a recovery.
+// Not included: snapshots, finalizers (never backed up), archived strides (nodeos no longer reads them), state history,
+// and data moved aside by a recovery.
 func (l Layout) Files() ([]DataFile, error) {
 	var all []DataFile
 	growing := FileAppended

@@ -83,7 +83,7 @@ func lastVotes(data []byte, keys []string, written chain.Slot) (map[string]chain
 		case len(record) < blockIDSize+4:
 			return nil, ErrSafetyFile
 		default:
-			if slot := binary.LittleEndian.Uint32(record[blockIDSize:]); slot != 0 { // it has voted
+			if slot := binary.LittleEndian.Uint32(record[blockIDSize:]); slot != 0 { // the key has voted
 				votes[key] = chain.Slot(slot)
 			}
 		}

@@ -13,7 +13,7 @@ import (
 func HistoryOf(n nodehistory.Node) nodehistory.History {
 	l := layoutOf(n.Dirs)
 	c, err := l.Holds()
-	head, _ := readLogHead(l.log()) // an unreadable header leaves the beginning unknown
+	head, _ := readLogHead(l.log()) // an unreadable header leaves the first block unknown
 	return n.Read(nodehistory.Blocks{
 		First: cmp.Or(c.First, head.headerFirst), Last: c.Last, Pruned: c.Pruned, Unknown: c.Unindexed || err != nil,
 	})

@@ -49,7 +49,7 @@ func (l Layout) inUse() *HeldError {
 	}
 	var ended atomic.Bool
 	return &HeldError{Cause: CauseInUse, Text: usedBy(pid), Why: func() string {
-		if ended.Load() { // the next start checks for other users
+		if ended.Load() { // the next start checks for other processes
 			return ""
 		}
 		return usedBy(pid)
@@ -68,11 +68,11 @@ func usedBy(pid int) string {
 	return fmt.Sprintf("its data is in use by nodeos, pid %d", pid)
 }
 
-// lockPollInterval is the interval for polling an invisible process's lock. A blocking wait would steal the lock from
-// the next nodeos.
+// lockPollInterval is the interval for polling a lock held by a process that we cannot see. A blocking wait would steal
+// the lock from the next nodeos.
 const lockPollInterval = 50 * time.Millisecond
 
-// awaitUnlocked waits until no process has a file locked.
+// awaitUnlocked waits until no process holds a lock on file.
 func awaitUnlocked(ctx context.Context, file string) {
 	ticker := time.NewTicker(lockPollInterval)
 	defer ticker.Stop()

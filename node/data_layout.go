@@ -44,8 +44,8 @@ func (l Layout) forkDB() string    { return filepath.Join(l.Blocks, "reversible"
 func (l Layout) memory() string    { return filepath.Join(l.State, "shared_memory.bin") }
 func (l Layout) chainHead() string { return filepath.Join(l.State, "chain_head.dat") }
 
-// Place returns the path for a backup's file: name is a DataFile's, or "snapshots/snapshot-<id>.bin". It refuses all other names, so that no
-// backup, whatever its origin, can write elsewhere.
+// Place returns the local path for a file in a backup. name is a DataFile.Name or "snapshots/snapshot-<id>.bin". It
+// refuses all other names, so that no backup, whatever its origin, can write elsewhere.
 func (l Layout) Place(name string) (string, error) {
 	folder, rest, _ := strings.Cut(name, "/")
 	dir := map[string]string{"blocks": l.Blocks, "retained": l.Retained, "state": l.State, "snapshots": l.Snapshots}[folder]

@@ -147,7 +147,7 @@ func (n *checkNode) openGate(ctx context.Context) error {
 	n.gate.Permit(gate.Permit{Epoch: 1, First: 1, Last: chain.Slot(math.MaxUint32)})
 	ctx, cancel := context.WithCancel(ctx)
 	served := make(chan struct{})
-	go func() { _ = n.gate.Serve(ctx); close(served) }() // if it fails, no block is signed, and the check says so
+	go func() { _ = n.gate.Serve(ctx); close(served) }() // on failure the check reports that no block was signed
 	n.closeGate = func() { cancel(); <-served }
 	return nil
 }
@@ -164,7 +164,7 @@ func (n *checkNode) spawn(c checkChain) error {
 		return err
 	}
 	defer stdout.Close()
-	n.gate.ExpectHead()(chain.Block{Num: 1, Slot: chain.SlotAt(c.genesis.UnixMilli())}) // this nodeos has no API to ask
+	n.gate.ExpectHead()(chain.Block{Num: 1, Slot: chain.SlotAt(c.genesis.UnixMilli())}) // this nodeos has no API to query
 	cmd := exec.Command(c.program.Path, "--config-dir", n.dir,                          //nolint:noctx // close kills its whole group
 		"--data-dir", filepath.Join(n.trialDir, "data"), "--genesis-json", filepath.Join(n.dir, "genesis.json"))
 	cmd.Env, cmd.Stdout, cmd.Stderr = environment(c.program.Env), stdout, stderr
@@ -183,7 +183,7 @@ func (n *checkNode) close() {
 		<-n.child.Done()
 	}
 	n.closeGate()
-	_ = errors.Join(os.RemoveAll(n.dir), os.RemoveAll(n.trialDir)) // only the check's own chain is in them
+	_ = errors.Join(os.RemoveAll(n.dir), os.RemoveAll(n.trialDir)) // they hold only the test chain
 }
 
 func (n *checkNode) stderr() string {

@@ -35,7 +35,7 @@ var ErrTrial = errors.New("nodeos does not run on it")
 
 const (
 	trialStopTimeout = time.Minute
-	maxPortAttempts  = 3 // attempts, since another process may take the port before nodeos does
+	maxPortAttempts  = 3 // another process may take the port before nodeos binds it
 )
 
 // Trial verifies that a chain can be started from the data in a scratch folder: it starts nodeos without producers, keys or peers, waits
@@ -109,7 +109,7 @@ func (cfg TrialConfig) once(ctx context.Context) (info Info, exit *Exit, err err
 	go func() { done <- s.Run(running) }()
 	defer func() {
 		if ctx.Err() != nil {
-			s.Kill() // its data is not needed
+			s.Kill() // the scratch data needs no clean shutdown
 		}
 		end()
 		err = errors.Join(err, <-done)
@@ -179,7 +179,7 @@ func (cfg TrialConfig) configure(dir, addr string) error {
 	all := []Setting{
 		{Key: "http-server-address", Value: addr}, {Key: "p2p-listen-endpoint", Value: ""}, {Key: "pause-on-startup", Value: "true"},
 		{Key: "plugin", Value: "eosio::chain_api_plugin"},
-		{Key: "resource-monitor-not-shutdown-on-threshold-exceeded", Value: "true"}, // free space is checked before (fact 15)
+		{Key: "resource-monitor-not-shutdown-on-threshold-exceeded", Value: "true"}, // free space is checked beforehand (fact 15)
 	}
 	if cfg.StateMB > 0 {
 		all = append(all, Setting{Key: "chain-state-db-size-mb", Value: strconv.Itoa(cfg.StateMB)})

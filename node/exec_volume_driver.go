@@ -12,8 +12,8 @@ import (
 )
 
 // Volume is a driver for volume snapshots (ZFS, LVM, a cloud's disks): an operator's executable. With a driver, a data backup stops the node
-// only while the image is created, and is made from the image. The driver is called with absolute paths, from any working directory, with
-// this process's environment without ROUNDTABLE_*:
+// only while the snapshot (the "image") is created, and then reads from that image. The driver is called with absolute
+// paths, from any working directory, with this process's environment without ROUNDTABLE_*:
 //
 //	PATH take ID DIR   create an image of the folder DIR in its current state, and print the folder where it can be read as the last
 //	                   line of stdout. The same ID again returns the same image, or recreates it if it was not finished

@@ -38,7 +38,7 @@ type WorkerConfig struct {
 	// Said likewise receives each line of stderr, truncated if long. If nil, only the error carries the last lines.
 	Said func([]byte)
 
-	Nice     bool          // nice 19 and the idle I/O class: it only gets spare resources
+	Nice     bool          // nice 19 and the idle I/O class: it uses only idle resources
 	Patience time.Duration // time between SIGTERM and SIGKILL when ctx ends; 0 = 10 s
 }
 

@@ -23,7 +23,7 @@ type record struct {
 	text   string
 	line   LogLine // the message's parsed first line, if it was in nodeos' format
 	level  slog.Level
-	more   bool // it continues a message
+	more   bool // this line continues a message
 }
 
 // sidecarLogLine is a masked line of a sidecar.

@@ -35,7 +35,7 @@ type PipelineConfig struct {
 // whose stderr is not read stops producing while get_info keeps answering (fact 12). It is safe for concurrent use.
 //
 // The reading goroutine does the cheap work (log_stream.go): parsing, counting and reporting events. Only lines enabled
-// in the manager's log are passed to a second goroutine, which may block on it (log_multiline.go).
+// in the manager's log are passed to a second goroutine, which may block while writing them (log_multiline.go).
 type Pipeline struct {
 	cfg   PipelineConfig
 	queue chan record

@@ -22,8 +22,8 @@ type MonitorConfig struct {
 	// Finalizer is the producer whose votes View.Votes follows; "" = the first of Producers that is a finalizer.
 	Finalizer string
 
-	// Poll is the interval of get_info; 0 = 250 ms. If the pipeline reports blocks (Event), each one triggers a request instead, and the
-	// interval triples.
+	// Poll is the get_info polling interval; 0 = 250 ms. If the pipeline reports blocks (Event), each one triggers a
+	// request instead, and the interval triples.
 	Poll       time.Duration
 	Slow       time.Duration // interval for pause state, peers, votes and stuck-thread detection; 0 = 2 s
 	Rare       time.Duration // interval for schedule, finality and state size; 0 = 10 s
@@ -31,8 +31,8 @@ type MonitorConfig struct {
 	MaxGap     uint32        // longest gap OnBlock fills; 0 = 240 blocks (two minutes)
 	Back       uint32        // number of blocks before the first head that OnBlock also receives
 
-	// OnBlock receives every block of the best chain from the node's API, in order, and a number again if a fork switch replaced its block.
-	// It is called from one goroutine; a slow one delays the next poll.
+	// OnBlock receives every block of the best chain from the node's API, in order, and repeats a block number if a
+	// fork switch replaced that block. It is called from one goroutine; a slow callback delays the next poll.
 	OnBlock func(BlockInfo)
 
 	// ExpectHead is called before each get_info, and the function it returns receives the reported head. It may be nil.
@@ -50,8 +50,8 @@ type MonitorConfig struct {
 	Now func() time.Time // nil = time.Now
 }
 
-// Monitor observes one node through its API and publishes the result as a View. Run uses two goroutines, so that a stuck main thread does not
-// hide that get_info still answers.
+// Monitor observes one node through its API and publishes the result as a View. Run uses two goroutines, so that a
+// stuck main thread does not hide the fact that get_info still responds.
 type Monitor struct {
 	cfg  MonitorConfig
 	poke chan struct{} // wakes runSlow
@@ -211,7 +211,7 @@ func (m *Monitor) runFast(ctx context.Context) {
 		wait := m.cfg.Poll
 		if after, _ := m.View(); kicked && after.Head != before.Head {
 			wait = 3 * m.cfg.Poll
-		} else if kicked { // the log line was faster than the API's cache
+		} else if kicked { // the log line arrived before the API's cache was updated
 			wait = m.cfg.Poll / 5
 		}
 		timer.Reset(wait)

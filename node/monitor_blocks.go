@@ -10,7 +10,8 @@ const (
 	maxBlocksPerCall    = 32   // blocks requested per call, which limits the load on a syncing node
 )
 
-// follower reports each block of the best chain in order, and a number again if a fork switch replaced its block. It is not safe for concurrent use.
+// follower reports each block of the best chain in order, and repeats a block number if a fork switch replaced that
+// block. It is not safe for concurrent use.
 type follower struct {
 	get     func(ctx context.Context, num uint32) (BlockInfo, error)
 	report  func(BlockInfo)
@@ -22,7 +23,7 @@ type follower struct {
 }
 
 // follow reports blocks up to the head. It returns after at most maxBlocksPerCall blocks or at the first error, and the
-// next call continues from there. The first call reports all blocks requested before the first head.
+// next call continues from there. The first call also reports all f.back blocks before the initial head.
 func (f *follower) follow(ctx context.Context, head Info) error {
 	if f.seen == nil {
 		f.seen = map[uint32]string{}

@@ -10,8 +10,8 @@ import (
 
 // View is the state of the chain as seen by the local node. It is immutable once published.
 type View struct {
-	Running bool   // HTTP answers, and the process (if watched) is up
-	Healthy bool   // Running, the main thread answers, and production is not stalled
+	Running bool   // the API responds, and the process (if watched) is up
+	Healthy bool   // Running, the main thread responds, and production is not stalled
 	Reason  string // why not Healthy; "" if it is
 
 	Head         chain.Block
@@ -30,7 +30,7 @@ type View struct {
 	Paused      bool
 	PausedSince time.Time // when Paused got its current value; zero while unknown
 	Stalled     bool      // unpaused, but StallSlots of its own slots passed without a new head (fact 12)
-	Stuck       bool      // get_info answers, but the main thread timed out
+	Stuck       bool      // get_info responds, but the main thread timed out
 	Syncing     bool      // the chain has other producers, and the head is an old block that has just arrived
 
 	PeersKnown    bool
@@ -115,11 +115,11 @@ const (
 	maxSyncSilence = 20 * time.Second
 )
 
-// syncing reports whether the node is still catching up with a chain that has other producers. Members are compared
-// with the best head among them, so if all of them start from the same old snapshot, only the clock reveals it, and
-// nodeos would produce on the old head, because it runs with enable-stale-production. An old head without a successor
-// for maxSyncSilence is the head of a halted chain, on which production must continue. If all slots are ours, the head
-// is always current.
+// syncing reports whether the node is still catching up with a chain that has other producers. Comparing members' heads
+// is not enough: if all of them start from the same old snapshot, only the clock shows that they are behind. nodeos
+// would then produce on the old head, because it runs with enable-stale-production. An old head without a successor for
+// maxSyncSilence is the head of a halted chain, on which production must continue. If all slots are ours, the head is
+// always current.
 func (v *View) syncing(ours []string, now time.Time) bool {
 	return !chain.Gapless(v.Schedule.Names(), func(p string) bool { return slices.Contains(ours, p) }) &&
 		v.Lag(v.HeadAt) > maxLiveBlockAge && now.Sub(v.HeadAt) < maxSyncSilence

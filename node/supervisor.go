@@ -19,7 +19,7 @@ import (
 
 // Errors returned by Start and Restart. The message describes the exit and includes a hint.
 var (
-	ErrExited    = errors.New("nodeos ended")      // it exited before HTTP answered; the supervisor may keep trying
+	ErrExited    = errors.New("nodeos ended")      // it exited before its API came up; the supervisor may keep trying
 	ErrFailed    = errors.New("nodeos stays down") // the crash budget is used up
 	ErrClosed    = errors.New("supervisor has shut down")
 	ErrOvertaken = errors.New("a later request superseded this one") // a Stop arrived during a Start, or a Start during a Stop
@@ -84,8 +84,8 @@ type Config struct {
 	TermEvery     time.Duration // interval for repeating SIGTERM; 0 = 5 s
 	Patience      time.Duration // time between SIGTERM and SIGKILL for a sidecar; 0 = 5 s
 
-	// StopDelay is how long a node keeps running in StateStopping, so that its clients can move away first; nil = no
-	// delay.
+	// StopDelay is how long a stopping node keeps running in StateStopping, so that its clients can move away first;
+	// nil = no delay.
 	StopDelay func() time.Duration
 
 	Recover Recover // "" = RecoverReplay
@@ -100,8 +100,8 @@ type Config struct {
 	Now func() time.Time // nil = time.Now; only for timestamps
 }
 
-// Supervisor controls one nodeos process. Run does the work; the other methods only place an order and, except for Status, Watch, Kill and
-// Reload, wait until it is carried out. They are safe for concurrent use.
+// Supervisor controls one nodeos process. Run does the work; the other methods only submit a request, called an order,
+// and, except for Status, Watch, Kill and Reload, wait until it is carried out. They are safe for concurrent use.
 //
 // The node always starts paused (`--pause-on-startup`), even after a crash; the supervisor never resumes production.
 type Supervisor struct {
@@ -198,8 +198,9 @@ func (s *Supervisor) Watch() (Status, <-chan struct{}) {
 	return s.published.Watch()
 }
 
-// Start requests a running node, with args for this start only, and waits until HTTP answers. It resets the crash budget. It returns
-// ErrExited, ErrFailed, ErrOvertaken, ErrClosed or the context's error; in the last case the start continues. A running node is left alone.
+// Start starts the node and waits until its API responds. args apply to this start only. It resets the crash budget. It
+// returns ErrExited, ErrFailed, ErrOvertaken, ErrClosed or the context's error; in the last case the start continues. A
+// running node is left alone.
 //
 // If a node with args exits before it is up, it stays down (StateFailed), because a normal start after an incomplete
 // --snapshot or a failed --genesis-json would start a different chain. A replay is the exception.
@@ -340,7 +341,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 			s.log.Warn("data directory lock not released", "err", err)
 		}
 	}()
-	defer func() { <-s.sidecars.ended }() // including those that survived SIGKILL
+	defer func() { <-s.sidecars.ended }() // also returns if some survived SIGKILL
 	s.kept = s.cfg.Keeper.Kept()
 	if err := s.reapOrphan(ctx); err != nil {
 		if ctx.Err() != nil {

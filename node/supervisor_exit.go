@@ -38,7 +38,7 @@ const (
 	CauseGenesis        Cause = "genesis"         // code 254: missing or another chain's genesis
 	CauseSafetyFile     Cause = "safety_file"     // code 254: finalizers/safety.dat is corrupt (fact 38)
 	CauseKilled         Cause = "killed"          // SIGKILL, from the manager or the kernel's OOM killer
-	CauseTerminated     Cause = "terminated"      // SIGTERM before nodeos installed its handlers: harmless
+	CauseTerminated     Cause = "terminated"      // SIGTERM before nodeos installed its handlers; the data is intact
 	CauseSIGBUS         Cause = "sigbus"          // the file system under the mapped state is full
 	CauseSIGSEGV        Cause = "sigsegv"         // corrupt state, or a bug
 	CauseSIGPIPE        Cause = "sigpipe"         // stderr was closed; the state was written first
@@ -107,9 +107,9 @@ func (e Exit) AtStart() bool {
 
 // Dirty reports whether nodeos found its database dirty: exit code 2 with the matching message, while no other process
 // had the data open. A second nodeos on a live data directory exits in the same way, because the flag is set while the
-// first one runs. Roundtable's lock on the directory, which excludes other managers, and a check for processes that
-// have the chain's files open or locked distinguish that case: CauseInUse. A configuration error is code 254 and never
-// dirty.
+// first one runs. That case is reported as CauseInUse instead. It is detected by Roundtable's directory lock, which
+// excludes other managers, and by checking for processes that have the chain's files open or locked. A configuration
+// error is code 254 and never dirty.
 func (e Exit) Dirty() bool { return e.Cause == CauseDirty && e.Code == 2 }
 
 // Damaged reports whether nodeos cannot load its data, so that replacing the data may help. All three repairs require

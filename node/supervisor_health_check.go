@@ -26,10 +26,10 @@ const (
 //
 // A block counts if it arrived no later than 750 ms after its own timestamp or, because clocks differ, if the time since the first counted
 // block matches the difference of their slots, give or take 750 ms. Blocks of a live chain are sent 37 to 450 ms before their timestamps
-// (fact 29), so two of them may arrive 0.9 s apart; a missed slot shifts time and slot equally and does no harm; and the full blocks of a
-// busy chain, which arrive up to twelve slots early, are on time as well. Blocks fetched from a peer arrive as fast as
-// they can be applied: they are late, and each comes half a second earlier relative to the first than its slot
-// requires, so the third one restarts the count. A fork switch or a stopped node restarts it as well.
+// (fact 29), so two of them may arrive 0.9 s apart; a missed slot shifts time and slot equally, so it has no effect;
+// and the full blocks of a busy chain, which arrive up to twelve slots early, are on time as well. Blocks fetched from
+// a peer arrive as fast as they can be applied: they are late, and each one runs another half second ahead of the pace
+// set by the first, so the third one restarts the count. A fork switch or a stopped node restarts it as well.
 type Proof struct {
 	Blocks int // required blocks; 0 = 5
 	Peers  int // required p2p peers; 0 = none
@@ -44,8 +44,8 @@ type Proof struct {
 const proofStuckAfter = 20 * time.Second
 
 // See evaluates the node's current view and the best head of the other members (slot 0 if unknown). It returns whether
-// the node has recovered and, if not, its progress or what is missing. Repeating the same view is harmless and reveals
-// a halted chain.
+// the node has recovered and, if not, its progress or what is missing. It is safe to pass the same view repeatedly,
+// which is how a halted chain is detected.
 func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, progress string) {
 	want := cmp.Or(p.Blocks, proofBlocks)
 	if !v.Running {
@@ -70,7 +70,7 @@ func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, prog
 		return false, "p2p peers not known yet"
 	case v.Peers < p.Peers:
 		return false, fmt.Sprintf("%d of %d p2p peers", v.Peers, p.Peers)
-	case chainHalted && silent >= proofBlocks*chain.SlotMillis*time.Millisecond: // a restart may revive the chain
+	case chainHalted && silent >= proofBlocks*chain.SlotMillis*time.Millisecond: // this restart may be what revives the chain
 		return true, fmt.Sprintf("back at #%d, where the chain has halted", v.Head.Num)
 	case silent >= proofSilenceTimeout:
 		return false, fmt.Sprintf("no block for %s: the chain has stopped at #%d, or this node receives no blocks", silent.Truncate(time.Second), v.Head.Num)
@@ -124,7 +124,8 @@ type ProveConfig struct {
 }
 
 // Prove waits until the node has recovered. If ctx ends first, the error wraps ctx.Err() and says what was missing. The
-// caller must make sure that the right process answers: Supervisor.Start and Restart return when it does.
+// caller must make sure that the responding process is the right one, as it is once Supervisor.Start or Restart
+// returns.
 func Prove(ctx context.Context, cfg ProveConfig) error {
 	if cfg.Now == nil {
 		cfg.Now = time.Now

@@ -107,7 +107,7 @@ func (s *Supervisor) pause(ctx context.Context, exit Exit, failure string) {
 	budget := s.tuning.Budget
 	exits, wait, ok := budget.next(s.exits, s.cfg.Now())
 	s.exits = exits
-	rebuilds, seq := s.rebuilds, s.status.served // an order given meanwhile takes effect at once
+	rebuilds, seq := s.rebuilds, s.status.served // a newer order takes effect immediately
 	s.mu.Unlock()
 	state, reason := StateFailed, exit.String()
 	switch rest := budget.afterRebuilds(rebuilds, exit.rebuilt); {
@@ -145,12 +145,12 @@ func (s *Supervisor) countRebuild(exit Exit) {
 func (s *Supervisor) giveUp(ctx context.Context, exit Exit, text string) {
 	s.log.Error("node stays down until it is told to start", "reason", text, "last", exit.String(), "hint", exit.Hint())
 	s.mu.Lock()
-	seq := s.status.served // an order given meanwhile takes effect at once
+	seq := s.status.served // a newer order takes effect immediately
 	s.mu.Unlock()
 	s.markDown(ctx, seq, exit, text+": "+exit.String())
 }
 
-// markDown waits for an order other than seq.
+// markDown marks the node as failed and waits for an order other than seq.
 func (s *Supervisor) markDown(ctx context.Context, seq uint64, exit Exit, reason string) {
 	s.set(func(st *Status) { st.State, st.served, st.Reason, st.Hint = StateFailed, seq, reason, exit.Hint() })
 	s.idle(ctx, seq, 0)

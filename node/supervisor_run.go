@@ -110,7 +110,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	}
 	exit.Cause, exit.Detail, exit.Suspect = classify(code, signal, lines)
 	exit.Detail = redact.Text(exit.Detail)
-	if forced != "" { // a nodeos that still handled SIGTERM has left its data intact
+	if forced != "" { // the data is intact unless SIGKILL was needed
 		exit.Cause, exit.Suspect = forced, signal == syscall.SIGKILL
 	}
 	var held *HeldError
@@ -284,7 +284,7 @@ func environment(env []string) []string {
 }
 
 // supervise watches a running child until it has exited, and runs its sidecars while it is up. forced is the cause if the supervisor killed
-// it; up reports that HTTP answered.
+// it; up means that its API came up.
 func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint64) (forced Cause, asked, up bool) {
 	t := s.currentTuning()
 	idleTimeout := t.StartTimeout
@@ -360,7 +360,7 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 			}
 		case <-ready:
 			ready = nil
-			if ending { // too late
+			if ending { // the node is already being stopped
 				continue
 			}
 			up = true
@@ -423,8 +423,8 @@ func pollInterval(idleTimeout time.Duration) time.Duration {
 	return min(time.Second, max(idleTimeout/4, 10*time.Millisecond))
 }
 
-// pollUntilReady closes ready once HTTP answers. The answer may come from another process on the same port, in which
-// case nodeos is about to exit with 254. So it only counts after nodeos' own line `start listening on ... for API
+// pollUntilReady closes ready once the API responds. The response may come from another process on the same port, in
+// which case nodeos is about to exit with 254. So it only counts after nodeos' own line `start listening on ... for API
 // categories` or, if an operator disabled that line, if it persists for two seconds.
 func (s *Supervisor) pollUntilReady(ctx context.Context, ups uint64, ready chan struct{}) {
 	var first time.Time

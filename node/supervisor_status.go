@@ -12,10 +12,10 @@ type State string
 const (
 	StateStopped  State = "stopped"  // stopped on request
 	StateStarting State = "starting" // the process is running, but HTTP is not up yet (replay can take hours)
-	StateRunning  State = "running"  // HTTP answers
+	StateRunning  State = "running"  // the API responds
 	StateStopping State = "stopping" // SIGTERM was sent
 	StateBackoff  State = "backoff"  // exited unexpectedly; the next start is at Next
-	StateFailed   State = "failed"   // exited too often, or cannot be repaired; tried again at Next, or at Start if that is zero
+	StateFailed   State = "failed"   // exited too often, or cannot be repaired; retried at Next or, if that is zero, by Start
 )
 
 // Status is a snapshot of a Supervisor. It is immutable; do not change what LastExit points to.

@@ -18,7 +18,7 @@ func (u *unwrapped) Signal(sig syscall.Signal) error {
 	case !u.bypass.Signal(u.PID(), sig):
 		return u.nodeProcess.Signal(sig)
 	case sig == syscall.SIGTERM:
-		return u.nodeProcess.Signal(0) // the keeper tells the next manager that the node is stopping
+		return u.nodeProcess.Signal(0) // so that the keeper tells the next manager that the node is stopping
 	}
 	return nil
 }
@@ -40,7 +40,7 @@ func wrapperProblem(child, found int) string {
 	return "starts nodeos without exec, which can hide how it exits; put exec before that command"
 }
 
-// locate records nodeos' own process in place of a wrapper's, and returns it; 0 if it was not found.
+// locate records the pid of nodeos itself instead of its wrapper's. It returns that pid, or 0 if not found.
 func (s *Supervisor) locate(c nodeProcess) int {
 	pid := nodeproc.Find(c.PID())
 	if pid != 0 && pid != s.Status().PID {
