@@ -23,8 +23,9 @@ const (
 //   - Two writes: the newline is a separate packet. Nothing within a message can imitate that.
 //   - One write: the newline ends the message's last packet. If that packet is full, the message may also continue.
 //
-// The first log line in two writes rules out one write for the rest of the run. Anything that violates the grammar,
-// such as the mixed writes of two processes, voids the current announcement, which costs one slot at most.
+// Once a log line arrives in two writes, the one-write form is ruled out for the rest of the run. Anything that
+// violates the grammar, such as the mixed writes of two processes, voids the current announcement, which costs one slot
+// at most.
 type framer struct {
 	twoWrites bool // only a lone newline ends a message
 

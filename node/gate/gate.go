@@ -25,8 +25,8 @@ type Permit struct {
 	Last  chain.Slot `json:"last"`  // inclusive
 }
 
-// Signed is a slot that counts as signed. Given reports whether a signature may have left the gate: it is false while the signer is working
-// and after it failed.
+// Signed is a slot that counts as signed. Given reports whether a signature may have been issued: it is false while the
+// signer is working and after it failed.
 type Signed struct {
 	Epoch  uint64     `json:"epoch"`
 	Slot   chain.Slot `json:"slot"`
@@ -324,7 +324,7 @@ func (g *Gate) recordOf(slot chain.Slot) *Signed {
 	return nil
 }
 
-// Status is a snapshot of the gate for people, metrics and controllers.
+// Status is a snapshot of the gate for operators, metrics and controllers.
 type Status struct {
 	Permit      Permit             `json:"permit"`
 	Closed      uint64             `json:"closed"`           // this epoch and all earlier ones are over

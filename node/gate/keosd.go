@@ -131,7 +131,7 @@ func (s *KeosdSigner) Sign(ctx context.Context, digest [32]byte, key string) (st
 	return signature, err
 }
 
-// call posts a request and decodes the response; keosd answers 200 or 201, and errors with the EOSIO error JSON.
+// call posts a request and decodes the response; keosd returns 200 or 201, or the EOSIO error JSON on failure.
 func (s *KeosdSigner) call(ctx context.Context, path string, in, out any) error {
 	var body []byte
 	if in != nil {
@@ -170,7 +170,7 @@ func (s *KeosdSigner) call(ctx context.Context, path string, in, out any) error 
 // transportError builds the error for a request that got no response.
 func (s *KeosdSigner) transportError(err error) error {
 	if failed := new(url.Error); errors.As(err, &failed) {
-		err = failed.Err // without the method and the URL
+		err = failed.Err // strip the method and the URL
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("%w: %s: no answer within %s; check its load and its log: %w", ErrKeosd, s.where, s.timeout, err)

@@ -38,16 +38,16 @@ var (
 	leapHead    = regexp.MustCompile(`^[A-Za-z ]+ [0-9a-f]{16}\.\.\. #(\d+) @ (\S+) signed by `)
 )
 
-// headReports are the lines that name the head, with the function that writes each. A received block that did not become the
-// head is followed by the line that names the real one.
+// headReports are the lines that report the head, with the function that logs each. A received block that did not
+// become the head is followed by the line that reports the actual head.
 var headReports = [...]struct{ prefix, method string }{
 	{logline.Produced, "produce_block"},
 	{logline.Received, "on_incoming_block"},
 	{logline.NotApplied, "on_incoming_block"},
 }
 
-// read handles a trusted line. It returns false for one that means the same as in Spring's log. Like parseLine, it is strict
-// about lines that could permit a signature and lenient about those that revoke one.
+// read handles a trusted line. It returns false if the line needs no Leap-specific handling. Like parseLine, it is
+// strict about lines that could permit a signature and lenient about those that revoke one.
 func (l *leapLog) read(s string, main []string) (logLine, bool) {
 	if s = cutPrefix(s); !hasHead(s) {
 		return logLine{}, false
@@ -118,7 +118,7 @@ func (l *leapLog) stepped() bool {
 	return stepped
 }
 
-// drained notes that the pipe was found empty.
+// drained records that the pipe was found empty.
 func (l *leapLog) drained() {
 	if l.step == stepUnread {
 		l.step = stepWriting

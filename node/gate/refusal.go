@@ -100,8 +100,8 @@ func (g *Gate) throttleFlood(ctx context.Context) {
 	}
 }
 
-// body is the EOSIO error JSON: with status 500 nodeos logs its code, name, what and details[].message (fact 42). It must never contain a
-// signature: nodeos would use it regardless of the status (fact 41).
+// body returns the EOSIO error JSON. With status 500, nodeos logs its code, name, what and details[].message (fact 42).
+// It must never contain a signature: nodeos would use it regardless of the status (fact 41).
 func (r Refusal) body() []byte {
 	type detail struct {
 		Message string `json:"message"`

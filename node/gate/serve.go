@@ -99,7 +99,7 @@ func (g *Gate) Serve(ctx context.Context) error {
 		g.mu.Lock()
 		runs := g.runs
 		g.mu.Unlock()
-		room <- struct{}{} // each connection ends within its deadlines
+		room <- struct{}{} // the wait is bounded by the connection deadlines
 		wg.Go(func() {
 			defer func() { <-room }()
 			g.serve(ctx, c, runs)
@@ -118,7 +118,7 @@ func (g *Gate) serve(ctx context.Context, c *net.UnixConn, runs uint64) {
 		return
 	}
 	q.stdout = stdoutOf(pid)
-	_ = c.SetReadDeadline(time.Now().Add(requestTimeout)) // a failure also shows in the read
+	_ = c.SetReadDeadline(time.Now().Add(requestTimeout)) // on failure the read fails too
 	if q.digest, q.key, err = readRequest(c); err != nil {
 		if !errors.Is(err, io.EOF) || errors.Is(err, errRequest) {
 			g.refuse(c, q, err)
@@ -165,7 +165,7 @@ func (g *Gate) refuse(c *net.UnixConn, q request, why error) {
 
 // answer sends the response and closes the connection. If nodeos is gone, the slot still counts as signed [S4].
 func (g *Gate) answer(c *net.UnixConn, b []byte) {
-	_ = c.SetWriteDeadline(time.Now().Add(responseTimeout)) // a failure also shows in the write
+	_ = c.SetWriteDeadline(time.Now().Add(responseTimeout)) // on failure the write fails too
 	if _, err := c.Write(b); err != nil {
 		g.cfg.Log.Warn("the node did not read the gate's answer", logkey.Err, err)
 	}

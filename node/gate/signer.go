@@ -60,7 +60,7 @@ func ReadKeys(path string) ([]*k1.PrivateKey, error) {
 		return nil, fmt.Errorf("%w: %w", ErrKeyFile, err)
 	}
 	defer func() { _ = f.Close() }()
-	info, err := f.Stat() // of the opened file, even if the path has changed since
+	info, err := f.Stat() // stat the open file, since the path may have changed
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrKeyFile, err)
 	}
