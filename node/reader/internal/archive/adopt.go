@@ -85,7 +85,7 @@ func (a *Archive) adoptRange(ctx context.Context, r Range) error {
 			top = &e
 			continue
 		case whole && err != nil:
-			return nil //nolint:nilerr // it is a conflict, and waits until our node has made a later block final
+			return nil //nolint:nilerr // recorded as a conflict; retried once our node finalizes a later block
 		case err == nil:
 			if err := a.adoptBlocks(data, number, r); err != nil {
 				return err
@@ -139,7 +139,7 @@ func (a *Archive) adoptBlocks(bundle []byte, number uint32, wanted Range) error 
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	defer a.publish(true)
-	return a.chain.finalize(a.chain.find(last)) // a bundle is final even if it touches none of our blocks
+	return a.chain.finalize(a.chain.find(last)) // a bundle is final even if it links to none of our blocks
 }
 
 func (a *Archive) adoptBlock(b *block.Block) error {

@@ -15,7 +15,7 @@ type cache struct {
 
 func (c *cache) add(e *entry, b *block.Block) {
 	e.cached = b
-	// stays shared after eviction
+	// Register the block, so that clients can still share it after eviction.
 	_, _ = share(&e.shared, len(b.Payload), func() (*block.Block, error) { return b, nil })
 	c.entries = append(c.entries, e)
 	c.bytes += cap(b.Payload)

@@ -89,7 +89,7 @@ func (c *chain) finalize(top *entry) error {
 		return nil
 	}
 	first := path[len(path)-1].Number()
-	// Next to a gap, which the store may fill.
+	// If these blocks border a gap, the store may now be able to fill it.
 	c.workPending = c.workPending || !c.have.contains(first-1) || first < c.tip.Number()
 	for _, e := range path {
 		e.marks = e.marks&^onBranch | final

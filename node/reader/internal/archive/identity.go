@@ -18,7 +18,7 @@ import (
 var errTimeMismatch = fmt.Errorf("%w: it belongs to another chain", dbin.ErrLink)
 
 // fitsTimeline fails if a block cannot be on our chain, because there are fewer slots than blocks between it and our
-// last final block. This distinguishes chains even if their block ranges do not touch.
+// last final block. This distinguishes chains even if their block ranges are far apart.
 func (c *chain) fitsTimeline(h block.Header) error {
 	const slot, tolerance = 500 * time.Millisecond, time.Minute
 	low, high := h, c.tip
@@ -33,7 +33,7 @@ func (c *chain) fitsTimeline(h block.Header) error {
 		h.Number(), h.Time.UTC().Format(time.RFC3339), c.tip.Number(), c.tip.Time.UTC().Format(time.RFC3339))
 }
 
-// compare checks the store's chain against the highest bundle that overlaps or touches our final blocks. If there is no
+// compare checks the store's chain against the highest bundle that overlaps or adjoins our final blocks. If there is no
 // such bundle and the store does not have our chain ID marker, it checks the newest bundle's timestamp.
 func (a *Archive) compare(ctx context.Context, have ranges) error {
 	for _, r := range slices.Backward(have) {

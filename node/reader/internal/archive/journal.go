@@ -99,7 +99,7 @@ func (j *journal) append(h block.Header, payload []byte, m marks) (*entry, error
 		_, err = j.file.WriteAt(payload, e.at.Offset+int64(headerSize))
 	}
 	if err != nil {
-		_ = j.file.Truncate(e.at.Offset) // only to free the space: the next record overwrites what is left
+		_ = j.file.Truncate(e.at.Offset) // best effort; the next record overwrites any leftovers
 		return nil, err
 	}
 	if j.end = j.after(e); j.end.Segment != e.at.Segment {
@@ -150,7 +150,7 @@ func (j *journal) read(at position, withPayload bool) (e *entry, payload []byte,
 	return &entry{Header: header, at: at, size: h.Size, marks: h.Marks, added: time.Unix(0, h.Added)}, payload, nil
 }
 
-// sync flushes all segments numbered from or higher.
+// sync flushes segment number `from` and all later ones.
 func (j *journal) sync(from uint64) error {
 	segments, err := j.segments()
 	if err != nil {

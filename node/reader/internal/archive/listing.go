@@ -177,7 +177,7 @@ func splitPrefix(prefix string) (list []string) {
 // blocksWithPrefix returns the blocks whose bundle names have the prefix. It is empty above the highest block number.
 func blocksWithPrefix(prefix string) Range {
 	pad := func(digit string) uint64 {
-		n, _ := strconv.ParseUint(prefix+strings.Repeat(digit, nameDigits-len(prefix)), 10, 64) // only digits
+		n, _ := strconv.ParseUint(prefix+strings.Repeat(digit, nameDigits-len(prefix)), 10, 64) // cannot fail: all digits
 		return n
 	}
 	return Range{uint32(min(max(pad("0"), block.First), dbin.MaxNumber+1)), uint32(min(pad("9"), dbin.MaxNumber))}

@@ -25,7 +25,7 @@ func (a *Archive) oneBlock(
 		}
 		data, err := get(file)
 		switch b, err := a.checkBlockFile(file.Name, data, err); {
-		case errors.Is(err, backup.ErrNotFound): // a merger deletes one-block files
+		case errors.Is(err, backup.ErrNotFound): // a Firehose merger may have deleted it
 		case dbin.IsBad(err):
 			failure = err
 		case err != nil, b.ID == id:

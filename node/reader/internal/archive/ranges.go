@@ -29,7 +29,7 @@ func (r Range) touchedBundles() Range {
 	return Range{bundleOf(min(r.First, dbin.MaxNumber)).First, bundleOf(min(r.Last, dbin.MaxNumber)).Last}
 }
 
-// ranges is a set of block numbers: sorted ranges that do not touch.
+// ranges is a set of block numbers: sorted ranges that neither overlap nor adjoin.
 type ranges []Range
 
 // search returns the index of the first range that ends at or after a number.

@@ -131,7 +131,7 @@ func (r *remote) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if closer, ok := r.opened.(io.Closer); ok {
-		_ = closer.Close() // only idle connections
+		_ = closer.Close() // closes only idle connections
 	}
 }
 

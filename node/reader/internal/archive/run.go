@@ -17,7 +17,7 @@ const (
 	minRetryDelay = time.Second
 	maxRetryDelay = 30 * time.Second
 
-	// Throttle blocks when the backlog exceeds these limits.
+	// Throttle waits while the backlog exceeds these limits.
 	maxWaitingBlocks  = 1000
 	maxWaitingBundles = 16
 )
@@ -189,7 +189,7 @@ func (a *Archive) Throttle(ctx context.Context) error {
 func (a *Archive) farBehind() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.appended < maxWaitingBlocks/10 { // counting is expensive
+	if a.appended < maxWaitingBlocks/10 { // check only occasionally, since counting is expensive
 		return false
 	}
 	blocks := a.chain.readyToBundle().size()

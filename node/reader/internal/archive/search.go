@@ -17,7 +17,7 @@ import (
 // searchInterval is how often the store is searched for the blocks of an open gap.
 const searchInterval = 15 * time.Second
 
-// survey is what the uploader knows about the store.
+// survey holds what the uploader knows about the store.
 type survey struct {
 	missingBlock atomic.Uint32 // a block whose bundle was not found in the store, or 0
 

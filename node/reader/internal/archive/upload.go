@@ -54,7 +54,7 @@ func (a *Archive) syncWithStore(ctx context.Context) error {
 func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 	a.mu.Lock()
 	waiting := slices.DeleteFunc(slices.Clone(a.spool.bundles), func(b spooled) bool {
-		// do not block the other bundles
+		// Skip stuck bundles, so that they do not block the others.
 		return a.conflicts[bundleName(b.base)].isFresh() || a.spool.tooLarge(b.base) != nil
 	})
 	a.mu.Unlock()
@@ -83,7 +83,7 @@ func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 			if err := a.uploadBundle(ctx, b.base, awaitTurn); err != nil {
 				return err // keeps the semaphore, so no later bundle starts
 			}
-			if err := awaitTurn(); err != nil { // in case it had nothing to write
+			if err := awaitTurn(); err != nil { // in case uploadBundle wrote nothing
 				return err
 			}
 			a.record(a.uploader, nil)
@@ -141,7 +141,7 @@ func (a *Archive) uploadBundle(ctx context.Context, base uint32, awaitTurn func(
 		theirs, err := a.inspect(ctx, base)
 		switch {
 		case dbin.IsBad(err):
-			return nil // it is a conflict now, and ours stays in the spool
+			return nil // recorded as a conflict; our bundle stays in the spool
 		case err != nil:
 			return err
 		case theirs.last.ID != ours[len(ours)-1].ID: // this id covers all earlier blocks
