@@ -200,7 +200,7 @@ func (c *child) work(ctx context.Context) {
 
 	if complete {
 		c.finish(ctx)
-		<-ctx.Done() // the manager would restart a child that exits
+		<-ctx.Done() // stay alive, or the manager would restart the child
 	}
 }
 
