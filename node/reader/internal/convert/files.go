@@ -100,7 +100,7 @@ func (f *fileOutput) finish(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(finalUploadTimeout, cancel) })()
 	if err := errors.Join(f.archive.Sync(), f.archive.Finish(limited)); err != nil {
 		if cause := f.archive.Status().StoreError; limited.Err() != nil && cause != nil {
-			err = cause // without "context canceled"
+			err = cause // more useful than "context canceled"
 		}
 		return f.uploadError(err)
 	}
@@ -133,6 +133,6 @@ func (f *fileOutput) gaps() []span {
 func (f *fileOutput) discard() error {
 	f.close()
 	err := os.RemoveAll(filepath.Join(f.dir, stateFolder))
-	_ = os.Remove(f.dir) // unless it has other files
+	_ = os.Remove(f.dir) // fails if it contains other files
 	return err
 }
