@@ -78,7 +78,7 @@ func (d *Decoder) Bundle(r io.Reader, number uint32) iter.Seq2[*block.Block, err
 			started := previous != block.ID{}
 			switch {
 			case err != nil:
-			case !started && b.Number()+1 == first: // a repeat of the previous bundle's last block does no harm
+			case !started && b.Number()+1 == first: // tolerate a repeat of the previous bundle's last block
 				continue
 			case b.Number() < first || b.Number() > last:
 				err = fmt.Errorf("%w: block %d does not belong in it", ErrDamaged, b.Number())
