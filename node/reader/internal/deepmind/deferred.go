@@ -65,7 +65,7 @@ func (o *transactionOps) write(out *protobuf.Writer, action uint32, json unpack.
 		op := &o.list[o.written]
 		start := out.Begin(op.kind.message)
 		out.Buf = append(out.Buf, op.fields.of(o.Buf)...)
-		_ = op.kind.write(out, op.kind.transaction, op.transaction.of(o.Buf), json) // add has checked it
+		_ = op.kind.write(out, op.kind.transaction, op.transaction.of(o.Buf), json) // already validated by add
 		out.End(start)
 	}
 }

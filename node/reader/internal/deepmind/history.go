@@ -33,7 +33,7 @@ type change struct {
 
 // apply applies the data of a setabi action.
 //
-// An empty or broken ABI replaces a good one like any other. Keeping the good one would make the output depend on when
+// Even an empty or broken ABI replaces a good one. Keeping the good one would make the output depend on when
 // nodeos was last started, because its list of ABIs has only the newest.
 func (h *history) apply(block uint32, data []byte) {
 	r := unpack.NewReader(data)

@@ -35,7 +35,7 @@ type operations struct {
 // marks are positions in the buffers and lists of operations.
 type marks struct{ plain, rows, creations int }
 
-// markFailure notes that nodeos has undone the operations so far. Only the resource limits and the first removal of a
+// markFailure records that nodeos has undone the operations so far. Only the resource limits and the first removal of a
 // deferred transaction will be written.
 func (o *operations) markFailure() {
 	o.ram.markFailure()
