@@ -64,7 +64,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	if c.route.bidirectional {
 		c.control(func(rc *http.ResponseController) error { return rc.SetReadDeadline(time.Time{}) })
 	}
-	// A handler that waits for a request does not watch its context.
+	// Interrupt pending reads, because a handler waiting for a request ignores its context.
 	defer context.AfterFunc(ctx, func() {
 		c.control(func(rc *http.ResponseController) error { return rc.SetReadDeadline(time.Unix(1, 0)) })
 	})()

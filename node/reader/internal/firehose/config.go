@@ -1,9 +1,9 @@
 // Package firehose serves a block.Source over gRPC, with the services of the Firehose ecosystem, and reads blocks from
 // other readers.
 //
-// Each stream pulls from the Source at its own position, so there is no queue to overflow and no seam between files and
-// live blocks. Payloads are passed on without being decoded. A cursor holds the whole position, and is valid on every
-// reader of the chain, and on Firehose's own server.
+// Each stream pulls from the Source at its own position, so there is no queue to overflow and no switchover from files
+// to live blocks. Payloads are passed on without being decoded. A cursor holds the whole position, and is valid on
+// every reader of the chain, and on Firehose's own server.
 //
 // Read cursor.go first, then follower.go and undo.go, which decide what a stream sends next.
 package firehose

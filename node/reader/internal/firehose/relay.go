@@ -64,7 +64,7 @@ func (s *Server) relay(ctx context.Context, req *bstream.BlockRequest, out *conn
 	}
 	first := burstStart(req.Burst, span)
 	switch {
-	case before.First == 0: // it has waited for the first block, and must not get the store's whole history
+	case before.First == 0: // the relayer waited for our first block; do not send it the whole store
 		first = max(span.First, span.Final.Number()-min(span.Final.Number(), recentBlocks))
 	case req.Burst == 0:
 		first = max(min(first, s.relayers.missed()), span.First)

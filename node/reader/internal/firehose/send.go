@@ -74,7 +74,7 @@ func (s *sender) send(rest proto.Message, field protowire.Number, b *block.Block
 	return s.writeFrame(1, nil, message.Bytes())
 }
 
-// appendHead appends a message up to its trailing payload bytes.
+// appendHead appends a message except for the payload bytes at its end.
 func appendHead(dst []byte, rest proto.Message, field protowire.Number, payload int) ([]byte, error) {
 	const fieldTypeURL, fieldValue, twoTags = 1, 2, 2
 	dst, err := proto.MarshalOptions{}.MarshalAppend(dst, rest)

@@ -206,7 +206,7 @@ func (s *Server) Drain(ctx context.Context) error {
 // Close closes all connections at once, and returns when the server no longer uses the Source.
 func (s *Server) Close() {
 	s.endCalls()
-	_ = s.http.Close() // only closing the listener can fail, which is harmless
+	_ = s.http.Close() // only closing the listener can fail, and we are done with it
 	s.running.Wait()
 }
 

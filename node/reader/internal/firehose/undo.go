@@ -127,7 +127,7 @@ func (f *follower) lostBlocks(ctx context.Context, span block.Span) ([]block.ID,
 		}
 		if at.tip.Number() <= at.final.Number() {
 			if at.final.Number() > span.Final.Number() {
-				return nil, errIdle // our branch is the one that will lose
+				return nil, errIdle // our branch is the losing fork, so wait for the switch
 			}
 			return nil, errOtherChain(at.final.Number())
 		}
