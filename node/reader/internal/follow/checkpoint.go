@@ -46,7 +46,7 @@ type header struct {
 	Magic    uint32
 	Position position
 	StateSum uint32
-	Sum      uint32 // of the header with a Sum of 0
+	Sum      uint32 // checksum of the header with Sum set to 0
 }
 
 func (h header) encode() []byte {
@@ -174,7 +174,7 @@ func (f Folder) saveState(at position, decoder *deepmind.Decoder, abis *abiFile)
 	if err != nil {
 		return err
 	}
-	extent, _ := binary.Append(nil, binary.BigEndian, abis.abiExtent) // it has a fixed size
+	extent, _ := binary.Append(nil, binary.BigEndian, abis.abiExtent) // cannot fail for a fixed-size type
 	return f.writeRecord(stateName, stateMagic, at, append(extent, state...))
 }
 
@@ -211,7 +211,7 @@ func (f Folder) removeTemporary() {
 	for _, name := range []string{checkpointName, stateName, failureName} {
 		matches, _ := fs.Glob(os.DirFS(string(f)), "."+name+".*") // the pattern is valid
 		for _, match := range matches {
-			_ = os.Remove(f.path(match)) // it only wastes space
+			_ = os.Remove(f.path(match)) // a leftover only wastes space
 		}
 	}
 }

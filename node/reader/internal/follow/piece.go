@@ -12,8 +12,8 @@ import (
 
 var errShort = errors.New("the piece ends before the position")
 
-// locate returns the first piece numbered from or higher, or 0. The piece is complete if nodeos has written to a later
-// one.
+// locate returns the first piece whose number is at least `from`, or 0. The piece is complete if nodeos has written to
+// a later one.
 func (f Folder) locate(from uint64) (number uint64, complete bool, err error) {
 	numbers, err := f.pieces()
 	i, _ := slices.BinarySearch(numbers, from)

@@ -10,7 +10,7 @@ import (
 	"roundtable/node/reader/internal/deepmind"
 )
 
-// session is one attempt to read, from the checkpoint to a failure or the end.
+// session is one attempt to read, from the checkpoint until a failure or shutdown.
 type session struct {
 	*Follower
 	changes *watcher
@@ -170,7 +170,7 @@ func (s *session) decode(ctx context.Context, line []byte, end position) error {
 	if err != nil {
 		return err
 	}
-	return ctx.Err() // only between blocks, where a checkpoint is possible
+	return ctx.Err() // stop only between blocks, where a checkpoint is possible
 }
 
 // idle waits for a change in the folder, after everything in it has been read.
