@@ -143,6 +143,6 @@ func appendDouble(dst []byte, v float64) []byte {
 }
 
 func appendString(dst, v []byte) []byte {
-	text, _ := json.Marshal(string(v)) // a string cannot fail
+	text, _ := json.Marshal(string(v)) // cannot fail for a string
 	return append(dst, text...)
 }
