@@ -40,7 +40,7 @@ type Node struct {
 	ConfigFile string // "" if it is in a container's image
 	DataDir    string // "" if it is in a container's ephemeral layer
 	Settings   []options.Setting
-	Managed    bool // a roundtable manager runs it
+	Managed    bool // it runs under a Roundtable manager
 	Isolated   bool // it has its own network namespace, as in most containers
 	Edited     bool // config.ini was changed after the process started
 

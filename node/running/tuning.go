@@ -15,7 +15,7 @@ import (
 // Tuning is what a process inherited from whatever started it. A field that cannot be read has its zero value.
 type Tuning struct {
 	CPUs         string // its main thread's CPU affinity, such as 0-3,8
-	OtherCPUs    string // the same for most of its other threads
+	OtherCPUs    string // the affinity of most of its other threads
 	Nice         int
 	Scheduler    string            // batch, idle, fifo or rr; "" for the default
 	IOPriority   string            // such as best-effort/2; "" for the default
