@@ -29,7 +29,7 @@ type entry struct {
 const archiveHint = "a version is a .zip, .tar, .tar.gz, .tar.zst, .tar.xz, .deb or a bare binary"
 
 // walk visits all entries of an asset in order. The first bytes determine its type, because a name may be wrong and a
-// URL may have none. A bare binary is visited as a file named by the bare parameter.
+// URL may have none. A bare binary is visited as a single file, whose name is given by `bare`.
 func walk(f *os.File, size int64, bare string, visit func(entry) error) error {
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return damagedArchive(err)
@@ -83,7 +83,7 @@ func walkTar(r io.Reader, visit func(entry) error) error {
 		e := entry{name: h.Name, mode: h.FileInfo().Mode(), body: t}
 		switch h.Typeflag {
 		case tar.TypeXGlobalHeader:
-			continue // archives made by git begin with one
+			continue // archives created by git start with this header
 		case tar.TypeReg, tar.TypeGNUSparse, tar.TypeDir:
 		case tar.TypeSymlink:
 			e.link = h.Linkname

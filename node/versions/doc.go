@@ -1,6 +1,6 @@
 // Package versions manages the nodeos versions in a manager's home and selects the one to run:
 //
-//	HOME/versions/genesis/run.toml         the first one: without a binary of its own, it is config.toml's node.path
+//	HOME/versions/genesis/run.toml         the first version; by default it runs config.toml's node.path
 //	HOME/versions/<tag>/run.toml           what to run: binaries, arguments, lines of config.ini, sidecars
 //	HOME/current -> versions/<tag>         replaced by rename(2), so that it is valid at every moment
 //	HOME/downloads/<tag>/                  downloads in progress, which resume after an interruption

@@ -15,13 +15,13 @@ import (
 // releaseAsset is a file of a release, as described by GitHub's API and compatible ones.
 type releaseAsset struct {
 	Name    string `json:"name"`
-	URL     string `json:"url"`                  // returns the file's bytes on request, also for a private repository
+	URL     string `json:"url"`                  // API endpoint for the file; also works for private repositories
 	Browser string `json:"browser_download_url"` // always returns the file's bytes
 	Digest  string `json:"digest"`               // "sha256:..."; missing on older servers
 	Size    int64  `json:"size"`
 
-	url *url.URL // the one to use
-	raw bool     // url is URL
+	url *url.URL // the download URL to use
+	raw bool     // url is the API endpoint
 }
 
 func (r releaseAsset) asset() Asset {

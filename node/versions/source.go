@@ -33,7 +33,7 @@ type Asset struct {
 	How    string
 
 	url *url.URL // scheme file, http or https
-	raw bool     // an API that returns the file only if bytes are requested
+	raw bool     // url is an API endpoint that needs Accept: application/octet-stream
 }
 
 // location is a source with the tag filled in.
@@ -62,7 +62,7 @@ func (h *Home) locate(source, tag string) (location, error) {
 	}
 	u, err := url.Parse(filled)
 	if err != nil {
-		return bad("is not a URL") // the error's text may contain a password
+		return bad("is not a URL") // omit err, since it may contain a password
 	}
 	parts := strings.Split(strings.Trim(strings.TrimSuffix(u.Path, ".git"), "/"), "/")
 	n := len(parts)

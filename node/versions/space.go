@@ -14,7 +14,7 @@ const (
 	unpackedTenths = 22
 )
 
-// estimateUnpackedSize is the assumed unpacked size of an archive.
+// estimateUnpackedSize returns the assumed unpacked size of an archive.
 func estimateUnpackedSize(size int64) int64 { return size * unpackedTenths / 10 }
 
 // checkSpace returns ErrNoSpace unless need bytes plus the reserve are free.
