@@ -375,7 +375,8 @@ func (c *Client) CreateSnapshot(ctx context.Context) (s Snapshot, err error) {
 	if err := c.do(ctx, "/v1/producer/create_snapshot", nil, &s, false); err != nil {
 		return Snapshot{}, err
 	}
-	if m := snapshotRE.FindStringSubmatch(filepath.Base(s.Path)); !filepath.IsAbs(s.Path) || m == nil || m[1] != s.HeadID || s.HeadNum != numOf(s.HeadID) {
+	if m := snapshotRE.FindStringSubmatch(filepath.Base(s.Path)); !filepath.IsAbs(s.Path) ||
+		m == nil || m[1] != s.HeadID || s.HeadNum != blockNumOf(s.HeadID) {
 		return Snapshot{}, fmt.Errorf("node: /v1/producer/create_snapshot: inconsistent response: block %d, %.64q, %.200q", s.HeadNum, s.HeadID, s.Path)
 	}
 	return s, nil

@@ -33,7 +33,7 @@ func (s Setup) Spaces(statfs func(string, *unix.Statfs_t) error) []Space {
 
 // InUse returns why a supervisor would wait for another process before starting this node, or "".
 func (s Setup) InUse() string {
-	if held := s.Layout().inUse(); held != nil {
+	if held := s.Layout().inUseError(); held != nil {
 		return held.Text
 	}
 	return ""

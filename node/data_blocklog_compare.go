@@ -15,7 +15,7 @@ const maxLogHeader = 4 << 10
 // maxBlockSize is a generous upper bound on the size of a block on any chain.
 const maxBlockSize = 4 << 20
 
-func indexOf(log string) string { return strings.TrimSuffix(log, ".log") + ".index" }
+func indexPath(log string) string { return strings.TrimSuffix(log, ".log") + ".index" }
 
 // hasUnindexedBlocks reports whether a block log may contain blocks that its header and its index do not account for.
 func hasUnindexedBlocks(path string) bool {
@@ -40,7 +40,7 @@ func hasUnindexedBlocks(path string) bool {
 	if head.last == 0 { // a trailing position means a block, since a header has none
 		return end > maxLogHeader || last > 0 && last < end
 	}
-	index, err := os.Open(indexOf(path))
+	index, err := os.Open(indexPath(path))
 	if err != nil {
 		return true
 	}
@@ -105,7 +105,7 @@ func readBlock(path string, num uint32) []byte {
 		return nil
 	}
 	defer func() { _ = log.Close() }()
-	index, err := os.Open(indexOf(path))
+	index, err := os.Open(indexPath(path))
 	if err != nil {
 		return nil
 	}

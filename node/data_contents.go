@@ -93,7 +93,7 @@ func (l Layout) Holds() (Contents, error) {
 		if isUnfinishedSnapshot(name) {
 			c.Leftovers = append(c.Leftovers, path)
 		} else if m := snapshotRE.FindStringSubmatch(name); m != nil {
-			s := SnapshotFile{Path: path, ID: m[1], Num: numOf(m[1])}
+			s := SnapshotFile{Path: path, ID: m[1], Num: blockNumOf(m[1])}
 			if info, err := os.Stat(path); err == nil {
 				s.Size = info.Size()
 			}
@@ -111,8 +111,8 @@ func (l Layout) Holds() (Contents, error) {
 
 var snapshotRE = regexp.MustCompile(`^snapshot-([0-9a-f]{64})\.bin$`)
 
-// numOf returns the block number encoded in the first digits of a block ID.
-func numOf(id string) uint32 {
+// blockNumOf returns the block number encoded in the first digits of a block ID.
+func blockNumOf(id string) uint32 {
 	num, _ := strconv.ParseUint(id[:min(len(id), 8)], 16, 32)
 	return uint32(num)
 }
@@ -210,7 +210,7 @@ func readLogHead(path string) (logHead, error) {
 		first = 1
 	}
 	h.headerFirst = first
-	index, err := os.Stat(indexOf(path))
+	index, err := os.Stat(indexPath(path))
 	if err != nil || index.Size() < 8 {
 		return h, nil
 	}

@@ -167,7 +167,7 @@ func waitForSpace(why func() string) holdCondition {
 // up the crash budget, and the node restarts automatically afterwards.
 func (s *Supervisor) hold(ctx context.Context, exit Exit, w holdCondition) {
 	s.mu.Lock()
-	seq := s.status.served // an order placed in the meantime takes effect immediately
+	seq := s.status.servedSeq // an order placed in the meantime takes effect immediately
 	s.mu.Unlock()
 	lastReason := ""
 	for text := w.why(); text != "" && ctx.Err() == nil && s.currentOrder().seq == seq; text = w.why() {
@@ -177,7 +177,7 @@ func (s *Supervisor) hold(ctx context.Context, exit Exit, w holdCondition) {
 		if text != lastReason {
 			lastReason = text
 			s.set(func(st *Status) {
-				st.State, st.served, st.Hint, st.Next = StateBackoff, seq, w.cause.hint(),
+				st.State, st.servedSeq, st.Hint, st.Next = StateBackoff, seq, w.cause.hint(),
 					s.cfg.Now().Add(holdPollInterval)
 				st.Reason = text + w.suffix
 			})

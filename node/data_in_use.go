@@ -25,8 +25,8 @@ func (l Layout) usingProcess() (pid int, used bool) {
 // start its node. attach holds it until the old node's stop command finishes.
 const ReservationName = "roundtable.reserved"
 
-// reserved returns why the node must wait for a reservation of its data, nil if there is none.
-func (l Layout) reserved() *HeldError {
+// reservationError returns why the node must wait for a reservation of its data, nil if there is none.
+func (l Layout) reservationError() *HeldError {
 	file := filepath.Join(l.Data, ReservationName)
 	why := func() string {
 		if _, held := lockHolderPID(file); held {
@@ -41,18 +41,18 @@ func (l Layout) reserved() *HeldError {
 	return &HeldError{Cause: CauseInUse, Text: text, Why: why, Gone: func(ctx context.Context) { awaitUnlocked(ctx, file) }}
 }
 
-// inUse returns why the node must wait for another nodeos using its data, or nil.
-func (l Layout) inUse() *HeldError {
+// inUseError returns why the node must wait for another nodeos using its data, or nil.
+func (l Layout) inUseError() *HeldError {
 	pid, used := l.usingProcess()
 	if !used {
-		return l.reserved()
+		return l.reservationError()
 	}
 	var ended atomic.Bool
-	return &HeldError{Cause: CauseInUse, Text: usedBy(pid), Why: func() string {
+	return &HeldError{Cause: CauseInUse, Text: inUseReason(pid), Why: func() string {
 		if ended.Load() { // the next start checks for other processes
 			return ""
 		}
-		return usedBy(pid)
+		return inUseReason(pid)
 	}, Gone: func(ctx context.Context) {
 		if pid <= 0 || awaitExit(ctx, pid) != nil {
 			awaitUnlocked(ctx, l.memory())
@@ -61,7 +61,7 @@ func (l Layout) inUse() *HeldError {
 	}}
 }
 
-func usedBy(pid int) string {
+func inUseReason(pid int) string {
 	if pid <= 0 {
 		return "its data is in use by nodeos, in another container"
 	}

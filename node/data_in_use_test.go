@@ -90,10 +90,10 @@ func TestAwaitFreeByTheLock(t *testing.T) {
 	}
 	end()
 	<-free
-	if held := l.inUse(); held != nil {
+	if held := l.inUseError(); held != nil {
 		t.Error(held)
 	}
-	if text := usedBy(0); !strings.HasSuffix(text, "in another container") {
+	if text := inUseReason(0); !strings.HasSuffix(text, "in another container") {
 		t.Error(text)
 	}
 }
@@ -111,7 +111,7 @@ func TestInUseFromAContainer(t *testing.T) {
 	if err := inside.Start(); err != nil {
 		t.Fatal(err)
 	}
-	if line, _ := out.ReadString('\n'); line != usedBy(0)+"\n" {
+	if line, _ := out.ReadString('\n'); line != inUseReason(0)+"\n" {
 		t.Errorf("%q", line)
 	}
 	end()

@@ -30,10 +30,10 @@ var ErrLocked = errors.New("data directory is locked")
 // The lock is a flock on an open file, so it is released however the manager dies. The file also records the child
 // process, so that the next manager can make sure that it is dead.
 type Lock struct {
-	dir  string
-	mu   sync.Mutex
-	file *os.File
-	note lockContent
+	dir     string
+	mu      sync.Mutex
+	file    *os.File
+	content lockContent
 }
 
 // lockContent is the content of the lock file.
@@ -55,20 +55,20 @@ func AcquireLock(dir string) (*Lock, error) {
 		return nil, fmt.Errorf("node: lock: %w", err)
 	}
 	l := &Lock{dir: dir, file: file}
-	note, _ := l.read() // only to identify the lock holder in the error
+	content, _ := l.read() // only to identify the lock holder in the error
 	if err := fsutil.TryLock(file, fsutil.Exclusive); err != nil {
 		_ = file.Close()
 		if errors.Is(err, fsutil.ErrLocked) {
 			return nil, fmt.Errorf("node: %w: %s is held by pid %d since %s; stop that manager first (`kill %d`), or give this one its own node.data_dir",
-				ErrLocked, path, note.Manager.PID, note.Since.Format(time.RFC3339), note.Manager.PID)
+				ErrLocked, path, content.Manager.PID, content.Since.Format(time.RFC3339), content.Manager.PID)
 		}
 		return nil, fmt.Errorf("node: lock %s: %w", path, err)
 	}
 	// The child's entry is reliable only when read under the lock.
-	if note, err := l.read(); err == nil {
-		l.note.Child = note.Child
+	if content, err := l.read(); err == nil {
+		l.content.Child = content.Child
 	}
-	l.note.Manager, l.note.Since = processOf(os.Getpid()), time.Now().UTC()
+	l.content.Manager, l.content.Since = processOf(os.Getpid()), time.Now().UTC()
 	if err := l.write(); err != nil {
 		_ = file.Close()
 		return nil, err
@@ -80,10 +80,10 @@ func AcquireLock(dir string) (*Lock, error) {
 func (l *Lock) Orphan() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.note.Child == nil {
+	if l.content.Child == nil {
 		return 0
 	}
-	fd, err := l.note.Child.open()
+	fd, err := l.content.Child.open()
 	if err != nil || fd < 0 {
 		return 0
 	}
@@ -91,7 +91,7 @@ func (l *Lock) Orphan() int {
 	if gone, _ := waitPidfd(context.Background(), fd, 0); gone {
 		return 0
 	}
-	return l.note.Child.PID
+	return l.content.Child.PID
 }
 
 // Reap makes sure that an earlier manager's child is dead: it sends SIGTERM, then SIGKILL after stopTimeout without
@@ -99,7 +99,7 @@ func (l *Lock) Orphan() int {
 // false if it had to be killed. An error means that waiting failed, and nothing may be started.
 func (l *Lock) Reap(ctx context.Context, stopTimeout time.Duration, log *slog.Logger) (clean bool, err error) {
 	l.mu.Lock()
-	child := l.note.Child
+	child := l.content.Child
 	l.mu.Unlock()
 	if child == nil {
 		return true, nil
@@ -147,10 +147,10 @@ func waitWhileActive(ctx context.Context, fd, pid int, idleTimeout time.Duration
 func (l *Lock) SetChild(pid int) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.note.Child = nil
+	l.content.Child = nil
 	if pid != 0 {
 		p := processOf(pid)
-		l.note.Child = &p
+		l.content.Child = &p
 	}
 	return l.write()
 }
@@ -167,19 +167,19 @@ func (l *Lock) Release() error {
 	return err
 }
 
-func (l *Lock) read() (note lockContent, err error) {
+func (l *Lock) read() (content lockContent, err error) {
 	b, err := io.ReadAll(io.NewSectionReader(l.file, 0, 64<<10))
 	if err != nil {
-		return note, err
+		return content, err
 	}
-	return note, json.Unmarshal(b, &note)
+	return content, json.Unmarshal(b, &content)
 }
 
 func (l *Lock) write() error {
 	if l.file == nil {
 		return errors.New("node: the lock was released")
 	}
-	b, err := json.Marshal(l.note)
+	b, err := json.Marshal(l.content)
 	if err != nil {
 		return err
 	}

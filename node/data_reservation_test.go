@@ -18,7 +18,7 @@ func TestReservation(t *testing.T) {
 	if err := fsutil.TryRecordLock(f); err != nil {
 		t.Fatal(err)
 	}
-	held := l.inUse()
+	held := l.inUseError()
 	if held == nil || held.Why() == "" {
 		t.Fatal("the node may start on reserved data")
 	}
@@ -26,7 +26,7 @@ func TestReservation(t *testing.T) {
 		t.Fatal(err)
 	}
 	held.Gone(t.Context())
-	if why := held.Why(); why != "" || l.inUse() != nil {
+	if why := held.Why(); why != "" || l.inUseError() != nil {
 		t.Errorf("it still waits: %s", why)
 	}
 }

@@ -115,8 +115,8 @@ func trimEnd(b []byte) []byte { return bytes.TrimRight(b, "\r\n") }
 // helperEnv is the environment of a helper: base filtered as for nodeos, plus added.
 func helperEnv(base, added []string) []string { return slices.Concat(environment(base), added) }
 
-// exitOf describes how a child exited.
-func exitOf(c *child.Process) string {
+// describeExit describes how a child exited.
+func describeExit(c *child.Process) string {
 	code, signal := c.Exit()
 	if signal != 0 {
 		return "killed by signal " + signal.String()

@@ -122,7 +122,7 @@ func (c *programCheck) await(ctx context.Context, met func(gate.Status) bool) er
 			return c.unsupportedError(ctx)
 		case exited && status.Signatures == 0:
 			return fmt.Errorf("it exited before its first block (%s); it must start on an empty data directory, and a "+
-				"wrapper script must pass on its arguments and exec it", c.producer.exit())
+				"wrapper script must pass on its arguments and exec it", c.producer.exitSummary())
 		case exited || met(status):
 			return nil
 		}
@@ -171,7 +171,7 @@ func (c *programCheck) exercise(ctx context.Context) error {
 }
 
 func (c *programCheck) standbyIsDone(producer gate.Status) bool {
-	complete := c.standby.reported(EventReceived) && c.standby.reported(EventNotProducing) && c.standbyFollows()
+	complete := c.standby.loggedEvent(EventReceived) && c.standby.loggedEvent(EventNotProducing) && c.standbyFollows()
 	return producer.Signatures >= maxCheckBlocks || producer.Signatures > 0 && (complete || !c.standby.child.Running())
 }
 
@@ -189,20 +189,20 @@ func (c *programCheck) checkLines() {
 	if c.producer.stderr() == "" {
 		c.warn("it writes nothing to stderr, where the manager expects its log; remove any redirection")
 	}
-	c.require(c.producer.reported(EventProduced), logline.Produced, "to compare blocks with signatures")
+	c.require(c.producer.loggedEvent(EventProduced), logline.Produced, "to compare blocks with signatures")
 	c.require(c.producer.gateSaw(logline.Returned), logline.Returned, "to know that a block is finished")
 	c.require(c.producer.gateSaw(logline.Aborting), logline.Aborting, "to know that a block was dropped")
-	received := c.standby.reported(EventReceived)
+	received := c.standby.loggedEvent(EventReceived)
 	if !received && !c.standbyFollows() {
 		why := "received no block"
 		if !c.standby.child.Running() {
-			why = "ended (" + c.standby.exit() + ")"
+			why = "ended (" + c.standby.exitSummary() + ")"
 		}
 		c.warn("it is unknown whether it works as a standby: a second node %s", why)
 		return
 	}
 	c.require(received, logline.Received, "to follow other nodes' blocks")
-	c.require(c.standby.reported(EventNotProducing), logline.NotProducing, "to know why a slot is missed")
+	c.require(c.standby.loggedEvent(EventNotProducing), logline.NotProducing, "to know why a slot is missed")
 	c.require(c.standbyFollows(), logline.Starting, "from a paused node too")
 }
 

@@ -146,9 +146,9 @@ func (n *checkNode) openGate(ctx context.Context) error {
 	}
 	n.gate.Permit(gate.Permit{Epoch: 1, First: 1, Last: chain.Slot(math.MaxUint32)})
 	ctx, cancel := context.WithCancel(ctx)
-	served := make(chan struct{})
-	go func() { _ = n.gate.Serve(ctx); close(served) }() // on failure the check reports that no block was signed
-	n.closeGate = func() { cancel(); <-served }
+	servedSeq := make(chan struct{})
+	go func() { _ = n.gate.Serve(ctx); close(servedSeq) }() // on failure the check reports that no block was signed
+	n.closeGate = func() { cancel(); <-servedSeq }
 	return nil
 }
 
@@ -191,8 +191,8 @@ func (n *checkNode) stderr() string {
 	return strings.TrimSpace(string(text))
 }
 
-// reported reports whether the node logged an event of this kind.
-func (n *checkNode) reported(kind EventKind) bool {
+// loggedEvent reports whether the node logged an event of this kind.
+func (n *checkNode) loggedEvent(kind EventKind) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return slices.ContainsFunc(append(strings.Split(n.stderr(), "\n"), n.stdout...), func(line string) bool {
@@ -211,18 +211,18 @@ func (n *checkNode) gateSaw(prefix string) bool {
 	})
 }
 
-// exit describes how the node exited.
-func (n *checkNode) exit() string {
+// exitSummary describes how the node exited.
+func (n *checkNode) exitSummary() string {
 	if why := finalErrorLine(strings.Split(n.stderr(), "\n")); why != "" {
-		return exitOf(n.child) + ": " + redact.Output(why) + trialdir.Note(n.trialDir)
+		return describeExit(n.child) + ": " + redact.Output(why) + trialdir.Note(n.trialDir)
 	}
-	return exitOf(n.child)
+	return describeExit(n.child)
 }
 
 // stop returns why SIGTERM does not stop the node cleanly, or "".
 func (n *checkNode) stop(ctx context.Context) string {
 	if !n.child.Running() {
-		return "it exited by itself after a few blocks (" + n.exit() + ")"
+		return "it exited by itself after a few blocks (" + n.exitSummary() + ")"
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkStopTimeout)
 	defer cancel()
@@ -235,7 +235,7 @@ func (n *checkNode) stop(ctx context.Context) string {
 	}
 	_ = n.gate.Flush(ctx)
 	if c, err := DefaultLayout(filepath.Join(n.trialDir, "data")).Holds(); err != nil || !c.Clean() {
-		return "SIGTERM left no clean state (" + exitOf(n.child) + "), so every stop may require a rebuild"
+		return "SIGTERM left no clean state (" + describeExit(n.child) + "), so every stop may require a rebuild"
 	}
 	return ""
 }

@@ -85,7 +85,7 @@ func RunHookInput(ctx context.Context, path string, args, env []string, input []
 	if code == 0 {
 		return lines, nil
 	}
-	e := &HookError{Path: path, Text: exitOf(c), Lines: lines}
+	e := &HookError{Path: path, Text: describeExit(c), Lines: lines}
 	if err := ctx.Err(); err != nil && signal == syscall.SIGKILL {
 		e.Text, e.Err = fmt.Sprintf("killed after %s: %v", time.Since(begun).Round(100*time.Millisecond), err), err
 	}

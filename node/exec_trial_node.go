@@ -71,15 +71,15 @@ func (cfg TrialConfig) run(ctx context.Context) (Info, *Exit, error) {
 	cfg.Program.Sidecars, cfg.Program.Args = nil, withoutMapMode(trialArgs(cfg.Program.Args))
 	setDefault(&cfg.StopTimeout, trialStopTimeout)
 	for i := 1; ; i++ {
-		info, exit, err := cfg.once(ctx)
+		info, exit, err := cfg.attempt(ctx)
 		if exit == nil || exit.Cause != CausePortInUse || i == maxPortAttempts || ctx.Err() != nil {
 			return info, exit, err
 		}
 	}
 }
 
-// once makes one attempt; exit is nil if nodeos was never started.
-func (cfg TrialConfig) once(ctx context.Context) (info Info, exit *Exit, err error) {
+// attempt makes one attempt; exit is nil if nodeos was never started.
+func (cfg TrialConfig) attempt(ctx context.Context) (info Info, exit *Exit, err error) {
 	addr, err := freePort(ctx)
 	if err != nil {
 		return Info{}, nil, err
@@ -120,7 +120,7 @@ func (cfg TrialConfig) once(ctx context.Context) (info Info, exit *Exit, err err
 		args = []string{"--snapshot", cfg.Snapshot}
 	}
 	if err := s.Start(ctx, args...); err != nil {
-		return Info{}, s.Status().LastExit, cfg.failed(ctx, s, err)
+		return Info{}, s.Status().LastExit, cfg.failureError(ctx, s, err)
 	}
 	if info, err = client.Info(ctx); err != nil {
 		return Info{}, nil, fmt.Errorf("node: %w: it is up but does not answer: %w", ErrTrial, err)
@@ -129,7 +129,7 @@ func (cfg TrialConfig) once(ctx context.Context) (info Info, exit *Exit, err err
 		err = s.StoppedCleanly()
 	}
 	if err != nil {
-		return Info{}, nil, cfg.failed(ctx, s, err)
+		return Info{}, nil, cfg.failureError(ctx, s, err)
 	}
 	return info, nil, nil
 }
@@ -164,8 +164,8 @@ func forbiddenInTrial(name string) bool {
 	return false
 }
 
-// failed describes why a trial failed.
-func (cfg TrialConfig) failed(ctx context.Context, s *Supervisor, err error) error {
+// failureError describes why a trial failed.
+func (cfg TrialConfig) failureError(ctx context.Context, s *Supervisor, err error) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("node: trial: %w", ctx.Err())
 	}

@@ -78,7 +78,7 @@ func runWithFlag(ctx context.Context, path, flag string, env []string) ([]byte, 
 	select {
 	case <-c.Done():
 	case <-ctx.Done():
-		_ = c.SignalGroup(syscall.SIGTERM) // a wrapper may have dropped the flag and started a real node
+		_ = c.SignalGroup(syscall.SIGTERM) // a wrapper that drops the flag starts a node in the default folder
 		closedWithin(c.Done(), time.Second)
 		c.Kill()
 		<-c.Done()
@@ -89,7 +89,7 @@ func runWithFlag(ctx context.Context, path, flag string, env []string) ([]byte, 
 	case code == 0:
 		return out.Bytes(), nil
 	}
-	return nil, fmt.Errorf("node: %s %s: %s", path, flag, exitOf(c))
+	return nil, fmt.Errorf("node: %s %s: %s", path, flag, describeExit(c))
 }
 
 // String returns the tag: v1.2.2, or v1.3.0-rc1.

@@ -117,7 +117,7 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 	}
 	all := finish(workerDrainTimeout)
 	code, signal := c.Exit()
-	e := &WorkerError{Path: cfg.Path, Text: exitOf(c), Code: code, Signal: signal, Lines: stderrLines}
+	e := &WorkerError{Path: cfg.Path, Text: describeExit(c), Code: code, Signal: signal, Lines: stderrLines}
 	switch {
 	case code != 0 && ctx.Err() != nil:
 		if e.Err = ctx.Err(); killed {

@@ -11,7 +11,7 @@ type message struct {
 	begun             bool
 	allowsUnformatted bool // unformatted lines may follow: exceptions, and appbase's own output
 	wanted            bool // this level is enabled in the manager's log
-	lost              bool // a line was dropped, so drop the rest too
+	dropped           bool // a line was dropped, so drop the rest too
 }
 
 // messageStartPrefixes start a new message although they are not in nodeos' log format.

@@ -53,8 +53,8 @@ func (p *Pipeline) write() {
 		case r, ok := <-p.queue:
 			if !ok {
 				flush()
-				for len(p.side) > 0 {
-					p.emitSidecar(<-p.side)
+				for len(p.sidecarQueue) > 0 {
+					p.emitSidecar(<-p.sidecarQueue)
 				}
 				return
 			}
@@ -69,7 +69,7 @@ func (p *Pipeline) write() {
 			report()
 			open[r.stream] = r
 			timer.Reset(joinDelay + clock.UntilTick(time.Now().Add(joinDelay), joinTick))
-		case l := <-p.side:
+		case l := <-p.sidecarQueue:
 			p.emitSidecar(l)
 		case <-timer.C:
 			flush()

@@ -37,10 +37,10 @@ type PipelineConfig struct {
 // The reading goroutine does the cheap work (log_stream.go): parsing, counting and reporting events. Only lines enabled
 // in the manager's log are passed to a second goroutine, which may block while writing them (log_multiline.go).
 type Pipeline struct {
-	cfg   PipelineConfig
-	queue chan record
-	side  chan sidecarLogLine
-	done  chan struct{}
+	cfg          PipelineConfig
+	queue        chan record
+	sidecarQueue chan sidecarLogLine
+	done         chan struct{}
 
 	mu      sync.Mutex // protects the fields below
 	streams map[string]*stream
@@ -79,7 +79,7 @@ func NewPipeline(cfg PipelineConfig) *Pipeline {
 	}
 	p := &Pipeline{
 		cfg: cfg, queue: make(chan record, recordQueueSize+warningQueueSize),
-		side: make(chan sidecarLogLine, sidecarQueueSize), done: make(chan struct{}),
+		sidecarQueue: make(chan sidecarLogLine, sidecarQueueSize), done: make(chan struct{}),
 		streams: map[string]*stream{},
 	}
 	go p.write()
@@ -110,7 +110,7 @@ func (p *Pipeline) SidecarLine(name string, b []byte) {
 		return
 	}
 	select {
-	case p.side <- sidecarLogLine{name, text}:
+	case p.sidecarQueue <- sidecarLogLine{name, text}:
 	default:
 		p.dropped.Add(1)
 	}

@@ -19,16 +19,16 @@ type stream struct {
 	pipeline *Pipeline
 	name     string
 
-	mu       sync.Mutex
-	times    timeParser
-	message  message
-	producer string    // producer of the last block
-	at       time.Time // when the last lines were read
-	parsed   LogLine   // the current line
-	counted  tally
-	other    []byte                     // scratch buffer for consume
-	owned    strings.Builder            // backs event strings
-	wants    [len(logLevels)]levelState // by level, for the manager's log
+	mu           sync.Mutex
+	times        timeParser
+	message      message
+	producer     string    // producer of the last block
+	at           time.Time // when the last lines were read
+	parsed       LogLine   // the current line
+	counts       tally
+	scratch      []byte                     // scratch buffer for consume
+	eventStrings strings.Builder            // backs event strings
+	levels       [len(logLevels)]levelState // by level, for the manager's log
 }
 
 // tally counts the lines of one read, so that the shared counters are updated only once.
@@ -114,7 +114,7 @@ func (s *stream) consume(b []byte) {
 	}
 	text := strings.TrimSuffix(unsafeString(b), "\n")
 	suspect := redact.MayHoldKey(text)
-	other, differs := s.other[:0], false // the masked or truncated text, if different
+	scratch, differs := s.scratch[:0], false // the masked or truncated text, if different
 	lines := 0
 	for from := 0; from <= len(text); lines++ {
 		end := strings.IndexByte(text[from:], '\n')
@@ -124,15 +124,15 @@ func (s *stream) consume(b []byte) {
 		line := text[from : from+end]
 		kept := s.line(line, suspect)
 		if !differs && (len(kept) != len(line) || suspect && kept != line) {
-			other, differs = append(other, text[:from]...), true
+			scratch, differs = append(scratch, text[:from]...), true
 		}
 		if differs {
-			other = append(append(other, kept...), '\n')
+			scratch = append(append(scratch, kept...), '\n')
 		}
 		from += end + 1
 	}
 	if differs {
-		text, s.other = unsafeString(other[:len(other)-1]), other
+		text, s.scratch = unsafeString(scratch[:len(scratch)-1]), scratch
 	}
 	s.end(text, lines)
 }
@@ -144,11 +144,11 @@ func (s *stream) begin() {
 		s.message = message{}
 	}
 	s.at = now
-	s.wants = [len(logLevels)]levelState{}
+	s.levels = [len(logLevels)]levelState{}
 }
 
 func (s *stream) end(text string, lines int) {
-	p, c := s.pipeline, &s.counted
+	p, c := s.pipeline, &s.counts
 	for i, n := range c.lines {
 		if n > 0 {
 			p.lines[i].Add(n)
@@ -168,7 +168,7 @@ func (s *stream) line(text string, suspect bool) (kept string) {
 		text = text[:len(text)-1]
 	}
 	if len(text) > maxLineSize {
-		s.counted.truncated++
+		s.counts.truncated++
 		text = text[:maxLineSize]
 	}
 	if suspect {
@@ -176,9 +176,9 @@ func (s *stream) line(text string, suspect bool) (kept string) {
 	}
 	parsed := s.times.line(text, &s.parsed)
 	if parsed {
-		s.counted.lines[levelIndex(s.parsed.Level)]++
+		s.counts.lines[levelIndex(s.parsed.Level)]++
 	} else {
-		s.counted.lines[len(logLevels)-1]++
+		s.counts.lines[len(logLevels)-1]++
 	}
 	s.emitEvent(parsed, text)
 	s.log(parsed, text)
@@ -187,12 +187,12 @@ func (s *stream) line(text string, suspect bool) (kept string) {
 
 // copyString copies an event's text into a shared chunk to save allocations.
 func (s *stream) copyString(text string) string {
-	if s.owned.Cap()-s.owned.Len() < len(text) {
-		s.owned = strings.Builder{}
-		s.owned.Grow(max(len(text), eventChunkSize))
+	if s.eventStrings.Cap()-s.eventStrings.Len() < len(text) {
+		s.eventStrings = strings.Builder{}
+		s.eventStrings.Grow(max(len(text), eventChunkSize))
 	}
-	s.owned.WriteString(text)
-	all := s.owned.String()
+	s.eventStrings.WriteString(text)
+	all := s.eventStrings.String()
 	return all[len(all)-len(text):]
 }
 
@@ -223,7 +223,7 @@ func (s *stream) emitEvent(parsed bool, text string) {
 	if !ok {
 		return
 	}
-	s.counted.events++
+	s.counts.events++
 	if e.Kind == EventHTTPUp {
 		s.pipeline.httpUps.Add(1)
 	}
@@ -245,7 +245,7 @@ func (s *stream) log(parsed bool, text string) {
 			s.message, known = unformatted(text)
 		}
 		if !known {
-			s.counted.unknown++
+			s.counts.unknown++
 		}
 		s.message.wanted = s.wanted(s.message.level)
 	}
@@ -253,22 +253,22 @@ func (s *stream) log(parsed bool, text string) {
 	if !m.wanted || text == "" {
 		return
 	}
-	if !m.lost {
+	if !m.dropped {
 		r := record{at: s.at, stream: s.name, text: strings.Clone(text), level: m.level, more: more}
 		if parsed {
 			s.times.line(r.text, &r.line)
 			r.text = r.line.Message
 		}
-		m.lost = !s.pipeline.send(r)
+		m.dropped = !s.pipeline.send(r)
 	}
-	if m.lost {
+	if m.dropped {
 		s.pipeline.dropped.Add(1)
 	}
 }
 
 // wanted reports whether a level is enabled, checking once per read.
 func (s *stream) wanted(level slog.Level) bool {
-	w := &s.wants[levelIndex(level)]
+	w := &s.levels[levelIndex(level)]
 	if *w == levelUnknown {
 		*w = levelOff
 		if s.pipeline.cfg.Log.Enabled(context.Background(), level) {

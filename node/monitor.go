@@ -53,12 +53,12 @@ type MonitorConfig struct {
 // Monitor observes one node through its API and publishes the result as a View. Run uses two goroutines, so that a
 // stuck main thread does not hide the fact that get_info still responds.
 type Monitor struct {
-	cfg  MonitorConfig
-	poke chan struct{} // wakes runSlow
-	kick chan struct{} // wakes runFast
+	cfg      MonitorConfig
+	wakeSlow chan struct{} // wakes runSlow
+	wakeFast chan struct{} // wakes runFast
 
-	view   notify.Value[*View]
-	turned notify.Value[struct{}] // signals view changes other than a new head
+	view         notify.Value[*View]
+	stateChanged notify.Value[struct{}] // signals view changes other than a new head
 
 	mu      sync.Mutex // serializes publishing
 	process State
@@ -92,7 +92,7 @@ func NewMonitor(cfg MonitorConfig) *Monitor {
 	if cfg.CaughtUp == nil {
 		cfg.CaughtUp = func() bool { return false }
 	}
-	m := &Monitor{cfg: cfg, poke: make(chan struct{}, 1), kick: make(chan struct{}, 1)}
+	m := &Monitor{cfg: cfg, wakeSlow: make(chan struct{}, 1), wakeFast: make(chan struct{}, 1)}
 	m.view.Store(&View{Reason: "not asked yet"})
 	return m
 }
@@ -102,15 +102,15 @@ func (m *Monitor) View() (*View, <-chan struct{}) { return m.view.Watch() }
 
 // Turned returns a channel that is closed at the next change of the view other than a new block.
 func (m *Monitor) Turned() <-chan struct{} {
-	_, turned := m.turned.Watch()
-	return turned
+	_, stateChanged := m.stateChanged.Watch()
+	return stateChanged
 }
 
 // Poke refreshes the pause state, connections and schedule immediately, for example after a Pause, Resume or Connect.
 // It does not block.
 func (m *Monitor) Poke() {
 	select {
-	case m.poke <- struct{}{}:
+	case m.wakeSlow <- struct{}{}:
 	default:
 	}
 }
@@ -121,10 +121,10 @@ func (m *Monitor) Event(e Event) {
 	switch e.Kind {
 	case EventProduced:
 		m.update(func(v *View) { v.LastProduced, v.LastProducedAt = e.Block, e.Time })
-		m.kickFast()
+		m.pollHeadSoon()
 	case EventReceived:
 		m.update(func(v *View) { v.LastReceived, v.LastReceivedAt = e.Block, e.Time })
-		m.kickFast()
+		m.pollHeadSoon()
 	case EventNotProducing:
 		m.update(func(v *View) { v.LastNotProducing, v.LastNotProducingAt = e.Reason, m.cfg.Now() })
 		if pauseOf(e.Reason) != NoVotePause { // less than a slot remains to resume the node
@@ -135,10 +135,10 @@ func (m *Monitor) Event(e Event) {
 	}
 }
 
-// kickFast triggers a head poll.
-func (m *Monitor) kickFast() {
+// pollHeadSoon triggers a head poll.
+func (m *Monitor) pollHeadSoon() {
 	select {
-	case m.kick <- struct{}{}:
+	case m.wakeFast <- struct{}{}:
 	default:
 	}
 }
@@ -160,7 +160,7 @@ func (m *Monitor) update(change func(*View)) {
 	}
 	m.view.Store(&next)
 	if !equalViews(next.withoutBlockFields(), old.withoutBlockFields()) {
-		m.turned.Store(struct{}{})
+		m.stateChanged.Store(struct{}{})
 	}
 }
 
@@ -221,7 +221,7 @@ func (m *Monitor) runFast(ctx context.Context) {
 			select {
 			case <-timer.C:
 			case <-changed:
-			case <-m.kick:
+			case <-m.wakeFast:
 				kicked = true
 				again = time.Since(last) >= m.cfg.Poll/5 // a syncing node logs thousands of blocks per second
 			case <-ctx.Done():
@@ -314,7 +314,7 @@ func (m *Monitor) runSlow(ctx context.Context) {
 	for {
 		select {
 		case <-tick.C:
-		case <-m.poke:
+		case <-m.wakeSlow:
 			rare = time.Time{}
 		case <-ctx.Done():
 			return

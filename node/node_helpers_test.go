@@ -35,7 +35,7 @@ func helper(role string) int {
 		return fakeWorker()
 	case "waiter": // waits as a supervisor does, and says for what
 		l := DefaultLayout(os.Getenv("NODE_TEST_FILE"))
-		held := l.inUse()
+		held := l.inUseError()
 		if held == nil {
 			return 1
 		}

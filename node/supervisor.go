@@ -216,7 +216,7 @@ func (s *Supervisor) Start(ctx context.Context, args ...string) error {
 		seq = s.placeOrder(func(o *order) { o.up, o.args = true, args })
 	}
 	s.mu.Unlock()
-	return s.await(ctx, func(st Status) bool { return st.served >= seq }, s.isUp)
+	return s.await(ctx, func(st Status) bool { return st.servedSeq >= seq }, s.isUp)
 }
 
 // Stop stops the node and waits for it to exit: SIGTERM, then SIGKILL after StopTimeout without activity. It returns
@@ -225,7 +225,7 @@ func (s *Supervisor) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	seq := s.placeOrder(func(o *order) { o.up, o.args = false, nil })
 	s.mu.Unlock()
-	return s.await(ctx, func(st Status) bool { return st.served >= seq }, func(st Status) (bool, error) {
+	return s.await(ctx, func(st Status) bool { return st.servedSeq >= seq }, func(st Status) (bool, error) {
 		if st.State != StateStopped && s.currentOrder().up {
 			return false, ErrOvertaken
 		}
@@ -307,7 +307,7 @@ func (s *Supervisor) await(ctx context.Context, answers func(Status) bool, done 
 				return err
 			}
 		}
-		if st.over {
+		if st.runReturned {
 			return ErrClosed
 		}
 		select {
@@ -336,7 +336,7 @@ func (s *Supervisor) isUp(st Status) (bool, error) {
 // the lock and returns. Call it once. It returns an error only if an earlier manager's process cannot be stopped.
 func (s *Supervisor) Run(ctx context.Context) error {
 	defer func() {
-		s.set(func(st *Status) { st.State, st.over = StateStopped, true })
+		s.set(func(st *Status) { st.State, st.runReturned = StateStopped, true })
 		if err := s.lock.Release(); err != nil {
 			s.log.Warn("data directory lock not released", "err", err)
 		}
@@ -355,7 +355,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		if !o.up && s.kept == nil {
 			<-s.sidecars.ended
 			s.set(func(st *Status) {
-				st.State, st.served, st.restart, st.Reason, st.Hint = StateStopped, o.seq, o.restart, "", ""
+				st.State, st.servedSeq, st.restart, st.Reason, st.Hint = StateStopped, o.seq, o.restart, "", ""
 			})
 			p = plan{}
 			s.idle(ctx, o.seq, 0)
@@ -375,21 +375,21 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		if exit.Cause == CauseStopBlock {
 			p = plan{}
 			s.log.Info("node has reached its stop block and stays down until it is told to start", "last", exit.Detail, "hint", exit.Hint())
-			s.markDown(ctx, s.Status().served, exit, exit.String())
+			s.markDown(ctx, s.Status().servedSeq, exit, exit.String())
 			continue
 		}
-		once := len(p.args) > 0 && !p.replay && !exit.up
-		if !once && s.waitOrRescue(ctx, exit) {
+		oneOffFailed := len(p.args) > 0 && !p.replay && !exit.up
+		if !oneOffFailed && s.waitOrRescue(ctx, exit) {
 			p = plan{}
 			continue
 		}
 		next, text := s.planRecovery(p, exit)
 		switch p = next; {
 		case next.replay:
-		case once:
+		case oneOffFailed:
 			s.giveUp(ctx, exit, cmp.Or(text, "it did not come up when started with one-off arguments"))
 		default:
-			s.pause(ctx, exit, text)
+			s.backOff(ctx, exit, text)
 		}
 	}
 	return nil

@@ -30,7 +30,7 @@ func (s *Supervisor) adopt(ctx context.Context, kept *keeper.Process, o order) r
 		st.Replaying = nodeargs.Parse(r.args).Has(replayOption)
 	})
 	s.pauseKept(ctx)
-	err := s.keep(ctx, kept.Node, o)
+	err := s.tryAdopt(ctx, kept.Node, o)
 	var pipes []*os.File
 	switch stdout, stderr, failed := s.cfg.Keeper.Pipes(); {
 	case failed != nil:
@@ -42,7 +42,7 @@ func (s *Supervisor) adopt(ctx context.Context, kept *keeper.Process, o order) r
 		pipes = []*os.File{os.NewFile(uintptr(stderr), "stderr"), os.NewFile(uintptr(stdout), "stdout")}
 	}
 	r.drained = s.drain(pipes)
-	if r.unwanted = err != nil; r.unwanted {
+	if r.mustStop = err != nil; r.mustStop {
 		s.log.Warn("the running node cannot be adopted", "pid", kept.PID(), logkey.Reason, err)
 	} else {
 		s.log.Info("node adopted", "pid", kept.PID(), "program", kept.Node.Path, "tag", s.program.Tag)
@@ -60,8 +60,8 @@ func (s *Supervisor) pauseKept(ctx context.Context) {
 	}
 }
 
-// keep passes a running node to Config.Adopt, or returns why it must be stopped.
-func (s *Supervisor) keep(ctx context.Context, n keeper.Node, o order) error {
+// tryAdopt passes a running node to Config.Adopt, or returns why it must be stopped.
+func (s *Supervisor) tryAdopt(ctx context.Context, n keeper.Node, o order) error {
 	switch {
 	case n.Stopping:
 		return errors.New("it is already stopping")

@@ -297,14 +297,15 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 			if strings.Contains(lines[i], m.text) && !strings.HasPrefix(lines[i], "  ") { // indented lines are an exception's context
 				if m.cause == CauseTornHistory && (Exit{Lines: lines}).causedByFullDisk() {
 					// The state history is intact.
-					return CauseDiskFull, reason(lines, i), false
+					return CauseDiskFull, errorMessageAt(lines, i), false
 				}
 				if m.cause == CauseNoMemory && slices.ContainsFunc(lines, notShrunkRE.MatchString) &&
 					slices.ContainsFunc(lines, mapErrorRE.MatchString) {
 					return causeOversized, "the state file is larger than configured, " +
 						"and does not fit into memory", false
 				}
-				return m.cause, reason(lines, i), m.cause == CauseDirty || slices.ContainsFunc(outOfMemoryLines, func(words string) bool { return strings.Contains(lines[i], words) })
+				return m.cause, errorMessageAt(lines, i), m.cause == CauseDirty ||
+					slices.ContainsFunc(outOfMemoryLines, func(s string) bool { return strings.Contains(lines[i], s) })
 			}
 		}
 	}
@@ -334,16 +335,16 @@ func lastError(lines []string) string {
 			continue
 		}
 		if !strings.HasPrefix(lines[min(i+1, len(lines)-1)], "Dynamic exception type") {
-			return reason(lines, i)
+			return errorMessageAt(lines, i)
 		}
 	}
 	return ""
 }
 
-// reason returns the message in line i. An exception begins with its exceptionTitle, such as "3190000
+// errorMessageAt returns the message in line i. An exception begins with its exceptionTitle, such as "3190000
 // block_log_exception: Block log exception", which is less specific than the lines after it: each function it passed
 // through adds a message, indented context, and its source location.
-func reason(lines []string, i int) string {
+func errorMessageAt(lines []string, i int) string {
 	l, ok := ParseLogLine(lines[i])
 	if !ok {
 		return strings.TrimSuffix(strings.TrimPrefix(lines[i], "rethrow "), ": ")

@@ -54,7 +54,7 @@ func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, prog
 	}
 	near := v.Head.Slot+proofMaxSlotsBehind >= best.Slot
 	if v.Head != p.last {
-		p.head(v.Head, v.HeadAt, near)
+		p.observeHead(v.Head, v.HeadAt, near)
 	}
 	silent := now.Sub(p.lastArrival)
 	chainHalted := best.Slot != 0 && v.Head.Slot == best.Slot && v.Lag(now) >= proofHaltedAfter
@@ -82,8 +82,8 @@ func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, prog
 	return true, fmt.Sprintf("block %d of %d", want, want)
 }
 
-// head handles a new head.
-func (p *Proof) head(b chain.Block, at time.Time, near bool) {
+// observeHead handles a new head.
+func (p *Proof) observeHead(b chain.Block, at time.Time, near bool) {
 	last := p.last
 	p.last, p.lastArrival = b, at
 	late := at.Sub(time.UnixMilli(b.Slot.UnixMilli()))

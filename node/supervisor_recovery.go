@@ -100,14 +100,14 @@ const (
 	replayFlag       = "--" + replayOption
 )
 
-// pause counts an exit against the crash budget and waits for the next start. The node is marked failed if failure is
+// backOff counts an exit against the crash budget and waits for the next start. The node is marked failed if failure is
 // set or the budget is used up. It is restarted even then, because most causes are temporary.
-func (s *Supervisor) pause(ctx context.Context, exit Exit, failure string) {
+func (s *Supervisor) backOff(ctx context.Context, exit Exit, failure string) {
 	s.mu.Lock()
 	budget := s.tuning.Budget
 	exits, wait, ok := budget.next(s.exits, s.cfg.Now())
 	s.exits = exits
-	rebuilds, seq := s.rebuilds, s.status.served // a newer order takes effect immediately
+	rebuilds, seq := s.rebuilds, s.status.servedSeq // a newer order takes effect immediately
 	s.mu.Unlock()
 	state, reason := StateFailed, exit.String()
 	switch rest := budget.afterRebuilds(rebuilds, exit.rebuilt); {
@@ -126,7 +126,7 @@ func (s *Supervisor) pause(ctx context.Context, exit Exit, failure string) {
 	}
 	s.log.Info("node will be started again", "in", wait, "exits", len(exits))
 	s.set(func(st *Status) {
-		st.State, st.served, st.Reason, st.Hint, st.Next = state, seq, reason, exit.Hint(), s.cfg.Now().Add(wait)
+		st.State, st.servedSeq, st.Reason, st.Hint, st.Next = state, seq, reason, exit.Hint(), s.cfg.Now().Add(wait)
 	})
 	s.idle(ctx, seq, wait)
 }
@@ -145,13 +145,13 @@ func (s *Supervisor) countRebuild(exit Exit) {
 func (s *Supervisor) giveUp(ctx context.Context, exit Exit, text string) {
 	s.log.Error("node stays down until it is told to start", "reason", text, "last", exit.String(), "hint", exit.Hint())
 	s.mu.Lock()
-	seq := s.status.served // a newer order takes effect immediately
+	seq := s.status.servedSeq // a newer order takes effect immediately
 	s.mu.Unlock()
 	s.markDown(ctx, seq, exit, text+": "+exit.String())
 }
 
 // markDown marks the node as failed and waits for an order other than seq.
 func (s *Supervisor) markDown(ctx context.Context, seq uint64, exit Exit, reason string) {
-	s.set(func(st *Status) { st.State, st.served, st.Reason, st.Hint = StateFailed, seq, reason, exit.Hint() })
+	s.set(func(st *Status) { st.State, st.servedSeq, st.Reason, st.Hint = StateFailed, seq, reason, exit.Hint() })
 	s.idle(ctx, seq, 0)
 }

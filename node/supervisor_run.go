@@ -26,7 +26,7 @@ type running struct {
 	nodeProcess
 	args     []string
 	drained  chan struct{} // closed when everything it wrote to our pipes has been read
-	unwanted bool          // it was adopted only to be stopped
+	mustStop bool          // it was adopted only to be stopped
 }
 
 // rebuilds reports whether this run rebuilds the state.
@@ -56,7 +56,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	begun := time.Now()
 	again := s.Status().LastExit
 	s.set(func(st *Status) {
-		st.State, st.served, st.restart, st.Reason, st.Hint = StateStarting, o.seq, o.restart, "", ""
+		st.State, st.servedSeq, st.restart, st.Reason, st.Hint = StateStarting, o.seq, o.restart, "", ""
 		st.Starts++
 		st.StartedAt, st.Next, st.Sidecars = s.cfg.Now(), time.Time{}, nil
 		st.Replaying = slices.Contains(p.args, replayFlag)
@@ -73,7 +73,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 		if errors.As(err, &exit.held) {
 			exit.Cause, exit.Detail = exit.held.Cause, exit.held.Error()
 		}
-		return s.ended(exit)
+		return s.publishExit(exit)
 	}
 	c.nodeProcess = &unwrapped{nodeProcess: c.nodeProcess}
 	s.mu.Lock()
@@ -115,18 +115,18 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	}
 	var held *HeldError
 	if exit.Dirty() {
-		if held = s.Layout().inUse(); held != nil {
+		if held = s.Layout().inUseError(); held != nil {
 			exit.Cause, exit.Detail, exit.Suspect = CauseInUse, held.Text, false
 		}
 	}
 	exit.Lines = lines[max(0, len(lines)-20):]
-	exit = s.ended(exit)
+	exit = s.publishExit(exit)
 	exit.held = held
 	return exit
 }
 
-// ended publishes an exit.
-func (s *Supervisor) ended(exit Exit) Exit {
+// publishExit publishes an exit.
+func (s *Supervisor) publishExit(exit Exit) Exit {
 	exit = exit.withCorrectedCause()
 	s.mu.Lock()
 	s.child = nil
@@ -182,7 +182,7 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 		return nil, nil, err
 	}
 	layout := s.Layout()
-	if held := layout.inUse(); held != nil {
+	if held := layout.inUseError(); held != nil {
 		return nil, nil, held
 	}
 	if dropped, err := layout.DropLeftovers(); err != nil || len(dropped) > 0 {
@@ -309,16 +309,16 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 	defer func() { s.sidecars.stop() }()
 	var delayed <-chan time.Time
 	var sidecarsExited <-chan struct{}
-	ending := false
-	end := func() {
-		ending, t = true, s.currentTuning()
+	terminating := false
+	terminate := func() {
+		terminating, t = true, s.currentTuning()
 		s.log.Info("stopping the node", "pid", c.PID(), "timeout", t.StopTimeout, "limit", t.StopLimit)
 		_ = c.Signal(syscall.SIGTERM)
 		again.Reset(s.cfg.TermEvery)
 		wait = hang.NewDetector(hang.Limits{Still: t.StopTimeout, Whole: t.StopLimit}, c.PID(), time.Now())
 		tick.Reset(pollInterval(t.StopTimeout))
 	}
-	leave := func() {
+	stopSidecars := func() {
 		delayed = nil
 		s.sidecars.stop()
 		sidecarsExited = s.sidecars.ended
@@ -329,22 +329,22 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 		}
 		asked = true
 		cancel()
-		if !ending {
+		if !terminating {
 			tick.Stop()
 		}
 		cur, wait := s.currentOrder(), time.Duration(0)
 		if s.cfg.StopDelay != nil && up {
 			wait = s.cfg.StopDelay()
 		}
-		s.set(func(st *Status) { st.State, st.served = StateStopping, cur.seq })
+		s.set(func(st *Status) { st.State, st.servedSeq = StateStopping, cur.seq })
 		if wait <= 0 {
-			leave()
+			stopSidecars()
 			return
 		}
 		s.log.Info("the node stops after a delay", "delay", wait)
 		delayed = time.After(wait)
 	}
-	if c.unwanted {
+	if c.mustStop {
 		stop()
 	}
 	for {
@@ -352,15 +352,15 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 		case <-c.Done():
 			return forced, asked, up
 		case <-delayed:
-			leave()
+			stopSidecars()
 		case <-sidecarsExited:
 			sidecarsExited = nil
-			if !ending {
-				end()
+			if !terminating {
+				terminate()
 			}
 		case <-ready:
 			ready = nil
-			if ending { // the node is already being stopped
+			if terminating { // the node is already being stopped
 				continue
 			}
 			up = true
@@ -380,7 +380,7 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 			why := wait.Check(time.Unix(0, s.cfg.Pipeline.activity.Load()))
 			switch {
 			case why == "":
-			case ending:
+			case terminating:
 				s.log.Error("node does not stop, killing it", "pid", c.PID(),
 					"after", wait.Elapsed().Round(time.Millisecond), logkey.Reason, why)
 				if forced == "" {
@@ -391,14 +391,14 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 				s.log.Error("node does not come up, ending it", "pid", c.PID(),
 					"after", wait.Elapsed().Round(time.Millisecond), logkey.Reason, why)
 				forced = CauseStartTimeout
-				end()
+				terminate()
 			}
 		case <-s.wake:
 			cur := s.currentOrder()
 			if !cur.up || cur.restart != o.restart {
 				stop()
 			} else {
-				s.set(func(st *Status) { st.served = cur.seq })
+				s.set(func(st *Status) { st.servedSeq = cur.seq })
 			}
 		case <-ctxDone:
 			if s.cfg.Keeper.KeepsNode() {
@@ -407,7 +407,7 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 			ctxDone = nil
 			stop()
 			if delayed != nil {
-				leave()
+				stopSidecars()
 			}
 		case <-again.C:
 			_ = c.Signal(syscall.SIGTERM)
@@ -466,11 +466,11 @@ func checkArgs(args []string) error {
 		o := nodeargs.Parse([]string{word})[0]
 		written, _, _ := strings.Cut(word, "=")
 		switch {
-		case o.IsShort() && o.Is(ownedArgs...):
+		case o.IsShort() && o.Is(managedOptions...):
 			return fmt.Errorf("argument %s is refused: %w", word[:2], ErrOwned)
 		case len(word) > 2 && word[0] == '-' && word[1] != '-':
-			return fmt.Errorf("an argument that begins with %s is refused: %w", word[:2], errSticky)
-		case o.MayBe(ownedArgs...) || written == "--":
+			return fmt.Errorf("an argument that begins with %s is refused: %w", word[:2], errCombinedOptions)
+		case o.MayBe(managedOptions...) || written == "--":
 			return fmt.Errorf("argument %s is refused: %w", written, ErrOwned)
 		case o.MayBe("delete-all-blocks"):
 			return fmt.Errorf("argument %s is refused: %w", written, deletesBlocksError{})
@@ -490,10 +490,10 @@ func (deletesBlocksError) Error() string {
 	return "it would delete the chain at every start; to start over, use roundtable backup restore --snapshot"
 }
 
-var errSticky = errors.New("nodeos may read several short options in it; write --name=value")
+var errCombinedOptions = errors.New("nodeos may read several short options in it; write --name=value")
 
-// ownedArgs are the options an operator must not pass as arguments.
-var ownedArgs = []string{
+// managedOptions are the options an operator must not pass as arguments.
+var managedOptions = []string{
 	"config", "config-dir", "data-dir", "logconf", "signature-provider", "producer-name", "pause-on-startup",
 	"http-server-address", "http-category-address", "unix-socket-path", "keosd-provider-timeout",
 }

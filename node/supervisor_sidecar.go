@@ -113,7 +113,7 @@ func (s *Supervisor) runSidecar(ctx context.Context, i int, sc Sidecar, env []st
 	select {
 	case <-c.Done():
 		finish()
-		return exitOf(c), nil
+		return describeExit(c), nil
 	case <-ctx.Done():
 	}
 	s.setSidecar(i, func(st *SidecarStatus) { st.State = StateStopping })

@@ -41,9 +41,9 @@ type Status struct {
 
 	Sidecars []SidecarStatus `json:"sidecars,omitempty"` // of the current or last run
 
-	served  uint64 // the latest order this status reflects
-	restart uint64 // the restart order the current process belongs to
-	over    bool   // Run has returned
+	servedSeq   uint64 // the latest order this status reflects
+	restart     uint64 // the restart order the current process belongs to
+	runReturned bool   // Run has returned
 }
 
 // isCrash reports whether a node crashed. Refused starts (as on a dirty state) do not count, nor do stops on request,

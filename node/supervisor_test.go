@@ -526,10 +526,11 @@ func TestChildDiesWithItsManager(t *testing.T) {
 	}
 	kill("the node")
 	l := must[*Lock](t)(AcquireLock(dir + "/data")) // the lock ended with the manager
-	if l.note.Child == nil || l.note.Child.PID != pid || l.Orphan() != 0 {
-		t.Errorf("%+v", l.note)
+	if l.content.Child == nil || l.content.Child.PID != pid || l.Orphan() != 0 {
+		t.Errorf("%+v", l.content)
 	}
-	if clean, err := l.Reap(t.Context(), time.Second, slog.New(slog.DiscardHandler)); !clean || err != nil || l.note.Child != nil {
+	if clean, err := l.Reap(t.Context(), time.Second, slog.New(slog.DiscardHandler)); !clean || err != nil ||
+		l.content.Child != nil {
 		t.Error(clean, err)
 	}
 	_ = l.Release()
@@ -577,7 +578,7 @@ func TestLockNoticesAReusedPid(t *testing.T) {
 	defer func() { _ = l.Release() }()
 	self := processOf(os.Getpid())
 	self.Start--
-	l.note.Child = &self // the same pid, but another process
+	l.content.Child = &self // the same pid, but another process
 	if l.Orphan() != 0 {
 		t.Error("a reused pid was taken for the child")
 	}
