@@ -29,11 +29,11 @@ const (
 type framer struct {
 	twoWrites bool // only a lone newline ends a message
 
-	open  bool  // a message has begun and its newline has not arrived
-	trust trust // trust level of the open message
-	full  bool  // the last packet was full: the next one may continue it
-	whole bool  // the last message ended without a lone newline
-	text  []byte
+	open     bool  // a message has begun and its newline has not arrived
+	trust    trust // trust level of the open message
+	full     bool  // the last packet was full: the next one may continue it
+	oneWrite bool  // the last message ended without a lone newline
+	text     []byte
 
 	// exceptions is set if the default logger shares the stream, as under Leap 5. An exception message ends with a
 	// newline, and outsiders can trigger one. Such a message is still not trusted, but it voids nothing.
@@ -69,7 +69,7 @@ func (f *framer) feed(p []byte) (done, odd bool) {
 	switch {
 	case p[len(p)-1] != '\n':
 	case !f.twoWrites:
-		p, done, f.whole = p[:len(p)-1], true, true
+		p, done, f.oneWrite = p[:len(p)-1], true, true
 	case !full:
 		f.trust, odd = untrusted, odd || !f.exceptions
 	}
@@ -80,7 +80,7 @@ func (f *framer) feed(p []byte) (done, odd bool) {
 
 // mayBeginLine reports whether a packet begins with a log header, in which the function's name may be missing.
 func mayBeginLine(p []byte) bool {
-	s := cutPrefix(string(p[:min(len(p), 2*headLen)]))
+	s := trimJournalPrefix(string(p[:min(len(p), 2*headLen)]))
 	return hasHead(s) || len(s) > headMethod && s[headMethod] == ']'
 }
 
@@ -88,11 +88,11 @@ func mayBeginLine(p []byte) bool {
 func (f *framer) loneNewline() (done, odd bool) {
 	done, odd = f.open, !f.open && !f.full
 	if f.open && f.trust != untrusted {
-		f.twoWrites = f.twoWrites || hasHead(cutPrefix(string(f.text)))
-		if f.whole { // under two-write framing, the previous message had not ended
+		f.twoWrites = f.twoWrites || hasHead(trimJournalPrefix(string(f.text)))
+		if f.oneWrite { // under two-write framing, the previous message had not ended
 			f.trust, odd = untrusted, true
 		}
 	}
-	f.open, f.full, f.whole = false, false, false
+	f.open, f.full, f.oneWrite = false, false, false
 	return done, odd
 }

@@ -77,35 +77,35 @@ var ErrMismatch = errors.New("block is not what the gate signed")
 
 // Gate is a node's signing gate. It is safe for concurrent use.
 type Gate struct {
-	cfg  Config
-	keys map[k1.PublicKey]string // the signer's keys, with the signer's name for each
-	ours map[string]bool
-	turn chan struct{} // serializes requests
+	cfg         Config
+	keys        map[k1.PublicKey]string // the signer's keys, with the signer's name for each
+	ours        map[string]bool
+	requestLock chan struct{} // serializes requests
 
 	awaitData func(fd int) // tests in virtual time replace it
 
-	mu           sync.Mutex // makes announcing, checking, recording and closing mutually exclusive [S4]
-	permit       Permit
-	newest       uint64 // highest epoch ever permitted
-	closed       uint64 // this epoch and all earlier ones never sign again [S1]
-	sealed       string
-	records      []*Signed               // ascending by slot and by epoch; the newest maxRecords
-	answers      map[chain.Slot][]string // signatures issued for the slots in records
-	confirmed    chain.Block             // newest block accepted by Confirm
-	highest      chain.Slot
-	given        chain.Slot // highest slot with a signature
-	wanted       chain.Slot // newest slot whose request waits or waited for an extension
-	signerFailed chain.Slot // newest slot for which the signer failed or was overdue
-	lastStarted  chain.Slot
-	buf          []byte // one packet, for draining
-	run          *run   // the newest Open; nil before the first
-	runs         uint64
-	changed      notify.Value[struct{}]
-	listener     *net.UnixListener
-	count        counters
-	refusals     refusals
-	jumps        *clock.Jumps
-	jumped       time.Duration // the first jump detected; never reset
+	mu            sync.Mutex // makes announcing, checking, recording and closing mutually exclusive [S4]
+	permit        Permit
+	newestEpoch   uint64 // highest epoch ever permitted
+	closed        uint64 // this epoch and all earlier ones never sign again [S1]
+	sealed        string
+	records       []*Signed               // ascending by slot and by epoch; the newest maxRecords
+	answers       map[chain.Slot][]string // signatures issued for the slots in records
+	confirmed     chain.Block             // newest block accepted by Confirm
+	highest       chain.Slot
+	highestIssued chain.Slot // highest slot with a signature
+	waitingSlot   chain.Slot // newest slot whose request waits or waited for an extension
+	signerFailed  chain.Slot // newest slot for which the signer failed or was overdue
+	lastStarted   chain.Slot
+	buf           []byte // one packet, for draining
+	run           *run   // the newest Open; nil before the first
+	runs          uint64
+	changed       notify.Value[struct{}]
+	listener      *net.UnixListener
+	count         counters
+	refusals      refusals
+	jumps         *clock.Jumps
+	firstJump     time.Duration // the first jump detected; never reset
 }
 
 // New checks the configuration and creates a gate that permits nothing. It starts nothing.
@@ -119,7 +119,7 @@ func New(cfg Config) (*Gate, error) {
 	g := &Gate{
 		jumps: clock.NewJumps(cfg.WallShift),
 		cfg:   cfg, keys: map[k1.PublicKey]string{}, ours: map[string]bool{}, answers: map[chain.Slot][]string{},
-		buf: newPacketBuffer(), turn: make(chan struct{}, 1), awaitData: awaitData,
+		buf: newPacketBuffer(), requestLock: make(chan struct{}, 1), awaitData: awaitData,
 	}
 	g.count.begin()
 	for _, p := range cfg.Producers {
@@ -159,7 +159,7 @@ func (g *Gate) loadKeys() error {
 }
 
 // hasKey reports whether the signer has the key. A signer may gain keys while the gate runs. Like all access to g.keys,
-// it requires g.turn.
+// it requires g.requestLock.
 func (g *Gate) hasKey(key k1.PublicKey) bool {
 	if g.keys[key] == "" {
 		_ = g.loadKeys() // invalid keys count as missing
@@ -172,13 +172,13 @@ func (g *Gate) hasKey(key k1.PublicKey) bool {
 func (g *Gate) Permit(p Permit) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if p.Epoch != 0 && p.Epoch < g.newest || p == g.permit {
+	if p.Epoch != 0 && p.Epoch < g.newestEpoch || p == g.permit {
 		return
 	}
 	if p.Epoch != g.permit.Epoch {
 		g.cfg.Log.Debug("gate permit", "epoch", p.Epoch, "first", p.First, "last", p.Last, "before", g.permit.Epoch)
 	}
-	g.newest = max(g.newest, p.Epoch)
+	g.newestEpoch = max(g.newestEpoch, p.Epoch)
 	g.permit = p
 	g.notify()
 }
@@ -370,8 +370,9 @@ func (g *Gate) Brief() Status {
 	defer g.mu.Unlock()
 	s := Status{
 		Permit: g.permit, Closed: g.closed, Sealed: g.sealed, Open: g.open(),
-		Highest: g.highest, Given: g.given, LastStarted: g.lastStarted, Run: g.runs, LastRequest: g.count.lastRequest,
-		Signatures: g.count.signatures.Load(), Wanted: g.wanted, SignerFailed: g.signerFailed,
+		Highest: g.highest, Given: g.highestIssued, LastStarted: g.lastStarted, Run: g.runs,
+		LastRequest: g.count.lastRequest,
+		Signatures:  g.count.signatures.Load(), Wanted: g.waitingSlot, SignerFailed: g.signerFailed,
 		Confirmed: g.confirmed, Mismatches: g.count.mismatches.Load(), Oddities: g.count.oddities.Load(), Dropped: g.count.dropped.Load(),
 		Block: Announced{Phase: phaseNone.String()},
 	}

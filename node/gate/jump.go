@@ -13,14 +13,14 @@ func (g *Gate) CheckClocks() time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.checkClocks()
-	return g.jumped
+	return g.firstJump
 }
 
 // checkClocks is CheckClocks for a caller that holds g.mu.
 func (g *Gate) checkClocks() time.Duration {
 	jump := g.jumps.Look()
 	if jump != 0 {
-		g.jumped = cmp.Or(g.jumped, jump)
+		g.firstJump = cmp.Or(g.firstJump, jump)
 		g.seal("the wall clock jumped by " + jump.Round(time.Millisecond).String() + " against the time since boot: was this machine restored from a snapshot?")
 	}
 	return jump

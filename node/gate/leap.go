@@ -15,9 +15,9 @@ import (
 // clock or its head block's time, whichever is later. The announcement bounds the clock, and the default logger reports
 // the head. docs/design/nodeos.md has the reasoning. The gate's lock protects a leapLog.
 type leapLog struct {
-	active bool        // the default logger has written the version of Leap 5 to stdout
-	head   chain.Block // a block on nodeos' current branch; zero if unknown
-	breaks uint64      // how often the known head was discarded
+	active     bool        // the default logger has written the version of Leap 5 to stdout
+	head       chain.Block // a block on nodeos' current branch; zero if unknown
+	headResets uint64      // how often the known head was discarded
 
 	clockSet func() bool // whether the wall clock was set since the last call
 	step     clockStep
@@ -49,7 +49,7 @@ var headReports = [...]struct{ prefix, method string }{
 // read handles a trusted line. It returns false if the line needs no Leap-specific handling. Like parseLine, it is
 // strict about lines that could permit a signature and lenient about those that revoke one.
 func (l *leapLog) read(s string, main []string) (logLine, bool) {
-	if s = cutPrefix(s); !hasHead(s) {
+	if s = trimJournalPrefix(s); !hasHead(s) {
 		return logLine{}, false
 	}
 	message := s[headLen:]
@@ -95,19 +95,19 @@ func (l *leapLog) start(message, written string) (logLine, bool) {
 	}
 	line := logLine{kind: lineStart, num: num, producer: m[3], derived: true}
 	line.slot = max(chain.SlotAt(from), l.head.Slot) + 1
-	switch stepped := l.stepped(); {
+	switch stepped := l.clockStepped(); {
 	case l.head.Num == 0 || l.head.Num+1 != num:
-		line.doubt = "the time of the block before it is not known"
+		line.uncertainReason = "the time of the block before it is not known"
 	case stepped || to < from:
-		line.doubt = "the clock may have been set while nodeos started it"
+		line.uncertainReason = "the clock may have been set while nodeos started it"
 	case chain.SlotAt(to) >= line.slot:
-		line.doubt = fmt.Sprintf("nodeos started it just as slot %d began", line.slot)
+		line.uncertainReason = fmt.Sprintf("nodeos started it just as slot %d began", line.slot)
 	}
 	return line, true
 }
 
-// stepped reports whether the clock may have been set while nodeos made the current announcement.
-func (l *leapLog) stepped() bool {
+// clockStepped reports whether the clock may have been set while nodeos made the current announcement.
+func (l *leapLog) clockStepped() bool {
 	if l.clockSet() {
 		l.step = stepUnread
 	}
@@ -128,7 +128,7 @@ func (l *leapLog) drained() {
 // forgetHead is called when nodeos may have left the branch of the known head.
 func (l *leapLog) forgetHead() {
 	l.head = chain.Block{}
-	l.breaks++
+	l.headResets++
 }
 
 // parseHead parses `<words> <16 hex digits>... #N @ <slot time> signed by ...`.
@@ -157,11 +157,11 @@ func (g *Gate) ExpectHead() func(head chain.Block) {
 	if g.run == nil {
 		return func(chain.Block) {}
 	}
-	l, breaks := &g.run.leap, g.run.leap.breaks
+	l, headResets := &g.run.leap, g.run.leap.headResets
 	return func(head chain.Block) {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		if l.breaks == breaks && head.Num > l.head.Num {
+		if l.headResets == headResets && head.Num > l.head.Num {
 			l.head = head
 		}
 	}

@@ -27,13 +27,13 @@ const (
 )
 
 // logHealth collects evidence that the gate cannot follow the log of one nodeos run. Each item lasts until the log
-// disproves it or nodeos restarts. timer and unannounced also expire, unless they are caused by a detour (redirected
-// stdout), which lasts as long as the process.
+// disproves it or nodeos restarts. timer and unannounced also expire, unless they are caused by stdoutProblem, which
+// lasts as long as the process.
 type logHealth struct {
-	start       string // what is wrong with the newest `Starting block` line
-	timer       string // the same for `Produce block timer`
-	unannounced int    // consecutive requests without a matching announcement
-	detour      string // what was wrong with the last such request's stdout, if anything
+	start         string // what is wrong with the newest `Starting block` line
+	timer         string // the same for `Produce block timer`
+	unannounced   int    // consecutive requests without a matching announcement
+	stdoutProblem string // what was wrong with the last such request's stdout, if anything
 
 	failedAt chain.Slot // clock slot when timer or unannounced was last set
 
@@ -68,8 +68,8 @@ func quote(message string) string {
 func (l *logHealth) problem(now chain.Slot) string {
 	failedRecently := now < l.failedAt+failureSlots
 	switch {
-	case l.detour != "" && (l.unannounced >= maxUnannouncedRequests || l.unannounced > 0 && l.start != ""):
-		return l.detour
+	case l.stdoutProblem != "" && (l.unannounced >= maxUnannouncedRequests || l.unannounced > 0 && l.start != ""):
+		return l.stdoutProblem
 	case l.start != "":
 		return l.start
 	case l.timer != "" && failedRecently:

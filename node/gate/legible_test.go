@@ -114,7 +114,7 @@ func TestLastRefusalNamesTheCause(t *testing.T) {
 		{3 * time.Second, ReasonBadRequest, ReasonSignerError},
 		{2 * causeWindow, ReasonOutOfRange, ReasonOutOfRange},
 	} {
-		if m.note(Refusal{Reason: step.reason, At: began.Add(step.after)}); m.last.Reason != step.want {
+		if m.add(Refusal{Reason: step.reason, At: began.Add(step.after)}); m.last.Reason != step.want {
 			t.Errorf("after %s: %s, want %s", step.reason, m.last.Reason, step.want)
 		}
 	}

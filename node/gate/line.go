@@ -39,19 +39,19 @@ const (
 
 // logLine is the relevant content of a trusted line.
 type logLine struct {
-	kind     lineKind
-	num      uint32
-	slot     chain.Slot
-	producer string
-	thread   string // set if a lineVoid is void only because of its thread
-	unknown  string // the message of an announcement in an unknown form
-	derived  bool   // a Leap 5 announcement, which does not state the slot
-	oneWrite bool   // it came in one packet with its newline
-	doubt    string // why a derived slot is not certain; "" if it is
+	kind            lineKind
+	num             uint32
+	slot            chain.Slot
+	producer        string
+	thread          string // set if a lineVoid is void only because of its thread
+	unknown         string // the message of an announcement in an unknown form
+	derived         bool   // a Leap 5 announcement, which does not state the slot
+	oneWrite        bool   // it came in one packet with its newline
+	uncertainReason string // why a derived slot is not certain; "" if it is
 }
 
-// cutPrefix removes the prefix that nodeos adds if JOURNAL_STREAM is set (fact 4).
-func cutPrefix(s string) string {
+// trimJournalPrefix removes the prefix that nodeos adds if JOURNAL_STREAM is set (fact 4).
+func trimJournalPrefix(s string) string {
 	if len(s) > 3 && s[0] == '<' && s[2] == '>' {
 		return s[3:]
 	}
@@ -65,7 +65,7 @@ func hasHead(s string) bool { return len(s) >= headLen && s[headEnd:headLen] == 
 // (main thread, level, file, function, and the whole message) and lenient about those that revoke one. main lists the
 // possible names of the main thread.
 func parseLine(s string, main []string) logLine {
-	s = cutPrefix(s)
+	s = trimJournalPrefix(s)
 	if !hasHead(s) {
 		return logLine{}
 	}
@@ -187,13 +187,13 @@ func (p blockPhase) String() string {
 // announced is the latest block that nodeos started, and what was signed for it. One announcement permits one digest, for any number of our
 // keys [L8].
 type announced struct {
-	phase    blockPhase
-	num      uint32
-	slot     chain.Slot
-	producer string
-	derived  bool // this and the next two fields are copied from logLine
-	oneWrite bool
-	doubt    string
+	phase           blockPhase
+	num             uint32
+	slot            chain.Slot
+	producer        string
+	derived         bool // this and the next two fields are copied from logLine
+	oneWrite        bool
+	uncertainReason string
 
 	recorded bool
 	digest   [32]byte
@@ -206,7 +206,7 @@ func (a *announced) next(l logLine) *announced {
 	case lineStart:
 		return &announced{
 			phase: phaseStarted, num: l.num, slot: l.slot, producer: l.producer,
-			derived: l.derived, oneWrite: l.oneWrite, doubt: l.doubt,
+			derived: l.derived, oneWrite: l.oneWrite, uncertainReason: l.uncertainReason,
 		}
 	case lineTimer:
 		if a.phase == phaseStarted && a.num == l.num {

@@ -9,7 +9,7 @@ import (
 func TestMetricsWaitForNobody(t *testing.T) {
 	g := newGate(t, nil)
 	g.Permit(Permit{1, base, base + 9})
-	g.turn <- struct{}{}
+	g.requestLock <- struct{}{}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	read := make(chan Metrics, 1)

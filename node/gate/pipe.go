@@ -25,18 +25,18 @@ const (
 // run is one nodeos process: its stdout and the block it announced there. The gate's lock protects its fields, except
 // the channels and fd, which do not change.
 type run struct {
-	id    uint64
-	fd    int    // the read end; valid until ended
-	pipe  string // its name in /proc
-	ended bool
-	frame framer
-	main  []string // possible names of nodeos' main thread in this run's log; nil before the first line
-	other string   // thread of the last announcement that did not come from the main thread, "" if there was none
-	block *announced
-	log   logHealth
-	leap  leapLog
-	watch clockWatch // valid until ended
-	lines chan []byte
+	id          uint64
+	fd          int    // the read end; valid until ended
+	pipe        string // its name in /proc
+	ended       bool
+	frame       framer
+	main        []string // possible names of nodeos' main thread in this run's log; nil before the first line
+	otherThread string   // thread of the last announcement that did not come from the main thread, "" if there was none
+	block       *announced
+	log         logHealth
+	leap        leapLog
+	watch       clockWatch // valid until ended
+	lines       chan []byte
 
 	delivered chan struct{} // closed when OnLine has received the last line
 
@@ -222,23 +222,24 @@ func (r *run) doubtfulLine(text string) {
 
 // line handles one trusted line.
 func (g *Gate) line(r *run, text string) {
-	if r.main == nil && hasHead(cutPrefix(text)) {
+	if r.main == nil && hasHead(trimJournalPrefix(text)) {
 		r.main = mainThreads(r.fd, r.adopted)
 	}
 	l, ok := r.leap.read(text, r.main)
 	if !ok {
 		l = parseLine(text, r.main)
 	}
-	l.oneWrite = r.frame.whole
+	l.oneWrite = r.frame.oneWrite
 	if r.leap.active { // its stream contains untrusted text with raw newlines
 		r.frame.exceptions, r.frame.twoWrites = true, true
 	}
 	if l.thread != "" {
-		r.other = strings.TrimRight(l.thread, " ")
+		r.otherThread = strings.TrimRight(l.thread, " ")
 	}
 	r.log.read(l, g.clock())
 	r.block = r.block.next(l)
-	if l.kind == lineStart && l.doubt == "" && r == g.run && g.ours[l.producer] && l.slot <= g.clock()+g.cfg.MaxAhead {
+	if l.kind == lineStart && l.uncertainReason == "" && r == g.run && g.ours[l.producer] &&
+		l.slot <= g.clock()+g.cfg.MaxAhead {
 		g.lastStarted = l.slot
 	}
 }

@@ -65,17 +65,18 @@ type refusals struct {
 	count int        // refusals in that slot
 }
 
-func (m *refusals) note(r Refusal) {
+func (m *refusals) add(r Refusal) {
 	if slot := chain.SlotAt(r.At.UnixMilli()); slot != m.slot {
 		m.slot, m.count = slot, 0
 	}
 	m.count++
-	if r.Reason != ReasonBadRequest && (!r.forLease() || m.last.forLease() || r.At.Sub(m.last.At) > causeWindow) {
+	if r.Reason != ReasonBadRequest &&
+		(!r.isLeaseRefusal() || m.last.isLeaseRefusal() || r.At.Sub(m.last.At) > causeWindow) {
 		m.last = r
 	}
 }
 
-func (r Refusal) forLease() bool {
+func (r Refusal) isLeaseRefusal() bool {
 	return r.Reason == ReasonNoLease || r.Reason == ReasonClosed || r.Reason == ReasonOutOfRange
 }
 

@@ -126,14 +126,14 @@ func (g *Gate) serve(ctx context.Context, c *net.UnixConn, runs uint64) {
 		return
 	}
 	select {
-	case g.turn <- struct{}{}:
+	case g.requestLock <- struct{}{}:
 	case <-ctx.Done():
 		return
 	}
 	g.await(ctx, &q)
 	began := time.Now() // the latency excludes the wait for a lease extension
 	signature, signed, err := g.sign(ctx, q)
-	<-g.turn
+	<-g.requestLock
 	var refused Refusal
 	if errors.As(err, &refused) {
 		g.throttleFlood(ctx)

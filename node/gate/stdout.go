@@ -36,9 +36,10 @@ func pipeName(fd int) string {
 	return fmt.Sprintf("pipe:[%d]", st.Ino)
 }
 
-// detour returns why a request may have reached the gate ahead of its log lines, or "" [S8]. If the requester cannot be
-// inspected, it accepts an announcement made in two writes, since a filter usually (but not always) merges those.
-func (r *run) detour(from stdout) string {
+// stdoutProblem returns why a request may have reached the gate ahead of its log lines, or "" [S8]. If the requester
+// cannot be inspected, it accepts an announcement made in two writes, since a filter usually (but not always) merges
+// those.
+func (r *run) stdoutProblem(from stdout) string {
 	switch {
 	case from.target != "" && from.target != r.pipe:
 		return "its stdout is redirected or filtered"

@@ -46,7 +46,7 @@ func (g *Gate) needsExtension(q *request) bool {
 		return false
 	}
 	if q.awaited == nil {
-		q.awaited, g.wanted = g.run.block, g.run.block.slot
+		q.awaited, g.waitingSlot = g.run.block, g.run.block.slot
 		g.notify()
 	}
 	return true
