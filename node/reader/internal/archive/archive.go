@@ -43,20 +43,20 @@ type Archive struct {
 	syncing sync.Mutex // taken before mu
 	synced  uint64     // the segments before this one are durable
 
-	mu        sync.Mutex
-	chain     chain
-	journal   journal
-	spool     spool
-	cache     cache
-	conflicts map[string]conflict // by object name
-	unsaved   bool                // a conflict is not in the checkpoint yet
-	listed    ranges              // the bundles that we have uploaded, or seen in an audit
-	audited   bool                // the whole store has been listed
-	uploads   uint64
-	finishing bool
-	appended  int   // blocks since Throttle's last check
-	warned    bool  // already warned about blocks before the first stored one
-	failed    error // ErrClosed, or why the journal cannot be trusted
+	mu             sync.Mutex
+	chain          chain
+	journal        journal
+	spool          spool
+	cache          cache
+	conflicts      map[string]conflict // by object name
+	conflictsDirty bool                // a conflict is not in the checkpoint yet
+	listed         ranges              // the bundles that we have uploaded, or seen in an audit
+	audited        bool                // the whole store has been listed
+	uploads        uint64
+	finishing      bool
+	appended       int   // blocks since Throttle's last check
+	warned         bool  // already warned about blocks before the first stored one
+	failed         error // ErrClosed, or why the journal cannot be trusted
 }
 
 // Open opens or creates an archive. It does not contact the store.

@@ -50,9 +50,9 @@ type chain struct {
 
 	firstKnown bool // the store has been searched for blocks before ours
 
-	stray       block.ID // the last ignored block known to be on a lost fork
-	split       uint32   // upper bound on where that fork diverged
-	workPending bool     // something may have become ready to be bundled or uploaded
+	lastForkedOut block.ID // the last ignored block known to be on a lost fork
+	forkHeight    uint32   // upper bound on where that fork diverged
+	workPending   bool     // something may have become ready to be bundled or uploaded
 }
 
 func (c *chain) find(id block.ID) *entry {
@@ -185,7 +185,7 @@ func (c *chain) admit(h block.Header) (bool, error) {
 		if c.inGap(number) {
 			return true, nil
 		}
-		return false, c.ignore(h)
+		return false, c.checkIgnored(h)
 	}
 	_, bottom := c.pathTo(h)
 	if err := c.checkFinalIDs(bottom); err != nil {
@@ -194,22 +194,22 @@ func (c *chain) admit(h block.Header) (bool, error) {
 	return true, nil
 }
 
-// ignore checks a block at an already final height. A lost fork's block can be ignored, unless its LIB makes that fork
-// final.
-func (c *chain) ignore(h block.Header) error {
+// checkIgnored checks a block at an already final height. A lost fork's block can be ignored, unless its LIB makes that
+// fork final.
+func (c *chain) checkIgnored(h block.Header) error {
 	switch {
-	case h.Parent == c.stray:
+	case h.Parent == c.lastForkedOut:
 	case c.checkFinalIDs(h.Parent) != nil:
-		c.split = h.Parent.Number()
+		c.forkHeight = h.Parent.Number()
 	case c.checkFinalIDs(h.ID) != nil:
-		c.split = h.Number()
+		c.forkHeight = h.Number()
 	default:
 		return nil
 	}
-	if h.LIB >= c.split {
-		return contradiction(h.Number(), fmt.Errorf("it makes another block %d irreversible", c.split))
+	if h.LIB >= c.forkHeight {
+		return contradiction(h.Number(), fmt.Errorf("it makes another block %d irreversible", c.forkHeight))
 	}
-	c.stray = h.ID
+	c.lastForkedOut = h.ID
 	return nil
 }
 

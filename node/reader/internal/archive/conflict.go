@@ -83,7 +83,7 @@ func (a *Archive) recordConflictLocked(name string, cause error) (err error) {
 	if c.err, c.seen = err, time.Now(); c.first.IsZero() {
 		c.first = c.seen
 	}
-	a.conflicts[name], a.unsaved = c, a.unsaved || !known
+	a.conflicts[name], a.conflictsDirty = c, a.conflictsDirty || !known
 	if !known {
 		a.uploader.wake()
 	}
@@ -102,7 +102,7 @@ func (a *Archive) checkStoredBundle(base uint32, headers []block.Header, err err
 		err = a.chain.checkFinalIDs(headers[i].Parent, headers[i].ID)
 	}
 	if err == nil {
-		err = a.chain.fitsTimeline(headers[0])
+		err = a.chain.checkTimeline(headers[0])
 	}
 	// Only a store's first bundle may start mid-bundle.
 	if first := bundleOf(base).First; err == nil && headers[0].Number() > first && a.chain.bundled.contains(first) {
@@ -191,10 +191,10 @@ func (a *Archive) recheck(ctx context.Context) error {
 // saveConflicts persists new conflicts.
 func (a *Archive) saveConflicts() error {
 	a.mu.Lock()
-	unsaved := a.unsaved
-	a.unsaved = false
+	conflictsDirty := a.conflictsDirty
+	a.conflictsDirty = false
 	a.mu.Unlock()
-	if !unsaved {
+	if !conflictsDirty {
 		return nil
 	}
 	return a.Sync()

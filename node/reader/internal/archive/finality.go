@@ -16,7 +16,7 @@ func (c *chain) updateFinality(e *entry) error {
 		}
 	}
 	if len(c.branch) > 0 {
-		if upTo := c.covered(c.head()); upTo >= c.root() {
+		if upTo := c.finalHeight(c.head()); upTo >= c.root() {
 			if err := c.finalize(c.branch[upTo-c.root()]); err != nil {
 				return err
 			}
@@ -53,8 +53,8 @@ func (c *chain) trimBranch() {
 	}
 }
 
-// covered returns the highest number that a block's LIB makes final.
-func (c *chain) covered(h block.Header) uint32 {
+// finalHeight returns the highest number that a block's LIB makes final.
+func (c *chain) finalHeight(h block.Header) uint32 {
 	return min(h.LIB, h.Number(), cmp.Or(c.stop, dbin.MaxNumber))
 }
 
@@ -63,11 +63,11 @@ func (c *chain) finalizedBy(e *entry) *entry {
 	if c.isFinal(e.ID) {
 		return e
 	}
-	upTo := c.covered(e.Header)
+	upTo := c.finalHeight(e.Header)
 	if e.is(filled) || c.have.contains(upTo) {
 		return nil
 	}
-	if parent := c.find(e.Parent); parent != nil && !parent.is(filled) && c.covered(parent.Header) == upTo {
+	if parent := c.find(e.Parent); parent != nil && !parent.is(filled) && c.finalHeight(parent.Header) == upTo {
 		return nil // already walked for the parent; the walk is long while finality stalls
 	}
 	for e != nil && e.Number() > upTo {

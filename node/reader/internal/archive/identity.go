@@ -17,9 +17,9 @@ import (
 // errTimeMismatch means that a block's time rules out our chain.
 var errTimeMismatch = fmt.Errorf("%w: it belongs to another chain", dbin.ErrLink)
 
-// fitsTimeline fails if a block cannot be on our chain, because there are fewer slots than blocks between it and our
+// checkTimeline fails if a block cannot be on our chain, because there are fewer slots than blocks between it and our
 // last final block. This distinguishes chains even if their block ranges are far apart.
-func (c *chain) fitsTimeline(h block.Header) error {
+func (c *chain) checkTimeline(h block.Header) error {
 	const slot, tolerance = 500 * time.Millisecond, time.Minute
 	low, high := h, c.tip
 	if low.Number() > high.Number() {

@@ -109,8 +109,9 @@ func (r *remote) rereadCredentials() {
 	}
 }
 
-// noteError schedules a reopen after an access error, since envFile may refer to another file with new credentials.
-func (r *remote) noteError(err error) {
+// reopenOnAccessError schedules a reopen after an access error, since envFile may refer to another file with new
+// credentials.
+func (r *remote) reopenOnAccessError(err error) {
 	if r.envFile != "" && (errors.Is(err, store.Credentials) || errors.Is(err, store.Permission)) {
 		r.outdated.Store(true)
 	}
@@ -141,7 +142,7 @@ func (r *remote) get(ctx context.Context, name string) ([]byte, error) {
 		return nil, err
 	}
 	data, err := s.Get(ctx, name)
-	r.noteError(err)
+	r.reopenOnAccessError(err)
 	return data, err
 }
 

@@ -85,7 +85,7 @@ func (a *Archive) attempt(ctx context.Context, t task, work func(context.Context
 	if ctx.Err() != nil {
 		return err
 	}
-	a.remote.noteError(err)
+	a.remote.reopenOnAccessError(err)
 	a.record(t, err)
 	return err
 }
@@ -140,7 +140,7 @@ func (a *Archive) Finish(ctx context.Context) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, b := range a.spool.bundles {
-		if err := errors.Join(a.conflicts[bundleName(b.base)].err, a.spool.tooLarge(b.base)); err != nil {
+		if err := errors.Join(a.conflicts[bundleName(b.base)].err, a.spool.sizeError(b.base)); err != nil {
 			return err
 		}
 	}

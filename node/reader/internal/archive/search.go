@@ -190,7 +190,7 @@ func (a *Archive) download(ctx context.Context, number uint32) ([]byte, contents
 
 // searchGap fills as much of a gap as possible from the store.
 func (a *Archive) searchGap(ctx context.Context, gap Range) error {
-	if err := a.learnEdges(ctx, gap); err != nil {
+	if err := a.loadEdges(ctx, gap); err != nil {
 		return err
 	}
 	found, err := a.remote.survey(ctx, gap)
@@ -211,8 +211,8 @@ func (a *Archive) searchGap(ctx context.Context, gap Range) error {
 	return nil
 }
 
-// learnEdges reads the ids that the blocks of a gap must link to. They are unknown where a bundle has been lost.
-func (a *Archive) learnEdges(ctx context.Context, gap Range) error {
+// loadEdges reads the ids that the blocks of a gap must link to. They are unknown where a bundle has been lost.
+func (a *Archive) loadEdges(ctx context.Context, gap Range) error {
 	c := &a.chain
 	for _, side := range []struct{ neighbor, edge uint32 }{{gap.First - 1, gap.First - 1}, {gap.Last + 1, gap.Last}} {
 		a.mu.Lock()

@@ -32,12 +32,12 @@ const (
 // shelf is an in-memory cache of verified, unpacked bundles for clients. If the bundles in use exceed its capacity, the
 // excess spills to files in dir, so that no client ever waits for a slower one.
 type shelf struct {
-	dir           string
-	capacity      int
-	aheadLimit    int
-	fetch         loader
-	wanted, ahead *weighted.Weighted
-	decoders      sync.Pool
+	dir             string
+	capacity        int
+	aheadLimit      int
+	fetch           loader
+	onDemand, ahead *weighted.Weighted
+	decoders        sync.Pool
 
 	open    context.Context // canceled by close
 	cancel  context.CancelFunc
@@ -74,7 +74,7 @@ type cachedBundle struct {
 func newShelf(dir string, fetch loader) *shelf {
 	s := &shelf{
 		dir: dir, capacity: shelfBytes, fetch: fetch, bundles: map[uint32]*cachedBundle{}, expected: downloadBytes / 8,
-		wanted: weighted.NewWeighted(downloadBytes), ahead: weighted.NewWeighted(downloadBytes),
+		onDemand: weighted.NewWeighted(downloadBytes), ahead: weighted.NewWeighted(downloadBytes),
 		aheadLimit: aheadBytes, streams: map[*readAhead]bool{}, lingering: map[*cachedBundle]bool{},
 	}
 	s.decoders.New = func() any { return &dbin.Decoder{Reuse: true} }
@@ -113,15 +113,15 @@ func (s *shelf) claim(ctx context.Context, base uint32) (*cachedBundle, error) {
 	if s.bundles[base] == nil {
 		weight := s.expected
 		s.mu.Unlock()
-		err := s.wanted.Acquire(ctx, weight)
+		err := s.onDemand.Acquire(ctx, weight)
 		s.mu.Lock()
 		switch {
 		case err != nil:
 			return nil, context.Cause(ctx)
 		case s.bundles[base] == nil:
-			s.load(base, s.wanted, weight)
+			s.load(base, s.onDemand, weight)
 		default:
-			s.wanted.Release(weight)
+			s.onDemand.Release(weight)
 		}
 	}
 	return s.hold(base), nil

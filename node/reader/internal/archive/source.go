@@ -174,7 +174,7 @@ func (a *Archive) downloadAhead(number uint32, ahead *readAhead) {
 // loadBundle is the shelf's loader. It reads a bundle from the spool, or else downloads it and checks it for conflicts.
 func (a *Archive) loadBundle(ctx context.Context, into *unpacked, d *dbin.Decoder, base uint32) (int, error) {
 	a.mu.Lock()
-	err := a.spool.tooLarge(base)
+	err := a.spool.sizeError(base)
 	a.mu.Unlock()
 	if err != nil {
 		return 0, err

@@ -40,8 +40,8 @@ func (s *spool) search(number uint32) (int, bool) {
 	})
 }
 
-// tooLarge returns an error if a bundle is stuck in the spool because of its size.
-func (s *spool) tooLarge(base uint32) error {
+// sizeError returns an error if a bundle is stuck in the spool because of its size.
+func (s *spool) sizeError(base uint32) error {
 	if i, ok := s.search(base); ok && s.bundles[i].size > MaxBundle {
 		return fmt.Errorf("%s has %d MiB, and the reader uploads and serves bundles of at most %d MiB: "+
 			"move it to %s in the store yourself, and run roundtable reload",

@@ -39,7 +39,7 @@ func (a *Archive) Status() Status {
 	}
 	for _, b := range a.spool.bundles {
 		count(1, b.size, b.made)
-		if err := a.spool.tooLarge(b.base); err != nil {
+		if err := a.spool.sizeError(b.base); err != nil {
 			s.Conflicts = append(s.Conflicts, err.Error())
 		}
 	}
