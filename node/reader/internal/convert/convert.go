@@ -177,13 +177,13 @@ func (c *conversion) write(ctx context.Context, b *block.Block) error {
 }
 
 func (c *conversion) writeFiles(ctx context.Context, b *block.Block, first bool) error {
-	switch earlier := c.files.earlier; {
-	case first && b.Number() < earlier.first:
+	switch priorBlocks := c.files.priorBlocks; {
+	case first && b.Number() < priorBlocks.first:
 		return errorf("choose another --work-dir for this range, or delete that folder",
 			"%s begins at block %d, but the earlier run recorded in %s began at block %d",
-			c.Name, b.Number(), c.WorkDir, earlier.first)
-	case first && b.Number() <= earlier.last:
-		c.warn("skipping %s, which an earlier run has converted (its state is in %s)", earlier, c.WorkDir)
+			c.Name, b.Number(), c.WorkDir, priorBlocks.first)
+	case first && b.Number() <= priorBlocks.last:
+		c.warn("skipping %s, which an earlier run has converted (its state is in %s)", priorBlocks, c.WorkDir)
 	}
 	if b.Number()%throttleInterval == 0 {
 		if err := c.await(func() error { return c.files.throttle(ctx) }); err != nil {

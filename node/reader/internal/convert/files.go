@@ -27,10 +27,10 @@ const (
 
 // fileOutput writes blocks to a store.
 type fileOutput struct {
-	archive *archive.Archive
-	dir     string
-	earlier span // the final blocks that earlier runs left in dir
-	close   func()
+	archive     *archive.Archive
+	dir         string
+	priorBlocks span // the final blocks that earlier runs left in dir
+	close       func()
 }
 
 func openFiles(ctx context.Context, o Options) (*fileOutput, error) {
@@ -46,7 +46,7 @@ func openFiles(ctx context.Context, o Options) (*fileOutput, error) {
 			"cannot keep the reader's state in %s: %w", o.WorkDir, err)
 	}
 	status := a.Status()
-	return &fileOutput{archive: a, dir: o.WorkDir, earlier: span{status.First, status.Final}, close: start(a)}, nil
+	return &fileOutput{archive: a, dir: o.WorkDir, priorBlocks: span{status.First, status.Final}, close: start(a)}, nil
 }
 
 // start uploads in the background, and returns the function that stops and closes everything.
