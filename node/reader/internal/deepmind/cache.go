@@ -43,7 +43,7 @@ func newContract(raw []byte) *contract {
 	return &contract{raw: unique.Make(string(raw))}
 }
 
-func (k *contract) nodeos() *contract {
+func (k *contract) nodeosDialect() *contract {
 	if k.asNodeos == nil {
 		k.asNodeos = &contract{raw: k.raw, plain: true}
 	}

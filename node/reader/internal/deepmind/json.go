@@ -88,7 +88,7 @@ func (a *abis) writeJSON(out *protobuf.Writer, f protobuf.Field, account unpack.
 
 // appendData appends Firehose's JSON for data, falling back to nodeos' JSON if there is none.
 func (a *abis) appendData(dst []byte, account unpack.Name, find lookup, name, data []byte) []byte {
-	for k := a.current[account]; ; k = k.nodeos() {
+	for k := a.current[account]; ; k = k.nodeosDialect() {
 		parsed := a.cache.get(k)
 		if parsed == nil {
 			return dst
