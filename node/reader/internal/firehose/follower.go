@@ -55,7 +55,7 @@ type follower struct {
 	unverified bool      // at.final is from a cursor, and is not yet known to be final here
 	finalTime  time.Time // timestamp of at.final, if the cursor had one
 	undone     bool      // the client has already undone at.tip
-	notSeen    block.ID  // a tip above the head that the Source did not have
+	unknownTip block.ID  // a tip above the head that the Source did not have
 }
 
 // run sends blocks until the stop block, an error or the end of a drain.
@@ -157,7 +157,7 @@ func (f *follower) forward(ctx context.Context, span block.Span) error {
 			return err
 		case b.Number() != f.at.next():
 			return fmt.Errorf("the source returned block %d instead of %d", b.Number(), f.at.next())
-		case !f.links(b):
+		case !f.extendsTip(b):
 			return f.undo(ctx, span)
 		}
 		if err = f.extend(ctx, span, b); err == nil && dbin.Base(f.at.next()) == f.at.next() {
@@ -170,11 +170,11 @@ func (f *follower) forward(ctx context.Context, span block.Span) error {
 	return fmt.Errorf("the source did not return its final block %d", f.at.next())
 }
 
-func (f *follower) links(b *block.Block) bool { return f.at.empty() || b.Parent == f.at.tip }
+func (f *follower) extendsTip(b *block.Block) bool { return f.at.empty() || b.Parent == f.at.tip }
 
 // extend sends b if it follows the client's tip, and otherwise undoes the tip.
 func (f *follower) extend(ctx context.Context, span block.Span, b *block.Block) error {
-	if !f.links(b) {
+	if !f.extendsTip(b) {
 		return f.undo(ctx, span)
 	}
 	f.at.advance(b.ID, span.Final.ID)

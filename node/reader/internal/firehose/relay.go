@@ -22,34 +22,34 @@ const relayerRetention = 10 * time.Minute
 type relayers struct {
 	open atomic.Int64
 
-	mu   sync.Mutex
-	left map[uint32]time.Time // last disconnect time, by final block
+	mu          sync.Mutex
+	disconnects map[uint32]time.Time // last disconnect time, by final block
 }
 
-// leave records that a relayer was sent the blocks up to a final one.
-func (r *relayers) leave(final uint32) {
+// recordDisconnect records that a relayer was sent the blocks up to a final one.
+func (r *relayers) recordDisconnect(final uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.forget()
+	r.expire()
 	if final != 0 {
-		r.left[final] = time.Now()
+		r.disconnects[final] = time.Now()
 	}
 }
 
-// missed returns the first block that a returning relayer may be missing, or noStop.
-func (r *relayers) missed() uint32 {
+// firstMissed returns the first block that a returning relayer may be missing, or noStop.
+func (r *relayers) firstMissed() uint32 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.forget()
+	r.expire()
 	first := uint32(noStop)
-	for final := range r.left {
+	for final := range r.disconnects {
 		first = min(first, final-min(final, recentBlocks)) // the last ones may not have arrived
 	}
 	return first
 }
 
-func (r *relayers) forget() {
-	maps.DeleteFunc(r.left, func(_ uint32, at time.Time) bool { return time.Since(at) > relayerRetention })
+func (r *relayers) expire() {
+	maps.DeleteFunc(r.disconnects, func(_ uint32, at time.Time) bool { return time.Since(at) > relayerRetention })
 }
 
 // relay implements sf.bstream.v1.BlockStream/Blocks. Relayers resolve forks themselves: they get no undo steps, but
@@ -67,7 +67,7 @@ func (s *Server) relay(ctx context.Context, req *bstream.BlockRequest, out *conn
 	case before.First == 0: // the relayer waited for our first block; do not send it the whole store
 		first = max(span.First, span.Final.Number()-min(span.Final.Number(), recentBlocks))
 	case req.Burst == 0:
-		first = max(min(first, s.relayers.missed()), span.First)
+		first = max(min(first, s.relayers.firstMissed()), span.First)
 	}
 	f := &follower{Server: s, stop: noStop, at: position{start: first}}
 	if first > span.Head.Number() {
@@ -85,7 +85,7 @@ func (s *Server) relay(ctx context.Context, req *bstream.BlockRequest, out *conn
 		s.count(step)
 		return to.send(envelope(b.Header), field.Envelope_Payload, b)
 	}
-	defer func() { s.relayers.leave(max(f.at.final.Number(), span.Final.Number())) }()
+	defer func() { s.relayers.recordDisconnect(max(f.at.final.Number(), span.Final.Number())) }()
 	return f.run(ctx)
 }
 

@@ -64,7 +64,7 @@ func NewServer(cfg Config) *Server {
 			"gzip": {New: func() any { return newGzipWriter() }}, "zstd": {New: func() any { return newZstdWriter() }},
 		},
 		packed:     packedMessages{messages: map[string]weak.Pointer[block.Shared[bytes.Buffer]]{}},
-		relayers:   relayers{left: map[uint32]time.Time{}},
+		relayers:   relayers{disconnects: map[uint32]time.Time{}},
 		readErrors: rate.Sometimes{Interval: time.Minute},
 		calls:      map[*call]struct{}{},
 		streams:    quota{limit: limits.Streams},
@@ -72,7 +72,7 @@ func NewServer(cfg Config) *Server {
 	s.draining, s.startDrain = context.WithCancel(context.Background())
 	s.routes = s.newRoutes()
 	if span, _ := cfg.Source.Span(); cfg.Restarted {
-		s.relayers.leave(span.Final.Number())
+		s.relayers.recordDisconnect(span.Final.Number())
 	}
 	for _, reason := range reasons {
 		s.refused.Add(reason, 0)

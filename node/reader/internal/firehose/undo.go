@@ -107,11 +107,11 @@ func (f *follower) lostBlocks(ctx context.Context, span block.Span) ([]block.ID,
 	if tip := f.at.tip; tip.Number() > span.Head.Number() {
 		// Either the head moved backward, in which case the Source has the tip, or this reader is behind. Waiting is
 		// safe in both cases, even after an error.
-		if tip == f.notSeen {
+		if tip == f.unknownTip {
 			return nil, errIdle
 		}
 		if _, err := f.cfg.Source.ByID(ctx, tip); err != nil {
-			f.notSeen = tip
+			f.unknownTip = tip
 			return nil, errIdle
 		}
 	}
