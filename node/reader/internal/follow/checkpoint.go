@@ -68,8 +68,8 @@ func readHeader(r io.Reader) (header, error) {
 	return h, nil
 }
 
-// checkpointed returns the checkpoint's position. It is zero if there is no readable one.
-func (f Folder) checkpointed() position {
+// checkpointPosition returns the checkpoint's position. It is zero if there is no readable one.
+func (f Folder) checkpointPosition() position {
 	file, err := os.Open(f.path(checkpointName))
 	if err != nil {
 		return position{}

@@ -91,7 +91,7 @@ func (f Folder) rotate() error {
 		return err
 	}
 	// Also check the link and the checkpoint, because an operator may have removed the newest piece.
-	next := slices.Max(append(numbers, f.linked(), f.checkpointed().Piece)) + 1
+	next := slices.Max(append(numbers, f.linked(), f.checkpointPosition().Piece)) + 1
 	file, err := os.OpenFile(f.piece(next), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
@@ -115,7 +115,7 @@ func (f Folder) rotate() error {
 // Measure returns the size of the piece that the link points to, and the bytes after the checkpoint.
 func (f Folder) Measure() (current, backlog int64, err error) {
 	if current, err = f.size(f.linked()); err == nil {
-		backlog, err = f.after(f.checkpointed())
+		backlog, err = f.after(f.checkpointPosition())
 	}
 	if err != nil {
 		return 0, 0, fmt.Errorf("measure deep mind: %w", err)

@@ -70,7 +70,7 @@ func New(cfg Config) (*Follower, error) {
 	cfg.CheckpointBytes = cmp.Or(cfg.CheckpointBytes, defaultCheckpointBytes)
 	cfg.Folder.removeTemporary()
 	f := &Follower{cfg: cfg}
-	f.reached.Store(new(cfg.Folder.checkpointed()))
+	f.reached.Store(new(cfg.Folder.checkpointPosition()))
 	f.failure.Store(cfg.Folder.loadFailure())
 	return f, nil
 }

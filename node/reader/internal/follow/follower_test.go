@@ -105,7 +105,7 @@ func TestKilledNodeos(t *testing.T) {
 
 func TestOpening(t *testing.T) {
 	f := newFixture(t)
-	for lines, want := range map[string]opening{
+	for lines, want := range map[string]pieceStart{
 		"":                               undecided,
 		"DMLOG FEATURE_OP ACTIVATE 00\n": undecided,
 		"DMLOG DEEP_MIND_VERSION spring": undecided,
@@ -115,7 +115,7 @@ func TestOpening(t *testing.T) {
 		"DMLOG FEATURE_OP\x00":                                               withoutStartupLines,
 	} {
 		f.piece([]byte(lines))
-		if got, err := f.folder.opening(f.folder.linked()); err != nil || got != want {
+		if got, err := f.folder.pieceStart(f.folder.linked()); err != nil || got != want {
 			t.Errorf("%q: got %d, %v; want %d", lines, got, err, want)
 		}
 	}
@@ -246,7 +246,7 @@ func TestFullDisk(t *testing.T) {
 			if failure := f.awaitFailure(); !strings.Contains(failure.Text, "no space") || failure.Hint == "" {
 				t.Errorf("got %+v", failure)
 			}
-			if at := f.folder.checkpointed(); at != (position{}) {
+			if at := f.folder.checkpointPosition(); at != (position{}) {
 				t.Errorf("a checkpoint at %+v, although no block is safe", at)
 			}
 			f.sink.reset(nil, nil)

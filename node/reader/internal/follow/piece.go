@@ -68,18 +68,19 @@ func (r *pieceReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// opening is how a piece begins.
-type opening int
+// pieceStart describes how a piece begins.
+type pieceStart int
 
 const (
-	undecided opening = iota
+	undecided pieceStart = iota
 	withStartupLines
 	withoutStartupLines
 )
 
-// opening determines whether a piece begins with nodeos' startup lines. Some operations may precede the version line,
-// but no block does. The genesis operations belong to block 2, so the first of them also counts as a startup line.
-func (f Folder) opening(number uint64) (opening, error) {
+// pieceStart determines whether a piece begins with nodeos' startup lines. Some operations may precede the version
+// line, but no block does. The genesis operations belong to block 2, so the first of them also counts as a startup
+// line.
+func (f Folder) pieceStart(number uint64) (pieceStart, error) {
 	piece, err := f.open(position{Piece: number})
 	if err != nil {
 		return undecided, err

@@ -78,15 +78,15 @@ func (s *session) findPiece(ctx context.Context) error {
 // examinePiece accepts the piece if it begins with nodeos' startup lines, and skips it if it does not.
 func (s *session) examinePiece(ctx context.Context, complete bool) error {
 	s.needsRestart.Store(false)
-	opening, err := s.cfg.Folder.opening(s.at.Piece)
+	pieceStart, err := s.cfg.Folder.pieceStart(s.at.Piece)
 	switch {
 	case err != nil:
 		return err
-	case opening == withStartupLines:
+	case pieceStart == withStartupLines:
 		if s.torn = false; s.decoder == nil {
 			s.decoder, s.midBlock = deepmind.NewDecoder(), true
 		}
-	case opening == withoutStartupLines:
+	case pieceStart == withoutStartupLines:
 		return s.skipPiece("lines before it are lost, and it does not begin with nodeos' startup lines")
 	case complete: // nodeos wrote no block to it
 		s.at.Piece++
