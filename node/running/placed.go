@@ -21,11 +21,11 @@ var (
 	engines     = map[string]string{"docker": "docker", "libpod": "podman", "cri-containerd": "kubernetes", "crio": "kubernetes"}
 )
 
-// placed returns a process's innermost unit or container, unless we share it, in which case it did not start nodeos.
-func (p Proc) placed(pid int) Placed {
+// placement returns a process's innermost unit or container, unless we share it, in which case it did not start nodeos.
+func (p Proc) placement(pid int) Placed {
 	group := p.group(p.path(pid, "cgroup"))
-	at := placedAt(group)
-	if group != "" && at == placedAt(p.group(filepath.Join(string(p), "self", "cgroup"))) {
+	at := parsePlacement(group)
+	if group != "" && at == parsePlacement(p.group(filepath.Join(string(p), "self", "cgroup"))) {
 		return Placed{}
 	}
 	return at
@@ -43,7 +43,7 @@ func (p Proc) group(file string) (path string) {
 	return path
 }
 
-func placedAt(group string) Placed {
+func parsePlacement(group string) Placed {
 	parts := strings.Split(group, "/")
 	user := ""
 	for i, part := range slices.Backward(parts) {

@@ -44,7 +44,7 @@ type Node struct {
 	Isolated   bool // it has its own network namespace, as in most containers
 	Edited     bool // config.ini was changed after the process started
 
-	mounted mapping
+	pathMap mapping
 	root    string // path to the process's root; "" if the same as ours
 	config  string // its config directory, as it sees it
 	data    string // its data directory, as it sees it
@@ -53,7 +53,7 @@ type Node struct {
 }
 
 // OnHost returns the host path of a process's file, or "" if it is in a container's own layer.
-func (n *Node) OnHost(path string) string { return n.mounted.onHost(path) }
+func (n *Node) OnHost(path string) string { return n.pathMap.onHost(path) }
 
 // Dirs returns the config directory and the data directory as the process sees them, as arguments for OnHost and Readable.
 func (n *Node) Dirs() (config, data string) { return n.config, n.data }
@@ -156,8 +156,8 @@ func (p Proc) At(pid int) (Node, error) {
 		n.start, n.boot = s.StartTicks, p.boot()
 		n.Started, _ = p.fs().StartTime(s.StartTicks) // zero if the boot time is unknown
 	}
-	n.Placed = p.placed(pid)
-	n.mounted = p.mounts(pid)
+	n.Placed = p.placement(pid)
+	n.pathMap = p.mounts(pid)
 	n.Isolated = p.link(pid, "ns/net") != p.link(0, "ns/net")
 	n.Program = p.program(&n, args[0])
 	err = p.readConfig(&n)
@@ -189,7 +189,7 @@ func (p Proc) args(pid int) []string {
 func (p Proc) program(n *Node, invokedAs string) string {
 	exe, _ := os.Readlink(p.path(n.PID, "exe"))
 	exe = strings.TrimSuffix(exe, deletedSuffix)
-	if n.mounted != nil {
+	if n.pathMap != nil {
 		return cmp.Or(exe, invokedAs)
 	}
 	candidates := []string{invokedAs}
@@ -240,7 +240,7 @@ func (p Proc) readConfig(n *Node) error {
 	n.config, n.data = startup.ConfigDir(), startup.DataDir()
 	config := startup.ConfigFile()
 	readable := config
-	if n.mounted != nil {
+	if n.pathMap != nil {
 		n.root = p.path(n.PID, "root")
 		readable = filepath.Join(n.root, config)
 	}

@@ -49,7 +49,7 @@ func TestPlaced(t *testing.T) {
 		"/user.slice/user-1000.slice/user@1000.service/app.slice/app-gnome-term.scope": {},
 		"/": {},
 	} {
-		if got := placedAt(group); got != want {
+		if got := parsePlacement(group); got != want {
 			t.Errorf("%s: %+v, want %+v", group, got, want)
 		}
 	}

@@ -45,7 +45,7 @@ func (p Proc) Using(dataDir string) ([]Node, error) {
 		case sameFolder(n.DataDir, dataDir): // even if its config.ini cannot be read
 			n.Managed = p.isManaged(n.PID, dataDir)
 			add(n)
-		case n.mounted == nil && slices.ContainsFunc(files, inside) && (err == nil || p.exists(pid)):
+		case n.pathMap == nil && slices.ContainsFunc(files, inside) && (err == nil || p.exists(pid)):
 			add(unknown(pid))
 		}
 	}
@@ -78,20 +78,20 @@ func (p Proc) isManaged(pid int, dataDir string) bool {
 	if dataDir == "" || pid <= 0 {
 		return false
 	}
-	var note struct{ Manager, Child Process }
+	var lock struct{ Manager, Child Process }
 	b, _ := os.ReadFile(filepath.Join(dataDir, node.LockName))
-	if json.Unmarshal(b, &note) != nil {
+	if json.Unmarshal(b, &lock) != nil {
 		return false
 	}
-	is := func(noted Process, pid int) bool {
-		if pid == 0 || noted.PID != pid {
+	is := func(recorded Process, pid int) bool {
+		if pid == 0 || recorded.PID != pid {
 			return false
 		}
-		alive, _ := p.Alive(noted) // the file outlives its processes, and their pids are reused
+		alive, _ := p.Alive(recorded) // the file outlives its processes, and their pids are reused
 		return alive
 	}
 	// The manager records its child only after starting it.
-	return is(note.Child, pid) || is(note.Manager, pid) || is(note.Manager, p.Parent(pid))
+	return is(lock.Child, pid) || is(lock.Manager, pid) || is(lock.Manager, p.Parent(pid))
 }
 
 // sameFolder reports whether two paths refer to the same folder, including through links and bind mounts.
