@@ -29,7 +29,7 @@ func parseSum(s string) (string, error) {
 // or a single HEX. It returns "" if the checksum is missing or ambiguous.
 func findSum(text, name string) string {
 	var found []string
-	lines, alone := 0, ""
+	lines, bareSum := 0, ""
 	scan := bufio.NewScanner(strings.NewReader(text))
 	for scan.Scan() {
 		line := strings.TrimSpace(scan.Text())
@@ -37,22 +37,22 @@ func findSum(text, name string) string {
 			continue
 		}
 		lines++
-		var sum, of string
+		var sum, fileName string
 		if m := bsdRE.FindStringSubmatch(line); m != nil {
-			sum, of = m[2], m[1]
+			sum, fileName = m[2], m[1]
 		} else if m := lineRE.FindStringSubmatch(line); m != nil {
-			sum, of = m[1], m[2]
+			sum, fileName = m[1], m[2]
 		} else {
 			continue
 		}
-		if sum = strings.ToLower(sum); of == "" {
-			alone = sum
-		} else if path.Base(of) == name {
+		if sum = strings.ToLower(sum); fileName == "" {
+			bareSum = sum
+		} else if path.Base(fileName) == name {
 			found = append(found, sum)
 		}
 	}
 	if len(found) == 0 && lines == 1 {
-		return alone
+		return bareSum
 	}
 	for _, f := range found {
 		if f != found[0] {

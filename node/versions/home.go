@@ -147,7 +147,7 @@ func (h *Home) removeLeftovers() error {
 	if err != nil {
 		return homeError(h.versions(), err)
 	}
-	var rest []string
+	var leftovers []string
 	for _, e := range entries {
 		if tag, ok := strings.CutPrefix(e.Name(), stagingPrefix); ok && CheckTag(tag) == nil {
 			unlock, err := h.tryLockStage(tag)
@@ -165,16 +165,16 @@ func (h *Home) removeLeftovers() error {
 			h.step("remove " + e.Name())
 		}
 		if strings.HasPrefix(e.Name(), removedPrefix) || strings.HasPrefix(e.Name(), tempLinkPrefix) {
-			rest = append(rest, h.folder(e.Name()))
+			leftovers = append(leftovers, h.folder(e.Name()))
 		}
 	}
 	if _, err := os.Lstat(filepath.Join(h.dir, tempLinkName)); err == nil {
-		rest = append(rest, filepath.Join(h.dir, tempLinkName))
+		leftovers = append(leftovers, filepath.Join(h.dir, tempLinkName))
 	}
 	if left, err := filepath.Glob(filepath.Join(h.folder(Genesis), "."+runName+".*")); err == nil {
-		rest = append(rest, left...) // temporary files of durable.Create
+		leftovers = append(leftovers, left...) // temporary files of durable.Create
 	}
-	for _, path := range rest {
+	for _, path := range leftovers {
 		if err := os.RemoveAll(path); err != nil {
 			return homeError(path, err)
 		}
@@ -358,17 +358,17 @@ func (h *Home) Switch(tag string) error {
 // swap points the link to a version. The caller holds the lock. The link is relative, because a home may be moved or
 // mounted elsewhere.
 func (h *Home) swap(tag string) error {
-	fresh := filepath.Join(h.dir, tempLinkName)
-	if err := os.Remove(fresh); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return homeError(fresh, err)
+	tempLink := filepath.Join(h.dir, tempLinkName)
+	if err := os.Remove(tempLink); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return homeError(tempLink, err)
 	}
 	h.step("remove " + tempLinkName)
-	if err := os.Symlink(filepath.Join(versionsName, tag), fresh); err != nil {
-		return homeError(fresh, err)
+	if err := os.Symlink(filepath.Join(versionsName, tag), tempLink); err != nil {
+		return homeError(tempLink, err)
 	}
 	h.step("symlink " + tempLinkName)
-	if err := os.Rename(fresh, h.link()); err != nil {
-		_ = os.Remove(fresh)
+	if err := os.Rename(tempLink, h.link()); err != nil {
+		_ = os.Remove(tempLink)
 		if info, stat := os.Lstat(h.link()); stat == nil && info.IsDir() {
 			return problem(ErrCurrent, "a copy may have followed the link; move it away and restart", "%s is a folder, not a symbolic link", h.link())
 		}

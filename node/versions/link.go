@@ -28,27 +28,28 @@ func (h *Home) Link(tag, folder string) error {
 		return err
 	}
 	defer unlock()
-	there, err := os.Readlink(h.folder(tag))
+	existing, err := os.Readlink(h.folder(tag))
 	current, _ := h.current()
 	switch {
-	case err == nil && there == folder:
+	case err == nil && existing == folder:
 		return nil
 	case tag == Genesis, errors.Is(err, unix.EINVAL):
 		return problem(ErrInUse, "remove one of the two", "version %s is in %s, so %s is not used", tag, h.folder(tag), folder)
 	case err == nil && tag == current:
-		return problem(ErrInUse, "use a different tag for the new folder", "version %s is the current one and points to %s, not to %s", tag, there, folder)
+		return problem(ErrInUse, "use a different tag for the new folder",
+			"version %s is the current one and points to %s, not to %s", tag, existing, folder)
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return homeError(h.folder(tag), err)
 	}
-	fresh := h.folder(tempLinkPrefix + tag) // not the staging folder, which another process may be using
-	if err := os.RemoveAll(fresh); err != nil {
-		return homeError(fresh, err)
+	tempLink := h.folder(tempLinkPrefix + tag) // not the staging folder, which another process may be using
+	if err := os.RemoveAll(tempLink); err != nil {
+		return homeError(tempLink, err)
 	}
-	if err := os.Symlink(folder, fresh); err != nil {
-		return homeError(fresh, err)
+	if err := os.Symlink(folder, tempLink); err != nil {
+		return homeError(tempLink, err)
 	}
-	h.step("symlink " + filepath.Base(fresh))
-	if err := os.Rename(fresh, h.folder(tag)); err != nil {
+	h.step("symlink " + filepath.Base(tempLink))
+	if err := os.Rename(tempLink, h.folder(tag)); err != nil {
 		return homeError(h.folder(tag), err)
 	}
 	h.step("rename to " + tag)

@@ -55,8 +55,8 @@ func (h *Home) tryLockStage(tag string) (unlock func(), err error) {
 	}
 	locked, err := d.Stat()
 	if err == nil {
-		var there os.FileInfo
-		if there, err = os.Stat(dir); err == nil && os.SameFile(locked, there) {
+		var existing os.FileInfo
+		if existing, err = os.Stat(dir); err == nil && os.SameFile(locked, existing) {
 			return func() {
 				_ = os.Remove(dir) // fails if a download is in it
 				_ = d.Close()

@@ -78,7 +78,7 @@ var metadataSuffixes = []string{".sha256", ".sha256sum", ".sha512", ".md5", ".as
 // selectAsset returns the asset whose name matches the pattern; without a pattern, the only asset that is not a
 // metadata file.
 func selectAsset(assets []releaseAsset, pattern string) (releaseAsset, error) {
-	var names, fit []string
+	var names, matches []string
 	var chosen releaseAsset
 	if err := CheckAsset(pattern); err != nil {
 		return chosen, err
@@ -98,7 +98,7 @@ func selectAsset(assets []releaseAsset, pattern string) (releaseAsset, error) {
 			ok = !isMetadata && (ok || pattern == "")
 		}
 		if ok {
-			fit = append(fit, a.Name)
+			matches = append(matches, a.Name)
 			chosen = a
 		}
 	}
@@ -106,10 +106,11 @@ func selectAsset(assets []releaseAsset, pattern string) (releaseAsset, error) {
 	switch {
 	case len(assets) == 0:
 		return chosen, problem(ErrMissing, "check the release: its files may still be uploading", "the release has no assets")
-	case len(fit) == 0:
+	case len(matches) == 0:
 		return chosen, problem(ErrMissing, "select one with a pattern; it has: "+list, "no asset of the release matches %q", pattern)
-	case len(fit) > 1:
-		return chosen, problem(ErrSource, "select one of them with a narrower pattern", "%d assets of the release match: %s", len(fit), strings.Join(fit[:min(len(fit), 20)], ", "))
+	case len(matches) > 1:
+		return chosen, problem(ErrSource, "select one of them with a narrower pattern",
+			"%d assets of the release match: %s", len(matches), strings.Join(matches[:min(len(matches), 20)], ", "))
 	}
 	return chosen, nil
 }

@@ -9,13 +9,13 @@ import (
 const (
 	// reserve is the minimum space left free, because a running nodeos writes to the same disk.
 	reserve = 64 << 20
-	// unpackedTenths is the assumed unpacked size of an archive, in tenths of its size. The nodeos archives examined so
-	// far stay below it.
-	unpackedTenths = 22
+	// unpackRatioTenths is the assumed unpacked size of an archive, in tenths of its size. The nodeos archives examined
+	// so far stay below it.
+	unpackRatioTenths = 22
 )
 
 // estimateUnpackedSize returns the assumed unpacked size of an archive.
-func estimateUnpackedSize(size int64) int64 { return size * unpackedTenths / 10 }
+func estimateUnpackedSize(size int64) int64 { return size * unpackRatioTenths / 10 }
 
 // checkSpace returns ErrNoSpace unless need bytes plus the reserve are free.
 func (h *Home) checkSpace(what string, need int64) error {
