@@ -39,7 +39,7 @@ func (c *Client) Registration(ctx context.Context, name string) (p Producer, fou
 	}
 	if len(row.Authority) > 0 {
 		if err := json.Unmarshal(fmt.Appendf(nil, `{"authority":%s}`, row.Authority), &p); err != nil {
-			return Producer{}, false, fmt.Errorf("nodeos: the registration of %s: %w", name, err)
+			return Producer{}, false, fmt.Errorf("nodeos: parse the registration of %s: %w", name, err)
 		}
 	}
 	if len(p.Keys) == 0 { // older rows have only a key

@@ -273,7 +273,9 @@ func (s Settings) check(template []Setting) error {
 			}
 		case "producer-name":
 			if len(s.Producers) == 0 {
-				return &ConfigError{Key: "producer-name", Text: t.Value + " is in the template, but the manager has no producer configured", Hint: "name the producers in node.producers"}
+				return &ConfigError{Key: "producer-name",
+					Text: t.Value + " is in the template, but the manager has no producer configured",
+					Hint: "list the producers in node.producers"}
 			}
 		case "deep-mind":
 			on, ok := nodeargs.Bool(t.Value)

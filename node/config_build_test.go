@@ -107,7 +107,8 @@ func TestBuildRefuses(t *testing.T) {
 		"a port, two hosts": {func(s *Settings) {
 			s.Template += "http-category-address = chain_ro,a:1\nhttp-category-address = chain_rw,b:1\n"
 		}, "http-category-address", "port of a:1"},
-		"unknown category":       {func(s *Settings) { s.Template += "http-category-address = chain,127.0.0.1:8889\n" }, "http-category-address", "no category"},
+		"unknown category": {func(s *Settings) { s.Template += "http-category-address = chain,127.0.0.1:8889\n" },
+			"http-category-address", "API category"},
 		"category, no plugin":    {func(s *Settings) { s.Template += "http-category-address = trace_api,127.0.0.1:8889\n" }, "http-category-address", "eosio::trace_api_plugin"},
 		"category, no address":   {func(s *Settings) { s.Template += "http-category-address = chain_ro,nodeos.sock\n" }, "http-category-address", "unix socket"},
 		"category and socket":    {func(s *Settings) { s.Template += "http-category-address = chain_ro,:1\nunix-socket-path = x.sock\n" }, "unix-socket-path", "./x.sock"},
@@ -115,7 +116,8 @@ func TestBuildRefuses(t *testing.T) {
 		"peer key by keosd": {func(s *Settings) {
 			s.Template += gossip + "signature-provider = " + peerPub + "=KEOSD:http://127.0.0.1:6666"
 		}, "signature-provider", "bypass the gate"},
-		"peer key of another":  {func(s *Settings) { s.Template += gossip + "signature-provider = " + peerPub + "=KEY:" + devPriv }, "signature-provider", "does not belong"},
+		"peer key of another": {func(s *Settings) { s.Template += gossip + "signature-provider = " + peerPub + "=KEY:" + devPriv },
+			"signature-provider", "does not match"},
 		"no peer key":          {func(s *Settings) { s.Template += gossip + "signature-provider = " + devPriv + "=KEY:" + devPriv }, "signature-provider", "not a public key"},
 		"path with a blank":    {func(s *Settings) { s.Template += "blocks-dir = /mnt/my disk\n" }, "blocks-dir", "double quotes"},
 		"too many addresses":   {func(s *Settings) { s.Template += "p2p-server-address = a:1\np2p-server-address = b:1\n" }, "p2p-server-address", "2 addresses for 1"},

@@ -39,7 +39,8 @@ func (s Settings) checkProvider(value string, gossipEnabled bool) error {
 	p, ok := parseProvider(value)
 	switch {
 	case !ok:
-		return &ConfigError{Key: "signature-provider", Text: "malformed", Hint: "want PUBLIC_KEY=KEY:... ; nodeos would write all of it to its log"}
+		return &ConfigError{Key: "signature-provider", Text: "malformed",
+			Hint: "want PUBLIC_KEY=KEY:... ; nodeos would log the whole value"}
 	case p.bls():
 		if p.kind != "KEY" {
 			return &ConfigError{Key: "signature-provider", Text: Mask(p.public) + " must be KEY: nodeos supports no other provider for BLS keys"}
@@ -61,7 +62,8 @@ func (s Settings) checkPeerKey(p provider) error {
 		return &ConfigError{Key: "signature-provider", Text: Mask(p.public) + " is not a public key", Hint: "want EOS... or PUB_K1_..."}
 	}
 	if private, err := k1.ParsePrivate(p.data); err != nil || private.Public() != public {
-		return &ConfigError{Key: "signature-provider", Text: "the private key of " + p.public + " does not belong to it", Hint: "nodeos would write all of it to its log"}
+		return &ConfigError{Key: "signature-provider", Text: "the private key does not match " + p.public,
+			Hint: "nodeos would log the private key"}
 	}
 	for _, key := range s.Keys {
 		if signs, err := k1.ParsePublic(key); err == nil && signs == public {

@@ -49,7 +49,7 @@ func (s *Supervisor) StoppedCleanly() error {
 // checkUnused returns ErrInUse if another process is using the chain's files.
 func (l Layout) checkUnused() error {
 	if pid, used := l.usingProcess(); used {
-		return fmt.Errorf("%w: pid %d (as seen from here) has files of %s open; stop it first", ErrInUse, pid, l.Data)
+		return fmt.Errorf("%w: pid %d (in our PID namespace) has files open in %s; stop it first", ErrInUse, pid, l.Data)
 	}
 	return nil
 }

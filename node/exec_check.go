@@ -72,7 +72,7 @@ func CheckProgram(ctx context.Context, p Program) (warnings []string, err error)
 	case err == nil || errors.Is(err, ErrGateUnsupported):
 		return c.warnings, err
 	case ctx.Err() == nil && c.producer != nil && c.producer.gate.Brief().Signatures > 0:
-		return append(c.warnings, "it produces blocks, but the rest is unknown: "+err.Error()), nil
+		return append(c.warnings, "it produces blocks, but the other checks were inconclusive: "+err.Error()), nil
 	case ctx.Err() == nil && versionErr != nil:
 		return nil, cannotRunError{fmt.Errorf("%s does not run: %w", p.Path, err)}
 	}
@@ -196,7 +196,7 @@ func (c *programCheck) checkLines() {
 	if !received && !c.standbyFollows() {
 		why := "received no block"
 		if !c.standby.child.Running() {
-			why = "ended (" + c.standby.exitSummary() + ")"
+			why = "exited (" + c.standby.exitSummary() + ")"
 		}
 		c.warn("it is unknown whether it works as a standby: a second node %s", why)
 		return

@@ -100,12 +100,12 @@ func inputFile(input []byte) (*os.File, error) {
 	}
 	fd, err := unix.MemfdCreate("hook", unix.MFD_CLOEXEC)
 	if err != nil {
-		return nil, fmt.Errorf("input of a hook: %w", err)
+		return nil, fmt.Errorf("create hook input: %w", err)
 	}
 	f := os.NewFile(uintptr(fd), "hook")
 	if _, err := f.WriteAt(input, 0); err != nil {
 		f.Close()
-		return nil, fmt.Errorf("input of a hook: %w", err)
+		return nil, fmt.Errorf("write hook input: %w", err)
 	}
 	return f, nil
 }

@@ -31,7 +31,7 @@ type TrialConfig struct {
 }
 
 // ErrTrial means that nodeos failed to start or to exit cleanly. The message includes the reason.
-var ErrTrial = errors.New("nodeos does not run on it")
+var ErrTrial = errors.New("the test run of nodeos failed")
 
 const (
 	trialStopTimeout = time.Minute

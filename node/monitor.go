@@ -93,7 +93,7 @@ func NewMonitor(cfg MonitorConfig) *Monitor {
 		cfg.CaughtUp = func() bool { return false }
 	}
 	m := &Monitor{cfg: cfg, wakeSlow: make(chan struct{}, 1), wakeFast: make(chan struct{}, 1)}
-	m.view.Store(&View{Reason: "not asked yet"})
+	m.view.Store(&View{Reason: "not polled yet"})
 	return m
 }
 

@@ -66,7 +66,7 @@ func (s *Supervisor) tryAdopt(ctx context.Context, n keeper.Node, o order) error
 	case n.Stopping:
 		return errors.New("it is already stopping")
 	case !o.up:
-		return errors.New("it has to wait for other data")
+		return errors.New("it must stay stopped until its data is replaced")
 	}
 	managed := nodeargs.Managed(s.cfg.ConfigDir, s.cfg.DataDir)
 	own := min(1+len(managed), len(n.Args)) // where the program's own arguments begin

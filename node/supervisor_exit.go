@@ -162,13 +162,13 @@ var hints = map[Cause]string{
 	CauseInUse: "another nodeos uses this data: the node starts once that process exits; " +
 		"never start a replay while it runs",
 	CauseConfig:    "the config template or node.args is wrong: the message names the option",
-	CausePortInUse: "another process listens there: stop it, or change node.http or node.p2p",
+	CausePortInUse: "another process is using that port: stop it, or change node.http or node.p2p",
 	CauseNoAddress: "this host does not have that address: bring its interface or VPN up, or change node.p2p",
 	CauseBadSigner: "a signature-provider line of the config template is malformed",
 	CauseCorruptState: "the state is damaged: restore a chain snapshot (roundtable backup restore --snapshot), " +
 		"or start with --replay-blockchain",
 	CauseOtherBuild: "this build of nodeos cannot read the state that another build wrote: " +
-		"it has to start from a chain snapshot, which \"roundtable upgrade TAG --snapshot\" makes first; " +
+		"it has to start from a chain snapshot, which \"roundtable upgrade TAG --snapshot\" creates; " +
 		"or downgrade to the previous version",
 	CauseCorruptBlocks:  "blocks.log or blocks.index is damaged: repair it with spring-util block-log, or restore a backup",
 	CauseTornHistory:    "the state history does not continue at the state's block: rebuild the state from a chain snapshot within it",
@@ -183,7 +183,7 @@ var hints = map[Cause]string{
 	CauseStartTimeout:   "shared_memory.bin may be truncated: start with --replay-blockchain, or raise the start timeout",
 	CauseStopTimeout:    "it had to be killed, so the next start replays; raise node.stop_timeout",
 	CauseVotesLost:      "put finalizers/safety.dat back where it was, or give the node a new finalizer key; see the manual, Lost record of votes",
-	CauseNoChain:        "run roundtable backup restore --snapshot FILE, or name the chain's genesis in [bootstrap]",
+	CauseNoChain:        "run roundtable backup restore --snapshot FILE, or set the chain's genesis in [bootstrap]",
 	CauseNotMounted:     "mount that file system, and restart the service; see the manual, nodeos is down",
 	CauseUnknown:        "this exit is not recognized, so see nodeos' message; if that points to its data, run roundtable backup restore --snapshot FILE",
 	CauseCannotStart:    "check the program's path, permissions and arguments: node.path and node.args, or run.toml of the version",

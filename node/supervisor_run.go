@@ -169,7 +169,7 @@ func (s *Supervisor) prepare(ctx context.Context) (setup string, err error) {
 	}
 	config, err := os.ReadFile(filepath.Join(s.cfg.ConfigDir, "config.ini"))
 	if err != nil {
-		return "", fmt.Errorf("no config.ini, and nodeos would make one that listens on 0.0.0.0: %w", err)
+		return "", fmt.Errorf("no config.ini, and nodeos would create one that listens on 0.0.0.0: %w", err)
 	}
 	logging, _ := os.ReadFile(filepath.Join(s.cfg.ConfigDir, "logging.json")) // optional
 	return s.setupDigest(config, logging), nil

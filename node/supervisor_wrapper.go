@@ -35,7 +35,7 @@ func wrapperProblem(child, found int) string {
 	case child:
 		return ""
 	case 0:
-		return "runs nodeos outside its process tree, where a stop may not reach it; run nodeos directly"
+		return "runs nodeos outside its process tree, where signals may not reach it; run nodeos directly"
 	}
 	return "starts nodeos without exec, which can hide how it exits; put exec before that command"
 }
