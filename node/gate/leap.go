@@ -97,7 +97,7 @@ func (l *leapLog) start(message, written string) (logLine, bool) {
 	line.slot = max(chain.SlotAt(from), l.head.Slot) + 1
 	switch stepped := l.clockStepped(); {
 	case l.head.Num == 0 || l.head.Num+1 != num:
-		line.uncertainReason = "the time of the block before it is not known"
+		line.uncertainReason = "the time of the previous block is unknown"
 	case stepped || to < from:
 		line.uncertainReason = "the clock may have been set while nodeos started it"
 	case chain.SlotAt(to) >= line.slot:

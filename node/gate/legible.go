@@ -75,7 +75,7 @@ func (l *logHealth) problem(now chain.Slot) string {
 	case l.timer != "" && failedRecently:
 		return l.timer
 	case l.unannounced >= maxUnannouncedRequests && failedRecently:
-		return "it asks for signatures without announcing the block"
+		return "it requests signatures without announcing the block"
 	case l.silentTo-l.silentFrom >= maxSilentSlots:
 		return `it follows the chain without writing "Starting block" lines`
 	}
