@@ -207,7 +207,7 @@ func (c *chain) checkIgnored(h block.Header) error {
 		return nil
 	}
 	if h.LIB >= c.forkHeight {
-		return contradiction(h.Number(), fmt.Errorf("it makes another block %d irreversible", c.forkHeight))
+		return contradiction(h.Number(), fmt.Errorf("it makes a different block %d irreversible", c.forkHeight))
 	}
 	c.lastForkedOut = h.ID
 	return nil
