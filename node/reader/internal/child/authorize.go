@@ -39,7 +39,7 @@ func authorize(job *Job, client firehose.Credentials, now time.Time) error {
 func checkToken(job *Job, secret string, now time.Time) error {
 	id, err := security.ParseToken(secret)
 	if err != nil {
-		return errors.New("this is not a token of a Roundtable cluster")
+		return errors.New("this is not a Roundtable token")
 	}
 	switch token, known := job.Tokens[id]; {
 	case !known && !job.TokensKnown:

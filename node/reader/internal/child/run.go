@@ -133,7 +133,7 @@ func (c *child) openWithRetry(ctx context.Context) bool {
 			return true
 		}
 		c.fail(err, "check the disk and the permissions. If "+c.blocksDir()+" is damaged, set reader.start_block "+
-			"and move the folder away: the blocks that are not in the store are then a gap, which is filled")
+			"and move the folder away: blocks missing from the store become a gap, which is then filled")
 		if clock.Sleep(ctx, retryInterval) != nil {
 			return false
 		}

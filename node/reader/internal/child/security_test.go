@@ -198,7 +198,7 @@ func TestAuthorize(t *testing.T) {
 		{firehose.Credentials{Token: good}, ""},
 		{firehose.Credentials{Certificate: of("b", time.Hour)}, ""},
 		{firehose.Credentials{}, "has no token"},
-		{firehose.Credentials{Token: "password"}, "not a token"},
+		{firehose.Credentials{Token: "password"}, "not a Roundtable token"},
 		{firehose.Credentials{Token: expired}, "expired"},
 		{firehose.Credentials{Token: forged}, "unknown or revoked"},
 		{firehose.Credentials{Token: unknown, Certificate: of("b", time.Hour)}, "unknown or revoked"},
