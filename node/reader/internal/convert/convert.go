@@ -223,7 +223,7 @@ func (c *conversion) checkResult() error {
 	switch s, seen := c.summary, c.seen.all; {
 	case s.Interrupted:
 	case seen.last == 0:
-		c.warn("%s has no accepted block", c.Name)
+		c.warn("%s contains no accepted blocks", c.Name)
 	case s.Blocks == 0:
 		return errorf("check --start-block and --stop-block", "no block is in the range: %s has %s", c.Name, seen)
 	case c.Start != 0 && seen.first > max(c.Start, block.First) && c.files == nil:
@@ -261,7 +261,7 @@ func (c *conversion) checkBundles(ctx context.Context) error {
 			return c.files.uploadError(err)
 		}
 		if first, last := dbin.Bounds(sharedBundle); !joined {
-			c.warn("the range has only a part of %s, so that bundle is missing until another run converts the rest",
+			c.warn("the range covers only part of %s, so that bundle is missing until another run converts the rest",
 				span{first, last})
 		}
 	}

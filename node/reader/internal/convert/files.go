@@ -42,8 +42,8 @@ func openFiles(ctx context.Context, o Options) (*fileOutput, error) {
 		Start: o.Start, Stop: o.Stop, OneBlocks: o.OneBlocks, Patience: storeRetryTimeout,
 	})
 	if err != nil {
-		return nil, errorf("check that folder, or name another with --work-dir",
-			"cannot keep the reader's state in %s: %w", o.WorkDir, err)
+		return nil, errorf("check that folder, or choose another with --work-dir",
+			"cannot store the reader's state in %s: %w", o.WorkDir, err)
 	}
 	status := a.Status()
 	return &fileOutput{archive: a, dir: o.WorkDir, priorBlocks: span{status.First, status.Final}, close: start(a)}, nil
