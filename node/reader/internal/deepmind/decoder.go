@@ -10,7 +10,7 @@ import (
 
 const prefix = "DMLOG "
 
-var errNoVersion = errors.New("no DEEP_MIND_VERSION line came before: " +
+var errNoVersion = errors.New("no preceding DEEP_MIND_VERSION line: " +
 	"the input must begin with nodeos' startup lines, " +
 	"which contain the version and the ABIs")
 

@@ -77,7 +77,7 @@ func TestALineThatCannotBeUnderstoodIsAnError(t *testing.T) {
 		"ACCEPTED_BLOCK 10 00":                         "block state",
 		"ACCEPTED_BLOCK_V2 " + id + " 10 8 00":         "ends before the finality data",
 		"ACCEPTED_BLOCK_V2 " + id + " 10 8 00   ":      "ends too early",
-		"ABIDUMP ABI app AAAA":                         "no ABIDUMP START",
+		"ABIDUMP ABI app AAAA":                         "no preceding ABIDUMP START",
 		"CREATION_OP CALL 0":                           `unknown kind of creation "CALL"`,
 		"CREATION_OP ROOT -1":                          "not a number",
 		"DB_OP PUT 0 a a a a a 00":                     `unknown operation "PUT"`,

@@ -23,7 +23,7 @@ const (
 )
 
 // ErrNoMemory means that a line may be valid, but is too long for the available memory.
-var ErrNoMemory = errors.New("the line does not fit into the free memory")
+var ErrNoMemory = errors.New("the line does not fit in the available memory")
 
 var (
 	errLongLine  = fmt.Errorf("%w: the line is longer than %d MiB", block.ErrTooLarge, MaxLine>>20)
@@ -115,7 +115,7 @@ func (s *Scanner) makeRoom() error {
 		size := min(max(2*len(rest), minBuffer), s.maxLine+1)
 		// Also leave room for the decoded hex.
 		if size > maxKeptBuffer && !s.hasMemory(size+max(size/2, memoryHeadroom)) {
-			return fmt.Errorf("%w: it has no newline within %d MiB, which is the limit here",
+			return fmt.Errorf("%w: it has no newline within %d MiB, which is the limit on this host",
 				ErrNoMemory, len(rest)>>20)
 		}
 		s.buf = append(make([]byte, 0, size), rest...)

@@ -84,7 +84,7 @@ func (d *Decoder) readDump(w *words) {
 		d.dump = &dump{head: w.uint32("block number"), contracts: contracts{}}
 		w.uint64("global sequence")
 	case d.dump == nil:
-		w.failf("no ABIDUMP START line came before: lines were lost")
+		w.failf("no preceding ABIDUMP START line: lines were lost")
 	case string(step) == "ABI":
 		account := w.parseName("account", w.next("account"))
 		// Some versions of nodeos add an extra padding character.
