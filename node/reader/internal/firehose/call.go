@@ -132,7 +132,7 @@ func (s *Server) admit(c *call, path string) error {
 	}
 	s.refuse(ReasonCalls, c.address)
 	return errorf(connect.CodeResourceExhausted,
-		"this reader already serves its limit of %d such calls: make fewer at a time", q.limit)
+		"this reader already serves its limit of %d calls of this kind: make fewer at a time", q.limit)
 }
 
 func (s *Server) finish(c *call) {

@@ -16,8 +16,8 @@ func errorf(code connect.Code, format string, args ...any) error {
 }
 
 func errOtherChain(number uint32) error {
-	return errorf(connect.CodeInvalidArgument, "the cursor is from another chain: its final block %d does not fit "+
-		"this one; check the address, or omit the cursor and set start_block_num", number)
+	return errorf(connect.CodeInvalidArgument, "the cursor is from another chain: its final block %d is not on "+
+		"this chain; check the address, or omit the cursor and set start_block_num", number)
 }
 
 // errPending is for a client that needs blocks before our first one, which may still arrive.
@@ -48,7 +48,8 @@ func errStopping() error {
 }
 
 func errTransforms() error {
-	return errorf(connect.CodeUnimplemented, "this reader has no transforms: leave them out and filter in the client")
+	return errorf(connect.CodeUnimplemented,
+		"this reader does not support transforms: omit them and filter in the client")
 }
 
 // toClientError turns the result of a call into its gRPC status. A Source's error can name paths and buckets, so it
@@ -65,5 +66,5 @@ func (s *Server) toClientError(ctx context.Context, err error) error {
 	}
 	s.readErrors.Do(func() { s.log.Warn("cannot read blocks for a client", logkey.Err, err) })
 	return errorf(connect.CodeUnavailable,
-		"this reader cannot read its blocks now, and its log says why: retry, or use another reader")
+		"this reader cannot read its blocks right now (see its log): retry, or use another reader")
 }

@@ -76,9 +76,9 @@ func TestUnimplemented(t *testing.T) {
 	transforms := []*anypb.Any{{TypeUrl: "type.googleapis.com/sf.antelope.transform.v1.Filter"}}
 	_, err := unary[pbfirehose.SingleBlockResponse](t.Context(), r.Client, fetchPath,
 		&pbfirehose.SingleBlockRequest{Transforms: transforms})
-	wantError(t, err, connect.CodeUnimplemented, "no transforms")
+	wantError(t, err, connect.CodeUnimplemented, "not support transforms")
 	_, err = unary[pbfirehose.Response](t.Context(), r.Client, streamPath, &pbfirehose.Request{Transforms: transforms})
-	wantError(t, err, connect.CodeUnimplemented, "no transforms")
+	wantError(t, err, connect.CodeUnimplemented, "not support transforms")
 	_, err = unary[pbfirehose.Response](t.Context(), r.Client, "/sf.firehose.v1.Stream/Blocks", &pbfirehose.Request{})
 	wantError(t, err, connect.CodeUnimplemented, "reflection")
 }

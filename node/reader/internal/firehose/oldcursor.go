@@ -31,7 +31,7 @@ func parseOldCursor(text string) (cursor, error) {
 		return cursor{}, errBadCursor()
 	case body[0] != cursorVersion:
 		return cursor{}, errorf(connect.CodeInvalidArgument,
-			"the cursor has version %d, and this reader knows only %d: use a newer reader", body[0], cursorVersion)
+			"the cursor has version %d, but this reader supports only %d: use a newer reader", body[0], cursorVersion)
 	case len(raw) != cursorSize && len(raw) != cursorSize+idSize:
 		return cursor{}, errBadCursor()
 	}
