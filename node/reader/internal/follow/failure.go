@@ -61,8 +61,8 @@ func badCheckpoint(path string, cause error) *Failure {
 // rejectedBlock describes a block that the sink rejected. Its last line begins at the position.
 func rejectedBlock(path string, at position, number uint32, cause error) *Failure {
 	failure := &Failure{
-		Text: fmt.Sprintf("%s, line %d: cannot keep block %d: %v", path, at.Line+1, number, cause),
-		Hint: "the reader keeps the lines and tries again. If the disk is full, make room. If the node is on the " +
+		Text: fmt.Sprintf("%s, line %d: cannot store block %d: %v", path, at.Line+1, number, cause),
+		Hint: "the reader keeps the lines and tries again. If the disk is full, free space. If the node is on the " +
 			"wrong chain, restore it, and move this file and later ones out of their folder",
 		At: at,
 	}
