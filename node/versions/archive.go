@@ -57,7 +57,9 @@ func damagedArchive(err error) error {
 		return err
 	}
 	if errors.Is(err, inflate.ErrMemory) {
-		return problem(ErrUnsafe, "nothing was unpacked; ask for an asset that was made with the usual settings of xz or zstd", "the archive").Because(err)
+		return problem(ErrUnsafe,
+			"nothing was unpacked; ask for an asset compressed with the default xz or zstd settings",
+			"the archive").Because(err)
 	}
 	return problem(ErrArchive, archiveHint+"; if its checksum is right, the asset was built incorrectly", "the archive is damaged, or has an unknown format").Because(err)
 }

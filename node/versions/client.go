@@ -69,7 +69,7 @@ func fetchSmall(ctx context.Context, c *download.Client, r download.Request) ([]
 	case "file":
 		text, err := readSmall(r.URL.Path)
 		if errors.Is(err, os.ErrNotExist) {
-			return nil, problem(ErrMissing, "put the file there", "the file that upgrade.checksums names is missing")
+			return nil, problem(ErrMissing, "put the file there", "the file set in upgrade.checksums is missing")
 		}
 		if err != nil {
 			return nil, problem(ErrSource, "the user that runs roundtable must be able to read it", "%s", r.URL.Path).Because(err)

@@ -202,7 +202,7 @@ func (h *Home) current() (string, error) {
 	target, err := os.Readlink(h.link())
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return "", problem(ErrCurrent, h.relinkHint(), "there is no %s: it says which version to run", h.link())
+		return "", problem(ErrCurrent, h.relinkHint(), "%s is missing; it selects the version to run", h.link())
 	case errors.Is(err, unix.EINVAL):
 		return "", problem(ErrCurrent, "a copy may have followed the link; move it away and restart, or "+h.relinkHint(),
 			"%s is not a symbolic link", h.link())
@@ -306,7 +306,7 @@ func (h *Home) Remove(tag string) error {
 	}
 	switch {
 	case err != nil:
-		return problem(ErrInUse, Hint(err), "nothing is removed while it is not known which version is in use").Because(err)
+		return problem(ErrInUse, Hint(err), "cannot remove a version while the current one is unknown").Because(err)
 	case tag == current:
 		return problem(ErrInUse, "upgrade to another version first", "%s is the current version", tag)
 	case tag == Genesis:

@@ -18,7 +18,8 @@ func (h *Home) Link(tag, folder string) error {
 		return err
 	}
 	if info, err := os.Stat(folder); err != nil || !info.IsDir() {
-		return problem(ErrUnknown, "put the version there, with its run.toml, or name the folder that has it", "there is no folder %s for version %s", folder, tag).Because(err)
+		return problem(ErrUnknown, "put the version there, with its run.toml, or specify the correct folder",
+			"there is no folder %s for version %s", folder, tag).Because(err)
 	}
 	if err := durable.MkdirAll(h.versions()); err != nil {
 		return homeError(h.dir, err)

@@ -108,7 +108,7 @@ func parseRun(name string, text []byte) (runFile, error) {
 		}
 	}
 	if len(r.Sidecars) > maxSidecars {
-		return bad("sidecar", "at most 16 run beside a node", "%d of them", len(r.Sidecars))
+		return bad("sidecar", "a node can have at most 16 sidecars", "%d are defined", len(r.Sidecars))
 	}
 	names := map[string]bool{}
 	for i, s := range r.Sidecars {

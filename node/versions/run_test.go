@@ -76,7 +76,8 @@ func TestBadRunFile(t *testing.T) {
 		{"a sidecar out of it", "[node]\nbinary = \"nodeos\"\n[[sidecar]]\nname = \"s\"\nbinary = \"../x\"\n", "sidecar s: binary", "stays in"},
 		{"a sidecar's argument", "[node]\nbinary = \"nodeos\"\n[[sidecar]]\nname = \"s\"\nbinary = \"nodeos\"\nargs = [\"\\u0000\"]\n", "sidecar s: args", "zero"},
 		{"a sidecar's variable", "[node]\nbinary = \"nodeos\"\n[[sidecar]]\nname = \"s\"\nbinary = \"nodeos\"\nenv = { \"a=b\" = \"c\" }\n", "sidecar s: env", "variable"},
-		{"many sidecars", "[node]\nbinary = \"nodeos\"\n" + strings.Repeat("[[sidecar]]\nname = \"s\"\nbinary = \"nodeos\"\n", maxSidecars+1), "17 of them", "at most 16"},
+		{"many sidecars", "[node]\nbinary = \"nodeos\"\n" + strings.Repeat("[[sidecar]]\nname = \"s\"\nbinary = \"nodeos\"\n", maxSidecars+1),
+			"17 are defined", "at most 16"},
 		{"long", strings.Repeat("# long\n", maxRunFile/7+1), "more than", "write one"},
 	}
 	for _, tc := range cases {

@@ -75,7 +75,7 @@ func (h *Home) locate(source, tag string) (location, error) {
 	case "http", "https":
 		switch {
 		case u.Host == "":
-			return bad("names no host")
+			return bad("has no host")
 		case strings.TrimPrefix(u.Host, "www.") == "github.com" && (n == 2 || n == 3 && parts[2] == "releases") && parts[0] != "":
 			base, err := url.Parse(h.cfg.Release)
 			if err != nil {
@@ -87,7 +87,7 @@ func (h *Home) locate(source, tag string) (location, error) {
 			base.Path, base.RawPath, base.RawQuery, base.Fragment = "/"+strings.Join(parts[:n-3], "/"), "", "", ""
 			return location{how: HowRelease, url: &base, repo: parts[n-2] + "/" + parts[n-1]}, nil
 		case u.Path == "" || strings.HasSuffix(u.Path, "/"):
-			return bad("names no file")
+			return bad("has no file name")
 		}
 		return location{how: HowURL, url: u}, nil
 	}

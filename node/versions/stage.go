@@ -86,7 +86,7 @@ func (h *Home) check(req Request) error {
 	if req.Source == "" {
 		return problem(ErrMissing, "on that host, put it into "+h.folder(req.Tag)+" with a run.toml, "+
 			"or set upgrade.source and upgrade.auto_install (see operate.md#upgrade-nodeos); then repeat the upgrade",
-			"version %s is not there; there are: %s", req.Tag, h.installedTags())
+			"version %s is not installed; installed versions: %s", req.Tag, h.installedTags())
 	}
 	_, err := parseSum(req.SHA256)
 	return err
@@ -358,7 +358,8 @@ func (h *Home) writeRun(dir, tag, binary string) error {
 	r.Name, r.Node.Binary = tag, binary
 	text, err := toml.Marshal(r)
 	if err == nil {
-		err = durable.Write(filepath.Join(dir, runName), append([]byte("# Written by roundtable: the asset had none.\n"), text...))
+		err = durable.Write(filepath.Join(dir, runName),
+			append([]byte("# Written by roundtable: the asset had no run.toml.\n"), text...))
 	}
 	if err != nil {
 		return homeError(dir, err)
@@ -383,7 +384,7 @@ func (h *Home) complete(ctx context.Context, staging string, req Request, s *Sta
 		return "", err
 	}
 	if v.Binary == "" {
-		return "", problem(ErrNoBinary, "name it in run.toml", "the run.toml in the archive names no binary")
+		return "", problem(ErrNoBinary, "set node.binary in run.toml", "the archive's run.toml specifies no binary")
 	}
 	if s.Version, err = h.queryVersion(ctx, v.Binary, req.Tag); err != nil {
 		return "", err

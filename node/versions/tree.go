@@ -34,7 +34,7 @@ var defaultLimits = limits{asset: 4 << 30, unpacked: 16 << 30, ratio: 100, slack
 const unsafeHint = "nothing was unpacked; do not use this asset, and find out where it comes from"
 
 // errInterrupted wraps a context's error while an archive is read.
-var errInterrupted = errors.New("ended")
+var errInterrupted = errors.New("interrupted")
 
 func refuse(format string, args ...any) error { return problem(ErrUnsafe, unsafeHint, format, args...) }
 
@@ -77,7 +77,7 @@ func newTree(ctx context.Context, l limits, packed int64, root *os.Root, step fu
 func cleanName(name string) (string, error) {
 	switch {
 	case name == "" || len(name) > maxName:
-		return "", refuse("a name of %d bytes in the archive", len(name))
+		return "", refuse("the archive has a name that is empty or too long (%d bytes)", len(name))
 	case !utf8.ValidString(name) || strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }):
 		return "", refuse("the name %.200q in the archive cannot be printed", name)
 	case strings.ContainsAny(name, `\`):
@@ -91,7 +91,7 @@ func cleanName(name string) (string, error) {
 		case part == "..":
 			return "", refuse("%.200q in the archive points outside it", name)
 		case len(part) > maxNameComponent:
-			return "", refuse("a name of %d bytes in the archive", len(part))
+			return "", refuse("the archive has a path component that is too long (%d bytes)", len(part))
 		case part != "" && part != ".":
 			parts = append(parts, part)
 		}
@@ -178,7 +178,7 @@ func (t *tree) makeParents(name string) error {
 	}
 	switch t.seen[dir] {
 	case entryFile, entrySymlink:
-		return refuse("%.200q in the archive is below something that is not a folder", name)
+		return refuse("%.200q in the archive has a parent that is not a folder", name)
 	case entryAbsent:
 		t.seen[dir] = entryImplied
 		return t.mkdir(dir)
