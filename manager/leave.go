@@ -24,7 +24,7 @@ func (m *manager) addHandoffSteps(context.Context) error {
 	return nil
 }
 
-// stepAside hands production over. If there is no leader, or its response is lost, the lease simply expires, so the
+// stepAside hands production over. If there is no leader, or its response is lost, at worst the lease expires, so the
 // shutdown still counts as clean.
 func (m *manager) stepAside(ctx context.Context) error {
 	err := m.control.StepAside(ctx)

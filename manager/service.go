@@ -43,7 +43,7 @@ type service struct {
 	returned  atomic.Bool // see followReturn
 	drained   atomic.Bool // clients were sent to other members before the node stalls or stops
 	leaving   atomic.Bool // likewise, for the manager's shutdown
-	mustLeave atomic.Bool // keep shutting down even if no other member can take the clients
+	mustLeave atomic.Bool // stay out of service even if no other member can take the clients
 }
 
 // verdict extends serving.Verdict with facts that only the manager knows.

@@ -72,8 +72,8 @@ func (w *reconnectWatch) remember(now time.Time, connected []string) {
 	maps.DeleteFunc(w.lastSeen, func(_ string, seen time.Time) bool { return now.Sub(seen) >= peerReconnectTimeout })
 }
 
-// followReturn detects when load balancers and peers have reconnected to a relay. No other relay may go out of service
-// before that.
+// followReturn detects when load balancers and peers have reconnected to a relay. Until then, operations do not take
+// another relay out of service.
 func (m *manager) followReturn(ctx context.Context) {
 	var watch reconnectWatch
 	var listed time.Time
