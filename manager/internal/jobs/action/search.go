@@ -134,8 +134,8 @@ func getBlock[T uint32 | string](ctx context.Context, api Caller, path string, w
 	return b, nil
 }
 
-// inRawBlock looks for the transaction in a block without ids. A relay can compress a transaction or re-encode its
-// lengths without changing its id, so different bytes with the same header make the result uncertain.
+// inRawBlock looks for the transaction in a block without ids. Any node that forwards a transaction can compress it or
+// re-encode its lengths without changing its id, so different bytes with the same header make the result uncertain.
 func (s *search) inRawBlock(b block) (found, certain bool) {
 	packed := hex.EncodeToString(s.tx.Packed)
 	certain = true
