@@ -103,7 +103,7 @@ func (s *server) lagging(c fsm.ReportAttempt) error {
 }
 
 // checkReport reports whether c is already in the log, or rejects it. state must include the attempt's start but may be
-// stale, so judge rejects only what no later entry could make valid.
+// stale, so it rejects only what no later entry could make valid.
 func checkReport(state *fsm.State, c fsm.ReportAttempt, actor string) (repeated bool, err error) {
 	p, running := state.Jobs[c.ID].PieceOf(c.Attempt)
 	if !running {
