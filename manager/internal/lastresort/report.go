@@ -28,7 +28,7 @@ type report struct {
 	missed       int // the highest count among the usable APIs; -1 if none is usable
 
 	sent        int       // transactions that an API accepted
-	sentAt      time.Time // zero once the producer is registered again
+	sentAt      time.Time // time of the last one; zero once the producer is registered again
 	transaction string
 }
 
