@@ -20,7 +20,7 @@ const disagreementThreshold = 3
 // verdict summarizes the polls so far.
 type verdict struct {
 	health.Outside
-	missingStreak int   // consecutive samples that were missing from one API and found on none
+	missingStreak int   // consecutive samples missing from at least one API and found on none
 	problem       error // one API's error, if none is usable
 }
 
