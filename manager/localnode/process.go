@@ -89,8 +89,8 @@ func waitsForData(st node.Status) bool {
 	return (st.State == node.StateFailed || st.State == node.StateStopped) && st.LastExit != nil && st.LastExit.Damaged()
 }
 
-// Outlast rides out a host fault. If err, from StartNode or Ended, was caused by the host (the node was killed, or the
-// disk is full), it waits for the node to recover and returns nil. The timeout covers only time without a process, so a
+// Outlast rides out a host fault. If err, from StartNode or Ended, was caused by the host (such as a killed process or
+// a full disk), it waits for the node to recover and returns nil. The timeout covers only time without a process, so a
 // rebuild does not count. It gives up at the next crash, since each may cost another rebuild.
 func (n *Node) Outlast(ctx context.Context, err error, timeout time.Duration) error {
 	const interval = 100 * time.Millisecond
