@@ -129,7 +129,7 @@ func (b *backups) meta(ctx context.Context, t operations.BackupTask) (backup.Met
 
 // copyData implements Runner.Copy.
 func (b *backups) copyData(ctx context.Context, t operations.BackupTask, report progressFunc) (err error) {
-	b.node.Changing.Lock() // not held while the node is starting
+	b.node.Changing.Lock() // automatic restarts do not hold this lock
 	defer b.node.Changing.Unlock()
 	j, err := b.load(t)
 	if err != nil {

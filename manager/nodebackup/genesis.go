@@ -13,7 +13,7 @@ import (
 // To reset a testnet, an operator deletes the node's data and replaces its genesis. The node must not then fall back to
 // the old chain's snapshots.
 
-// genesisRecordFile stores the SHA-256 of the genesis that the node last started with.
+// genesisRecordFile, in the journal folder, stores the SHA-256 of the genesis that the node last started with.
 const genesisRecordFile = "genesis.sha256"
 
 // genesisSums returns the checksums of the configured and the recorded genesis, or "" if unknown.

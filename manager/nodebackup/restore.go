@@ -77,7 +77,7 @@ func (b *backups) fetched(t operations.BackupTask, j *journal, staging string) (
 
 // replace implements Runner.Replace.
 func (b *backups) replace(ctx context.Context, t operations.BackupTask, report progressFunc) error {
-	b.node.Changing.Lock() // not held while the node is starting
+	b.node.Changing.Lock() // automatic restarts do not hold this lock
 	defer b.node.Changing.Unlock()
 	j, err := b.load(t)
 	if err != nil {
@@ -275,7 +275,7 @@ func (b *backups) stop(ctx context.Context) error {
 
 // settle implements Runner.Settle.
 func (b *backups) settle(ctx context.Context, t operations.BackupTask, back bool) error {
-	b.node.Changing.Lock() // not held while the node is starting
+	b.node.Changing.Lock() // automatic restarts do not hold this lock
 	defer b.node.Changing.Unlock()
 	j, err := b.load(t)
 	if err != nil {

@@ -49,7 +49,7 @@ func (o snapshotRequest) made(f node.SnapshotFile) bool {
 	return o.Head != 0 && f.Num+1 >= o.Head && f.Num <= o.Head+maxSnapshotDrift && !slices.Contains(o.Existing, f.Path)
 }
 
-// readRequest returns the zero order if the file is unreadable. In that case no snapshot counts as ours, and none is
+// readRequest returns the zero value if the file is unreadable. In that case no snapshot counts as ours, and none is
 // deleted.
 func (b *backups) readRequest() (o snapshotRequest) {
 	if readJSON(b.paths.Journal("snapshot.json"), &o) != nil {
@@ -58,7 +58,7 @@ func (b *backups) readRequest() (o snapshotRequest) {
 	return o
 }
 
-// updateRequest updates the stored order.
+// updateRequest updates the stored request.
 func (b *backups) updateRequest(change func(*snapshotRequest)) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
