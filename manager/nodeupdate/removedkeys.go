@@ -59,7 +59,7 @@ func (u *Updater) rescueGeneratedKey() {
 	}
 	if s, known := u.State(); known && s.EntryVersion() >= keyFileVersion {
 		err = finalizerkey.Rescue(home, line)
-	} else if file, ok := u.ownTemplate(); ok { // an older release would read only the template
+	} else if file, ok := u.ownTemplate(); ok { // after a downgrade, only the template would be read
 		u.Log.Info("adding this host's finalizer key to the new nodeos.ini")
 		err = durable.Write(file, []byte(finalizerkey.Append(next, line)))
 	}

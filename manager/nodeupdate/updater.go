@@ -311,7 +311,7 @@ func (u *Updater) configOf(hash string) (configuration, error) {
 
 // Become changes the node's version and configuration while holding Changing.
 func (u *Updater) Become(ctx context.Context, tag, config string, progress func(percent int, text string)) error {
-	u.Node.Changing.Lock() // not held while the node is starting
+	u.Node.Changing.Lock() // automatic restarts do not hold this lock
 	defer u.Node.Changing.Unlock()
 	return u.become(ctx, tag, config, progress)
 }
