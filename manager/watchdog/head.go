@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	behindSlots        = 10               // lag at which the node counts as behind
+	behindSlots        = 10               // how far other heads must be ahead for the node to lag
 	stallThreshold     = 5 * time.Second  // time without a new block before the first action
 	maxReconnectDelay  = 10 * time.Minute // maximum delay between reconnects
 	restartDelay       = time.Minute      // time without a new block, despite reconnects
