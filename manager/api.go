@@ -55,7 +55,7 @@ func (m *manager) openAPI(context.Context) (err error) {
 	return nil
 }
 
-// sharedAlerts returns the alerts that the other members can learn only from this one.
+// sharedAlerts returns the alerts that only this member can report to the others.
 func (m *manager) sharedAlerts() []health.Alert {
 	if !m.hasStatus.Load() {
 		return nil

@@ -169,8 +169,8 @@ func (m *manager) fail(err error) {
 	}
 }
 
-// giveUp is fail for cluster errors. These would recur in a new process, except for a stalled disk or a diverged
-// history.
+// giveUp terminates the process after a cluster error. It tells the keeper not to retry, because the error would recur,
+// unless the cause is a stalled disk or a diverged history.
 func (m *manager) giveUp(err error) {
 	if !errors.Is(err, cluster.ErrStalled) && !errors.Is(err, cluster.ErrDiverged) {
 		m.opts.Keeper.GiveUp()

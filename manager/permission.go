@@ -9,8 +9,8 @@ import (
 	"roundtable/durable"
 )
 
-// foundingPermitFile is a one-time permission to create the cluster. init writes it for one member, whose manager
-// deletes it once the cluster exists. Without the file, an empty raft folder means that data was lost.
+// foundingPermitFile is a one-time permission to create ("found") the cluster. init writes it for one member, whose
+// manager deletes it once the cluster exists. Without the file, an empty raft folder means that data was lost.
 const foundingPermitFile = "found"
 
 // PermitFounding allows the member in home to create the cluster.

@@ -236,7 +236,7 @@ func (w *serviceWatcher) saveMark() {
 	}
 }
 
-// peers returns the members' reports, and none before the cluster has opened.
+// peers returns the members' reports, or nil before the cluster has opened.
 func (m *manager) peers() map[string]health.Peer {
 	if !m.hasCluster.Load() {
 		return nil

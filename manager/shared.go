@@ -50,7 +50,7 @@ func (m *manager) othersDigests(topic sharedconf.Topic) (digests []sharedconf.Di
 	return digests
 }
 
-// Probes are frequent after a change, when an old secret is likely to be revoked.
+// Probes are frequent after a change, because the old secret is likely to be revoked soon.
 const (
 	probeTimeout       = 10 * time.Second
 	firstProbeInterval = 12 * time.Second
