@@ -66,7 +66,7 @@ func (r *run) sendUntilFinal(ctx context.Context, t fsm.Transaction) (inclusion,
 	}
 }
 
-// advance sends the transaction if that is due, and searches the new irreversible blocks.
+// advance sends the transaction when a send is due, and searches the new irreversible blocks.
 func (r *run) advance(ctx context.Context, d *delivery) error {
 	info, err := r.cfg.Node.Info(ctx)
 	if err != nil {
