@@ -52,7 +52,7 @@ func secretsInArguments(c spec.Command) (values []string) {
 	return values
 }
 
-// secretsInValue returns a variable's value and its parts, unless it is a path on this host.
+// secretsInValue returns a variable's value and its parts, unless the value is a path on this host.
 func secretsInValue(value string) []string {
 	if path, _, _ := strings.Cut(value, ":"); filepath.IsAbs(path) {
 		if _, err := os.Stat(path); err == nil {
