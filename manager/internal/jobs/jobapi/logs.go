@@ -77,7 +77,7 @@ func (s *server) ownLog(job string, firing, attempt uint64) []wire.JobLog {
 	}
 	text := string(out.Text)
 	if encoded, _ := json.Marshal(text); len(encoded) > maxLogJSON { //nolint:errchkjson // a string always encodes
-		text = "[earlier output was dropped]\n" + text[max(len(text)-maxLogJSON/6, 0):] // an escaped byte may take six
+		text = "[earlier output was dropped]\n" + text[max(len(text)-maxLogJSON/6, 0):] // escaping can expand a byte to six
 	}
 	return []wire.JobLog{{Member: s.self, Firing: out.Firing, Attempt: out.Attempt, Text: text}}
 }
