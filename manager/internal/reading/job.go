@@ -41,7 +41,7 @@ func accessOf(s *fsm.State, self string, current bool) access {
 // still serves the clients whose tokens this member knows.
 func (r *Reading) Follow(ctx context.Context, view func() (*fsm.State, <-chan struct{})) {
 	every(ctx, manageInterval, func() {
-		_, current := r.cfg.State() // read first, so that the state is at least as new
+		_, current := r.cfg.State() // read first, so that s is at least as new as this flag
 		s, _ := view()
 		if a := accessOf(s, r.cfg.Settings().Manager.ID, current); !reflect.DeepEqual(a, r.access.Load()) {
 			r.access.Store(a)
