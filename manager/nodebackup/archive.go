@@ -50,7 +50,7 @@ func (u *unpacker) archive(ctx context.Context, b config.Bootstrap, staging stri
 	})
 }
 
-// untar extracts below root; os.Root refuses paths that escape it. reserveSpace precedes each write.
+// untar extracts below root; os.Root refuses paths that escape it. It calls reserveSpace before each write.
 func untar(ctx context.Context, r io.Reader, root *os.Root, reserveSpace func(bytes int64) error) error {
 	plain, err := snapshotfile.Decompress(r)
 	if err != nil {

@@ -67,7 +67,7 @@ func readBootRecord(path string) (b bootRecord, err error) {
 		"this file; otherwise they replace the node's data again")
 }
 
-// bootApplied records that the node came up with a source, so that it is not applied again.
+// bootApplied records that the node started successfully from a source, so that it is not applied again.
 func (s *starter) bootApplied(label string) error {
 	b, err := readBootRecord(s.bootPath())
 	if err != nil || slices.Contains(b.Applied, label) {

@@ -205,7 +205,7 @@ func (s *starter) unusedSnapshots(folder string) string {
 	return strings.Join(reasons, "; ")
 }
 
-// historyReport describes the node's history, and whether the node waits because of it.
+// historyReport describes the node's history, and whether the node is waiting because of it.
 func (s *starter) historyReport(st node.Status) *nodehistory.Report {
 	l, _ := readLogs(s.paths) // on error, no snapshot fits
 	r := &nodehistory.Report{History: l.History}

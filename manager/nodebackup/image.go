@@ -26,7 +26,7 @@ func (b *backups) takeImage(ctx context.Context, dir string, j *journal, report 
 	image := b.paths.Data(nodedata.ImageFolder, j.Backup)
 	if err = b.space.checkImage(copied); err == nil {
 		j.Image = image
-		if err := b.save(j, "note the image"); err != nil { // recorded first, so that it is removed in any case
+		if err := b.save(j, "note the image"); err != nil { // recorded first, so that it is removed even after a crash
 			return false, err
 		}
 		report(5, "making a local copy")

@@ -139,7 +139,7 @@ func (s *starter) rememberOneOffs(all oneOffs) {
 	s.once, s.replayRequest = all, strings.Join(all.replay().args(), " ")
 }
 
-// applicable returns the options that apply to this start, and records a replay before it begins.
+// applicable returns the options that apply to this start, and records a replay before it starts.
 func (s *starter) applicable(all oneOffs, c node.Contents) (passed oneOffs, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

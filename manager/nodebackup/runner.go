@@ -35,7 +35,7 @@ type Updater interface {
 // (docs/design/backups.md).
 //
 // A restore replaces the node's data by renames within one file system, with a separate journal: the next start of the
-// manager or the node finds either the former or the new data complete. finalizers/ and the node's configuration are
+// manager or the node finds either the previous or the new data complete. finalizers/ and the node's configuration are
 // neither backed up nor touched by a restore.
 type Runner struct {
 	backups *backups
@@ -153,7 +153,7 @@ func (r *Runner) Copy(ctx context.Context, t operations.BackupTask, report func(
 	return r.backups.copyData(ctx, t, report)
 }
 
-// Snapshot has nodeos create a chain snapshot.
+// Snapshot asks nodeos to create a chain snapshot.
 func (r *Runner) Snapshot(ctx context.Context, t operations.BackupTask, report func(percent int, text string)) error {
 	return r.backups.snapshot(ctx, t, report)
 }
@@ -246,8 +246,8 @@ func (r *Runner) Program(ctx context.Context) (node.Program, error) { return r.s
 // Recover is the supervisor's policy for a dirty database.
 func (r *Runner) Recover() node.Recover { return r.starter.recoverPolicy() }
 
-// Dirty reports that the node cannot start because nodeos found its database dirty: the node stays down, no other
-// process has its data open, and neither its program nor its configuration is at fault.
+// Dirty returns a reason if the node cannot start because nodeos found its database dirty: the node stays down, no
+// other process has its data open, and neither its program nor its configuration is at fault.
 func (r *Runner) Dirty() (reason string, restore bool) { return r.starter.dirtyReason() }
 
 // Rescue is called by the supervisor and replaces data that nodeos cannot load.

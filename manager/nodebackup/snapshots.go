@@ -79,7 +79,8 @@ func (b *backups) collectSnapshots(ctx context.Context) {
 	}
 }
 
-// checkInterval is long while the node runs and nothing is about to happen, since a check reads several folders.
+// checkInterval returns a longer interval while the node is running and no snapshot is imminent, since a check reads
+// several folders.
 func (b *backups) checkInterval() time.Duration {
 	s := b.local.Load()
 	dueSoon := s.Every > 0 && b.now().Sub(s.Newest) > s.Every-time.Minute
@@ -229,7 +230,7 @@ func (b *backups) awaitRequested(ctx context.Context) error {
 	return b.updateRequest(func(o *snapshotRequest) { o.Head = 0 })
 }
 
-// makeSnapshot has nodeos create a snapshot and keeps it.
+// makeSnapshot asks nodeos for a snapshot and keeps it.
 func (b *backups) makeSnapshot(ctx context.Context) error {
 	if err := b.node.LockSnapshots(ctx); err != nil {
 		return err

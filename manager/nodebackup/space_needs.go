@@ -16,8 +16,8 @@ import (
 // The requirements of each kind of work, for the checks in space.go.
 
 // checkStateFrom returns an error if the state built from a snapshot of this size would not fit even after replacing
-// the current one, if any. The variadic argument lists other pending writes. A node that is down has nothing to lose,
-// so a shortage that is only estimated is just logged. stateShortageFor determines whether the current state can stay.
+// the current one, if any. otherWrites lists other pending writes. A node that is down has nothing to lose, so a
+// shortage that is only estimated is just logged. stateShortageFor determines whether the current state can stay.
 func (d diskSpace) checkStateFrom(snapshot int64, otherWrites ...need) error {
 	s := d.state()
 	bytes, measured := s.builtFrom(snapshot, d.ownSnapshot())

@@ -33,7 +33,8 @@ type survey struct {
 	waited    bool        // the node has already waited for a restore that never came
 }
 
-// newSurvey inspects a node's logs and configuration. On error, no snapshot is considered to fit the node's history.
+// newSurvey inspects a node's logs and configuration. On error, every snapshot is treated as incompatible with the
+// node's history.
 func newSurvey(paths nodedata.Paths, now time.Time) (survey, error) {
 	l, err := readLogs(paths)
 	applied, _ := readBootRecord(paths.Journal(bootRecordFile)) // the bootstrap reports the error, and applies nothing
@@ -81,7 +82,7 @@ func (v survey) bootFacts() startplan.Facts {
 	return f
 }
 
-// localPlan chooses among this host's files. The snapshots in tried have failed with the block log.
+// localPlan chooses among this host's files. The snapshots in tried already failed to load against this block log.
 func (v survey) localPlan(tried []string) startplan.Plan {
 	f := v.facts(startplan.Dirty)
 	f.Backup, f.Initial = startplan.Backup{}, startplan.Initial{}
@@ -108,7 +109,7 @@ func (v survey) snapshots() (all []node.SnapshotFile) {
 		if listed || err != nil || !filepath.IsAbs(path) || !info.Mode().IsRegular() || !snapshotfile.Readable(path) {
 			continue
 		}
-		// A stray file with an unknown block is tried only if it is configured or the node keeps a history.
+		// A file whose block number is unknown is tried only if it is configured or the node keeps a history.
 		if f := describeSnapshot(path); f.Num != 0 || v.logs.Kept() || slices.Contains(configured, path) {
 			all = append(all, f)
 		}
@@ -121,8 +122,8 @@ func (v survey) snapshots() (all []node.SnapshotFile) {
 	})
 }
 
-// ofOtherChain compares a snapshot with the cluster's chain. While that is unknown, the local snapshots' chain is used
-// instead, but never against a configured snapshot.
+// ofOtherChain reports whether a snapshot is not from the cluster's chain. While that chain is unknown, the local
+// snapshots' chain is used instead, but never to reject a configured snapshot.
 func (v survey) ofOtherChain(path string, configured bool) bool {
 	if v.cluster != nil && v.cluster.Cluster.ChainID != "" {
 		return snapshotfile.OfOtherChain(path, v.cluster.Cluster.ChainID)
@@ -130,8 +131,8 @@ func (v survey) ofOtherChain(path string, configured bool) bool {
 	return !configured && snapshotfile.OfOtherChain(path, v.paths.SnapshotChain())
 }
 
-// mayRestore reports whether the node may be restored automatically. A new node is not: its operator may be about to
-// copy data in, or want it to sync from the genesis.
+// mayRestore reports whether the node may be restored automatically. A new node may not, because its operator may be
+// about to copy data in, or want it to sync from the genesis.
 func (v survey) mayRestore() bool {
 	c := v.paths.Config().Backup
 	hasRun := !v.logs.blocks.Empty() || len(v.applied.Applied) > 0 || nodedata.Exists(v.paths.Journal(stateSizeFile))
@@ -159,7 +160,7 @@ func (l logs) prefers(older, newest fsm.Backup) bool {
 	return l.blockLog().Prefers(describeBackup(older), describeBackup(newest))
 }
 
-// BackupPreference returns a function that reports whether an automatic restore should take an older backup instead of
+// BackupPreference returns a function that reports whether an automatic restore should use an older backup instead of
 // the newest, so that the node keeps its block log.
 func (r *Runner) BackupPreference() func(older, newest fsm.Backup) bool {
 	l, _ := readLogs(r.starter.paths) // an unreadable log counts as empty
@@ -189,7 +190,7 @@ func (v survey) restoreHasFailed() bool {
 }
 
 // assumedAge is the assumed age of a source that may have changed since its last use, such as a provider's "latest"
-// URL. It is fetched again only if the node's own snapshots are overdue.
+// URL. It is fetched again only if the node's own snapshots are too old.
 const assumedAge = 48 * time.Hour
 
 // initial returns the first source in the configuration that applies.

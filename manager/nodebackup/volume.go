@@ -11,8 +11,8 @@ import (
 	"roundtable/node"
 )
 
-// takeVolume has the volume driver create an image of the stopped node's data, from which Store copies. An image from
-// an earlier attempt is discarded first, because the node has run since.
+// takeVolume asks the volume driver to snapshot the stopped node's data, for Store to upload. A volume snapshot from an
+// earlier attempt is discarded first, because the node has run since.
 func (b *backups) takeVolume(ctx context.Context, driver, dir string, j *journal) error {
 	if err := b.cfg().CheckProgram(driver); err != nil {
 		return err
@@ -24,7 +24,7 @@ func (b *backups) takeVolume(ctx context.Context, driver, dir string, j *journal
 		}
 	}
 	j.Volume = j.Backup
-	if err := b.save(j, "note the image"); err != nil { // recorded first, so that it is released in any case
+	if err := b.save(j, "note the image"); err != nil { // recorded first, so that it is released even after a crash
 		return err
 	}
 	folder, err := volume.Take(ctx, j.Volume, dir)
@@ -36,8 +36,8 @@ func (b *backups) takeVolume(ctx context.Context, driver, dir string, j *journal
 	return b.checkVolumeImage(folder)
 }
 
-// checkVolumeImage rejects an image that is missing files that nodeos writes to. A symlink in the image would point to
-// the running node's live data.
+// checkVolumeImage rejects a volume snapshot that is missing files that nodeos writes to. A symlink in it would point
+// to the running node's live data.
 func (b *backups) checkVolumeImage(folder string) error {
 	files, _, err := b.files(func(f node.DataFile) bool { return f.Kind != node.FileImmutable })
 	if err != nil {
@@ -60,8 +60,8 @@ func (b *backups) checkVolumeImage(folder string) error {
 	return nil
 }
 
-// release frees an image. If that fails, Forget retries. If the configuration no longer names a driver, the image stays
-// in the journal.
+// release frees a backup's local copy or volume snapshot. If that fails, Forget retries. If the configuration no longer
+// has a driver, a volume snapshot stays in the journal.
 func (b *backups) release(ctx context.Context, j *journal) {
 	if err := b.dropImage(j); err != nil {
 		b.log.Warn("the image of a backup is still there", logkey.Text, "cannot delete the backup's local copy",
@@ -94,7 +94,8 @@ func (b *backups) release(ctx context.Context, j *journal) {
 	}
 }
 
-// orphaned records an image that has no driver to release it, and reports whether this is the first time it is seen.
+// orphaned records a volume snapshot that has no driver to release it, and reports whether this is the first time it is
+// seen.
 func (b *backups) orphaned(image string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
