@@ -77,8 +77,8 @@ func (m *Mover) PlaceBootSnapshot(write func(*os.File) error) error {
 	return nil
 }
 
-// DeleteSnapshot deletes a chain snapshot that Roundtable had nodeos create, or Paths.BootSnapshot. It refuses a file
-// with any other kind of name.
+// DeleteSnapshot deletes a chain snapshot that Roundtable requested from nodeos, or Paths.BootSnapshot. It refuses a
+// file with any other kind of name.
 func (m *Mover) DeleteSnapshot(path string) error {
 	if !isSnapshotName(filepath.Base(path)) && path != m.paths.BootSnapshot() {
 		return fmt.Errorf("refusing to delete %s: it is not a chain snapshot", path)
