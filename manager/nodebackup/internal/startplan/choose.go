@@ -42,8 +42,8 @@ type Plan struct {
 	DropLog  bool     // the block log does not line up with Snapshot, and is set aside
 }
 
-// Choose returns what a node starts from: a source that an operator has just named, else its own state, else the newest
-// source that preserves its history.
+// Choose returns what a node starts from: a source that an operator has just configured, otherwise its own state,
+// otherwise the newest source that preserves its history.
 func Choose(f Facts) Plan {
 	initial := Plan{Source: f.Initial.Source}
 	empty := f.State == Missing && f.Log.Empty()

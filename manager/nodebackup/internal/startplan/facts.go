@@ -49,7 +49,7 @@ type Snapshot struct {
 	Made      time.Time
 	Own       bool // the node made it, or has run from it
 	OtherFork bool // the block log has a different block at that number
-	Tried     bool // nodeos failed to start from it with the block log, which may be the log's fault
+	Tried     bool // nodeos failed to load it against the block log, which may be at fault
 }
 
 // Backup is a backup in the cluster's catalog.
