@@ -32,7 +32,7 @@ type suppliedKeys struct {
 	offered  []string // keys in the configuration on disk
 	watches  map[string]*finalizerkey.Watch
 	advanced time.Time // when the check last made progress
-	problem  string    // why the node runs without a key, if an operator must know
+	problem  string    // why the node runs without a key, if an operator should be told
 }
 
 // inheritKeys accepts the keys that the node had before this check applied: under an earlier release, or before attach,
@@ -68,7 +68,7 @@ func (u *Updater) setStanding(key string, s finalizerkey.Standing) {
 	}
 }
 
-// withheld returns the keys of the adopted configuration that the node must not get. The caller holds u.mu.
+// withheld returns the keys of the adopted configuration that the node must not use. The caller holds u.mu.
 func (u *Updater) withheld() []string {
 	usable := func(key string) bool { return u.standing(key).Usable() }
 	return slices.DeleteFunc(finalizerkey.Keys(u.adopted.Template), usable)

@@ -124,7 +124,7 @@ func (r *runRecord) report(readyAt, now time.Time) (s health.Stability) {
 	return s
 }
 
-// stability keeps the runRecord.
+// stability holds the runRecord.
 type stability struct {
 	mu      sync.Mutex
 	record  runRecord
@@ -142,7 +142,7 @@ func (s *stability) exePath() string {
 
 func (u *Updater) stabilityPath() string { return filepath.Join(u.configs.dir, stabilityFile) }
 
-// loadStability reads the record of an earlier process. If that is unreadable, the node has to prove itself again.
+// loadStability reads the record of an earlier process. If that is unreadable, the node counts as unproven again.
 func (u *Updater) loadStability() {
 	s := &u.stability
 	text, err := os.ReadFile(u.stabilityPath())
@@ -237,7 +237,7 @@ func (u *Updater) recordProduction(r *runRecord, started time.Time, waived bool)
 	r.Untried = !passed
 }
 
-// watchStability follows the node and saves the record until ctx ends.
+// watchStability monitors the node and saves the record until ctx ends.
 func (u *Updater) watchStability(ctx context.Context) {
 	failed := false
 	for u.Node.Supervisor != nil && ctx.Err() == nil {

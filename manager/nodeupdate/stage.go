@@ -39,7 +39,7 @@ func (u *Updater) Resolve(ctx context.Context, up fsm.Upgrade) (string, error) {
 	return "", withHint(failed)
 }
 
-// request builds the request to package versions.
+// request builds the request for package versions.
 func (u *Updater) request(up fsm.Upgrade) versions.Request {
 	c := u.Config().Upgrade
 	if !c.AutoInstall {

@@ -33,7 +33,7 @@ type votes struct {
 	atStart map[string]voteRecord // the keys field as of the node's last start
 }
 
-// voteRecord is what is known of a key.
+// voteRecord is what is known about a key's votes.
 type voteRecord struct {
 	Slot   chain.Slot `json:"slot"`             // slot of its last known vote
 	Folder string     `json:"folder"`           // finalizers-dir at the time
@@ -247,7 +247,7 @@ func (u *Updater) noteVotes(step chain.Slot) {
 	u.mu.Lock()
 	layout := u.recorded()
 	u.mu.Unlock()
-	if err := u.votes.note(layout, u.Finalizers(), step); err != nil && !errors.Is(err, node.ErrSafetyFile) { // it is being written
+	if err := u.votes.note(layout, u.Finalizers(), step); err != nil && !errors.Is(err, node.ErrSafetyFile) { // nodeos is writing the file
 		u.Log.Warn("cannot record the node's votes", logkey.Err, err)
 	}
 }

@@ -185,7 +185,7 @@ func (u *Updater) checkDisk() {
 	}
 	if err != nil {
 		u.onDisk = ""
-		if u.adopted.Overlay != u.configs.Overlay { // "nothing to roll out" must not read as "the node has the overlay"
+		if u.adopted.Overlay != u.configs.Overlay { // do not report the overlay as applied
 			u.overlaid = accepted
 		}
 		u.report(cause, text+reason(err))
