@@ -50,14 +50,14 @@ type Node interface {
 	Shooting() bool
 }
 
-// Cluster is what the watchdog sees of the cluster.
+// Cluster is the watchdog's view of the cluster.
 type Cluster interface {
 	View() (*fsm.State, <-chan struct{})
 	Peers() map[string]health.Peer
 	Candidates() []control.Candidate
 }
 
-// Watchdog watches the local node. Run does the work.
+// Watchdog watches the local node. Call Run to start it.
 type Watchdog struct {
 	Config
 	head         headWatcher
