@@ -50,7 +50,7 @@ func (m *manager) openAPI(context.Context) (err error) {
 		return fmt.Errorf("manager: %w", err)
 	}
 	m.background("api", apiCloseTimeout, func(ctx context.Context) error {
-		return m.server.Serve(ctx, m.secure(m.listener, m.server.Refuse), socket)
+		return m.server.Serve(ctx, m.wrapTLS(m.listener, m.server.Refuse), socket)
 	})
 	return nil
 }
@@ -72,8 +72,8 @@ func (m *manager) apiConfig() api.Config {
 			return config.Raft{Heartbeat: config.Duration(h), Election: config.Duration(h)}.MinSlots()
 		},
 	}
-	if m.keeper != nil {
-		conf.CAs, conf.Handshakes = m.keeper.CAs, m.keeper.Refused
+	if m.certs != nil {
+		conf.CAs, conf.Handshakes = m.certs.CAs, m.certs.Refused
 		conf.Authority, conf.Certificate = authority{m}, m.certificate
 	}
 	if m.local != nil {

@@ -21,8 +21,8 @@ func (m *manager) apply(old, now *config.Config) {
 		m.local.Tune(now)
 		m.local.update.Configure(now)
 	}
-	if m.keeper != nil && !slices.Equal(old.Hosts(), now.Hosts()) {
-		m.keeper.SetHosts(now.Hosts())
+	if m.certs != nil && !slices.Equal(old.Hosts(), now.Hosts()) {
+		m.certs.SetHosts(now.Hosts())
 	}
 }
 

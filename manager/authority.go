@@ -15,7 +15,7 @@ type authority struct{ *manager }
 
 // Sign issues a member's certificate if this member has the CA's key.
 func (a authority) Sign(request []byte, member string) (security.Issued, error) {
-	return a.keeper.Sign(request, member)
+	return a.certs.Sign(request, member)
 }
 
 // Gossip returns the gossip keys and addresses for a new member. It uses the advertised host names, because gossip only
@@ -26,8 +26,8 @@ func (a authority) Gossip() (keys string, addresses []string) {
 	nodes := a.cluster.Nodes()
 	for _, id := range state.MemberIDs() {
 		host, _, err := net.SplitHostPort(state.Members[id].Raft)
-		_, port, unknown := net.SplitHostPort(nodes[id].Gossip)
-		if id != a.cfg.Manager.ID && err == nil && unknown == nil {
+		_, port, portErr := net.SplitHostPort(nodes[id].Gossip)
+		if id != a.cfg.Manager.ID && err == nil && portErr == nil {
 			addresses = append(addresses, net.JoinHostPort(host, port))
 		}
 	}

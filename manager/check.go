@@ -69,7 +69,7 @@ type Verdict struct {
 	Unchecked string // why the check is incomplete
 }
 
-func (v *Verdict) note(err error) {
+func (v *Verdict) setError(err error) {
 	problem, known := errors.AsType[*action.Problem](err)
 	switch {
 	case known:
@@ -111,7 +111,7 @@ func CheckJobs(ctx context.Context, c *config.Config, api *node.Client, blockKey
 			v.Unchecked = "its key and permission can only be checked against the chain"
 		default:
 			v.Passed = "its key may send " + actionsText(job.Spec)
-			v.note(sender.Check(ctx, job.Spec))
+			v.setError(sender.Check(ctx, job.Spec))
 		}
 		all = append(all, v)
 	}
@@ -176,7 +176,7 @@ func CheckLastResort(ctx context.Context, c *config.Config, blockKeys []string, 
 	apis, key := lastresort.New(lastresort.Config{
 		LastResort: c.LastResort, BlockKeys: func() []string { return blockKeys }, Now: now,
 	}).Check(ctx)
-	if v.note(key); apis != nil && v.Hint == "" {
+	if v.setError(key); apis != nil && v.Hint == "" {
 		v.Warning, v.Hint = apis.Error(), "check last_resort.apis and last_resort.chain_id"
 	}
 	return v

@@ -6,7 +6,7 @@ import "roundtable/manager/localnode"
 func (m *manager) duty() (localnode.Duty, <-chan struct{}) {
 	s, changed := m.cluster.View()
 	id := m.cfg.Manager.ID
-	_, moves := s.HandoffOf(id)
-	needed := m.control.Holds(s.Lease) || moves || s.StandsStill(id, m.opts.Now().UnixMilli())
+	_, inHandoff := s.HandoffOf(id)
+	needed := m.control.Holds(s.Lease) || inHandoff || s.StandsStill(id, m.opts.Now().UnixMilli())
 	return localnode.Duty{Maintenance: s.Members[id].Maintenance, Needed: needed}, changed
 }

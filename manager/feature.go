@@ -97,7 +97,7 @@ func (m *manager) dutyFeatures() []feature {
 		m.beforeNodeOutage = m.drain
 		return []feature{{Name: "isolation", Extension: m.isolatedAlert}}
 	}
-	m.beforeNodeOutage = m.passOwnKey
+	m.beforeNodeOutage = m.transferOwnKey
 	return []feature{m.lastResort(), m.outsideView(), m.timelineFeature()}
 }
 
@@ -118,7 +118,7 @@ func (m *manager) openFeatures(s stage) func(context.Context) error {
 
 func (m *manager) openFeature(ctx context.Context, f feature) (err error) {
 	var loop func(context.Context) error
-	f.guard.call(func() { loop, err = f.Open(f.guard.catching(ctx)) })
+	f.guard.call(func() { loop, err = f.Open(f.guard.withPanicHandler(ctx)) })
 	if f.Essential && f.guard.stopped() {
 		return fmt.Errorf("manager: %s has panicked", f.Name)
 	}

@@ -32,8 +32,8 @@ func newGuard(report panics.Handler) *guard {
 
 func (g *guard) stopped() bool { return g.alive.Err() != nil }
 
-// catching returns a context in which panics.Recover stops the feature.
-func (g *guard) catching(ctx context.Context) context.Context {
+// withPanicHandler returns a context in which panics.Recover stops the feature.
+func (g *guard) withPanicHandler(ctx context.Context) context.Context {
 	return panics.WithHandler(ctx, g.onPanic)
 }
 
@@ -42,14 +42,14 @@ func (g *guard) call(f func()) {
 	if g.stopped() {
 		return
 	}
-	defer panics.Recover(g.catching(g.alive))
+	defer panics.Recover(g.withPanicHandler(g.alive))
 	f()
 }
 
 // run runs a loop until it returns or the feature stops. It does not wait for the loop of a stopped feature, which may
 // be waiting for the goroutine that panicked, and would keep this member from becoming leader again.
 func (g *guard) run(ctx context.Context, loop func(context.Context)) {
-	ctx, cancel := context.WithCancel(g.catching(ctx))
+	ctx, cancel := context.WithCancel(g.withPanicHandler(ctx))
 	defer cancel()
 	done := make(chan struct{})
 	go func() {

@@ -29,7 +29,7 @@ func (m *manager) jobsFeature() feature {
 func (m *manager) newJobs() *jobs.Jobs {
 	conf := jobs.Config{
 		Settings: m.config, Incarnation: m.incarnation, Cluster: m.cluster, Clock: m.control.Clock, Now: m.opts.Now,
-		Log: m.log.With(logkey.Part, "jobs"), Hold: m.hold(), FollowedBy: m.cluster.FollowedBy,
+		Log: m.log.With(logkey.Part, "jobs"), Hold: m.holdHook(), FollowedBy: m.cluster.FollowedBy,
 	}
 	if m.local != nil {
 		conf.Node, conf.BlockKeys = m.local.Client, m.local.BlockKeys

@@ -15,7 +15,7 @@ import (
 
 // addHandoffSteps adds the shutdown steps that hand production over.
 func (m *manager) addHandoffSteps(context.Context) error {
-	m.stack.push("finalizer key", control.PassKeyTime, m.passKey)
+	m.stack.push("finalizer key", control.PassKeyTime, m.transferKey)
 	m.stack.push("lease", leaseCloseTimeout, m.stepAside) // the API is still up and shows the progress
 	m.stack.push("readiness", time.Second, func(context.Context) error {
 		m.server.Drain()
@@ -43,7 +43,7 @@ func (m *manager) addStopDelaySteps(context.Context) error {
 	m.mayDelay.Store(true)
 	limit := func() time.Duration { return leaseCloseTimeout + m.config().Manager.StopDelay.D() + time.Second }
 	m.stack.pushWithTimeoutFunc("stop delay", limit, m.leave)
-	m.stack.push("finalizer key of the last producer", control.PassKeyTime, m.passKeyBeforeLease)
+	m.stack.push("finalizer key of the last producer", control.PassKeyTime, m.transferKeyBeforeLease)
 	m.stack.push("majority check", time.Second, m.warnOfLostMajority)
 	if m.opts.Keeper != nil {
 		m.stack.push("handoff for a reload", 3*leaseCloseTimeout, m.handOffForReload)
@@ -112,22 +112,22 @@ func (m *manager) leave(ctx context.Context) error {
 	return err
 }
 
-// passKeyBeforeLease and passKey are the shutdown steps before and after the lease is released. One of them keeps the
-// node voting until the active finalizer key has moved to another member. Normally that is passKey, because the handoff
-// is more urgent. But if no member will produce afterwards, the new key may need our blocks, and waiting for it would
-// cost slots.
-func (m *manager) passKeyBeforeLease(ctx context.Context) error {
+// transferKeyBeforeLease and transferKey are the shutdown steps before and after the lease is released. One of them
+// keeps the node voting until the active finalizer key has moved to another member. Normally that is transferKey,
+// because the handoff is more urgent. But if no member will produce afterwards, the new key may need our blocks, and
+// waiting for it would cost slots.
+func (m *manager) transferKeyBeforeLease(ctx context.Context) error {
 	s, _ := m.cluster.View()
 	standby := func(c control.Candidate) bool { return c.Fit && c.ID != s.Lease.Holder }
 	if m.control.Holds(s.Lease) && (s.Cluster.Maintenance || !slices.ContainsFunc(m.control.Candidates(), standby)) {
-		return m.passKey(ctx)
+		return m.transferKey(ctx)
 	}
 	return nil
 }
 
-func (m *manager) passKey(ctx context.Context) error {
+func (m *manager) transferKey(ctx context.Context) error {
 	if !m.opts.Keeper.KeepsNode() {
-		m.passKeyOnce.Do(func() { m.passOwnKey(ctx) })
+		m.transferKeyOnce.Do(func() { m.transferOwnKey(ctx) })
 	}
 	return nil
 }

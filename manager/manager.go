@@ -138,7 +138,7 @@ type manager struct {
 	local          *local           // nil for a witness
 	reading        *reading.Reading // nil except for a reader
 	usedTokens     tokenuse.Log
-	keeper         *security.CertManager // nil on a plain loopback cluster
+	certs          *security.CertManager // nil on a plain loopback cluster
 	gossipKeys     [][]byte              // the first one encrypts; nil on a plain loopback cluster
 	alarms         chan fsm.RaiseAlarm   // waiting to be added to the history
 	cluster        *cluster.Cluster
@@ -155,7 +155,7 @@ type manager struct {
 	service        service
 	// beforeNodeOutage moves the node's finalizer duty or clients to other members before the node stalls or stops.
 	beforeNodeOutage func(context.Context)
-	passKeyOnce      sync.Once
+	transferKeyOnce  sync.Once
 	mayDelay         atomic.Bool // the cluster is open, and the node does not stop with this manager
 
 	shared atomic.Pointer[sharedconf.Summary] // for this member's report
@@ -299,7 +299,7 @@ func (m *manager) openControl(context.Context) (err error) {
 		Last:          lastSettings(c.Manager.Home, m.log),
 		Keep:          func(s control.Settings) error { return saveSettings(c.Manager.Home, s) },
 		ConfigOK:      m.reload.ok.Load, Problems: m.problems,
-		Now: m.opts.Now, Log: m.log.With(logkey.Part, "control"), Hold: m.hold(),
+		Now: m.opts.Now, Log: m.log.With(logkey.Part, "control"), Hold: m.holdHook(),
 	}
 	if m.local != nil {
 		conf.Node, conf.Gate, conf.Repositories = m.local.Node, m.local.ControlGate(), m.local.backup.Repositories
@@ -316,8 +316,8 @@ func (m *manager) openControl(context.Context) (err error) {
 	return nil
 }
 
-// hold returns the hook that lets tests pause a sandbox at an exact step; nil outside a sandbox.
-func (m *manager) hold() func(step string) bool {
+// holdHook returns the hook that lets tests pause a sandbox at an exact step; nil outside a sandbox.
+func (m *manager) holdHook() func(step string) bool {
 	if !m.cfg.Sandbox {
 		return nil
 	}
@@ -331,7 +331,7 @@ func (m *manager) startNode(context.Context) error {
 	}
 	m.local.Saw, m.local.Mismatch, m.local.Heard = m.control.Saw, m.control.Mismatch, m.control.Heard
 	m.local.StopDelay = m.stopDelay
-	m.local.BeforeHalt(m.passOwnKey)
+	m.local.BeforeHalt(m.transferOwnKey)
 	m.pushBackground("node", func() time.Duration { return m.config().Node.StopLimit.D() + nodeStopMargin }, m.runNode)
 	return nil
 }
@@ -341,7 +341,7 @@ func (m *manager) openOperations(context.Context) (err error) {
 	conf := operations.Config{
 		ID: m.cfg.Manager.ID, Incarnation: m.incarnation, Cluster: m.cluster, Lease: m.control,
 		CurrentStepLimit: func() time.Duration { return m.config().Backup.StepLimit.D() },
-		Now:              m.opts.Now, Log: m.log.With(logkey.Part, "control"), Hold: m.hold(),
+		Now:              m.opts.Now, Log: m.log.With(logkey.Part, "control"), Hold: m.holdHook(),
 	}
 	if m.local != nil {
 		conf.Node, conf.Gate = m.local.Node, m.local.ControlGate()
@@ -371,16 +371,16 @@ func (m *manager) startControllers(context.Context) error {
 	return nil
 }
 
-// passOwnKey moves the active finalizer key away from this member, whose node is about to stop.
-func (m *manager) passOwnKey(ctx context.Context) { m.control.PassKey(ctx, m.cfg.Manager.ID) }
+// transferOwnKey moves the active finalizer key away from this member, whose node is about to stop.
+func (m *manager) transferOwnKey(ctx context.Context) { m.control.PassKey(ctx, m.cfg.Manager.ID) }
 
 // background runs f in a goroutine until the stack closes it; if f returns before that, the process exits.
-func (m *manager) background(name string, bound time.Duration, f func(context.Context) error) {
-	m.pushBackground(name, func() time.Duration { return bound }, f)
+func (m *manager) background(name string, timeout time.Duration, f func(context.Context) error) {
+	m.pushBackground(name, func() time.Duration { return timeout }, f)
 }
 
 // pushBackground is background with a timeout that is computed at close time.
-func (m *manager) pushBackground(name string, bound func() time.Duration, f func(context.Context) error) {
+func (m *manager) pushBackground(name string, timeout func() time.Duration, f func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() {
@@ -394,7 +394,7 @@ func (m *manager) pushBackground(name string, bound func() time.Duration, f func
 		}
 		done <- err
 	}()
-	m.stack.pushWithTimeoutFunc(name, bound, func(bounded context.Context) error {
+	m.stack.pushWithTimeoutFunc(name, timeout, func(bounded context.Context) error {
 		cancel()
 		select {
 		case err := <-done:
@@ -418,8 +418,8 @@ func (m *manager) openCluster(ctx context.Context) error {
 		SnapshotThreshold: uint64(c.Raft.SnapshotThreshold), TrailingLogs: uint64(c.Raft.TrailingLogs),
 		Admit: m.control.Admit, Alerts: m.sharedAlerts, OnFatal: m.giveUp, Now: m.opts.Now, Log: m.log,
 	}
-	if m.keeper != nil {
-		conf.TLS = m.keeper
+	if m.certs != nil {
+		conf.TLS = m.certs
 	}
 	if c.Sandbox {
 		conf.Hold = stallFile(os.Getenv(EnvStall))
@@ -433,12 +433,12 @@ func (m *manager) openCluster(ctx context.Context) error {
 	}
 	m.hasCluster.Store(true)
 	m.stack.push("cluster", clusterCloseTimeout, m.cluster.Close)
-	if m.keeper != nil {
-		m.keeper.Know(func(member string) int64 {
+	if m.certs != nil {
+		m.certs.Know(func(member string) int64 {
 			state, _ := m.cluster.View()
 			return state.Admitted(member)
 		})
-		m.background("certificates", time.Second, m.keeper.Run)
+		m.background("certificates", time.Second, m.certs.Run)
 	}
 	m.background("alarms", time.Second, m.recordAlarms)
 	wiring.SetCluster(m.control, m.cluster)

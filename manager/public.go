@@ -42,11 +42,11 @@ func (m *manager) publicFeature() feature {
 	if m.cfg.MaySign() {
 		opens = afterLease
 	}
-	refusals := new(rejectionLog)
+	rejections := new(rejectionLog)
 	return feature{
-		Name: "public api", Stage: opens, CloseTime: publicCloseTimeout, Extension: refusals.extension,
+		Name: "public api", Stage: opens, CloseTime: publicCloseTimeout, Extension: rejections.extension,
 		Run: func(ctx context.Context) {
-			refusals.follow(ctx, func() map[string]uint64 { return server().Metrics().Requests })
+			rejections.follow(ctx, func() map[string]uint64 { return server().Metrics().Requests })
 		},
 		Open: func(ctx context.Context) (func(context.Context) error, error) { return m.listenPublic(ctx, server()) },
 		Expose: func(c *api.Config, g *guard) {

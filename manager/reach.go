@@ -34,7 +34,7 @@ func (m *manager) reachFeature() feature {
 		failures := map[string]int{}
 		var watch linkWatch
 		for ctx.Err() == nil {
-			r := &sample{Reach: health.Reach{Unreached: m.unreached(ctx, failures), CAKey: m.hasCAKey()}}
+			r := &sample{Reach: health.Reach{Unreached: m.unreachableMembers(ctx, failures), CAKey: m.hasCAKey()}}
 			if m.local != nil {
 				r.started = m.local.Supervisor.Status().StartedAt
 				r.Node, r.Links = addressTag(announcedAddress(m.config().Node.P2P)), m.links(ctx, &watch, r.started)
@@ -59,9 +59,9 @@ func (m *manager) reachFeature() feature {
 	return feature{Name: "reach", Run: run, Report: func(c *control.Config, g *guard) { c.Reach = guarded(g, report) }}
 }
 
-// unreached returns the members that have failed two probes in a row. Followers do not talk to each other, so a
-// firewall between them would otherwise go unnoticed until the leader dies.
-func (m *manager) unreached(ctx context.Context, failures map[string]int) (ids []string) {
+// unreachableMembers returns the members that have failed two probes in a row. Followers do not talk to each other, so
+// a firewall between them would otherwise go unnoticed until the leader dies.
+func (m *manager) unreachableMembers(ctx context.Context, failures map[string]int) (ids []string) {
 	s, _ := m.cluster.View()
 	for _, id := range s.MemberIDs() {
 		if id == m.cfg.Manager.ID || m.cluster.Peers()[id].Alive && m.cluster.Reaches(ctx, id) {

@@ -69,7 +69,7 @@ func (w *linkWatch) sample(in linkInput) *health.Links {
 	all := slices.Collect(maps.Values(answers))
 	w.hasDialed = w.hasDialed || slices.Contains(all, byOutsider)
 	links.Unanswered = links.Incoming && (w.hasDialed || slices.Contains(all, byNobody))
-	if links.Misdialed = misdialed(w.replaced, answers); links.Misdialed == "" {
+	if links.Misdialed = misdialedAddress(w.replaced, answers); links.Misdialed == "" {
 		w.replaced = nil
 	}
 	clients, limit := in.clients()
@@ -82,9 +82,9 @@ func (w *linkWatch) sample(in linkInput) *health.Links {
 	return links
 }
 
-// misdialed returns one of the new addresses if they replaced a working peer and none of them answers; otherwise "". A
-// node with many working peers can afford to lose one.
-func misdialed(before, now map[string]answer) (address string) {
+// misdialedAddress returns one of the new addresses if they replaced a working peer and none of them answers; otherwise
+// "". A node with many working peers can afford to lose one.
+func misdialedAddress(before, now map[string]answer) (address string) {
 	working := slices.DeleteFunc(slices.Collect(maps.Values(now)), func(who answer) bool { return who != byOutsider })
 	if len(working) >= manyPeers {
 		return ""

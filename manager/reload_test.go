@@ -332,9 +332,9 @@ func TestRunningManagerReloads(t *testing.T) {
 	if level.Level() != slog.LevelDebug || !slices.Equal(live.m.reload.Pending(), []string{"lease.slots"}) || live.m.config().Lease.Slots != 4 {
 		t.Errorf("log level %s, %q wait", level.Level(), live.m.reload.Pending())
 	}
-	for deadline := time.Now().Add(30 * time.Second); !slices.Contains(live.m.keeper.Status().Hosts, "lb.example"); {
+	for deadline := time.Now().Add(30 * time.Second); !slices.Contains(live.m.certs.Status().Hosts, "lb.example"); {
 		if time.Now().After(deadline) {
-			t.Fatalf("the certificate is good for %q", live.m.keeper.Status().Hosts)
+			t.Fatalf("the certificate is good for %q", live.m.certs.Status().Hosts)
 		}
 		<-time.After(10 * time.Millisecond)
 	}

@@ -32,7 +32,7 @@ func (m *manager) openSecurity() error {
 	if m.gossipKeys, err = security.ParseGossipKeys(text); err != nil {
 		return fmt.Errorf("manager: tls.gossip_key: %w", err)
 	}
-	m.keeper, err = security.Open(security.Config{
+	m.certs, err = security.Open(security.Config{
 		Files: Files(c), Member: c.Manager.ID, Hosts: c.Hosts(), Renew: c.TLS.Renew, Ask: m.requestCertificate,
 		Now: m.opts.Now, Log: m.log.With(logkey.Part, "tls"),
 	})
@@ -49,24 +49,24 @@ func Files(c *config.Config) security.Files {
 
 // certificate returns when this member's certificate expires, and its problem, if any.
 func (m *manager) certificate() (ends time.Time, problem string) {
-	s := m.keeper.Status()
+	s := m.certs.Status()
 	return s.NotAfter, s.Problem
 }
 
-// secure wraps the API's listener in TLS, verifying client certificates if presented. Its counterpart, client, verifies
-// other members by their ids.
-func (m *manager) secure(listener net.Listener, refused func(reason string)) net.Listener {
-	if m.keeper == nil {
+// wrapTLS wraps the API's listener in TLS, verifying client certificates if presented. Its counterpart, client,
+// verifies other members by their ids.
+func (m *manager) wrapTLS(listener net.Listener, refused func(reason string)) net.Listener {
+	if m.certs == nil {
 		return listener
 	}
-	return tls.NewListener(listener, m.keeper.API(refused))
+	return tls.NewListener(listener, m.certs.API(refused))
 }
 
 func (m *manager) client() *http.Client {
-	if m.keeper == nil {
+	if m.certs == nil {
 		return &http.Client{Transport: &http.Transport{IdleConnTimeout: time.Minute}}
 	}
-	return &http.Client{Transport: m.keeper.Transport(m.memberAt)}
+	return &http.Client{Transport: m.certs.Transport(m.memberAt)}
 }
 
 // memberAt returns the member whose API is at address.

@@ -104,7 +104,7 @@ func (p *credentialProbe) try(ctx context.Context, own sharedconf.Digest) {
 }
 
 // storeRefusesCredentials makes one request to each repository.
-func (m *manager) storeRefusesCredentials(ctx context.Context) (refused bool, unknown error) {
+func (m *manager) storeRefusesCredentials(ctx context.Context) (refused bool, probeErr error) {
 	refusals := []store.Code{store.BadEnv, store.Credentials, store.Permission}
 	settings := m.config().Backup
 	for _, name := range settings.Writable() {
@@ -112,9 +112,9 @@ func (m *manager) storeRefusesCredentials(ctx context.Context) (refused bool, un
 		if p, ok := errors.AsType[*store.Problem](err); ok && slices.Contains(refusals, p.Code) {
 			return true, nil
 		}
-		unknown = errors.Join(unknown, err)
+		probeErr = errors.Join(probeErr, err)
 	}
-	return false, unknown
+	return false, probeErr
 }
 
 func tryStore(ctx context.Context, url, envFile string) (err error) {

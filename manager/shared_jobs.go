@@ -80,7 +80,7 @@ func isUnder(path string, dirs ...string) bool {
 }
 
 // chainRefusesJobKeys checks this member's keys against the permissions on the chain.
-func (m *manager) chainRefusesJobKeys(ctx context.Context) (refused bool, unknown error) {
+func (m *manager) chainRefusesJobKeys(ctx context.Context) (refused bool, probeErr error) {
 	state, _ := m.cluster.View()
 	sender := action.New(action.Config{Node: m.local.Client, Dir: m.cfg.Jobs.Dir, BlockKeys: m.local.BlockKeys})
 	for _, job := range movableJobs(state) {
@@ -91,9 +91,9 @@ func (m *manager) chainRefusesJobKeys(ctx context.Context) (refused bool, unknow
 		if _, ok := errors.AsType[*action.Problem](err); ok {
 			return true, nil
 		}
-		unknown = errors.Join(unknown, err)
+		probeErr = errors.Join(probeErr, err)
 	}
-	return false, unknown
+	return false, probeErr
 }
 
 // SharedJobFiles returns the files that another member needs to run a home's jobs: the jobs folder's contents, and keys

@@ -20,20 +20,20 @@ type stack struct {
 }
 
 type part struct {
-	name  string
-	bound func() time.Duration
-	close func(context.Context) error
+	name    string
+	timeout func() time.Duration
+	close   func(context.Context) error
 }
 
-func (s *stack) push(name string, bound time.Duration, f func(context.Context) error) {
-	s.pushWithTimeoutFunc(name, func() time.Duration { return bound }, f)
+func (s *stack) push(name string, timeout time.Duration, f func(context.Context) error) {
+	s.pushWithTimeoutFunc(name, func() time.Duration { return timeout }, f)
 }
 
 // pushWithTimeoutFunc is push with a timeout that is computed at close time.
-func (s *stack) pushWithTimeoutFunc(name string, bound func() time.Duration, f func(context.Context) error) {
+func (s *stack) pushWithTimeoutFunc(name string, timeout func() time.Duration, f func(context.Context) error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.parts = append(s.parts, part{name, bound, f})
+	s.parts = append(s.parts, part{name, timeout, f})
 }
 
 // close closes all parts. Once ctx is done, each remaining part gets only a short timeout.
@@ -48,7 +48,7 @@ func (s *stack) close(ctx context.Context) error {
 		p := s.parts[len(s.parts)-1]
 		s.parts = s.parts[:len(s.parts)-1]
 		s.mu.Unlock()
-		bounded, cancel := context.WithTimeout(ctx, p.bound())
+		bounded, cancel := context.WithTimeout(ctx, p.timeout())
 		if ctx.Err() != nil {
 			cancel()
 			bounded, cancel = context.WithTimeout(context.WithoutCancel(ctx), time.Second)

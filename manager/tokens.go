@@ -65,7 +65,7 @@ func (m *manager) seedTokens() {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if !m.propose(ctx, list) {
+		if !m.proposeTokens(ctx, list) {
 			return
 		}
 		if err := errors.Join(os.Remove(filepath.Join(home, tokensFile)), durable.Sync(home)); err != nil {
@@ -81,8 +81,8 @@ func (m *manager) seedTokens() {
 	})
 }
 
-// propose adds the tokens to the state, retrying as needed. It returns false if ctx ends or a token is refused.
-func (m *manager) propose(ctx context.Context, list []fsm.Token) bool {
+// proposeTokens adds the tokens to the state, retrying as needed. It returns false if ctx ends or a token is refused.
+func (m *manager) proposeTokens(ctx context.Context, list []fsm.Token) bool {
 	retry := time.NewTicker(seedRetryInterval)
 	defer retry.Stop()
 	last := ""

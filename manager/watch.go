@@ -32,7 +32,7 @@ func (m *manager) watchdogFeature() feature {
 		Open: func(context.Context) (func(context.Context) error, error) { return dog().Run, nil },
 		Report: func(c *control.Config, g *guard) {
 			seen := guarded(g, dog().Seen)
-			c.Watch = func() health.Watch { return m.withKept(seen()) }
+			c.Watch = func() health.Watch { return m.withRetainedData(seen()) }
 		},
 		Expose: func(c *api.Config, g *guard) {
 			local, disks := c.Local, guarded(g, dog().Disks)
@@ -49,8 +49,8 @@ func withDisks(l api.Local, disks []watchdog.Space) api.Local {
 	return l
 }
 
-// withKept adds the node's retained history and set-aside data to the watchdog's report.
-func (m *manager) withKept(w health.Watch) health.Watch {
+// withRetainedData adds the node's retained history and set-aside data to the watchdog's report.
+func (m *manager) withRetainedData(w health.Watch) health.Watch {
 	k := m.local.backup.Kept()
 	w.Kept = health.Kept{Folders: k.Folders, Dir: k.Dir, What: k.What, MiB: (k.Bytes + 1<<20 - 1) >> 20}
 	w.History = m.local.backup.History()
