@@ -79,7 +79,7 @@ func (s *Sender) blockAt(ctx context.Context, info node.Info, at int64) (low, hi
 
 // searchSpan tries to prove that a run has not taken effect: its whole span is irreversible, and no block contains a
 // matching action [J6]. It returns why the proof failed, or "".
-func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubt string, err error) {
+func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubtReason string, err error) {
 	var final, seen uint32         // the last block read while irreversible, and the last read at all
 	last := uint32(math.MaxUint32) // end of the span; the bound gets looser as the node drops blocks
 	for {
@@ -184,17 +184,17 @@ func (r *run) rejectsDuplicates(ctx context.Context, info node.Info, d draft, ac
 // ruleOutDuplicate allows a run marked MayRepeat to sign if the chain shows that it is not a duplicate. Otherwise it
 // returns the attempt's ending.
 func (r *run) ruleOutDuplicate(ctx context.Context, job fsm.Job) error {
-	doubt, err := r.searchSpan(ctx, job)
-	if err == nil && doubt != "" {
-		err = r.probeContract(ctx, job, doubt)
+	doubtReason, err := r.searchSpan(ctx, job)
+	if err == nil && doubtReason != "" {
+		err = r.probeContract(ctx, job, doubtReason)
 	}
 	if err != nil {
 		return err
 	}
-	cmd := fsm.ClearFiring{ID: job.Spec.ID, Attempt: r.attempt.Work.Attempt, Unproven: doubt != ""}
+	cmd := fsm.ClearFiring{ID: job.Spec.ID, Attempt: r.attempt.Work.Attempt, Unproven: doubtReason != ""}
 	if state, _ := r.cfg.Cluster.View(); cmd.Unproven && state.Understood(cmd) != nil {
 		if triggersAction(state, job.Spec.ID) { // until the upgrade is finalized, that action would lose the flag
-			return r.inDoubt(job, doubt)
+			return r.inDoubtEnding(job, doubtReason)
 		}
 		cmd.Unproven = false
 	}
@@ -215,7 +215,7 @@ func triggersAction(state *fsm.State, id string) bool {
 
 // probeContract returns nil if the action would succeed now and its contract would reject a duplicate. A run with
 // nothing to send yet ends normally, without an alert.
-func (r *run) probeContract(ctx context.Context, job fsm.Job, doubt string) error {
+func (r *run) probeContract(ctx context.Context, job fsm.Job, doubtReason string) error {
 	d, actions, err := r.actions(ctx, job.Spec)
 	if err != nil {
 		return err
@@ -230,14 +230,14 @@ func (r *run) probeContract(ctx context.Context, job fsm.Job, doubt string) erro
 	if guarded, err := r.rejectsDuplicates(ctx, info, d, actions); guarded || err != nil {
 		return err
 	}
-	return r.inDoubt(job, doubt)
+	return r.inDoubtEnding(job, doubtReason)
 }
 
-// inDoubt returns the ending for an attempt that could not rule out a duplicate.
-func (r *run) inDoubt(job fsm.Job, doubt string) error {
+// inDoubtEnding returns the ending for an attempt that could not rule out a duplicate.
+func (r *run) inDoubtEnding(job fsm.Job, doubtReason string) error {
 	cause := "the job's file is older than this cluster's log"
 	if state, _ := r.cfg.Cluster.View(); state.Unrecorded.Until != 0 || !state.Jobs[job.Spec.ID].NeedsProof() {
 		cause = "the cluster was down or lost a part of its log"
 	}
-	return ending{fsm.EndInDoubt, fmt.Sprintf("%s, and %s", cause, doubt)}
+	return ending{fsm.EndInDoubt, fmt.Sprintf("%s, and %s", cause, doubtReason)}
 }

@@ -97,8 +97,8 @@ func (r *recent) firstAfter(num uint32) uint32 {
 	return first
 }
 
-// keep evicts the irreversible blocks that are not needed to search for these transactions.
-func (r *recent) keep(unresolved []fsm.Transaction, lib uint32) {
+// evictUnneeded evicts the irreversible blocks that are not needed to search for these transactions.
+func (r *recent) evictUnneeded(unresolved []fsm.Transaction, lib uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	needed := map[uint32]bool{}
@@ -137,7 +137,7 @@ func (s *Sender) Follow(ctx context.Context) {
 		pause := time.Second // for a node that has a block log, or is not responding
 		if info, err := s.cfg.Node.Info(ctx); err == nil && prunesQuickly(info) {
 			s.recent.read(ctx, info)
-			s.recent.keep(unresolved, info.LIBNum)
+			s.recent.evictUnneeded(unresolved, info.LIBNum)
 			pause = followInterval
 		}
 		_ = clock.Sleep(ctx, pause) // the loop checks ctx

@@ -42,9 +42,9 @@ type search struct {
 // expired reports whether the transaction is in none of the blocks read, and cannot be in a later one.
 func (s *search) expired() bool { return !s.found && s.time > s.tx.Expires }
 
-// upTo continues the search up to the last irreversible block. It skips blocks that the node has dropped, and stops at
-// any other unreadable block.
-func (s *search) upTo(ctx context.Context, seen node.Info) error {
+// advanceTo continues the search up to the last irreversible block. It skips blocks that the node has dropped, and
+// stops at any other unreadable block.
+func (s *search) advanceTo(ctx context.Context, seen node.Info) error {
 	if len(s.tx.Packed) < headerSize {
 		return errors.New("the committed transaction is truncated")
 	}

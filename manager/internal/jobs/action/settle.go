@@ -79,7 +79,7 @@ func (r *run) advance(ctx context.Context, d *delivery) error {
 			return err
 		}
 	}
-	return d.upTo(ctx, info)
+	return d.advanceTo(ctx, info)
 }
 
 // send submits the committed bytes. The response is never conclusive: an accepted transaction may be lost in a fork,
