@@ -53,7 +53,7 @@ func (e *Executor) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 	if errors.Is(err, ErrChanged) {
 		return runner.Result{End: fsm.EndLater, Text: err.Error()}
 	}
-	return reports.verdict(err)
+	return reports.finalResult(err)
 }
 
 // Data runs the program of an action job, and returns its stdout.

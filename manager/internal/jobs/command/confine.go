@@ -59,7 +59,7 @@ func start(p plan) (pid int, err error) {
 		return 0, fmt.Errorf("cannot start the command: %w", errno)
 	}
 	_ = unix.Close(failures[1])
-	if err := limit(pid, p.Memory, files); err != nil {
+	if err := applyLimits(pid, p.Memory, files); err != nil {
 		return pid, err
 	}
 	if _, err := unix.Write(release[1], []byte{1}); err != nil {
@@ -72,11 +72,11 @@ func start(p plan) (pid int, err error) {
 	return pid, fmt.Errorf("cannot %s: %w", calls[failed.Index].purpose, syscall.Errno(failed.Errno))
 }
 
-// limit sets a waiting child's group, priority and memory limit, and grants it its /proc folder.
+// applyLimits sets a waiting child's group, priority and memory limit, and grants it its /proc folder.
 //
 // The limit applies to writable private memory. Limiting the address space would break Go and Java programs, which
 // reserve far more than they use.
-func limit(pid int, memory uint64, files ruleset) error {
+func applyLimits(pid int, memory uint64, files ruleset) error {
 	const nice, idle = 19, proc.IOPrioClassIdle << proc.IOPrioClassShift
 	_ = node.Expendable(pid)                                                               // some containers forbid it
 	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, proc.IOPrioWhoProcess, uintptr(pid), idle) // may be unsupported
@@ -112,22 +112,24 @@ func childCalls(p plan, files ruleset, release [2]int, pins *runtime.Pinner) ([]
 	}
 	add("start the command", unix.SYS_PRCTL, unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL))
 	add("start the command", unix.SYS_CLOSE, uintptr(release[1]))
-	add("start the command", unix.SYS_READ, uintptr(release[0]), pinned(pins, new(byte)), 1)
+	add("start the command", unix.SYS_READ, uintptr(release[0]), pinnedAddr(pins, new(byte)), 1)
 	add("keep the command from gaining privileges", unix.SYS_PRCTL, unix.PR_SET_NO_NEW_PRIVS, 1)
 	if files.enforced() {
 		add("confine the command with Landlock", unix.SYS_LANDLOCK_RESTRICT_SELF, files.fd)
 	}
 	if seccompAvailable() == nil {
 		add("confine the command with seccomp", unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER,
-			pinned(pins, socketFilter()))
+			pinnedAddr(pins, socketFilter()))
 	}
 	// A manager running as root has capabilities. With no_new_privs, exec does not restore them. Other managers must
 	// not try: the systemd unit forbids capset.
 	header, held := &unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, [2]unix.CapUserData{}
 	if unix.Capget(header, &held[0]) != nil || held[0].Permitted|held[1].Permitted != 0 {
-		add("drop the command's capabilities", unix.SYS_CAPSET, pinned(pins, header), pinned(pins, new([2]unix.CapUserData)))
+		add("drop the command's capabilities", unix.SYS_CAPSET,
+			pinnedAddr(pins, header), pinnedAddr(pins, new([2]unix.CapUserData)))
 	}
-	add("run "+p.Program, unix.SYS_EXECVE, pinned(pins, program), pinned(pins, &args[0]), pinned(pins, &env[0]))
+	add("run "+p.Program, unix.SYS_EXECVE,
+		pinnedAddr(pins, program), pinnedAddr(pins, &args[0]), pinnedAddr(pins, &env[0]))
 	return calls, nil
 }
 

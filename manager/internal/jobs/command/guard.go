@@ -62,13 +62,13 @@ func (g Guard) rules(p plan, c spec.Command, temp string) ([]rule, error) {
 	for _, pattern := range systemFiles {
 		paths, _ := filepath.Glob(pattern) // the patterns are valid
 		for _, path := range paths {
-			r.read(nodedirs.Resolve(path))
+			r.grantRead(nodedirs.Resolve(path))
 		}
 	}
 	for _, arg := range p.Args[1:] {
 		info, err := os.Stat(arg)
 		if err == nil && info.Mode().IsRegular() && (nodedirs.Within(arg, g.Jobs) || nodedirs.Within(arg, jobs)) {
-			r.read(nodedirs.Resolve(arg))
+			r.grantRead(nodedirs.Resolve(arg))
 		}
 	}
 	err := r.addRequested(p, c)
@@ -88,11 +88,11 @@ func (r *ruleList) addRequested(p plan, c spec.Command) error {
 	for _, path := range append([]string{p.Program}, c.Read...) {
 		switch target := nodedirs.Resolve(path); {
 		case nodedirs.Within(target, own):
-		case r.secret(target):
+		case r.isSecret(target):
 			return fmt.Errorf("a command may not read %s, which is among the manager's own files and keys; "+
 				"put what it needs into the jobs folder", path)
 		default:
-			r.read(target)
+			r.grantRead(target)
 		}
 	}
 	for _, path := range c.Write {
@@ -113,8 +113,8 @@ func (r *ruleList) addRequested(p plan, c spec.Command) error {
 	return nil
 }
 
-// secret reports whether a path is inside a secret folder, and not in a shared subfolder.
-func (r *ruleList) secret(path string) bool {
+// isSecret reports whether a path is inside a secret folder, and not in a shared subfolder.
+func (r *ruleList) isSecret(path string) bool {
 	return slices.ContainsFunc(r.secrets, func(secret string) bool {
 		return nodedirs.Within(path, secret) && !slices.ContainsFunc(r.shared, func(shared string) bool {
 			return shared != secret && nodedirs.Within(shared, secret) && nodedirs.Within(path, shared)
@@ -122,10 +122,10 @@ func (r *ruleList) secret(path string) bool {
 	})
 }
 
-// read grants read access to a path, minus any secrets in it. Landlock has no deny rules, so a folder that contains a
-// secret is granted entry by entry. So is the jobs folder, which may gain a key while the command runs.
-func (r *ruleList) read(path string) {
-	if r.secret(path) {
+// grantRead grants read access to a path, minus any secrets in it. Landlock has no deny rules, so a folder that
+// contains a secret is granted entry by entry. So is the jobs folder, which may gain a key while the command runs.
+func (r *ruleList) grantRead(path string) {
+	if r.isSecret(path) {
 		return
 	}
 	split, listable := nodedirs.Within(r.jobs, path), true
@@ -145,7 +145,7 @@ func (r *ruleList) read(path string) {
 	}
 	for _, e := range entries {
 		if e.Type()&os.ModeSymlink == 0 {
-			r.read(filepath.Join(path, e.Name()))
+			r.grantRead(filepath.Join(path, e.Name()))
 		}
 	}
 }

@@ -45,8 +45,8 @@ func landlockVersion() (int, error) {
 	}
 }
 
-// handled returns the access rights that a Landlock version can restrict.
-func handled(version int) unix.LandlockRulesetAttr {
+// handledAccess returns the access rights that a Landlock version can restrict.
+func handledAccess(version int) unix.LandlockRulesetAttr {
 	attr := unix.LandlockRulesetAttr{Handled_access_fs: unix.LANDLOCK_ACCESS_FS_REFER - 1}
 	if version >= 2 {
 		attr.Handled_access_fs |= unix.LANDLOCK_ACCESS_FS_REFER
@@ -75,7 +75,7 @@ func newRuleset(rules []rule) (ruleset, error) {
 	if err != nil {
 		return ruleset{}, nil //nolint:nilerr // Unconfined reports it
 	}
-	attr := handled(version)
+	attr := handledAccess(version)
 	fd, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, uintptr(unsafe.Pointer(&attr)), unsafe.Sizeof(attr), 0)
 	if errno != 0 {
 		return ruleset{}, errno

@@ -76,7 +76,7 @@ func supervise(p plan, orders io.Reader, notices *json.Encoder) error {
 	if pid == 0 {
 		return err
 	}
-	t := &tree{first: pid}
+	t := &tree{rootPID: pid}
 	defer t.kill()
 	if err != nil {
 		return err

@@ -38,7 +38,7 @@ type output struct {
 
 func newOutput(log io.Writer, limit uint64, stdout func(line []byte, truncated bool) error) *output {
 	o := &output{log: log, limit: limit, failed: make(chan struct{})}
-	o.stdout, o.stderr = lineWriter{output: o, onLine: stdout}, lineWriter{output: o, onLine: o.remember}
+	o.stdout, o.stderr = lineWriter{output: o, onLine: stdout}, lineWriter{output: o, onLine: o.recordStderr}
 	return o
 }
 
@@ -49,7 +49,7 @@ func (o *output) fail(err error) {
 	}
 }
 
-func (o *output) remember(line []byte, _ bool) error {
+func (o *output) recordStderr(line []byte, _ bool) error {
 	if line = bytes.TrimSpace(line); len(line) > 0 {
 		o.last = append(o.last[max(len(o.last)-maxTailLines+1, 0):], string(line))
 		switch text := o.last[len(o.last)-1]; {

@@ -74,8 +74,8 @@ func (r *reports) parse(text []byte, truncated bool) (w wire.WorkReport, err err
 	return w, err
 }
 
-// verdict returns the attempt's result. err is why the program failed, if it did.
-func (r *reports) verdict(err error) runner.Result {
+// finalResult returns the attempt's result. err is why the program failed, if it did.
+func (r *reports) finalResult(err error) runner.Result {
 	switch {
 	case r.refused != nil:
 		return runner.Failed(r.refused)

@@ -14,9 +14,9 @@ import (
 
 // tree is the launcher's view of a program and its descendants. The launcher adopts orphans, so none can escape.
 type tree struct {
-	first  int // the program's pid and process group
-	exited bool
-	status unix.WaitStatus
+	rootPID int // the program's pid and process group
+	exited  bool
+	status  unix.WaitStatus
 }
 
 // reap reaps the children that have exited, and reports whether any remain.
@@ -29,7 +29,7 @@ func (t *tree) reap() (left bool) {
 			return false
 		case pid == 0:
 			return true
-		case pid == t.first && !t.exited:
+		case pid == t.rootPID && !t.exited:
 			t.exited, t.status = true, status
 		}
 	}
@@ -44,7 +44,7 @@ func (t *tree) signal(signal unix.Signal) {
 // kill kills all processes and waits for them.
 func (t *tree) kill() {
 	if !t.exited { // once it has exited, the pid may have been reused
-		_ = unix.Kill(-t.first, unix.SIGKILL)
+		_ = unix.Kill(-t.rootPID, unix.SIGKILL)
 	}
 	pause := backoff.Backoff{First: time.Millisecond, Max: time.Second}
 	for t.reap() {
