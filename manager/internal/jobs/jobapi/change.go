@@ -49,7 +49,7 @@ func (s *server) add(r *api.Request) (api.Response, error) {
 	if err != nil {
 		return api.Response{}, err
 	}
-	resp, err := s.changed(index, job.ID, strings.Join(warnings, "; "))
+	resp, err := s.changeResponse(index, job.ID, strings.Join(warnings, "; "))
 	resp.Status, resp.Location = http.StatusCreated, "/cluster/jobs/"+job.ID
 	return resp, err
 }
@@ -84,7 +84,7 @@ func (s *server) checkJob(ctx context.Context, job fsm.JobSpec) error {
 		return nil
 	}
 	if s.Check == nil {
-		return s.unchecked("it has no node")
+		return s.uncheckedError("it has no node")
 	}
 	err := s.Check(ctx, job)
 	if err == nil || errors.Is(err, action.ErrRefusedNow) {
@@ -95,14 +95,14 @@ func (s *server) checkJob(ctx context.Context, job fsm.JobSpec) error {
 		text, hint = problem.Text, cmp.Or(problem.Hint, hint)
 	}
 	if errors.Is(err, action.ErrUnchecked) || ctx.Err() != nil {
-		return s.unchecked(text)
+		return s.uncheckedError(text)
 	}
 	message := fmt.Sprintf("%s checked the action: %s", s.self, text)
 	return &wire.Error{Status: http.StatusBadRequest, Code: wire.CodeJobCheck, Message: message, Hint: hint}
 }
 
-// unchecked returns a 503, so that a client with several addresses tries the next member.
-func (s *server) unchecked(reason string) error {
+// uncheckedError returns a 503, so that a client with several addresses tries the next member.
+func (s *server) uncheckedError(reason string) error {
 	return &wire.Error{
 		Status: http.StatusServiceUnavailable, Code: wire.CodeJobUnchecked,
 		Message: fmt.Sprintf("%s cannot check the action's key, permission and data: %s", s.self, reason),
@@ -128,8 +128,8 @@ func (s *server) firstDue(job fsm.JobSpec) (int64, error) {
 	return due, nil
 }
 
-// changed builds the response to a job change.
-func (s *server) changed(index uint64, id, warning string) (api.Response, error) {
+// changeResponse builds the response to a job change.
+func (s *server) changeResponse(index uint64, id, warning string) (api.Response, error) {
 	state := s.state()
 	j, err := findJob(state, id)
 	if err != nil { // it has been removed in the meantime
@@ -175,7 +175,7 @@ func (s *server) update(r *api.Request) (api.Response, error) {
 	if err != nil {
 		return api.Response{}, err
 	}
-	return s.changed(index, r.PathValue("id"), "")
+	return s.changeResponse(index, r.PathValue("id"), "")
 }
 
 // settle resolves a run whose outcome is unknown.
@@ -193,7 +193,7 @@ func (s *server) settle(r *api.Request) (api.Response, error) {
 	if err != nil {
 		return api.Response{}, err
 	}
-	return s.changed(index, r.PathValue("id"), "")
+	return s.changeResponse(index, r.PathValue("id"), "")
 }
 
 func (s *server) remove(r *api.Request) (api.Response, error) {
@@ -240,7 +240,7 @@ func (s *server) queue(r *api.Request, blocks wire.RedoRequest) (api.Response, e
 		return resp, nil
 	}
 	state, finished := s.await(r.Context(), wait, func(state *fsm.State) bool {
-		return !pending(state.Jobs[run.Job], run.Request)
+		return !isPending(state.Jobs[run.Job], run.Request)
 	})
 	if !finished {
 		return resp, nil
@@ -259,8 +259,8 @@ func (s *server) queue(r *api.Request, blocks wire.RedoRequest) (api.Response, e
 	}
 }
 
-// pending reports whether a requested run is still queued or in progress.
-func pending(j fsm.Job, request uint64) bool {
+// isPending reports whether a requested run is still queued or in progress.
+func isPending(j fsm.Job, request uint64) bool {
 	return j.Firing != nil && j.Firing.Trigger.Index == request ||
 		slices.ContainsFunc(j.Queue, func(t fsm.Trigger) bool { return t.Index == request })
 }

@@ -102,7 +102,7 @@ func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Wor
 		if err := r.Recheck(); err != nil {
 			return nil, err
 		}
-		if work := c.repeated(state); work != nil {
+		if work := c.alreadyClaimed(state); work != nil {
 			return work, nil
 		}
 		leader, _ := s.cluster.Leader()
@@ -182,8 +182,8 @@ func (c claimant) stale(state *fsm.State, now time.Time) bool {
 	return !c.registered(state) || now.Sub(time.UnixMilli(state.Workers[c.Name].Seen)).Abs() >= renewInterval
 }
 
-// repeated returns the work claimed by an earlier request with the same key, unless that work has started.
-func (c claimant) repeated(state *fsm.State) *wire.Work {
+// alreadyClaimed returns the work claimed by an earlier request with the same key, unless that work has started.
+func (c claimant) alreadyClaimed(state *fsm.State) *wire.Work {
 	j, p, busy := state.WorkOf(c.Name)
 	if !busy || c.key == "" || p.Attempt.On.Incarnation != c.key || p.Attempt.Order != 0 || !c.registered(state) {
 		return nil

@@ -23,11 +23,11 @@ const (
 
 // logs collects the newest matching output from each member, since output never leaves the member that ran the job.
 func (s *server) logs(r *api.Request) (api.Response, error) {
-	firing, err := number(r, "firing")
+	firing, err := queryNumber(r, "firing")
 	if err != nil {
 		return api.Response{}, err
 	}
-	attempt, err := number(r, "attempt")
+	attempt, err := queryNumber(r, "attempt")
 	if err != nil {
 		return api.Response{}, err
 	}
@@ -77,13 +77,13 @@ func (s *server) ownLog(job string, firing, attempt uint64) []wire.JobLog {
 	}
 	text := string(out.Text)
 	if encoded, _ := json.Marshal(text); len(encoded) > maxLogJSON { //nolint:errchkjson // a string always encodes
-		text = "[earlier output was dropped]\n" + text[max(len(text)-maxLogJSON/6, 0):] // escaping can expand a byte to six
+		text = "[earlier output was dropped]\n" + text[max(len(text)-maxLogJSON/6, 0):] // escaping takes up to 6x
 	}
 	return []wire.JobLog{{Member: s.self, Firing: out.Firing, Attempt: out.Attempt, Text: text}}
 }
 
-// number parses an optional numeric query parameter. It returns 0 if the parameter is absent.
-func number(r *api.Request, name string) (uint64, error) {
+// queryNumber parses an optional numeric query parameter. It returns 0 if the parameter is absent.
+func queryNumber(r *api.Request, name string) (uint64, error) {
 	text := r.URL.Query().Get(name)
 	if text == "" {
 		return 0, nil

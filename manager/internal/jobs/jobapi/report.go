@@ -60,7 +60,7 @@ func (s *server) commit(ctx context.Context, c fsm.ReportAttempt) error {
 	// attempt has ended for good.
 	state, caughtUp := s.await(ctx, catchUpTimeout, func(state *fsm.State) bool { return state.Index >= c.Attempt })
 	if !caughtUp {
-		return s.lagging(c)
+		return s.laggingError(c)
 	}
 	actor := cluster.Actor(ctx)
 	if repeated, err := checkReport(state, c, actor); repeated || err != nil {
@@ -80,7 +80,7 @@ func (s *server) commit(ctx context.Context, c fsm.ReportAttempt) error {
 		return err
 	}
 	if state = s.state(); state.Index < index {
-		return s.lagging(c)
+		return s.laggingError(c)
 	}
 	if repeated, _ := checkReport(state, c, actor); repeated { // another member committed it first
 		return nil
@@ -94,7 +94,7 @@ func (s *server) commit(ctx context.Context, c fsm.ReportAttempt) error {
 	return refusal
 }
 
-func (s *server) lagging(c fsm.ReportAttempt) error {
+func (s *server) laggingError(c fsm.ReportAttempt) error {
 	return &wire.Error{
 		Status: http.StatusServiceUnavailable, Code: wire.CodeLagging,
 		Message: fmt.Sprintf("%s is behind the cluster, or there is no attempt %d", s.self, c.Attempt),
