@@ -67,8 +67,8 @@ func (j job) checkFailures() {
 	}
 }
 
-// unresolved reports whether the job's transaction should have been found or abandoned long ago.
-func (j job) unresolved() bool {
+// isUnresolved reports whether the job's transaction should have been found or abandoned long ago.
+func (j job) isUnresolved() bool {
 	if j.Firing == nil || j.Firing.Tx == nil {
 		return false
 	}
@@ -95,7 +95,7 @@ func (j job) outlook() schedule.Outlook {
 }
 
 func (j job) checkTransaction() {
-	if !j.unresolved() {
+	if !j.isUnresolved() {
 		return
 	}
 	tx, reason := j.Firing.Tx, j.Firing.Text
@@ -111,12 +111,12 @@ func (j job) checkTransaction() {
 // began, the alert is raised at once, and its grace period supplies the delay.
 func (j job) checkProgress() {
 	// Without a leader, this member's state may be out of date.
-	if j.snapshot.Leaderless() || j.unresolved() || j.InDoubt() {
+	if j.snapshot.Leaderless() || j.isUnresolved() || j.InDoubt() {
 		return
 	}
 	s, id, o := j.snapshot, j.Spec.ID, j.outlook()
-	missed := j.skipped(func(r fsm.JobResult) bool { return r.Attempts == 0 })
-	postponed := j.skipped(func(r fsm.JobResult) bool { return r.Attempts > 0 })
+	missed := j.trailingSkips(func(r fsm.JobResult) bool { return r.Attempts == 0 })
+	postponed := j.trailingSkips(func(r fsm.JobResult) bool { return r.Attempts > 0 })
 	_, lib := schedule.Head(s.State, s.Peers, s.Now)
 	lag, _ := lagOf(j.Job, lib)
 	switch {
@@ -124,7 +124,7 @@ func (j job) checkProgress() {
 		j.add(wire.AlertJobOverdue, "job %s cannot start", id).Detail(": %s", o.Waits)
 	case o.Stuck && s.Now.Sub(o.Since) > maxStartDelay:
 		j.add(wire.AlertJobOverdue, "job %s cannot start", id).Detail(": %s", o.Waits).SinceAbout(o.Since.UnixMilli())
-	case len(missed) > 0 && !j.Spec.HasRange() && !j.attempting() && age(s, j.Succeeded) > maxStartDelay:
+	case len(missed) > 0 && !j.Spec.HasRange() && !j.hasAttempts() && age(s, j.Succeeded) > maxStartDelay:
 		j.add(wire.AlertJobOverdue, "job %s skipped its last run", id).
 			Detail("%s", reasonSuffix(missed[len(missed)-1].Text)).SinceAbout(missed[0].Ended)
 	case j.isPostponed() && age(s, j.Firing.Started) > period(j.Job)+maxPostponement:
@@ -140,8 +140,8 @@ func (j job) checkProgress() {
 	}
 }
 
-// skipped returns the trailing streak of skipped results that match, oldest first.
-func (j job) skipped(match func(fsm.JobResult) bool) []fsm.JobResult {
+// trailingSkips returns the trailing streak of skipped results that match, oldest first.
+func (j job) trailingSkips(match func(fsm.JobResult) bool) []fsm.JobResult {
 	i := len(j.Results)
 	for i > 0 && j.Results[i-1].Outcome == fsm.JobSkipped && match(j.Results[i-1]) {
 		i--
@@ -149,7 +149,7 @@ func (j job) skipped(match func(fsm.JobResult) bool) []fsm.JobResult {
 	return j.Results[i:]
 }
 
-func (j job) attempting() bool { return j.Firing != nil && j.Firing.Attempts > 0 }
+func (j job) hasAttempts() bool { return j.Firing != nil && j.Firing.Attempts > 0 }
 
 func (j job) isPostponed() bool {
 	later := func(p fsm.Piece) bool { return p.Laters > 0 && !p.Done }
