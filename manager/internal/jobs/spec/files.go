@@ -50,7 +50,7 @@ type Files struct {
 	// The remaining fields are owned by Run.
 	seen        map[string]*fileState // by file name
 	mtimes      map[string]time.Time  // by job: the file's mtime before the job was orphaned
-	folder      *Error
+	folderErr   *Error
 	folderScans int                    // consecutive scans in which reading the folder failed
 	logged      map[fsm.FileFault]bool // the current faults
 	waiting     bool                   // already logged that we are waiting for older members
@@ -116,7 +116,7 @@ func (f *Files) Lookup(id string) (Job, bool) {
 // scan reads the folder, and accepts each valid file that has been unchanged for the given number of scans.
 func (f *Files) scan(accept int) {
 	found := readFolder(f.cfg.Dir)
-	if f.folder, f.folderScans = found.err, f.folderScans+1; found.err == nil {
+	if f.folderErr, f.folderScans = found.err, f.folderScans+1; found.err == nil {
 		f.folderScans = 0
 	}
 	if found.unknown {

@@ -58,13 +58,13 @@ func readFolder(dir string) listing {
 		}
 		return listing{}
 	case err != nil:
-		return unreadable(reason(err))
+		return unreadable(fsErrorText(err))
 	case !info.IsDir():
 		return unreadable("it is not a folder")
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return unreadable(reason(err))
+		return unreadable(fsErrorText(err))
 	}
 	var names []string
 	for _, entry := range entries {
@@ -103,7 +103,7 @@ func readFile(path string) fileContent {
 		return fileContent{err: &Error{File: name, Cause: cause, Hint: hint}}
 	}
 	unreadable := func(err error) fileContent {
-		return refuse("it cannot be read: "+reason(err), "the manager's user must be able to read it")
+		return refuse("it cannot be read: "+fsErrorText(err), "the manager's user must be able to read it")
 	}
 	if !strings.HasSuffix(path, extension) {
 		return refuse("the name of a job's file must end in "+extension, "rename it")
@@ -159,8 +159,8 @@ func privateGroup(uid, gid uint32) bool {
 	return err == nil && group.Name == owner.Username
 }
 
-// reason returns a file system error without its path.
-func reason(err error) string {
+// fsErrorText returns a file system error without its path.
+func fsErrorText(err error) string {
 	var onPath *fs.PathError
 	if errors.As(err, &onPath) {
 		err = onPath.Err

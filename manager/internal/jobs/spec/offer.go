@@ -17,8 +17,8 @@ import (
 // maxBackoffScans limits the backoff after failed proposals, in scans.
 const maxBackoffScans = 10
 
-// round is one comparison of the folder with the state.
-type round struct {
+// syncRound is one comparison of the folder with the state.
+type syncRound struct {
 	*Files
 	faults []fsm.FileFault
 	err    error // the first proposal error; nothing is proposed after it
@@ -26,9 +26,9 @@ type round struct {
 
 // offer proposes whatever is missing from the cluster state, and returns how many scans to wait before the next call.
 func (f *Files) offer(ctx context.Context) int {
-	r := round{Files: f}
+	r := syncRound{Files: f}
 	if f.folderScans >= scansToReject {
-		r.faults = append(r.faults, f.folder.fault())
+		r.faults = append(r.faults, f.folderErr.fault())
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.seen)) {
 		if fault := f.seen[name].fault; fault != nil {
@@ -72,14 +72,14 @@ func (f *Files) mayPropose() bool {
 	return err == nil
 }
 
-func (r *round) propose(ctx context.Context, cmd fsm.Command) {
+func (r *syncRound) propose(ctx context.Context, cmd fsm.Command) {
 	if r.err == nil {
 		_, r.err = r.cfg.Cluster.Propose(ctx, cmd, "")
 	}
 }
 
 // withdrawFiles withdraws this member's listed files that it can no longer run.
-func (r *round) withdrawFiles(ctx context.Context) {
+func (r *syncRound) withdrawFiles(ctx context.Context) {
 	jobs := r.state().Jobs
 	for _, id := range slices.Sorted(maps.Keys(jobs)) {
 		_, listed := jobs[id].Files[r.cfg.Member]
@@ -92,10 +92,10 @@ func (r *round) withdrawFiles(ctx context.Context) {
 // putJob offers a file that the state does not list, or that should replace the current version. An older version is
 // offered only once, so members with different files do not flip-flop. It stays unused even if the newer one
 // disappears.
-func (r *round) putJob(ctx context.Context, v version) {
+func (r *syncRound) putJob(ctx context.Context, v version) {
 	id, state := v.job.Spec.ID, r.state()
 	job := state.Jobs[id]
-	listed, touched := job.Files[r.cfg.Member], r.touched(job, v)
+	listed, touched := job.Files[r.cfg.Member], r.wasTouched(job, v)
 	if listed == v.job.Digest {
 		r.mu.Lock()
 		r.offered[id] = v.job
@@ -134,7 +134,7 @@ var errSuperseded = errors.New("it is older than the version that was last in fo
 
 // reinstatesOld reports whether offering a file would reinstate an older version, as when a host returns after the
 // newer file was lost. A file that replaces the newer one while the manager is running is assumed to be intentional.
-func (r *round) reinstatesOld(job fsm.Job, v version) bool {
+func (r *syncRound) reinstatesOld(job fsm.Job, v version) bool {
 	if job.File == nil || v.job.Digest == job.File.Digest || r.offered[job.Spec.ID].Digest == job.File.Digest {
 		return false
 	}
@@ -142,9 +142,9 @@ func (r *round) reinstatesOld(job fsm.Job, v version) bool {
 	return older && (job.Orphaned() || job.HasFile(r.cfg.Member))
 }
 
-// touched reports whether a file was modified after its job was orphaned. It then counts as the newest, even if a wrong
-// clock dated the lost version in the future.
-func (r *round) touched(job fsm.Job, v version) bool {
+// wasTouched reports whether a file was modified after its job was orphaned. It then counts as the newest, even if a
+// wrong clock dated the lost version in the future.
+func (r *syncRound) wasTouched(job fsm.Job, v version) bool {
 	before, seen := r.mtimes[v.job.Spec.ID]
 	if !seen || !job.Orphaned() {
 		r.mtimes[v.job.Spec.ID] = v.modified
@@ -155,7 +155,7 @@ func (r *round) touched(job fsm.Job, v version) bool {
 
 // prepare dry-runs the command on the local state. Otherwise a rejected entry would be appended to the log every
 // second.
-func (r *round) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
+func (r *syncRound) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
 	spec := v.job.Spec
 	put := fsm.PutJob{Spec: spec, File: &fsm.JobFile{Digest: v.job.Digest, Modified: v.modified.UnixMilli()}}
 	var dueErr error
@@ -174,7 +174,7 @@ func (r *round) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
 }
 
 // putHost reports this member's faults. It adds no log entry in a cluster that does not use jobs.
-func (r *round) putHost(ctx context.Context) {
+func (r *syncRound) putHost(ctx context.Context) {
 	state := r.state()
 	stored, known := state.JobHosts[r.cfg.Member]
 	if len(r.faults) == 0 && len(stored.Faults) == 0 && len(state.Jobs) == 0 {
