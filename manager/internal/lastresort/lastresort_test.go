@@ -287,7 +287,7 @@ func TestOffItDoesAndShowsNothing(t *testing.T) {
 func TestACallThatPanicsHasNotSucceeded(t *testing.T) {
 	var recovered any
 	ctx := panics.WithHandler(t.Context(), func(value any, _ []byte) { recovered = value })
-	errs := each(ctx, []*watcher{{}}, func(context.Context, *watcher) error { panic("bug") })
+	errs := forEachWatcher(ctx, []*watcher{{}}, func(context.Context, *watcher) error { panic("bug") })
 	if recovered != "bug" || !errors.Is(errs[0], errPanicked) {
 		t.Errorf("recovered %v, errors %v", recovered, errs)
 	}
