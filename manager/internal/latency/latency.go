@@ -12,10 +12,10 @@ import (
 )
 
 var (
-	declared metrics.Set
+	metricSet metrics.Set
 
 	// A gauge, because latencies are often negative, which the sum of a histogram must not be.
-	metricLatency = declared.Gauge("block_latency_seconds",
+	metricLatency = metricSet.Gauge("block_latency_seconds",
 		"How long after its slot's time the first and the last block of a producer's latest window reached this node. "+
 			"Below 0 is normal. If the last block of the producer before you is above 0, your first slots are at risk.",
 		"producer", "block")
@@ -28,7 +28,7 @@ type Collector struct {
 }
 
 // Describe implements prometheus.Collector.
-func (Collector) Describe(ch chan<- *prometheus.Desc) { declared.Describe(ch) }
+func (Collector) Describe(ch chan<- *prometheus.Desc) { metricSet.Describe(ch) }
 
 // Collect implements prometheus.Collector.
 func (c Collector) Collect(ch chan<- prometheus.Metric) {
