@@ -37,12 +37,12 @@ var (
 type childState struct {
 	last       wire.Reader // the newest status, possibly of an earlier process
 	lastReport time.Time   // when this process last reported, if ever
-	ended      string      // why the last process exited unexpectedly; cleared by the next report
+	exitReason string      // why the last process exited unexpectedly; cleared by the next report
 	restarts   uint64
 }
 
-// current reports whether c.last is up to date.
-func (c childState) current(now time.Time) bool {
+// isCurrent reports whether c.last is up to date.
+func (c childState) isCurrent(now time.Time) bool {
 	return !c.lastReport.IsZero() && now.Sub(c.lastReport) < staleAfter
 }
 
@@ -63,7 +63,7 @@ func (r *Reading) supervise(ctx context.Context) {
 			r.cfg.Log.Info("restarting the reader", logkey.Reason, err)
 			continue
 		}
-		c.ended, c.restarts = err.Error(), c.restarts+1
+		c.exitReason, c.restarts = err.Error(), c.restarts+1
 		r.child.Store(c)
 		if time.Since(began) >= stableUptime {
 			pauses.Reset()

@@ -68,7 +68,7 @@ func (r *resync) due(child childState, state node.State, now time.Time) bool {
 		r.next = time.Time{}
 	case r.next.IsZero():
 		r.next = now.Add(resyncDelay)
-	case !now.Before(r.next) && state == node.StateRunning && child.current(now) &&
+	case !now.Before(r.next) && state == node.StateRunning && child.isCurrent(now) &&
 		child.last.BacklogBytes < caughtUpBacklog:
 		r.next = now.Add(resyncRetryInterval)
 		return true

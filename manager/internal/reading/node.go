@@ -57,7 +57,7 @@ func (r *Reading) awaitFirstStatus(ctx context.Context) {
 	defer cancel()
 	for {
 		c, changed := r.child.Watch()
-		if c.last.State != "" || c.ended != "" {
+		if c.last.State != "" || c.exitReason != "" {
 			return
 		}
 		select {
@@ -127,7 +127,7 @@ func (r *Reading) decideHold() hold {
 	in := holdInput{
 		now: r.hold.Load(), last: child.last, backlog: r.backlog.Load(), limit: int64(r.cfg.Settings().Reader.MaxBacklog),
 	}
-	if child.current(time.Now()) { // the on-disk backlog includes what was read since the last checkpoint
+	if child.isCurrent(time.Now()) { // the on-disk backlog includes what was read since the last checkpoint
 		in.backlog = child.last.BacklogBytes
 	}
 	next := planHold(in)

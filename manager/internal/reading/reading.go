@@ -52,7 +52,7 @@ type Reading struct {
 	backlog         atomic.Int64 // as measured on disk
 	replaying       atomic.Bool
 	consoleOverflow atomic.Bool            // the node is stuck on a contract's oversized console output
-	noReplay        atomic.Pointer[string] // why the node cannot replay a gap
+	replayBlocker   atomic.Pointer[string] // why the node cannot replay a gap
 
 	mu              sync.Mutex // serializes rotations and decisions about the hold
 	reloadPending   bool       // nodeos has not been notified of the last rotation
@@ -106,18 +106,18 @@ func (r *Reading) Status() wire.Reader {
 	c, child := r.cfg.Settings(), r.child.Load()
 	s := child.last
 	switch {
-	case child.ended != "":
-		s.State, s.Error, s.Hint = wire.ReaderStopped, child.ended, "it will be restarted; see the manager's log"
+	case child.exitReason != "":
+		s.State, s.Error, s.Hint = wire.ReaderStopped, child.exitReason, "it will be restarted; see the manager's log"
 		s.Listen, s.Streams = "", 0
 	case child.lastReport.IsZero():
 		s.State, s.Error, s.Hint = wire.ReaderStarting, "", ""
-	case !child.current(time.Now()):
+	case !child.isCurrent(time.Now()):
 		s.State = wire.ReaderUnknown
 	}
-	if !child.current(time.Now()) {
+	if !child.isCurrent(time.Now()) {
 		s.BacklogBytes = r.backlog.Load()
 	}
-	if why := r.noReplay.Load(); why != nil && len(s.Gaps) > 0 {
+	if why := r.replayBlocker.Load(); why != nil && len(s.Gaps) > 0 {
 		if s.FillError != "" {
 			s.FillError += "; "
 		}

@@ -54,7 +54,7 @@ type replayPlanner struct {
 
 // plan returns the gaps to replay now, oldest first.
 func (p *replayPlanner) plan(in replayInput) []wire.BlockRange {
-	if gaps := in.child.last.Gaps; !slices.Equal(gaps, p.gaps) || !in.child.current(in.now) {
+	if gaps := in.child.last.Gaps; !slices.Equal(gaps, p.gaps) || !in.child.isCurrent(in.now) {
 		p.gaps, p.since = gaps, in.now
 	}
 	if in.limit != p.limit {
@@ -125,7 +125,7 @@ func (r *Reading) replay(ctx context.Context, p *replayPlanner, gaps []wire.Bloc
 			obstacle = new(fmt.Sprintf("the node cannot replay blocks %d to %d: %v", gap.From, gap.To, err))
 		}
 	}
-	if before := r.noReplay.Swap(obstacle); obstacle != nil && (before == nil || *before != *obstacle) {
+	if before := r.replayBlocker.Swap(obstacle); obstacle != nil && (before == nil || *before != *obstacle) {
 		r.cfg.Log.Error("a gap stays open", logkey.Reason, *obstacle)
 	}
 }
