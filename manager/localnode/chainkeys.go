@@ -28,7 +28,7 @@ type chainKeys struct {
 	// lingering maps each key that was seen in a registration to the time until which it may still be needed. Under
 	// Savanna, nodeos shows a proposed schedule only when it becomes pending, up to a round later, and the registration
 	// may have changed by then.
-	lingering map[string]time.Time
+	keepUntil map[string]time.Time
 }
 
 // stagedKeys are a producer's keys at one stage.
@@ -67,15 +67,15 @@ func (c chainKeys) stages(key string) (stages health.Stages) {
 	return stages
 }
 
-// need reports whether a key must be kept. All are kept while the chain's keys are unknown.
-func (c chainKeys) need(key string, now time.Time) bool {
-	return !c.known || c.stages(key) != 0 || now.Before(c.lingering[key])
+// mustKeep reports whether a key must be kept. All are kept while the chain's keys are unknown.
+func (c chainKeys) mustKeep(key string, now time.Time) bool {
+	return !c.known || c.stages(key) != 0 || now.Before(c.keepUntil[key])
 }
 
 // queryChainKeys asks the node which keys the chain expects. The result is unknown unless the node is up to date and
 // responds.
 func (n *Node) queryChainKeys(ctx context.Context, before chainKeys) chainKeys {
-	unknown := chainKeys{lingering: before.lingering}
+	unknown := chainKeys{keepUntil: before.keepUntil}
 	if v, _ := n.Monitor.View(); !v.Running || v.Syncing || v.Head.Slot == 0 || v.Lag(n.now()) > maxHeadAge {
 		return unknown
 	}
@@ -109,23 +109,23 @@ func (n *Node) readChainKeys(ctx context.Context, before chainKeys) (chainKeys, 
 	if err != nil {
 		return chainKeys{}, err
 	}
-	c := chainKeys{known: true, unregistered: unregistered, lingering: map[string]time.Time{}}
-	c.add(health.StageActive, n.ours(s.Active)...)
+	c := chainKeys{known: true, unregistered: unregistered, keepUntil: map[string]time.Time{}}
+	c.add(health.StageActive, n.ownProducers(s.Active)...)
 	if v, _ := n.Monitor.View(); v.ScheduleKnown && v.Schedule.Version != s.Active.Version {
-		c.add(health.StageActive, n.ours(v.Schedule)...) // fitness checks use this schedule until it is refreshed
+		c.add(health.StageActive, n.ownProducers(v.Schedule)...) // fitness checks use this schedule until a refresh
 		n.Monitor.Poke()
 	}
-	c.add(health.StagePending, n.ours(s.Pending)...)
+	c.add(health.StagePending, n.ownProducers(s.Pending)...)
 	if s.Proposed != nil {
-		c.add(health.StageProposed, n.ours(*s.Proposed)...)
+		c.add(health.StageProposed, n.ownProducers(*s.Proposed)...)
 	}
 	c.add(health.StageRegistered, registered...)
 
-	maps.Copy(c.lingering, before.lingering)
+	maps.Copy(c.keepUntil, before.keepUntil)
 	round := time.Duration(len(s.Active.Producers)) * chain.WindowSlots * chain.SlotMillis * time.Millisecond
 	for _, key := range c.keys() {
 		if c.stages(key)&health.StageRegistered != 0 {
-			c.lingering[key] = n.now().Add(round + 2*chainPollInterval)
+			c.keepUntil[key] = n.now().Add(round + 2*chainPollInterval)
 		}
 	}
 	return c, nil

@@ -26,10 +26,10 @@ func TestBlocksOfTheNodeAreCounted(t *testing.T) {
 		}
 	}
 	syncing := &node.View{Syncing: true, Head: chain.Block{Num: 109, Slot: 209}}
-	if _, ok := n.signed(syncing, 300, 311); ok {
+	if _, ok := n.countSigned(syncing, 300, 311); ok {
 		t.Error("slots that a syncing node has not reached count as missed")
 	}
-	if got, ok := n.signed(syncing, 201, 209); !ok || got != 9 {
+	if got, ok := n.countSigned(syncing, 201, 209); !ok || got != 9 {
 		t.Errorf("slots that a syncing node has passed: %d %v", got, ok)
 	}
 	see(105, 215) // a fork switch: 105 and the later blocks were replaced

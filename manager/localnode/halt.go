@@ -12,9 +12,9 @@ const causeHalted node.Cause = "in maintenance"
 
 // halt keeps the node stopped while its member is in maintenance.
 type halt struct {
-	asked atomic.Uint64 // log index at which maintenance began; 0 keeps the node running
-	held  atomic.Bool   // no process may start
-	wake  chan struct{}
+	requestIndex atomic.Uint64 // log index at which maintenance began; 0 keeps the node running
+	held         atomic.Bool   // no process may start
+	wake         chan struct{}
 
 	before func(context.Context)
 }
@@ -25,7 +25,7 @@ func (n *Node) BeforeHalt(f func(context.Context)) { n.halt.before = f }
 // Halt stops the node for the maintenance that began at a log index, as soon as production does not need it. It does
 // not wait. The node starts again when the maintenance ends or the manager restarts.
 func (n *Node) Halt(index uint64) {
-	n.halt.asked.Store(index)
+	n.halt.requestIndex.Store(index)
 	select {
 	case n.halt.wake <- struct{}{}:
 	default:
@@ -41,13 +41,13 @@ type Duty struct {
 // FollowMaintenance stops and starts the node for Halt until ctx ends. view returns a channel that is closed at the next change.
 func (n *Node) FollowMaintenance(ctx context.Context, view func() (Duty, <-chan struct{})) error {
 	for prepared := false; ; {
-		asked := n.halt.asked.Load() // read first, so that the state includes that entry
+		asked := n.halt.requestIndex.Load() // read first, so that the state includes that entry
 		duty, changed := view()
 		switch {
 		case asked == 0:
 		case !duty.Maintenance:
 			prepared = false
-			if n.halt.asked.CompareAndSwap(asked, 0) && n.halt.held.Swap(false) {
+			if n.halt.requestIndex.CompareAndSwap(asked, 0) && n.halt.held.Swap(false) {
 				n.log.Info("the maintenance is over: starting the node")
 				n.OrderStart()
 			}

@@ -27,7 +27,7 @@ func (n *Node) StartNode(ctx context.Context) error {
 	failed := errors.Is(err, node.ErrExited) || errors.Is(err, node.ErrFailed) ||
 		errors.Is(err, node.ErrOvertaken) && waitsForData(st)
 	if exit := st.LastExit; exit != nil && !exit.Asked && failed {
-		return exited(text, exit, err)
+		return newExitError(text, exit, err)
 	}
 	return fmt.Errorf("%s: %w", text, err)
 }
@@ -65,11 +65,11 @@ func (n *Node) Ended(ctx context.Context) error {
 		st, changed := n.Supervisor.Watch()
 		switch {
 		case !ran && (waitsForRestart(st) || waitsForData(st)):
-			return exited("the node did not start", st.LastExit, node.ErrExited)
+			return newExitError("the node did not start", st.LastExit, node.ErrExited)
 		case !ran:
 			ran, before = st.State == node.StateRunning, st.LastExit
 		case st.LastExit != before && !st.LastExit.Asked:
-			return exited("the node started, and then exited", st.LastExit, node.ErrExited)
+			return newExitError("the node started, and then exited", st.LastExit, node.ErrExited)
 		}
 		select {
 		case <-changed:
@@ -102,7 +102,7 @@ func (n *Node) Outlast(ctx context.Context, err error, timeout time.Duration) er
 	for timeout > 0 && clock.Sleep(ctx, interval) == nil {
 		switch st := n.Supervisor.Status(); {
 		case st.Crashes > crashes && st.LastCrash.Suspect:
-			return exited("the node exited again", st.LastCrash, node.ErrExited)
+			return newExitError("the node exited again", st.LastCrash, node.ErrExited)
 		case st.State == node.StateRunning:
 			return nil
 		case st.State == node.StateStopped:
@@ -111,7 +111,7 @@ func (n *Node) Outlast(ctx context.Context, err error, timeout time.Duration) er
 		case st.LastExit.External(), st.LastExit.Damaged() && st.State == node.StateBackoff: // the rebuild needs space
 			timeout -= interval
 		default:
-			return exited("the node did not start", st.LastExit, node.ErrExited)
+			return newExitError("the node did not start", st.LastExit, node.ErrExited)
 		}
 	}
 	return err
@@ -145,8 +145,8 @@ func (n *Node) Problems() health.Problems {
 // process keeps nodeos' stdout open.
 const flushTimeout = 2 * time.Second
 
-// ended runs after each exit. It waits for that run's stdout, which would otherwise count as the next run's output.
-func (n *Node) ended() {
+// onExit runs after each exit. It waits for that run's stdout, which would otherwise count as the next run's output.
+func (n *Node) onExit() {
 	n.untrustedReason.Store("")
 	if n.start.Ended != nil {
 		n.start.Ended()
@@ -177,8 +177,8 @@ func tailLines(exit *node.Exit) (lines []string) {
 	return lines[max(0, len(lines)-maxTailLines):]
 }
 
-// exited returns an error that appends the node's exit status and last lines to text.
-func exited(text string, exit *node.Exit, err error) error {
+// newExitError returns an error that appends the node's exit status and last lines to text.
+func newExitError(text string, exit *node.Exit, err error) error {
 	text += ": " + exit.String()
 	summary := text
 	text = hint.Format(text, exit.Hint())

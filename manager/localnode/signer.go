@@ -64,7 +64,7 @@ type watchedSigner struct {
 func (s watchedSigner) Sign(ctx context.Context, digest [32]byte, key string) (string, error) {
 	signature, err := s.Signer.Sign(ctx, digest, key)
 	if errors.Is(err, gate.ErrSignerUnavailable) {
-		s.node.noteSigner(err)
+		s.node.updateSignerState(err)
 	}
 	return signature, err
 }
@@ -103,11 +103,11 @@ func (n *Node) refreshSigner(ctx context.Context) {
 	if keys := n.remote.keosd.Keys(); !slices.Equal(keys, known) {
 		n.log.Info("the signer's keys", "keys", keys)
 	}
-	n.noteSigner(err)
+	n.updateSignerState(err)
 }
 
-// noteSigner updates the state of the remote signer with the result of a request.
-func (n *Node) noteSigner(err error) {
+// updateSignerState updates the state of the remote signer with the result of a request.
+func (n *Node) updateSignerState(err error) {
 	r := &n.remote
 	r.mu.Lock()
 	defer r.mu.Unlock()

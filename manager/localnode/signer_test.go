@@ -56,10 +56,10 @@ func TestRemoteSigner(t *testing.T) {
 		problem("")
 	}
 	for range maxSignerFailures - 1 {
-		n.noteSigner(context.DeadlineExceeded)
+		n.updateSignerState(context.DeadlineExceeded)
 		problem("")
 	}
-	n.noteSigner(context.DeadlineExceeded)
+	n.updateSignerState(context.DeadlineExceeded)
 	problem("deadline")
 	n.refreshSigner(t.Context())
 

@@ -46,13 +46,13 @@ func (n *Node) AddedKeys() []string {
 func (n *Node) NeedsRestartToSign() bool {
 	v, _ := n.Monitor.View()
 	keys := n.keySet()
-	return v.Healthy && slices.ContainsFunc(n.ours(v.Schedule), func(p node.Producer) bool {
+	return v.Healthy && slices.ContainsFunc(n.ownProducers(v.Schedule), func(p node.Producer) bool {
 		return p.SignableWith(keys.held) && !p.SignableWith(keys.usable())
 	})
 }
 
-// ours returns this member's producers in a schedule.
-func (n *Node) ours(s node.Schedule) (list []node.Producer) {
+// ownProducers returns this member's producers in a schedule.
+func (n *Node) ownProducers(s node.Schedule) (list []node.Producer) {
 	for _, p := range s.Producers {
 		if slices.Contains(n.cfg.Node.Producers, p.Name) {
 			list = append(list, p)
@@ -61,8 +61,8 @@ func (n *Node) ours(s node.Schedule) (list []node.Producer) {
 	return list
 }
 
-// cannotSign returns why this member could not sign a block of the schedule, or "".
-func (n *Node) cannotSign(s node.Schedule) string {
+// cannotSignReason returns why this member could not sign a block of the schedule, or "".
+func (n *Node) cannotSignReason(s node.Schedule) string {
 	if problem := n.Gate.LogProblem(); problem != "" {
 		return "the gate cannot read its nodeos' log: " + problem
 	}
@@ -70,8 +70,8 @@ func (n *Node) cannotSign(s node.Schedule) string {
 		return ""
 	}
 	keys := n.keySet()
-	for _, p := range n.ours(s) {
-		if why := keys.cannotSign(p); why != "" {
+	for _, p := range n.ownProducers(s) {
+		if why := keys.cannotSignReason(p); why != "" {
 			return why
 		}
 	}
@@ -108,8 +108,8 @@ func (s keySet) usable() []string {
 	return slices.DeleteFunc(slices.Clone(s.held), func(key string) bool { return !slices.Contains(s.provided, key) })
 }
 
-// cannotSign returns why the keys cannot sign a valid block for the producer, or "".
-func (s keySet) cannotSign(p node.Producer) string {
+// cannotSignReason returns why the keys cannot sign a valid block for the producer, or "".
+func (s keySet) cannotSignReason(p node.Producer) string {
 	switch {
 	case p.SignableWith(s.usable()):
 	case p.SignableWith(s.held):
@@ -146,7 +146,7 @@ func (s keySet) state(key string) health.KeyState {
 func (s keySet) describe(expected chainKeys, added []string) health.Signing {
 	r := health.Signing{Known: expected.known, Unregistered: expected.unregistered}
 	for _, w := range expected.authorities {
-		if s.cannotSign(w.Producer) != "" {
+		if s.cannotSignReason(w.Producer) != "" {
 			r.Unmet |= w.stage
 		}
 	}
@@ -181,7 +181,7 @@ func (n *Node) followKeys(ctx context.Context) {
 		if f != nil {
 			f.reload(func(key string) bool {
 				ask() // drop a key only on chain data that is newer than the file
-				return expected.need(key, n.now())
+				return expected.mustKeep(key, n.now())
 			})
 		}
 		if !expected.known || time.Since(asked) >= chainPollInterval {

@@ -34,7 +34,7 @@ func TestWhichKeysGiveAValidBlock(t *testing.T) {
 		{"not known to nodeos", both, onlyA, node.Producer{Keys: []string{b}}, "needs a restart"},
 		{"known only to nodeos", onlyA, both, node.Producer{Threshold: 1, Keys: both}, "has lost the key " + b},
 	} {
-		got := keySet{held: c.held, provided: c.provided}.cannotSign(c.chain)
+		got := keySet{held: c.held, provided: c.provided}.cannotSignReason(c.chain)
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
@@ -75,10 +75,10 @@ func TestWhichKeysTheChainNeeds(t *testing.T) {
 		return n.readChainKeys(t.Context(), before)
 	}
 
-	if c := n.queryChainKeys(t.Context(), chainKeys{}); c.known || !c.need(others, now) {
+	if c := n.queryChainKeys(t.Context(), chainKeys{}); c.known || !c.mustKeep(others, now) {
 		t.Errorf("a node that is down gives %+v", c)
 	}
-	if c, err := read("timeout_exception", chainKeys{}); err == nil || !c.need(others, now) {
+	if c, err := read("timeout_exception", chainKeys{}); err == nil || !c.mustKeep(others, now) {
 		t.Errorf("a failed request gives %+v, %v", c, err)
 	}
 	plain := fmt.Sprintf(`{"owner":"bp","is_active":1,"producer_key":%q}`, registered)
@@ -97,7 +97,7 @@ func TestWhichKeysTheChainNeeds(t *testing.T) {
 		for key, stages := range map[string]health.Stages{
 			active: health.StageActive, pending: health.StagePending, proposed: health.StageProposed, registered: want, others: 0,
 		} {
-			if c.stages(key) != stages || c.need(key, now) != (stages != 0) {
+			if c.stages(key) != stages || c.mustKeep(key, now) != (stages != 0) {
 				t.Errorf("%s: %s is %q, want %q", row, key, c.stages(key).Names(), stages.Names())
 			}
 		}
@@ -105,7 +105,7 @@ func TestWhichKeysTheChainNeeds(t *testing.T) {
 
 	before, _ := read(plain, chainKeys{})
 	after, _ := read("", before)
-	if !after.need(registered, now.Add(12*time.Second)) || after.need(registered, now.Add(time.Minute)) {
+	if !after.mustKeep(registered, now.Add(12*time.Second)) || after.mustKeep(registered, now.Add(time.Minute)) {
 		t.Error("a key that was registered is needed for one more round, and no longer")
 	}
 	r := keySet{held: []string{active, pending}, provided: []string{active}}.describe(before, nil)

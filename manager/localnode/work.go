@@ -52,13 +52,13 @@ func (n *Node) followWork(ctx context.Context) {
 		switch lag := v.Lag(n.now()); {
 		case st.PID == 0:
 		case st.State != node.StateRunning:
-			text, advanced = m.process(st.PID, n.now().Sub(st.Since), n.rebuild.Load())
+			text, advanced = m.measureProcess(st.PID, n.now().Sub(st.Since), n.rebuild.Load())
 		case lag < minLagReduction:
 			m.lag = 0
 			n.work.Store(work{at: n.work.Load().at})
 		default:
-			if text, advanced = m.snapshot(n.Supervisor.Layout().Snapshots); !advanced {
-				text, advanced = m.head(lag)
+			if text, advanced = m.measureSnapshot(n.Supervisor.Layout().Snapshots); !advanced {
+				text, advanced = m.measureCatchUp(lag)
 			}
 		}
 		if advanced {
@@ -67,10 +67,10 @@ func (n *Node) followWork(ctx context.Context) {
 	}
 }
 
-// process measures the progress of a node that is starting or stopping. CPU time counts as progress, since the
+// measureProcess measures the progress of a node that is starting or stopping. CPU time counts as progress, since the
 // supervisor kills a node that only spins. The message is nodeos' own progress report, if it has logged one in this
 // state.
-func (m *workMeter) process(pid int, took time.Duration, logged work) (text string, advanced bool) {
+func (m *workMeter) measureProcess(pid int, took time.Duration, logged work) (text string, advanced bool) {
 	before := m.load
 	m.load = hang.WorkloadOf(pid)
 	m.base = cmp.Or(m.base, m.load.Bytes())
@@ -99,8 +99,8 @@ func rebuildProgress(e node.Event) string {
 	return ""
 }
 
-// snapshot measures the chain snapshot that nodeos is writing, whoever requested it.
-func (m *workMeter) snapshot(dir string) (text string, advanced bool) {
+// measureSnapshot measures the chain snapshot that nodeos is writing, whoever requested it.
+func (m *workMeter) measureSnapshot(dir string) (text string, advanced bool) {
 	before := m.written
 	m.written = 0
 	entries, _ := os.ReadDir(dir)
@@ -112,8 +112,8 @@ func (m *workMeter) snapshot(dir string) (text string, advanced bool) {
 	return meter.FormatSize(m.written) + " of a chain snapshot written", m.written > before
 }
 
-// head measures a node that is catching up.
-func (m *workMeter) head(lag time.Duration) (text string, advanced bool) {
+// measureCatchUp measures a node that is catching up.
+func (m *workMeter) measureCatchUp(lag time.Duration) (text string, advanced bool) {
 	if advanced = lag+minLagReduction < m.lag; advanced || lag > m.lag {
 		m.lag = lag
 	}

@@ -32,7 +32,7 @@ func TestARebuildShowsTheProgressThatNodeosLogs(t *testing.T) {
 		p.Line("stderr", []byte(prefix+c.line))
 		p.Close()
 		m := workMeter{since: began}
-		if got, _ := m.process(os.Getpid(), time.Minute, logged); got != c.want {
+		if got, _ := m.measureProcess(os.Getpid(), time.Minute, logged); got != c.want {
 			t.Errorf("%q at %s: got %q, want %q", c.line, c.at, got, c.want)
 		}
 	}
