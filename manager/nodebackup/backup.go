@@ -194,7 +194,7 @@ func (b *backups) copyStopped(ctx context.Context, t operations.BackupTask, j *j
 	j.Files = files
 	if driver := b.cfg().Backup.VolumeDriver; driver != "" {
 		report(10, "taking a snapshot of the volume")
-		if err := b.takeVolume(ctx, driver, dir, j); err != nil {
+		if err := b.takeVolumeSnapshot(ctx, driver, dir, j); err != nil {
 			return err
 		}
 	} else if taken, err := b.takeImage(ctx, dir, j, report); err != nil {

@@ -67,8 +67,8 @@ func readBootRecord(path string) (b bootRecord, err error) {
 		"this file; otherwise they replace the node's data again")
 }
 
-// bootApplied records that the node started successfully from a source, so that it is not applied again.
-func (s *starter) bootApplied(label string) error {
+// markBootApplied records that the node started successfully from a source, so that it is not applied again.
+func (s *starter) markBootApplied(label string) error {
 	b, err := readBootRecord(s.bootPath())
 	if err != nil || slices.Contains(b.Applied, label) {
 		return err
@@ -112,7 +112,7 @@ func bootLabel(source startplan.Source, b config.Bootstrap) string {
 // wantsBootstrap implements Runner.WantsBootstrap.
 func (s *starter) wantsBootstrap() bool {
 	v, unreadable := s.survey()
-	if v.bootstrap == (config.Bootstrap{}) || s.missingMount() != "" {
+	if v.bootstrap == (config.Bootstrap{}) || s.missingMountReason() != "" {
 		return false
 	}
 	f := v.bootFacts()

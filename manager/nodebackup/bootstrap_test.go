@@ -209,7 +209,7 @@ func TestBootstrap(t *testing.T) {
 		r.awaitText("not known yet", func() string {
 			r.runner.starter.mu.Lock()
 			defer r.runner.starter.mu.Unlock()
-			return r.runner.starter.blocked
+			return r.runner.starter.blockedReason
 		})
 		if alarms := r.Alarms(); len(alarms) != 0 {
 			t.Errorf("a manager that has just started rings: %q", alarms)

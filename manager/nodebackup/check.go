@@ -33,7 +33,7 @@ func (b *backups) check(ctx context.Context, t operations.BackupTask, report pro
 	}
 	b.repos.rules.request(t.Repository)
 	what, err := b.verify(ctx, t, report)
-	return what, damaged(err)
+	return what, wrapDamaged(err)
 }
 
 func (b *backups) verify(ctx context.Context, t operations.BackupTask, report progressFunc) (string, error) {

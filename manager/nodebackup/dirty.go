@@ -60,7 +60,7 @@ func (s *starter) dirtyReason() (reason string, restore bool) {
 		return "", false
 	}
 	c := s.cfg().Backup
-	if r := s.rejected(); r != nil && r.restored { // any other backup would hit the same block log
+	if r := s.currentRejection(); r != nil && r.restored { // any other backup would hit the same block log
 		return reason, false
 	}
 	return reason, c.AutoRestore != config.RestoreOff && len(c.Repositories) > 0
@@ -106,7 +106,7 @@ func restoring(s *fsm.State, member string) bool {
 // wouldRestore reports whether a backup is the chosen source for the node's damaged state.
 func (s *starter) wouldRestore() bool {
 	v, _ := s.survey() // after an error, no snapshot fits
-	v.waited = false
+	v.restoreTimedOut = false
 	return startplan.Choose(v.facts(startplan.Dirty)).Source == startplan.Restore
 }
 

@@ -18,7 +18,7 @@ const genesisRecordFile = "genesis.sha256"
 
 // genesisSums returns the checksums of the configured and the recorded genesis, or "" if unknown.
 func (v survey) genesisSums() (configured, recorded string) {
-	if text, err := textlimit.ReadFile(cmp.Or(v.bootstrap.Genesis, v.once.path(optGenesis))); err == nil {
+	if text, err := textlimit.ReadFile(cmp.Or(v.bootstrap.Genesis, v.oneOffArgs.path(optGenesis))); err == nil {
 		configured = fmt.Sprintf("%x", sha256.Sum256(text))
 	}
 	record, _ := textlimit.ReadFile(v.paths.Journal(genesisRecordFile)) // missing until the node has started once

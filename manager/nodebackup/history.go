@@ -115,8 +115,8 @@ func rejectionOf(l node.Layout) rejection {
 	}
 }
 
-// rejected returns the current block log's rejection, or nil.
-func (s *starter) rejected() *rejection {
+// currentRejection returns the current block log's rejection, or nil.
+func (s *starter) currentRejection() *rejection {
 	r := s.rejection.Load()
 	if r == nil {
 		return nil
@@ -129,11 +129,11 @@ func (s *starter) rejected() *rejection {
 
 // recordRejection records that nodeos has rejected the block log of a node with a history. The caller holds s.mu.
 func (s *starter) recordRejection(exit node.Exit, swap nodedata.Swap) {
-	known := s.rejected()
+	known := s.currentRejection()
 	s.forgetRepairedLog()
 	if exit.Cause == node.CauseCorruptBlocks && s.paths.History().Kept() {
 		r := rejectionOf(s.paths.Layout())
-		r.restored = known != nil && known.restored || swap.Operation != 0 && !unlinkable(exit)
+		r.restored = known != nil && known.restored || swap.Operation != 0 && !isUnlinkable(exit)
 		s.rejection.Store(&r)
 	}
 }
@@ -141,13 +141,13 @@ func (s *starter) recordRejection(exit node.Exit, swap nodedata.Swap) {
 // forgetRepairedLog allows failed snapshots to be retried once a rejected block log has been repaired. The caller holds
 // s.mu.
 func (s *starter) forgetRepairedLog() {
-	if s.rejected() == nil && s.rejection.Swap(nil) != nil {
+	if s.currentRejection() == nil && s.rejection.Swap(nil) != nil {
 		s.failedSnapshots = nil
 	}
 }
 
-// unlinkable reports whether the exit shows that the block log and the state are on different forks.
-func unlinkable(e node.Exit) bool {
+// isUnlinkable reports whether the exit shows that the block log and the state are on different forks.
+func isUnlinkable(e node.Exit) bool {
 	return e.Cause == node.CauseCorruptBlocks && slices.ContainsFunc(e.Lines, func(line string) bool {
 		return strings.Contains(line, "unlinkable_block_exception")
 	})
@@ -165,8 +165,8 @@ func (s *starter) reportHistory(ctx context.Context) {
 		st, changed := s.node.Supervisor.Watch()
 		report := s.historyReport(st)
 		s.history.Store(report)
-		s.forecast(st)
-		if unused := s.unusedSnapshots(report.Folder); unused != lastLogged {
+		s.updateForecast(st)
+		if unused := s.unusedSnapshotsReason(report.Folder); unused != lastLogged {
 			if lastLogged = unused; unused != "" {
 				s.log.Warn("the node cannot use the chain snapshots in its folder", logkey.Reason, unused)
 			}
@@ -180,9 +180,9 @@ func (s *starter) reportHistory(ctx context.Context) {
 	}
 }
 
-// unusedSnapshots explains why the snapshots in a waiting node's folder are unusable. folder is "" if the node is not
-// waiting.
-func (s *starter) unusedSnapshots(folder string) string {
+// unusedSnapshotsReason explains why the snapshots in a waiting node's folder are unusable. folder is "" if the node is
+// not waiting.
+func (s *starter) unusedSnapshotsReason(folder string) string {
 	if folder == "" {
 		return ""
 	}
@@ -212,7 +212,7 @@ func (s *starter) historyReport(st node.Status) *nodehistory.Report {
 	if !l.Kept() || st.State == node.StateRunning {
 		return r
 	}
-	r.Rejected, r.Bootstrap = s.rejected() != nil, s.bootMismatch.Load()
+	r.Rejected, r.Bootstrap = s.currentRejection() != nil, s.bootMismatch.Load()
 	if r.Bootstrap || s.needsSnapshot(st, l) {
 		r.Folder = l.layout.Snapshots
 	}

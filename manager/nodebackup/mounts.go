@@ -37,9 +37,9 @@ func (s *starter) chainFolders() []string {
 	})
 }
 
-// missingMount describes a file system that held the node's data and is no longer mounted, or returns "". If the record
-// is corrupt and the node has no data at all, it assumes that a mount is missing.
-func (s *starter) missingMount() string {
+// missingMountReason describes a file system that held the node's data and is no longer mounted, or returns "". If the
+// record is corrupt and the node has no data at all, it assumes that a mount is missing.
+func (s *starter) missingMountReason() string {
 	var record mountRecord
 	if readJSON(s.mountsPath(), &record) != nil {
 		if slices.ContainsFunc(s.chainFolders(), hasFiles) {
@@ -56,15 +56,15 @@ func (s *starter) missingMount() string {
 	for _, folder := range s.chainFolders() {
 		was, known := record[folder]
 		copied := nodedirs.Within(recordPath, was.Mount) // the record is on that file system, so the home has moved
-		if known && !copied && was.fellBack(folder, mounts) {
+		if known && !copied && was.isUnmounted(folder, mounts) {
 			return fmt.Sprintf("%s is not mounted; to continue without its data, delete %s", was.Mount, s.mountsPath())
 		}
 	}
 	return ""
 }
 
-// fellBack reports whether a folder is empty, and now belongs to a parent of its previous mount point.
-func (was folderMount) fellBack(folder string, mounts nodedirs.Mounts) bool {
+// isUnmounted reports whether a folder is empty, and now belongs to a parent of its previous mount point.
+func (was folderMount) isUnmounted(folder string, mounts nodedirs.Mounts) bool {
 	if _, err := os.Stat(folder); err == nil && nodedirs.Resolve(folder) != was.Real {
 		return false // a symlink was changed
 	}
@@ -87,8 +87,8 @@ func (s *starter) checkMounts() error {
 	if err := readJSON(s.mountsPath(), new(mountRecord)); err != nil {
 		s.log.Warn("the record of the file systems of the node's data cannot be read", logkey.Err, err)
 	}
-	if text := s.missingMount(); text != "" {
-		return &node.HeldError{Cause: node.CauseNotMounted, Text: text, Why: s.missingMount}
+	if text := s.missingMountReason(); text != "" {
+		return &node.HeldError{Cause: node.CauseNotMounted, Text: text, Why: s.missingMountReason}
 	}
 	if err := s.recordMounts(); err != nil {
 		s.log.Warn("cannot record the file systems of the node's data", logkey.Err, err)

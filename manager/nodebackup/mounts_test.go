@@ -47,7 +47,7 @@ func TestWhichEmptyFoldersHaveLostTheirMount(t *testing.T) {
 		"deleted, in a service":     {blocks, blocks, nodedirs.Mounts{root, mounted, selfBound(mounted, blocks)}, false},
 		"not mounted, in a service": {blocks, blocks, nodedirs.Mounts{root, selfBound(root, disk)}, true},
 	} {
-		if got := (folderMount{Real: c.target, Mount: disk}).fellBack(c.folder, c.mounts); got != c.want {
+		if got := (folderMount{Real: c.target, Mount: disk}).isUnmounted(c.folder, c.mounts); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}

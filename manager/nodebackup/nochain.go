@@ -28,7 +28,7 @@ func (v survey) mustWait(plan startplan.Plan) bool {
 	case startplan.Nothing: // nodeos can diagnose or repair a log without an index
 		return !v.logs.blocks.Unindexed
 	case startplan.Latest: // the repository may be empty
-		return !v.once.has(optSnapshot) && !v.once.has(optGenesis)
+		return !v.oneOffArgs.has(optSnapshot) && !v.oneOffArgs.has(optGenesis)
 	default:
 		return plan.Source == startplan.Restore || plan.Source.IsBootstrap()
 	}
@@ -39,9 +39,9 @@ func heldForData(st node.Status) bool {
 	return st.State == node.StateBackoff && st.LastExit != nil && st.LastExit.Cause == node.CauseNoChain
 }
 
-// missingSource returns what a node without a state is waiting for, or "" if it can start. since is when the wait
+// missingSourceReason returns what a node without a state is waiting for, or "" if it can start. since is when the wait
 // began.
-func (s *starter) missingSource(since time.Time) string {
+func (s *starter) missingSourceReason(since time.Time) string {
 	v, err := s.survey()
 	if err != nil {
 		return "" // starting the node will report the problem
@@ -51,7 +51,7 @@ func (s *starter) missingSource(since time.Time) string {
 	}
 	facts := v.facts(v.state())
 	plan := startplan.Choose(facts)
-	rejection := s.rejected()
+	rejection := s.currentRejection()
 	restore := plan.Source == startplan.Restore && (rejection == nil || !rejection.restored)
 	s.heldForRestore.Store(restore)
 	switch {
@@ -78,12 +78,12 @@ func (s *starter) awaitSource(l node.Layout) *node.HeldError {
 	}
 	return &node.HeldError{Cause: node.CauseNoChain, Text: text, Why: func() string {
 		s.mu.Lock()
-		blocked := s.blocked
+		blocked := s.blockedReason
 		s.mu.Unlock()
 		if blocked != "" {
 			return blocked // the bootstrap starts the node
 		}
-		if missing := s.missingSource(held); missing != "" {
+		if missing := s.missingSourceReason(held); missing != "" {
 			return missing
 		}
 		if now := nodedata.Fingerprint(l.Blocks, l.State); now != seen {

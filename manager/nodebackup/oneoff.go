@@ -44,14 +44,14 @@ type oneOffs []oneOff
 
 // splitOneOffs separates the one-off options from the other arguments. A switch with a value stays with the others, so
 // that nodeos rejects it.
-func splitOneOffs(args []string) (plain []string, once oneOffs) {
+func splitOneOffs(args []string) (plain []string, oneOffArgs oneOffs) {
 	matching, rest := nodeargs.Parse(args).Split(func(o nodeargs.Option) bool {
 		return o.Is(oneOffsWithValue...) || o.Is(oneOffSwitches...) && len(o.Values) == 0
 	})
 	for _, o := range matching {
-		once = append(once, oneOff{"--" + o.Name, o.Value()})
+		oneOffArgs = append(oneOffArgs, oneOff{"--" + o.Name, o.Value()})
 	}
-	return rest.Args(), once
+	return rest.Args(), oneOffArgs
 }
 
 func (all oneOffs) has(name string) bool {
@@ -88,16 +88,16 @@ func (all oneOffs) replay() oneOffs {
 	})
 }
 
-// situation holds the facts that decide whether a one-off option applies.
-type situation struct {
+// oneOffFacts holds the facts that decide whether a one-off option applies.
+type oneOffFacts struct {
 	data            node.Contents
 	replayed        bool // the requested replay was already started once
 	snapshotMissing bool // the file is gone
 	genesisMissing  bool
 }
 
-// obstacle returns why an option is omitted, or "" if it is passed to nodeos.
-func (all oneOffs) obstacle(name string, s situation) string {
+// omitReason returns why an option is omitted, or "" if it is passed to nodeos.
+func (all oneOffs) omitReason(name string, s oneOffFacts) string {
 	loads := all.has(optSnapshot) && !s.snapshotMissing
 	switch name {
 	case optReplay, optHardReplay:
@@ -108,18 +108,18 @@ func (all oneOffs) obstacle(name string, s situation) string {
 			return "the block log lacks blocks that a replay needs"
 		}
 	case optTruncate:
-		if !all.has(optHardReplay) || all.obstacle(optHardReplay, s) != "" {
+		if !all.has(optHardReplay) || all.omitReason(optHardReplay, s) != "" {
 			return "it applies only to a hard replay"
 		}
 	case optSnapshot:
-		replays := all.has(optReplay) && all.obstacle(optReplay, s) == "" ||
-			all.has(optHardReplay) && all.obstacle(optHardReplay, s) == ""
+		replays := all.has(optReplay) && all.omitReason(optReplay, s) == "" ||
+			all.has(optHardReplay) && all.omitReason(optHardReplay, s) == ""
 		if s.data.Memory && (!replays || !loads) {
 			return "the node already has a state; to replace it, use roundtable backup restore --snapshot"
 		}
 	case optGenesis, optTimestamp: // an unchanged genesis is kept, so that nodeos rejects another chain's data
 		switch {
-		case all.has(optSnapshot) && all.obstacle(optSnapshot, s) == "":
+		case all.has(optSnapshot) && all.omitReason(optSnapshot, s) == "":
 			return "the chain snapshot contains the genesis"
 		case (s.data.Last > 0 || s.data.Clean()) && (s.genesisMissing || all.has(optTimestamp)):
 			return "the node already has chain data"
@@ -136,14 +136,14 @@ func (all oneOffs) obstacle(name string, s situation) string {
 func (s *starter) rememberOneOffs(all oneOffs) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.once, s.replayRequest = all, strings.Join(all.replay().args(), " ")
+	s.oneOffArgs, s.replayRequest = all, strings.Join(all.replay().args(), " ")
 }
 
-// applicable returns the options that apply to this start, and records a replay before it starts.
-func (s *starter) applicable(all oneOffs, c node.Contents) (passed oneOffs, err error) {
+// applicableOneOffs returns the options that apply to this start, and records a replay before it starts.
+func (s *starter) applicableOneOffs(all oneOffs, c node.Contents) (passed oneOffs, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := situation{
+	now := oneOffFacts{
 		data:            c,
 		snapshotMissing: !nodedata.Exists(all.path(optSnapshot)),
 		genesisMissing:  !nodedata.Exists(all.path(optGenesis)),
@@ -160,7 +160,7 @@ func (s *starter) applicable(all oneOffs, c node.Contents) (passed oneOffs, err 
 		}
 	}
 	for _, o := range all {
-		if why := all.obstacle(o.name, now); why != "" {
+		if why := all.omitReason(o.name, now); why != "" {
 			s.log.Warn("omitting a one-off option", "option", o.name, logkey.Reason, why)
 			continue
 		}

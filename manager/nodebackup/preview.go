@@ -33,9 +33,9 @@ type Origin struct {
 // PreviewOrigin finds the source that the node's next start would use, and checks the header of a local file. It
 // neither downloads nor writes. Args and OneOffs are valid even with an error.
 func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
-	plain, once := splitOneOffs(s.Program.Args)
+	plain, oneOffArgs := splitOneOffs(s.Program.Args)
 	o.Args = plain
-	for _, option := range once {
+	for _, option := range oneOffArgs {
 		o.OneOffs = append(o.OneOffs, option.name)
 	}
 	data, err := s.Layout().Holds()
@@ -44,7 +44,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	}
 	b := c.Bootstrap
 	v, _ := newSurvey(pathsOf(c), time.Now()) // v has the last start's folders; s has the next start's
-	v.logs.blocks, v.logs.layout, v.once = data, s.Layout(), once
+	v.logs.blocks, v.logs.layout, v.oneOffArgs = data, s.Layout(), oneOffArgs
 	if _, err := readBootRecord(v.paths.Journal(bootRecordFile)); err != nil && (sourceLabel(b) != "" || data.Empty()) {
 		return o, err
 	}
@@ -75,10 +75,11 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 		}
 	case from == startplan.Genesis:
 		o.Genesis, err = b.Genesis, o.file("bootstrap.genesis", "the genesis", b.Genesis, nil)
-	case once.has(optSnapshot):
-		err = o.file("node.args", "the chain snapshot", once.path(optSnapshot), checkSnapshotFile)
-	case once.has(optGenesis):
-		o.Genesis, err = once.path(optGenesis), o.file("node.args", "the genesis", once.path(optGenesis), nil)
+	case oneOffArgs.has(optSnapshot):
+		err = o.file("node.args", "the chain snapshot", oneOffArgs.path(optSnapshot), checkSnapshotFile)
+	case oneOffArgs.has(optGenesis):
+		o.Genesis, err = oneOffArgs.path(optGenesis),
+			o.file("node.args", "the genesis", oneOffArgs.path(optGenesis), nil)
 	case b.Snapshot != "":
 		err = o.file("bootstrap.snapshot", "the chain snapshot", b.Snapshot, checkSnapshotFile)
 	default:

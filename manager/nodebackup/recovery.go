@@ -32,8 +32,8 @@ func (v survey) crashFacts() startplan.Facts {
 	return f
 }
 
-// obstacle returns why the node could not recover from a crash by itself, or "" if it could.
-func (v survey) obstacle() string {
+// recoveryBlocker returns why the node could not recover from a crash by itself, or "" if it could.
+func (v survey) recoveryBlocker() string {
 	plan, last := startplan.Choose(v.crashFacts()), v.logs.blocks.Last
 	behind := last - min(last, plan.Snapshot.Block)
 	switch source := plan.Source; {
@@ -51,8 +51,8 @@ func (v survey) obstacle() string {
 	return ""
 }
 
-// forecast updates s.obstacle.
-func (s *starter) forecast(st node.Status) {
+// updateForecast updates s.obstacle.
+func (s *starter) updateForecast(st node.Status) {
 	v, err := s.survey()
 	switch {
 	case st.State != node.StateRunning:
@@ -60,7 +60,7 @@ func (s *starter) forecast(st node.Status) {
 	case err != nil:
 		s.obstacle.Store("its data folder cannot be read: " + err.Error())
 	case v.cluster != nil:
-		s.obstacle.Store(v.obstacle())
+		s.obstacle.Store(v.recoveryBlocker())
 	}
 }
 
@@ -97,7 +97,7 @@ func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
 		text = fmt.Sprintf("after a crash the node loads %s, which is %s old, and %s",
 			plan.Snapshot.Path, age.Round(time.Second), describeCatchUp(plan, v.logs.blockLog()))
 		every := c.SnapshotInterval(time.Hour) // the write time is unknown here, so assume the longest interval
-		slow = every > 0 && age > 2*every || v.obstacle() != ""
+		slow = every > 0 && age > 2*every || v.recoveryBlocker() != ""
 	case plan.Source == startplan.Replay:
 		text = fmt.Sprintf("there is no chain snapshot: after a crash the node replays all %d blocks", v.logs.blocks.Last)
 		slow = startplan.ReplayTime(v.logs.blocks.Last) > slowReplayThreshold

@@ -61,7 +61,7 @@ func TestAShortLogIsSetAsideForAnOlderSnapshot(t *testing.T) {
 	r.awaitText("no chain snapshot", r.runner.RecoveryObstacle)
 	snapshot := r.makeLocalSnapshot()
 	r.outrun(snapshot.Num)
-	if got := r.survey().obstacle(); got != "" {
+	if got := r.survey().recoveryBlocker(); got != "" {
 		t.Errorf("got the obstacle %q, want none", got)
 	}
 	if got, err := PreviewRecovery(r.Cfg, time.Now()); !strings.Contains(got, "sets its block log aside") {
@@ -203,7 +203,7 @@ func TestAnOldSnapshotIsAnObstacle(t *testing.T) {
 		want        bool
 	}{{day / 2, day, false}, {9 * day, 10 * day, true}, {1, 10 * day, false}, {1, 100 * day, true}} {
 		v.logs.blocks.First, v.logs.blocks.Last = c.first, c.last
-		if got := v.obstacle(); (got != "") != c.want {
+		if got := v.recoveryBlocker(); (got != "") != c.want {
 			t.Errorf("with blocks %d to %d: got the obstacle %q, want one: %t", c.first, c.last, got, c.want)
 		}
 	}

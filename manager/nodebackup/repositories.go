@@ -287,8 +287,8 @@ func unreadableText(unreadable []*worker.Failure) (text string) {
 	return text
 }
 
-// damaged wraps an error about a damaged backup in operations.ErrDamaged.
-func damaged(err error) error {
+// wrapDamaged wraps an error about a damaged backup in operations.ErrDamaged.
+func wrapDamaged(err error) error {
 	if d := (*backup.Damage)(nil); err != nil && errors.As(err, &d) {
 		return fmt.Errorf("%w: %w", operations.ErrDamaged, err)
 	}

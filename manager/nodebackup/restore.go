@@ -49,7 +49,7 @@ func (b *backups) fetch(ctx context.Context, t operations.BackupTask, report pro
 		j.Meta = info.Meta
 	}
 	if err != nil {
-		return damaged(err)
+		return wrapDamaged(err)
 	}
 	j.Stage = stageFetched
 	return b.save(j, "fetched")
@@ -63,8 +63,8 @@ func restoreSource(t operations.BackupTask) string {
 	return "backup " + t.Backup
 }
 
-// fetched checks that fetch has completed, and returns the chain snapshot's path, or "" for a data backup.
-func (b *backups) fetched(t operations.BackupTask, j *journal, staging string) (snapshot string, err error) {
+// fetchedPath checks that fetch has completed, and returns the chain snapshot's path, or "" for a data backup.
+func (b *backups) fetchedPath(t operations.BackupTask, j *journal, staging string) (snapshot string, err error) {
 	switch id, done, _ := backup.Restored(staging); {
 	case j.Stage != stageFetched:
 	case t.Given && snapshotfile.Verify(b.givenPath(t.Backup)) == nil:
@@ -95,7 +95,7 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 		return b.startSwapped(ctx, t, j, report)
 	}
 	if t.Auto {
-		if err := b.stillDown(ctx); err != nil {
+		if err := b.confirmStillDown(ctx); err != nil {
 			return err
 		}
 	}
@@ -105,7 +105,7 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 		}
 	}
 	staging := b.paths.Data(nodedata.StagingFolder, t.Backup)
-	snapshot, err := b.fetched(t, j, staging)
+	snapshot, err := b.fetchedPath(t, j, staging)
 	if err != nil {
 		return err
 	}
@@ -185,9 +185,9 @@ func (b *backups) planSpace(t operations.BackupTask, staging, snapshot string) (
 	if t.Auto || st.PID == 0 && st.LastExit != nil && st.LastExit.Dirty() {
 		return true, nil
 	}
-	back, err := b.newestUsable()
+	fallback, err := b.newestUsable()
 	if err == nil {
-		err = snapshotfile.Verify(back.Path)
+		err = snapshotfile.Verify(fallback.Path)
 	}
 	if err != nil {
 		return false, hint.With(fmt.Errorf("%w for a second state in %s, and the current one could not be rebuilt: %w",
@@ -200,9 +200,9 @@ func (b *backups) planSpace(t operations.BackupTask, staging, snapshot string) (
 // started since.
 var errNodeRecovered = errors.New("the node came back without a restore")
 
-// stillDown returns nil once the node has failed to start, and errNodeRecovered if it is running or replaying its
-// blocks.
-func (b *backups) stillDown(ctx context.Context) error {
+// confirmStillDown returns nil once the node has failed to start, and errNodeRecovered if it is running or replaying
+// its blocks.
+func (b *backups) confirmStillDown(ctx context.Context) error {
 	for {
 		st, changed := b.node.Supervisor.Watch()
 		switch {
@@ -243,7 +243,7 @@ func (b *backups) startSwapped(ctx context.Context, t operations.BackupTask, j *
 // manual restore may drop a history, and only if it is on a different fork than the backup.
 func (b *backups) mayDropLog(t operations.BackupTask) bool {
 	last := b.node.Supervisor.Status().LastExit
-	return !b.paths.History().Kept() || !t.Auto && last != nil && unlinkable(*last)
+	return !b.paths.History().Kept() || !t.Auto && last != nil && isUnlinkable(*last)
 }
 
 // startWithoutLog turns a state-only swap into a full swap, and starts the node.

@@ -33,8 +33,8 @@ func planRewind(c node.Contents, snapshots []node.SnapshotFile, first, limit uin
 	return from, nil
 }
 
-// fitting lists the chain snapshots that fit the node's logs, newest first.
-func (v survey) fitting() []node.SnapshotFile {
+// fittingSnapshots lists the chain snapshots that fit the node's logs, newest first.
+func (v survey) fittingSnapshots() []node.SnapshotFile {
 	list := slices.DeleteFunc(v.snapshots(), func(f node.SnapshotFile) bool { return !v.logs.fits(f) })
 	slices.SortStableFunc(list, func(a, b node.SnapshotFile) int { return cmp.Compare(b.Num, a.Num) })
 	return list
@@ -67,7 +67,7 @@ func (s *starter) rewind(ctx context.Context, first, limit uint32) (from uint32,
 func (s *starter) rewindPoint(first, limit uint32) (node.SnapshotFile, error) {
 	tx := s.lock()
 	defer s.unlock(tx)
-	if _, unsettled := tx.Unsettled(); unsettled || s.blocked != "" {
+	if _, unsettled := tx.Unsettled(); unsettled || s.blockedReason != "" {
 		return node.SnapshotFile{}, errors.New("its data is being replaced")
 	}
 	v, err := s.surveyLocked()
@@ -75,7 +75,7 @@ func (s *starter) rewindPoint(first, limit uint32) (node.SnapshotFile, error) {
 		return node.SnapshotFile{}, err
 	}
 	l := v.logs
-	snapshot, err := planRewind(l.blocks, v.fitting(), first, limit)
+	snapshot, err := planRewind(l.blocks, v.fittingSnapshots(), first, limit)
 	if err == nil && snapshot.Path == "" && !l.AllowsReplay() {
 		err = &mismatchError{"a replay from block 1", l.History}
 	}

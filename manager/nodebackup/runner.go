@@ -168,7 +168,7 @@ func (r *Runner) Store(
 // Fetch downloads a backup next to the node's data, on the same file system, and verifies all of it. It does not touch
 // the node.
 func (r *Runner) Fetch(ctx context.Context, t operations.BackupTask, report func(percent int, text string)) error {
-	if missing := r.starter.missingMount(); missing != "" { // the data would end up under the mount point
+	if missing := r.starter.missingMountReason(); missing != "" { // the data would end up under the mount point
 		return errors.New(missing)
 	}
 	return r.backups.fetch(ctx, t, report)

@@ -45,7 +45,7 @@ type snapshotRequest struct {
 	Took      time.Duration          `json:"took"` // time to write the last snapshot
 }
 
-func (o snapshotRequest) made(f node.SnapshotFile) bool {
+func (o snapshotRequest) matches(f node.SnapshotFile) bool {
 	return o.Head != 0 && f.Num+1 >= o.Head && f.Num <= o.Head+maxSnapshotDrift && !slices.Contains(o.Existing, f.Path)
 }
 
@@ -94,16 +94,16 @@ func (b *backups) checkInterval() time.Duration {
 func (b *backups) collectSnapshot(ctx context.Context) error {
 	b.collecting.Lock()
 	defer b.collecting.Unlock()
-	order := b.readRequest()
+	request := b.readRequest()
 	c, err := b.paths.Contents()
-	if i := slices.IndexFunc(c.Snapshots, order.made); i >= 0 {
-		err = b.keepRequested(ctx, order, c.Snapshots[i])
+	if i := slices.IndexFunc(c.Snapshots, request.matches); i >= 0 {
+		err = b.keepRequested(ctx, request, c.Snapshots[i])
 	}
 	view, _ := b.node.Monitor.View()
-	takes := max(order.Took, time.Duration(view.DB.Used/snapshotRate)*time.Second)
+	takes := max(request.Took, time.Duration(view.DB.Used/snapshotRate)*time.Second)
 	state := capability.Snapshots{
 		Every: b.cfg().SnapshotInterval(takes), Chosen: b.cfg().SnapshotIntervalIsSet(),
-		Takes: takes, Pending: slices.ContainsFunc(c.Leftovers, b.unfinished),
+		Takes: takes, Pending: slices.ContainsFunc(c.Leftovers, b.mayStillFinish),
 		AcceptDowntime: b.cfg().Node.SnapshotAcceptDowntime,
 	}
 	if st := b.node.Supervisor.Status(); st.State == node.StateRunning {
@@ -130,8 +130,8 @@ func newestTime(list []node.SnapshotFile) time.Time {
 	return time.Time{}
 }
 
-// unfinished reports whether nodeos may still finish a snapshot. nodeos never removes one that it failed to write.
-func (b *backups) unfinished(path string) bool {
+// mayStillFinish reports whether nodeos may still finish a snapshot. nodeos never removes one that it failed to write.
+func (b *backups) mayStillFinish(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && (awaitsFinality(path) || time.Since(info.ModTime()) < b.cfg().Backup.SnapshotTimeout.D())
 }
@@ -139,11 +139,11 @@ func (b *backups) unfinished(path string) bool {
 func awaitsFinality(path string) bool { return strings.HasPrefix(filepath.Base(path), ".pending-") }
 
 // keepRequested moves the requested snapshot to the local snapshots folder, and deletes those that it supersedes.
-func (b *backups) keepRequested(ctx context.Context, order snapshotRequest, f node.SnapshotFile) error {
+func (b *backups) keepRequested(ctx context.Context, request snapshotRequest, f node.SnapshotFile) error {
 	if err := keepSnapshot(ctx, b.node.Client, b.data, f.Path); err != nil {
 		return err
 	}
-	if !isScheduled(order.Scheduled, node.Snapshot{HeadNum: f.Num}) {
+	if !isScheduled(request.Scheduled, node.Snapshot{HeadNum: f.Num}) {
 		if err := b.data.DeleteSnapshot(f.Path); err != nil {
 			return err
 		}
@@ -151,7 +151,7 @@ func (b *backups) keepRequested(ctx context.Context, order snapshotRequest, f no
 	if err := b.updateRequest(func(o *snapshotRequest) { *o = snapshotRequest{Took: o.Took} }); err != nil {
 		return err
 	}
-	b.log.Info("local chain snapshot made", "block", f.Num, "took", order.Took.Round(time.Millisecond))
+	b.log.Info("local chain snapshot made", "block", f.Num, "took", request.Took.Round(time.Millisecond))
 	return b.dropSuperseded()
 }
 

@@ -21,16 +21,16 @@ import (
 
 // survey collects the facts for startplan.Choose. It only reads, so commands use it without a manager.
 type survey struct {
-	paths     nodedata.Paths
-	now       time.Time
-	logs      logs
-	bootstrap config.Bootstrap
-	applied   bootRecord
-	once      oneOffs     // from the node's arguments
-	failed    failedFiles // chain snapshots that nodeos could not load
-	cluster   *fsm.State  // nil if unknown
-	leap5     bool        // the node's program is known to be Leap 5
-	waited    bool        // the node has already waited for a restore that never came
+	paths           nodedata.Paths
+	now             time.Time
+	logs            logs
+	bootstrap       config.Bootstrap
+	bootRecord      bootRecord
+	oneOffArgs      oneOffs     // from the node's arguments
+	failed          failedFiles // chain snapshots that nodeos could not load
+	cluster         *fsm.State  // nil if unknown
+	leap5           bool        // the node's program is known to be Leap 5
+	restoreTimedOut bool        // the node has already waited for a restore that never came
 }
 
 // newSurvey inspects a node's logs and configuration. On error, every snapshot is treated as incompatible with the
@@ -38,8 +38,11 @@ type survey struct {
 func newSurvey(paths nodedata.Paths, now time.Time) (survey, error) {
 	l, err := readLogs(paths)
 	applied, _ := readBootRecord(paths.Journal(bootRecordFile)) // the bootstrap reports the error, and applies nothing
-	_, once := splitOneOffs(paths.Config().Node.Args)
-	return survey{paths: paths, now: now, logs: l, bootstrap: paths.Config().Bootstrap, applied: applied, once: once}, err
+	_, oneOffArgs := splitOneOffs(paths.Config().Node.Args)
+	return survey{
+		paths: paths, now: now, logs: l, bootstrap: paths.Config().Bootstrap,
+		bootRecord: applied, oneOffArgs: oneOffArgs,
+	}, err
 }
 
 // facts describes the node, assuming the given condition of its state.
@@ -61,7 +64,7 @@ func (v survey) facts(state startplan.State) startplan.Facts {
 	if v.logs.blocks.Empty() {
 		f.Initial = v.initial()
 		allBlocks := f.Initial.Source == startplan.Genesis || f.Initial.Source == startplan.Archive ||
-			f.Initial.Source == startplan.Arguments && !v.once.has(optSnapshot)
+			f.Initial.Source == startplan.Arguments && !v.oneOffArgs.has(optSnapshot)
 		f.WritesHistory = v.paths.WritesHistory(allBlocks)
 	}
 	return f
@@ -102,7 +105,7 @@ func (v survey) snapshots() (all []node.SnapshotFile) {
 			all = append(all, c.Snapshots...)
 		}
 	}
-	configured := []string{v.paths.BootSnapshot(), v.bootstrap.Snapshot, v.once.path(optSnapshot)}
+	configured := []string{v.paths.BootSnapshot(), v.bootstrap.Snapshot, v.oneOffArgs.path(optSnapshot)}
 	for _, path := range slices.Concat(configured, givenSnapshots(v.logs.layout.Snapshots)) {
 		listed := slices.ContainsFunc(all, func(f node.SnapshotFile) bool { return f.Path == path })
 		info, err := os.Stat(path)
@@ -118,13 +121,14 @@ func (v survey) snapshots() (all []node.SnapshotFile) {
 		// nodeos has no recognizable error for an incomplete file, so no other snapshot would be tried.
 		unreadable := errors.Is(snapshotfile.Verify(f.Path), snapshotfile.ErrIncomplete) ||
 			v.leap5 && snapshotfile.NeedsSpring(f.Path)
-		return unreadable || v.failed.has(v.now, f.Path) || v.ofOtherChain(f.Path, slices.Contains(configured, f.Path))
+		return unreadable || v.failed.has(v.now, f.Path) ||
+			v.isFromOtherChain(f.Path, slices.Contains(configured, f.Path))
 	})
 }
 
-// ofOtherChain reports whether a snapshot is not from the cluster's chain. While that chain is unknown, the local
+// isFromOtherChain reports whether a snapshot is not from the cluster's chain. While that chain is unknown, the local
 // snapshots' chain is used instead, but never to reject a configured snapshot.
-func (v survey) ofOtherChain(path string, configured bool) bool {
+func (v survey) isFromOtherChain(path string, configured bool) bool {
 	if v.cluster != nil && v.cluster.Cluster.ChainID != "" {
 		return snapshotfile.OfOtherChain(path, v.cluster.Cluster.ChainID)
 	}
@@ -135,7 +139,7 @@ func (v survey) ofOtherChain(path string, configured bool) bool {
 // about to copy data in, or want it to sync from the genesis.
 func (v survey) mayRestore() bool {
 	c := v.paths.Config().Backup
-	hasRun := !v.logs.blocks.Empty() || len(v.applied.Applied) > 0 || nodedata.Exists(v.paths.Journal(stateSizeFile))
+	hasRun := !v.logs.blocks.Empty() || len(v.bootRecord.Applied) > 0 || nodedata.Exists(v.paths.Journal(stateSizeFile))
 	return hasRun && c.AutoRestore != config.RestoreOff && len(c.Repositories) > 0
 }
 
@@ -177,7 +181,7 @@ func describeBackup(b fsm.Backup) startplan.Backup {
 func (v survey) candidate(b fsm.Backup) startplan.Backup {
 	c := describeBackup(b)
 	c.Preferred = v.paths.Config().Backup.AutoRestore == config.RestoreFirst
-	c.Late = v.waited || !c.Preferred && v.restoreHasFailed()
+	c.Late = v.restoreTimedOut || !c.Preferred && v.restoreHasFailed()
 	return c
 }
 
@@ -197,7 +201,9 @@ const assumedAge = 48 * time.Hour
 func (v survey) initial() startplan.Initial {
 	b, assumedTime := v.bootstrap, v.now.Add(-assumedAge)
 	of := func(kind startplan.Source, made time.Time) startplan.Initial {
-		return startplan.Initial{Source: kind, Made: made, New: !slices.Contains(v.applied.Applied, bootLabel(kind, b))}
+		return startplan.Initial{
+			Source: kind, Made: made, New: !slices.Contains(v.bootRecord.Applied, bootLabel(kind, b)),
+		}
 	}
 	named, gone := of(startplan.Named, time.Time{}), false
 	switch {
@@ -218,8 +224,8 @@ func (v survey) initial() startplan.Initial {
 		return of(startplan.Script, assumedTime)
 	case b.Genesis != "":
 		return startplan.Initial{Source: startplan.Genesis, New: v.genesisReplaced()}
-	case v.once.has(optSnapshot) || v.once.has(optGenesis):
-		made := modTime(v.once.path(optSnapshot))
+	case v.oneOffArgs.has(optSnapshot) || v.oneOffArgs.has(optGenesis):
+		made := modTime(v.oneOffArgs.path(optSnapshot))
 		return startplan.Initial{Source: startplan.Arguments, New: v.genesisReplaced(), Made: made}
 	}
 	return startplan.Initial{}

@@ -11,9 +11,9 @@ import (
 	"roundtable/node"
 )
 
-// takeVolume asks the volume driver to snapshot the stopped node's data, for Store to upload. A volume snapshot from an
-// earlier attempt is discarded first, because the node has run since.
-func (b *backups) takeVolume(ctx context.Context, driver, dir string, j *journal) error {
+// takeVolumeSnapshot asks the volume driver to snapshot the stopped node's data, for Store to upload. A volume snapshot
+// from an earlier attempt is discarded first, because the node has run since.
+func (b *backups) takeVolumeSnapshot(ctx context.Context, driver, dir string, j *journal) error {
 	if err := b.cfg().CheckProgram(driver); err != nil {
 		return err
 	}
@@ -33,12 +33,12 @@ func (b *backups) takeVolume(ctx context.Context, driver, dir string, j *journal
 	}
 	b.step("take the image")
 	j.Folder = folder
-	return b.checkVolumeImage(folder)
+	return b.checkVolumeSnapshot(folder)
 }
 
-// checkVolumeImage rejects a volume snapshot that is missing files that nodeos writes to. A symlink in it would point
-// to the running node's live data.
-func (b *backups) checkVolumeImage(folder string) error {
+// checkVolumeSnapshot rejects a volume snapshot that is missing files that nodeos writes to. A symlink in it would
+// point to the running node's live data.
+func (b *backups) checkVolumeSnapshot(folder string) error {
 	files, _, err := b.files(func(f node.DataFile) bool { return f.Kind != node.FileImmutable })
 	if err != nil {
 		return err
@@ -72,7 +72,7 @@ func (b *backups) release(ctx context.Context, j *journal) {
 	case j.Volume == "":
 		return
 	case driver == "":
-		if b.orphaned(j.Volume) {
+		if b.markOrphaned(j.Volume) {
 			b.log.Warn("the image of a volume is still there, and no driver that could release it", "image", j.Volume,
 				"hint", "set backup.volume_driver again, or remove the snapshot yourself and then delete "+
 					b.journalPath(j.Backup, j.Kind))
@@ -94,9 +94,9 @@ func (b *backups) release(ctx context.Context, j *journal) {
 	}
 }
 
-// orphaned records a volume snapshot that has no driver to release it, and reports whether this is the first time it is
-// seen.
-func (b *backups) orphaned(image string) bool {
+// markOrphaned records a volume snapshot that has no driver to release it, and reports whether this is the first time
+// it is seen.
+func (b *backups) markOrphaned(image string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	known := b.orphans[image]
