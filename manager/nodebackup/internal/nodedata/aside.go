@@ -136,7 +136,7 @@ func (m *Mover) setAside(dir string, entries []string, to string) error {
 
 // asideName returns an unused name for a set-aside folder: the time and a suffix.
 func (m *Mover) asideName(suffix string) string {
-	stamp, folders := m.now().UTC().Format(asideTimeLayout), m.asides()
+	stamp, folders := m.now().UTC().Format(asideTimeLayout), m.asideFolders()
 	for n, name := 2, stamp+"-"+suffix; ; n, name = n+1, fmt.Sprintf("%s.%d-%s", stamp, n, suffix) {
 		if !slices.ContainsFunc(folders, func(folder string) bool { return Exists(filepath.Join(folder, name)) }) {
 			return name
@@ -144,8 +144,8 @@ func (m *Mover) asideName(suffix string) string {
 	}
 }
 
-// asides returns all folders that may hold set-aside data.
-func (m *Mover) asides() []string {
+// asideFolders returns all folders that may hold set-aside data.
+func (m *Mover) asideFolders() []string {
 	l, all := m.paths.Layout(), []string{m.paths.Data(AsideFolder)}
 	for _, dir := range []string{
 		l.State, l.Blocks, l.Retained, m.paths.history(),
@@ -194,7 +194,7 @@ const keptCheckInterval = 5 * time.Second
 // never.
 func (m *Mover) PruneExpired(ctx context.Context) (next time.Duration) {
 	var kept Kept
-	for _, folder := range m.asides() {
+	for _, folder := range m.asideFolders() {
 		for _, name := range Subfolders(folder) {
 			at, settled := m.settledAside(name)
 			if !settled || ctx.Err() != nil {

@@ -106,7 +106,7 @@ func modTime(path string) time.Time {
 
 // ReclaimAside prunes set-aside data on a folder's disk early, except what may exist nowhere else.
 func (m *Mover) ReclaimAside(dir string) (removed string, err error) {
-	for _, folder := range m.asides() {
+	for _, folder := range m.asideFolders() {
 		if !node.SameDisk(dir, folder) {
 			continue
 		}

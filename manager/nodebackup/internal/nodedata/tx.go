@@ -34,7 +34,7 @@ func (tx Tx) Reload() error { return tx.m.readSwap() }
 // snapshot is "", from the blocks. The `only` argument lists the data folder's entries to move; nil means all. source
 // is a readable description of the new data, and suffix ends the set-aside folder's name. The node must be stopped.
 func (tx Tx) Rescue(source, snapshot string, only []string, suffix string) error {
-	return tx.m.exchange(Swap{Rescue: true, Backup: source, Snapshot: snapshot, Only: only}, suffix)
+	return tx.m.startSwap(Swap{Rescue: true, Backup: source, Snapshot: snapshot, Only: only}, suffix)
 }
 
 // SwitchSnapshot makes the uncommitted swap start from another chain snapshot, and records those that have failed.
