@@ -27,9 +27,9 @@ func (u *Updater) inheritedTag() string {
 
 // Adopt is Prepare for a node that is already running, and writes none of nodeos' files. Even with the same adopted
 // configuration, a freshly started node may differ from the running one, because config.toml, run.toml or Roundtable
-// itself may have changed. The difference is then offered for a rollout. distrust is why the node must not sign until
-// that rollout, or "".
-func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
+// itself may have changed. The difference is then offered for a rollout. untrustedReason is why the node must not sign
+// until that rollout, or "".
+func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason string) {
 	defer u.checkDisk()
 	settings, err := u.settingsFor(ctx, k.Program)
 	if err != nil {
@@ -43,9 +43,9 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 	if leap, err := node.BuildLeapLogging([]byte(u.adopted.Logging)); err == nil && err2 == nil {
 		settings.Leap5 = bytes.Equal(logging, leap) // the binary on disk may have been replaced
 	}
-	b, err := u.permitted().build(settings, u.starting)
+	b, err := u.permittedConfig().build(settings, u.starting)
 	if isRelay(settings) {
-		b = withLegacyDefaults(k, b, u.permitted().Logging)
+		b = withLegacyDefaults(k, b, u.permittedConfig().Logging)
 	}
 	if u.outdated = err != nil || !k.StartedWith(b.Text, b.logging); !u.outdated {
 		ini, logging, err1, err2 = b.Text, b.logging, nil, nil

@@ -68,21 +68,21 @@ func (u *Updater) setStanding(key string, s finalizerkey.Standing) {
 	}
 }
 
-// withheld returns the keys of the adopted configuration that the node must not use. The caller holds u.mu.
-func (u *Updater) withheld() []string {
+// withheldKeys returns the keys of the adopted configuration that the node must not use. The caller holds u.mu.
+func (u *Updater) withheldKeys() []string {
 	usable := func(key string) bool { return u.standing(key).Usable() }
 	return slices.DeleteFunc(finalizerkey.Keys(u.adopted.Template), usable)
 }
 
-// permitted returns the adopted configuration without the withheld keys. The caller holds u.mu.
-func (u *Updater) permitted() configuration {
+// permittedConfig returns the adopted configuration without the withheld keys. The caller holds u.mu.
+func (u *Updater) permittedConfig() configuration {
 	conf := u.adopted
-	conf.Template = finalizerkey.Without(conf.Template, u.withheld())
+	conf.Template = finalizerkey.Without(conf.Template, u.withheldKeys())
 	return conf
 }
 
-// noteKeys records the keys in a new config.ini. A removed key is checked again if it returns. The caller holds u.mu.
-func (u *Updater) noteKeys(keys []string) {
+// recordKeys records the keys in a new config.ini. A removed key is checked again if it returns. The caller holds u.mu.
+func (u *Updater) recordKeys(keys []string) {
 	for _, key := range u.supplied.written {
 		if !slices.Contains(keys, key) && u.standing(key) == finalizerkey.Own {
 			u.Log.Warn("the node no longer has a finalizer key", "key", key)
@@ -94,7 +94,7 @@ func (u *Updater) noteKeys(keys []string) {
 	}
 	u.supplied.written = keys
 	clear(u.supplied.watches)
-	for _, key := range u.withheld() {
+	for _, key := range u.withheldKeys() {
 		u.Log.Info("the node starts without a finalizer key that another node may be using", "key", key)
 	}
 }
@@ -216,8 +216,8 @@ func (u *Updater) restartForSuppliedKeys(ctx context.Context, s *fsm.State) {
 func (u *Updater) planKeyRestart(s *fsm.State) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	me, free := u.Config().Manager.ID, u.missingKeys(finalizerkey.Keys(u.permitted().Template))
-	if len(free) == 0 || u.configs.checkKeys(finalizerkey.Keys(u.adopted.Template)) != nil ||
+	me, usable := u.Config().Manager.ID, u.missingKeys(finalizerkey.Keys(u.permittedConfig().Template))
+	if len(usable) == 0 || u.configs.checkKeys(finalizerkey.Keys(u.adopted.Template)) != nil ||
 		slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Disruptive) {
 		return false
 	}
@@ -242,7 +242,7 @@ func (u *Updater) AllowFinalizer() ([]string, error) {
 	sample, sampleErr := u.sampleVotes(context.Background())
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	keys := u.withheld()
+	keys := u.withheldKeys()
 	if err := u.configs.checkKeys(keys); err != nil {
 		return nil, &fsm.Refusal{Rule: fsm.ErrFinalizer.Rule, Message: reason(err)}
 	}

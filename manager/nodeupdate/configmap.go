@@ -91,7 +91,7 @@ func (u *Updater) FollowMap(ctx context.Context) {
 		}
 		for same := true; same; {
 			select {
-			case <-u.moved:
+			case <-u.templateMoved:
 				now, _ := u.Config().Template()
 				same = now == file
 			case <-ctx.Done():
@@ -162,7 +162,7 @@ func (u *Updater) reportConfigMap(m kube.ConfigMap, err error) {
 	u.Log.Warn("ConfigMap cannot be read", "of", m, logkey.Reason, err)
 	var known *kube.Error
 	// Raise an alarm only if an operator must act. checkDisk reports missing content.
-	if _, _, none := u.template(); none == nil && errors.As(err, &known) && known.Hint != "" {
+	if _, _, templateErr := u.template(); templateErr == nil && errors.As(err, &known) && known.Hint != "" {
 		u.unreadable.Store(true)
 		u.alarm("config", fsm.CauseConfigMapUnreadable, "node.config_map: the last known text counts: "+err.Error())
 	}

@@ -37,7 +37,7 @@ type configuration struct {
 	Args     []string          `json:"args,omitempty"`     // node.args
 	Env      map[string]string `json:"env,omitempty"`      // node.env
 	Peers    []string          `json:"peers,omitempty"`    // node.peers
-	Keys     []string          `json:"keys,omitempty"`     // an external signer's public keys; see Updater.provided
+	Keys     []string          `json:"keys,omitempty"`     // an external signer's public keys; see Updater.signerKeys
 
 	// Revision is incremented to force a restart for a change outside this struct, such as node.p2p: see Updater.Adopt.
 	Revision int `json:"revision,omitempty"`
@@ -88,7 +88,7 @@ func (u *Updater) read(overlay string, previous configuration, v version) (local
 	c := u.Config()
 	local = configuration{Path: c.Node.Path, Overlay: overlay, Args: slices.Clone(c.Node.Args),
 		Env: maps.Clone(c.Node.Env), Peers: slices.Clone(c.Node.Peers)}
-	local.Keys, local.Revision = u.provided(previous), previous.Revision
+	local.Keys, local.Revision = u.signerKeys(previous), previous.Revision
 	if u.outdated {
 		local.Revision++
 	}
@@ -130,11 +130,11 @@ type built struct {
 // version's overlay, roundtable's settings.
 func (c configuration) build(settings node.Settings, v version) (built, error) {
 	// A key in the overlay would appear in the cluster's log and in every API response that includes the configuration.
-	if key := keyIn(c.Overlay); key != "" {
+	if key := privateKeyOption(c.Overlay); key != "" {
 		return built{}, &node.ConfigError{Key: key, Text: "is in the cluster's overlay, which everybody may read", Hint: "keys belong in each member's own node.config_template; treat this one as compromised"}
 	}
 	// A key in a version would be the same on all members, and two nodes that share a key vote against each other.
-	if key := keyIn(v.Overlay); key != "" {
+	if key := privateKeyOption(v.Overlay); key != "" {
 		return built{}, &node.ConfigError{Key: key, Text: "is in the config of run.toml, version " + v.Tag + ", which is the same for all members", Hint: "keys belong in each member's own node.config_template; treat this one as compromised"}
 	}
 	buildLogging := node.BuildLogging
@@ -177,8 +177,8 @@ func withoutClientLimit(lines string, args []string) string {
 
 const noClientLimit = "max-clients = 0\n"
 
-// keyIn returns the first config.ini option in lines that contains a private key, or "".
-func keyIn(lines string) string {
+// privateKeyOption returns the first config.ini option in lines that contains a private key, or "".
+func privateKeyOption(lines string) string {
 	all, _ := node.ParseINI(lines) // invalid lines are rejected when they are merged over the template
 	for _, s := range all {
 		if s.Key == "signature-provider" || s.Key == "peer-private-key" {
@@ -252,8 +252,8 @@ func openConfigs(dir string) (*configs, error) {
 	return c, nil
 }
 
-// note updates kept, writing it to disk first.
-func (c *configs) note(change func(*kept)) error {
+// update updates kept, writing it to disk first.
+func (c *configs) update(change func(*kept)) error {
 	next := c.kept
 	if change(&next); next.same(c.kept) {
 		return nil
@@ -299,7 +299,7 @@ func (c *configs) get(hash string) (conf configuration, err error) {
 
 // adopt selects a stored configuration for the node's next start.
 func (c *configs) adopt(hash string) error {
-	return c.note(func(k *kept) {
+	return c.update(func(k *kept) {
 		if k.Adopted != hash {
 			k.Adopted, k.Before = hash, k.Adopted
 		}

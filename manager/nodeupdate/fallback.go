@@ -17,7 +17,7 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 		return
 	}
 	st, me := u.Node.Supervisor.Status(), u.Config().Manager.ID
-	hash := cmp.Or(u.fallbackConfig(st), u.missedRollback(s, st), u.withoutNewOverlay(s, st))
+	hash := cmp.Or(u.fallbackConfig(st), u.missedRollbackConfig(s, st), u.previousOverlayConfig(s, st))
 	// An earlier process' lease does not count, because the other members are then waiting for this node, which may
 	// have the newest blocks.
 	holds := s.Lease.Open() && s.Lease.Holder == me && s.Lease.Incarnation == s.Members[me].Incarnation
@@ -49,7 +49,7 @@ func (u *Updater) fallbackConfig(st node.Status) string {
 	defer u.mu.Unlock()
 	if st.State == node.StateRunning {
 		u.pending, u.keyTaken = "", false
-		if err := u.configs.note(func(k *kept) { k.Worked = u.view.Load().Config }); err != nil {
+		if err := u.configs.update(func(k *kept) { k.Worked = u.view.Load().Config }); err != nil {
 			u.Log.Warn("cannot record which configuration the node started with", logkey.Err, err)
 		}
 		return ""
@@ -65,9 +65,9 @@ func (u *Updater) fallbackConfig(st node.Status) string {
 	return ""
 }
 
-// missedRollback returns the configuration to roll back to if a rollout gave up on this member and left it with one
-// that cannot start; otherwise "".
-func (u *Updater) missedRollback(s *fsm.State, st node.Status) string {
+// missedRollbackConfig returns the configuration to roll back to if a rollout gave up on this member and left it with
+// one that cannot start; otherwise "".
+func (u *Updater) missedRollbackConfig(s *fsm.State, st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	me, k := u.Config().Manager.ID, u.configs.kept
@@ -80,10 +80,10 @@ func (u *Updater) missedRollback(s *fsm.State, st node.Status) string {
 	return k.Worked
 }
 
-// withoutNewOverlay returns the adopted configuration with the previous overlay, if the node picked up a new overlay
-// while it was down and has never started with it; otherwise "". The new overlay is then left to a rollout. Each such
-// configuration is tried once.
-func (u *Updater) withoutNewOverlay(s *fsm.State, st node.Status) string {
+// previousOverlayConfig returns the adopted configuration with the previous overlay, if the node picked up a new
+// overlay while it was down and has never started with it; otherwise "". The new overlay is then left to a rollout.
+// Each such configuration is tried once.
+func (u *Updater) previousOverlayConfig(s *fsm.State, st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	conf, k := u.adopted, u.configs.kept

@@ -65,7 +65,7 @@ func (u *Updater) stopForKey(ctx context.Context) {
 	u.mu.Lock()
 	keys := u.Finalizers()
 	err := u.configs.checkKeys(keys)
-	if lost, _ := u.votes.lost(u.recorded(), keys); err == nil && lost != "" {
+	if lost, _ := u.votes.lostReason(u.voteLayout(), keys); err == nil && lost != "" {
 		err = errors.New(lost)
 	}
 	u.mu.Unlock()

@@ -125,7 +125,7 @@ func TestANodeWithAnothersKeyIsStopped(t *testing.T) {
 			st := r.Supervisor.Status()
 			return cannotStart(st) && strings.Contains(st.Reason, blsKey+" is the finalizer key of m2") && len(*r.home.finalizers.Load()) == 0
 		})
-		if alarms := r.Alarms(); len(alarms) == 0 || !strings.Contains(alarms[len(alarms)-1], notStarted) {
+		if alarms := r.Alarms(); len(alarms) == 0 || !strings.Contains(alarms[len(alarms)-1], notStartedPrefix) {
 			t.Errorf("alarms %q", alarms)
 		}
 	}

@@ -45,9 +45,9 @@ func (u *Updater) applyFirstOverlay() error {
 	return u.amend(conf)
 }
 
-// overlayWaitingNode is applyFirstOverlay for a node that is waiting to start, such as while attach is stopping the old
-// nodeos. Without this, a rollout would start. The caller holds u.mu, which blocks the next start.
-func (u *Updater) overlayWaitingNode() {
+// applyOverlayWhileWaiting is applyFirstOverlay for a node that is waiting to start, such as while attach is stopping
+// the old nodeos. Without this, a rollout would start. The caller holds u.mu, which blocks the next start.
+func (u *Updater) applyOverlayWhileWaiting() {
 	if u.Node.Supervisor == nil {
 		return
 	}

@@ -76,7 +76,7 @@ func (u *Updater) CheckNextProgram(ctx context.Context, operation uint64, config
 		return "", nil //nolint:nilerr // Become reports it
 	}
 	_, files := u.programs(st)
-	if known := u.checked.Load(); known != nil && known.operation == operation && known.files == files {
+	if known := u.lastProgramCheck.Load(); known != nil && known.operation == operation && known.files == files {
 		return known.warning, known.err
 	}
 	next := node.Program{Tag: v.Tag, Path: cmp.Or(v.Binary, conf.Path), Env: nodeEnv(os.Environ(), conf.Env)}
@@ -84,7 +84,7 @@ func (u *Updater) CheckNextProgram(ctx context.Context, operation uint64, config
 		return "", nil
 	}
 	if warning, err = u.checkStart(ctx, next, v, conf); ctx.Err() == nil {
-		u.checked.Store(&programVerdict{operation, files, warning, err})
+		u.lastProgramCheck.Store(&programVerdict{operation, files, warning, err})
 	}
 	return warning, err
 }
@@ -110,7 +110,7 @@ func (u *Updater) checkReplacements(ctx context.Context) {
 // reportCheck adds the check result for a replaced program to a report.
 func (u *Updater) reportCheck(report *health.Stability, next program) {
 	report.Checks = report.Replaced
-	if verdict := u.checked.Load(); report.Checks && verdict != nil && verdict.files == next {
+	if verdict := u.lastProgramCheck.Load(); report.Checks && verdict != nil && verdict.files == next {
 		if report.CheckedFor = verdict.operation; verdict.err != nil {
 			report.Refusal = verdict.err.Error()
 		}

@@ -28,7 +28,7 @@ type removedKeys struct {
 
 // guardedKeys returns the keys that the node has run with and could still vote with. The caller holds u.mu.
 func (u *Updater) guardedKeys() []string {
-	keys := finalizerkey.Keys(u.permitted().Template)
+	keys := finalizerkey.Keys(u.permittedConfig().Template)
 	if len(keys) == 0 || u.configs.Worked == "" {
 		return nil
 	}
@@ -36,7 +36,7 @@ func (u *Updater) guardedKeys() []string {
 	if err != nil {
 		worked = u.adopted
 	}
-	_, lost := u.votes.lost(u.recorded(), keys)
+	_, lost := u.votes.lostReason(u.voteLayout(), keys)
 	return slices.DeleteFunc(keys, func(key string) bool {
 		return !slices.Contains(finalizerkey.Keys(worked.Template), key) || slices.Contains(lost, key) ||
 			u.configs.Others[key] != ""

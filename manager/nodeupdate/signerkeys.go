@@ -12,12 +12,12 @@ import (
 	"roundtable/node"
 )
 
-// provided returns the keys whose signatures nodeos requests from the gate. For an external signer, these are the
+// signerKeys returns the keys whose signatures nodeos requests from the gate. For an external signer, these are the
 // previous configuration's keys plus those that the signer reports now. None is removed, because a locked wallet's keys
 // are not reported, and an extra line does no harm. For a key file, they are the keys added since the manager started;
 // the others are in roundtable's settings. Keys added by an earlier manager are kept while they are in the file;
 // otherwise a new manager would see a change.
-func (u *Updater) provided(previous configuration) []string {
+func (u *Updater) signerKeys(previous configuration) []string {
 	keys, remote := u.Node.RemoteKeys()
 	if remote {
 		keys = append(keys, previous.Keys...)
@@ -38,14 +38,14 @@ func (c configuration) signingKeys(settings []string) []string {
 	return slices.Concat(settings, added)
 }
 
-// newKeys reports whether the signer has gained a key since the last call. The configuration on disk then differs from
-// the node's, and is rolled out.
-func (u *Updater) newKeys() bool {
+// hasNewKeys reports whether the signer has gained a key since the last call. The configuration on disk then differs
+// from the node's, and is rolled out.
+func (u *Updater) hasNewKeys() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	before := u.provides
-	u.provides = u.provided(u.adopted)
-	return !slices.Equal(before, u.provides)
+	before := u.lastSignerKeys
+	u.lastSignerKeys = u.signerKeys(u.adopted)
+	return !slices.Equal(before, u.lastSignerKeys)
 }
 
 // restartForKeys restarts a node that cannot sign until it is started with the signer's new key. A rollout would come
@@ -63,7 +63,7 @@ func (u *Updater) restartForKeys(ctx context.Context, s *fsm.State) {
 	defer u.Node.Changing.Unlock()
 	u.mu.Lock()
 	conf, adopted := u.adopted, u.configs.Adopted
-	conf.Keys = u.provided(conf)
+	conf.Keys = u.signerKeys(conf)
 	hash, err := u.configs.put(conf)
 	u.mu.Unlock()
 	if err == nil && hash != adopted {
@@ -100,6 +100,6 @@ func (u *Updater) adoptFirstKeys() error {
 		return &node.HeldError{Cause: node.CauseSignerAway, Text: text, Why: why}
 	}
 	conf := u.adopted
-	conf.Keys = u.provided(conf)
+	conf.Keys = u.signerKeys(conf)
 	return u.amend(conf)
 }

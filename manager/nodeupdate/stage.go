@@ -99,7 +99,7 @@ func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, progress func(perce
 func (u *Updater) runPrechecks(ctx context.Context, v version, conf configuration) (note string, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	u.tried.Store(nil) // the version's files may have been replaced
+	u.lastFormatTest.Store(nil) // the version's files may have been replaced
 	var formats sync.WaitGroup
 	formats.Go(func() { u.compatibilityOf(ctx, v.Tag) })
 	if note, err = u.checkStart(ctx, u.formatProgram(v), v, conf); err != nil {

@@ -80,11 +80,11 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	if err := u.awaitKeys(); err != nil {
 		return err
 	}
-	b, err := u.permitted().build(settings, u.starting)
+	b, err := u.permittedConfig().build(settings, u.starting)
 	if err != nil {
 		return err
 	}
-	if err := u.configs.checkKeys(slices.Concat(b.BLSKeys, u.withheld())); err != nil {
+	if err := u.configs.checkKeys(slices.Concat(b.BLSKeys, u.withheldKeys())); err != nil {
 		u.finalizers.Store(new([]string)) // no node votes with these keys here
 		u.keyTaken = true
 		u.reportNotStarted(err)
@@ -105,11 +105,11 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	if err := errors.Join(
 		durable.Write(ini, b.Text),
 		durable.Write(filepath.Join(u.Config().Node.ConfigDir, "logging.json"), b.logging),
-		u.configs.note(func(k *kept) { k.Started = u.starting.Tag }),
+		u.configs.update(func(k *kept) { k.Started = u.starting.Tag }),
 	); err != nil {
 		return err
 	}
-	u.noteKeys(b.BLSKeys)
+	u.recordKeys(b.BLSKeys)
 	u.Node.IgnoreStdout(settings.Leap5)
 	if err := u.checkVotes(b.BLSKeys); err != nil {
 		return err

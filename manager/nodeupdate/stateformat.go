@@ -38,7 +38,7 @@ type formatTrial struct {
 // switch uses the result from staging. After a manager restart the test is repeated.
 func (u *Updater) compatibilityOf(ctx context.Context, tag string) stateCompatibility {
 	from := u.View().Runs
-	if t := u.tried.Load(); t != nil && t.from == from && t.to == tag {
+	if t := u.lastFormatTest.Load(); t != nil && t.from == from && t.to == tag {
 		return t.fit
 	}
 	fit, err := u.tryFormats(ctx, from, tag)
@@ -48,7 +48,7 @@ func (u *Updater) compatibilityOf(ctx context.Context, tag string) stateCompatib
 	if err != nil {
 		u.Log.Warn("cannot tell whether the new version can read the node's state", "tag", tag, logkey.Err, err)
 	}
-	u.tried.Store(&formatTrial{from, tag, fit})
+	u.lastFormatTest.Store(&formatTrial{from, tag, fit})
 	return fit
 }
 

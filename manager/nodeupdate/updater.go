@@ -49,9 +49,9 @@ type Updater struct {
 
 	cluster atomic.Pointer[stateView] // set once its View shows the current state
 
-	tried           atomic.Pointer[formatTrial]    // the latest result, or nil
-	checked         atomic.Pointer[programVerdict] // likewise
-	finalityTimeout time.Duration
+	lastFormatTest   atomic.Pointer[formatTrial]    // the latest result, or nil
+	lastProgramCheck atomic.Pointer[programVerdict] // likewise
+	finalityTimeout  time.Duration
 
 	invalid    atomic.Bool // the problem field is not empty
 	unreadable atomic.Bool // an alarm says that the ConfigMap cannot be read
@@ -62,17 +62,17 @@ type Updater struct {
 
 	needsCleanup atomic.Bool // there may be unused versions and configurations
 
-	mu       sync.Mutex
-	configs  *configs
-	adopted  configuration
-	onDisk   string   // hash of the configuration on disk; "" if it is invalid
-	pending  string   // hash of the configuration written while the node could not start
-	outdated bool     // an adopted node differs from what would be started now
-	keyTaken bool     // the last start was refused because of another member's key
-	starting version  // chosen by Program for Prepare
-	overlaid uint64   // kept.Overlaid at the last check
-	provides []string // result of provided at the last check
-	problem  string   // the last problem reported
+	mu             sync.Mutex
+	configs        *configs
+	adopted        configuration
+	onDisk         string   // hash of the configuration on disk; "" if it is invalid
+	pending        string   // hash of the configuration written while the node could not start
+	outdated       bool     // an adopted node differs from what would be started now
+	keyTaken       bool     // the last start was refused because of another member's key
+	starting       version  // chosen by Program for Prepare
+	overlaid       uint64   // kept.Overlaid at the last check
+	lastSignerKeys []string // result of signerKeys at the last check
+	problem        string   // the last problem reported
 
 	votesLost string // why the node is held back, as of the last alarm
 
@@ -82,7 +82,7 @@ type Updater struct {
 	pod              kube.Pod // reaches the API server
 	configMapState   configMapState
 	configMapChanged chan struct{} // makes Run check the ConfigMap's text
-	moved            chan struct{} // makes FollowMap recheck config.toml
+	templateMoved    chan struct{} // makes FollowMap recheck config.toml
 	answered         chan struct{} // closed at the API server's first response or failure
 }
 
@@ -119,7 +119,8 @@ func Open(c *config.Config, o Options) (*Updater, error) {
 	u := &Updater{wake: make(chan struct{}, 1), clashed: make(chan struct{}, 1), unrecorded: make(chan struct{}, 1), Options: o, step: func(string) {}}
 	u.conf.Store(c)
 	u.finalityTimeout, u.opened = finalityTimeout, time.Now()
-	u.configMapChanged, u.moved, u.answered = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{})
+	u.configMapChanged, u.templateMoved = make(chan struct{}, 1), make(chan struct{}, 1)
+	u.answered = make(chan struct{})
 	u.pod, _ = kube.Here()            // config.toml is rejected if it needs a pod and there is none
 	u.finalizers.Store(new([]string)) // a nil slice, as in the state, not an empty one
 	u.peers.Store(&[]string{})
@@ -163,7 +164,7 @@ func (u *Updater) Configure(c *config.Config) {
 	u.mu.Unlock()
 	u.poke()
 	select {
-	case u.moved <- struct{}{}:
+	case u.templateMoved <- struct{}{}:
 	default:
 	}
 }
@@ -178,32 +179,32 @@ func (u *Updater) poke() {
 
 // open adopts the configuration on disk, or keeps the adopted one.
 func (u *Updater) open() error {
-	previous, lost := u.configs.get(u.configs.Adopted)
+	previous, previousErr := u.configs.get(u.configs.Adopted)
 	u.adopted = previous
 	u.peers.Store(&previous.Peers)
-	if u.Successor && lost == nil {
+	if u.Successor && previousErr == nil {
 		u.checkDisk()
 		return nil
 	}
 	overlay := u.configs.Overlay
-	if u.configs.Unproven && lost == nil {
+	if u.configs.Unproven && previousErr == nil {
 		overlay = previous.Overlay // a rollout will apply the new overlay
 	}
 	u.rescueGeneratedKey()
 	local, b, err := u.read(overlay, previous, version{}) // a version's overlay is checked when the node starts
 	// If there is no other configuration, the node does not start.
-	if err == nil && lost == nil && local.hash() != u.configs.Adopted {
+	if err == nil && previousErr == nil && local.hash() != u.configs.Adopted {
 		err = cmp.Or(u.configs.checkKeys(b.BLSKeys), u.checkRemovedKeys(local))
 	}
 	var unread *unreadError
 	switch {
-	case lost != nil && errors.As(err, &unread):
+	case previousErr != nil && errors.As(err, &unread):
 		u.adopted = local // adoptFirstConfig completes it
-	case err != nil && lost != nil:
+	case err != nil && previousErr != nil:
 		return err // a bad template must fail the manager's start, not just nodeos'
 	case err != nil:
-		u.report("", rejected+reason(err))
-	case lost == nil && local.hash() == u.configs.Refused && u.configs.Refused != u.configs.Adopted:
+		u.report("", rejectedPrefix+reason(err))
+	case previousErr == nil && local.hash() == u.configs.Refused && u.configs.Refused != u.configs.Adopted:
 		u.onDisk = u.configs.Refused
 		u.Log.Warn("new configuration failed before, the node keeps the previous one", "config", u.onDisk)
 	default:
@@ -224,8 +225,8 @@ func (u *Updater) open() error {
 
 // Report prefixes: for an invalid new configuration, and for a problem with the node's own.
 const (
-	rejected   = "new configuration rejected, the node keeps the previous one: "
-	notStarted = "the node is not started: "
+	rejectedPrefix   = "new configuration rejected, the node keeps the previous one: "
+	notStartedPrefix = "the node is not started: "
 )
 
 // report notifies the operator of a problem once; "" means that there is none. The caller holds u.mu, or nothing is running yet.
@@ -242,7 +243,7 @@ func (u *Updater) report(cause fsm.Cause, text string) {
 
 // reportNotStarted reports why the node cannot be started with its configuration.
 func (u *Updater) reportNotStarted(err error) {
-	u.report(fsm.CauseNodeNotStarted, notStarted+reason(err))
+	u.report(fsm.CauseNodeNotStarted, notStartedPrefix+reason(err))
 }
 
 // alarm raises an alarm about this member.
@@ -384,7 +385,7 @@ func (u *Updater) switchTo(v version, conf configuration) error {
 	}
 	u.step("keep the configuration")
 	if now, err := u.versions.Current(); err != nil || now.Tag != v.Tag {
-		if err := u.configs.note(func(k *kept) { k.Version = cmp.Or(now.Tag, k.Version) }); err != nil {
+		if err := u.configs.update(func(k *kept) { k.Version = cmp.Or(now.Tag, k.Version) }); err != nil {
 			return err
 		}
 		u.step("note the version before")

@@ -35,10 +35,10 @@ type votes struct {
 
 // voteRecord is what is known about a key's votes.
 type voteRecord struct {
-	Slot   chain.Slot `json:"slot"`             // slot of its last known vote
-	Folder string     `json:"folder"`           // finalizers-dir at the time
-	Unread bool       `json:"unread,omitempty"` // nodeos did not find the record, although it existed
-	Allow  bool       `json:"allow,omitempty"`  // an operator has accepted the missing record
+	Slot     chain.Slot `json:"slot"`             // slot of its last known vote
+	Folder   string     `json:"folder"`           // finalizers-dir at the time
+	NotFound bool       `json:"unread,omitempty"` // nodeos did not find the record, although it existed
+	Allow    bool       `json:"allow,omitempty"`  // an operator has accepted the missing record
 }
 
 // votesFile is the file's name in a home.
@@ -73,8 +73,8 @@ func (v *votes) write(keys map[string]voteRecord) error {
 // voteSaveSlots is how far a key's last vote may advance before it is saved again.
 const voteSaveSlots = chain.Slot(time.Minute / time.Millisecond / chain.SlotMillis)
 
-// note saves what nodeos has recorded: a key's first vote immediately, and later ones at intervals of `step` slots.
-func (v *votes) note(l node.Layout, keys []string, step chain.Slot) error {
+// save saves what nodeos has recorded: a key's first vote immediately, and later ones at intervals of `step` slots.
+func (v *votes) save(l node.Layout, keys []string, step chain.Slot) error {
 	if len(keys) == 0 {
 		return nil
 	}
@@ -114,8 +114,8 @@ func (v *votes) note(l node.Layout, keys []string, step chain.Slot) error {
 	return v.write(next)
 }
 
-// lost returns why a node with these keys must not start ("" if it may), and the affected keys.
-func (v *votes) lost(l node.Layout, keys []string) (reason string, affected []string) {
+// lostReason returns why a node with these keys must not start ("" if it may), and the affected keys.
+func (v *votes) lostReason(l node.Layout, keys []string) (reason string, affected []string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	last, err := l.LastVotes(keys, false)
@@ -124,7 +124,7 @@ func (v *votes) lost(l node.Layout, keys []string) (reason string, affected []st
 	}
 	for _, key := range keys {
 		old, known := v.keys[key]
-		if !known || err == nil && !old.Unread && last[key] >= old.Slot {
+		if !known || err == nil && !old.NotFound && last[key] >= old.Slot {
 			continue
 		}
 		affected = append(affected, key)
@@ -135,7 +135,7 @@ func (v *votes) lost(l node.Layout, keys []string) (reason string, affected []st
 		switch {
 		case err != nil:
 			what = "cannot be read: " + err.Error()
-		case old.Unread:
+		case old.NotFound:
 			what = "was not found by nodeos"
 		case last[key] != 0:
 			what = "is an older one, of " + slotTime(last[key])
@@ -154,23 +154,23 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// starting is called before each start of the node.
-func (v *votes) starting() {
+// markStart is called before each start of the node.
+func (v *votes) markStart() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.atStart = v.keys
 }
 
-// unread records that nodeos did not find these keys' record, although it existed at the start. A key that first voted
-// since then does not count, because nodeos' message may be handled late.
-func (v *votes) unread(keys []string) (known bool, err error) {
+// markNotFound records that nodeos did not find these keys' record, although it existed at the start. A key that first
+// voted since then does not count, because nodeos' message may be handled late.
+func (v *votes) markNotFound(keys []string) (known bool, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	next := maps.Clone(v.keys)
 	for _, key := range keys {
 		_, before := v.atStart[key]
 		if old, ok := next[key]; ok && before && !old.Allow {
-			known, old.Unread = true, true
+			known, old.NotFound = true, true
 			next[key] = old
 		}
 	}
@@ -186,8 +186,8 @@ func (v *votes) forget(keys []string) error {
 	defer v.mu.Unlock()
 	next := maps.Clone(v.keys)
 	for _, key := range keys {
-		if old := next[key]; old.Unread {
-			old.Unread, old.Allow = false, true
+		if old := next[key]; old.NotFound {
+			old.NotFound, old.Allow = false, true
 			next[key] = old
 		} else {
 			delete(next, key)
@@ -196,9 +196,9 @@ func (v *votes) forget(keys []string) error {
 	return v.write(next)
 }
 
-// recorded returns where nodeos records its votes, according to the configuration that Prepare wrote. The caller holds
-// u.mu.
-func (u *Updater) recorded() node.Layout {
+// voteLayout returns where nodeos records its votes, according to the configuration that Prepare wrote. The caller
+// holds u.mu.
+func (u *Updater) voteLayout() node.Layout {
 	c := u.Config().Node
 	return node.LayoutOf(c.ConfigDir, c.DataDir, slices.Concat(u.adopted.Args, u.starting.Args))
 }
@@ -211,12 +211,12 @@ const maxReasonSize = 220
 
 // checkVotes holds back a node that has lost its vote record. The caller holds u.mu.
 func (u *Updater) checkVotes(keys []string) error {
-	layout := u.recorded()
-	reason, _ := u.votes.lost(layout, keys)
+	layout := u.voteLayout()
+	reason, _ := u.votes.lostReason(layout, keys)
 	if reason == "" {
 		u.votesLost = ""
-		defer u.votes.starting()
-		if err := u.votes.note(layout, keys, 1); !errors.Is(err, node.ErrSafetyFile) { // nodeos rejects that file, too
+		defer u.votes.markStart()
+		if err := u.votes.save(layout, keys, 1); !errors.Is(err, node.ErrSafetyFile) { // nodeos rejects that file, too
 			return err
 		}
 		return nil
@@ -224,10 +224,10 @@ func (u *Updater) checkVotes(keys []string) error {
 	if u.votesLost != reason {
 		u.votesLost = reason
 		u.alarm("votes", fsm.CauseNodeNotStarted,
-			fmt.Sprintf("%s%.*s: %s", notStarted, maxReasonSize, reason, lostVotesHint))
+			fmt.Sprintf("%s%.*s: %s", notStartedPrefix, maxReasonSize, reason, lostVotesHint))
 	}
 	return &node.HeldError{Cause: node.CauseVotesLost, Text: reason, Why: func() string {
-		reason, _ := u.votes.lost(layout, keys)
+		reason, _ := u.votes.lostReason(layout, keys)
 		return reason
 	}}
 }
@@ -241,13 +241,14 @@ func (u *Updater) VoteAtStart(key string) chain.Slot {
 }
 
 // NoteVotes saves the votes that nodeos has recorded. The supervisor calls it when the node has exited.
-func (u *Updater) NoteVotes() { u.noteVotes(1) }
+func (u *Updater) NoteVotes() { u.saveVotes(1) }
 
-func (u *Updater) noteVotes(step chain.Slot) {
+func (u *Updater) saveVotes(step chain.Slot) {
 	u.mu.Lock()
-	layout := u.recorded()
+	layout := u.voteLayout()
 	u.mu.Unlock()
-	if err := u.votes.note(layout, u.Finalizers(), step); err != nil && !errors.Is(err, node.ErrSafetyFile) { // nodeos is writing the file
+	// ErrSafetyFile is expected while nodeos is writing the file.
+	if err := u.votes.save(layout, u.Finalizers(), step); err != nil && !errors.Is(err, node.ErrSafetyFile) {
 		u.Log.Warn("cannot record the node's votes", logkey.Err, err)
 	}
 }
@@ -262,7 +263,7 @@ func (u *Updater) Unrecorded() {
 
 // stopUnrecorded stops a node that does not find its vote record although one exists.
 func (u *Updater) stopUnrecorded(ctx context.Context) {
-	known, err := u.votes.unread(u.Finalizers())
+	known, err := u.votes.markNotFound(u.Finalizers())
 	if err != nil {
 		u.Log.Error("cannot record the node's votes", logkey.Err, err)
 	}
@@ -276,12 +277,12 @@ func (u *Updater) stopUnrecorded(ctx context.Context) {
 func (u *Updater) ResetFinalizer() ([]string, error) {
 	u.mu.Lock()
 	b, err := u.adopted.build(u.Settings, u.starting)
-	layout := u.recorded()
+	layout := u.voteLayout()
 	u.mu.Unlock()
 	if err != nil {
 		return nil, err
 	}
-	_, keys := u.votes.lost(layout, b.BLSKeys)
+	_, keys := u.votes.lostReason(layout, b.BLSKeys)
 	if len(keys) == 0 {
 		return nil, nil
 	}

@@ -66,10 +66,10 @@ func TestVotes(t *testing.T) {
 			w.layout = node.Layout{Finalizers: filepath.Join(w.dir, "finalizers")}
 			put(t, w.layout, map[string]chain.Slot{old: at})
 			v := noderig.Must[*votes](t)(openVotes(w.home))
-			if reason, _ := v.lost(w.layout, []string{old}); reason != "" {
+			if reason, _ := v.lostReason(w.layout, []string{old}); reason != "" {
 				t.Fatalf("its first start: %s", reason)
 			}
-			if err := v.note(w.layout, []string{old}, voteSaveSlots); err != nil {
+			if err := v.save(w.layout, []string{old}, voteSaveSlots); err != nil {
 				t.Fatal(err)
 			}
 			tc.do(t, w)
@@ -77,7 +77,7 @@ func TestVotes(t *testing.T) {
 				tc.keys = []string{old}
 			}
 			v = noderig.Must[*votes](t)(openVotes(w.home))
-			reason, affected := v.lost(w.layout, tc.keys)
+			reason, affected := v.lostReason(w.layout, tc.keys)
 			if tc.want == "" && reason != "" || !strings.Contains(reason, tc.want) ||
 				(reason != "") != slices.Equal(affected, []string{old}) {
 				t.Fatalf("%q, keys %q; want %q", reason, affected, tc.want)
@@ -85,7 +85,7 @@ func TestVotes(t *testing.T) {
 			if err := v.forget(affected); err != nil {
 				t.Fatal(err)
 			}
-			if reason, _ := noderig.Must[*votes](t)(openVotes(w.home)).lost(w.layout, tc.keys); reason != "" {
+			if reason, _ := noderig.Must[*votes](t)(openVotes(w.home)).lostReason(w.layout, tc.keys); reason != "" {
 				t.Errorf("an operator allowed it, and yet: %s", reason)
 			}
 		})
@@ -113,7 +113,7 @@ func TestVotesAreNoted(t *testing.T) {
 		if err := os.WriteFile(l.SafetyFile(), []byte(noderig.SafetyFile(step.votes)), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := v.note(l, []string{a, b}, step.every); err != nil {
+		if err := v.save(l, []string{a, b}, step.every); err != nil {
 			t.Fatal(err)
 		}
 		got := map[string]chain.Slot{}
@@ -199,7 +199,7 @@ func TestNodeosFindsNoRecord(t *testing.T) {
 	r.Up()
 	<-r.home.unrecorded // a new key
 	r.votes(key)
-	if known, err := r.home.votes.unread([]string{key}); known || err != nil {
+	if known, err := r.home.votes.markNotFound([]string{key}); known || err != nil {
 		t.Errorf("nodeos' message about a new key counts when it is handled after the first vote: %v", err)
 	}
 	r.Pipeline.Line("stderr", []byte("info  2026-11-21T01:30:12.958 nodeos    finalizer.cpp:320             load_finalizer_safet ] finalizer safety persistence file /x does not exist (which is expected on the first use of a BLS finalizer key)"))

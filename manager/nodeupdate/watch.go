@@ -65,7 +65,7 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 			settled.Reset(debounceDelay)
 		case <-stateTimer.C:
 			stateTimer.Reset(clock.NextTick(stateInterval))
-			u.noteVotes(voteSaveSlots)
+			u.saveVotes(voteSaveSlots)
 			s, _ := cluster.View()
 			u.startWithFallback(ctx, s)
 			if current = current || cluster.Barrier(ctx) == nil; !current {
@@ -73,7 +73,7 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 			}
 			u.cluster.Store(&cluster)
 			s, _ = cluster.View()
-			if u.follow(s) || u.newKeys() {
+			if u.follow(s) || u.hasNewKeys() {
 				settled.Reset(debounceDelay)
 			}
 			u.restartForKeys(ctx, s)
@@ -139,7 +139,7 @@ func (u *Updater) follow(s *fsm.State) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	before, me := u.configs.kept, u.Config().Manager.ID
-	err := u.configs.note(func(k *kept) {
+	err := u.configs.update(func(k *kept) {
 		k.Overlay, k.Overlaid, k.Unproven, k.Refused, k.Others = s.Cluster.Overlay, s.Cluster.Overlaid, s.Cluster.Proven != nil, s.Homes[me].Refused, othersKeys(s, me)
 	})
 	if err != nil {
@@ -157,7 +157,7 @@ func (u *Updater) checkDisk() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	defer u.publishView(func(*operations.UpdaterView) {})
-	u.overlayWaitingNode()
+	u.applyOverlayWhileWaiting()
 	u.rescueGeneratedKey()
 	known, accepted := u.onDisk, u.overlaid
 	u.overlaid = u.configs.Overlaid
@@ -169,10 +169,10 @@ func (u *Updater) checkDisk() {
 		}
 		return
 	}
-	text, cause := rejected, fsm.Cause("")
+	text, cause := rejectedPrefix, fsm.Cause("")
 	if err == nil {
 		if err = u.configs.checkKeys(b.BLSKeys); err != nil && local.hash() == u.configs.Adopted {
-			text, cause = notStarted, fsm.CauseNodeNotStarted
+			text, cause = notStartedPrefix, fsm.CauseNodeNotStarted
 		}
 	}
 	if err == nil {
