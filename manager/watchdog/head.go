@@ -31,30 +31,30 @@ const (
 
 // headSample is one observation of a node's head.
 type headSample struct {
-	now    time.Time
-	since  time.Time  // the later of the node's start and its newest block's arrival; zero if not running
-	head   chain.Slot // slot of that block
-	others chain.Slot // newest head of another member
-	stuck  bool       // its main thread is not responding
-	free   bool       // production does not need the node now
-	holder bool
-	pruned bool // no other member still has its next block
-	forked bool // it has finalized another fork
-	busy   bool // an operation or an operator is working on this node
-	shared bool // another operation is running in the cluster
+	now            time.Time
+	since          time.Time  // the later of the node's start and its newest block's arrival; zero if not running
+	head           chain.Slot // slot of that block
+	others         chain.Slot // newest head of another member
+	stuck          bool       // its main thread is not responding
+	free           bool       // production does not need the node now
+	holder         bool
+	pruned         bool // no other member still has its next block
+	forked         bool // it has finalized another fork
+	busy           bool // an operation or an operator is working on this node
+	otherOperation bool // another operation is running in the cluster
 }
 
-// behind returns how long the node has received no blocks while other members have; 0 if it is not lagging.
-func (l headSample) behind() time.Duration {
+// behindFor returns how long the node has received no blocks while other members have; 0 if it is not lagging.
+func (l headSample) behindFor() time.Duration {
 	if stalled := l.now.Sub(l.since); !l.since.IsZero() && l.others >= l.head+behindSlots && stalled >= stallThreshold {
 		return stalled
 	}
 	return 0
 }
 
-// stranded reports whether the node stalled at a block that was already old at the time. Peers that have pruned the
+// isStranded reports whether the node stalled at a block that was already old at the time. Peers that have pruned the
 // next block silently ignore requests for it, which looks like a network fault.
-func (l headSample) stranded() bool {
+func (l headSample) isStranded() bool {
 	const timeout, old = 15 * time.Second, 30 * time.Second
 	if l.since.IsZero() || l.head == 0 || l.stuck || l.now.Sub(l.since) < timeout {
 		return false
@@ -85,7 +85,7 @@ type headWatcher struct {
 
 // plan returns what to do now. The backoff keeps growing even if each reconnect yields one block before the next stall.
 func (d *headWatcher) plan(l headSample) action {
-	stalled := l.behind()
+	stalled := l.behindFor()
 	if stalled == 0 {
 		if l.now.Sub(d.last) > 2*maxReconnectDelay {
 			d.tries = 0
@@ -100,8 +100,8 @@ func (d *headWatcher) plan(l headSample) action {
 		timeout = stuckRestartDelay
 	}
 	// If only a restore can help, a restart would never pass its health check, and would delay the restore.
-	mayHelp := l.stuck || d.tries >= minReconnects && !l.forked && (!l.pruned || !l.stranded())
-	if stalled >= timeout && mayHelp && !l.holder && !l.shared &&
+	mayHelp := l.stuck || d.tries >= minReconnects && !l.forked && (!l.pruned || !l.isStranded())
+	if stalled >= timeout && mayHelp && !l.holder && !l.otherOperation &&
 		(d.restarted.IsZero() || l.now.Sub(d.restarted) >= minRestartInterval) {
 		d.restarted = l.now
 		return restart

@@ -46,7 +46,7 @@ func (d *spaceWatcher) check(now time.Time, all []Space) []health.Room {
 		} else {
 			t.add(now, s.Left)
 		}
-		full := t.full(s.Left)
+		full := t.timeUntilFull(s.Left)
 		tight := s.Left < s.Size/tightDivisor
 		if !tight && s.Left >= s.Size/warnDivisor && (full == 0 || full >= forecastHorizon) {
 			continue

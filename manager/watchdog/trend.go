@@ -56,9 +56,9 @@ func (t *trend) minRate() float64 {
 	return lowest
 }
 
-// full returns the time until the space runs out, or 0 if that is far off or unknown. Using the median of changes
-// within an hour ignores one-off growth, such as a snapshot.
-func (t *trend) full(left uint64) time.Duration {
+// timeUntilFull returns the time until the space runs out, or 0 if that is far off or unknown. Using the median of
+// changes within an hour ignores one-off growth, such as a snapshot.
+func (t *trend) timeUntilFull(left uint64) time.Duration {
 	if len(t.samples) < minSamples {
 		return 0
 	}

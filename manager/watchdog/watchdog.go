@@ -84,7 +84,7 @@ func (w *Watchdog) Disks() []Space { return *w.disks.Load() }
 // Seen returns the watchdog's report. It never blocks.
 func (w *Watchdog) Seen() health.Watch { return *w.seen.Load() }
 
-func (w *Watchdog) note(change func(*health.Watch)) {
+func (w *Watchdog) updateReport(change func(*health.Watch)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	seen := *w.seen.Load()
@@ -122,10 +122,10 @@ func (w *Watchdog) Run(ctx context.Context) error {
 
 // duty describes what production needs from the local node.
 type duty struct {
-	holder bool
-	free   bool // no slot of ours is near
-	never  bool // the schedule has no gap during which the node is free
-	alone  bool // nobody else could produce
+	holder    bool
+	free      bool // no slot of ours is near
+	neverFree bool // the schedule has no gap during which the node is free
+	alone     bool // nobody else could produce
 }
 
 func (w *Watchdog) duty(s *fsm.State) duty {
@@ -138,7 +138,7 @@ func (w *Watchdog) duty(s *fsm.State) duty {
 	} else if d.holder {
 		now := chain.SlotAt(w.Now().UnixMilli())
 		next, known := now.Next(s.Round.Schedule, s.Cluster.Ours)
-		d.never = !hasGap(s.Round.Schedule, s.Cluster.Ours)
+		d.neverFree = !hasGap(s.Round.Schedule, s.Cluster.Ours)
 		d.free = len(s.Round.Schedule) > 0 &&
 			(!known || next >= now+chain.Slot(minSlotGap/(chain.SlotMillis*time.Millisecond)))
 	}
@@ -160,10 +160,10 @@ func hasGap(schedule []string, ours func(string) bool) bool {
 func (w *Watchdog) watchHead(ctx context.Context) {
 	s, _ := w.Cluster.View()
 	l := w.sampleHead(s)
-	behind, still := l.behind(), l.haltedFor()
-	w.note(func(seen *health.Watch) {
+	behind, still := l.behindFor(), l.haltedFor()
+	w.updateReport(func(seen *health.Watch) {
 		seen.Behind, seen.Still, seen.Tried, seen.Restarted = int(behind.Seconds()), int(still.Seconds()), 0, false
-		if seen.Stranded, seen.First = l.stranded(), w.Node.View().Earliest; behind > 0 {
+		if seen.Stranded, seen.First = l.isStranded(), w.Node.View().Earliest; behind > 0 {
 			seen.Tried, seen.Restarted = w.head.tries, l.now.Sub(w.head.restarted) < minRestartInterval
 		}
 	})
@@ -198,7 +198,7 @@ func (w *Watchdog) sampleHead(s *fsm.State) headSample {
 		peers[w.ID].Report.Working
 	l.forked, l.pruned = peers[w.ID].Report.Forked, prunedByAll(peers, w.ID, v.Head.Num+1)
 	active := func(o fsm.Operation) bool { return !opstep.Of(o.Current().Name).Waits } // an upgrade may wait for weeks
-	l.shared = slices.ContainsFunc(s.RunningOperations(), active) || s.Cluster.Maintenance
+	l.otherOperation = slices.ContainsFunc(s.RunningOperations(), active) || s.Cluster.Maintenance
 	return l
 }
 
@@ -253,18 +253,18 @@ func (w *Watchdog) restart(ctx context.Context, behind time.Duration) {
 // watchSpace checks the disks and the state database.
 func (w *Watchdog) watchSpace(ctx context.Context) {
 	s, _ := w.Cluster.View()
-	w.rooms.loading = w.loading(s)
+	w.rooms.loading = w.isLoading(s)
 	rooms := w.rooms.check(w.Now(), w.spaces())
 	if n, ok := w.Node.(stateDescriber); ok {
 		rooms = withStateSetup(rooms, n.describeState())
 	}
-	w.note(func(seen *health.Watch) { seen.Rooms = rooms })
+	w.updateReport(func(seen *health.Watch) { seen.Rooms = rooms })
 	if len(rooms) == 0 || !rooms[0].Tight || !w.Acts() {
 		return
 	}
 	d := w.duty(s)
 	// Large deletions keep the disk busy, which must not affect a holder that is about to produce.
-	if !d.free && !d.never || (d.free || d.alone) && w.reclaim(rooms) {
+	if !d.free && !d.neverFree || (d.free || d.alone) && w.reclaim(rooms) {
 		return
 	}
 	if d.holder && w.Now().Sub(w.lastHandoff) >= maxReconnectDelay {
@@ -272,9 +272,9 @@ func (w *Watchdog) watchSpace(ctx context.Context) {
 	}
 }
 
-// loading reports whether this member is making a large one-off write: a state, missed blocks, a snapshot, a download
+// isLoading reports whether this member is making a large one-off write: a state, missed blocks, a snapshot, a download
 // or a test restore.
-func (w *Watchdog) loading(s *fsm.State) bool {
+func (w *Watchdog) isLoading(s *fsm.State) bool {
 	if w.Node.Since().IsZero() || w.Node.Shooting() || w.Cluster.Peers()[w.ID].Report.Working {
 		return true
 	}

@@ -307,7 +307,7 @@ func TestForecast(t *testing.T) {
 		for m := range 6 * 60 {
 			tr.add(start.Add(time.Duration(m)*time.Minute), tc.left(m))
 		}
-		got := tr.full(tc.left(359))
+		got := tr.timeUntilFull(tc.left(359))
 		if tc.want == 0 && got != 0 && got < 30*day || tc.want != 0 && (got < tc.want*9/10 || got > tc.want*11/10) {
 			t.Errorf("%s: %s, want %s", name, got, tc.want)
 		}
