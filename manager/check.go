@@ -153,14 +153,15 @@ func JobPaths(c *config.Config) (reads, writes []string) {
 func (v *Verdict) checkCommand(c *config.Config, job spec.Job, all []fsm.JobSpec) {
 	program, err := jobs.CheckCommand(c, job, all)
 	if err != nil {
-		v.Problem, v.Hint = err.Error(), "correct that, or [command] in "+job.Spec.ID+".toml"
+		v.Problem, v.Hint = err.Error(), "fix that, or correct [command] in "+job.Spec.ID+".toml"
 		return
 	}
 	v.Passed = "it can run " + program
 	for mode, paths := range map[uint32][]string{unix.R_OK: job.Command.Read, unix.W_OK: job.Command.Write} {
 		for _, path := range paths {
 			if err := unix.Access(path, mode); err != nil {
-				v.Warning, v.Hint = "it cannot use "+path+": "+err.Error(), "let the manager's user access that path"
+				v.Warning, v.Hint = "it cannot use "+path+": "+err.Error(),
+					"give the manager's user access to that path"
 			}
 		}
 	}

@@ -453,7 +453,7 @@ func newIncarnation() string {
 	return hex.EncodeToString(b)
 }
 
-var errNoAdvertise = errors.New("manager: the raft address must name a host that the other members can reach")
+var errNoAdvertise = errors.New("manager: the raft address must be one that the other members can reach")
 
 // checkAdvertised rejects a wildcard as the advertised address.
 func checkAdvertised(addr string) error {

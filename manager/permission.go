@@ -15,8 +15,8 @@ const foundingPermitFile = "found"
 
 // PermitFounding allows the member in home to create the cluster.
 func PermitFounding(home string) error {
-	return durable.Write(filepath.Join(home, foundingPermitFile), []byte("The permission to found the cluster, once. "+
-		"The manager deletes it when the cluster exists. Never copy it to a member of one.\n"))
+	return durable.Write(filepath.Join(home, foundingPermitFile), []byte("One-time permission to found the cluster. "+
+		"The manager deletes it when the cluster exists. Never copy it to a member of an existing cluster.\n"))
 }
 
 // mayCreateCluster reports whether the member in home may create the cluster.

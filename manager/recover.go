@@ -65,7 +65,9 @@ func (r *Recovery) Check(lost []string) error {
 	ahead := time.UnixMilli(f.Newest).Sub(r.now())
 	switch {
 	case len(lost) == 0:
-		return &cluster.ConfigError{Message: "no lost member is named", Hint: "the members are " + strings.Join(known, ", ")}
+		return &cluster.ConfigError{
+			Message: "no lost member was specified", Hint: "the members are " + strings.Join(known, ", "),
+		}
 	case slices.Contains(lost, self):
 		return &cluster.ConfigError{Message: self + " is this home's own member: it is the survivor", Hint: "run this on the home of a member that is not lost"}
 	case len(unknownIDs) > 0:
@@ -75,7 +77,8 @@ func (r *Recovery) Check(lost []string) error {
 		return &cluster.ConfigError{
 			Message: fmt.Sprintf("not listed as lost: %s. Exactly one member can be the survivor",
 				strings.Join(unlisted, ", ")),
-			Hint: "stop the manager and the node of each, name it as lost too, and empty its raft folder afterwards: it joins again",
+			Hint: "stop the manager and node on each, list it as lost too, " +
+				"and then empty its raft folder so it rejoins",
 		}
 	case ahead > maxClockSkew:
 		return &cluster.ConfigError{

@@ -102,6 +102,6 @@ func (m *manager) requestCertificate(ctx context.Context, request []byte) (secur
 		}
 		err = errors.Join(err, fmt.Errorf("%s: %w", id, failed))
 	}
-	return security.Issued{}, fmt.Errorf("manager: nobody signed a new certificate: %w",
+	return security.Issued{}, fmt.Errorf("manager: no member signed a new certificate: %w",
 		cmp.Or(err, errors.New("no other member is known yet")))
 }

@@ -232,7 +232,7 @@ func (w *serviceWatcher) saveMark() {
 	w.saved = mark
 	text, _ := json.Marshal(mark) // never fails
 	if err := durable.Write(w.markFile, text); err != nil {
-		w.log.Warn("cannot record that the node is synced: after a reload it has to prove that again", logkey.Err, err)
+		w.log.Warn("cannot record that the node is synced; it will be rechecked after a reload", logkey.Err, err)
 	}
 }
 

@@ -56,7 +56,7 @@ func (m *manager) seedTokens() {
 	home := m.cfg.Manager.Home
 	list, err := readInitialTokens(home)
 	if err != nil {
-		m.log.Error("the first tokens cannot be read; the manager's own socket needs none", "err", err)
+		m.log.Error("the first tokens cannot be read; the manager's local socket works without a token", "err", err)
 	}
 	if len(list) == 0 {
 		return
@@ -94,7 +94,8 @@ func (m *manager) proposeTokens(ctx context.Context, list []fsm.Token) bool {
 			list = list[1:]
 			continue
 		case errors.As(err, &refusal):
-			m.log.Error("the first tokens are refused; the manager's own socket needs none", "err", err, "hint",
+			m.log.Error("the first tokens are refused; the manager's local socket works without a token",
+				"err", err, "hint",
 				"move "+tokensFile+" away and create new ones: roundtable token create --home "+hint.Quote(m.cfg.Manager.Home))
 			return false
 		case err.Error() != last && ctx.Err() == nil:
