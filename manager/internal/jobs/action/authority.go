@@ -33,7 +33,7 @@ func Authorize(ctx context.Context, api Caller, spec fsm.ActionSpec, blockKeys [
 	}
 	for _, text := range slices.Concat(blockKeys, scheduledKeys(schedules)) {
 		if hasKey(keys, text) {
-			return nil, &Problem{fmt.Sprintf("%s has a key that signs blocks", spec.KeyFile), ownKeyHint}
+			return nil, &Problem{fmt.Sprintf("%s contains a key that signs blocks", spec.KeyFile), ownKeyHint}
 		}
 	}
 	actor, err := authority.Get(ctx, api, spec.Actor)
