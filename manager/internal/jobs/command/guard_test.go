@@ -104,7 +104,7 @@ func TestAJobThatAsksForASecretIsRefused(t *testing.T) {
 		expect(t, r.run(t.Context(), "true"), fsm.EndError, "may not write")
 	}
 	r.command.Write = []string{filepath.Join(r.root, "missing")}
-	expect(t, r.run(t.Context(), "true"), fsm.EndError, "needs a path that exists")
+	expect(t, r.run(t.Context(), "true"), fsm.EndError, "must exist")
 }
 
 func TestACommandCannotOpenAUnixSocket(t *testing.T) {

@@ -49,7 +49,7 @@ func (e *Executor) Check(c spec.Command, dir string) (program string, err error)
 func (e *Executor) plan(c spec.Command, args []string, dir, temp string) (plan, error) {
 	p := plan{Args: args, Dir: dir, Memory: cmp.Or(c.Memory, defaultMemory)}
 	if len(p.Args) == 0 {
-		return p, errors.New("the job's file has no program for this; set remove in [command]")
+		return p, errors.New("the job's file has no program for removals; set remove in [command]")
 	}
 	env := map[string]string{"PATH": defaultPath, "HOME": dir, "TMPDIR": temp, "LANG": "C.UTF-8"}
 	maps.Copy(env, c.Env)
