@@ -61,7 +61,7 @@ func readSigners(t table) (signers []fsm.Signer) {
 	levels := t.oneOrMore("permission", `["payer@cpu", "myproducer@claim"]`)
 	files := t.oneOrMore("key_file", `["payer.key", "claim.key"]`)
 	if len(files) != 1 && len(files) != len(levels) {
-		t.fail("key_file", "name one file with all keys, or one for each permission",
+		t.fail("key_file", "specify one file with all keys, or one for each permission",
 			"names %d files for %d permissions", len(files), len(levels))
 	}
 	for i, level := range levels {

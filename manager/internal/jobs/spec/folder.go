@@ -136,7 +136,7 @@ func checkWriters(path, name string, info fs.FileInfo) *Error {
 	switch owner, ok := info.Sys().(*syscall.Stat_t); {
 	case ok && owner.Uid != 0 && int(owner.Uid) != os.Geteuid():
 		cause = fmt.Sprintf("it belongs to user %d", owner.Uid)
-		fix = "give it to root or the manager's user with chown"
+		fix = "chown it to root or the manager's user"
 	case info.Mode()&0o002 != 0, info.Mode()&0o020 != 0 && (!ok || !privateGroup(owner.Uid, owner.Gid)):
 		cause = fmt.Sprintf("other users can write it (mode %04o)", info.Mode().Perm())
 		fix = "chmod go-w " + hint.Quote(printable(path))

@@ -154,7 +154,7 @@ func checkPath(t table, key, path string) {
 	case path == "":
 		t.fail(key, "remove the empty string", "has an empty path")
 	case path[0] == '~' || path[0] == '$':
-		t.fail(key, "write the whole path", "no shell expands %q", path[:1])
+		t.fail(key, "write the full path", "no shell expands %q", path[:1])
 	}
 }
 
