@@ -114,7 +114,8 @@ func (r *Reading) replay(ctx context.Context, p *replayPlanner, gaps []wire.Bloc
 		}
 		if err == nil {
 			r.replaying.Store(true)
-			r.cfg.Log.Warn("the node replays its blocks to fill a gap", "first", gap.From, "last", gap.To, "from", from)
+			r.cfg.Log.Warn("the node is replaying its blocks to fill a gap",
+				"first", gap.From, "last", gap.To, "from", from)
 			p.replayed = slices.DeleteFunc(slices.Clone(p.gaps), func(g wire.BlockRange) bool {
 				return g.From < from && !p.hadReplay(g)
 			})
@@ -126,7 +127,7 @@ func (r *Reading) replay(ctx context.Context, p *replayPlanner, gaps []wire.Bloc
 		}
 	}
 	if before := r.replayBlocker.Swap(obstacle); obstacle != nil && (before == nil || *before != *obstacle) {
-		r.cfg.Log.Error("a gap stays open", logkey.Reason, *obstacle)
+		r.cfg.Log.Error("cannot fill a gap", logkey.Reason, *obstacle)
 	}
 }
 
