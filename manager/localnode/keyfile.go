@@ -118,7 +118,7 @@ func (f *keyFile) saveCopy(r *keyRing) error {
 		f.copied = nil
 		return nil
 	}
-	text := []byte("# Removed from the key file while the chain may need them. This file is deleted when it does not.\n")
+	text := []byte("# Removed from the key file but the chain may still need them. Deleted once it no longer does.\n")
 	for _, public := range r.retained {
 		text = append(text, r.private[public].Export()+"\n"...)
 	}
