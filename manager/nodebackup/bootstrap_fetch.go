@@ -57,7 +57,7 @@ func (s *starter) fetchInitial(
 		data.staging, err = s.script(ctx, b.Script, staging)
 	default:
 		if err := redact.CheckPath(b.Genesis); err != nil {
-			return data, hint.With(fmt.Errorf("bootstrap.genesis: %w", err), "name a file on this host, not a URL")
+			return data, hint.With(fmt.Errorf("bootstrap.genesis: %w", err), "specify a file on this host, not a URL")
 		}
 		data.genesis = b.Genesis
 	}

@@ -17,7 +17,7 @@ import (
 // bootMismatch returns the error for a bootstrap source that does not fit the node's logs.
 func bootMismatch(l logs, label string) error {
 	return hint.With(&mismatchError{"the " + label, l.History},
-		"name another source in [bootstrap], or none; to discard the history, move its folders elsewhere")
+		"change or remove the source in [bootstrap]; to discard the history, move its folders elsewhere")
 }
 
 // checkBootBackup avoids downloading a backup that, according to the catalog, does not fit.

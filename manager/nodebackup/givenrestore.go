@@ -59,7 +59,7 @@ func (g givenRestores) KeepSource(id, name, sha256 string) error {
 	}
 	if g.starter.startBlocked() {
 		return hint.New("the node is waiting for the source in [bootstrap], which would replace the snapshot",
-			"remove that source from config.toml, which needs no reload, and try again")
+			"remove that source from config.toml (no reload is needed), and try again")
 	}
 	text, _ := json.Marshal(givenSource{name, sha256}) // cannot fail
 	return durable.Write(g.backups.sourcePath(id), text)

@@ -14,7 +14,7 @@ import (
 // Without data, a genesis or a chain snapshot, nodeos starts a new chain from its built-in genesis, which no producer
 // wants.
 
-const noChainMessage = "it has no chain data: name a chain snapshot or the chain's genesis " +
+const noChainMessage = "it has no chain data: specify a chain snapshot or the chain's genesis " +
 	"in [bootstrap] of config.toml, or copy blocks and state into "
 
 const supplySnapshotHint = "run roundtable backup restore --snapshot FILE, or put a chain snapshot into "

@@ -105,7 +105,7 @@ func (all oneOffs) omitReason(name string, s oneOffFacts) string {
 		case s.replayed:
 			return "the replay has already run once; remove the option"
 		case !loads && !s.data.Replayable() && (name == optReplay || !s.data.Unindexed):
-			return "the block log lacks blocks that a replay needs"
+			return "the block log is missing blocks that a replay needs"
 		}
 	case optTruncate:
 		if !all.has(optHardReplay) || all.omitReason(optHardReplay, s) != "" {

@@ -38,7 +38,7 @@ func (v survey) recoveryBlocker() string {
 	behind := last - min(last, plan.Snapshot.Block)
 	switch source := plan.Source; {
 	case source == startplan.Nothing && v.logs.Kept():
-		return fmt.Sprintf("it has nothing that continues its %s: %s", v.logs.Kinds, v.logs.Needs())
+		return fmt.Sprintf("it has no source that preserves its %s: %s", v.logs.Kinds, v.logs.Needs())
 	case source == startplan.Nothing:
 		return "it has no chain snapshot, no backup that it would restore, and not all blocks for a replay"
 	case source == startplan.Replay && startplan.ReplayTime(behind) > maxUsefulReplay:

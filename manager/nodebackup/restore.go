@@ -198,7 +198,7 @@ func (b *backups) planSpace(t operations.BackupTask, staging, snapshot string) (
 
 // errNodeRecovered is returned when a member requested a restore because its node could not start, but the node has
 // started since.
-var errNodeRecovered = errors.New("the node came back without a restore")
+var errNodeRecovered = errors.New("the node recovered without a restore")
 
 // confirmStillDown returns nil once the node has failed to start, and errNodeRecovered if it is running or replaying
 // its blocks.

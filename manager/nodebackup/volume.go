@@ -73,7 +73,8 @@ func (b *backups) release(ctx context.Context, j *journal) {
 		return
 	case driver == "":
 		if b.markOrphaned(j.Volume) {
-			b.log.Warn("the image of a volume is still there, and no driver that could release it", "image", j.Volume,
+			b.log.Warn("the image of a volume is still there, and no driver that could release it",
+				logkey.Text, "cannot release the volume snapshot: no driver is configured", "image", j.Volume,
 				"hint", "set backup.volume_driver again, or remove the snapshot yourself and then delete "+
 					b.journalPath(j.Backup, j.Kind))
 		}
