@@ -66,7 +66,7 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason strin
 	}
 	for _, option := range gateOptions {
 		if !slices.Equal(valuesOf(ini, option), valuesOf(b.Text, option)) {
-			return "it runs with another " + option
+			return "it runs with a different " + option
 		}
 	}
 	return ""

@@ -39,7 +39,7 @@ func (u *Updater) checkConfig(ctx context.Context, v version, conf configuration
 		return "", hint.With(fmt.Errorf("nodeos rejects the configuration: %w", why), rejectionHint(""))
 	}
 	u.Log.Warn("cannot tell whether the new program accepts the configuration", "tag", v.Tag, logkey.Err, err)
-	return "configuration not checked (its trial failed)", nil
+	return "configuration not checked (its dry run failed)", nil
 }
 
 // isDiscarded reports whether the node still has a configuration that the cluster has abandoned.

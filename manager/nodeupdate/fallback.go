@@ -36,7 +36,7 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 	u.Node.OrderStart()
 	if err != nil {
 		u.mu.Lock()
-		u.report("", "the node cannot start, and nothing else can be tried: "+reason(err))
+		u.report("", "the node cannot start, and the fallback failed: "+reason(err))
 		u.mu.Unlock()
 	}
 }

@@ -49,7 +49,7 @@ func (u *Updater) checkProgram(ctx context.Context, p node.Program) (warning str
 		return "", err
 	case err != nil:
 		u.Log.Warn("cannot tell whether the gate can sign for the new version", "tag", p.Tag, logkey.Err, err)
-		return "not checked against the gate (its trial failed)", nil
+		return "not checked against the gate (its dry run failed)", nil
 	case len(warnings) > 0:
 		warning = strings.Join(warnings, "; ")
 		u.Log.Warn("the new program passed its check with warnings", "program", p.Path, logkey.Reason, warning)

@@ -64,7 +64,7 @@ func (u *Updater) rescueGeneratedKey() {
 		err = durable.Write(file, []byte(finalizerkey.Append(next, line)))
 	}
 	if err != nil {
-		u.Log.Warn("cannot keep the finalizer key that the new template lacks", logkey.Err, err)
+		u.Log.Warn("cannot keep the finalizer key that is missing from the new template", logkey.Err, err)
 	}
 }
 

@@ -106,7 +106,7 @@ func (u *Updater) trialFolder() (string, error) {
 
 func (u *Updater) dropTrial(dir string) {
 	if err := os.RemoveAll(dir); err != nil {
-		u.Log.Warn("cannot remove the folder of a trial", "folder", dir, logkey.Err, err)
+		u.Log.Warn("cannot remove the folder of a compatibility test", "folder", dir, logkey.Err, err)
 	}
 }
 

@@ -56,7 +56,8 @@ func openVotes(home string) (*votes, error) {
 	}
 	if err != nil {
 		return nil, hint.With(fmt.Errorf("%s: %w", v.path, err),
-			"if finalizers/safety.dat in nodeos' data is this node's own and newest, remove this file: it is recreated")
+			"if finalizers/safety.dat in nodeos' data belongs to this node and is up to date, "+
+				"remove this file; it will be recreated")
 	}
 	return v, nil
 }
@@ -138,11 +139,12 @@ func (v *votes) lostReason(l node.Layout, keys []string) (reason string, affecte
 		case old.NotFound:
 			what = "was not found by nodeos"
 		case last[key] != 0:
-			what = "is an older one, of " + slotTime(last[key])
+			what = "is out of date: its last vote is from " + slotTime(last[key])
 		case old.Folder != l.Finalizers && exists(node.Layout{Finalizers: old.Folder}.SafetyFile()):
-			what = "is a new one: finalizers-dir was changed, the record is in " + old.Folder
+			what = "was newly created: finalizers-dir was changed, and the record is in " + old.Folder
 		}
-		reason = fmt.Sprintf("its finalizer key %.16s... voted until %s, but %s %s", key, slotTime(old.Slot), l.SafetyFile(), what)
+		reason = fmt.Sprintf("its finalizer key %.16s... last voted at %s, but %s %s",
+			key, slotTime(old.Slot), l.SafetyFile(), what)
 	}
 	return reason, affected
 }
@@ -204,7 +206,8 @@ func (u *Updater) voteLayout() node.Layout {
 }
 
 // lostVotesHint is the advice for a lost vote record.
-const lostVotesHint = "put the file back or give the node a new key; read \"Lost record of votes\" in the manual before you allow it there with: roundtable finalizer reset"
+const lostVotesHint = "put the file back or give the node a new key; read \"Lost record of votes\" in the manual " +
+	"before you override this with: roundtable finalizer reset"
 
 // maxReasonSize bounds the reason in an alarm, so that the history does not truncate the text that follows it.
 const maxReasonSize = 220
@@ -289,7 +292,7 @@ func (u *Updater) ResetFinalizer() ([]string, error) {
 	if err := u.votes.forget(keys); err != nil {
 		return nil, err
 	}
-	const message = "an operator lets the node vote without the record of its previous votes"
+	const message = "an operator allowed the node to vote without the record of its previous votes"
 	u.Log.Warn(message, "keys", keys)
 	u.alarm("votes", "", message)
 	return keys, nil

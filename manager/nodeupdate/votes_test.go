@@ -44,7 +44,10 @@ func TestVotes(t *testing.T) {
 		"it went on voting": {do: func(t *testing.T, w *world) { put(t, w.layout, map[string]chain.Slot{old: at + 9}) }},
 		"the file is lost":  {do: func(t *testing.T, w *world) { remove(t, w.layout.SafetyFile()) }, want: "has no record of it"},
 		"the data is wiped": {do: func(t *testing.T, w *world) { remove(t, w.dir) }, want: "has no record of it"},
-		"an older one":      {do: func(t *testing.T, w *world) { put(t, w.layout, map[string]chain.Slot{old: at - 1}) }, want: "is an older one"},
+		"an older one": {
+			do:   func(t *testing.T, w *world) { put(t, w.layout, map[string]chain.Slot{old: at - 1}) },
+			want: "is out of date",
+		},
 		"another machine's": {do: func(t *testing.T, w *world) { put(t, w.layout, map[string]chain.Slot{next: at + 9}) }, want: "has no record of it"},
 		"a damaged one":     {do: func(t *testing.T, w *world) { _ = os.Truncate(w.layout.SafetyFile(), 9) }}, // nodeos refuses it
 		"another folder":    {do: func(_ *testing.T, w *world) { w.layout.Finalizers += "2" }, want: "finalizers-dir was changed"},
