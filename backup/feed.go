@@ -38,7 +38,7 @@ type candidate struct {
 	entries []entry
 }
 
-// feed plans each file in turn, and queues the segments that must be read for the readers.
+// feed plans each file in turn, and queues a reader job for the segments that must be read.
 func (w *writer) feed(ctx context.Context) error {
 	for _, f := range w.sources {
 		k := &fileWork{sourceFile: f, file: f.file, done: make(chan struct{})}

@@ -34,7 +34,8 @@ func (r *Repository) Prove(ctx context.Context, ids []string, visit func(id stri
 	})
 }
 
-// largeManifest is the count of files and packs (about 10 MiB) at which only one manifest is held in memory at a time.
+// largeManifest is the count of files and packs (about 10 MiB) at or above which only one manifest is held in memory at
+// a time.
 const largeManifest = 1 << 17
 
 // prove checks one backup. sizes lists all packs, tables and manifests.

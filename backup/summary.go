@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// summary holds what listing and sweeping need from a manifest, since a terabyte backup's manifest takes megabytes. It
-// is stored under summariesPrefix and is optional: without a matching summary, the manifest is read.
+// summary holds what listing and sweeping need from a manifest, since a multi-terabyte backup's manifest takes
+// megabytes. It is stored under summariesPrefix and is optional: without a matching summary, the manifest is read.
 type summary struct {
 	Version    int    `json:"version"`
 	Repository string `json:"repository"`

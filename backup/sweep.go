@@ -198,7 +198,7 @@ func (s *sweep) list(ctx context.Context) error {
 func (s *sweep) mayCollect(id string) bool {
 	switch {
 	case s.drop[id] || slices.Contains(s.roots[id], manifestsPrefix):
-		return true // it is abandoned
+		return true // it is dropped or committed
 	case s.keep[id]:
 		return false // it is running
 	}

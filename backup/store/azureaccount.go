@@ -110,7 +110,7 @@ func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCrede
 	if client == "" {
 		return azidentity.NewDefaultAzureCredential(nil)
 	}
-	private := false // a cloud that is not in Microsoft's directory
+	private := false // a cloud that is not in Microsoft's list of known clouds
 	if authority := env.own("AZURE_AUTHORITY_HOST"); authority != "" {
 		o.Cloud = azclouds.Configuration{ActiveDirectoryAuthorityHost: authority}
 		private = !slices.ContainsFunc([]azclouds.Configuration{azclouds.AzurePublic, azclouds.AzureChina, azclouds.AzureGovernment}, func(c azclouds.Configuration) bool {

@@ -36,7 +36,7 @@ const (
 	Refused     Code = "refused"     // the request was rejected for any other reason
 )
 
-// meanings describe the codes, with a hint for each.
+// codeDescriptions describe the codes, with a hint for each.
 var codeDescriptions = map[Code]struct{ text, hint string }{
 	BadURL: {"the store's URL is not valid",
 		"use file:///folder, s3://bucket/prefix?region=...&endpoint=..., gs://bucket/prefix or azblob://container/prefix"},
