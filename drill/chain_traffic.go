@@ -73,7 +73,7 @@ func (s *Sandbox) closeTraffic() {
 	}
 }
 
-// nonceAction returns a no-op action, whose account has no contract. n makes the transaction unique.
+// nonceAction returns an action that does nothing, because its account has no contract. n makes the transaction unique.
 func nonceAction(n uint64) tx.Action {
 	var p tx.Packer
 	p.Uint64(n)

@@ -103,8 +103,8 @@ func (p Plan) setup() string {
 	return strings.Join(parts, ", ")
 }
 
-// longRoundProducers is the number of producers at which starting a new cluster is quicker than waiting for our next
-// window.
+// longRoundProducers is the number of producers at or above which starting a new cluster is quicker than waiting for
+// our next window.
 const longRoundProducers = 8
 
 // repeatCommand returns the command that repeats a run.

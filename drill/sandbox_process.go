@@ -55,7 +55,7 @@ func (p *process) signal(sig syscall.Signal) error {
 	return nil
 }
 
-// stop sends SIGTERM and waits for the process. It kills the process if ctx is canceled first.
+// stop sends SIGTERM and waits for the process. It kills the process if ctx is done first.
 func (p *process) stop(ctx context.Context) error {
 	if err := p.signal(syscall.SIGTERM); err != nil {
 		return err
