@@ -70,7 +70,8 @@ func (s Sample) hasQuorumAlone(key string) bool {
 }
 
 // CanConfirm reports whether the node knows enough to accept an operator's assurance that no other node has a key. If
-// the key was seen voting, the node must be in sync, unless the chain cannot advance without that key.
+// the key was seen voting, the node must be in sync with an advancing chain, unless the chain cannot advance without
+// that key.
 func (s Sample) CanConfirm(key string, standing Standing) bool {
 	return s.Current() || s.Now != 0 && !s.Syncing && (standing != Taken || s.needs(key))
 }

@@ -1,5 +1,6 @@
 // Package firststart decides when a member created by init --start is ready for the first time. Until then a file marks
-// its home, and init may recreate the home. The manager also removes the marker, since init may have exited by then.
+// its home, and init may recreate the home. The manager also removes the marker, since the operator does not have to
+// wait for init to finish.
 package firststart
 
 import (

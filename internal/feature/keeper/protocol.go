@@ -77,7 +77,7 @@ type message struct {
 	Errno  syscall.Errno  `json:"errno,omitempty"`
 	Text   string         `json:"text,omitempty"`
 
-	Crashed bool `json:"crashed,omitempty"` // hello: the last manager crashed; never set by older keepers
+	Crashed bool `json:"crashed,omitempty"` // hello: the last manager quit unexpectedly; older keepers omit it
 
 	fds []int // the receiver must close them
 }

@@ -44,7 +44,7 @@ func SkipsDoubt(s *fsm.State, j fsm.Job) bool {
 	return j.DoubtExpires() && !j.Disabled && !j.Orphaned() && s.Understood(fsm.CancelFiring{InDoubt: true}) == nil
 }
 
-// awaitAnswer plans a firing whose outcome is unknown.
+// awaitAnswer plans a firing that is in doubt: it may already have been sent, and only the operator can say.
 func (l *planner) awaitAnswer(j fsm.Job) decision {
 	skip := fsm.CancelFiring{
 		ID: j.Spec.ID, Firing: j.NextFiring(), Outcome: fsm.JobSkipped, InDoubt: true,
