@@ -15,7 +15,8 @@ type effort struct {
 	waits bool   // currently waiting for a disk: an msync of the whole state shows nothing else
 }
 
-// Workload is the effort of a process and its descendants, by pid: nodeos may run under a script and have helpers.
+// Workload is the effort of a process, its descendants and its group, by pid: nodeos may run under a script and have
+// helpers.
 type Workload map[int]effort
 
 // WorkloadOf reads /proc; unreadable processes count as zero.
