@@ -36,8 +36,8 @@ type Type struct {
 	Silence bool // it reports that its member is silent
 	Routine bool // at info severity, it is part of normal operation
 	Past    bool // it reports an event, and expires instead of being resolved
-	// Chore is set if a step of planned work raises the warning, and a later step clears it. Its grace period is
-	// ChoreTime.
+	// Chore is set if a step of planned work raises the warning, and a later step clears it. Its notification is
+	// delayed by ChoreTime.
 	Chore bool
 	// ChoreIfYielded is set if Chore applies, at any severity, while a node outside the cluster is producing.
 	ChoreIfYielded bool `toml:"chore_if_yielded"`
