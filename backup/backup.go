@@ -56,17 +56,17 @@ func (r *Repository) Backup(ctx context.Context, id string, src Source, report f
 
 // writer is one run of Backup.
 type writer struct {
-	r        *Repository
-	id       string
-	src      Source
-	sources  []*sourceFile
-	bases    []*base
-	resumed  *resumeIndex
-	journal  *journal
-	packer   *packer
-	tables   *tableWriter
-	progress *progress
-	recent   int64 // Unix ns: a file modified after this may change again and keep its timestamp
+	r           *Repository
+	id          string
+	src         Source
+	sources     []*sourceFile
+	bases       []*base
+	resumed     *resumeIndex
+	journal     *journal
+	packer      *packer
+	tables      *tableWriter
+	progress    *progress
+	recentAfter int64 // Unix ns: a file modified after this may change again and keep its timestamp
 
 	fail  func(error)
 	jobs  chan job
@@ -79,7 +79,7 @@ type writer struct {
 const timestampSlack = 2 * time.Second
 
 func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*writer, error) {
-	w := &writer{r: r, id: id, src: src, recent: time.Now().Add(-timestampSlack).UnixNano()}
+	w := &writer{r: r, id: id, src: src, recentAfter: time.Now().Add(-timestampSlack).UnixNano()}
 	var err error
 	if w.sources, err = walk(src, r.log); err != nil {
 		return nil, err
@@ -92,7 +92,7 @@ func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*wri
 	}
 	var chainCheck errgroup.Group
 	if len(src.Bases) == 0 { // the existing backups may belong to another cluster
-		chainCheck.Go(func() error { return r.sameChain(ctx, src.Meta.ChainID) })
+		chainCheck.Go(func() error { return r.checkSameChain(ctx, src.Meta.ChainID) })
 	}
 	present, err := r.sizes(ctx, []string{packsPrefix})
 	if err := cmp.Or(err, chainCheck.Wait()); err != nil {

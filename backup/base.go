@@ -44,7 +44,7 @@ func (r *Repository) newBase(m *manifest, src Source, present map[string]int64) 
 		}
 	}
 	for i, p := range m.Packs {
-		b.unusable[i] = present[numbered(packsPrefix, p.Of, p.Number)] != p.Size
+		b.unusable[i] = present[numberedName(packsPrefix, p.Of, p.Number)] != p.Size
 	}
 	return b
 }
@@ -131,9 +131,9 @@ func (r *Repository) bases(ctx context.Context, id string, src Source, present m
 	return own, nil
 }
 
-// sameChain returns ErrChain if the repository holds another chain's backups. All its backups belong to one chain, so
+// checkSameChain returns ErrChain if the repository holds another chain's backups. All its backups belong to one chain, so
 // it checks only one.
-func (r *Repository) sameChain(ctx context.Context, chainID string) error {
+func (r *Repository) checkSameChain(ctx context.Context, chainID string) error {
 	for object, err := range r.store.List(ctx, manifestsPrefix) {
 		if err != nil {
 			return fmt.Errorf("list the backups: %w", err)
@@ -274,7 +274,7 @@ func (s *resumeIndex) add(id string, rec record) {
 
 // readRecord rebuilds a journal record from its pack. ok is false if the pack is missing or damaged.
 func (r *Repository) readRecord(ctx context.Context, id string, number uint32) (rec record, ok bool, err error) {
-	name := numbered(packsPrefix, id, number)
+	name := numberedName(packsPrefix, id, number)
 	object, err := r.store.Get(ctx, name)
 	if errors.Is(err, ErrNotFound) {
 		return record{}, false, nil

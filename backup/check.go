@@ -168,7 +168,7 @@ func (c *check) entries(ctx context.Context, visit func(segmentRef) error) error
 			e := table[(f.First+s)%tableEntries]
 			_, n := f.Shift.span(s, f.Size)
 			if err := e.check(n, c.m.Packs); err != nil {
-				name := numbered(tablesPrefix, c.m.Tables[at].Of, c.m.Tables[at].Number)
+				name := numberedName(tablesPrefix, c.m.Tables[at].Of, c.m.Tables[at].Number)
 				if err := c.damaged(name, err, uint32(i)); err != nil {
 					return err
 				}
@@ -285,7 +285,7 @@ func (c *check) pack(ctx context.Context, h *checker, ref packRef, segmentRefs [
 		c.progress.add(ref.Size, 0)
 		return nil
 	}
-	name := numbered(packsPrefix, ref.Of, ref.Number)
+	name := numberedName(packsPrefix, ref.Of, ref.Number)
 	body, err := c.r.object(ctx, c.m, packsPrefix, ref)
 	var damage *Damage
 	if errors.As(err, &damage) {

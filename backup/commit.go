@@ -99,7 +99,7 @@ func (m *manifest) checkListed(sizes map[string]int64) error {
 	c := &check{m: m}
 	for at, refs := range map[string][]packRef{packsPrefix: m.Packs, tablesPrefix: m.Tables} {
 		for _, ref := range refs {
-			name := numbered(at, ref.Of, ref.Number)
+			name := numberedName(at, ref.Of, ref.Number)
 			size, ok := sizes[name]
 			switch {
 			case !ok:
@@ -202,7 +202,7 @@ func (r *Repository) Info(ctx context.Context, id string) (Info, error) {
 // error that joins a *Damage for each. Manifests that have a summary are not read, so only Verify detects damage to
 // them.
 func (r *Repository) List(ctx context.Context) ([]Info, error) {
-	manifests, summaries, err := r.committed(ctx)
+	manifests, summaries, err := r.listCommitted(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -240,7 +240,7 @@ func (r *Repository) List(ctx context.Context) ([]Info, error) {
 
 // IDs returns the sorted IDs of all committed backups, without reading their manifests.
 func (r *Repository) IDs(ctx context.Context) ([]string, error) {
-	manifests, _, err := r.committed(ctx)
+	manifests, _, err := r.listCommitted(ctx)
 	ids := make([]string, len(manifests))
 	for i, o := range manifests {
 		ids[i] = strings.TrimPrefix(o.Name, manifestsPrefix)

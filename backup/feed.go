@@ -43,7 +43,7 @@ func (w *writer) feed(ctx context.Context) error {
 	for _, f := range w.sources {
 		k := &fileWork{sourceFile: f, file: f.file, done: make(chan struct{})}
 		k.left.Store(1)
-		if f.CTime > w.recent || f.MTime > w.recent {
+		if f.CTime > w.recentAfter || f.MTime > w.recentAfter {
 			k.file.CTime = 0
 		}
 		if w.src.Ahead && !f.Dir {

@@ -23,7 +23,9 @@ const (
 	CheckAt = "check/"
 )
 
-func numbered(at, id string, number uint32) string { return fmt.Sprintf("%s%s/%08d", at, id, number) }
+func numberedName(at, id string, number uint32) string {
+	return fmt.Sprintf("%s%s/%08d", at, id, number)
+}
 
 // parseNumbered parses a name that numbered returned.
 func parseNumbered(name string) (at, id string, number uint32, ok bool) {
@@ -31,7 +33,7 @@ func parseNumbered(name string) (at, id string, number uint32, ok bool) {
 	for _, at := range []string{packsPrefix, tablesPrefix} {
 		id, under := strings.CutPrefix(strings.TrimSuffix(folder, "/"), at)
 		n, err := strconv.ParseUint(last, 10, 32)
-		if under && err == nil && validID(id) == nil && numbered(at, id, uint32(n)) == name {
+		if under && err == nil && validID(id) == nil && numberedName(at, id, uint32(n)) == name {
 			return at, id, uint32(n), true
 		}
 	}

@@ -137,7 +137,7 @@ func (f *fileReader) segmentAt(ctx context.Context, i, size int64) ([]byte, erro
 	}
 	segment, err := f.segment(f.body, e, size)
 	if err != nil {
-		return nil, &Damage{Backup: f.m.ID, Objects: []string{numbered(packsPrefix, ref.Of, ref.Number)},
+		return nil, &Damage{Backup: f.m.ID, Objects: []string{numberedName(packsPrefix, ref.Of, ref.Number)},
 			Files: []string{f.file.Path}, Err: err}
 	}
 	return segment, nil

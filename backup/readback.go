@@ -77,7 +77,7 @@ func (w *writer) readBackEarly(ctx context.Context) (add func(storedPack), wait 
 
 // verifyStream downloads a pack, and verifies its checksum and that of each segment. It holds one segment at a time.
 func (r *Repository) verifyStream(ctx context.Context, checkers chan *checker, p storedPack) error {
-	object, err := r.streamer.Stream(ctx, numbered(packsPrefix, p.ref.Of, p.ref.Number))
+	object, err := r.streamer.Stream(ctx, numberedName(packsPrefix, p.ref.Of, p.ref.Number))
 	if err != nil {
 		return err
 	}

@@ -145,5 +145,5 @@ func (r *Repository) Ready(ctx context.Context, chainID string) error {
 	if err := r.store.Delete(ctx, name); err != nil {
 		r.log.Warn("cannot delete a test object from the repository", "object", name, "error", err)
 	}
-	return r.sameChain(ctx, chainID)
+	return r.checkSameChain(ctx, chainID)
 }

@@ -192,8 +192,8 @@ func (r *Repository) writeSummary(ctx context.Context, s *summary) {
 	}
 }
 
-// committed lists the manifests of all committed backups, and which of them have a summary.
-func (r *Repository) committed(ctx context.Context) (manifests []Object, summaries map[string]bool, err error) {
+// listCommitted lists the manifests of all committed backups, and which of them have a summary.
+func (r *Repository) listCommitted(ctx context.Context) (manifests []Object, summaries map[string]bool, err error) {
 	summaries = map[string]bool{}
 	for o, err := range r.store.List(ctx, summariesPrefix) {
 		if err != nil {

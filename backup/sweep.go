@@ -113,7 +113,7 @@ func (s *sweep) run(ctx context.Context) error {
 	}
 	s.progress.add(int64(len(s.items)-len(garbage)), 0)
 	return forEach(ctx, maxRequests, garbage, func(ctx context.Context, p item) error {
-		s.delete(ctx, numbered(p.at, p.of, p.number), p.of, p.size, &s.swept.Packs)
+		s.delete(ctx, numberedName(p.at, p.of, p.number), p.of, p.size, &s.swept.Packs)
 		s.progress.add(1, 0)
 		return nil
 	})

@@ -61,7 +61,7 @@ func (t *tableWriter) flush(ctx context.Context) error {
 func (r *Repository) putNumbered(ctx context.Context, at, id string, next *atomic.Uint32, object []byte) (uint32, error) {
 	for {
 		n := next.Add(1)
-		if err := r.store.Put(ctx, numbered(at, id, n), object); !errors.Is(err, ErrExists) {
+		if err := r.store.Put(ctx, numberedName(at, id, n), object); !errors.Is(err, ErrExists) {
 			return n, err
 		}
 	}
@@ -69,7 +69,7 @@ func (r *Repository) putNumbered(ctx context.Context, at, id string, next *atomi
 
 // object reads and verifies an object that a manifest refers to. Its *Damage lists no files.
 func (r *Repository) object(ctx context.Context, m *manifest, at string, ref packRef) ([]byte, error) {
-	name := numbered(at, ref.Of, ref.Number)
+	name := numberedName(at, ref.Of, ref.Number)
 	damaged := func(err error) ([]byte, error) {
 		return nil, &Damage{Backup: m.ID, Objects: []string{name}, Err: err}
 	}
@@ -99,7 +99,7 @@ func (r *Repository) table(ctx context.Context, m *manifest, i int) ([]entry, er
 	}
 	entries, err := parseTable(body, min(tableEntries, m.Entries-int64(i)*tableEntries))
 	if err != nil {
-		return nil, &Damage{Backup: m.ID, Objects: []string{numbered(tablesPrefix, m.Tables[i].Of, m.Tables[i].Number)},
+		return nil, &Damage{Backup: m.ID, Objects: []string{numberedName(tablesPrefix, m.Tables[i].Of, m.Tables[i].Number)},
 			Err: err}
 	}
 	return entries, nil

@@ -142,7 +142,7 @@ func (azureBucket) classify(err error) (diagnosis, bool) {
 	if answer, ok := errors.AsType[*azcore.ResponseError](err); ok {
 		v, found := azureCodes[bloberror.Code(answer.ErrorCode)]
 		if !found {
-			v = status(answer.StatusCode)
+			v = diagnoseStatus(answer.StatusCode)
 		}
 		v.text = cmp.Or(answer.ErrorCode, strconv.Itoa(answer.StatusCode))
 		if answer.RawResponse != nil {

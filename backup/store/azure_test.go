@@ -36,7 +36,7 @@ func (a *azurite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(status)
 	}
 	name := strings.TrimPrefix(r.URL.Path, "/account/")
-	body, there := a.blobs[name]
+	body, existing := a.blobs[name]
 	switch {
 	case a.fail != "":
 		refuse(a.code, a.fail)
@@ -46,7 +46,7 @@ func (a *azurite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuse(http.StatusNotFound, "ContainerNotFound")
 	case r.Method == http.MethodGet && r.URL.Query().Get("comp") == "list":
 		a.list(w, r)
-	case r.Method == http.MethodPut && there && r.Header.Get("If-None-Match") == "*":
+	case r.Method == http.MethodPut && existing && r.Header.Get("If-None-Match") == "*":
 		refuse(http.StatusConflict, "BlobAlreadyExists")
 	case r.Method == http.MethodPut && r.Header.Get("x-ms-blob-type") == "BlockBlob":
 		body, err := io.ReadAll(r.Body)
@@ -55,7 +55,7 @@ func (a *azurite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		a.blobs[name] = body
 		w.WriteHeader(http.StatusCreated)
-	case !there:
+	case !existing:
 		refuse(http.StatusNotFound, "BlobNotFound")
 	case r.Method == http.MethodGet, r.Method == http.MethodHead:
 		w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))

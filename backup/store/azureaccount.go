@@ -163,7 +163,7 @@ func classifyAzureSignIn(err error) (diagnosis, bool) {
 		return diagnosis{code: Credentials}, true
 	}
 	v := diagnosis{code: Credentials}
-	if s := status(failed.RawResponse.StatusCode); s.temporary {
+	if s := diagnoseStatus(failed.RawResponse.StatusCode); s.temporary {
 		v = s
 		v.after = backoff.RetryAfter(failed.RawResponse.Header)
 	}

@@ -63,9 +63,9 @@ func (b *Bucket) Put(ctx context.Context, name string, body []byte) error {
 		}
 		v := b.driver.diagnose(err)
 		if v.code == Exists && unsure {
-			there, e := b.driver.get(ctx, name, int64(len(body)))
+			existing, e := b.driver.get(ctx, name, int64(len(body)))
 			switch {
-			case e == nil && bytes.Equal(there, body):
+			case e == nil && bytes.Equal(existing, body):
 				return nil
 			case e != nil && b.driver.diagnose(e).temporary:
 				return e
@@ -177,7 +177,7 @@ func (b *Bucket) problem(what string, err error) (*Problem, diagnosis) {
 	if text == "" {
 		text = err.Error()
 	}
-	p := problem(v.code, &masked{b.secrets.mask(text), err}, "%s: %s", b.url, what)
+	p := problem(v.code, &maskedError{b.secrets.mask(text), err}, "%s: %s", b.url, what)
 	if v.hint != "" {
 		p.Hint = v.hint
 	}

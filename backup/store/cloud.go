@@ -95,7 +95,7 @@ func (c *cloud) diagnose(err error) diagnosis {
 		v.code = NoBucket
 	}
 	if !ok {
-		v, ok = network(err)
+		v, ok = diagnoseNetwork(err)
 	}
 	if !ok {
 		v.code = Refused
@@ -103,7 +103,7 @@ func (c *cloud) diagnose(err error) diagnosis {
 	if v.code == Permission && v.hint == "" {
 		v.hint = permissionHint(err, v.text)
 	}
-	return c.transport.skewed(v)
+	return c.transport.blameClockSkew(v)
 }
 
 func (c *cloud) close() error {

@@ -195,7 +195,7 @@ func (*gcsBucket) classify(err error) (diagnosis, bool) {
 	if !ok {
 		return diagnosis{}, false
 	}
-	v := status(answer.status)
+	v := diagnoseStatus(answer.status)
 	v.text = answer.message
 	switch {
 	case answer.status == http.StatusNotFound && !strings.Contains(answer.message, "No such object"):

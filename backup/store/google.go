@@ -84,7 +84,7 @@ func (e *tokenError) classify() diagnosis {
 		if details.Code == "" {
 			_ = json.Unmarshal(answer.Body, &details) // the status is enough
 		}
-		if s := status(answer.Response.StatusCode); s.temporary {
+		if s := diagnoseStatus(answer.Response.StatusCode); s.temporary {
 			v = s
 			v.after = backoff.RetryAfter(answer.Response.Header)
 		}
@@ -104,7 +104,7 @@ func (e *tokenError) classify() diagnosis {
 		return diagnosis{code: Unreachable, temporary: true}
 	default:
 		code, _ := strconv.Atoi(found[1])
-		if s := status(code); s.temporary {
+		if s := diagnoseStatus(code); s.temporary {
 			return s
 		}
 	}

@@ -36,7 +36,7 @@ var (
 
 func (b *s3Bucket) create(ctx context.Context, name string, body []byte) error {
 	for {
-		g, err := b.choose(ctx)
+		g, err := b.chooseGuard(ctx)
 		if err != nil {
 			return err
 		}
@@ -75,8 +75,8 @@ func (b *s3Bucket) put(ctx context.Context, name string, body []byte, g guard) (
 	return aws.ToString(out.VersionId), nil
 }
 
-// choose returns the bucket's guard, probing for it with a test object if necessary.
-func (b *s3Bucket) choose(ctx context.Context) (guard, error) {
+// chooseGuard returns the bucket's guard, probing for it with a test object if necessary.
+func (b *s3Bucket) chooseGuard(ctx context.Context) (guard, error) {
 	if g := guard(b.guard.Load()); g != guardUnknown {
 		return g, nil
 	}
@@ -123,14 +123,14 @@ func (b *s3Bucket) choose(ctx context.Context) (guard, error) {
 // version is the only one, which at most one of several concurrent writers can observe. The oldest version stays until
 // the other writers have withdrawn theirs; until then, a reader may get one of those.
 func (b *s3Bucket) createVersion(ctx context.Context, name string, body []byte) error {
-	there, err := b.versions(ctx, name)
+	existing, err := b.versions(ctx, name)
 	switch {
 	case err != nil:
 		return err
-	case len(there) == 1:
+	case len(existing) == 1:
 		return errVersionExists
-	case len(there) > 1: // other writers are about to withdraw their versions, or were interrupted first
-		for _, newer := range there[:len(there)-1] {
+	case len(existing) > 1: // other writers are about to withdraw their versions, or were interrupted first
+		for _, newer := range existing[:len(existing)-1] {
 			if err := b.withdraw(ctx, name, newer); err != nil {
 				return err
 			}
@@ -143,11 +143,11 @@ func (b *s3Bucket) createVersion(ctx context.Context, name string, body []byte) 
 	}
 	delays := backoff.Backoff{First: firstRetryDelay / 4, Max: maxRetryDelay / 4}
 	for pause := delays.Next(); pause < delays.Max; pause = delays.Next() {
-		there, err := b.versions(ctx, name)
-		if err != nil || len(there) == 1 && there[0] == own {
+		existing, err := b.versions(ctx, name)
+		if err != nil || len(existing) == 1 && existing[0] == own {
 			return err
 		}
-		if len(there) == 0 || there[len(there)-1] != own {
+		if len(existing) == 0 || existing[len(existing)-1] != own {
 			if err := b.withdraw(ctx, name, own); err != nil {
 				return err
 			}

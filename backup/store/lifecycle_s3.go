@@ -61,13 +61,13 @@ func s3Expiries(name string, r types.LifecycleRule) (rules []expiry) {
 	selective := value(filter.ObjectSizeGreaterThan) > 0 || value(filter.ObjectSizeLessThan) > 0 ||
 		value(and.ObjectSizeGreaterThan) > 0 || value(and.ObjectSizeLessThan) > 0
 	// An object is written only once, so a rule that keeps the newest noncurrent versions keeps them all.
-	spares := value(action.NewerNoncurrentVersions) > 0
+	keepsNewest := value(action.NewerNoncurrentVersions) > 0
 	if r.Status != types.ExpirationStatusEnabled || tagged {
 		return nil
 	}
 	legacy := value(r.Prefix) //nolint:staticcheck // stores return a rule in the form in which it was set
 	prefix := cmp.Or(value(filter.Prefix), value(and.Prefix), legacy)
-	if action.NoncurrentDays != nil && !spares && !selective {
+	if action.NoncurrentDays != nil && !keepsNewest && !selective {
 		rules = append(rules, expiry{prefix: prefix, days: int(*action.NoncurrentDays)})
 	}
 	if e := value(r.Expiration); value(e.Days) > 0 || e.Date != nil {

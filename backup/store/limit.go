@@ -64,22 +64,22 @@ func waitForQuota(ctx context.Context, l *rate.Limiter, n int) error {
 
 // pacedReader is a rate-limited reader that reports activity.
 type pacedReader struct {
-	ctx     context.Context
-	r       io.ReadCloser
-	limiter *rate.Limiter
-	hold    func() // called before a wait for quota, which is not a stall
-	moved   func()
-	closed  func() // may be nil
+	ctx           context.Context
+	r             io.ReadCloser
+	limiter       *rate.Limiter
+	pauseWatchdog func() // called before a wait for quota, which is not a stall
+	onProgress    func()
+	closed        func() // may be nil
 }
 
 func (p *pacedReader) Read(b []byte) (int, error) {
 	n, err := p.r.Read(b[:chunkSize(p.limiter, len(b))])
 	if n > 0 {
-		p.hold()
+		p.pauseWatchdog()
 		if e := waitForQuota(p.ctx, p.limiter, n); e != nil {
 			return n, e
 		}
-		p.moved()
+		p.onProgress()
 	}
 	return n, err
 }

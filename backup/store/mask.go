@@ -54,8 +54,8 @@ func Mask(raw string) string {
 	return s
 }
 
-// signed matches the reusable parts of signed URLs and headers.
-var signed = regexp.MustCompile(`(?i)((?:sig|signature|x-amz-[a-z-]+|x-goog-[a-z-]+|token|accountkey|sharedaccesssignature|authorization|password)["']?[=:]\s*)[^&\s"']+|(://)[^/@\s]+@`)
+// signaturePattern matches the reusable parts of signed URLs and headers.
+var signaturePattern = regexp.MustCompile(`(?i)((?:sig|signature|x-amz-[a-z-]+|x-goog-[a-z-]+|token|accountkey|sharedaccesssignature|authorization|password)["']?[=:]\s*)[^&\s"']+|(://)[^/@\s]+@`)
 
 // maxDetail is the number of bytes of a store's message that are kept.
 const maxDetail = 400
@@ -84,7 +84,7 @@ func (s secrets) mask(text string) string {
 	for _, secret := range s {
 		text = strings.ReplaceAll(text, secret, hidden)
 	}
-	text = signed.ReplaceAllString(text, "${1}${2}"+hidden)
+	text = signaturePattern.ReplaceAllString(text, "${1}${2}"+hidden)
 	text = strings.ReplaceAll(text, "://"+hidden, "://") // a user name and password
 	text = strings.Join(strings.Fields(text), " ")
 	if len(text) > maxDetail {
@@ -93,13 +93,13 @@ func (s secrets) mask(text string) string {
 	return text
 }
 
-// masked is an error with a masked message.
-type masked struct {
+// maskedError is an error with a masked message.
+type maskedError struct {
 	text string
 	err  error
 }
 
-func (m *masked) Error() string { return m.text }
+func (m *maskedError) Error() string { return m.text }
 
 // Is matches the original error; there is no Unwrap, because the original message must not be printed.
-func (m *masked) Is(target error) bool { return errors.Is(m.err, target) }
+func (m *maskedError) Is(target error) bool { return errors.Is(m.err, target) }

@@ -22,15 +22,15 @@ const maxSkew = 4 * time.Minute
 // connection.
 var interruptedPattern = regexp.MustCompile(`stream error: |connection error: |http2: |server closed idle connection`)
 
-// network interprets errors below HTTP; ok is false for others.
-func network(err error) (v diagnosis, ok bool) {
+// diagnoseNetwork interprets errors below HTTP; ok is false for others.
+func diagnoseNetwork(err error) (v diagnosis, ok bool) {
 	var dns *net.DNSError
 	var operation *net.OpError
 	var timeout net.Error
 	switch {
 	case errors.Is(err, errStalled):
 		return diagnosis{code: Stalled, temporary: true}, true
-	case untrusted(err):
+	case isTLSError(err):
 		return diagnosis{code: TLS}, true
 	case errors.As(err, &dns):
 		return diagnosis{code: Unreachable, temporary: true}, true
@@ -49,8 +49,8 @@ func network(err error) (v diagnosis, ok bool) {
 	return diagnosis{}, false
 }
 
-// untrusted reports whether the server's identity or protocol is the problem.
-func untrusted(err error) bool {
+// isTLSError reports whether the server's identity or protocol is the problem.
+func isTLSError(err error) bool {
 	var (
 		record      tls.RecordHeaderError
 		certificate *tls.CertificateVerificationError
@@ -63,8 +63,8 @@ func untrusted(err error) bool {
 		errors.As(err, &invalid) || errors.As(err, &alert) || strings.Contains(err.Error(), "server gave HTTP response to HTTPS client")
 }
 
-// status interprets an HTTP status without a more specific error code.
-func status(code int) diagnosis {
+// diagnoseStatus interprets an HTTP status without a more specific error code.
+func diagnoseStatus(code int) diagnosis {
 	switch {
 	case code == http.StatusUnauthorized:
 		return diagnosis{code: Credentials}
@@ -88,9 +88,9 @@ func status(code int) diagnosis {
 	return diagnosis{code: Refused}
 }
 
-// skewed reports a clock problem instead of an authentication or permission error if the clocks differ too much for any
+// blameClockSkew reports a clock problem instead of an authentication or permission error if the clocks differ too much for any
 // signature to be valid.
-func (t *transport) skewed(v diagnosis) diagnosis {
+func (t *transport) blameClockSkew(v diagnosis) diagnosis {
 	skew := time.Duration(t.skew.Load())
 	if skew.Abs() < maxSkew || v.code != Credentials && v.code != Permission && v.code != Clock {
 		return v

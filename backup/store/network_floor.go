@@ -76,7 +76,7 @@ func (f *floor) step(needed bool, rate, smallest float64) {
 	}
 }
 
-func (f *floor) noteYielding(now time.Time) {
+func (f *floor) recordYielding(now time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.yielded = now

@@ -99,7 +99,7 @@ func (w *window) update(f flow) {
 	// A short round trip needs no floor, since w.ambientRTT absorbs its delay. The queue alone is not a reliable sign:
 	// a connection that began behind other traffic has never seen the link idle.
 	if w.lowest && w.delayed > persistentRounds/2 && f.rtt > maxSlack+queueTarget {
-		w.floor.noteYielding(f.at)
+		w.floor.recordYielding(f.at)
 	}
 }
 

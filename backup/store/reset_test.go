@@ -70,7 +70,7 @@ func TestHTTP2Errors(t *testing.T) {
 		"connection error: PROTOCOL_ERROR",
 	} {
 		err := errors.New(text)
-		if v, _ := network(err); !v.temporary || !(&tokenError{err}).classify().temporary {
+		if v, _ := diagnoseNetwork(err); !v.temporary || !(&tokenError{err}).classify().temporary {
 			t.Errorf("%s: %+v", text, v)
 		}
 	}

@@ -187,7 +187,7 @@ func (*s3Bucket) classify(err error) (diagnosis, bool) {
 		return diagnosis{code: Replaces,
 			hint: "turn on the bucket's versioning, or use a store with conditional writes (If-None-Match)"}, true
 	}
-	v, ok := s3Answer(err)
+	v, ok := diagnoseS3(err)
 	answer, answered := errors.AsType[*smithyhttp.ResponseError](err)
 	if !answered || answer.Response == nil {
 		return v, ok
@@ -205,7 +205,7 @@ func (*s3Bucket) classify(err error) (diagnosis, bool) {
 	return v, ok
 }
 
-func s3Answer(err error) (diagnosis, bool) {
+func diagnoseS3(err error) (diagnosis, bool) {
 	text := ""
 	if api, ok := errors.AsType[smithy.APIError](err); ok {
 		text = api.ErrorCode()
@@ -217,7 +217,7 @@ func s3Answer(err error) (diagnosis, bool) {
 			return v, true
 		}
 	}
-	if v, ok := network(err); ok {
+	if v, ok := diagnoseNetwork(err); ok {
 		return v, true
 	}
 	if strings.Contains(err.Error(), "failed to refresh cached credentials") || strings.Contains(err.Error(), "get identity") ||
@@ -225,7 +225,7 @@ func s3Answer(err error) (diagnosis, bool) {
 		return diagnosis{code: Credentials, text: "none were found, or they cannot be refreshed: " + err.Error()}, true
 	}
 	if answer, ok := errors.AsType[*smithyhttp.ResponseError](err); ok {
-		v := status(answer.HTTPStatusCode())
+		v := diagnoseStatus(answer.HTTPStatusCode())
 		if answer.HTTPStatusCode() == http.StatusMovedPermanently {
 			v = diagnosis{code: Region}
 		}

@@ -62,16 +62,16 @@ func (m *s3Mock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer m.mu.Unlock()
 	_, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	all := m.objects[name]
-	there := len(all) > 0 && !all[len(all)-1].deleted
+	existing := len(all) > 0 && !all[len(all)-1].deleted
 	switch {
 	case r.Method == http.MethodGet && name == "":
 		m.list(w, r.URL.Query())
 	case r.Method == http.MethodPut && r.Header.Get("If-None-Match") != "" && !m.conditions && !m.ignores,
 		r.Method == http.MethodPut && r.Header.Get("X-Oss-Forbid-Overwrite") != "" && m.strict:
 		s3Refuse(w, http.StatusNotImplemented, "NotImplemented")
-	case r.Method == http.MethodPut && there && r.Header.Get("If-None-Match") == "*" && m.conditions:
+	case r.Method == http.MethodPut && existing && r.Header.Get("If-None-Match") == "*" && m.conditions:
 		s3Refuse(w, http.StatusPreconditionFailed, "PreconditionFailed")
-	case r.Method == http.MethodPut && there && r.Header.Get("X-Oss-Forbid-Overwrite") == "true" && m.header && !m.versioned:
+	case r.Method == http.MethodPut && existing && r.Header.Get("X-Oss-Forbid-Overwrite") == "true" && m.header && !m.versioned:
 		s3Refuse(w, http.StatusConflict, "FileAlreadyExists")
 	case r.Method == http.MethodPut:
 		m.add(w, name, s3Version{body: body})
@@ -88,7 +88,7 @@ func (m *s3Mock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodDelete:
 		delete(m.objects, name)
 		w.WriteHeader(http.StatusNoContent)
-	case !there:
+	case !existing:
 		s3Refuse(w, http.StatusNotFound, "NoSuchKey")
 	default:
 		_, _ = w.Write(all[len(all)-1].body)

@@ -97,11 +97,11 @@ func Open(ctx context.Context, raw string, o Options) (*Bucket, error) {
 		if p, ok := err.(*Problem); ok { //nolint:errorlint // one of our own, not wrapped
 			p.Message, p.Hint = b.url, b.withUnused(p.Code, p.Hint)
 			if p.Err != nil {
-				p.Err = &masked{b.secrets.mask(p.Err.Error()), p.Err}
+				p.Err = &maskedError{b.secrets.mask(p.Err.Error()), p.Err}
 			}
 			return nil, p
 		}
-		p := problem(Credentials, &masked{b.secrets.mask(err.Error()), err}, "%s", b.url)
+		p := problem(Credentials, &maskedError{b.secrets.mask(err.Error()), err}, "%s", b.url)
 		p.Hint = b.withUnused(p.Code, p.Hint)
 		return nil, p
 	}

@@ -82,13 +82,13 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		t.closeIdle() // a firewall that dropped this connection has probably dropped the idle ones too
 		cancel(errStalled)
 	})
-	hold := func() { watchdog.Stop() }
-	moved := func() { watchdog.Reset(t.stall) }
+	pauseWatchdog := func() { watchdog.Stop() }
+	onProgress := func() { watchdog.Reset(t.stall) }
 	end := func() { watchdog.Stop(); cancel(nil) }
 
 	req = req.WithContext(ctx)
 	if req.Body != nil && req.Body != http.NoBody {
-		req.Body = &pacedReader{ctx: ctx, r: req.Body, limiter: t.limits.upload(), hold: hold, moved: moved}
+		req.Body = &pacedReader{ctx: ctx, r: req.Body, limiter: t.limits.upload(), pauseWatchdog: pauseWatchdog, onProgress: onProgress}
 		req.GetBody = nil // the Bucket retries
 	}
 	pool := t.base
@@ -107,7 +107,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		t.skew.Store(int64(time.Since(at)))
 	}
 	resp.Body = &pacedReader{ctx: ctx, r: stallReader{resp.Body, ctx}, limiter: t.limits.download(),
-		hold: hold, moved: moved, closed: end}
+		pauseWatchdog: pauseWatchdog, onProgress: onProgress, closed: end}
 	return resp, nil
 }
 
