@@ -35,7 +35,7 @@ func (s *Sandbox) bootstrap(parent context.Context) error {
 	if err != nil {
 		return fmt.Errorf("drill: bootstrap: %w", err)
 	}
-	if err := s.post(ctx, s.rest.NodeHTTP()+"/v1/producer/schedule_protocol_feature_activations",
+	if err := s.post(ctx, s.others.NodeHTTP()+"/v1/producer/schedule_protocol_feature_activations",
 		fmt.Sprintf(`{"protocol_features_to_activate":[%q]}`, first), new(any)); err != nil {
 		return fmt.Errorf("drill: bootstrap: %w", err)
 	}
@@ -61,7 +61,7 @@ func (s *Sandbox) bootstrap(parent context.Context) error {
 		// Retry at most once per block, because nodeos blocks accounts whose transactions fail, and on a busy machine
 		// they time out.
 		err := Poll(ctx, 500*time.Millisecond, func(ctx context.Context) error {
-			return s.push(ctx, s.rest.Member, step.actions...)
+			return s.push(ctx, s.others.Member, step.actions...)
 		})
 		if err == nil {
 			err = Poll(ctx, 100*time.Millisecond, step.done)
@@ -109,7 +109,7 @@ func (s *Sandbox) bootSteps(begin []tx.Action) ([]bootStep, error) {
 func (s *Sandbox) features(ctx context.Context) (first string, others []byte, err error) {
 	var list []node.Feature
 	if err := Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
-		return s.post(ctx, s.rest.NodeHTTP()+"/v1/producer/get_supported_protocol_features", "{}", &list)
+		return s.post(ctx, s.others.NodeHTTP()+"/v1/producer/get_supported_protocol_features", "{}", &list)
 	}); err != nil {
 		return "", nil, err
 	}
@@ -162,7 +162,7 @@ func (s *Sandbox) finalizers() []*Member {
 func (s *Sandbox) finalityActions() ([]tx.Action, error) {
 	actions := []tx.Action{setCode(systemCode)}
 	for i, m := range s.finalizers() {
-		data, err := packPolicy(append([]finalizer{{s.Producer, m.finalizer}}, s.rest.finalizers...))
+		data, err := packPolicy(append([]finalizer{{s.Producer, m.finalizer}}, s.others.finalizers...))
 		if err != nil {
 			return nil, err
 		}
@@ -187,7 +187,7 @@ func (s *Sandbox) permitActivation() ([]tx.Action, error) {
 	update.Name(producer)
 	update.Name(activationPermission)
 	update.Name("active") // its parent
-	packAuthority(&update, s.rest.activation.Public())
+	packAuthority(&update, s.others.activation.Public())
 	link.Name(producer)
 	link.Name(systemAccount)
 	link.Name("actfinkey")
@@ -209,7 +209,7 @@ func (s *Sandbox) SetSchedule(ctx context.Context, names []string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.push(ctx, s.rest.Member, action); err != nil {
+	if err := s.push(ctx, s.others.Member, action); err != nil {
 		return err
 	}
 	return Poll(ctx, 100*time.Millisecond, s.scheduleActive(names))
@@ -236,7 +236,7 @@ func (s *Sandbox) keyOf(producer string) k1.PublicKey {
 	if producer == s.Producer {
 		return s.key.Public()
 	}
-	return s.rest.key.Public()
+	return s.others.key.Public()
 }
 
 // featureActive returns a check that a protocol feature is active.
@@ -245,7 +245,7 @@ func (s *Sandbox) featureActive(feature string) func(context.Context) error {
 		var now struct {
 			Features []node.Feature `json:"activated_protocol_features"`
 		}
-		if err := s.post(ctx, s.rest.NodeHTTP()+"/v1/chain/get_activated_protocol_features",
+		if err := s.post(ctx, s.others.NodeHTTP()+"/v1/chain/get_activated_protocol_features",
 			`{"limit":1000}`, &now); err != nil {
 			return err
 		}
@@ -266,7 +266,7 @@ func (s *Sandbox) finalityActive(ctx context.Context) error {
 func (s *Sandbox) scheduleActive(want []string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		var now node.Schedules
-		if err := s.get(ctx, s.rest.NodeHTTP()+"/v1/chain/get_producer_schedule", &now); err != nil {
+		if err := s.get(ctx, s.others.NodeHTTP()+"/v1/chain/get_producer_schedule", &now); err != nil {
 			return err
 		}
 		if names := now.Active.Names(); !slices.Equal(names, want) {

@@ -107,7 +107,7 @@ func TestBootstrap(t *testing.T) {
 		}
 	}))
 	defer fake.Close()
-	s.rest.http = fake.Listener.Addr().(*net.TCPAddr).Port
+	s.others.http = fake.Listener.Addr().(*net.TCPAddr).Port
 	if err := s.bootstrap(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +119,7 @@ func TestBootstrap(t *testing.T) {
 	}
 	// Each policy has the member's own key and the rest's two, of which two are enough.
 	for i, m := range s.Members {
-		want, err := packPolicy([]finalizer{{"mybp", m.finalizer}, s.rest.finalizers[0], s.rest.finalizers[1]})
+		want, err := packPolicy([]finalizer{{"mybp", m.finalizer}, s.others.finalizers[0], s.others.finalizers[1]})
 		if err != nil || want[0] != 2 {
 			t.Fatal(want[0], err)
 		}
@@ -156,15 +156,15 @@ func realSandbox(t *testing.T, o Options) *Sandbox {
 }
 
 func TestChooseChain(t *testing.T) {
-	if s := realSandbox(t, Options{}); s.Producer != "eosio" || s.rest != nil || s.genesisKey() != s.key {
-		t.Errorf("one producer: %s, and a rest: %v", s.Producer, s.rest != nil)
+	if s := realSandbox(t, Options{}); s.Producer != "eosio" || s.others != nil || s.genesisKey() != s.key {
+		t.Errorf("one producer: %s, and a rest: %v", s.Producer, s.others != nil)
 	}
 	for _, o := range []Options{{Savanna: true}, {Wire: true}, {Producers: 2}} {
 		s := realSandbox(t, o)
-		if s.Producer != "mybp" || len(s.rest.finalizers) != 2 || s.genesisKey() == s.key || s.Members[0].finalizer.Public == "" {
-			t.Errorf("%+v: %s, %d finalizers", o, s.Producer, len(s.rest.finalizers))
+		if s.Producer != "mybp" || len(s.others.finalizers) != 2 || s.genesisKey() == s.key || s.Members[0].finalizer.Public == "" {
+			t.Errorf("%+v: %s, %d finalizers", o, s.Producer, len(s.others.finalizers))
 		}
-		config := s.rest.config(s)
+		config := s.others.config(s)
 		if strings.Contains(config, "producer-name = bp") || strings.Contains(config, s.key.Export()) {
 			t.Error("the rest can sign for our producer")
 		}
@@ -192,12 +192,12 @@ func TestBootstrapNodeos(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	if err := s.openRest(); err != nil {
+	if err := s.openOthers(); err != nil {
 		t.Fatal(err)
 	}
 	active := func() string {
 		var f node.Finalizers
-		if err := s.get(t.Context(), s.rest.NodeHTTP()+"/v1/chain/get_finalizer_info", &f); err != nil {
+		if err := s.get(t.Context(), s.others.NodeHTTP()+"/v1/chain/get_finalizer_info", &f); err != nil {
 			t.Fatal(err)
 		}
 		if f.Active.Threshold != 2 || len(f.Active.Finalizers) != 3 || f.Active.Finalizers[0].Description != s.Producer {
@@ -217,7 +217,7 @@ func TestBootstrapNodeos(t *testing.T) {
 	}
 	act := tx.Action{Account: systemAccount, Name: "actfinkey",
 		Auth: []tx.Permission{{Actor: tx.Name(s.Producer), Name: activationPermission}}, Data: packed}
-	if err := s.pushWithKey(t.Context(), s.rest.activation, s.rest.Member, act); err != nil {
+	if err := s.pushWithKey(t.Context(), s.others.activation, s.others.Member, act); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -231,7 +231,7 @@ func TestBootstrapNodeos(t *testing.T) {
 		t.Error(err)
 	}
 	act.Name = "setfinalizer"
-	if err := s.pushWithKey(t.Context(), s.rest.activation, s.rest.Member, act); err == nil {
+	if err := s.pushWithKey(t.Context(), s.others.activation, s.others.Member, act); err == nil {
 		t.Error("the permission allows more than actfinkey")
 	}
 }

@@ -21,13 +21,13 @@ func (s *Sandbox) writePolicy() error {
 		return nil
 	}
 	text := s.Producer + " " + s.Members[0].finalizer.Public + "\n"
-	for _, f := range s.rest.finalizers {
+	for _, f := range s.others.finalizers {
 		text += f.description + " " + f.key.Public + "\n"
 	}
 	for _, m := range s.finalizers() {
 		text += "+registered " + s.Producer + " " + m.finalizer.Public + "\n"
 	}
-	text += "+permission " + s.Producer + " " + activationPermission + " " + s.rest.activation.Public().String() + "\n"
+	text += "+permission " + s.Producer + " " + activationPermission + " " + s.others.activation.Public().String() + "\n"
 	if err := os.WriteFile(s.policyFile(), []byte(text), 0o600); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
@@ -53,7 +53,7 @@ func (s *Sandbox) activeFinalizer(ctx context.Context) (*Member, error) {
 // activePolicy returns the chain's active finalizer policy.
 func (s *Sandbox) activePolicy(ctx context.Context) (*node.FinalizerPolicy, error) {
 	var f node.Finalizers
-	if err := s.get(ctx, s.rest.NodeHTTP()+"/v1/chain/get_finalizer_info", &f); err != nil {
+	if err := s.get(ctx, s.others.NodeHTTP()+"/v1/chain/get_finalizer_info", &f); err != nil {
 		return nil, err
 	}
 	if f.Active == nil {

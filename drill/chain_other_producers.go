@@ -17,10 +17,10 @@ import (
 // maxProducers is the maximum length of a schedule.
 const maxProducers = 21
 
-// rest is the rest of the chain: one node that signs for all other producers, and votes with all other finalizer keys.
+// otherProducers is the rest of the chain: one node that signs for all other producers, and votes with all other finalizer keys.
 // It is behind the proxies like a member, but has no manager. Its ledger has a different name, so that its blocks are
 // not counted as ours.
-type rest struct {
+type otherProducers struct {
 	*Member
 	names      []string
 	key        *k1.PrivateKey // its producers' key, and the genesis key of a real chain
@@ -37,8 +37,8 @@ var otherNames = [maxProducers - 1]string{
 // minOtherFinalizers is the minimum number of finalizers in the rest of the chain: enough for finality without ours.
 const minOtherFinalizers = 2
 
-// setUpRest prepares the rest of the chain if there are other producers or instant finality.
-func (s *Sandbox) setUpRest() error {
+// setUpOthers prepares the rest of the chain if there are other producers or instant finality.
+func (s *Sandbox) setUpOthers() error {
 	n := max(1, s.opts.Producers)
 	if n == 1 && !s.opts.Savanna {
 		return nil
@@ -57,7 +57,7 @@ func (s *Sandbox) setUpRest() error {
 	if err := os.WriteFile(s.activationFile(), []byte(activation.Export()+"\n"), 0o600); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
-	r := &rest{Member: &Member{ID: "rest", Home: filepath.Join(s.Dir, "rest")}, key: key, activation: activation}
+	r := &otherProducers{Member: &Member{ID: "rest", Home: filepath.Join(s.Dir, "rest")}, key: key, activation: activation}
 	for i := range max(n-1, minOtherFinalizers) {
 		name := otherNames[i]
 		if i < n-1 {
@@ -75,7 +75,7 @@ func (s *Sandbox) setUpRest() error {
 	if err := os.MkdirAll(filepath.Join(r.Home, "config"), 0o700); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
-	s.rest = r
+	s.others = r
 	return nil
 }
 
@@ -84,17 +84,17 @@ func (s *Sandbox) activationFile() string { return filepath.Join(s.Dir, "finaliz
 
 // Rest returns the node of all other producers, as an endpoint that members can be cut off from; nil if there is none.
 func (s *Sandbox) Rest() *Member {
-	if s.rest == nil {
+	if s.others == nil {
 		return nil
 	}
-	return s.rest.Member
+	return s.others.Member
 }
 
 // Schedule returns the chain's producers in order. Each has twelve slots.
 func (s *Sandbox) Schedule() []string {
 	var list []string
-	if s.rest != nil {
-		list = slices.Clone(s.rest.names)
+	if s.others != nil {
+		list = slices.Clone(s.others.names)
 	}
 	list = slices.Insert(list, s.schedulePosition, s.Producer)
 	if s.opts.Contracts != "" {
@@ -104,7 +104,7 @@ func (s *Sandbox) Schedule() []string {
 }
 
 // keyArgs returns the stand-in's arguments for the producers that do not use the genesis key.
-func (r *rest) keyArgs() []string {
+func (r *otherProducers) keyArgs() []string {
 	var args []string
 	for _, name := range r.names {
 		args = append(args, "--sim-keys", name+"="+r.key.Public().String())
@@ -113,11 +113,11 @@ func (r *rest) keyArgs() []string {
 }
 
 // StartRest starts the rest of the chain before any member.
-func (s *Sandbox) StartRest() error { return s.openRest() }
+func (s *Sandbox) StartRest() error { return s.openOthers() }
 
-// openRest starts the rest of the chain unless it is running. On the first start, it bootstraps a real chain.
-func (s *Sandbox) openRest() error {
-	r := s.rest
+// openOthers starts the rest of the chain unless it is running. On the first start, it bootstraps a real chain.
+func (s *Sandbox) openOthers() error {
+	r := s.others
 	if r == nil || r.Running() {
 		return nil
 	}
@@ -134,7 +134,7 @@ func (s *Sandbox) openRest() error {
 }
 
 // config returns the node's config.ini.
-func (r *rest) config(s *Sandbox) string {
+func (r *otherProducers) config(s *Sandbox) string {
 	var b strings.Builder
 	set := func(name, value string) { fmt.Fprintf(&b, "%s = %s\n", name, value) }
 	set("http-server-address", r.httpBind())
@@ -164,12 +164,12 @@ func (r *rest) config(s *Sandbox) string {
 	return b.String()
 }
 
-// closeRest stops the rest of the chain.
-func (s *Sandbox) closeRest(ctx context.Context) error {
-	if s.rest == nil || s.rest.process == nil {
+// closeOthers stops the rest of the chain.
+func (s *Sandbox) closeOthers(ctx context.Context) error {
+	if s.others == nil || s.others.process == nil {
 		return nil
 	}
-	return errors.Join(s.Thaw(s.rest.Member, Both), s.rest.process.stop(ctx))
+	return errors.Join(s.Thaw(s.others.Member, Both), s.others.process.stop(ctx))
 }
 
 // endpoints returns everything that the network connects.
@@ -178,8 +178,8 @@ func (s *Sandbox) endpoints() []*Member {
 	if s.outside != nil && !slices.Contains(all, s.outside.Member) {
 		all = append(all, s.outside.Member)
 	}
-	if s.rest != nil {
-		all = append(all, s.rest.Member)
+	if s.others != nil {
+		all = append(all, s.others.Member)
 	}
 	return all
 }

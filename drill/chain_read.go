@@ -83,7 +83,7 @@ func (s *Sandbox) readBestChain(ctx context.Context, from uint32) ([]ChainBlock,
 	var end chainRange
 	sources := s.Members
 	if s.prunes() {
-		sources = []*Member{s.rest.Member}
+		sources = []*Member{s.others.Member}
 	}
 	for _, m := range sources {
 		if t, err := chainRangeOf(ctx, s.http, m.NodeHTTP()); err == nil && t.Head > end.Head && t.First <= from {

@@ -56,7 +56,7 @@ const (
 
 // chooseSchedulePosition puts our producer at the position whose window comes first after the sandbox has settled.
 func (s *Sandbox) chooseSchedulePosition() {
-	if !s.opts.windowSoon {
+	if !s.opts.earlyWindow {
 		return
 	}
 	start := nodeosStartupTime

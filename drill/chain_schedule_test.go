@@ -7,7 +7,7 @@ import (
 )
 
 func sandboxWithProducers(producers int) *Sandbox {
-	return &Sandbox{Producer: "mybp", opts: Options{Producers: producers}, rest: &rest{names: otherNames[:producers-1]}}
+	return &Sandbox{Producer: "mybp", opts: Options{Producers: producers}, others: &otherProducers{names: otherNames[:producers-1]}}
 }
 
 // Whenever a run is ready, its fault is as likely in one quarter of a second of our window as in any other.
@@ -35,7 +35,7 @@ func TestFaultsAreUniformInOurWindow(t *testing.T) {
 
 func TestOurWindowComesSoonAfterTheStart(t *testing.T) {
 	s := sandboxWithProducers(21)
-	s.opts.windowSoon = true
+	s.opts.earlyWindow = true
 	earliest := slotAt(time.Now().Add(standInStartupTime))
 	s.chooseSchedulePosition()
 	latest := slotAt(time.Now().Add(standInStartupTime)) + 12

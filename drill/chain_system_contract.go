@@ -99,7 +99,7 @@ func (s *Sandbox) bootSystemContract(ctx context.Context) error {
 	for _, m := range s.finalizers() { // the first key that an account registers is its active one
 		steps = append(steps, step{"finalizer key of " + m.ID, registerFinalizer(finalizer{s.Producer, m.finalizer})})
 	}
-	for _, f := range s.rest.finalizers[:len(s.rest.names)] {
+	for _, f := range s.others.finalizers[:len(s.others.names)] {
 		steps = append(steps, step{"finalizer key of " + f.description, registerFinalizer(f)})
 	}
 	permission, err := s.permitActivation()
@@ -192,7 +192,7 @@ func (s *Sandbox) RegisterProducer(ctx context.Context, key k1.PublicKey) error 
 // transactions can time out on a busy machine. It is signed with the key that controls every account.
 func (s *Sandbox) Transact(ctx context.Context, actions ...tx.Action) error {
 	return Poll(ctx, 500*time.Millisecond, func(ctx context.Context) error {
-		return s.push(ctx, s.rest.Member, actions...)
+		return s.push(ctx, s.others.Member, actions...)
 	})
 }
 

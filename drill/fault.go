@@ -83,8 +83,8 @@ var faults = []fault{
 	diskStall, clockStep, clockSkew, signerSlow, nodeHangs, nodeExits,
 }
 
-// silencesVoter reports whether the fault keeps its member from voting in raft.
-func (f fault) silencesVoter() bool {
+// blocksRaftVote reports whether the fault keeps its member from voting in raft.
+func (f fault) blocksRaftVote() bool {
 	return slices.ContainsFunc(
 		[]fault{killBoth, killManager, freezeManager, freezeBoth, partition, oneWayPartition, diskStall},
 		func(o fault) bool { return o.name == f.name })

@@ -13,14 +13,14 @@ const (
 	maxFaultLength = 20 * time.Second
 )
 
-func needWire(o *Options) { o.Wire = true }
+func needProxies(o *Options) { o.Wire = true }
 
 // needChain adds a node outside the cluster to the proxied network.
-func needChain(o *Options) { o.Wire, o.needsRest = true, true }
+func needChain(o *Options) { o.Wire, o.needsOthers = true, true }
 
 // The network faults.
 var (
-	partition = fault{name: "partition", minLength: minFaultLength, maxLength: maxFaultLength, needs: needWire,
+	partition = fault{name: "partition", minLength: minFaultLength, maxLength: maxFaultLength, needs: needProxies,
 		randomize: fixedFault(func(d *drill, _ context.Context, m *Member) error {
 			return d.cutOff(m, true, true)
 		}, (*drill).healAll)}
@@ -28,13 +28,13 @@ var (
 		randomize: fixedFault(func(d *drill, _ context.Context, m *Member) error {
 			return d.cutLinks(m, d.voters(), true, true, false)
 		}, (*drill).healAll)}
-	p2pCut = fault{name: "p2p cut", minLength: minFaultLength, maxLength: maxFaultLength, needs: needWire,
+	p2pCut = fault{name: "p2p cut", minLength: minFaultLength, maxLength: maxFaultLength, needs: needProxies,
 		randomize: fixedFault(func(d *drill, _ context.Context, m *Member) error {
 			return d.cutLinks(m, d.endpoints(), true, true, true)
 		}, (*drill).healAll)}
-	oneWayPartition = fault{name: "partition one way", minLength: minFaultLength, maxLength: maxFaultLength, needs: needWire,
+	oneWayPartition = fault{name: "partition one way", minLength: minFaultLength, maxLength: maxFaultLength, needs: needProxies,
 		randomize: randomOneWayPartition}
-	packetLoss = fault{name: "packet loss", minLength: minFaultLength, maxLength: maxFaultLength, needs: needWire,
+	packetLoss = fault{name: "packet loss", minLength: minFaultLength, maxLength: maxFaultLength, needs: needProxies,
 		randomize: randomPacketLoss}
 )
 

@@ -16,7 +16,7 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-var errNoWire = errors.New("drill: the sandbox has no wire (Options.Wire)")
+var errNoProxies = errors.New("drill: the sandbox has no wire (Options.Wire)")
 
 // network connects the members and injects faults between them: a wire of proxies, or a bridge in the kernel.
 type network interface {
@@ -32,7 +32,7 @@ func (s *Sandbox) openNetwork() error {
 		return nil
 	}
 	if !s.opts.Namespaces {
-		return s.openWire()
+		return s.openProxies()
 	}
 	b, err := openBridge(s.endpoints(), s.opts.Latency, s.opts.Loss)
 	if err != nil {
@@ -42,9 +42,9 @@ func (s *Sandbox) openNetwork() error {
 	return nil
 }
 
-// openWire starts the proxies.
-func (s *Sandbox) openWire() error {
-	w := newWire(s.caller, s.opts.Latency, s.opts.Loss)
+// openProxies starts the proxies.
+func (s *Sandbox) openProxies() error {
+	w := newProxyNetwork(s.caller, s.opts.Latency, s.opts.Loss)
 	var all error
 	for _, m := range s.endpoints() {
 		if m.raft != 0 {
@@ -52,7 +52,7 @@ func (s *Sandbox) openWire() error {
 				w.tcp(m, false, m.raftAddress(), m.raftBind()),
 				w.tcp(m, false, m.gossipAddress(), m.gossipBind()),
 				w.udp(m, m.gossipAddress(), m.gossipBind(), s.sender),
-				w.tcp(m, false, hostPort(m.front, m.api), m.apiBind()))
+				w.tcp(m, false, hostPort(m.proxyHost, m.api), m.apiBind()))
 		}
 		if !m.witness {
 			all = errors.Join(all, w.tcp(m, true, m.p2pAddress(), m.p2pBind()))
@@ -117,7 +117,7 @@ func (s *Sandbox) HealPair(a, b *Member) error {
 
 func (s *Sandbox) change(f func(cuts map[link]bool)) error {
 	if s.network == nil {
-		return errNoWire
+		return errNoProxies
 	}
 	return s.network.change(f)
 }
@@ -125,7 +125,7 @@ func (s *Sandbox) change(f func(cuts map[link]bool)) error {
 // SetLatency sets the one-way latency between the members, for data that is sent from now on.
 func (s *Sandbox) SetLatency(d time.Duration) error {
 	if s.network == nil {
-		return errNoWire
+		return errNoProxies
 	}
 	return s.network.setLatency(d)
 }
@@ -134,7 +134,7 @@ func (s *Sandbox) SetLatency(d time.Duration) error {
 // ms late. With namespaces, the kernel drops packets and TCP retransmits them.
 func (s *Sandbox) SetLoss(p float64) error {
 	if s.network == nil {
-		return errNoWire
+		return errNoProxies
 	}
 	return s.network.setLoss(p)
 }
@@ -146,7 +146,7 @@ func (s *Sandbox) sender(a *net.UDPAddr) *Member { return s.memberAt(a.IP) }
 func (s *Sandbox) memberAt(ip net.IP) *Member {
 	host := ip.String()
 	for _, m := range s.endpoints() {
-		if m.host == host && m.front != host {
+		if m.host == host && m.proxyHost != host {
 			return m
 		}
 	}

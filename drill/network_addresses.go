@@ -18,7 +18,7 @@ import (
 // its own namespace, at the address that the others dial; so does its API.
 const (
 	hostBase     = 10
-	frontBase    = 110
+	proxyBase    = 110
 	maxEndpoints = 90
 )
 
@@ -32,13 +32,13 @@ func hostPort(host string, port int) string { return net.JoinHostPort(host, strc
 // raftBind is where a member listens for raft, and raftAddress is what the others dial. The pairs below work the same
 // way.
 func (m *Member) raftBind() string    { return hostPort(m.host, m.raft) }
-func (m *Member) raftAddress() string { return hostPort(m.front, m.raft) }
+func (m *Member) raftAddress() string { return hostPort(m.proxyHost, m.raft) }
 
 func (m *Member) gossipBind() string    { return hostPort(m.host, m.gossip) } // TCP and UDP
-func (m *Member) gossipAddress() string { return hostPort(m.front, m.gossip) }
+func (m *Member) gossipAddress() string { return hostPort(m.proxyHost, m.gossip) }
 
 func (m *Member) p2pBind() string    { return hostPort(m.host, m.p2p) }
-func (m *Member) p2pAddress() string { return hostPort(m.front, m.p2p) }
+func (m *Member) p2pAddress() string { return hostPort(m.proxyHost, m.p2p) }
 
 // httpBind is where the member's node serves its API. The wire does not proxy it.
 func (m *Member) httpBind() string { return local(m.http) }
@@ -52,10 +52,10 @@ func (m *Member) apiBind() string {
 
 // advertise is the host that the other members dial, or "" if it is the member's listen address.
 func (m *Member) advertise() string {
-	if m.front == m.host {
+	if m.proxyHost == m.host {
 		return ""
 	}
-	return m.front
+	return m.proxyHost
 }
 
 // peerAddresses returns the p2p addresses of all other nodes.
@@ -77,9 +77,9 @@ func (m *Member) nodeArgs(s *Sandbox) []string {
 	}
 	args = append(args, s.profileArgs(m)...)
 	ledger := ledgerFile
-	if s.rest != nil {
-		args = append(args, s.rest.keyArgs()...)
-		if m == s.rest.Member {
+	if s.others != nil {
+		args = append(args, s.others.keyArgs()...)
+		if m == s.others.Member {
 			ledger = "others.jsonl"
 		}
 	}
@@ -122,7 +122,7 @@ func (m *Member) stallFile() string { return filepath.Join(m.Home, "stall") }
 func (s *Sandbox) setHosts() error {
 	members := s.endpoints()
 	for _, m := range members {
-		m.host, m.front = "127.0.0.1", "127.0.0.1"
+		m.host, m.proxyHost = "127.0.0.1", "127.0.0.1"
 	}
 	if !s.opts.Wire {
 		return nil
@@ -133,14 +133,14 @@ func (s *Sandbox) setHosts() error {
 	if s.opts.Namespaces {
 		for i, m := range members {
 			m.host = bridgeHost + strconv.Itoa(hostBase+i)
-			m.front, m.API = m.host, "http://"+hostPort(m.host, m.api)
+			m.proxyHost, m.API = m.host, "http://"+hostPort(m.host, m.api)
 		}
 		return checkBridge()
 	}
 	for range 100 {
 		net := fmt.Sprintf("127.%d.%d.", 1+rand.IntN(254), rand.IntN(256))
 		for i, m := range members {
-			m.host, m.front = net+strconv.Itoa(hostBase+i), net+strconv.Itoa(frontBase+i)
+			m.host, m.proxyHost = net+strconv.Itoa(hostBase+i), net+strconv.Itoa(proxyBase+i)
 		}
 		if addressesFree(members) {
 			return nil
@@ -152,7 +152,7 @@ func (s *Sandbox) setHosts() error {
 // addressesFree reports whether all addresses of the members can be listened on.
 func addressesFree(members []*Member) bool {
 	for _, m := range members {
-		for _, host := range []string{m.host, m.front} {
+		for _, host := range []string{m.host, m.proxyHost} {
 			for _, port := range []int{m.raft, m.gossip, m.p2p} {
 				if !canListen("tcp", host, port) || !canListen("udp", host, port) {
 					return false

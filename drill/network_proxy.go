@@ -19,23 +19,23 @@ const (
 	retransmitDelay = 200 * time.Millisecond
 )
 
-// wire is a network of proxies in the drill's own process, one in front of each of the members' listeners. It carries
+// proxyNetwork is a network of proxies in the drill's own process, one in front of each of the members' listeners. It carries
 // raft, gossip, the managers' requests to each other and the nodes' p2p, and identifies the sender by its socket. Each
 // direction between two members can be cut separately: nothing arrives, connections stay open, and new ones hang. TCP
 // data that was held back arrives after the link is restored; a lost chunk arrives one retransmission later, in order.
-type wire struct {
+type proxyNetwork struct {
 	caller func(net.Conn) *Member // the member that dialed; nil for an outside client, which sees no faults
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	mu      sync.Mutex
-	cuts    map[link]bool
-	muted   map[*Member]time.Time     // p2p connections opened before this time deliver nothing to the member
-	late    map[*Member]time.Duration // extra delay for what the member's node sends
-	latency time.Duration             // one way
-	loss    float64
-	changed chan struct{} // closed at the next change of the cuts
+	mu        sync.Mutex
+	cuts      map[link]bool
+	muted     map[*Member]time.Time     // p2p connections opened before this time deliver nothing to the member
+	nodeDelay map[*Member]time.Duration // extra delay for what the member's node sends
+	latency   time.Duration             // one way
+	loss      float64
+	changed   chan struct{} // closed at the next change of the cuts
 }
 
 // link is one direction between two members. With p2p, it covers only the nodes' connections.
@@ -49,9 +49,9 @@ func (l link) reverse() link { return link{l.to, l.from, l.p2p} }
 // betweenMembers reports whether both ends are members. Only such links have faults.
 func (l link) betweenMembers() bool { return l.from != nil && l.to != nil }
 
-func newWire(caller func(net.Conn) *Member, latency time.Duration, loss float64) *wire {
-	w := &wire{
-		caller: caller, cuts: map[link]bool{}, muted: map[*Member]time.Time{}, late: map[*Member]time.Duration{},
+func newProxyNetwork(caller func(net.Conn) *Member, latency time.Duration, loss float64) *proxyNetwork {
+	w := &proxyNetwork{
+		caller: caller, cuts: map[link]bool{}, muted: map[*Member]time.Time{}, nodeDelay: map[*Member]time.Duration{},
 		latency: latency, loss: loss, changed: make(chan struct{}),
 	}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
@@ -59,13 +59,13 @@ func newWire(caller func(net.Conn) *Member, latency time.Duration, loss float64)
 }
 
 // close stops all proxies and waits for them.
-func (w *wire) close() {
+func (w *proxyNetwork) close() {
 	w.cancel()
 	w.wg.Wait()
 }
 
 // change edits the set of cut links.
-func (w *wire) change(f func(cuts map[link]bool)) error {
+func (w *proxyNetwork) change(f func(cuts map[link]bool)) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	f(w.cuts)
@@ -74,14 +74,14 @@ func (w *wire) change(f func(cuts map[link]bool)) error {
 	return nil
 }
 
-func (w *wire) setLatency(d time.Duration) error {
+func (w *proxyNetwork) setLatency(d time.Duration) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.latency = d
 	return nil
 }
 
-func (w *wire) setLoss(p float64) error {
+func (w *proxyNetwork) setLoss(p float64) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.loss = p
@@ -89,42 +89,42 @@ func (w *wire) setLoss(p float64) error {
 }
 
 // mute drops all data for a member's node on connections opened before a time. They stay open.
-func (w *wire) mute(m *Member, before time.Time) {
+func (w *proxyNetwork) mute(m *Member, before time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.muted[m] = before
 }
 
 // delayNode delays what a member's node sends from now on.
-func (w *wire) delayNode(m *Member, delay time.Duration) {
+func (w *proxyNetwork) delayNode(m *Member, delay time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.late[m] = delay
+	w.nodeDelay[m] = delay
 }
 
 // isCut reports whether a link is cut, with a channel that is closed at the next change.
-func (w *wire) isCut(l link) (bool, <-chan struct{}) {
+func (w *proxyNetwork) isCut(l link) (bool, <-chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.cuts[link{l.from, l.to, false}] || l.p2p && w.cuts[link{l.from, l.to, true}], w.changed
 }
 
 // arrivalTime returns when data that is sent now arrives, and whether it is lost.
-func (w *wire) arrivalTime(l link, now time.Time) (at time.Time, lost bool) {
+func (w *proxyNetwork) arrivalTime(l link, now time.Time) (at time.Time, lost bool) {
 	if !l.betweenMembers() {
 		return now, false
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if l.p2p {
-		now = now.Add(w.late[l.from])
+		now = now.Add(w.nodeDelay[l.from])
 	}
 	return now.Add(w.latency), w.loss > 0 && rand.Float64() < w.loss
 }
 
 // waitForArrival waits until the given time has come and the link is not cut. It returns false if the wire or gone is
 // closed first.
-func (w *wire) waitForArrival(l link, at time.Time, gone <-chan struct{}) bool {
+func (w *proxyNetwork) waitForArrival(l link, at time.Time, gone <-chan struct{}) bool {
 	timer := time.NewTimer(time.Until(at))
 	defer timer.Stop()
 	late := timer.C
@@ -146,7 +146,7 @@ func (w *wire) waitForArrival(l link, at time.Time, gone <-chan struct{}) bool {
 }
 
 // tcp carries connections from front to a member's listener at back.
-func (w *wire) tcp(to *Member, p2p bool, front, back string) error {
+func (w *proxyNetwork) tcp(to *Member, p2p bool, front, back string) error {
 	l, err := net.Listen("tcp", front) //nolint:noctx // at the start only
 	if err != nil {
 		return fmt.Errorf("drill: wire: %w", err)
@@ -166,7 +166,7 @@ func (w *wire) tcp(to *Member, p2p bool, front, back string) error {
 }
 
 // connect carries one connection.
-func (w *wire) connect(client *net.TCPConn, to *Member, p2p bool, back string) {
+func (w *proxyNetwork) connect(client *net.TCPConn, to *Member, p2p bool, back string) {
 	defer closeQuietly(client)
 	forward := link{w.caller(client), to, p2p}
 	up := w.flow(forward)
@@ -207,7 +207,7 @@ type chunk struct {
 
 // flow is one direction of a connection.
 type flow struct {
-	w            *wire
+	w            *proxyNetwork
 	link         link
 	chunks       chan chunk
 	done         chan struct{} // closed when no more chunks are taken
@@ -216,7 +216,7 @@ type flow struct {
 	senderClosed chan struct{} // closed when the sender has closed
 }
 
-func (w *wire) flow(l link) *flow {
+func (w *proxyNetwork) flow(l link) *flow {
 	return &flow{
 		w: w, link: l, created: time.Now(), chunks: make(chan chunk, maxQueuedChunks),
 		done: make(chan struct{}), senderClosed: make(chan struct{}),

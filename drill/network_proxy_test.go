@@ -14,7 +14,7 @@ import (
 
 // testWire is a wire from a to a server of b. The test acts as a, and dials the front.
 type testWire struct {
-	*wire
+	*proxyNetwork
 	a, b     *Member
 	front    string
 	server   net.Listener
@@ -25,7 +25,7 @@ func newTestWire(t *testing.T, latency time.Duration, loss float64) *testWire {
 	t.Helper()
 	t.Cleanup(func() { goleak.VerifyNone(t) }) // after everything else
 	x := &testWire{a: &Member{ID: "a"}, b: &Member{ID: "b"}, accepted: make(chan net.Conn, 16)}
-	x.wire = newWire(func(net.Conn) *Member { return x.a }, latency, loss)
+	x.proxyNetwork = newProxyNetwork(func(net.Conn) *Member { return x.a }, latency, loss)
 	var err error
 	if x.server, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 		t.Fatal(err)

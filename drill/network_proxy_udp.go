@@ -23,7 +23,7 @@ type packet struct {
 
 // udp carries datagrams from front to a member's socket at back. sender identifies the sending member by its socket's
 // address. Replies pass through another proxy, since they go to the address that the sender advertises.
-func (w *wire) udp(to *Member, front, back string, sender func(*net.UDPAddr) *Member) error {
+func (w *proxyNetwork) udp(to *Member, front, back string, sender func(*net.UDPAddr) *Member) error {
 	target, err := net.ResolveUDPAddr("udp", back)
 	if err != nil {
 		return fmt.Errorf("drill: wire: %w", err)
@@ -53,7 +53,7 @@ func (w *wire) udp(to *Member, front, back string, sender func(*net.UDPAddr) *Me
 	return nil
 }
 
-func (w *wire) readPackets(c net.PacketConn, to *Member, sender func(*net.UDPAddr) *Member, packets chan<- packet) {
+func (w *proxyNetwork) readPackets(c net.PacketConn, to *Member, sender func(*net.UDPAddr) *Member, packets chan<- packet) {
 	buf := make([]byte, packetSize)
 	for {
 		n, from, err := c.ReadFrom(buf)

@@ -158,7 +158,7 @@ func TestOK(t *testing.T) {
 
 func TestCut(t *testing.T) {
 	for in, want := range map[string]string{"abc": "abc", "äöüä": "äö…", "": ""} {
-		if got := cut(in, 3); got != want {
+		if got := truncate(in, 3); got != want {
 			t.Errorf("%q: %q", in, fmt.Sprint(got))
 		}
 	}

@@ -57,7 +57,7 @@ func (d *drill) checkSteadyNow(ctx context.Context) error {
 func (d *drill) awaitFault(
 	ctx context.Context, l *limits, awaitMoment func(context.Context) error,
 ) (unsteady bool, err error) {
-	if d.system != (roundtableSystem{}) || !l.needSteady(d.opts) {
+	if d.system != (roundtableSystem{}) || !l.assumesSteadyState(d.opts) {
 		return false, awaitMoment(ctx)
 	}
 	return d.awaitSteadyMoment(ctx, awaitMoment)
@@ -126,9 +126,9 @@ func (d *drill) stalls() []excuse.Stall {
 	return excuse.Stalls(d.machine.Since(time.Time{}))
 }
 
-// noteLease records the holder's reserve and role in an event, for the report. It returns the holder, or "" if that is
+// recordLease records the holder's reserve and role in an event, for the report. It returns the holder, or "" if that is
 // unknown.
-func (d *drill) noteLease(ctx context.Context, e *Event) string {
+func (d *drill) recordLease(ctx context.Context, e *Event) string {
 	v, err := d.currentView(ctx)
 	if err != nil {
 		return ""

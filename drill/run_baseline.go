@@ -102,7 +102,7 @@ func (b baseline) writeConfig(s *Sandbox, m *Member, keyFile string) error {
 	for _, o := range s.Members {
 		if o != m {
 			_, address := b.addresses(o)
-			peers = append(peers, baselinePeer{o.ID, "http://" + hostPort(o.front, o.api), address})
+			peers = append(peers, baselinePeer{o.ID, "http://" + hostPort(o.proxyHost, o.api), address})
 		}
 	}
 	bind, advertise := b.addresses(m)
@@ -130,7 +130,7 @@ func (b baseline) addresses(m *Member) (bind, advertise string) {
 	if b.kind == LeaderSigns {
 		return m.raftBind(), m.raftAddress()
 	}
-	return m.host, m.front
+	return m.host, m.proxyHost
 }
 
 // baselineStatus is the status of a baseline's member.

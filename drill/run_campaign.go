@@ -58,7 +58,7 @@ func (c campaign) run(ctx context.Context) (Report, error) {
 	if c.Sandbox.FullBlocks && len(r.Events) > 0 {
 		r.requireAhead()
 	}
-	err = noteOverload(errors.Join(errs...), c.machine, began)
+	err = annotateOverload(errors.Join(errs...), c.machine, began)
 	planned := c.Runs
 	if c.Only > 0 {
 		planned = 1
@@ -150,9 +150,9 @@ func (c campaign) runWorker(ctx context.Context, worker int, runs []int) (Report
 		if c.scenario.needs != nil {
 			c.scenario.needs(&o)
 		}
-		o.windowSoon = c.InWindow && o.Producers >= longRoundProducers
+		o.earlyWindow = c.InWindow && o.Producers >= longRoundProducers
 		now := runs
-		if c.scenario.fresh || o.windowSoon {
+		if c.scenario.fresh || o.earlyWindow {
 			now = runs[:1]
 		}
 		done, r, err := c.runInSandbox(ctx, o, now)

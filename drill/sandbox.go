@@ -59,8 +59,8 @@ type Options struct {
 	// Profile makes the stand-in as large and slow as a mainnet node, scaled down: "mainnet" or "bad-day".
 	Profile string
 
-	needsRest  bool // a node outside of the cluster must follow the chain, even if ours is the only producer
-	windowSoon bool // our producer gets the place in the schedule whose window comes soon after startup
+	needsOthers bool // a node outside of the cluster must follow the chain, even if ours is the only producer
+	earlyWindow bool // our producer gets the place in the schedule whose window comes soon after startup
 }
 
 // Sandbox is a whole cluster on this machine's loopback. Each manager is a separate process with its own node.
@@ -72,15 +72,15 @@ type Sandbox struct {
 	opts        Options
 	system      system
 	http        *http.Client
-	network     network        // nil without Options.Wire, and while nothing runs
-	rest        *rest          // nil if the members are the whole chain
-	outside     *outsideNode   // nil without Options.Outside
-	versions    []version      // in addition to genesis; none without Options.Versions
-	signersOpen bool           // the signers have been started
-	secure      *secure        // nil without Options.Secure
-	traffic     *traffic       // of a real chain; nil until started
-	key         *k1.PrivateKey // our producer's
-	savedBlocks []ChainBlock   // from block 2 on; see Remember
+	network     network         // nil without Options.Wire, and while nothing runs
+	others      *otherProducers // nil if the members are the whole chain
+	outside     *outsideNode    // nil without Options.Outside
+	versions    []version       // in addition to genesis; none without Options.Versions
+	signersOpen bool            // the signers have been started
+	secure      *secure         // nil without Options.Secure
+	traffic     *traffic        // of a real chain; nil until started
+	key         *k1.PrivateKey  // our producer's
+	savedBlocks []ChainBlock    // from block 2 on; see Remember
 
 	witnesses        []*Member
 	schedulePosition int // our producer's position in the schedule
@@ -88,23 +88,23 @@ type Sandbox struct {
 
 // Member is one manager of a sandbox.
 type Member struct {
-	ID      string
-	Home    string
-	API     string // URL
-	Program string // the binary to use the next time the manager starts; default: Options.Roundtable
-	host    string // listen address for raft, gossip and p2p
-	front   string // the host that the others dial: the proxy's address, if there is a wire
-	api     int
-	raft    int
-	gossip  int
-	http    int // of its node
-	p2p     int
-	client  *http.Client // of the sandbox
-	process *process
-	remote  bool         // started and stopped by something else, such as a container
-	pid     atomic.Int64 // of process, for the wire
-	signer  *keySigner   // nil without Options.Keosd
-	nodePid atomic.Int64 // of its node, cached for the wire
+	ID        string
+	Home      string
+	API       string // URL
+	Program   string // the binary to use the next time the manager starts; default: Options.Roundtable
+	host      string // listen address for raft, gossip and p2p
+	proxyHost string // the host that the others dial: the proxy's address, if there is a wire
+	api       int
+	raft      int
+	gossip    int
+	http      int // of its node
+	p2p       int
+	client    *http.Client // of the sandbox
+	process   *process
+	remote    bool         // started and stopped by something else, such as a container
+	pid       atomic.Int64 // of process, for the wire
+	signer    *keySigner   // nil without Options.Keosd
+	nodePid   atomic.Int64 // of its node, cached for the wire
 
 	firehose int // a reader's gRPC port; 0 for other members
 	witness  bool
@@ -179,7 +179,7 @@ func (s *Sandbox) chooseChain() error {
 		return errors.New("drill: the baselines have no full blocks")
 	}
 	leap := !s.simulated() && node.IsLeap5(context.Background(), node.Program{Path: s.opts.Nodeos})
-	s.opts.Savanna = s.opts.Savanna || s.opts.needsRest && !leap
+	s.opts.Savanna = s.opts.Savanna || s.opts.needsOthers && !leap
 	if s.simulated() {
 		return nil
 	}
@@ -236,7 +236,7 @@ func (s *Sandbox) setUp() error {
 		}
 		s.Members = append(s.Members, m)
 	}
-	if err := errors.Join(s.checkProfile(), s.setUpWitnesses(), s.setUpReaders(), s.setUpRest()); err != nil {
+	if err := errors.Join(s.checkProfile(), s.setUpWitnesses(), s.setUpReaders(), s.setUpOthers()); err != nil {
 		return err
 	}
 	s.chooseSchedulePosition()
@@ -276,10 +276,10 @@ func (s *Sandbox) setUp() error {
 
 // genesisKey is the chain's initial key: our producer's, except on a real chain with a rest node, which then owns it.
 func (s *Sandbox) genesisKey() *k1.PrivateKey {
-	if s.rest == nil || s.simulated() {
+	if s.others == nil || s.simulated() {
 		return s.key
 	}
-	return s.rest.key
+	return s.others.key
 }
 
 // hasGaps reports whether the schedule has slots that are not ours.
@@ -319,7 +319,7 @@ func (s *Sandbox) Start() error {
 
 // StartMember starts one manager.
 func (s *Sandbox) StartMember(m *Member) error {
-	if err := errors.Join(s.openNetwork(), s.openSigners(), s.openRest()); err != nil {
+	if err := errors.Join(s.openNetwork(), s.openSigners(), s.openOthers()); err != nil {
 		return err
 	}
 	s.openTraffic()
@@ -351,7 +351,7 @@ func (s *Sandbox) Close(ctx context.Context) error {
 				errs <- nil
 				return
 			}
-			m.noteRestarts()
+			m.recordRestarts()
 			errs <- errors.Join(s.Thaw(m, Both), m.process.stop(ctx)) // a frozen process would not handle SIGTERM
 		}()
 	}
@@ -359,7 +359,7 @@ func (s *Sandbox) Close(ctx context.Context) error {
 	for range s.Managers() {
 		all = errors.Join(all, <-errs)
 	}
-	return errors.Join(all, s.closeOutside(ctx), s.closeRest(ctx))
+	return errors.Join(all, s.closeOutside(ctx), s.closeOthers(ctx))
 }
 
 // Member finds a member by its id.

@@ -18,7 +18,7 @@ func (s *Sandbox) KillMember(ctx context.Context, m *Member) error {
 	if !m.process.running() {
 		return m.process.kill()
 	}
-	m.noteRestarts()
+	m.recordRestarts()
 	pids, err := childProcessesOf(m)
 	if err != nil {
 		return err
@@ -39,7 +39,7 @@ func (s *Sandbox) KillMember(ctx context.Context, m *Member) error {
 
 // KillManager kills the manager and its keeper with SIGKILL, and waits for them. The kernel sends their node SIGTERM.
 func (s *Sandbox) KillManager(m *Member) error {
-	m.noteRestarts()
+	m.recordRestarts()
 	if !m.process.running() {
 		return m.process.kill()
 	}
@@ -51,7 +51,7 @@ func (s *Sandbox) KillManager(m *Member) error {
 
 // StopManager stops a manager with SIGTERM and waits for it. A nonzero exit code is an error.
 func (s *Sandbox) StopManager(ctx context.Context, m *Member) error {
-	m.noteRestarts()
+	m.recordRestarts()
 	if err := m.process.stop(ctx); err != nil {
 		return err
 	}
@@ -166,7 +166,7 @@ func (s *Sandbox) Kill() error {
 func (s *Sandbox) Revive() (int, error) {
 	n := 0
 	for _, m := range s.Managers() {
-		m.noteRestarts()
+		m.recordRestarts()
 		n, m.replaced = n+m.replaced, 0
 		if m.process == nil || m.process.running() || m.process.stopRequested {
 			continue
@@ -199,7 +199,7 @@ func (m *Member) recordCrash() bool {
 // takeCrashes returns the recorded crashes of all managers and clears them. Running managers add none.
 func (s *Sandbox) takeCrashes() (list []string) {
 	for _, m := range s.Managers() {
-		m.noteRestarts()
+		m.recordRestarts()
 		m.recordCrash()
 		list = append(list, m.crashes...)
 		m.crashes = nil

@@ -168,7 +168,7 @@ func (s *Sandbox) openOutside() error {
 	if s.outside == nil {
 		return nil
 	}
-	if err := s.openRest(); err != nil {
+	if err := s.openOthers(); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), settleTimeout)
@@ -188,15 +188,15 @@ func (s *Sandbox) openOutside() error {
 // acceptedOutsideBlocks counts the blocks of the last round that the operator's node signed and that the rest of the
 // chain has.
 func (s *Sandbox) acceptedOutsideBlocks(ctx context.Context) (n int, err error) {
-	t, err := chainRangeOf(ctx, s.http, s.rest.NodeHTTP())
+	t, err := chainRangeOf(ctx, s.http, s.others.NodeHTTP())
 	if err != nil {
 		return 0, err
 	}
-	chain, err := readChain(ctx, s.http, s.rest.NodeHTTP(), max(2, t.Head-min(uint32(s.roundSlots()), t.Head)), t.Head)
+	chain, err := readChain(ctx, s.http, s.others.NodeHTTP(), max(2, t.Head-min(uint32(s.roundSlots()), t.Head)), t.Head)
 	if err != nil {
 		return 0, err
 	}
-	signed, err := s.outside.signed(s.Producer)
+	signed, err := s.outside.signedBlocks(s.Producer)
 	for _, b := range chain {
 		if slices.ContainsFunc(signed, func(l Signature) bool { return l.ID == shortID(b.ID) }) {
 			n++
@@ -266,10 +266,10 @@ func (s *Sandbox) checkOutsideProduces(ctx context.Context) error {
 var producedLine = regexp.MustCompile(
 	`^\S+ +(\S+) .* Produced block ([0-9a-f]{16})\.\.\. #(\d+) @ (\S+) signed by (\S+) `)
 
-// signed lists the blocks that the node signed while its operator ran it. They come from its log, since a node with its
+// signedBlocks lists the blocks that the node signed while its operator ran it. They come from its log, since a node with its
 // own key has no gate to keep a ledger. It may build a slot's block several times, which is not the cluster's fault, so
 // only the last one counts.
-func (o *outsideNode) signed(producer string) ([]Signature, error) {
+func (o *outsideNode) signedBlocks(producer string) ([]Signature, error) {
 	text, err := os.ReadFile(filepath.Join(o.dir, "nodeos.log"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

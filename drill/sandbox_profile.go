@@ -38,7 +38,7 @@ func (s *Sandbox) profileArgs(m *Member) []string {
 
 // prunes reports whether the members prune their logs. That requires a node outside the cluster, which keeps the blocks
 // that they need after a rebuild.
-func (s *Sandbox) prunes() bool { return s.profile().Retain > 0 && s.rest != nil }
+func (s *Sandbox) prunes() bool { return s.profile().Retain > 0 && s.others != nil }
 
 // firstBlock is the number of the block after genesis.
 func (s *Sandbox) firstBlock() uint32 { return max(1, s.profile().Head) + 1 }

@@ -42,7 +42,7 @@ func (m *Member) Firehose() string {
 	if !m.isReader() {
 		return ""
 	}
-	return hostPort(m.front, m.firehose)
+	return hostPort(m.proxyHost, m.firehose)
 }
 
 // SettleReaders waits until every reader listens and has the head block that its node had a moment before.

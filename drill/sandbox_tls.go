@@ -40,7 +40,7 @@ func (s *Sandbox) setUpSecurity() error {
 	s.secure = &secure{ca: ca, tokens: map[string]string{}}
 	for _, m := range s.Managers() {
 		m.API = "https://" + m.apiBind()
-		if err := ca.Admit(m.Files(), m.ID, []string{m.host, m.front}, gossip, now); err != nil {
+		if err := ca.Admit(m.Files(), m.ID, []string{m.host, m.proxyHost}, gossip, now); err != nil {
 			return fmt.Errorf("drill: %w", err)
 		}
 	}

@@ -21,8 +21,8 @@ type scenario struct {
 	act        func(d *drill, ctx context.Context) (Event, error)
 	pickVictim victim  // the target of its single fault; nil for other scenarios
 	limits     *limits // nil if it may miss any number of slots
-	// harmless means that production must not move; if it does, that is a false failover.
-	harmless        bool
+	// keepsHolder means that production must not move; if it does, that is a false failover.
+	keepsHolder     bool
 	planned         bool   // a planned operation, which may start at any moment
 	mustMissNothing bool   // it must miss no slot
 	fresh           bool   // each run gets a new cluster
@@ -43,9 +43,9 @@ var scenarios = append([]scenario{
 	{name: "reload", help: "replace every manager in turn; the nodes must keep running", act: (*drill).reload,
 		planned: true, mustMissNothing: true, skipBaselines: reasonNoKeeper},
 	faultScenario("kill-node", "SIGKILL the holder's node", killNode, (*drill).holder),
-	missesNothing(harmless(faultScenario("kill-leader", "SIGKILL the raft leader, which is not the holder", killBoth,
+	missesNothing(keepsHolder(faultScenario("kill-leader", "SIGKILL the raft leader, which is not the holder", killBoth,
 		(*drill).leader))),
-	missesNothing(harmless(faultScenario("kill-standby", "SIGKILL a standby's manager and node", killBoth,
+	missesNothing(keepsHolder(faultScenario("kill-standby", "SIGKILL a standby's manager and node", killBoth,
 		(*drill).standby))),
 	withLimits(holderLost, faultScenario("freeze-manager", "SIGSTOP the holder's manager for 0.1 to 60 s",
 		freezeManager, (*drill).holder)),
@@ -53,7 +53,7 @@ var scenarios = append([]scenario{
 		(*drill).holder)),
 	withLimits(holderLost, faultScenario("freeze-holder",
 		"SIGSTOP the holder's manager and node for 0.1 to 60 s", freezeBoth, (*drill).holder)),
-	missesNothing(harmless(faultScenario("freeze-leader",
+	missesNothing(keepsHolder(faultScenario("freeze-leader",
 		"SIGSTOP the raft leader, which is not the holder, for 0.1 to 60 s", freezeBoth, (*drill).leader))),
 	withLimits(holderLost, faultScenario("partition", "cut the holder off: raft, gossip and p2p, both ways", partition,
 		(*drill).holder)),
@@ -80,16 +80,16 @@ var scenarios = append([]scenario{
 		needs: versions, act: (*drill).upgrade, planned: true, mustMissNothing: true,
 		skipBaselines: reasonNoOperations},
 	{name: "backup", help: "make a snapshot backup and a data backup of a standby; the latter stops its node",
-		act: (*drill).backup, harmless: true, planned: true, mustMissNothing: true, skipBaselines: reasonNoOperations},
-	{name: "restore", help: "make a backup and restore it to a standby", act: (*drill).restore, harmless: true,
+		act: (*drill).backup, keepsHolder: true, planned: true, mustMissNothing: true, skipBaselines: reasonNoOperations},
+	{name: "restore", help: "make a backup and restore it to a standby", act: (*drill).restore, keepsHolder: true,
 		planned: true, mustMissNothing: true, skipBaselines: reasonNoOperations},
 	{name: "attach", help: "attach a producing node, hand production over, and detach the node again",
 		needs: withOutside, act: (*drill).attach, planned: true, mustMissNothing: true, fresh: true,
 		skipBaselines: reasonNoOperations},
-	withMachineLoad(harmless(faultScenario("load", "keep every core busy; see --length", cpuLoad, (*drill).holder))),
+	withMachineLoad(keepsHolder(faultScenario("load", "keep every core busy; see --length", cpuLoad, (*drill).holder))),
 	{name: "mix", help: "any fault on any member, including two at once and faults during a handoff",
 		needs: combinedNeeds(faults), act: (*drill).mix},
-}, slices.Concat(watchdogs, degraded)...)
+}, slices.Concat(watchdogScenarios, degradedScenarios)...)
 
 // Reasons for not running a scenario on the baselines.
 const (
@@ -128,8 +128,8 @@ func scenarioOf(name string) (scenario, error) {
 	return scenarios[i], nil
 }
 
-func harmless(s scenario) scenario {
-	s.harmless = true
+func keepsHolder(s scenario) scenario {
+	s.keepsHolder = true
 	return s
 }
 
@@ -179,7 +179,7 @@ func (d *drill) inject(ctx context.Context, f fault, m *Member) (e Event, err er
 	} else {
 		e.What += " for " + length.Round(time.Millisecond).String()
 	}
-	if holder := d.noteLease(ctx, &e); holder != "" {
+	if holder := d.recordLease(ctx, &e); holder != "" {
 		e.From = holder
 	}
 	e.At = time.Now()
@@ -313,6 +313,6 @@ func (d *drill) injectTwo(ctx context.Context, f fault, m *Member, g fault, n *M
 	}
 	e.What = fmt.Sprintf("%s of %s, then %s", injected.describe(g.name), n.ID, e.What)
 	e.At, e.FirstSlot, e.HealedAt = at, slot, time.Now()
-	e.noMajority = m != n && f.silencesVoter() && g.silencesVoter() && len(d.voters()) < 5
+	e.noMajority = m != n && f.blocksRaftVote() && g.blocksRaftVote() && len(d.voters()) < 5
 	return e, errors.Join(err, injected.undo(d, context.WithoutCancel(ctx), n))
 }

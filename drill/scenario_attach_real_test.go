@@ -85,9 +85,9 @@ func newMovingVoter(t *testing.T) movingVoter {
 		}
 	})
 	v.must(s.openOutside())
-	policy, err := packPolicy([]finalizer{{s.Producer, s.outside.finalizer}, s.rest.finalizers[0]})
+	policy, err := packPolicy([]finalizer{{s.Producer, s.outside.finalizer}, s.others.finalizers[0]})
 	v.must(err)
-	v.must(s.push(t.Context(), s.rest.Member,
+	v.must(s.push(t.Context(), s.others.Member,
 		tx.Action{Account: systemAccount, Name: "setfinalizer", Auth: systemAuth, Data: policy}))
 	ctx, cancel := context.WithTimeout(t.Context(), bootstrapTimeout)
 	defer cancel()
@@ -125,7 +125,7 @@ func (v movingVoter) keepsVoting(command string, args ...string) {
 	var longest time.Duration
 	for advanced := time.Now(); ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
 		var info node.Info
-		if v.get(ctx, v.rest.NodeHTTP()+"/v1/chain/get_info", &info) == nil && info.LIBNum > final {
+		if v.get(ctx, v.others.NodeHTTP()+"/v1/chain/get_info", &info) == nil && info.LIBNum > final {
 			final, advanced = info.LIBNum, time.Now()
 		}
 		longest = max(longest, time.Since(advanced))

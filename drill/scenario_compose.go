@@ -82,7 +82,7 @@ func RunCompose(ctx context.Context, c Compose, w io.Writer) (r Report, err erro
 		d.report.recordStalls(d.stalls())
 		err = d.report.conclude(w, "The Compose drill")
 	}
-	return d.report, noteOverload(err, machine, startedAt)
+	return d.report, annotateOverload(err, machine, startedAt)
 }
 
 // run performs all steps and then runs the checker.

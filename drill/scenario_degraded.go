@@ -14,11 +14,11 @@ import (
 )
 
 // Scenarios in which a member is alive but useless, or all members share one fault.
-var degraded = []scenario{
+var degradedScenarios = []scenario{
 	{name: "disk-slow", help: "each write of the holder takes 250 ms, and the raft leader is killed",
 		act: (*drill).slowElection, limits: oneWindow, fresh: true, skipBaselines: reasonRaftLog},
 	{name: "log-stuck", help: "a standby cannot write its raft log; every member must say so",
-		act: (*drill).stuckLog, harmless: true, mustMissNothing: true, skipBaselines: reasonRaftLog},
+		act: (*drill).stuckLog, keepsHolder: true, mustMissNothing: true, skipBaselines: reasonRaftLog},
 	{name: "chain-lost", help: "cut all members off from the other producers; every member must say so",
 		needs: needOtherProducers, act: (*drill).loseChain, skipBaselines: "they have no alerts"},
 	{name: "blocks-late", help: "the holder's blocks arrive 3 s late, for two windows",
@@ -64,7 +64,7 @@ func (d *drill) lostBlocks(ctx context.Context) (Event, error) {
 
 func (d *drill) lateBlocks(ctx context.Context) (Event, error) {
 	return d.withholdBlocks(ctx, "late blocks", func(m *Member, on bool) error {
-		switch w, ok := d.network.(*wire); {
+		switch w, ok := d.network.(*proxyNetwork); {
 		case !ok:
 			return hint.New("drill: only the proxies can delay the blocks of one node", "leave --netns out")
 		case on:
@@ -99,7 +99,7 @@ func (d *drill) loseChain(ctx context.Context) (Event, error) {
 		if !on {
 			return d.Heal()
 		}
-		return d.cutLinks(d.rest.Member, d.endpoints(), true, true, true)
+		return d.cutLinks(d.others.Member, d.endpoints(), true, true, true)
 	})
 }
 

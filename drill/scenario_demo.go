@@ -49,7 +49,7 @@ func (d *drill) killHolder(ctx context.Context) (Event, error) {
 // awaitFailover injects a fault into the holder, and waits until another member is producing.
 func (d *drill) awaitFailover(ctx context.Context, what string, m *Member, do func() error) (Event, error) {
 	e := Event{What: what, From: m.ID}
-	d.noteLease(ctx, &e)
+	d.recordLease(ctx, &e)
 	e.At = time.Now()
 	e.FirstSlot = slotAt(e.At)
 	if err := do(); err != nil {
@@ -120,7 +120,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 		if err := d.waitForSeparateLeader(ctx); err != nil {
 			return err
 		}
-		if notSteady := d.checkSteadyNow(ctx); notSteady != nil && holderLost.needSteady(s.opts) {
+		if notSteady := d.checkSteadyNow(ctx); notSteady != nil && holderLost.assumesSteadyState(s.opts) {
 			printf("wait for the cluster to become steady: %v", notSteady)
 		}
 		if d.hasGaps() {
@@ -161,7 +161,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 		r.recordStalls(d.stalls())
 		return r.conclude(w, "The demo")
 	})
-	return noteOverload(err, machine, startedAt)
+	return annotateOverload(err, machine, startedAt)
 }
 
 func (s *Sandbox) demoHandoff(ctx context.Context, d *drill, run int, back string) (Event, error) {

@@ -48,8 +48,8 @@ func (m *Member) crashManager(ctx context.Context) error {
 	return killPid(ctx, pid)
 }
 
-// noteRestarts records the managers that a member's keeper has replaced, so that it cannot hide a crash.
-func (m *Member) noteRestarts() {
+// recordRestarts records the managers that a member's keeper has replaced, so that it cannot hide a crash.
+func (m *Member) recordRestarts() {
 	p := m.process
 	if p == nil || !p.running() {
 		return
@@ -83,7 +83,7 @@ func (d *drill) crash(ctx context.Context) (Event, error) {
 	if err != nil {
 		return Event{What: "crash"}, err
 	}
-	return d.keepingNodes(ctx, "crash of the manager of "+m.ID, func(ctx context.Context) error {
+	return d.runKeepingNodes(ctx, "crash of the manager of "+m.ID, func(ctx context.Context) error {
 		if err := m.crashManager(ctx); err != nil {
 			return err
 		}
@@ -96,7 +96,7 @@ func (d *drill) crash(ctx context.Context) (Event, error) {
 
 // reload runs roundtable reload for one member after another, without a pause.
 func (d *drill) reload(ctx context.Context) (Event, error) {
-	return d.keepingNodes(ctx, "reload of all managers", func(ctx context.Context) error {
+	return d.runKeepingNodes(ctx, "reload of all managers", func(ctx context.Context) error {
 		for _, m := range d.Members {
 			before := m.PID()
 			if out, err := exec.CommandContext(ctx, d.opts.Roundtable, "reload", "--home", m.Home).CombinedOutput(); err != nil {
@@ -110,14 +110,14 @@ func (d *drill) reload(ctx context.Context) (Event, error) {
 	})
 }
 
-// keepingNodes performs an event after which every node must still be the same process.
-func (d *drill) keepingNodes(ctx context.Context, what string, do func(context.Context) error) (Event, error) {
+// runKeepingNodes performs an event after which every node must still be the same process.
+func (d *drill) runKeepingNodes(ctx context.Context, what string, do func(context.Context) error) (Event, error) {
 	before, err := d.pids()
 	if err != nil {
 		return Event{What: what}, err
 	}
 	e := Event{What: what}
-	e.From, e.At = d.noteLease(ctx, &e), time.Now()
+	e.From, e.At = d.recordLease(ctx, &e), time.Now()
 	e.FirstSlot = slotAt(e.At)
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()

@@ -15,9 +15,9 @@ import (
 
 // Scenarios for manager/watchdog. In each, a node must recover, or production must move away from it in time, without a
 // missed slot.
-var watchdogs = []scenario{
-	stallScenario("silent-peers", "the peers of a standby's node stop sending", (*drill).silentPeers, needSilence),
-	stallScenario("stalled-head", "like silent-peers, but reconnecting does not help", (*drill).stalledHead, needSilence),
+var watchdogScenarios = []scenario{
+	stallScenario("silent-peers", "the peers of a standby's node stop sending", (*drill).silentPeers, needMuting),
+	stallScenario("stalled-head", "like silent-peers, but reconnecting does not help", (*drill).stalledHead, needMuting),
 	stallScenario("missing-votes", "kill the standby with the active finalizer key, for longer than nodeos waits for votes",
 		(*drill).missingVotes,
 		func(o *Options) { o.Savanna = true }),
@@ -30,7 +30,7 @@ const reasonNoWatchdogs = "they have no watchdogs"
 // stallScenario builds a scenario in which the holder keeps producing.
 func stallScenario(name, help string, act func(*drill, context.Context) (Event, error), needs func(*Options)) scenario {
 	return scenario{
-		name: name, help: help, act: act, needs: needs, harmless: true, planned: true, mustMissNothing: true,
+		name: name, help: help, act: act, needs: needs, keepsHolder: true, planned: true, mustMissNothing: true,
 		skipBaselines: reasonNoWatchdogs,
 	}
 }
@@ -42,8 +42,8 @@ func fullSpaceScenario(name, help string, act func(*drill, context.Context) (Eve
 		skipBaselines: reasonNoWatchdogs}
 }
 
-// needSilence adds a wire for a real nodeos. The stand-in can ignore its peers without one.
-func needSilence(o *Options) { o.Wire = o.Wire || !isSimulated(o.Nodeos) }
+// needMuting adds a wire for a real nodeos. The stand-in can ignore its peers without one.
+func needMuting(o *Options) { o.Wire = o.Wire || !isSimulated(o.Nodeos) }
 
 // nextBlockTimeout bounds the wait for a muted node's next block. The watchdog waits a minute before it restarts the
 // node.
@@ -62,7 +62,7 @@ func (d *drill) mute(ctx context.Context, m *Member, all bool) (poll func(), err
 		}
 		return func() {}, d.control(ctx, m, "mute", which)
 	}
-	w, ok := d.network.(*wire)
+	w, ok := d.network.(*proxyNetwork)
 	if !ok {
 		return nil, hint.New("drill: only the proxies can silence the peers of a real nodeos", "leave --netns out")
 	}

@@ -156,6 +156,6 @@ func (d *drill) signatures() ([]Signature, error) {
 	if err != nil || d.outside == nil {
 		return list, err
 	}
-	signed, err := d.outside.signed(d.Producer)
+	signed, err := d.outside.signedBlocks(d.Producer)
 	return append(list, signed...), err
 }

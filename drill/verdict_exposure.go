@@ -39,7 +39,7 @@ func (s *Sandbox) watchExposure(ctx context.Context) func() *exposure {
 	}
 	var watching sync.WaitGroup
 	watching.Go(func() { e.NoStandbyMs = s.timeWithoutStandby(ctx, members).Milliseconds() })
-	if s.opts.Savanna && s.rest != nil {
+	if s.opts.Savanna && s.others != nil {
 		watching.Go(func() { e.VotesMissed = s.countMissedVotes(ctx) })
 	}
 	return func() *exposure {
@@ -93,7 +93,7 @@ func (s *Sandbox) countMissedVotes(ctx context.Context) (count *int) {
 	var own, counted uint32
 	for clock.Sleep(ctx, exposurePollInterval) == nil {
 		var f node.Finalizers
-		if s.get(ctx, s.rest.NodeHTTP()+"/v1/chain/get_finalizer_info", &f) != nil {
+		if s.get(ctx, s.others.NodeHTTP()+"/v1/chain/get_finalizer_info", &f) != nil {
 			continue
 		}
 		var newest uint32
