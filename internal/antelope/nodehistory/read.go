@@ -62,7 +62,7 @@ func (n Node) Read(blocks Blocks) History {
 	for _, log := range stateHistoryLogs {
 		if n.Unsure || nodeargs.HasPlugin(n.Settings, "state_history_plugin") && n.isOn(log.option) {
 			fit, err := readStateHistory(n.Dirs, log.name)
-			if log.restarts {
+			if log.recreated {
 				fit.From = 0
 			}
 			add(StateHistory, fit, err)

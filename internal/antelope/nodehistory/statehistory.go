@@ -18,7 +18,7 @@ import (
 // stateHistoryLogs are the logs of the state history plugin, and the options that turn them on.
 var stateHistoryLogs = []struct {
 	option, name string
-	restarts     bool // nodeos recreates it if a replay begins before Savanna, so it need not reach back that far
+	recreated    bool // nodeos recreates it if a replay begins before Savanna, so it need not reach back that far
 }{
 	{"trace-history", "trace_history", false},
 	{"chain-state-history", "chain_state_history", false},
