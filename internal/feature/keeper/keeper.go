@@ -49,17 +49,17 @@ type keeper struct {
 	watchdog time.Duration // the service manager's interval; 0: none
 	requests chan request
 
-	manager  *managerProcess // nil between managers
-	node     *keptNode       // nil if none runs
-	listener net.Listener
-	wasReady bool // some manager has been ready
-	crashed  bool // the last manager that was ready exited unexpectedly
-	stopping bool
-	delays   backoff.Backoff
-	restart  <-chan time.Time
-	silence  <-chan time.Time // fires if the manager sends no sign of life
-	reload   chan<- Status    // the request that waits for the next manager
-	status   Status
+	manager     *managerProcess // nil between managers
+	node        *keptNode       // nil if none runs
+	listener    net.Listener
+	wasReady    bool // some manager has been ready
+	crashed     bool // the last manager that was ready exited unexpectedly
+	stopping    bool
+	delays      backoff.Backoff
+	restart     <-chan time.Time
+	pingTimeout <-chan time.Time // fires if the manager sends no sign of life
+	reload      chan<- Status    // the request that waits for the next manager
+	status      Status
 }
 
 // defaultWatchdog is how long a manager may be silent if the service manager sets no limit, as in a container.
@@ -121,7 +121,7 @@ func (k *keeper) loop() (code int) {
 			k.serve(r)
 		case <-ping:
 			notify(daemon.SdNotifyWatchdog)
-		case <-k.silence:
+		case <-k.pingTimeout:
 			k.Log.Error("the manager does not respond, killing it", "pid", k.manager.PID())
 			k.manager.Kill()
 		}
@@ -195,13 +195,13 @@ func (k *keeper) expectPing() {
 	if !k.manager.ready || k.manager.reloading || k.stopping {
 		limit += startupGrace
 	}
-	k.silence = time.After(limit)
+	k.pingTimeout = time.After(limit)
 }
 
 // managerExited schedules the next manager, or returns the exit code if there will be none.
 func (k *keeper) managerExited() (code int, final bool) {
 	m := k.manager
-	k.manager, k.silence = nil, nil
+	k.manager, k.pingTimeout = nil, nil
 	if m.ready { // a reload still counts if its first manager fails to start
 		k.crashed = !m.reloading
 	}

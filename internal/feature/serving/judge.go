@@ -55,7 +55,7 @@ type Judge struct {
 
 // Decide evaluates a new observation.
 func (j *Judge) Decide(in Input) (v Verdict) {
-	j.noteService(in)
+	j.recordInService(in)
 	own := health.Report{Offer: in.Offer, Head: in.Node.Head}
 	head := max(in.Node.Head.Num, in.Received)
 	var better, answering string
@@ -90,7 +90,7 @@ func (j *Judge) Decide(in Input) (v Verdict) {
 	case in.Stuck >= hangTimeout && answering != "":
 		v.Problem = "the node hangs, but the node of " + answering + " responds"
 	case !v.CaughtUp:
-		v.Problem = catchingUp(in.Node)
+		v.Problem = notSyncedReason(in.Node)
 	case better != "" && (!j.serves || in.Now.Sub(j.behindSince) >= lagTimeout):
 		v.Problem = "the node is behind the node of " + better
 	}
@@ -98,7 +98,7 @@ func (j *Judge) Decide(in Input) (v Verdict) {
 	return v
 }
 
-func (j *Judge) noteService(in Input) {
+func (j *Judge) recordInService(in Input) {
 	seen := map[string]time.Time{}
 	for id, p := range in.Others {
 		if !InService(p) {
@@ -111,7 +111,7 @@ func (j *Judge) noteService(in Input) {
 	j.seenSince = seen
 }
 
-func catchingUp(n Node) string {
+func notSyncedReason(n Node) string {
 	if n.Head.Slot == 0 {
 		return "the node is not synced yet"
 	}

@@ -61,28 +61,28 @@ func (s *Sync) CaughtUp(n Node, others uint32, now time.Time) bool {
 		s.head, s.headAt = n.Head.Num, now
 	}
 	lag := now.Sub(time.UnixMilli(n.Head.Slot.UnixMilli()))
-	gains := s.gains(n.Started, lag, now)
+	isGaining := s.isGaining(n.Started, lag, now)
 	if s.Proven(n.Started) {
 		if lag > maxLiveHeadAge && now.Sub(s.headAt) >= steadyTime {
 			s.Mark.Halted = n.Head.Num
 		}
-		if !gains || lag < resyncHeadAge {
+		if !isGaining || lag < resyncHeadAge {
 			return true
 		}
 		s.Mark = Mark{}
 	}
-	atTheEnd := !gains && n.PeerHead <= n.Head.Num && others <= n.Head.Num+MaxLag
-	steady := atTheEnd && n.PeersKnown && now.Sub(s.since) >= steadyTime
+	atTip := !isGaining && n.PeerHead <= n.Head.Num && others <= n.Head.Num+MaxLag
+	steady := atTip && n.PeersKnown && now.Sub(s.since) >= steadyTime
 	if lag <= maxLiveHeadAge || steady && n.OutsidePeer {
 		s.Mark = Mark{At: now}
 		return true
 	}
 	// Nobody outside confirms this head, so the answer changes if newer blocks turn up.
-	return atTheEnd && others == n.Head.Num || steady && s.Mark.Halted == n.Head.Num
+	return atTip && others == n.Head.Num || steady && s.Mark.Halted == n.Head.Num
 }
 
-// gains reports whether the node has recently reduced its lag.
-func (s *Sync) gains(started time.Time, lag time.Duration, now time.Time) bool {
+// isGaining reports whether the node has recently reduced its lag.
+func (s *Sync) isGaining(started time.Time, lag time.Duration, now time.Time) bool {
 	switch {
 	case !started.Equal(s.started) || s.since.IsZero():
 		s.started, s.since, s.lag, s.gainedAt = started, now, lag, time.Time{}

@@ -83,7 +83,7 @@ func (a *attempt) run(manager, current context.Context) {
 		defer panics.Recover(manager)
 		result = a.execute(work, stop)
 	}()
-	result := a.follow(current, done, stop)
+	result := a.reportUntilDone(current, done, stop)
 	if result.End == fsm.EndError && current.Err() == nil {
 		a.cfg.Log.Warn("an attempt of a job failed", "job", a.work.Job, "attempt", a.work.Attempt,
 			"reason", result.Text)
@@ -184,8 +184,8 @@ func (a *attempt) report(w wire.WorkReport, advanced func()) error {
 	return err
 }
 
-// follow sends reports and heartbeats until the work is done. A refused report stops the work.
-func (a *attempt) follow(ctx context.Context, done <-chan Result, stop context.CancelCauseFunc) Result {
+// reportUntilDone sends reports and heartbeats until the work is done. A refused report stops the work.
+func (a *attempt) reportUntilDone(ctx context.Context, done <-chan Result, stop context.CancelCauseFunc) Result {
 	tick := time.NewTimer(reportInterval)
 	defer tick.Stop()
 	for sent := time.Now(); ; tick.Reset(reportInterval) {

@@ -76,7 +76,7 @@ func (r *Runner) Run(ctx context.Context) {
 				continue
 			}
 			for _, piece := range job.Firing.Pieces {
-				if !r.mine(piece) || launched[piece.Attempt.ID] != nil {
+				if !r.isMine(piece) || launched[piece.Attempt.ID] != nil {
 					continue
 				}
 				current, cancel := context.WithCancel(reporting)
@@ -106,7 +106,7 @@ func (r *Runner) Run(ctx context.Context) {
 	}
 }
 
-func (r *Runner) mine(p fsm.Piece) bool {
+func (r *Runner) isMine(p fsm.Piece) bool {
 	return p.Attempt != nil && p.Attempt.On == fsm.Runner{Member: r.cfg.Member, Incarnation: r.cfg.Incarnation}
 }
 

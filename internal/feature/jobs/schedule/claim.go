@@ -23,7 +23,7 @@ const (
 // staggered delays: the least recently served may claim at once, and each of the others a little later.
 func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAttempt, again time.Duration) {
 	l := &planner{state: s, at: now, attempts: s.RunningAttempts()}
-	if l.working(worker) {
+	if l.isWorking(worker) {
 		return nil, 0
 	}
 	for _, j := range jobsInFairOrder(s) {
@@ -31,7 +31,7 @@ func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAtte
 			continue
 		}
 		p, at, ok := l.nextPiece(j)
-		if !ok || l.limitReached(j) != "" {
+		if !ok || l.limitBlocker(j) != "" {
 			continue
 		}
 		wait := time.Duration(at+l.headStart(j, p, worker)-l.millis()) * time.Millisecond
@@ -54,7 +54,7 @@ func (l *planner) headStart(j fsm.Job, p fsm.Piece, worker string) int64 {
 			cmp.Compare(other, worker),
 		) < 0
 		switch {
-		case !before || l.working(other):
+		case !before || l.isWorking(other):
 		case worker == p.FailedOn:
 			return maxTurnWait
 		default:
@@ -68,14 +68,14 @@ func (l *planner) headStart(j fsm.Job, p fsm.Piece, worker string) int64 {
 func (l *planner) workers(j fsm.Job) []string {
 	var names []string
 	for name, w := range l.state.Workers {
-		if slices.Contains(w.Can, j.Spec.Needs) && (l.millis()-w.Seen < workerTimeout || l.working(name)) {
+		if slices.Contains(w.Can, j.Spec.Needs) && (l.millis()-w.Seen < workerTimeout || l.isWorking(name)) {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-func (l *planner) working(worker string) bool {
+func (l *planner) isWorking(worker string) bool {
 	_, _, busy := l.state.WorkOf(worker)
 	return busy
 }

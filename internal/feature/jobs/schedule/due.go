@@ -44,8 +44,8 @@ func nextDueAfter(when fsm.JobSchedule, first, after int64) (int64, error) {
 	return next.UnixMilli(), err
 }
 
-// latest returns the last due time or block up to at; first is one of them.
-func latest(when fsm.JobSchedule, first, at int64) (int64, error) {
+// latestDue returns the last due time or block up to at; first is one of them.
+func latestDue(when fsm.JobSchedule, first, at int64) (int64, error) {
 	// Searching backwards in growing steps keeps this cheap after a long downtime.
 	for back := int64(1); ; back *= 8 {
 		last := int64(0)
@@ -60,8 +60,8 @@ func latest(when fsm.JobSchedule, first, at int64) (int64, error) {
 	}
 }
 
-// unit returns the milliseconds in one step of Job.Due.
-func unit(when fsm.JobSchedule) int64 {
+// dueUnit returns the milliseconds in one step of Job.Due.
+func dueUnit(when fsm.JobSchedule) int64 {
 	if when.ByBlock() {
 		return chain.SlotMillis
 	}
@@ -70,12 +70,12 @@ func unit(when fsm.JobSchedule) int64 {
 
 // firesAt returns Job.Due plus its jitter, which is the same on every leader.
 func firesAt(j fsm.Job) int64 {
-	return j.Due + due.Jitter(j.Spec.ID, j.Due, j.Spec.Jitter/unit(j.Spec.When))
+	return j.Due + due.Jitter(j.Spec.ID, j.Due, j.Spec.Jitter/dueUnit(j.Spec.When))
 }
 
 // lateness returns whether a due job is too late to fire, and its next Due. now is a time or the head block.
 func lateness(j fsm.Job, now int64) (skip bool, next int64, err error) {
-	when, late := j.Spec.When, j.Spec.Late/unit(j.Spec.When)
+	when, late := j.Spec.When, j.Spec.Late/dueUnit(j.Spec.When)
 	now -= firesAt(j) - j.Due // jitter does not count as lateness
 	skip = !j.Spec.CatchUp && j.Spec.Late != 0 && now-j.Due > late
 	switch {
@@ -85,7 +85,7 @@ func lateness(j fsm.Job, now int64) (skip bool, next int64, err error) {
 		next, err = nextDueAfter(when, j.Due, now-late-1)
 		return true, next, err
 	case !j.Spec.CatchUp && j.Spec.Late == 0:
-		if next, err = latest(when, j.Due, now); err != nil || next != j.Due {
+		if next, err = latestDue(when, j.Due, now); err != nil || next != j.Due {
 			return true, next, err
 		}
 	}

@@ -20,18 +20,18 @@ type planner struct {
 	at    time.Time
 	since time.Time // when this member became the leader; zero on other members
 
-	unfit     map[string]string // by member: why its node is unfit; "" if it is synced and healthy
-	head, lib uint32            // the highest of the fit members; 0: unknown
-	headTime  int64             // the time of head, in Unix ms
-	attempts  int               // running or proposed
-	actions   int               // action jobs that have a transaction, or may soon
+	unfitReason map[string]string // by member: why its node is unfit; "" if it is synced and healthy
+	head, lib   uint32            // the highest of the fit members; 0: unknown
+	headTime    int64             // the time of head, in Unix ms
+	attempts    int               // running or proposed
+	actions     int               // action jobs that have a transaction, or may soon
 }
 
 func newPlanner(s *fsm.State, peers map[string]health.Peer, at time.Time) *planner {
-	l := &planner{state: s, peers: peers, at: at, unfit: map[string]string{}, attempts: s.RunningAttempts()}
+	l := &planner{state: s, peers: peers, at: at, unfitReason: map[string]string{}, attempts: s.RunningAttempts()}
 	best := control.BestHead(s, peers)
 	for id := range s.Members {
-		if l.unfit[id] = control.NodeUnfit(s, id, peers[id], best, at); l.unfit[id] == "" {
+		if l.unfitReason[id] = control.NodeUnfit(s, id, peers[id], best, at); l.unfitReason[id] == "" {
 			l.head, l.lib = max(l.head, peers[id].Report.Head.Num), max(l.lib, peers[id].Report.LIB)
 			l.headTime = max(l.headTime, peers[id].Report.Head.Slot.UnixMilli())
 		}

@@ -11,7 +11,7 @@ import (
 // the firing.
 func (l *planner) proceed(j fsm.Job) decision {
 	f := j.Firing
-	if outcome, reason := l.giveUp(j); outcome != "" {
+	if outcome, reason := l.giveUpOutcome(j); outcome != "" {
 		return decision{command: fsm.CancelFiring{
 			ID: j.Spec.ID, Firing: j.NextFiring(), Item: f.Item(), Outcome: outcome, Reason: reason,
 		}}
@@ -62,7 +62,7 @@ func (l *planner) pastLate(j fsm.Job) bool {
 	if j.Due = j.Firing.Trigger.At; j.Spec.When.ByBlock() {
 		now, j.Due = int64(l.head), int64(j.Firing.Trigger.Block)
 	}
-	return j.Spec.Late != 0 && now-firesAt(j) > j.Spec.Late/unit(j.Spec.When)
+	return j.Spec.Late != 0 && now-firesAt(j) > j.Spec.Late/dueUnit(j.Spec.When)
 }
 
 func newStart(j fsm.Job, p fsm.Piece, on fsm.Runner) fsm.StartAttempt {
@@ -95,9 +95,9 @@ func (l *planner) readyAt(j fsm.Job, p fsm.Piece) int64 {
 	return l.pauseEnd(p.Ended, pause)
 }
 
-// giveUp returns how a firing without a running attempt ends, or "" if it continues. One whose outcome is unknown is
+// giveUpOutcome returns how a firing without a running attempt ends, or "" if it continues. One whose outcome is unknown is
 // not given up here [J4].
-func (l *planner) giveUp(j fsm.Job) (fsm.JobOutcome, string) {
+func (l *planner) giveUpOutcome(j fsm.Job) (fsm.JobOutcome, string) {
 	f := j.Firing
 	if j.Unsettled() || f.Running() > 0 {
 		return "", ""

@@ -36,7 +36,7 @@ func (l *planner) sweep(j fsm.Job) (command fsm.Command, since int64) {
 			if fire.On = elsewhere; reason == "" && !j.Orphaned() {
 				command, since = fire, at
 			}
-		case cmp.Or(l.whyUnavailable(item.Member), l.limitReached(j)) == "":
+		case cmp.Or(l.whyUnavailable(item.Member), l.limitBlocker(j)) == "":
 			// deleting a file needs no node, and the holder may do it
 			fire.On = &fsm.Runner{Member: item.Member, Incarnation: member.Incarnation}
 			command, since = fire, at

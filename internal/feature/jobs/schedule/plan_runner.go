@@ -19,20 +19,20 @@ func (l *planner) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner,
 		if len(l.workers(j)) == 0 {
 			return nil, fmt.Sprintf("no worker that can %q is connected", j.Spec.Needs)
 		}
-		return nil, l.limitReached(j)
+		return nil, l.limitBlocker(j)
 	}
 	var able, unable []string
 	for _, id := range l.state.MemberIDs() {
-		if !candidate(l.state, j, id) {
+		if !isCandidate(l.state, j, id) {
 			continue
 		}
-		if why := l.unable(j, id, needs); why != "" {
+		if why := l.whyUnable(j, id, needs); why != "" {
 			unable = append(unable, id+": "+why)
 		} else {
 			able = append(able, id)
 		}
 	}
-	if searcher := l.searcher(j, len(able) > 0); searcher != "" {
+	if searcher := l.nextSearcher(j, len(able) > 0); searcher != "" {
 		able = []string{searcher}
 	}
 	switch {
@@ -40,8 +40,8 @@ func (l *planner) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner,
 		return nil, fmt.Sprintf("there is no member %q", j.Spec.Member)
 	case len(able) == 0:
 		return nil, "no member can run it: " + cmp.Or(strings.Join(unable, "; "), "none has a node that takes transactions")
-	case l.limitReached(j) != "":
-		return nil, l.limitReached(j)
+	case l.limitBlocker(j) != "":
+		return nil, l.limitBlocker(j)
 	}
 	id := slices.MinFunc(able, func(a, b string) int {
 		return cmp.Or(
@@ -49,28 +49,28 @@ func (l *planner) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner,
 			control.CompareBool(MayLackFiles(j, l.peers[a]), MayLackFiles(j, l.peers[b])),
 			control.CompareBool(holdsLease(l.state, a), holdsLease(l.state, b)),
 			control.CompareBool(j.HasFile(b), j.HasFile(a)), // the key is stored next to the file
-			control.CompareBool(l.unheard(a), l.unheard(b)),
+			control.CompareBool(l.notHeardFrom(a), l.notHeardFrom(b)),
 			cmp.Compare(runningOn(j, a), runningOn(j, b)),
 			control.CompareBool(a <= j.Runner, b <= j.Runner), // round robin
 			cmp.Compare(a, b),
 		)
 	})
-	if l.unheard(id) {
+	if l.notHeardFrom(id) {
 		return nil, fmt.Sprintf("the new leader has not heard from %s yet", id)
 	}
 	return &fsm.Runner{Member: id, Incarnation: l.state.Members[id].Incarnation}, ""
 }
 
-// searcher returns the member that looks for a job's unresolved transaction next, or "" if the usual choice applies.
+// nextSearcher returns the member that looks for a job's unresolved transaction next, or "" if the usual choice applies.
 // Searching needs only the blocks, so once the usual members have failed, or if none is able, every node is tried in
 // turn.
-func (l *planner) searcher(j fsm.Job, anyAble bool) string {
+func (l *planner) nextSearcher(j fsm.Job, anyAble bool) string {
 	const usualTries = 2
 	if f := j.Firing; f == nil || f.Tx == nil || anyAble && f.Pieces[0].Failures < usualTries {
 		return ""
 	}
 	fit := slices.DeleteFunc(l.state.MemberIDs(), func(id string) bool {
-		return l.unfit[id] != "" || l.peers[id].Report.Leaving
+		return l.unfitReason[id] != "" || l.peers[id].Report.Leaving
 	})
 	if len(fit) == 0 {
 		return ""
@@ -78,13 +78,13 @@ func (l *planner) searcher(j fsm.Job, anyAble bool) string {
 	return fit[max(slices.IndexFunc(fit, func(id string) bool { return id > j.Runner }), 0)]
 }
 
-func candidate(s *fsm.State, j fsm.Job, id string) bool {
+func isCandidate(s *fsm.State, j fsm.Job, id string) bool {
 	return j.Spec.Member == id || j.Spec.Member == "" && s.Members[id].TakesTransactions()
 }
 
 // MayRun reports whether a job's definition lets a member run it. Any other member only searches for its transaction.
 func MayRun(s *fsm.State, j fsm.Job, id string) bool {
-	return candidate(s, j, id) && whyBarred(s, j, id) == ""
+	return isCandidate(s, j, id) && whyBarred(s, j, id) == ""
 }
 
 // MayLackFiles reports whether a job that is not tied to a member may fail on this one, which reports a missing script
@@ -112,11 +112,11 @@ func whyBarred(s *fsm.State, j fsm.Job, id string) string {
 	return ""
 }
 
-// unable returns why a member cannot run a job now, or "".
-func (l *planner) unable(j fsm.Job, id string, needs uint32) string {
+// whyUnable returns why a member cannot run a job now, or "".
+func (l *planner) whyUnable(j fsm.Job, id string, needs uint32) string {
 	switch report, why := l.peers[id].Report, whyBarred(l.state, j, id); {
-	case l.unfit[id] != "":
-		return l.unfit[id]
+	case l.unfitReason[id] != "":
+		return l.unfitReason[id]
 	case report.Leaving:
 		return "is about to stop"
 	case why != "":
@@ -129,22 +129,22 @@ func (l *planner) unable(j fsm.Job, id string, needs uint32) string {
 
 func holdsLease(s *fsm.State, id string) bool { return s.Lease.Open() && s.Lease.Holder == id }
 
-// unheard reports whether a member's last report is older than this leader's term: one that died together with the
+// notHeardFrom reports whether a member's last report is older than this leader's term: one that died together with the
 // previous leader looks alive for another second.
-func (l *planner) unheard(id string) bool { return l.peers[id].Seen.Before(l.since) }
+func (l *planner) notHeardFrom(id string) bool { return l.peers[id].Seen.Before(l.since) }
 
 // whyUnavailable returns why a member's manager cannot take an attempt, whatever the state of its node; "" if it can.
 func (l *planner) whyUnavailable(id string) string {
 	p := l.peers[id]
-	if !p.Alive || l.at.Sub(p.Seen) > control.Fresh || l.unheard(id) || p.Report.Leaving ||
+	if !p.Alive || l.at.Sub(p.Seen) > control.Fresh || l.notHeardFrom(id) || p.Report.Leaving ||
 		p.Report.Incarnation != l.state.Members[id].Incarnation {
 		return id + " is not alive"
 	}
 	return ""
 }
 
-// limitReached returns the limit that keeps a job from getting another attempt, or "".
-func (l *planner) limitReached(j fsm.Job) string {
+// limitBlocker returns the limit that keeps a job from getting another attempt, or "".
+func (l *planner) limitBlocker(j fsm.Job) string {
 	switch {
 	case l.attempts >= fsm.MaxAttempts:
 		return fmt.Sprintf("%d attempts are running, which is the limit", fsm.MaxAttempts)

@@ -27,14 +27,14 @@ func (w watch) update(s *fsm.State, now time.Time) {
 		for _, p := range j.Firing.Pieces {
 			if p.Attempt != nil {
 				running[p.Attempt.ID] = true
-				w.see(*p.Attempt, now)
+				w.observe(*p.Attempt, now)
 			}
 		}
 	}
 	maps.DeleteFunc(w, func(id uint64, _ observedAttempt) bool { return !running[id] })
 }
 
-func (w watch) see(a fsm.Attempt, now time.Time) {
+func (w watch) observe(a fsm.Attempt, now time.Time) {
 	seen, known := w[a.ID]
 	if !known {
 		seen.started = now
@@ -56,7 +56,7 @@ func (w watch) abandon(s *fsm.State, j fsm.Job, now time.Time) fsm.Command {
 	}
 	for _, p := range j.Firing.Pieces {
 		if a := p.Attempt; a != nil {
-			if reason := w[a.ID].lost(s, j.Spec, now); reason != "" {
+			if reason := w[a.ID].abandonReason(s, j.Spec, now); reason != "" {
 				return fsm.AbandonAttempt{ID: j.Spec.ID, Attempt: a.ID, Order: a.Order, Reason: reason}
 			}
 		}
@@ -64,9 +64,9 @@ func (w watch) abandon(s *fsm.State, j fsm.Job, now time.Time) fsm.Command {
 	return nil
 }
 
-// lost returns why an attempt must be ended, or "". A member enforces the time limits itself: as long as it reports,
+// abandonReason returns why an attempt must be ended, or "". A member enforces the time limits itself: as long as it reports,
 // its work may be running, and another attempt would overlap it [J1].
-func (seen observedAttempt) lost(s *fsm.State, spec fsm.JobSpec, now time.Time) string {
+func (seen observedAttempt) abandonReason(s *fsm.State, spec fsm.JobSpec, now time.Time) string {
 	on := seen.attempt.On
 	member, known := s.Members[on.Member]
 	timeout, stall := time.Duration(spec.Timeout)*time.Millisecond, time.Duration(spec.Stall)*time.Millisecond
