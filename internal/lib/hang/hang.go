@@ -10,9 +10,9 @@ import (
 
 // effort is the work a process has done since it started, as counted by the kernel.
 type effort struct {
-	ticks uint64 // CPU time, user and system
-	pages uint64 // memory touched for the first time, read from or written to a disk
-	waits bool   // currently waiting for a disk: an msync of the whole state shows nothing else
+	ticks          uint64 // CPU time, user and system
+	pages          uint64 // memory touched for the first time, read from or written to a disk
+	waitingForDisk bool   // currently waiting for a disk: an msync of the whole state shows nothing else
 }
 
 // Workload is the effort of a process, its descendants and its group, by pid: nodeos may run under a script and have
@@ -43,9 +43,9 @@ func (w Workload) Bytes() (n int64) {
 func effortOf(s proc.Stat) effort {
 	read, written, _ := proc.Default.DiskIO(s.PID)
 	return effort{
-		ticks: uint64(s.CPU / proc.Tick),
-		pages: s.MinorFaults + 64*s.MajorFaults + read/4096 + written/4096, // a fault that waited for a disk counts more
-		waits: s.State == proc.DiskWait,
+		ticks:          uint64(s.CPU / proc.Tick),
+		pages:          s.MinorFaults + 64*s.MajorFaults + read/4096 + written/4096, // a fault that waited for a disk counts more
+		waitingForDisk: s.State == proc.DiskWait,
 	}
 }
 
@@ -64,7 +64,7 @@ func (w Workload) Since(before Workload, d time.Duration) (advances, busy bool) 
 		if !known {
 			continue
 		}
-		if now.waits && was.waits {
+		if now.waitingForDisk && was.waitingForDisk {
 			return true, true
 		}
 		ticks += now.ticks - min(was.ticks, now.ticks)
@@ -105,7 +105,7 @@ func (v *Detector) Check(lastOutput time.Time) string {
 func (v *Detector) Elapsed() time.Duration { return time.Since(v.began) }
 
 // check is Check for a given workload.
-func (v *Detector) check(now, lastOutput time.Time, seen Workload) (hangs string) {
+func (v *Detector) check(now, lastOutput time.Time, seen Workload) (reason string) {
 	if d := now.Sub(v.sampled); d > 0 {
 		advances, busy := seen.Since(v.seen, d)
 		if advances {

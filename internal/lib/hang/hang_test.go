@@ -40,7 +40,7 @@ func TestVigil(t *testing.T) {
 		v.seen = Workload{7: total}
 		for i, what := range c.does {
 			now := begun.Add(time.Duration(i+1) * time.Second)
-			total.waits = what == 'D'
+			total.waitingForDisk = what == 'D'
 			switch what {
 			case 'c':
 				total.ticks += 100
