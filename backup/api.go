@@ -109,7 +109,7 @@ type Source struct {
 	Except []string // paths to exclude, in the same form or as path.Match patterns for the whole path
 	Meta   Meta
 	Bases  []string // IDs of finished backups whose packs may be reused; the best two are chosen
-	Fresh  bool     // no earlier run got past the last file, so an existing manifest is not ours
+	Fresh  bool     // no earlier run stored all files, so an existing manifest cannot be ours
 	Ahead  bool     // the node is running: store only whole segments of append-only and immutable files; no manifest
 
 	// ReadBack reads packs back while later ones are uploaded, so that Readback can skip them. It needs Options.Cache

@@ -13,14 +13,13 @@ import (
 	"roundtable/internal/feature/basechoice"
 )
 
-// base is an earlier backup that a new one may refer to. Of its methods, only the has method is safe for concurrent
-// use.
+// base is an earlier backup that a new one may refer to. Only base.has is safe for concurrent use.
 type base struct {
 	entryReader
 	local    bool // it was made on this machine, so its inode numbers are comparable
 	byPath   map[string]*file
 	byInode  map[uint64]*file
-	unusable []bool // by pack: it is missing, has the wrong size, or is mostly unused
+	unusable []bool // by pack: the pack is missing, has the wrong size, or is mostly unused
 	broken   bool   // its tables cannot be read
 }
 

@@ -25,7 +25,7 @@ type check struct {
 	r    *Repository
 	m    *manifest
 	want func(packRef) bool // whether to read this pack
-	// selects the segments to visit, from one goroutine; nil: all
+	// need selects the segments to visit, and is called from one goroutine. nil selects all.
 	need     func(segmentRef) (bool, error)
 	visit    func(h *checker, p segmentRef, segment []byte) error // called concurrently; may be nil
 	failFast bool                                                 // stop at the first damage
@@ -182,7 +182,7 @@ func (c *check) entries(ctx context.Context, visit func(segmentRef) error) error
 	return nil
 }
 
-// table returns one of the tables, nil for a damaged one.
+// table returns table i, or nil if it is damaged.
 func (c *check) table(ctx context.Context, i int, keep bool) ([]entry, error) {
 	if i < len(c.loaded) {
 		return c.loaded[i], nil
@@ -208,7 +208,7 @@ func (c *check) table(ctx context.Context, i int, keep bool) ([]entry, error) {
 	return entries, nil
 }
 
-// packs reads the packs in [from, to), and processes n of their segments after skipping the first skip.
+// packs reads the packs in [from, to), and processes n of their segments after the first "skip" segments.
 func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error {
 	segmentRefs := make([]segmentRef, 0, n)
 	err := c.entries(ctx, func(p segmentRef) error {

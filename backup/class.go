@@ -58,7 +58,7 @@ func isTransient(name string) bool {
 	if name == "LOCK" || name == "lost+found" || strings.HasPrefix(name, Marker) || strings.HasPrefix(name, "."+Marker) {
 		return true
 	}
-	for _, prefix := range []string{".pending-", ".incomplete-"} { // of nodeos' snapshots, fact 22
+	for _, prefix := range []string{".pending-", ".incomplete-"} { // unfinished nodeos snapshots (fact 22)
 		if strings.HasPrefix(name, prefix) {
 			return true
 		}

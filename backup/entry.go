@@ -34,7 +34,7 @@ type entry struct {
 	sum  sum    // of the segment
 	pack uint32 // index into the manifest's packs; in a pack's directory, the segment's uncompressed size
 	off  uint32 // byte offset in the pack
-	len  uint32 // stored size; the segment is zstd-compressed if this is less than its own size
+	len  uint32 // stored size; less than the segment's own size if it is zstd-compressed
 }
 
 // entryBytes is the size of an entry in a table, or in a pack's directory: sum, pack, off, len, little endian.

@@ -191,7 +191,7 @@ func (w *writer) reuse(ctx context.Context, k *fileWork, m match) (bool, error) 
 	return true, nil
 }
 
-// copyEntries copies entries of a base into the file, starting at segment at.
+// copyEntries copies entries of a base into the file, starting at segment index "at".
 func (w *writer) copyEntries(k *fileWork, m match, at int64, entries []entry) {
 	var bytes int64
 	last, index := packRef{}, uint32(0)

@@ -17,10 +17,11 @@ import (
 	"roundtable/durable"
 )
 
-// Image builds a folder that Backup can read while the source is being modified again. The files in Source.Sizes become
-// hard links, which survive a rename or deletion; data appended beyond the given size is not part of the backup. All
-// other files are cloned if the file system supports it, or else copied with their holes. No process may write to the
-// source until Image returns. By then everything is synced, because the machine may crash before the image is read.
+// Image makes a point-in-time copy of the source, which Backup can read after writes to the source resume. The files in
+// Source.Sizes become hard links, which survive a rename or deletion; data appended beyond the given size is not part
+// of the backup. All other files are cloned if the file system supports it, or else copied with their holes. No process
+// may write to the source until Image returns. By then everything is synced, because the machine may crash before the
+// image is read.
 //
 // The links are created first, so that a folder on another file system (EXDEV) fails before anything is copied. If it
 // fails or is killed, another call recreates every file. It removes nothing else: the caller owns the folder.
@@ -173,7 +174,7 @@ func copyChunk(ctx context.Context, out, in *os.File, at, n int64) error {
 	if err := out.Sync(); err != nil {
 		return err
 	}
-	// Leave the page cache to the node's own file, which the node is about to read.
+	// Drop the copy from the page cache, to leave room for the original, which the node is about to read.
 	_ = unix.Fadvise(int(out.Fd()), at, n, unix.FADV_DONTNEED)
 	return nil
 }

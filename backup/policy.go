@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Policy selects the backups to keep. Each rule applies to each kind of backup separately, and a backup that no rule
-// keeps expires; without any rule, all are kept. The oldest then expire until the rest fit within Bytes.
+// Policy selects the backups to keep. Each rule applies to each kind of backup separately. A backup expires if no rule
+// keeps it, unless there are no rules at all. After that, the oldest backups expire until the rest fit within Bytes.
 type Policy struct {
 	Last    int           // keep this many of the newest
 	Daily   int           // keep the newest backup of each of the last Daily days (UTC) that have one

@@ -16,8 +16,8 @@ var errVanished = hint.New("the repository has disappeared from its store",
 // between a miss and its confirmation.
 const lookupAttempts = 2
 
-// presentStore is the store of an open repository. It reports an object as missing only while the repository itself is
-// there. A disk that gets unmounted looks like an empty store, in which every backup would seem damaged and every pack
+// presentStore is the store of an open repository. It reports an object as missing only if the repository itself still
+// exists. A disk that gets unmounted looks like an empty store, in which every backup would seem damaged and every pack
 // unused.
 type presentStore struct{ Store }
 

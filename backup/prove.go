@@ -13,9 +13,9 @@ import (
 	"sync"
 )
 
-// Prove checks backups of unknown origin without reading them in full: their objects must exist, and a chain snapshot
-// must have a header that nodeos accepts and belong to the manifest's chain. It calls visit for each backup, one at a
-// time, with nil, ErrChain, a *Damage or ErrNoBackup. Any other error stops it.
+// Prove validates backups of unknown origin without reading them in full: their objects must exist, and a chain
+// snapshot must have a header that nodeos accepts and belong to the manifest's chain. It calls visit for each backup,
+// one at a time, with nil, ErrChain, a *Damage or ErrNoBackup. Any other error stops it.
 func (r *Repository) Prove(ctx context.Context, ids []string, visit func(id string, i Info, err error)) error {
 	sizes, err := r.sizes(ctx, []string{packsPrefix, tablesPrefix, manifestsPrefix})
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"lukechampine.com/blake3"
 )
 
-// verifiedSuffix follows a backup's ID in the name of the journal of packs that were read back. No ID contains a plus.
+// verifiedSuffix follows a backup's ID in the name of the journal of packs that were read back. IDs never contain '+'.
 const verifiedSuffix = "+verified"
 
 // readbackGrace is how long reading may continue after the last upload. Readback does the rest, and reports its
@@ -35,7 +35,8 @@ type storedPack struct {
 }
 
 // readBackEarly verifies the packs that are passed to add, and records the intact ones in a journal. A pack that fails
-// for any reason, or would have to wait, is left to Readback, so uploads are never delayed. wait stops it.
+// for any reason, or would have to wait, is left to Readback, so uploads are never delayed. Calling wait stops the
+// verification.
 func (w *writer) readBackEarly(ctx context.Context) (add func(storedPack), wait func()) {
 	if !w.src.ReadBack || w.r.streamer == nil || w.r.cache == "" {
 		return func(storedPack) {}, func() {}

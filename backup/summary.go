@@ -149,8 +149,8 @@ func encodeJSON(magic string, v any) ([]byte, error) {
 	return slices.Concat([]byte(magic), s[:], compressed), nil
 }
 
-// verifiedPayload returns the compressed part of encodeJSON's output, if its checksum matches. what names the object in
-// errors.
+// verifiedPayload returns the compressed part of encodeJSON's output, if its checksum matches. "what" names the object
+// in errors.
 func verifiedPayload(what, magic string, body []byte) ([]byte, error) {
 	rest, ok := bytes.CutPrefix(body, []byte(magic))
 	if !ok || len(rest) < len(sum{}) {

@@ -67,7 +67,7 @@ func (r *Repository) putNumbered(ctx context.Context, at, id string, next *atomi
 	}
 }
 
-// object reads and verifies an object that a manifest refers to. Its *Damage lists no files.
+// object reads and verifies an object that a manifest refers to. A returned *Damage lists no files.
 func (r *Repository) object(ctx context.Context, m *manifest, at string, ref packRef) ([]byte, error) {
 	name := numberedName(at, ref.Of, ref.Number)
 	damaged := func(err error) ([]byte, error) {
@@ -131,7 +131,7 @@ type entryReader struct {
 	table  [2][]entry
 }
 
-// entries appends n entries to to, starting at index from, which counts across all files.
+// entries appends n entries to the given slice, starting at index "from", which counts across all files.
 func (t *entryReader) entries(ctx context.Context, to []entry, from, n int64) ([]entry, error) {
 	for n > 0 {
 		i := int(from / tableEntries)

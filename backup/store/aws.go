@@ -122,7 +122,7 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 // locations.
 type awsCredentials struct {
 	static aws.CredentialsProvider
-	keys   bool // static has keys
+	keys   bool // static holds access keys
 
 	tokenFile, role, session string // a web identity
 

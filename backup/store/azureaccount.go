@@ -27,7 +27,7 @@ type azureAccount struct {
 	emulator               bool
 }
 
-// url puts the account's name in the path instead of the host if there is no DNS name: on this machine and for an
+// url puts the account's name in the path instead of the host if there is no DNS name, as on localhost or with an
 // emulator.
 func (a azureAccount) url() (string, error) {
 	domain, protocol := cmp.Or(a.domain, "blob.core.windows.net"), cmp.Or(a.protocol, "https")

@@ -39,7 +39,8 @@ type folder struct {
 // readerModes maps the values of readable_by to permission bits.
 var readerModes = map[string]fs.FileMode{"": 0, "owner": 0, "group": 0o040, "all": 0o044}
 
-// share gives the readers access to a new folder. It keeps the setgid bit, which gives new files the readers' group.
+// share gives the readable_by users access to a new folder. It keeps the setgid bit, which makes new files inherit
+// their group.
 func (f *folder) share(dir string) error {
 	if f.shared == 0 {
 		return nil

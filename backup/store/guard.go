@@ -158,7 +158,8 @@ func (b *s3Bucket) createVersion(ctx context.Context, name string, body []byte) 
 	return errContended
 }
 
-// withdraw deletes a version that lost. Another writer may have deleted it first, which some stores report as an error.
+// withdraw deletes a version that lost the race. Another writer may have deleted it first, which some stores report as
+// an error.
 func (b *s3Bucket) withdraw(ctx context.Context, name, version string) error {
 	err := b.eraseVersion(ctx, name, version)
 	if err == nil {
@@ -172,7 +173,7 @@ func (b *s3Bucket) withdraw(ctx context.Context, name, version string) error {
 
 // versions returns an object's versions since it was last deleted, newest first.
 func (b *s3Bucket) versions(ctx context.Context, name string) (ids []string, err error) {
-	// the object itself comes first
+	// the exact name sorts first among the keys with this prefix
 	out, err := b.client.ListObjectVersions(ctx, &s3.ListObjectVersionsInput{Bucket: b.name, Prefix: &name})
 	if err != nil {
 		return nil, withPermission("s3:ListBucketVersions", err)

@@ -67,7 +67,7 @@ type pacedReader struct {
 	ctx           context.Context
 	r             io.ReadCloser
 	limiter       *rate.Limiter
-	pauseWatchdog func() // called before a wait for quota, which is not a stall
+	pauseWatchdog func() // called before waiting for quota, which is not a stall
 	onProgress    func()
 	closed        func() // may be nil
 }

@@ -11,7 +11,7 @@ import (
 
 const hidden = "***"
 
-// plainParameters of a store's URL contain no secrets.
+// plainParameters are the URL parameters that contain no secrets.
 var plainParameters = []string{
 	"region", "endpoint", "s3ForcePathStyle", "use_path_style", "disable_https", "profile", "role", "anonymous", "ssetype", "dualstack",
 	"fips", "request_checksum_calculation", "response_checksum_validation", "conditional_writes", "storage_account", "domain", "protocol", "localemu", "create_dir",

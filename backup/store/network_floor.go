@@ -28,9 +28,9 @@ type floor struct {
 	gain    float64               // in the current period; 0: no floor
 	rate    float64               // bytes per second, to which gain applies
 	rtt     time.Duration         // at the start of the period. A later one would include the floor's own queue
-	active  map[*window]time.Time // when each last delivered data
-	began   time.Time             // of the current period
-	bytes   uint64                // delivered in it
+	active  map[*window]time.Time // when each window last delivered data
+	began   time.Time             // start of the current period
+	bytes   uint64                // bytes delivered in that period
 	yielded time.Time             // when a persistent delay last throttled a window
 }
 

@@ -45,10 +45,10 @@ type window struct {
 	delayed    int // rounds in a row with a queue
 
 	shortest [2]time.Duration // round trips in the current and the previous period of baseAge
-	period   time.Time        // when the current one began
+	period   time.Time        // when the current period began
 }
 
-// round is the time between two updates.
+// round returns the interval between updates.
 func (w *window) round() time.Duration { return max(w.last.rtt, queueTarget) }
 
 // due reports whether the round is over.

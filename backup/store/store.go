@@ -29,14 +29,14 @@ type Options struct {
 	// worth keeping. 0: the same as Patience.
 	Outage    time.Duration
 	MaxObject int64       // bytes; Get refuses larger ones; 0: 1 GiB
-	Retry     func(Retry) // called before each retry, by its goroutine; nil: ignored
+	Retry     func(Retry) // called before each retry, on the retrying goroutine; nil: ignored
 }
 
 // Retry describes the next attempt.
 type Retry struct {
 	What  string        // the failed operation
 	Err   error         // a *Problem
-	Pause time.Duration // the delay before it
+	Pause time.Duration // the delay before the retry
 }
 
 // driver is a kind of store. It returns its library's errors, which diagnose interprets.

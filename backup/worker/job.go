@@ -49,7 +49,7 @@ type Job struct {
 	Outage     time.Duration  `json:"outage,omitempty"` // see store.Options
 	Reserve    int64          `json:"reserve,omitempty"`
 
-	// checksums from the cluster's catalogue: see backup.Options
+	// checksums from the cluster's catalog: see backup.Options
 	Manifests map[string]string `json:"manifests,omitempty"`
 }
 
@@ -66,7 +66,7 @@ type Repository struct {
 // Line is one line of a worker's stdout. Exactly one field is set.
 type Line struct {
 	Progress *backup.Progress `json:"progress,omitempty"`
-	Say      string           `json:"say,omitempty"`     // for the log: a retry
+	Say      string           `json:"say,omitempty"`     // a log message about a retry
 	Info     *backup.Info     `json:"info,omitempty"`    // the backup, or one element of a list
 	Damaged  *Failure         `json:"damaged,omitempty"` // in a list: a backup whose manifest cannot be read
 	Warning  *Failure         `json:"warning,omitempty"` // for the log: an error that did not abort the job

@@ -126,8 +126,8 @@ func (j Job) memoryLimit() int64 {
 	return max(j.Memory, minimum, fixed+perTransfer*int64(cmp.Or(j.Parallel, transfers)))
 }
 
-// storeURL lets the first backup create its repository's folder, but not in an empty folder or below a missing one: that
-// is what an unmounted disk looks like.
+// storeURL lets the first backup create its repository's folder, unless the parent folder is empty or missing, which is
+// what an unmounted disk looks like.
 func (j Job) storeURL() string {
 	u, err := url.Parse(j.Repository.URL)
 	if err != nil || !j.Create || u.Scheme != "file" || u.Query().Has("create_dir") {
