@@ -26,8 +26,8 @@ const bootstrapTimeout = 60 * time.Second
 
 var systemAuth = []tx.Permission{{Actor: systemAccount, Name: "active"}}
 
-// bootstrap sets the chain's producers and, with instant finality, its finalizers. It talks to the rest node (the other
-// producers' node), which is the only producer until then.
+// bootstrap sets the chain's producers and, with instant finality, its finalizers. It talks to the other producers'
+// node, which is the only producer until then.
 func (s *Sandbox) bootstrap(parent context.Context) error {
 	ctx, cancel := context.WithTimeout(parent, bootstrapTimeout)
 	defer cancel()

@@ -17,15 +17,15 @@ import (
 // maxProducers is the maximum length of a schedule.
 const maxProducers = 21
 
-// otherProducers is the rest of the chain: one node that signs for all other producers, and votes with all other finalizer keys.
-// It is behind the proxies like a member, but has no manager. Its ledger has a different name, so that its blocks are
-// not counted as ours.
+// otherProducers simulates the rest of the chain with one node that signs for all other producers, and votes with all
+// other finalizer keys. It is behind the proxies like a member, but has no manager. Its ledger has a different name, so
+// that its blocks are not counted as ours.
 type otherProducers struct {
 	*Member
 	names      []string
 	key        *k1.PrivateKey // its producers' key, and the genesis key of a real chain
 	finalizers []finalizer    // of a real chain
-	activation *k1.PrivateKey // the key of our producer's permission activationPermission
+	activation *k1.PrivateKey // the key for our producer's activationPermission
 }
 
 // otherNames are the names of the chain's other producers.

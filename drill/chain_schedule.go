@@ -75,7 +75,7 @@ func (d *drill) waitForOurWindow(ctx context.Context) error {
 	return clock.Sleep(ctx, time.Until(slotTime(s)))
 }
 
-// waitForWindowEnd waits for the end of our first window that has a slot after from.
+// waitForWindowEnd waits for the end of our first window that has a slot after the given time.
 func (d *drill) waitForWindowEnd(ctx context.Context, from time.Time) error {
 	s := slotAt(from) + 1
 	for !d.isOurSlot(s) {

@@ -188,8 +188,8 @@ func (s *Sandbox) RegisterProducer(ctx context.Context, key k1.PublicKey) error 
 	return s.Transact(ctx, register.actions...)
 }
 
-// Transact sends a transaction to the rest of a real chain until it is accepted or ctx is done, because
-// transactions can time out on a busy machine. It is signed with the key that controls every account.
+// Transact sends a transaction to the other producers' node on a real chain, retrying until it is accepted or ctx is
+// done, because transactions can time out on a busy machine. It is signed with the key that controls every account.
 func (s *Sandbox) Transact(ctx context.Context, actions ...tx.Action) error {
 	return Poll(ctx, 500*time.Millisecond, func(ctx context.Context) error {
 		return s.push(ctx, s.others.Member, actions...)

@@ -18,7 +18,7 @@ import (
 
 var errNoProxies = errors.New("drill: the sandbox has no wire (Options.Wire)")
 
-// network connects the members and injects faults between them: a wire of proxies, or a bridge in the kernel.
+// network connects the members and injects faults between them: in-process proxies, or a kernel bridge.
 type network interface {
 	change(f func(cuts map[link]bool)) error
 	setLatency(d time.Duration) error
@@ -130,8 +130,8 @@ func (s *Sandbox) SetLatency(d time.Duration) error {
 	return s.network.setLatency(d)
 }
 
-// SetLoss sets the fraction (0..1) of traffic that is lost. The wire drops datagrams, and delivers a lost TCP chunk 200
-// ms late. With namespaces, the kernel drops packets and TCP retransmits them.
+// SetLoss sets the fraction (0..1) of traffic that is lost. The proxies drop datagrams, and deliver a lost TCP chunk
+// 200 ms late. With namespaces, the kernel drops packets and TCP retransmits them.
 func (s *Sandbox) SetLoss(p float64) error {
 	if s.network == nil {
 		return errNoProxies

@@ -13,18 +13,18 @@ import (
 	"roundtable/manager/localnode"
 )
 
-// Without a wire (the proxied network), everything uses 127.0.0.1. With one, member i listens at 127.a.b.(10+i), and
-// the others dial 127.a.b.(110+i), where the wire listens on the same ports. With namespaces, each member listens in
-// its own namespace, at the address that the others dial; so does its API.
+// Without the network proxies (Options.Wire), everything uses 127.0.0.1. With them, member i listens at 127.a.b.(10+i),
+// and the others dial 127.a.b.(110+i), where the proxies listen on the same ports. With namespaces, each member listens
+// in its own namespace, at the address that the others dial; so does its API.
 const (
 	hostBase     = 10
 	proxyBase    = 110
 	maxEndpoints = 90
 )
 
-// libLag is how many blocks it takes for a block to become irreversible on a simulated chain with a wire; a real chain
-// takes about 330, or the votes of most finalizers. Without the lag, a single producer would make the blocks that it
-// signed while cut off irreversible, and its node could never follow the others again.
+// libLag is how many blocks it takes for a block to become irreversible on a simulated chain with network proxies. A
+// real chain takes about 330 blocks or, with Savanna, a quorum of finalizer votes. Without the lag, a single producer
+// would make the blocks that it signed while cut off irreversible, and its node could never follow the others again.
 const libLag = 200
 
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
@@ -40,11 +40,11 @@ func (m *Member) gossipAddress() string { return hostPort(m.proxyHost, m.gossip)
 func (m *Member) p2pBind() string    { return hostPort(m.host, m.p2p) }
 func (m *Member) p2pAddress() string { return hostPort(m.proxyHost, m.p2p) }
 
-// httpBind is where the member's node serves its API. The wire does not proxy it.
+// httpBind is where the member's node serves its API. It is not proxied.
 func (m *Member) httpBind() string { return local(m.http) }
 
-// apiBind is where the manager serves its API; "" for the rest of the chain, which has no manager. The drill dials it
-// directly; the other members go through the wire.
+// apiBind is where the manager serves its API; "" for the other producers' node, which has no manager. The drill dials
+// it directly; the other members go through the proxies.
 func (m *Member) apiBind() string {
 	_, address, _ := strings.Cut(m.API, "//")
 	return address

@@ -122,8 +122,8 @@ func (w *proxyNetwork) arrivalTime(l link, now time.Time) (at time.Time, lost bo
 	return now.Add(w.latency), w.loss > 0 && rand.Float64() < w.loss
 }
 
-// waitForArrival waits until the given time has come and the link is not cut. It returns false if the wire or gone is
-// closed first.
+// waitForArrival waits until the given time has come and the link is not cut. It returns false if the network or the
+// "gone" channel is closed first.
 func (w *proxyNetwork) waitForArrival(l link, at time.Time, gone <-chan struct{}) bool {
 	timer := time.NewTimer(time.Until(at))
 	defer timer.Stop()
@@ -145,7 +145,7 @@ func (w *proxyNetwork) waitForArrival(l link, at time.Time, gone <-chan struct{}
 	}
 }
 
-// tcp carries connections from front to a member's listener at back.
+// tcp forwards connections from the address "front" to a member's listener at "back".
 func (w *proxyNetwork) tcp(to *Member, p2p bool, front, back string) error {
 	l, err := net.Listen("tcp", front) //nolint:noctx // at the start only
 	if err != nil {
@@ -284,7 +284,7 @@ func (f *flow) write(to *net.TCPConn) {
 		switch {
 		case c.data != nil && !gone:
 			_, err := to.Write(c.data)
-			gone = err != nil // the other direction informs the sender
+			gone = err != nil // the sender finds out through the reverse flow
 		case c.reset:
 			_ = to.SetLinger(0)
 			_ = to.Close()

@@ -21,8 +21,8 @@ type packet struct {
 	due  time.Time
 }
 
-// udp carries datagrams from front to a member's socket at back. sender identifies the sending member by its socket's
-// address. Replies pass through another proxy, since they go to the address that the sender advertises.
+// udp forwards datagrams from the address "front" to a member's socket at "back". sender identifies the sending member
+// by its socket's address. Replies pass through another proxy, since they go to the address that the sender advertises.
 func (w *proxyNetwork) udp(to *Member, front, back string, sender func(*net.UDPAddr) *Member) error {
 	target, err := net.ResolveUDPAddr("udp", back)
 	if err != nil {

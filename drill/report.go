@@ -97,7 +97,7 @@ type Event struct {
 	Took         time.Duration `json:"took_ns"`              // until the cluster reported completion
 	Harmless     bool          `json:"harmless,omitempty"`   // it must not move production
 	Revived      int           `json:"revived,omitempty"`    // managers that exited on purpose and were restarted
-	PreparedAt   time.Time     `json:"prepared_at,omitzero"` // from then on the drill may have moved production itself
+	PreparedAt   time.Time     `json:"prepared_at,omitzero"` // from then on, the drill itself may move production
 	HealedAt     time.Time     `json:"healed_at,omitzero"`
 	RecoveredAt  time.Time     `json:"recovered_at,omitzero"`
 	Failure      string        `json:"failure,omitempty"` // why it did not recover

@@ -101,7 +101,7 @@ func (s *lockedWriter) Write(b []byte) (int, error) {
 // drill is a scenario in progress on one sandbox.
 type drill struct {
 	*Sandbox
-	machine       *stall.Monitor // nil where missed slots are not judged
+	machine       *stall.Monitor // nil if missed slots are not checked
 	rand          *rand.Rand
 	load          []*process
 	revived       int                                            // managers that exited on purpose and were restarted, in this run

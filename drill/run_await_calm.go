@@ -52,8 +52,8 @@ func (d *drill) checkSteadyNow(ctx context.Context) error {
 }
 
 // awaitFault calls awaitMoment, which waits for the next suitable moment for a fault. If the fault's limits assume a
-// steady state, it also waits for that. It returns unsteady if machine stalls prevented it: the fault then goes
-// ahead, but cannot be held to its limit.
+// steady state, it also waits for that. It sets unsteady if machine stalls prevented a steady state: the fault then
+// goes ahead, but cannot be held to its limit.
 func (d *drill) awaitFault(
 	ctx context.Context, l *limits, awaitMoment func(context.Context) error,
 ) (unsteady bool, err error) {

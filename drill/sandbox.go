@@ -42,7 +42,7 @@ type Options struct {
 	Baseline   string        // an alternative to run instead of Roundtable: LeaderSigns or Keepalived
 	Secure     bool          // TLS, tokens and encrypted gossip, as in production; rules out clock and disk faults
 	Producers  int           // on the chain, default 1; one is ours, and one extra node signs for the others
-	Savanna    bool          // instant finality; always on for a real Spring with several producers or a wire
+	Savanna    bool          // instant finality; always on for a real Spring with several producers or Wire
 	Outside    bool          // a non-member node, run by scripts, produces for the account; needs Secure and Producers
 
 	// Contracts is a folder with the compiled eosio.system and eosio.token of public chains, each in a subfolder of that
@@ -93,7 +93,7 @@ type Member struct {
 	API       string // URL
 	Program   string // the binary to use the next time the manager starts; default: Options.Roundtable
 	host      string // listen address for raft, gossip and p2p
-	proxyHost string // the host that the others dial: the proxy's address, if there is a wire
+	proxyHost string // the host that other members dial: the proxy's, with Options.Wire
 	api       int
 	raft      int
 	gossip    int
@@ -102,9 +102,9 @@ type Member struct {
 	client    *http.Client // of the sandbox
 	process   *process
 	remote    bool         // started and stopped by something else, such as a container
-	pid       atomic.Int64 // of process, for the wire
+	pid       atomic.Int64 // of process, for the proxies
 	signer    *keySigner   // nil without Options.Keosd
-	nodePid   atomic.Int64 // of its node, cached for the wire
+	nodePid   atomic.Int64 // of its node, cached for the proxies
 
 	firehose int // a reader's gRPC port; 0 for other members
 	witness  bool
@@ -274,7 +274,8 @@ func (s *Sandbox) setUp() error {
 	return nil
 }
 
-// genesisKey is the chain's initial key: our producer's, except on a real chain with a rest node, which then owns it.
+// genesisKey is the chain's initial key: our producer's, except on a real chain with other producers, whose node then
+// owns it.
 func (s *Sandbox) genesisKey() *k1.PrivateKey {
 	if s.others == nil || s.simulated() {
 		return s.key
@@ -403,11 +404,11 @@ func (s *Sandbox) overviewOf(ctx context.Context, m *Member) (o Overview, err er
 	return o, err
 }
 
-// Overview is the cluster's own view.
+// Overview is the cluster's status as the cluster itself reports it.
 type Overview struct{ apiwire.Overview }
 
-// Holder returns the member that may sign the current slot, or "". It is also "" while a restarted holder's range runs
-// out, because the lease belongs to its previous process.
+// Holder returns the member that may sign the current slot, or "". It is also "" until a restarted holder's lease
+// expires, because the lease belongs to its previous process.
 func (o Overview) Holder() string {
 	if o.Lease.Epoch == 0 || o.Lease.Released || o.Lease.SlotsLeft < 0 {
 		return ""

@@ -70,7 +70,7 @@ func (s *Sandbox) suggestJob() ([]string, error) {
 		return nil, fmt.Errorf("drill: %w", err)
 	}
 	add := "roundtable job add " + shellWord(file)
-	if !s.simulated() { // a command comes only from the jobs folder
+	if !s.simulated() { // command jobs can only be added through the jobs folder
 		add = "cp " + shellWord(file) + " " + shellWord(s.JobsDir())
 	}
 	return []string{add, "roundtable job show " + name}, nil

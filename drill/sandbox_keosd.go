@@ -135,7 +135,7 @@ func (m *Member) signerURL() string {
 	return "http://" + m.signer.address
 }
 
-// openSigners starts the signers, once.
+// openSigners starts the signers unless they were already started.
 func (s *Sandbox) openSigners() error {
 	if !s.opts.Keosd || s.signersOpen {
 		return nil

@@ -37,7 +37,7 @@ func (s *Sandbox) Managers() []*Member { return slices.Concat(s.voters(), s.Read
 
 func (m *Member) isReader() bool { return m.firehose != 0 }
 
-// Firehose is the address of a reader's gRPC service, which the wire does not affect; "" if the member is not a reader.
+// Firehose is the address of a reader's gRPC service, which is not proxied; "" if the member is not a reader.
 func (m *Member) Firehose() string {
 	if !m.isReader() {
 		return ""

@@ -14,7 +14,7 @@ import (
 	"roundtable/security"
 )
 
-// errSandboxOnly is for faults that a manager only accepts in a sandbox.
+// errSandboxOnly is returned for faults that a manager only accepts in sandbox mode.
 var errSandboxOnly = errors.New("drill: a cluster with TLS (--tls) is not a sandbox, " +
 	"so the drill cannot move its clocks or stall its disks")
 

@@ -60,7 +60,7 @@ func (d *drill) restore(ctx context.Context) (Event, error) {
 	})
 }
 
-// makeBackup makes a backup and checks that the catalogue lists it.
+// makeBackup makes a backup and checks that the catalog lists it.
 func (d *drill) makeBackup(ctx context.Context, kind string) (b apiwire.Backup, err error) {
 	o, err := operate(ctx, d.anyMember(), func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
 		return c.CreateBackup(ctx, apiwire.BackupRequest{Kind: kind})

@@ -36,7 +36,7 @@ const (
 	alertTimeout     = 10 * time.Second // for an alert to appear, on top of one round of the schedule
 )
 
-// needOtherProducers adds other producers behind the wire.
+// needOtherProducers adds other producers behind the network proxies.
 func needOtherProducers(o *Options) { o.Wire, o.Producers = true, max(o.Producers, 3) }
 
 // degrade switches a fault on, waits for its effect, and switches it off.

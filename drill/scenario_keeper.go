@@ -48,7 +48,7 @@ func (m *Member) crashManager(ctx context.Context) error {
 	return killPid(ctx, pid)
 }
 
-// recordRestarts records the managers that a member's keeper has replaced, so that it cannot hide a crash.
+// recordRestarts records the managers that a member's keeper has replaced, so that a restart cannot hide a crash.
 func (m *Member) recordRestarts() {
 	p := m.process
 	if p == nil || !p.running() {

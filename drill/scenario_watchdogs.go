@@ -42,7 +42,7 @@ func fullSpaceScenario(name, help string, act func(*drill, context.Context) (Eve
 		skipBaselines: reasonNoWatchdogs}
 }
 
-// needMuting adds a wire for a real nodeos. The stand-in can ignore its peers without one.
+// needMuting adds network proxies for a real nodeos. The stand-in can ignore its peers without them.
 func needMuting(o *Options) { o.Wire = o.Wire || !isSimulated(o.Nodeos) }
 
 // nextBlockTimeout bounds the wait for a muted node's next block. The watchdog waits a minute before it restarts the
@@ -52,8 +52,8 @@ const nextBlockTimeout = 2 * time.Minute
 func (d *drill) silentPeers(ctx context.Context) (Event, error) { return d.silence(ctx, false) }
 func (d *drill) stalledHead(ctx context.Context) (Event, error) { return d.silence(ctx, true) }
 
-// mute stops a node from receiving from its current peers; with all, from any peer until it restarts. The caller must
-// call poll regularly.
+// mute stops a node from receiving from its current peers; if all is true, from any peer until it restarts. The caller
+// must call poll regularly.
 func (d *drill) mute(ctx context.Context, m *Member, all bool) (poll func(), err error) {
 	if d.simulated() {
 		which := ""
@@ -148,8 +148,7 @@ func (d *drill) standbyWithOutboundPeer(ctx context.Context) (*Member, error) {
 func (m *Member) spaceFile() string { return filepath.Join(m.Home, "space") }
 
 func (d *drill) diskFull(ctx context.Context) (Event, error) {
-	// nodeos stops at 90% full. Sizes are in MiB: at this rate, the last percent of the 1000 GiB disk before that lasts
-	// 20 s.
+	// nodeos stops at 90% full. Sizes are in MiB. At this rate, the 1000 GiB disk goes from 89% to 90% in 20 s.
 	return d.fill(ctx, "disk", 1024000, 102400+11*1024, 512)
 }
 

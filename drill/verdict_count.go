@@ -138,9 +138,9 @@ func chronological(ledger []Signature) []signing {
 }
 
 // firstBlockAfter returns the milliseconds from an event to the next holder's first block: the first signature by a
-// node other than the one that signed last before the event. A signature at or after end, or for a slot beyond last,
-// belongs to a later event; either bound may be zero. The result is 0 if there is no such signature, or if the event
-// never started.
+// node other than the one that signed last before the event. A signature at or after "end", or for a slot beyond
+// "last", belongs to a later event; either bound may be zero. The result is 0 if there is no such signature, or if the
+// event never started.
 func firstBlockAfter(signings []signing, at, end time.Time, last uint64) int {
 	if at.IsZero() {
 		return 0

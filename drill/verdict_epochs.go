@@ -29,7 +29,7 @@ func Outside(ledger []Signature, members []string, r replay.Result) []Signature 
 type Interval = checker.Interval
 
 // FalseFailovers lists the epochs that moved production to another member while nothing was being done to the cluster.
-// It skips epochs granted before since, epochs known only from a snapshot, and new epochs of the same holder.
+// It skips epochs granted before "since", epochs known only from a snapshot, and new epochs of the same holder.
 func FalseFailovers(epochs []replay.Epoch, since time.Time, busy []Interval) []replay.Epoch {
 	var list []replay.Epoch
 	for _, i := range checker.FalseFailovers(checkerEpochs(epochs), since, busy) {

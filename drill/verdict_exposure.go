@@ -63,7 +63,7 @@ type stateFile struct {
 func stateFileOf(m *Member) stateFile {
 	var st unix.Statx_t
 	path := filepath.Join(m.Home, "node", "data", "state", "shared_memory.bin")
-	_ = unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO|unix.STATX_BTIME, &st) // a missing file differs, too
+	_ = unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO|unix.STATX_BTIME, &st) // a missing file also counts as a change
 	return stateFile{st.Ino, st.Btime}
 }
 
@@ -88,7 +88,7 @@ func (s *Sandbox) timeWithoutStandby(ctx context.Context, members []*Member) (to
 	return total
 }
 
-// countMissedVotes counts our missed votes, as seen by the rest node.
+// countMissedVotes counts our missed votes, as seen by the other producers' node.
 func (s *Sandbox) countMissedVotes(ctx context.Context) (count *int) {
 	var own, counted uint32
 	for clock.Sleep(ctx, exposurePollInterval) == nil {

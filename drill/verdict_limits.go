@@ -4,7 +4,7 @@ import "time"
 
 // limits holds the maximum number of slots that one fault may cost. Which limit applies depends only on the drill's
 // options, never on the reserve or the roles that the cluster chose. Otherwise a bug in choosing them could loosen the
-// limit that should catch it.
+// limit that should catch it. The adaptive limits apply when the lease is not fixed.
 type limits struct {
 	adaptive, fixed         int
 	adaptiveFull, fixedFull int  // with full blocks

@@ -36,7 +36,7 @@ type Result struct {
 	Epochs []Epoch
 	Base   uint64   // where the replay began: 0, or the index of a snapshot
 	Last   uint64   // last entry that a majority of the members hold
-	Common uint64   // up to here every member's log was replayed
+	Common uint64   // every member's log was replayed up to this index
 	States []string // the folders whose states were compared, in the order given
 	// Refused counts the entries that had no effect, by the rule (fsm.Refusal) that refused them.
 	Refused map[string]int
@@ -104,7 +104,7 @@ func replay(logs []raftLog) (Result, error) {
 	return r, nil
 }
 
-// oldestBase returns the earliest state from which the entries continue to last without a gap.
+// oldestBase returns the earliest state from which the entries continue to the last index without a gap.
 func oldestBase(logs []raftLog, entries map[uint64]raft.Log, last uint64) (baseState, error) {
 	bases := []baseState{{0, fsm.New(), nil}}
 	for _, l := range logs {

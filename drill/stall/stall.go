@@ -116,7 +116,7 @@ func (m *Monitor) probeDisk(ctx context.Context, file *os.File) {
 	m.probe(ctx, "the disk", func() {
 		for range steps {
 			began := time.Now()
-			if _, err := file.WriteAt([]byte{0}, 0); err == nil { // a probe that fails explains nothing
+			if _, err := file.WriteAt([]byte{0}, 0); err == nil { // a failed write is not a stall
 				_ = file.Sync()
 			}
 			fastest = min(fastest, time.Since(began))

@@ -45,7 +45,7 @@ func WithoutLease(ledger []Signature, members []string, epochs []Epoch, complete
 type Interval struct{ From, To time.Time }
 
 // FalseFailovers lists the indexes of the epochs that moved production to another member outside all busy intervals. It
-// skips epochs granted before since, epochs known only from a snapshot, and new epochs of the same holder.
+// skips epochs granted before "since", epochs known only from a snapshot, and new epochs of the same holder.
 func FalseFailovers(epochs []Epoch, since time.Time, busy []Interval) (indexes []int) {
 	for i := 1; i < len(epochs); i++ {
 		at := epochs[i].GrantedAt
