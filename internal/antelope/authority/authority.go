@@ -184,7 +184,7 @@ func (a Authority) satisfiedBy(ctx context.Context, api Caller, key k1.PublicKey
 				return false, err
 			}
 			known[l] = false
-			if p, ok := account.Permission(l.permission); ok { // eosio.code, for one, is not listed
+			if p, ok := account.Permission(l.permission); ok { // some, such as eosio.code, are not listed
 				if known[l], err = p.Authority.satisfiedBy(ctx, api, key, l.depth, known); err != nil {
 					return false, err
 				}

@@ -52,7 +52,7 @@ func (o Option) takes(word string) bool {
 		return false
 	case k == unknownKind:
 		return !strings.HasPrefix(word, "--") && shortName(word) == ""
-	case len(o.Values) == 0: // Boost takes even a long option for the missing value
+	case len(o.Values) == 0: // Boost consumes even a long option as the missing value
 		return len(word) != 2 || shortName(word) == ""
 	default:
 		return (k == listKind || k == composingKind) && (word == "-" || !strings.HasPrefix(word, "-"))
@@ -101,7 +101,7 @@ func (o Option) Value() string {
 func (o Option) Is(names ...string) bool { return slices.Contains(names, o.Name) }
 
 // MayBe is like [Option.Is], but also true for an ambiguous abbreviation of one of the names, which a build with fewer
-// options would accept. Use it to keep options away from nodeos.
+// options would accept. Use it to filter out options that must not reach nodeos.
 func (o Option) MayBe(names ...string) bool {
 	if _, complete := kinds[o.Name]; complete || o.Name == "" {
 		return o.Is(names...)

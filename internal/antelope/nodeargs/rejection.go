@@ -8,7 +8,7 @@ import (
 // Rejection is the error that nodeos prints when it rejects its configuration.
 type Rejection struct {
 	Text    string // nodeos' message
-	Option  string // without dashes; "" if a plugin raised the error, which the host may also have caused
+	Option  string // without dashes; "" if a plugin raised the error, whose cause may then be the host, not the config
 	Value   string // set only for the "plugin" option
 	Unknown bool   // nodeos has no such option, whatever its value
 }

@@ -13,7 +13,8 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 )
 
-// Dirs are a node's folders as nodeos names them, without following links. They are absolute if Data and Config are.
+// Dirs are a node's folders as nodeos specifies them, without following links. They are absolute if Data and Config
+// are.
 type Dirs struct {
 	Data, Config     string
 	Blocks           string // blocks.log, blocks.index and reversible/

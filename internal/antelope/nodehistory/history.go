@@ -73,7 +73,7 @@ type History struct {
 	Fit   Range `json:"r,omitzero"` // the blocks whose snapshots fit; empty if one of the logs cannot be read
 }
 
-// Kept reports whether the node keeps a history.
+// Kept reports whether the node keeps any history.
 func (h History) Kept() bool { return h.Kinds != 0 }
 
 // Allows reports whether the node loses no history if its state is rebuilt from the snapshot of a block.
@@ -94,7 +94,7 @@ func (h History) Survives(snapshot bool, first, head uint32) bool {
 	return h.AllowsBackup(snapshot, head) || !snapshot && h.Kinds == BlockLog && first == 1
 }
 
-// Needs says which snapshots fit.
+// Needs describes which snapshots fit, for the operator.
 func (h History) Needs() string {
 	if h.Fit.Empty() {
 		return "no chain snapshot fits, because a log cannot be read or the logs have no block in common"
@@ -114,7 +114,7 @@ func (h History) Loss() string {
 	return text
 }
 
-// Report is what a member tells the others about its node's history.
+// Report is what a member gossips about its node's history.
 type Report struct {
 	History
 	// Folder is where to put a snapshot that fits. It is set while the node is down waiting for one.

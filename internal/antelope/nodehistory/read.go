@@ -26,7 +26,7 @@ type Node struct {
 func Load(configDir, dataDir, template string, args []string) Node {
 	file, err := readINI(filepath.Join(configDir, "config.ini"))
 	if err != nil {
-		file, _ = readINI(template) // Unsure covers a failure
+		file, _ = readINI(template) // Unsure is set either way
 	}
 	settings := nodeargs.Merge(file, nodeargs.Parse(args))
 	return Node{Dirs: nodedirs.Of(configDir, dataDir, settings), Settings: settings, Unsure: err != nil}
@@ -106,7 +106,7 @@ func (n Node) FirstBlock() (first uint32) {
 // errNoBlocks is returned for a log that is missing or empty.
 var errNoBlocks = errors.New("the log has no blocks")
 
-// mayBeFull reports whether a block log reaches back to block 1, if only in its archive, or cannot be distinguished
+// mayBeFull reports whether a block log reaches back to block 1 (counting its archive), or cannot be distinguished
 // from one that does. A log that started from a snapshot is not history: any snapshot gives the node another one like
 // it.
 func (n Node) mayBeFull(b Blocks) bool {

@@ -35,7 +35,7 @@ func Find(childPID int) int {
 
 func isNodeos(pid int) bool {
 	files, err := proc.Default.Files(pid)
-	if errors.Is(err, fs.ErrPermission) { // as with file capabilities
+	if errors.Is(err, fs.ErrPermission) { // happens if nodeos has file capabilities
 		args, _ := proc.Default.Args(pid)
 		return slices.Contains(args, "--data-dir") && filepath.Base(args[0]) != "sudo"
 	}
@@ -49,7 +49,7 @@ func isNodeos(pid int) bool {
 // use.
 type Bypass struct {
 	mu       sync.Mutex
-	stopping *os.Process // it still writes files after it has closed its state
+	stopping *os.Process // remembered, since nodeos still writes files after closing its state
 }
 
 // Signal sends a signal to a nodeos below the child, and reports whether it did. If not, signal the child, which is

@@ -49,7 +49,7 @@ func Block(path string) (num uint32, id string) {
 // NeedsSpring reports whether a chain snapshot is known to have a version that Leap cannot read (fact 67).
 func NeedsSpring(path string) bool { return Version(path) >= firstSpringVersion }
 
-// HoldsSpring is NeedsSpring for a file that may be compressed or archived. It reads only the beginning.
+// HoldsSpring is like NeedsSpring, for a file that may be compressed or archived. It reads only the beginning.
 func HoldsSpring(path string) (spring bool) {
 	const searched = 4 << 20 // bytes of the file
 	f, err := os.Open(path)

@@ -67,7 +67,7 @@ func decompress(r io.Reader, memory int64) (File, error) {
 		plain.Close()
 		return File{}, fmt.Errorf("it cannot be read: %w", err)
 	}
-	if format == inflate.Zstd || format == inflate.XZ { // the others need little
+	if format == inflate.Zstd || format == inflate.XZ { // the other formats need little memory
 		memory = max(memory-maxMemory, memory/4)
 	}
 	return File{plain, bytes.Clone(head), memory}, nil
@@ -131,7 +131,7 @@ func onlySnapshot(r File, use func(File) error) error {
 			return failed
 		case errors.Is(err, io.EOF):
 			return ReadTrailer(r)
-		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // the name is not used
+		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // safe, because the name is never used as a path
 			return fmt.Errorf("it cannot be read: %w", err)
 		case path.Base(h.Name) == "shared_memory.bin":
 			return hint.New("it is a copy of a node's data folder", "use bootstrap.archive instead")
