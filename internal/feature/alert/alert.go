@@ -20,7 +20,7 @@ const SettingWaits = "setting_waits"
 // NodeStranded is the code of a node that is probably behind its peers' block logs.
 const NodeStranded = "node_stranded"
 
-// ChoreTime is how long an operator gets for a reboot, or for the next step of other planned work.
+// ChoreTime is the time allowed for a reboot, or for the next step of other planned work.
 const ChoreTime = 10 * time.Minute
 
 // Type is what all alerts with one code have in common.
@@ -33,7 +33,7 @@ type Type struct {
 	Follows []string
 
 	Outage  bool // production has stopped, or is unsafe
-	Silence bool // it reports that its member is silent
+	Silence bool // it reports that its member has stopped reporting
 	Routine bool // at info severity, it is part of normal operation
 	Past    bool // it reports an event, and expires instead of being resolved
 	// Chore is set if a step of planned work raises the warning, and a later step clears it. Its notification is
@@ -59,7 +59,7 @@ type Type struct {
 	RuleBySubject map[string]string `toml:"rule_by_subject"`
 }
 
-// RuleFor returns the Prometheus alert that stands for an alert of this type with a subject, if there is one.
+// RuleFor returns the Prometheus alert that corresponds to this type and subject, if there is one.
 func (t Type) RuleFor(subject string) string { return cmp.Or(t.RuleBySubject[subject], t.Rule) }
 
 // KeyMember returns the member that is part of an alert's identity. The identity must not change while the cause

@@ -8,8 +8,8 @@ import (
 	"roundtable/api/wire"
 )
 
-// Explains reports whether one alert accounts for another. One member's problem never explains another's, and a
-// member's silence covers whatever it reported before.
+// Explains reports whether one alert accounts for another. One member's problem never explains another's, and an alert
+// that a member has stopped reporting explains that member's earlier alerts.
 func Explains(cause, effect wire.Alert) bool {
 	switch t := Of(cause.Code); {
 	case !t.Outage && cause.Member != "" && effect.Member != "" && cause.Member != effect.Member:
@@ -36,11 +36,11 @@ func Covers(cause, effect wire.Alert) bool {
 // readOnlyCmd matches the commands that are read-only.
 var readOnlyCmd = regexp.MustCompile(`^roundtable (\w+ (show|list)|status|members|operations|history|logs|doctor)\b`)
 
-// NeedsAction reports whether an alert's rule has supplied a specific command that fixes it. A declared hint does not
-// count: it is general advice, superseded by the fix for a declared cause.
+// NeedsAction reports whether an alert's rule has supplied a specific command that fixes it. The default hint in
+// alerts.toml does not count: it is general advice, and fixing the cause makes it unnecessary.
 func NeedsAction(a wire.Alert) bool {
 	declared := strings.ReplaceAll(Of(a.Code).Hint, "MEMBER", a.Member)
-	isDeclared := declared != "" && strings.HasPrefix(a.Hint, declared) // a flag may name the cluster
+	isDeclared := declared != "" && strings.HasPrefix(a.Hint, declared) // a cluster flag may have been appended
 	return a.Severity != wire.Info && a.Hint != "" && !isDeclared && !readOnlyCmd.MatchString(a.Hint)
 }
 

@@ -35,7 +35,7 @@ type VoteReader[V any] interface {
 type Snapshotter interface {
 	// SnapshotReason returns why the switch to a staged version needs a chain snapshot, or "" if it needs none.
 	SnapshotReason(ctx context.Context, tag string) string
-	// SnapshotBefore makes that snapshot and keeps it for a rollback. what describes it for the operator.
+	// SnapshotBefore makes that snapshot and keeps it for a rollback. It returns a description for the operator.
 	SnapshotBefore(ctx context.Context, tag string) (what string, err error)
 }
 

@@ -29,15 +29,15 @@ type SnapshotRestores interface {
 	CancelLocal() error
 }
 
-// SnapshotRestorer is an operations.BackupRunner that can run tasks with fsm.Task.Given.
+// SnapshotRestorer is an operations.BackupRunner that can restore from an operator-supplied source (fsm.Task.Given).
 type SnapshotRestorer interface {
 	RestoreStore() RestoreStore
 }
 
 // RestoreStore stores, in a member's home, data that the raft log must not or cannot hold.
 type RestoreStore interface {
-	// KeepSource stores the source for the task whose Backup is id, until the runner forgets that id. It refuses one
-	// that is known not to work.
+	// KeepSource stores the source for the task whose Backup is id, until the runner forgets that id. It rejects a
+	// source that is known not to work.
 	KeepSource(id, name, sha256 string) error
 	SaveLocal(fsm.Operation) error
 	// LoadLocal returns the last operation that was saved, or the zero value.

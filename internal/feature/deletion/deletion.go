@@ -1,5 +1,5 @@
-// Package deletion describes what a store does with deleted objects. Package store detects the behavior, and backup
-// check and doctor report it.
+// Package deletion describes what a store does with deleted objects. Package store detects the behavior, and the
+// `backup check` and `doctor` commands report it.
 package deletion
 
 // Effect says whether deleting an object frees its space.

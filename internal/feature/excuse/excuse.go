@@ -1,10 +1,10 @@
 // Package excuse decides which failures can be blamed on a machine stall. The rule is shared by the drills, the demo
 // and the tests of real processes, and does no I/O: drill/stall measures the stalls.
 //
-// A stall excuses only the missed slots and the events that it overlaps, or that fall into its short aftermath. If a
-// result needs an excuse although stalls covered more than half of the observed period, almost any result would have
-// been excused. It is then NotJudged, which is not a pass. A safety violation, such as a double signature, is never
-// excused and must not be passed to this package.
+// A stall excuses only the missed slots and the events that it overlaps, or that follow shortly after it (its
+// aftermath). If a result needs an excuse although stalls covered more than half of the observed period, almost any
+// result would have been excused. It is then NotJudged, which is not a pass. A safety violation, such as a double
+// signature, is never excused and must not be passed to this package.
 package excuse
 
 import (

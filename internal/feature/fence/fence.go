@@ -1,5 +1,5 @@
 // Package fence decides when each side of a recovery may start signing, if the two sides share nothing but the chain.
-// docs/design/cluster.md has the argument, and fsm/model explores it.
+// docs/design/cluster.md has the reasoning, and fsm/model model-checks it.
 package fence
 
 import "roundtable/chain"
@@ -33,7 +33,7 @@ type Chain struct {
 // that window must be its turn. The side that starts signing then fills the next window, so the other side never gets a
 // turn.
 //
-// The survivor gets no turn in windows that begin before slot from, so the old group may use them all.
+// The survivor gets no turn in windows that begin before the slot "from", so the old group may use them all.
 func MayBegin(side Side, c Chain, from, now chain.Slot) bool {
 	first, found := latestWindow(c, now+StartSlots)
 	switch {

@@ -24,7 +24,7 @@ import (
 	"roundtable/textfile"
 )
 
-// File is the file in a home that has the host's own keys, as lines of config.ini.
+// File is the file in a home that holds the host's own keys, as lines of config.ini.
 const File = "finalizer-key.ini"
 
 const (
@@ -45,7 +45,7 @@ func (p Public) save(home string) error {
 	return durable.Write(filepath.Join(home, publicFile), text)
 }
 
-// Exists reports whether a home has the File, or may have it.
+// Exists reports whether a home has the File. If that cannot be determined, it returns true.
 func Exists(home string) bool {
 	_, err := os.Lstat(filepath.Join(home, File))
 	return !errors.Is(err, fs.ErrNotExist)
@@ -201,7 +201,7 @@ func RetireLine(key string) string { return "# retire " + Short(key) }
 // IsRetired reports whether lines of config.ini contain a key's RetireLine.
 func IsRetired(ini, key string) bool { return strings.Contains(ini, RetireLine(key)) }
 
-// EvenIfActive follows a RetireLine to remove a key whatever the chain shows.
+// EvenIfActive follows a RetireLine to remove a key regardless of its state on the chain.
 const EvenIfActive = "even if active"
 
 // IsGivenUp reports whether lines of config.ini retire a key with EvenIfActive.

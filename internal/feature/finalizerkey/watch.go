@@ -76,7 +76,8 @@ func (s Sample) CanConfirm(key string, standing Standing) bool {
 	return s.Current() || s.Now != 0 && !s.Syncing && (standing != Taken || s.needs(key))
 }
 
-// needs reports whether the other finalizers that voted for the last blocks have no quorum without the key.
+// needs reports whether the chain needs the key: the other finalizers that voted for the last blocks have no quorum
+// without the key.
 func (s Sample) needs(key string) bool {
 	if weight(s.Active, key) == 0 {
 		return false
@@ -112,8 +113,9 @@ type Watch struct {
 
 // Observe returns Taken, Free or Unknown.
 //
-// A vote is seen only in a block's quorum certificate, so silence counts only while there are certificates, or while
-// this key alone would make them. It must outlast a round: a distant finalizer's votes reach some producers too late.
+// A vote is seen only in a block's quorum certificate, so the absence of votes counts only while there are
+// certificates, or while this key alone would make them. The absence must last longer than a round, because a distant
+// finalizer's votes reach some producers too late.
 func (w *Watch) Observe(key string, s Sample) Standing {
 	if w.counts = false; !s.Current() {
 		if w.silent >= unansweredSlots && s.Head == w.last.Head && s.hasQuorumAlone(key) {

@@ -67,7 +67,7 @@ func StageOf(o wire.Overview) (Stage, wire.Member) {
 	unconfirmed := slices.ContainsFunc(o.Alerts, func(a wire.Alert) bool {
 		return a.Code == wire.AlertMemberUnconfirmed && a.Member == self.ID
 	})
-	// These are never fit, however healthy their node is.
+	// Such members are never fit, however healthy their node is.
 	excluded := self.Role == wire.RoleReader || self.NoFailover || unconfirmed
 	works := self.Fit || excluded && self.Node == "running" && self.Head.Num > 0
 	switch {

@@ -42,7 +42,7 @@ type Cluster struct {
 	Candidates []control.Candidate // best first
 }
 
-// loss is the cluster without one host.
+// loss evaluates the cluster as it would be without one host.
 type loss struct {
 	Cluster
 	lost      string

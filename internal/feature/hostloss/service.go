@@ -33,7 +33,7 @@ func (l *loss) checkService() {
 	case !served, connected:
 	case !known:
 		l.add(Chain, Unknown, "the p2p peers of the other nodes are not known to reach the chain")
-	case now == 0 && complete: // an outage, whose repair may need a restart
+	case now == 0 && complete: // already an outage, whose fix may need a restart
 		l.add(Chain, Unknown, "no node has a p2p peer outside the cluster")
 	default:
 		l.add(Chain, wire.Warning, "no other node reaches the chain: give each a p2p peer outside the cluster%s",

@@ -15,7 +15,7 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// The folders that the package installs.
+// The folders that the Debian package installs.
 const (
 	DefaultHome    = "/var/lib/roundtable"
 	HomesDir       = "/var/lib/roundtable-instances" // holds the homes of the named instances
@@ -43,7 +43,7 @@ func Parse(text string) (Name, error) {
 	return Name(text), nil
 }
 
-// Of returns the instance whose unit would run a home. For a home outside HomesDir, that is Default.
+// Of returns the instance that a home belongs to. For a home outside HomesDir, that is Default.
 func Of(home string) Name {
 	if name, err := Parse(filepath.Base(home)); err == nil && filepath.Dir(home) == HomesDir {
 		return name

@@ -32,7 +32,7 @@ type Status struct {
 	Exits    []Exit `json:"exits"`    // the most recent of those exits, oldest first
 	Error    string `json:"error,omitempty"`
 
-	Crashed []time.Time `json:"crashed,omitempty"` // the times of Exits; an older keeper has none
+	Crashed []time.Time `json:"crashed,omitempty"` // the times of Exits; omitted by older keepers
 }
 
 func (s *Status) record(e Exit) {
@@ -42,7 +42,7 @@ func (s *Status) record(e Exit) {
 	s.Crashed = append(s.Crashed[max(0, len(s.Crashed)+1-kept):], time.Now())
 }
 
-// Inspect returns the status of the keeper of a home. It answers once its first manager has been ready.
+// Inspect returns the status of the keeper of a home. A keeper only responds after its first manager has become ready.
 func Inspect(home string) (Status, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()

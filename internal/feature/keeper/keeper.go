@@ -171,12 +171,12 @@ func (k *keeper) start(m message) (reply message) {
 }
 
 // relay passes a manager's message to the service manager. The keeper is the manager's watchdog, because the service
-// manager's would stop the node too.
+// manager's watchdog would stop the node too.
 func (k *keeper) relay(text string) {
 	lines := strings.Split(text, "\n")
 	ready := slices.Contains(lines, daemon.SdNotifyReady)
 	if ready {
-		if !k.wasReady { // it has locked the home
+		if !k.wasReady { // the manager now holds the home's lock
 			k.listen()
 		}
 		k.manager.ready, k.wasReady = true, true
@@ -202,7 +202,7 @@ func (k *keeper) expectPing() {
 func (k *keeper) managerExited() (code int, final bool) {
 	m := k.manager
 	k.manager, k.pingTimeout = nil, nil
-	if m.ready { // a reload still counts if its first manager fails to start
+	if m.ready { // a manager that fails to start does not turn a reload into a crash
 		k.crashed = !m.reloading
 	}
 	if k.node != nil {

@@ -86,8 +86,8 @@ func (l *Link) Kept() *Process {
 	return l.process.Load()
 }
 
-// Succeeds reports whether this manager replaces another one, after a crash or a reload, as opposed to being the
-// service's first. Call it before the manager is ready. l may be nil.
+// Succeeds reports whether this manager is the successor of another one, after a crash or a reload, as opposed to being
+// the service's first. Call it before the manager is ready. l may be nil.
 func (l *Link) Succeeds(home string) bool {
 	if l == nil {
 		return false

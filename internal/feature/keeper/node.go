@@ -48,7 +48,7 @@ func startNode(m message) (*keptNode, error) {
 		r, err := reopen(fd)
 		if err != nil {
 			n.close()
-			return nil, errors.New("the keeper cannot open the node's pipe: " + err.Error()) // not the program's errno
+			return nil, errors.New("the keeper cannot open the node's pipe: " + err.Error()) // not an exec error
 		}
 		n.pipes = append(n.pipes, r)
 	}
@@ -67,7 +67,7 @@ func (n *keptNode) signal(sig syscall.Signal) {
 	if delivered := n.bypass.Signal(n.PID, sig); sig == syscall.SIGKILL {
 		n.process.Kill()
 	} else if !delivered {
-		_ = n.process.Signal(sig) // it is our child, so this cannot be refused
+		_ = n.process.Signal(sig) // it is our child, so this is always permitted
 	}
 }
 
@@ -87,7 +87,7 @@ func (n *keptNode) drain() error {
 	return nil
 }
 
-// passPipes returns the pipes once this process no longer reads them: a gate must miss no packet [S5].
+// passPipes returns the pipes once this process no longer reads them: the gate must not miss any packet [S5].
 func (n *keptNode) passPipes() []int {
 	n.stopDraining()
 	return n.pipes

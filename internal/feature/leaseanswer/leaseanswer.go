@@ -7,7 +7,7 @@ import "roundtable/fsm"
 // sinceVersion is the first entry version whose members can read such an answer.
 const sinceVersion = 9
 
-// InUse reports whether leaders send the lease.
+// InUse reports whether leaders include the lease in their responses.
 func InUse(s *fsm.State) bool { return s.EntryVersion() >= sinceVersion }
 
 // IsNewer reports whether an answer replaces an earlier one. Answers can arrive in any order.

@@ -57,10 +57,10 @@ const (
 	historyFeatures = Traces | TraceHistory | StateHistory | FinalityHistory
 )
 
-// defaultOffer is the offer assumed for a member that reports none. Its blocks are unknown, so see HasBlocksOf.
+// defaultOffer is the offer assumed for a member that reports none. Its block range is unknown (see HasBlocksOf).
 var defaultOffer = Offer{Port: 1, Features: Transactions | ReadOnlyTransactions}
 
-// secondBlock is the latest block at which the logs of a node started from genesis begin.
+// secondBlock is the highest possible first block in the logs of a node that started from genesis.
 const secondBlock = 2
 
 // Missing names the first part of this offer that another one lacks, or returns "" if the other one covers it.
@@ -119,7 +119,8 @@ func (o *Offer) HasBlocksOf(other *Offer) bool {
 		o.FirstBlock != 0 && o.FirstBlock <= max(other.FirstBlock, 1)
 }
 
-// Answers reports whether this offer serves one path as another one does, whatever else it lacks.
+// Answers reports whether this offer serves the given path the same way as another offer, even if it lacks other
+// things.
 func (o *Offer) Answers(path string, like *Offer) bool {
 	if o == nil {
 		o = &defaultOffer

@@ -55,7 +55,7 @@ var table = map[string]Traits{
 // Of returns the properties of a step. An unknown one has none.
 func Of(step string) Traits { return table[step] }
 
-// Applies reports whether the step gives a node the operation's change.
+// Applies reports whether the step applies the operation's change to a node.
 func (t Traits) Applies() bool { return t.Rolls && !t.Undoes }
 
 // RollsOne reports whether the step of a rolling operation restarts a single node.

@@ -13,7 +13,8 @@ import (
 	"roundtable/fsm"
 )
 
-// MaxHeadAge is the age, in slots, beyond which a head counts as old: five producers in a row may be absent.
+// MaxHeadAge is the age, in slots, beyond which a head counts as old. It allows for five producers in a row being
+// absent.
 const MaxHeadAge chain.Slot = 60
 
 // InService reports whether a member serves clients, and is not about to stop. Only relays report that. A member of a

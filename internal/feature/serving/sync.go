@@ -77,7 +77,7 @@ func (s *Sync) CaughtUp(n Node, others uint32, now time.Time) bool {
 		s.Mark = Mark{At: now}
 		return true
 	}
-	// Nobody outside confirms this head, so the answer changes if newer blocks turn up.
+	// No outside peer confirms this head, so the result may change if newer blocks arrive.
 	return atTip && others == n.Head.Num || steady && s.Mark.Halted == n.Head.Num
 }
 

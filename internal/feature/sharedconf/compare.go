@@ -90,7 +90,7 @@ func (d Difference) String() string {
 	return d.Member + " " + strings.Join(parts, ", and ")
 }
 
-// Source returns a member to copy from, which has no difference itself, or "".
+// Source returns a member to copy from that has no differences of its own, or "".
 func (d Difference) Source(all []Difference) string {
 	for _, id := range d.From {
 		if !slices.ContainsFunc(all, func(other Difference) bool { return other.Member == id }) {

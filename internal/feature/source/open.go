@@ -15,13 +15,13 @@ import (
 
 const (
 	stallTimeout = 2 * time.Minute // longest wait for data
-	maxRetries   = 2               // without progress
+	maxRetries   = 2               // consecutive retries without progress
 )
 
 // Options say how to open a source. Only Name is optional.
 type Options struct {
 	Dir    string // a folder for this download alone, which the caller removes
-	Name   string // what errors call a URL; by default, its masked form
+	Name   string // how errors refer to a URL; by default, its masked form
 	SumBy  string // where the checksum came from, such as "configuration"
 	Room   func(missing int64) error
 	Report func(done, size int64, text string) // size is 0 if it is unknown
@@ -105,7 +105,7 @@ func (s Source) fetch(ctx context.Context, o Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := os.OpenFile(path, os.O_RDWR, 0) // download.Reclaim writes
+	f, err := os.OpenFile(path, os.O_RDWR, 0) // download.Reclaim needs write access
 	if err != nil {
 		return nil, err
 	}

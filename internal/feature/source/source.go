@@ -51,7 +51,7 @@ func Parse(name, sha256 string) (Source, error) {
 	}
 	var err error
 	if s.url, err = url.Parse(name); err != nil || s.url.Host == "" || s.url.Scheme != "https" && s.url.Scheme != "http" {
-		return Source{}, hint.New("it is not a URL that can be fetched", // err would quote it
+		return Source{}, hint.New("it is not a URL that can be fetched", // err would quote the URL
 			"write https://HOST/FILE, or a path; percent-encode / ? # and % in a password")
 	}
 	return s, nil
@@ -66,7 +66,7 @@ func (s Source) Unprotected() bool {
 	return host != "localhost" && !net.ParseIP(host).IsLoopback()
 }
 
-// String names the source for display. A path that names no file is hidden, since it may be a malformed URL.
+// String names the source for display. A path that does not exist is hidden, since it may be a malformed URL.
 func (s Source) String() string {
 	switch {
 	case s.url != nil:

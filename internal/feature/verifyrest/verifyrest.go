@@ -25,8 +25,8 @@ func Kinds(s *fsm.State, t fsm.Task) (kinds []string) {
 }
 
 // Until returns the time, in Unix ms, until which a plan's task skips a kind of backup. It skips only data backups,
-// only if there are snapshots too, and not while the newest one is suspect. Older suspects do not count: newer backups
-// always come first, so they may stay suspect until they expire.
+// only if there are snapshots too, and not while the newest one is suspect. Older suspect backups do not count: newer
+// backups are always verified first, so older ones may stay suspect until they expire.
 func Until(s *fsm.State, t fsm.Task, kind string) int64 {
 	if kind != fsm.CopiesData || len(Kinds(s, t)) < 2 {
 		return 0

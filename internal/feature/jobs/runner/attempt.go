@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	reportInterval = time.Second            // at most, while the work runs
-	retryDelay     = 250 * time.Millisecond // between proposals of one report
+	reportInterval = time.Second            // minimum interval between reports while the work runs
+	retryDelay     = 250 * time.Millisecond // between attempts to propose a report
 	// maxFreshAge is the maximum age at which an attempt starts immediately. An older one may have been abandoned
 	// without this member knowing, so it must commit a report first.
 	maxFreshAge = 2 * time.Second
@@ -42,7 +42,7 @@ type attempt struct {
 
 	order  uint32                    // of the last committed report
 	until  atomic.Pointer[time.Time] // see Attempt.Until
-	cutOff *time.Timer               // ends the work at that time
+	cutOff *time.Timer               // stops the work at that time
 }
 
 func newAttempt(cfg Config, job fsm.Job, piece fsm.Piece) *attempt {
@@ -224,7 +224,7 @@ func (a *attempt) finish(ctx context.Context, result Result) {
 	if err == nil || errors.Is(err, errGone) {
 		return
 	}
-	if !errors.Is(err, fsm.ErrGap) { // before a gap, the cursor and the items are valid
+	if !errors.Is(err, fsm.ErrGap) { // with ErrGap, the cursor and the items are still valid
 		r = fsm.ReportAttempt{}
 	}
 	r.End, r.Text, r.Works = fsm.EndError, err.Error(), false

@@ -42,7 +42,7 @@ type Result struct {
 	Block uint32 // with EndFinal of an action: the irreversible block that has its transaction
 	// BlockTime is the time of Block in Unix ms.
 	BlockTime int64
-	Works     bool // with EndLater: the chain or the program gave that answer
+	Works     bool // with EndLater: the chain or the program itself asked to retry later
 }
 
 // Failed returns the result of an attempt that ended with an error.

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	maxKeptLogs      = 16        // attempts of one job; more than can run at a time
-	maxLogSize       = 256 << 10 // bytes of one attempt
+	maxKeptLogs      = 16        // per job; more than the attempts that can run at once
+	maxLogSize       = 256 << 10 // bytes per attempt
 	truncationNotice = "[earlier output was dropped]\n"
 )
 

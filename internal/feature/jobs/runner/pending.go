@@ -24,7 +24,7 @@ func newPending(job fsm.Job, piece fsm.Piece) *pending {
 }
 
 // add merges a report, and returns whether it shows progress. It checks the cursor itself, since a later report would
-// hide a wrong one from the state.
+// hide a wrong cursor from the state machine.
 func (p *pending) add(r fsm.ReportAttempt) (progress bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

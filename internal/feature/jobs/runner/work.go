@@ -43,7 +43,7 @@ func Work(job fsm.Job, piece fsm.Piece) wire.Work {
 	return w
 }
 
-// expiredItem returns the item of a removal, or nil if it was forgotten meanwhile.
+// expiredItem returns the item to remove, or nil if it is no longer listed.
 func expiredItem(job fsm.Job) *wire.WorkItem {
 	for _, item := range job.Items {
 		if item.Name() != job.Firing.Trigger.Subject {

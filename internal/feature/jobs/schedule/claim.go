@@ -64,7 +64,7 @@ func (l *planner) headStart(j fsm.Job, p fsm.Piece, worker string) int64 {
 	return min(wait, maxTurnWait)
 }
 
-// workers returns the workers that can do a job and have been heard from lately, in no order.
+// workers returns the workers that can do a job and were seen recently, in no particular order.
 func (l *planner) workers(j fsm.Job) []string {
 	var names []string
 	for name, w := range l.state.Workers {

@@ -44,7 +44,7 @@ func nextDueAfter(when fsm.JobSchedule, first, after int64) (int64, error) {
 	return next.UnixMilli(), err
 }
 
-// latestDue returns the last due time or block up to at; first is one of them.
+// latestDue returns the last due time or block that is not after "at". first is a known due time or block.
 func latestDue(when fsm.JobSchedule, first, at int64) (int64, error) {
 	// Searching backwards in growing steps keeps this cheap after a long downtime.
 	for back := int64(1); ; back *= 8 {

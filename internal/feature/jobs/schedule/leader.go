@@ -42,8 +42,9 @@ const (
 	firstRetry, maxRetry = 50 * time.Millisecond, 5 * time.Second
 )
 
-// Lead fires the jobs and replaces lost attempts until ctx ends. It runs only while this member leads; since is when it
-// had applied all entries of earlier leaders. Without jobs it only confirms the log.
+// Lead fires the jobs and replaces lost attempts until ctx ends. It runs only while this member is the leader; "since"
+// is when it had applied all entries of earlier leaders. Without jobs it only confirms the log's continuity
+// (outage.go).
 func Lead(ctx context.Context, c Config, since time.Time) {
 	if c.Clock == nil {
 		c.Clock = func() (bool, time.Duration) { return false, 0 }

@@ -55,7 +55,7 @@ func (l *planner) pauseEnd(began, pause int64) int64 {
 	return began + pause
 }
 
-// decision is the next entry of a job, or else what it waits for.
+// decision is the next log entry to propose for a job, or else what the job is waiting for.
 type decision struct {
 	command fsm.Command
 	starts  bool // the command starts an attempt
@@ -90,7 +90,7 @@ func (l *planner) plan(j fsm.Job) decision {
 	}
 	d := l.fire(j)
 	removal, expired := l.sweep(j)
-	// Firings come first. If they leave no gap, removals take every other turn.
+	// Firings come first. If they run back to back, removals alternate with them.
 	starved := expired+removalPause < l.millis() && j.Swept <= lastResult(j).Ended
 	if removal != nil && (d.command == nil || starved) {
 		fire, _ := removal.(fsm.FireJob)
@@ -110,7 +110,7 @@ func newFire(j fsm.Job) fsm.FireJob {
 	return fsm.FireJob{ID: j.Spec.ID, Revision: j.Revision, Firing: j.NextFiring()}
 }
 
-// fire decides whether a firing begins: for the oldest request or event, or else by the schedule.
+// fire decides whether a firing begins: for the oldest request or event, or else on schedule.
 func (l *planner) fire(j fsm.Job) decision {
 	when, r := j.Spec.When, j.Spec.Range
 	switch {

@@ -133,7 +133,7 @@ func holdsLease(s *fsm.State, id string) bool { return s.Lease.Open() && s.Lease
 // previous leader looks alive for another second.
 func (l *planner) notHeardFrom(id string) bool { return l.peers[id].Seen.Before(l.since) }
 
-// whyUnavailable returns why a member's manager cannot take an attempt, whatever the state of its node; "" if it can.
+// whyUnavailable returns why a member's manager cannot take an attempt, regardless of its node's state; "" if it can.
 func (l *planner) whyUnavailable(id string) string {
 	p := l.peers[id]
 	if !p.Alive || l.at.Sub(p.Seen) > control.Fresh || l.notHeardFrom(id) || p.Report.Leaving ||
