@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Options say how a child is started.
+// Options configure how a child is started.
 type Options struct {
 	// DeathSignal is sent to the child, but not to its group, when this process dies; 0 sends none. A signal that can
 	// be caught may arrive more than once. The kernel clears the setting when the child changes its user, or runs a

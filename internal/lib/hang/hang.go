@@ -12,7 +12,7 @@ import (
 type effort struct {
 	ticks          uint64 // CPU time, user and system
 	pages          uint64 // memory touched for the first time, read from or written to a disk
-	waitingForDisk bool   // currently waiting for a disk: an msync of the whole state shows nothing else
+	waitingForDisk bool   // currently waiting for a disk: the only sign of an msync of the state
 }
 
 // Workload is the effort of a process, its descendants and its group, by pid: nodeos may run under a script and have
@@ -53,7 +53,7 @@ func effortOf(s proc.Stat) effort {
 // ticks.
 const (
 	minPagesPerSecond = 32
-	minTicksPerSecond = 5 // out of 100: a busy machine may grant no more
+	minTicksPerSecond = 5 // out of 100: a busy machine may not give it more
 )
 
 // Since compares with an earlier workload: advances means that data was processed, busy only that CPU time was used.

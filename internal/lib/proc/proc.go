@@ -24,7 +24,7 @@ type FS string
 // Default is this machine's process file system.
 const Default FS = "/proc"
 
-// OwnProgram names the file that this process runs, even after an upgrade has replaced it.
+// OwnProgram is the path of this process's binary, even after an upgrade has replaced it.
 const OwnProgram = "/proc/self/exe"
 
 // ErrGone means that a process does not exist. A zombie still exists: see Stat.Exited.

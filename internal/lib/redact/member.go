@@ -64,7 +64,7 @@ func Output(text string) string { return member.Redact(text) }
 func Text(text string) string { return hideLogins(hideCredentials(member.hideKnown(text))) }
 
 // proseFields are the names of the fields that hold sentences rather than data. Package redacttest fails on a new
-// name until it is listed here or there.
+// name until it is listed either here or in that package.
 var proseFields = strings.Fields(`Advice Detail Error Exit Fault FirstConflict Held LogProblem Problem Reason Refusal
 	Sealed Skip Summary Text Trouble Unserved Unsure Why Withheld`)
 

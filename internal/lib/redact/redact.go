@@ -1,8 +1,8 @@
 // Package redact hides secrets in messages and output that leave a member. It recognizes a secret by its value or its
 // format.
 //
-// A process serves one member, and has one redactor: see member.go. Output is for another program's output, and is
-// applied before that is truncated. Text is the second line of defense, at the log, the raft log, gossip and the API.
+// A process serves one member, and has one redactor: see member.go. Apply Output to another program's output before
+// truncating it. Text is the second line of defense, at the log, the raft log, gossip and the API.
 package redact
 
 import (
@@ -92,8 +92,8 @@ func JSON(document string, redact func(string) string) string {
 	})
 }
 
-// Redactor hides the values of secrets. It never forgets one: a replaced secret may be in old lines. The zero value is
-// ready for use, and it is safe for concurrent use.
+// Redactor hides the values of secrets. It never forgets one: a rotated secret may still appear in old log lines. The
+// zero value is ready for use, and it is safe for concurrent use.
 type Redactor struct {
 	mu       sync.Mutex
 	known    map[string]bool
