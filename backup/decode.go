@@ -116,7 +116,7 @@ func (d *manifestDecoder) read(m *manifest) error {
 			err = fmt.Errorf("unknown field %.40q", key)
 		}
 		if m.Version > formatVersion { // the version comes first, and may explain any other error
-			return fmt.Errorf("%w: it has format version %d, and this program supports up to %d",
+			return fmt.Errorf("%w: it has format version %d, and this release supports up to %d",
 				ErrNewer, m.Version, formatVersion)
 		}
 		if err != nil {

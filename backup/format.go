@@ -69,7 +69,7 @@ func parseFormat(object []byte) (format, error) {
 		return format{}, damaged
 	}
 	if f.version > formatVersion && bytes.HasSuffix(object, []byte("\nblake3 "+sumOf(object[:max(0, len(object)-len("blake3 \n")-64)]).String()+"\n")) {
-		return format{}, hint.With(fmt.Errorf("%w: it has format version %d, and this program supports up to %d",
+		return format{}, hint.With(fmt.Errorf("%w: it has format version %d, and this release supports up to %d",
 			ErrNewer, f.version, formatVersion), "upgrade Roundtable")
 	}
 	if f.id, ok = field("id"); !ok || len(f.id) != 32 {

@@ -74,7 +74,7 @@ func (w *walker) folder(p, diskPath string, info fs.FileInfo) error {
 	}
 	id := fileID{s.Dev, s.Ino}
 	if w.ancestors[id] {
-		w.skip(p, "a link leads back to it")
+		w.skip(p, "it is part of a symlink cycle")
 		return nil
 	}
 	w.ancestors[id] = true

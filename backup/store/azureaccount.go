@@ -147,7 +147,7 @@ func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCrede
 }
 
 // azureOffline matches network errors that the library has flattened into text.
-var azureOffline = regexp.MustCompile(`dial tcp|connection re|EOF|no bytes for too long|[Tt]imeout`)
+var azureOffline = regexp.MustCompile(`dial tcp|connection re|EOF|no data transferred for too long|[Tt]imeout`)
 
 // classifyAzureSignIn interprets a sign-in error.
 func classifyAzureSignIn(err error) (diagnosis, bool) {

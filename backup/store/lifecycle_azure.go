@@ -21,7 +21,7 @@ func (b azureBucket) versioned(ctx context.Context, prefix, deleted string) (boo
 	}
 	blobs := value(out.Segment).BlobItems
 	if len(blobs) == 0 && deleted == "" {
-		return false, errors.New("there is no blob to look at yet")
+		return false, errors.New("there is no blob to inspect yet")
 	}
 	return slices.ContainsFunc(blobs, func(o *container.BlobItem) bool { return value(o.VersionID) != "" }), nil
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // errStalled aborts a transfer without progress.
-var errStalled = errors.New("no bytes for too long")
+var errStalled = errors.New("no data transferred for too long")
 
 // transport sends all requests: with bandwidth limits, and aborted if no data moves. That includes the wait for the
 // response.
