@@ -203,11 +203,11 @@ func (s *Sandbox) control(ctx context.Context, m *Member, what, body string) err
 	}
 	resp, err := s.http.Do(req)
 	if err != nil {
-		return fmt.Errorf("drill: %s of the node of %s: %w: %w", what, m.ID, ErrNoTarget, err)
+		return fmt.Errorf("drill: send %s to %s's node: %w: %w", what, m.ID, ErrNoTarget, err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode >= 300 {
-		return fmt.Errorf("drill: %s of the node of %s: %s", what, m.ID, resp.Status)
+		return fmt.Errorf("drill: send %s to %s's node: %s", what, m.ID, resp.Status)
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-var errNoProxies = errors.New("drill: the sandbox has no wire (Options.Wire)")
+var errNoProxies = errors.New("drill: the sandbox has no network proxies (Options.Wire)")
 
 // network connects the members and injects faults between them: in-process proxies, or a kernel bridge.
 type network interface {

@@ -128,7 +128,7 @@ func (s *Sandbox) setHosts() error {
 		return nil
 	}
 	if len(members) > maxEndpoints {
-		return fmt.Errorf("drill: %d members are too many for a wire", len(members))
+		return fmt.Errorf("drill: %d members are too many for the network proxies", len(members))
 	}
 	if s.opts.Namespaces {
 		for i, m := range members {
@@ -146,7 +146,7 @@ func (s *Sandbox) setHosts() error {
 			return nil
 		}
 	}
-	return errors.New("drill: a wire needs a free loopback network (127.x.y.0), and none was found")
+	return errors.New("drill: the network proxies need a free loopback network (127.x.y.0), and none was found")
 }
 
 // addressesFree reports whether all addresses of the members can be listened on.

@@ -18,9 +18,9 @@ import (
 const bridgeHost = "127.77.0."
 
 var (
-	errNoRoot  = errors.New("drill: network namespaces need root (or leave --netns out to use proxies)")
+	errNoRoot  = errors.New("drill: network namespaces need root (or omit --netns to use proxies)")
 	errNoDelay = errors.New("drill: latency in network namespaces needs netem in the kernel (CONFIG_NET_SCH_NETEM) " +
-		"and tc (or leave --netns out to use proxies)")
+		"and tc (or omit --netns to use proxies)")
 )
 
 // bridge connects the members in the kernel: each has its own namespace, with one link to a bridge in another
@@ -40,7 +40,7 @@ type bridge struct {
 func checkBridge() error {
 	for tool, from := range map[string]string{"ip": "iproute2", "nft": "nftables"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			return fmt.Errorf("drill: network namespaces need %s: install %s (or leave --netns out to use proxies)", tool, from)
+			return fmt.Errorf("drill: network namespaces need %s: install %s (or omit --netns to use proxies)", tool, from)
 		}
 	}
 	n, err := newNamespace()

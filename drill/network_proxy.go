@@ -149,7 +149,7 @@ func (w *proxyNetwork) waitForArrival(l link, at time.Time, gone <-chan struct{}
 func (w *proxyNetwork) tcp(to *Member, p2p bool, front, back string) error {
 	l, err := net.Listen("tcp", front) //nolint:noctx // at the start only
 	if err != nil {
-		return fmt.Errorf("drill: wire: %w", err)
+		return fmt.Errorf("drill: proxy: %w", err)
 	}
 	context.AfterFunc(w.ctx, func() { l.Close() })
 	w.wg.Go(func() {

@@ -26,11 +26,11 @@ type packet struct {
 func (w *proxyNetwork) udp(to *Member, front, back string, sender func(*net.UDPAddr) *Member) error {
 	target, err := net.ResolveUDPAddr("udp", back)
 	if err != nil {
-		return fmt.Errorf("drill: wire: %w", err)
+		return fmt.Errorf("drill: proxy: %w", err)
 	}
 	c, err := net.ListenPacket("udp", front) //nolint:noctx // at the start only
 	if err != nil {
-		return fmt.Errorf("drill: wire: %w", err)
+		return fmt.Errorf("drill: proxy: %w", err)
 	}
 	context.AfterFunc(w.ctx, func() { closeQuietly(c) })
 	packets := make(chan packet, maxQueuedPackets)

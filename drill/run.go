@@ -49,7 +49,7 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 	case err != nil:
 		return Report{}, err
 	case !act.runsOn(p.Sandbox.Nodeos):
-		return Report{}, hint.With(fmt.Errorf("drill: %s works only with the stand-in", act.name), "leave --nodeos out")
+		return Report{}, hint.With(fmt.Errorf("drill: %s works only with the stand-in", act.name), "omit --nodeos")
 	case p.Runs < 1:
 		return Report{}, fmt.Errorf("drill: the number of runs must be at least 1, not %d", p.Runs)
 	case p.Length < 0 || p.Longest < 0:

@@ -44,7 +44,7 @@ func runBaselines(ctx context.Context, p Plan, act scenario, r *Report) error {
 	}
 	version, unavailable := keepalivedVersion(ctx, p.Sandbox)
 	if unavailable != nil {
-		r.Note = "keepalived was left out: " + unavailable.Error()
+		r.Note = "keepalived was skipped: " + unavailable.Error()
 		fmt.Fprintln(p.Progress, r.Note)
 	}
 	if err := run(p, LeaderSigns); err != nil || unavailable != nil {
@@ -173,7 +173,7 @@ func (baseline) statuses(ctx context.Context, s *Sandbox) map[string]baselineSta
 func (b baseline) currentView(ctx context.Context, s *Sandbox) (View, error) {
 	answers := b.statuses(ctx, s)
 	if len(answers) == 0 {
-		return View{}, errors.New("drill: no manager answers")
+		return View{}, errors.New("drill: no manager is responding")
 	}
 	return b.view(answers), nil
 }
@@ -208,7 +208,7 @@ func (b baseline) settled(ctx context.Context, s *Sandbox) error {
 	answers := b.statuses(ctx, s)
 	holder := b.view(answers).Holder
 	if holder == "" {
-		return errors.New("no member produces, or more than one")
+		return errors.New("there is not exactly one producing member")
 	}
 	now := slotAt(time.Now())
 	for _, m := range s.Members {
@@ -219,9 +219,9 @@ func (b baseline) settled(ctx context.Context, s *Sandbox) error {
 		case !v.NodeUp:
 			return fmt.Errorf("the node of %s does not answer: %s", m.ID, v.Error)
 		case b.kind == LeaderSigns && v.Leader != holder:
-			return fmt.Errorf("%s reports %q as the leader, but %s produces", m.ID, v.Leader, holder)
+			return fmt.Errorf("%s reports %q as the leader, but %s is producing", m.ID, v.Leader, holder)
 		case m.ID != holder && (v.Holder || !v.Paused):
-			return fmt.Errorf("%s is not paused, and %s produces", m.ID, holder)
+			return fmt.Errorf("%s is not paused, but %s is producing", m.ID, holder)
 		case v.HeadNum < 2:
 			return fmt.Errorf("%s has only the genesis block", m.ID)
 		case v.HeadSlot+3 < now && !s.hasGaps():

@@ -65,10 +65,10 @@ func keepalivedNote(version string, p Plan) string {
 			note += ", so only keepalived had packet loss without latency"
 		}
 	}
-	note += "; a freeze of the manager stops keepalived and its scripts, and a kill of the manager ends nodeos too"
+	note += "; freezing the manager stops keepalived and its scripts, and killing the manager also kills nodeos"
 	if p.Scenario == "mix" {
 		note += "; a stalled disk and a slow signer do nothing to either baseline, " +
-			"and a wrong clock reaches only their nodeos"
+			"and a wrong clock affects only their nodeos"
 	}
 	return note
 }

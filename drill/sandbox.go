@@ -192,7 +192,7 @@ func (s *Sandbox) chooseChain() error {
 	case !leap:
 		s.opts.Savanna = s.opts.Savanna || s.hasGaps() || s.opts.Wire
 	case s.opts.Savanna || s.opts.Contracts != "":
-		return hint.New("drill: Leap has no instant finality", "leave --savanna out, or use Spring")
+		return hint.New("drill: Leap has no instant finality", "omit --savanna, or use Spring")
 	case s.opts.Wire && !s.hasGaps():
 		return hint.New("drill: on Leap, network faults need several producers", "add --producers 3")
 	}
@@ -383,7 +383,7 @@ func (s *Sandbox) post(ctx context.Context, url, body string, v any) error {
 // Overview fetches the cluster's state from the running members, and returns the answer with the highest applied index.
 func (s *Sandbox) Overview(ctx context.Context) (Overview, error) {
 	var best Overview
-	err := errors.New("drill: no manager answers")
+	err := errors.New("drill: no manager is responding")
 	for _, m := range s.Members {
 		o, failed := s.overviewOf(ctx, m)
 		if failed == nil && (err != nil || o.Index > best.Index) {

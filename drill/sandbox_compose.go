@@ -38,7 +38,7 @@ const memberHome = "/var/lib/roundtable"
 // services are the members in docker-compose.yml.
 var services = []string{"m1", "m2", "m3"}
 
-var errNoEngine = errors.New("drill: no Docker engine answers")
+var errNoEngine = errors.New("drill: cannot reach the Docker engine")
 
 // open looks for the engine, the compose tool and the image.
 func (c *Compose) open(ctx context.Context) error {
@@ -170,7 +170,7 @@ func (c *Compose) address(ctx context.Context, service string) (netip.Addr, erro
 	for _, n := range v.NetworkSettings.Networks {
 		return n.IPAddress, err
 	}
-	return netip.Addr{}, errors.Join(err, fmt.Errorf("drill: the container of %s is in no network", service))
+	return netip.Addr{}, errors.Join(err, fmt.Errorf("drill: the container of %s is not on any network", service))
 }
 
 // network is the one network that the members share.
@@ -182,7 +182,7 @@ func (c *Compose) network(ctx context.Context, service string) (string, error) {
 	for name := range v.NetworkSettings.Networks {
 		return name, nil
 	}
-	return "", fmt.Errorf("drill: the container of %s is in no network", service)
+	return "", fmt.Errorf("drill: the container of %s is not on any network", service)
 }
 
 // cut disconnects a running member from the network. The returned function reconnects it under its name.

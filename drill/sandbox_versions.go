@@ -121,7 +121,7 @@ func (s *Sandbox) Runs(ctx context.Context, m *Member, tag string) error {
 		want = s.versions[i].reports
 	}
 	if info.Version != want && tag != genesisTag {
-		return fmt.Errorf("drill: the node of %s reports version %s, not %s", m.ID, info.Version, want)
+		return fmt.Errorf("drill: %s's node reports version %s, not %s", m.ID, info.Version, want)
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func (d *drill) restore(ctx context.Context) (Event, error) {
 			return err
 		}
 		if now, err := d.NodePID(m); err != nil || now == before {
-			return errors.Join(fmt.Errorf("the restore did not restart the node of %s: its pid was %d, and is %d",
+			return errors.Join(fmt.Errorf("the restore did not restart %s's node: its pid was %d and is now %d",
 				m.ID, before, now), err)
 		}
 		return nil

@@ -17,9 +17,9 @@ import (
 var degradedScenarios = []scenario{
 	{name: "disk-slow", help: "each write of the holder takes 250 ms, and the raft leader is killed",
 		act: (*drill).slowElection, limits: oneWindow, fresh: true, skipBaselines: reasonRaftLog},
-	{name: "log-stuck", help: "a standby cannot write its raft log; every member must say so",
+	{name: "log-stuck", help: "a standby cannot write its raft log; every member must report it",
 		act: (*drill).stuckLog, keepsHolder: true, mustMissNothing: true, skipBaselines: reasonRaftLog},
-	{name: "chain-lost", help: "cut all members off from the other producers; every member must say so",
+	{name: "chain-lost", help: "cut all members off from the other producers; every member must report it",
 		needs: needOtherProducers, act: (*drill).loseChain, skipBaselines: "they have no alerts"},
 	{name: "blocks-late", help: "the holder's blocks arrive 3 s late, for two windows",
 		needs: needOtherProducers, act: (*drill).lateBlocks, limits: oneWindow, fresh: true,
@@ -66,7 +66,7 @@ func (d *drill) lateBlocks(ctx context.Context) (Event, error) {
 	return d.withholdBlocks(ctx, "late blocks", func(m *Member, on bool) error {
 		switch w, ok := d.network.(*proxyNetwork); {
 		case !ok:
-			return hint.New("drill: only the proxies can delay the blocks of one node", "leave --netns out")
+			return hint.New("drill: only the proxies can delay the blocks of one node", "omit --netns")
 		case on:
 			w.delayNode(m, blockDelay)
 		default:

@@ -177,7 +177,7 @@ func (c *soakCluster) finish(ctx context.Context, last uint64, cpu float64) erro
 	} else {
 		counts.CPUPercent, r.Soak = cpu, &counts
 		if counts.JobsDone == 0 {
-			r.Failures = append(r.Failures, "no job was done")
+			r.Failures = append(r.Failures, "no job run completed")
 		}
 	}
 	r.Revived = c.revived

@@ -64,7 +64,7 @@ func (d *drill) mute(ctx context.Context, m *Member, all bool) (poll func(), err
 	}
 	w, ok := d.network.(*proxyNetwork)
 	if !ok {
-		return nil, hint.New("drill: only the proxies can silence the peers of a real nodeos", "leave --netns out")
+		return nil, hint.New("drill: only the proxies can silence the peers of a real nodeos", "omit --netns")
 	}
 	if !all {
 		w.mute(m, time.Now())
@@ -103,7 +103,7 @@ func (d *drill) silence(ctx context.Context, all bool) (Event, error) {
 		poll()
 		head, err := headOf(ctx, d.http, m.NodeHTTP())
 		if err == nil && head <= before+1 { // one block may have been in flight
-			err = fmt.Errorf("drill: the node of %s is stuck at block %d", m.ID, head)
+			err = fmt.Errorf("drill: %s's node is stuck at block %d", m.ID, head)
 		}
 		return err
 	})

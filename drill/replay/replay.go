@@ -116,7 +116,7 @@ func oldestBase(logs []raftLog, entries map[uint64]raft.Log, last uint64) (baseS
 			return b, nil
 		}
 	}
-	return baseState{}, fmt.Errorf("replay: the raft logs have holes before entry %d, and no snapshot covers them", last)
+	return baseState{}, fmt.Errorf("replay: the raft logs have gaps before entry %d, and no snapshot covers them", last)
 }
 
 func contiguous(entries map[uint64]raft.Log, from, to uint64) bool {
