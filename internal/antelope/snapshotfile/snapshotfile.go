@@ -88,7 +88,7 @@ func CheckFormat(head []byte) error {
 	case bytes.HasPrefix(text, []byte("version https://git-lfs")):
 		return hint.New("it is a Git LFS pointer", "use the file's direct download link")
 	case len(head) < headSize:
-		return hint.New("it is a short text, such as a server's error message",
+		return hint.New("it is a short text file, such as a server's error message",
 			"read it, and use the file's direct download link")
 	}
 	return nil
