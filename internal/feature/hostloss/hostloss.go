@@ -114,7 +114,7 @@ func (l *loss) checkMajority(severity, cost string) {
 	}
 	switch {
 	case len(working) <= len(l.Voters)/2:
-		l.add(Majority, severity, "only %d of %d voters work, and %s%s", len(working), len(l.Voters), cost, faults)
+		l.add(Majority, severity, "only %d of %d voters are working, and %s%s", len(working), len(l.Voters), cost, faults)
 	case !slices.ContainsFunc(working, electable):
 		l.add(Majority, severity, "%s cannot elect a leader: open the raft and gossip ports between them",
 			strings.Join(working, ", "))
@@ -142,7 +142,7 @@ func (l *loss) chooseProducers() {
 	case len(l.producers) == 0:
 		l.add(Standby, wire.Warning, "no standby is fit to take over")
 	case !slices.ContainsFunc(l.producers, func(id string) bool { return !l.State.Homes[id].Trial.Failed }):
-		l.add(Standby, wire.Warning, "every fit standby has a change that has failed")
+		l.add(Standby, wire.Warning, "every fit standby has a failed upgrade or configuration change")
 	}
 }
 

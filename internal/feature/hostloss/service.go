@@ -23,7 +23,7 @@ func (l *loss) checkService() {
 	case l.State.OnlyNode() != "": // the operator's choice
 		l.add(Standby, wire.Info, "there is no other node")
 	case !served:
-		l.add(Standby, wire.Warning, "no other node serves")
+		l.add(Standby, wire.Warning, "no other node is serving")
 	case unique != "": // also the operator's choice
 		l.add(Standby, wire.Info, "no other node offers %s", unique)
 	case !covered:

@@ -58,7 +58,7 @@ func Reload(ctx context.Context, home string) error {
 func ask(ctx context.Context, home string, r request) (s Status, err error) {
 	c, err := new(net.Dialer).DialContext(ctx, "unix", filepath.Join(home, socketName))
 	if err != nil {
-		return s, fmt.Errorf("no keeper answers: %w", err)
+		return s, fmt.Errorf("cannot reach the keeper: %w", err)
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()

@@ -161,7 +161,7 @@ func (k *keeper) handle(m message) {
 func (k *keeper) start(m message) (reply message) {
 	if k.node != nil {
 		closeAll(m.fds)
-		return failure(fmt.Errorf("the node with pid %d still runs", k.node.PID))
+		return failure(fmt.Errorf("the node with pid %d is still running", k.node.PID))
 	}
 	var err error
 	if k.node, err = startNode(m); err != nil {

@@ -14,7 +14,7 @@ import (
 // linkFD is the descriptor on which a manager finds its keeper.
 const linkFD = 3
 
-var errGone = errors.New("the keeper has ended")
+var errGone = errors.New("the keeper has exited")
 
 // Link is a manager's connection to its keeper. Start and Pipes must not be called concurrently. Where a method says
 // so, a nil Link stands for a manager without a keeper.

@@ -47,7 +47,7 @@ const (
 var featureNames = []string{
 	"a way to send transactions", "read-only transactions", "transaction retry", "the status of transactions",
 	"account queries", "the trace API", "state history of traces", "state history of tables",
-	"state history of finality data", "a chain API on a port of nodeos",
+	"state history of finality data", "a chain API served directly by nodeos",
 }
 
 const (
@@ -94,7 +94,7 @@ func (o *Offer) Missing(other *Offer) string {
 func (o *Offer) missingBlocks(other *Offer) string {
 	switch {
 	case other.Retains != 0 && (o.Retains == 0 || o.Retains > other.Retains):
-		return "a block log that is kept as long"
+		return "an equally long block log retention"
 	case o.Retains == 0 && lacksArchive(o.FirstBlock, other.FirstBlock):
 		return fmt.Sprintf("the blocks from %d on", o.FirstBlock)
 	case o.KeepsHistory() && lacksArchive(o.FirstHistory, other.FirstHistory):

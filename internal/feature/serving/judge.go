@@ -88,7 +88,7 @@ func (j *Judge) Decide(in Input) (v Verdict) {
 	case in.Mute >= hangTimeout:
 		v.Problem = "the node does not answer at all"
 	case in.Stuck >= hangTimeout && answering != "":
-		v.Problem = "the node hangs, but the node of " + answering + " responds"
+		v.Problem = "the node is hung, but " + answering + "'s node is responding"
 	case !v.CaughtUp:
 		v.Problem = notSyncedReason(in.Node)
 	case better != "" && (!j.serves || in.Now.Sub(j.behindSince) >= lagTimeout):

@@ -127,7 +127,7 @@ func reportedItem(w wire.WorkItem, member string) (fsm.Item, error) {
 	case quotedSize(w.Path+w.Place) > maxPlace:
 		return item, fmt.Errorf("its path or place is longer than %d bytes", maxPlace)
 	case w.To < w.From:
-		return item, fmt.Errorf("its blocks from %d to %d are not in order", w.From, w.To)
+		return item, fmt.Errorf("its block range from %d to %d is reversed", w.From, w.To)
 	case w.Path != "":
 		item.Place, item.Member = w.Path, member
 	}

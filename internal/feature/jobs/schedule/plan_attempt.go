@@ -53,7 +53,7 @@ func (l *planner) awaitAnswer(j fsm.Job) decision {
 	if SkipsDoubt(l.state, j) && j.Firing.Running() == 0 && (l.dueAgain(j) || l.pastLate(j)) {
 		return decision{command: skip}
 	}
-	return decision{wait: "the operator must say whether it took effect"}
+	return decision{wait: "the operator must confirm whether it took effect"}
 }
 
 // pastLate reports whether the job's Late has passed since its scheduled firing was due.
@@ -109,7 +109,7 @@ func (l *planner) giveUpOutcome(j fsm.Job) (fsm.JobOutcome, string) {
 	case j.Orphaned():
 		return fsm.JobCanceled, reasonOrphaned
 	case f.Item() != "" && f.Attempts > 0: // it answered "later": other firings must not wait for that
-		return fsm.JobFailed, cmp.Or(f.Text, "the removal was put off")
+		return fsm.JobFailed, cmp.Or(f.Text, "the removal was postponed")
 	case f.Item() != "" && l.millis()-f.Started > WorkerSilence.Milliseconds():
 		return fsm.JobFailed, "no worker claimed the removal"
 	case f.Item() == "" && f.Trigger.Kind != fsm.TriggerRedo && first.Laters > 0 && l.dueAgain(j):
