@@ -124,11 +124,11 @@ func (v *Detector) check(now, lastOutput time.Time, seen Workload) (reason strin
 	case v.Whole > 0 && now.Sub(v.began) > v.Whole:
 		return "it takes too long"
 	case v.Silent > 0 && now.Sub(lastOutput) > v.Silent:
-		return "it works but logs nothing"
+		return "it is working but logs nothing"
 	case now.Sub(lastProgress) > v.Still && now.Sub(lastActive) > v.Still:
-		return "it neither logs nor works"
+		return "it shows no log output and no activity"
 	case now.Sub(lastProgress) > max(v.Still, v.Busy):
-		return "it only uses the processor and logs nothing"
+		return "it only uses CPU time and logs nothing"
 	}
 	return ""
 }

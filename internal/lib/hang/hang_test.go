@@ -23,15 +23,15 @@ func TestVigil(t *testing.T) {
 		at         int    // the second in which it counts as hanging, 0: never
 		why        string // the reason
 	}{
-		{"does nothing", "..........", 4, "it neither logs nor works"},
-		{"works for a while", "wwwwwwww..........", 12, "it neither logs nor works"},
+		{"does nothing", "..........", 4, "it shows no log output and no activity"},
+		{"works for a while", "wwwwwwww..........", 12, "it shows no log output and no activity"},
 		{"works in between", "w..w..w..w..", 0, ""},
 		{"waits for a disk", "DDDDDDDDDDDD", 0, ""},
-		{"spins, as on a truncated state", "cccccccccccc", 9, "it only uses the processor and logs nothing"},
-		{"spins and stops", "cccc....", 8, "it neither logs nor works"},
+		{"spins, as on a truncated state", "cccccccccccc", 9, "it only uses CPU time and logs nothing"},
+		{"spins and stops", "cccc....", 8, "it shows no log output and no activity"},
 		{"speaks", "..l..l..l..l..l..l..l..l", 0, ""},
 		{"speaks and spins", "ccccclccccclccccc", 0, ""},
-		{"works without a word", "wwwwwwwwwwwwwwwwwwwwwwwww", 21, "it works but logs nothing"},
+		{"works without a word", "wwwwwwwwwwwwwwwwwwwwwwwww", 21, "it is working but logs nothing"},
 		{"speaks for ever", "llllllllllllllllllllllllllllllllll", 31, "it takes too long"},
 	} {
 		begun := time.Unix(1000, 0)
