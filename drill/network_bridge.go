@@ -40,7 +40,8 @@ type bridge struct {
 func checkBridge() error {
 	for tool, from := range map[string]string{"ip": "iproute2", "nft": "nftables"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			return fmt.Errorf("drill: network namespaces need %s: install %s (or omit --netns to use proxies)", tool, from)
+			return fmt.Errorf("drill: network namespaces need %s: install %s (or omit --netns to use proxies)",
+				tool, from)
 		}
 	}
 	n, err := newNamespace()

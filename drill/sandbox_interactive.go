@@ -50,7 +50,7 @@ func (s *Sandbox) Show(ctx context.Context, w io.Writer, length time.Duration, p
 		if len(s.Readers) > 0 {
 			fmt.Fprintf(w, "\nFollow the blocks of a reader:\n  %s\n", strings.Join(s.suggestStream(), "\n  "))
 		}
-		fmt.Fprintf(w, "\nEverything is in %s. Press ^C to stop.\n", s.Dir)
+		fmt.Fprintf(w, "\nEverything is in %s. ^C ends it.\n", s.Dir)
 		if length > 0 {
 			var done context.CancelFunc
 			ctx, done = context.WithTimeout(ctx, length)

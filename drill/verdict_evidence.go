@@ -69,7 +69,8 @@ func (d *drill) count(r *Report, e evidence, chainErr error) error {
 	}
 	checker.Identify(ledger, e.chain)
 	if d.traffic != nil && d.traffic.accepted.Load() == 0 {
-		r.Failures = append(r.Failures, "no node accepted a transaction: double production cannot be detected on an idle chain")
+		r.Failures = append(r.Failures,
+			"no node accepted a transaction: double production cannot be detected on an idle chain")
 	}
 	var replayed replay.Result
 	if e.hasRaftLogs {
@@ -113,7 +114,8 @@ func (d *drill) count(r *Report, e evidence, chainErr error) error {
 func (r *Report) checkEpochs(replayed replay.Result, ledger []Signature, members []string, closing time.Time) {
 	r.Epochs = replayed.Epochs
 	if replayed.Base > 0 {
-		r.Failures = append(r.Failures, fmt.Sprintf("the raft logs begin at entry %d: earlier entries cannot be checked", replayed.Base+1))
+		r.Failures = append(r.Failures,
+			fmt.Sprintf("the raft logs begin at entry %d: earlier entries cannot be checked", replayed.Base+1))
 	}
 	r.Outside = Outside(ledger, members, replayed)
 	for _, p := range Overlapping(replayed.Epochs) {
