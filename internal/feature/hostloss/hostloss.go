@@ -114,7 +114,8 @@ func (l *loss) checkMajority(severity, cost string) {
 	}
 	switch {
 	case len(working) <= len(l.Voters)/2:
-		l.add(Majority, severity, "only %d of %d voters are working, and %s%s", len(working), len(l.Voters), cost, faults)
+		l.add(Majority, severity, "only %d of %d voters are working, and %s%s",
+			len(working), len(l.Voters), cost, faults)
 	case !slices.ContainsFunc(working, electable):
 		l.add(Majority, severity, "%s cannot elect a leader: open the raft and gossip ports between them",
 			strings.Join(working, ", "))

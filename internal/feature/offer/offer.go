@@ -94,7 +94,7 @@ func (o *Offer) Missing(other *Offer) string {
 func (o *Offer) missingBlocks(other *Offer) string {
 	switch {
 	case other.Retains != 0 && (o.Retains == 0 || o.Retains > other.Retains):
-		return "an equally long block log retention"
+		return "a block log that is kept at least as long"
 	case o.Retains == 0 && lacksArchive(o.FirstBlock, other.FirstBlock):
 		return fmt.Sprintf("the blocks from %d on", o.FirstBlock)
 	case o.KeepsHistory() && lacksArchive(o.FirstHistory, other.FirstHistory):
