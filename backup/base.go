@@ -130,8 +130,8 @@ func (r *Repository) bases(ctx context.Context, id string, src Source, present m
 	return own, nil
 }
 
-// checkSameChain returns ErrChain if the repository holds another chain's backups. All its backups belong to one chain, so
-// it checks only one.
+// checkSameChain returns ErrChain if the repository holds another chain's backups. All its backups belong to one chain,
+// so it checks only one.
 func (r *Repository) checkSameChain(ctx context.Context, chainID string) error {
 	for object, err := range r.store.List(ctx, manifestsPrefix) {
 		if err != nil {

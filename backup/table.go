@@ -99,8 +99,9 @@ func (r *Repository) table(ctx context.Context, m *manifest, i int) ([]entry, er
 	}
 	entries, err := parseTable(body, min(tableEntries, m.Entries-int64(i)*tableEntries))
 	if err != nil {
-		return nil, &Damage{Backup: m.ID, Objects: []string{numberedName(tablesPrefix, m.Tables[i].Of, m.Tables[i].Number)},
-			Err: err}
+		return nil, &Damage{Backup: m.ID,
+			Objects: []string{numberedName(tablesPrefix, m.Tables[i].Of, m.Tables[i].Number)},
+			Err:     err}
 	}
 	return entries, nil
 }

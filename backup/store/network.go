@@ -88,8 +88,8 @@ func diagnoseStatus(code int) diagnosis {
 	return diagnosis{code: Refused}
 }
 
-// blameClockSkew reports a clock problem instead of an authentication or permission error if the clocks differ too much for any
-// signature to be valid.
+// blameClockSkew reports a clock problem instead of an authentication or permission error if the clocks differ too much
+// for any signature to be valid.
 func (t *transport) blameClockSkew(v diagnosis) diagnosis {
 	skew := time.Duration(t.skew.Load())
 	if skew.Abs() < maxSkew || v.code != Credentials && v.code != Permission && v.code != Clock {

@@ -71,7 +71,8 @@ func (m *s3Mock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s3Refuse(w, http.StatusNotImplemented, "NotImplemented")
 	case r.Method == http.MethodPut && existing && r.Header.Get("If-None-Match") == "*" && m.conditions:
 		s3Refuse(w, http.StatusPreconditionFailed, "PreconditionFailed")
-	case r.Method == http.MethodPut && existing && r.Header.Get("X-Oss-Forbid-Overwrite") == "true" && m.header && !m.versioned:
+	case r.Method == http.MethodPut && existing && r.Header.Get("X-Oss-Forbid-Overwrite") == "true" &&
+		m.header && !m.versioned:
 		s3Refuse(w, http.StatusConflict, "FileAlreadyExists")
 	case r.Method == http.MethodPut:
 		m.add(w, name, s3Version{body: body})

@@ -88,7 +88,9 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 
 	req = req.WithContext(ctx)
 	if req.Body != nil && req.Body != http.NoBody {
-		req.Body = &pacedReader{ctx: ctx, r: req.Body, limiter: t.limits.upload(), pauseWatchdog: pauseWatchdog, onProgress: onProgress}
+		req.Body = &pacedReader{
+			ctx: ctx, r: req.Body, limiter: t.limits.upload(), pauseWatchdog: pauseWatchdog, onProgress: onProgress,
+		}
 		req.GetBody = nil // the Bucket retries
 	}
 	pool := t.base
