@@ -161,7 +161,8 @@ func TestChooseChain(t *testing.T) {
 	}
 	for _, o := range []Options{{Savanna: true}, {Wire: true}, {Producers: 2}} {
 		s := realSandbox(t, o)
-		if s.Producer != "mybp" || len(s.others.finalizers) != 2 || s.genesisKey() == s.key || s.Members[0].finalizer.Public == "" {
+		if s.Producer != "mybp" || len(s.others.finalizers) != 2 || s.genesisKey() == s.key ||
+			s.Members[0].finalizer.Public == "" {
 			t.Errorf("%+v: %s, %d finalizers", o, s.Producer, len(s.others.finalizers))
 		}
 		config := s.others.config(s)

@@ -27,7 +27,8 @@ func (s *Sandbox) writePolicy() error {
 	for _, m := range s.finalizers() {
 		text += "+registered " + s.Producer + " " + m.finalizer.Public + "\n"
 	}
-	text += "+permission " + s.Producer + " " + activationPermission + " " + s.others.activation.Public().String() + "\n"
+	text += "+permission " + s.Producer + " " + activationPermission + " " +
+		s.others.activation.Public().String() + "\n"
 	if err := os.WriteFile(s.policyFile(), []byte(text), 0o600); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}

@@ -57,7 +57,8 @@ func (s *Sandbox) setUpOthers() error {
 	if err := os.WriteFile(s.activationFile(), []byte(activation.Export()+"\n"), 0o600); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
-	r := &otherProducers{Member: &Member{ID: "rest", Home: filepath.Join(s.Dir, "rest")}, key: key, activation: activation}
+	r := &otherProducers{Member: &Member{ID: "rest", Home: filepath.Join(s.Dir, "rest")},
+		key: key, activation: activation}
 	for i := range max(n-1, minOtherFinalizers) {
 		name := otherNames[i]
 		if i < n-1 {

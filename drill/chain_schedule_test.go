@@ -7,7 +7,8 @@ import (
 )
 
 func sandboxWithProducers(producers int) *Sandbox {
-	return &Sandbox{Producer: "mybp", opts: Options{Producers: producers}, others: &otherProducers{names: otherNames[:producers-1]}}
+	return &Sandbox{Producer: "mybp", opts: Options{Producers: producers},
+		others: &otherProducers{names: otherNames[:producers-1]}}
 }
 
 // Whenever a run is ready, its fault is as likely in one quarter of a second of our window as in any other.

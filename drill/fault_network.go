@@ -32,8 +32,8 @@ var (
 		randomize: fixedFault(func(d *drill, _ context.Context, m *Member) error {
 			return d.cutLinks(m, d.endpoints(), true, true, true)
 		}, (*drill).healAll)}
-	oneWayPartition = fault{name: "partition one way", minLength: minFaultLength, maxLength: maxFaultLength, needs: needProxies,
-		randomize: randomOneWayPartition}
+	oneWayPartition = fault{name: "partition one way", minLength: minFaultLength, maxLength: maxFaultLength,
+		needs: needProxies, randomize: randomOneWayPartition}
 	packetLoss = fault{name: "packet loss", minLength: minFaultLength, maxLength: maxFaultLength, needs: needProxies,
 		randomize: randomPacketLoss}
 )

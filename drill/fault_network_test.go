@@ -13,7 +13,8 @@ func TestCutsAndTheRestOfTheChain(t *testing.T) {
 			holder, standby, other := &Member{ID: "holder"}, &Member{ID: "standby"}, &Member{ID: "rest"}
 			w := newProxyNetwork(nil, 0, 0)
 			defer w.close()
-			d := &drill{Sandbox: &Sandbox{Members: []*Member{holder, standby}, others: &otherProducers{Member: other}, network: w}}
+			d := &drill{Sandbox: &Sandbox{Members: []*Member{holder, standby},
+				others: &otherProducers{Member: other}, network: w}}
 			if err := tc.fault.randomize(nil).inject(d, t.Context(), holder); err != nil {
 				t.Fatal(err)
 			}

@@ -19,10 +19,11 @@ const (
 	retransmitDelay = 200 * time.Millisecond
 )
 
-// proxyNetwork is a network of proxies in the drill's own process, one in front of each of the members' listeners. It carries
-// raft, gossip, the managers' requests to each other and the nodes' p2p, and identifies the sender by its socket. Each
-// direction between two members can be cut separately: nothing arrives, connections stay open, and new ones hang. TCP
-// data that was held back arrives after the link is restored; a lost chunk arrives one retransmission later, in order.
+// proxyNetwork is a network of proxies in the drill's own process, one in front of each of the members' listeners. It
+// carries raft, gossip, the managers' requests to each other and the nodes' p2p, and identifies the sender by its
+// socket. Each direction between two members can be cut separately: nothing arrives, connections stay open, and new
+// ones hang. TCP data that was held back arrives after the link is restored; a lost chunk arrives one retransmission
+// later, in order.
 type proxyNetwork struct {
 	caller func(net.Conn) *Member // the member that dialed; nil for an outside client, which sees no faults
 	ctx    context.Context

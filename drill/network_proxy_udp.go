@@ -53,7 +53,9 @@ func (w *proxyNetwork) udp(to *Member, front, back string, sender func(*net.UDPA
 	return nil
 }
 
-func (w *proxyNetwork) readPackets(c net.PacketConn, to *Member, sender func(*net.UDPAddr) *Member, packets chan<- packet) {
+func (w *proxyNetwork) readPackets(
+	c net.PacketConn, to *Member, sender func(*net.UDPAddr) *Member, packets chan<- packet,
+) {
 	buf := make([]byte, packetSize)
 	for {
 		n, from, err := c.ReadFrom(buf)

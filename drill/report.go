@@ -139,10 +139,13 @@ func WriteTable(w io.Writer, reports []Report) {
 		if r.FirstBlockMs.Max > 0 {
 			first = fmt.Sprintf("p50 %d max %d", r.FirstBlockMs.P50, r.FirstBlockMs.Max)
 		}
-		fmt.Fprintf(w, row, truncate(r.Scenario, 18), r.Runs, r.SlotsDue, r.Missed.Total, r.Missed.P50, r.Missed.P99, r.Missed.Max,
+		fmt.Fprintf(w, row, truncate(r.Scenario, 18), r.Runs, r.SlotsDue,
+			r.Missed.Total, r.Missed.P50, r.Missed.P99, r.Missed.Max,
 			r.Doubled, r.Lost, r.Forks, r.Unrecovered, r.FalseFailovers, first)
 		for _, b := range r.Baselines {
-			fmt.Fprintf(w, row, truncate("  "+b.Name, 18), b.Runs, "", b.Missed.Total, b.Missed.P50, b.Missed.P99, b.Missed.Max, b.Doubled, b.Lost, "", b.Unrecovered, "", "")
+			fmt.Fprintf(w, row, truncate("  "+b.Name, 18), b.Runs, "",
+				b.Missed.Total, b.Missed.P50, b.Missed.P99, b.Missed.Max,
+				b.Doubled, b.Lost, "", b.Unrecovered, "", "")
 		}
 	}
 	for _, r := range reports {

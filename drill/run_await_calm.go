@@ -126,8 +126,8 @@ func (d *drill) stalls() []excuse.Stall {
 	return excuse.Stalls(d.machine.Since(time.Time{}))
 }
 
-// recordLease records the holder's reserve and role in an event, for the report. It returns the holder, or "" if that is
-// unknown.
+// recordLease records the holder's reserve and role in an event, for the report. It returns the holder, or "" if that
+// is unknown.
 func (d *drill) recordLease(ctx context.Context, e *Event) string {
 	v, err := d.currentView(ctx)
 	if err != nil {

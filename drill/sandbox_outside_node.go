@@ -192,7 +192,8 @@ func (s *Sandbox) acceptedOutsideBlocks(ctx context.Context) (n int, err error) 
 	if err != nil {
 		return 0, err
 	}
-	chain, err := readChain(ctx, s.http, s.others.NodeHTTP(), max(2, t.Head-min(uint32(s.roundSlots()), t.Head)), t.Head)
+	chain, err := readChain(ctx, s.http, s.others.NodeHTTP(),
+		max(2, t.Head-min(uint32(s.roundSlots()), t.Head)), t.Head)
 	if err != nil {
 		return 0, err
 	}
@@ -266,9 +267,9 @@ func (s *Sandbox) checkOutsideProduces(ctx context.Context) error {
 var producedLine = regexp.MustCompile(
 	`^\S+ +(\S+) .* Produced block ([0-9a-f]{16})\.\.\. #(\d+) @ (\S+) signed by (\S+) `)
 
-// signedBlocks lists the blocks that the node signed while its operator ran it. They come from its log, since a node with its
-// own key has no gate to keep a ledger. It may build a slot's block several times, which is not the cluster's fault, so
-// only the last one counts.
+// signedBlocks lists the blocks that the node signed while its operator ran it. They come from its log, since a node
+// with its own key has no gate to keep a ledger. It may build a slot's block several times, which is not the cluster's
+// fault, so only the last one counts.
 func (o *outsideNode) signedBlocks(producer string) ([]Signature, error) {
 	text, err := os.ReadFile(filepath.Join(o.dir, "nodeos.log"))
 	if errors.Is(err, fs.ErrNotExist) {

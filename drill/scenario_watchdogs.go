@@ -17,7 +17,8 @@ import (
 // missed slot.
 var watchdogScenarios = []scenario{
 	stallScenario("silent-peers", "the peers of a standby's node stop sending", (*drill).silentPeers, needMuting),
-	stallScenario("stalled-head", "like silent-peers, but reconnecting does not help", (*drill).stalledHead, needMuting),
+	stallScenario("stalled-head", "like silent-peers, but reconnecting does not help",
+		(*drill).stalledHead, needMuting),
 	stallScenario("missing-votes", "kill the standby with the active finalizer key, for longer than nodeos waits for votes",
 		(*drill).missingVotes,
 		func(o *Options) { o.Savanna = true }),

@@ -63,7 +63,7 @@ type stateFile struct {
 func stateFileOf(m *Member) stateFile {
 	var st unix.Statx_t
 	path := filepath.Join(m.Home, "node", "data", "state", "shared_memory.bin")
-	_ = unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO|unix.STATX_BTIME, &st) // a missing file also counts as a change
+	_ = unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO|unix.STATX_BTIME, &st) // a missing file differs, too
 	return stateFile{st.Ino, st.Btime}
 }
 
