@@ -95,8 +95,8 @@ func (l *planner) readyAt(j fsm.Job, p fsm.Piece) int64 {
 	return l.pauseEnd(p.Ended, pause)
 }
 
-// giveUpOutcome returns how a firing without a running attempt ends, or "" if it continues. One whose outcome is unknown is
-// not given up here [J4].
+// giveUpOutcome returns how a firing without a running attempt ends, or "" if it continues. One whose outcome is
+// unknown is not given up here [J4].
 func (l *planner) giveUpOutcome(j fsm.Job) (fsm.JobOutcome, string) {
 	f := j.Firing
 	if j.Unsettled() || f.Running() > 0 {

@@ -61,9 +61,9 @@ func (l *planner) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner,
 	return &fsm.Runner{Member: id, Incarnation: l.state.Members[id].Incarnation}, ""
 }
 
-// nextSearcher returns the member that looks for a job's unresolved transaction next, or "" if the usual choice applies.
-// Searching needs only the blocks, so once the usual members have failed, or if none is able, every node is tried in
-// turn.
+// nextSearcher returns the member that looks for a job's unresolved transaction next, or "" if the usual choice
+// applies. Searching needs only the blocks, so once the usual members have failed, or if none is able, every node is
+// tried in turn.
 func (l *planner) nextSearcher(j fsm.Job, anyAble bool) string {
 	const usualTries = 2
 	if f := j.Firing; f == nil || f.Tx == nil || anyAble && f.Pieces[0].Failures < usualTries {

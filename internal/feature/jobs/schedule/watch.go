@@ -64,8 +64,8 @@ func (w watch) abandon(s *fsm.State, j fsm.Job, now time.Time) fsm.Command {
 	return nil
 }
 
-// abandonReason returns why an attempt must be ended, or "". A member enforces the time limits itself: as long as it reports,
-// its work may be running, and another attempt would overlap it [J1].
+// abandonReason returns why an attempt must be ended, or "". A member enforces the time limits itself: as long as it
+// reports, its work may be running, and another attempt would overlap it [J1].
 func (seen observedAttempt) abandonReason(s *fsm.State, spec fsm.JobSpec, now time.Time) string {
 	on := seen.attempt.On
 	member, known := s.Members[on.Member]
