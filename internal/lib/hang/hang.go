@@ -43,8 +43,9 @@ func (w Workload) Bytes() (n int64) {
 func effortOf(s proc.Stat) effort {
 	read, written, _ := proc.Default.DiskIO(s.PID)
 	return effort{
-		ticks:          uint64(s.CPU / proc.Tick),
-		pages:          s.MinorFaults + 64*s.MajorFaults + read/4096 + written/4096, // a fault that waited for a disk counts more
+		ticks: uint64(s.CPU / proc.Tick),
+		// A fault that waited for a disk counts more.
+		pages:          s.MinorFaults + 64*s.MajorFaults + read/4096 + written/4096,
 		waitingForDisk: s.State == proc.DiskWait,
 	}
 }
