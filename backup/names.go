@@ -27,7 +27,7 @@ func numberedName(at, id string, number uint32) string {
 	return fmt.Sprintf("%s%s/%08d", at, id, number)
 }
 
-// parseNumbered parses a name that numbered returned.
+// parseNumbered parses a name that numberedName returned.
 func parseNumbered(name string) (at, id string, number uint32, ok bool) {
 	folder, last := path.Split(name)
 	for _, at := range []string{packsPrefix, tablesPrefix} {

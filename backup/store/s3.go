@@ -76,7 +76,7 @@ type s3Bucket struct {
 	kms        *string
 
 	guard       atomic.Int32  // a guard
-	choosing    chan struct{} // serializes the probe in choose
+	choosing    chan struct{} // serializes the probe in chooseGuard
 	probePrefix string        // name prefix of the test objects that guards are probed with
 
 	leftMarker atomic.Bool // the last deletion only hid its object
