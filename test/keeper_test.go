@@ -86,7 +86,7 @@ func TestReloadRefusesAMissingSnapshot(t *testing.T) {
 	path := filepath.Join(m.Home, "config.toml")
 	files.Write(t, path, files.Read(t, path)+"\n[bootstrap]\nsnapshot = \"misspelled.bin\"\n")
 	code, out := command(t, "reload", "--home", m.Home)
-	if code != 1 || !strings.Contains(out, "would keep the node stopped") {
+	if code != 1 || !strings.Contains(out, "would prevent the node from starting") {
 		t.Errorf("got exit code %d and %q, want a refusal because of the snapshot", code, out)
 	}
 	if restarted := box.RestartedNodes(nodes, b.NodePIDs()); len(restarted) > 0 || m.PID() != manager {

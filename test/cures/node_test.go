@@ -165,7 +165,7 @@ func aHistoryWithoutState(c *cluster) {
 	c.up()
 	snapshot := c.snapshotOf(c.last)
 	c.whileStopped(c.last, func() { c.run("rm -r node/data/state") })
-	c.alert("snapshot_needed", "name one that does, or none")
+	c.alert("snapshot_needed", "configure one that does, or remove it")
 	c.write(c.last, "bootstrap.genesis", "")
 	a := c.alert("snapshot_needed", "put one into")
 	c.run("cp " + snapshot + " " + a.says(`put one into (\S+),`))

@@ -10,7 +10,7 @@ const (
 var _ = register(
 	mutant{
 		name: "attach: the stop command's return is the node's end", guard: oldNodeEnded, file: "attach/stopold.go",
-		edits: []string{"if len(old) == 0 {\n\t\treturn \"\"", "if len(old) == 0 || e.stop.over() {\n\t\treturn \"\""},
+		edits: []string{"if len(old) == 0 {\n\t\treturn \"\"", "if len(old) == 0 || e.stop.finished() {\n\t\treturn \"\""},
 		pkg:   "attach", by: []string{"TestAttachThenDetach", "TestAttachRollsBack"},
 		world: "a script that gives up or does nothing is believed",
 	},
@@ -28,13 +28,13 @@ var _ = register(
 	},
 	mutant{
 		name: "detach: a node on other data is overlooked", guard: oldNodeEnded, file: "attach/oldnode.go",
-		edits: []string{"if r.stray(&n) &&", "if false &&"},
+		edits: []string{"if r.isStray(&n) &&", "if false &&"},
 		pkg:   "attach", by: []string{"TestDetachRollsBack"},
 		world: "the failure is blamed on a node that did not start, while one with the key runs",
 	},
 	mutant{
 		name: "detach: the record says whether to yield", guard: yieldFirst, file: "attach/toold.go",
-		edits: []string{"if m.signs {\n\t\tif err := m.ensureYield", "if m.signs && r.Step != Stopping {\n\t\tif err := m.ensureYield"},
+		edits: []string{"if m.oldSigns {\n\t\tif err := m.ensureYield", "if m.oldSigns && r.Step != Stopping {\n\t\tif err := m.ensureYield"},
 		pkg:   "attach", by: []string{"TestDetachAfterTakeoverByHand"},
 		world: "after an interrupted attach and a takeover by hand, the old node signs beside the other members",
 	},
@@ -106,7 +106,7 @@ var _ = register(
 	},
 	mutant{
 		name: "attach: the data is not reserved", guard: sparesTheOld, file: "node/data_in_use.go",
-		edits: []string{"return l.reserved()", "return nil"},
+		edits: []string{"return l.reservationError()", "return nil"},
 		pkg:   "node", by: []string{"TestReservation"},
 		world: "a stop script that kills by name hits the manager's nodeos",
 	},

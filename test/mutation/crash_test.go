@@ -17,7 +17,7 @@ var _ = register(mutant{
 	world: "an upgrade reports success while its first node keeps crashing",
 }, mutant{
 	name: "rollout: repeats what damaged a node", guard: provenChange,
-	file: "cluster/control/operations/rollout.go", edits: []string{"(didHarm(o) ||", "(false && didHarm(o) ||"},
+	file: "cluster/control/operations/rollout.go", edits: []string{"(harmedNode(o) ||", "(false && harmedNode(o) ||"},
 	pkg: "cluster/control/operations", by: []string{"TestPlanRollout"},
 	world: "each restore is followed by the rollout that made it necessary",
 }, mutant{

@@ -95,7 +95,7 @@ var _ = register(
 		"case in.hasSuccessor && in.gate.SignerFailed", "case false && in.gate.SignerFailed", "TestAnEarlyRelease",
 		"a dead signer costs more slots, and a slow one loses some for ever"),
 	inControl(earlyRelease, "holder: bears a frozen node", "lease_release.go",
-		"case in.hasSuccessor && hangs(in):", "case false:", "TestAnEarlyRelease",
+		"case in.hasSuccessor && nodeHangs(in):", "case false:", "TestAnEarlyRelease",
 		"a frozen nodeos costs 5 or 6 slots"),
 	inControl(earlyRelease, "holder: blames its node for a late extension", "lease_release.go",
 		"if now > c.covered {", "if false {", "TestALateExtensionIsNotTheNodesFault",

@@ -9,7 +9,7 @@ const (
 var _ = register(
 	mutant{
 		name: "updater: starts the node with a brought key", guard: oneVoter, file: "manager/nodeupdate/start.go",
-		edits: []string{"u.permitted().build(", "u.adopted.build("},
+		edits: []string{"u.permittedConfig().build(", "u.adopted.build("},
 		pkg:   "manager/nodeupdate", by: []string{"TestWhichKeysANodeStartsWith"},
 		world: "a new member votes beside the old producer, with the same key",
 	},

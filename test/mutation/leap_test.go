@@ -13,7 +13,7 @@ func leapMutant(name, file, old, with, world string) mutant {
 const wrongSlot = "the gate records one slot and signs a block of another, which may be the next holder's"
 
 var _ = register(
-	leapMutant("an uncertain slot is signed", "decide.go", `case b.doubt != "":`, "case false:", wrongSlot),
+	leapMutant("an uncertain slot is signed", "decide.go", `case b.uncertainReason != "":`, "case false:", wrongSlot),
 	leapMutant("the head's time is ignored", "leap.go", "max(chain.SlotAt(from), l.head.Slot) + 1", "chain.SlotAt(from) + 1",
 		"with full blocks the holder signs up to 12 slots beyond its lease"),
 	leapMutant("the head's number is not checked", "leap.go", "l.head.Num == 0 || l.head.Num+1 != num", "l.head.Num == 0", wrongSlot),
@@ -28,7 +28,7 @@ var _ = register(
 	leapMutant("any thread and function may report the head", "leap.go", `ok && writtenBy("info ", producerFile, report.method)`, "ok",
 		"a stranger's text at the start of a message chooses the slot"),
 	leapMutant("the head outlasts a garbled line", "pipe.go", "r.leap.forgetHead()", "", wrongSlot),
-	leapMutant("an answer from before a fork switch counts", "leap.go", "l.breaks == breaks &&", "l.breaks >= breaks &&", wrongSlot),
+	leapMutant("an answer from before a fork switch counts", "leap.go", "l.headResets == headResets &&", "l.headResets >= headResets &&", wrongSlot),
 	leapMutant("any version is read as Leap 5", "leap.go", " && leapVersion.MatchString(message)", "",
 		"the slot of a nodeos that chooses it differently is guessed"),
 	leapMutant("an old answer replaces the head", "leap.go", " && head.Num > l.head.Num", "", "a slow get_info costs a slot"),

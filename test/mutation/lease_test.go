@@ -70,13 +70,13 @@ var leaseMutants = []mutant{
 	},
 	{
 		name: "grant, transfer: slots that were given away", guard: rangeCheck, file: "fsm/lease.go",
-		edits: []string{"return s.mayReach(last)", "return nil"},
+		edits: []string{"return s.checkNotYielded(last)", "return nil"},
 		pkg:   "fsm/model", by: []string{"TestNoSlotIsSignedTwice", "TestRandomWalks"},
 		world: "a failover, or a leader that does not know it yet, grants slots that a node outside of the cluster signs",
 	},
 	{
 		name: "extend: into slots that were given away", guard: rangeCheck, file: "fsm/lease.go",
-		edits: []string{"if err := s.mayReach(c.Last); err != nil {", "if err := error(nil); err != nil {"},
+		edits: []string{"if err := s.checkNotYielded(c.Last); err != nil {", "if err := error(nil); err != nil {"},
 		pkg:   "fsm/model", by: []string{"TestNoSlotIsSignedTwice"},
 		world: "a holder that has not heard of it goes on beside the node outside of the cluster",
 	},

@@ -16,7 +16,7 @@ var _ = register(
 	},
 	mutant{
 		name: "member: forgets an outside block before the round is over", guard: outsideWait, file: "cluster/control/lease_outside_producer.go",
-		edits: []string{"until := b.block.Slot + roundOf(n.Schedule) + countDelaySlots", "until := b.block.Slot + countDelaySlots"},
+		edits: []string{"until := b.block.Slot + roundSlots(n.Schedule) + countDelaySlots", "until := b.block.Slot + countDelaySlots"},
 		pkg:   "cluster/control", by: []string{"TestReportOfAnOutsideProducer"},
 		world: "the gap between two windows of the old producer is taken for its end",
 	},

@@ -17,7 +17,7 @@ var _ = register(
 	},
 	mutant{
 		name: "old group: resumes after any outage", guard: recoveryFence, file: "cluster/control/lease.go",
-		edits: []string{`doubt != "" && !in.takeOver {`, `doubt != "" && false {`},
+		edits: []string{`superseded != "" && !in.takeOver {`, `superseded != "" && false {`},
 		pkg:   "test/sim", by: []string{"TestOneSideSignsAfterARecovery"},
 		world: "lost members that start in the same gap as the survivor sign beside it",
 	},
@@ -29,7 +29,7 @@ var _ = register(
 	},
 	mutant{
 		name: "survivor: does not wait for the old group", guard: recoveryFence, file: "cluster/control/lease_recovery_fence.go",
-		edits: []string{"s.Lease.Last + resumeSlots + roundOf", "s.Lease.Last + roundOf"},
+		edits: []string{"s.Lease.Last + resumeSlots + roundSlots", "s.Lease.Last + roundSlots"},
 		pkg:   "cluster/control", by: []string{"TestSurvivorWaits"},
 		world: "lost members that are back within their time limit sign beside the survivor",
 	},

@@ -53,19 +53,19 @@ var _ = register(
 	},
 	mutant{
 		name: "holder: prevents the pause without the others' votes", guard: votePause, file: "cluster/control/production_vote_timeout.go",
-		edits: []string{"n.ownLate(in.now) && n.othersVote(in.now) &&", "n.ownLate(in.now) &&"},
+		edits: []string{"n.ownVoteIsLate(in.now) && n.othersAreVoting(in.now) &&", "n.ownVoteIsLate(in.now) &&"},
 		pkg:   "cluster/control", by: []string{"TestPlanVoteTimeout"},
 		world: "as above: nodeos never gets to pause itself",
 	},
 	mutant{
 		name: "votes: an older record is accepted", guard: recordOfVote, file: "manager/nodeupdate/votes.go",
-		edits: []string{"!old.Unread && last[key] >= old.Slot {", "!old.Unread && last[key] > 0 {"},
+		edits: []string{"!old.NotFound && last[key] >= old.Slot {", "!old.NotFound && last[key] > 0 {"},
 		pkg:   "manager/nodeupdate", by: []string{"TestVotes"},
 		world: "a node that was restored from a disk image votes against itself",
 	},
 	mutant{
 		name: "votes: the node starts anyway", guard: recordOfVote, file: "manager/nodeupdate/votes.go",
-		edits: []string{"reason, _ := u.votes.lost(layout, keys)\n\tif", "reason := \"\"\n\tif"},
+		edits: []string{"reason, _ := u.votes.lostReason(layout, keys)\n\tif", "reason := \"\"\n\tif"},
 		pkg:   "manager/nodeupdate", by: []string{"TestANodeWithoutItsVotes"},
 		world: "a node without safety.dat makes a new one, and may vote against itself",
 	},
