@@ -63,10 +63,32 @@ func behindStateReason(s *fsm.State, id string, r health.Report, now chain.Slot)
 func missingBlocks(s *fsm.State, head chain.Block) int64 {
 	last, b := int64(lastSignedSlot(s)), s.LastBlock
 	slots := last - int64(head.Slot)
-	if b.Num == 0 || b.Slot <= head.Slot {
+	if b.Slot <= head.Slot { // the last holder signed nothing, or did not release its lease
+		if blocks, known := countedSince(s, head.Slot); known {
+			return min(slots, blocks)
+		}
+		return slots
+	}
+	if b.Num == 0 {
 		return slots
 	}
 	return min(slots, max(int64(b.Num)-int64(head.Num), 0)+last-int64(b.Slot))
+}
+
+// countedSince returns the maximum number of blocks in our signed windows after a slot. That is the chain's growth only
+// if nobody else produces, and the stored windows reach back to the slot.
+func countedSince(s *fsm.State, slot chain.Slot) (blocks int64, known bool) {
+	r := s.Round
+	shared := slices.ContainsFunc(r.Schedule, func(producer string) bool { return !s.Cluster.Ours(producer) })
+	if shared || len(r.Schedule) == 0 || len(r.Windows) == 0 || r.Windows[0].First > slot {
+		return 0, false
+	}
+	for _, w := range r.Windows {
+		if w.Signed > 0 && w.First.WindowLast() > slot {
+			blocks += int64(chain.WindowSlots - w.Missed) // a slot that nobody saw may hold a block
+		}
+	}
+	return blocks, true
 }
 
 func forkedReason(s *fsm.State) string {

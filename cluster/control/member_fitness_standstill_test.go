@@ -24,6 +24,23 @@ func TestAStandstillDoesNotCountAsLostBlocks(t *testing.T) {
 	window := func(first chain.Slot) func(*scene) {
 		return func(c *scene) { c.s.Round.Windows = []fsm.Window{{First: first, Due: 12, Signed: 1}} }
 	}
+	// All slots are ours. The head's window was counted, and so were n windows from the slot 1296 on.
+	counted := func(n, blocks int) func(*scene) {
+		return func(c *scene) {
+			c.s.Cluster.Producers, c.s.Round.Schedule = []string{"ours"}, []string{"ours"}
+			c.s.LastBlock, c.s.Round.Windows = chain.Block{}, []fsm.Window{{First: 96, Due: 12, Signed: 5, Missed: 7}}
+			for i := range n {
+				c.s.Round.Windows = append(c.s.Round.Windows,
+					fsm.Window{First: chain.Slot(1296 + 12*i), Due: 12, Signed: blocks, Missed: 12 - blocks})
+			}
+		}
+	}
+	crashed := func(c *scene) {
+		c.s.LastBlock, c.s.Lease.Released, c.s.Lease.Last = chain.Block{Slot: 50, Num: 50}, false, 1400
+	}
+	sharedSchedule := func(c *scene) { c.s.Round.Schedule = []string{"ours", "other"} }
+	noSchedule := func(c *scene) { c.s.Round.Schedule = nil }
+	headUncounted := func(c *scene) { c.s.Round.Windows = c.s.Round.Windows[1:] }
 	base := all(onlyMemberA, atSlot(1700), headOf("a", 100), finalAt(98), leaseReleased, func(c *scene) {
 		c.s.Lease.Last = 1699
 	})
@@ -39,6 +56,14 @@ func TestAStandstillDoesNotCountAsLostBlocks(t *testing.T) {
 			c.s.LastBlock = chain.Block{Slot: 99, Num: 99}
 			window(1296)(c)
 		}, "behind what we signed"},
+
+		"the next lease signed nothing":  {counted(1, 1), "grant to a"},
+		"the holder crashed":             {all(counted(1, 1), crashed), "grant to a"},
+		"the windows hold too many":      {counted(31, 12), "behind what we signed"},
+		"others may have produced":       {all(counted(1, 1), sharedSchedule), "behind what we signed"},
+		"the schedule is unknown":        {all(counted(1, 1), noSchedule), "behind what we signed"},
+		"the windows begin too late":     {all(counted(1, 1), headUncounted), "behind what we signed"},
+		"the window holds a final block": {all(counted(1, 1), finalAt(101)), "behind our last final block"},
 	}.check(t, base, grantOrReason)
 }
 
