@@ -54,7 +54,7 @@ func (r Rehearsal) config(ctx context.Context, keys []string, stateHistory bool)
 		return nil, "", err
 	}
 	built, err := node.Build(node.Settings{
-		Template: string(text), HTTP: address, P2P: ports.take(ctx), Extra: extra,
+		Template: string(text), HTTP: address, P2P: ports.take(ctx), Extra: extra, AgentName: "trial",
 		Producers: r.Producers, Keys: keys, Socket: "/nonexistent/gate.sock", // it stays paused
 	})
 	if ports.err != nil {

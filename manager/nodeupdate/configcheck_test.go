@@ -81,6 +81,45 @@ func TestStageTriesTheConfiguration(t *testing.T) {
 	}
 }
 
+func TestTheTrialIsWhatTheNodeWouldRun(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		conf    configuration
+		reader  bool
+		key     string
+		lines   int // with that key
+		skipped bool
+	}{
+		"a producer":    {key: "producer-name", lines: 1},
+		"a reader":      {reader: true, key: "producer-name"},
+		"two names":     {conf: configuration{Template: "agent-name = a\nagent-name = b"}, key: "agent-name", lines: 1},
+		"stock plugin":  {conf: configuration{Template: "plugin = eosio::http_plugin"}, key: "producer-name", lines: 1},
+		"custom plugin": {conf: configuration{Overlay: "plugin = eosio::net_plugin,eosio::sql_plugin"}, skipped: true},
+		"one in args":   {conf: configuration{Args: []string{"--plugin", "eosio::sql_plugin"}}, skipped: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRig(t)
+			seen := filepath.Join(t.TempDir(), "seen")
+			r.VersionFolder("v1.2.2", `cat "$2/config.ini" > `+seen, "")
+			o := r.options()
+			o.Settings.Producers = []string{"bp"}
+			if c.reader {
+				r.Cfg.Manager.Reader, o.Settings.DeepMind = true, &node.DeepMind{File: os.DevNull}
+			}
+			u := noderig.Must[*Updater](t)(Open(r.Cfg, o))
+			note, err := u.checkConfig(t.Context(), noderig.Must[version](t)(u.version("v1.2.2")), c.conf)
+			text, unseen := os.ReadFile(seen)
+			if err != nil || (unseen != nil) != c.skipped || strings.Contains(note, "sql_plugin") != c.skipped {
+				t.Fatalf("got %q, %v and the config.ini %q, want a skipped trial: %t", note, err, text, c.skipped)
+			}
+			if got := strings.Count(string(text), "\n"+c.key+" ="); got != c.lines {
+				t.Errorf("got %d lines of %s, want %d", got, c.key, c.lines)
+			}
+		})
+	}
+}
+
 func TestTheTrialHasNothingOfTheNode(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
