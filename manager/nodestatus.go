@@ -69,8 +69,9 @@ func (m *manager) checkProgram(s *status.Snapshot, alerts *status.Alerts) {
 	alert := alerts.Add(alertProgramReplaced, "the nodeos of %s was replaced while it runs", s.Self).
 		Detail(detail, cmp.Or(path, m.local.Supervisor.Status().Path)).
 		Member(s.Self).Shared()
-	if differs && m.local.update.Stability().Refusal != "" {
-		alert.Detail("; that program has failed its check, so first install the previous one")
+	if refusal := m.local.update.Stability().Refusal; differs && refusal != "" {
+		alert.Detail("; that program has failed its check, so first install the previous one, or correct this: %s",
+			refusal)
 	}
 	failed := func(id string) bool {
 		t := s.State.Homes[id].Trial

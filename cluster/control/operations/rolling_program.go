@@ -24,7 +24,7 @@ func (p *rollPlan) afterProgramChecks() decision {
 			return p.waitBecause("%s is checking its new nodeos binary", id)
 		case reported.CheckedFor == p.op.ID && reported.Refusal != "":
 			return p.finish(fsm.Failed,
-				"no node was stopped; restore the previous nodeos binary on "+id+": "+reported.Refusal)
+				"no node was stopped; restore the previous nodeos binary on "+id+", or correct this: "+reported.Refusal)
 		}
 	}
 	return p.next()
