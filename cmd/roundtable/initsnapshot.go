@@ -26,12 +26,13 @@ import (
 type startLog struct {
 	started    string
 	next       int64
-	defect     string       // why the manager cannot use the snapshot source
+	defect     string       // why the manager cannot use the source
+	defectHint string       // may be empty
 	otherChain map[int]bool // keyed by nodeos connection number; 0 if a line has none
 }
 
 var (
-	defectField      = regexp.MustCompile(`(?:^| )` + firststart.DefectKey + `=("(?:[^"\\]|\\.)*")`)
+	quotedField      = regexp.MustCompile(`(\w+)=("(?:[^"\\]|\\.)*")`)
 	connectionNumber = regexp.MustCompile(`" - (\d+) |closing connection (\d+)`)
 )
 
@@ -58,8 +59,12 @@ func (l *startLog) follow(ctx context.Context, cl *client.Client, self wire.Memb
 
 func (l *startLog) parseLine(line wire.LogLine) {
 	if line.Source != wire.SourceNodeos {
-		if m := defectField.FindStringSubmatch(line.Fields); m != nil {
-			l.defect, _ = strconv.Unquote(m[1])
+		fields := map[string]string{}
+		for _, m := range quotedField.FindAllStringSubmatch(line.Fields, -1) {
+			fields[m[1]], _ = strconv.Unquote(m[2])
+		}
+		if defect := fields[firststart.DefectKey]; defect != "" || line.Message == firststart.FetchingMessage {
+			l.defect, l.defectHint = defect, fields[firststart.DefectHintKey]
 		}
 		return
 	}
@@ -103,7 +108,7 @@ func snapshotObstacle(ctx context.Context, c *config.Config, o wire.Overview, se
 	const fix = "pass a complete snapshot of your chain to --snapshot"
 	switch {
 	case self.Node == "stopped" && log.defect != "":
-		return &obstacle{"its snapshot cannot be used: " + log.defect, fix, 0}
+		return &obstacle{"its snapshot cannot be used: " + log.defect, cmp.Or(log.defectHint, fix), 0}
 	case self.Node == "failed" && strings.Contains(self.Reason, string(node.CauseBadSnapshot)):
 		return &obstacle{self.Reason, fix + "; Leap cannot load a snapshot made by Spring", definiteMisconfigTimeout}
 	case onDifferentChain(ctx, c, o, self):

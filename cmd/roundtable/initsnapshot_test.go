@@ -29,6 +29,7 @@ func TestInitGivesUpOnAWrongSnapshotOnly(t *testing.T) {
 		return lines
 	}
 	defect := []wire.LogLine{{Source: wire.SourceManager, Fields: `part=backup defect="it is cut off" again=2s`}}
+	fetching := wire.LogLine{Source: wire.SourceManager, Message: "fetching the node's initial data"}
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"chain_id":"%064d","head_block_num":1,"head_block_id":"%064d",`+
 			`"head_block_time":"2026-01-01T00:00:00.000","last_irreversible_block_id":"%064d"}`, 1, 1, 1)
@@ -47,6 +48,8 @@ func TestInitGivesUpOnAWrongSnapshotOnly(t *testing.T) {
 		"slow peers":               {node: "running", peers: 2, want: waits},
 		"a stranger calls":         {node: "running", peers: 1, lines: refusals(2, 3), want: waits},
 		"a defect":                 {node: "stopped", lines: defect, want: 0},
+		"a download after it":      {node: "stopped", lines: []wire.LogLine{defect[0], fetching}, want: waits},
+		"the defect again":         {node: "stopped", lines: []wire.LogLine{defect[0], fetching, defect[0]}, want: 0},
 		"a download":               {node: "stopped", want: waits},
 		"nodeos cannot load it":    {node: "failed", reason: "bad_snapshot (code 254)", want: definiteMisconfigTimeout},
 		"not the cluster's chain":  {node: "running", cluster: 2, want: 0},
@@ -75,12 +78,51 @@ func TestInitGivesUpOnAWrongSnapshotOnly(t *testing.T) {
 	}
 }
 
-func TestDoctorKnowsWhichSnapshotsANodeCanLoad(t *testing.T) {
-	snapshot := func(version uint32) string {
-		le, name := binary.LittleEndian, "eosio::chain::chain_snapshot_header\x00"
-		b := le.AppendUint64(le.AppendUint64([]byte(snapshotfile.Magic+"\x01\x00\x00\x00"), uint64(12+len(name))), 1)
-		return string(le.AppendUint64(le.AppendUint32(append(b, name...), version), 1<<64-1))
+func TestInitShowsTheHintOfADefect(t *testing.T) {
+	var log startLog
+	for _, tc := range []struct{ fields, want string }{
+		{`defect="it is a web page" defect_hint="use the direct link" again=2s`, "use the direct link"},
+		{`defect="it is cut off" defect_hint="" again=2s`, "take a complete snapshot"},
+	} {
+		log.note(wire.LogLine{Source: wire.SourceManager, Fields: tc.fields})
+		got := wrongSnapshot(t.Context(), &config.Config{}, wire.Overview{}, wire.Member{Node: "stopped"}, &log)
+		if !strings.Contains(fmt.Sprint(got), tc.want) {
+			t.Errorf("%s: got %v, want the hint %q", tc.fields, got, tc.want)
+		}
 	}
+}
+
+func emptySnapshot(version uint32) string {
+	le, name := binary.LittleEndian, "eosio::chain::chain_snapshot_header\x00"
+	b := le.AppendUint64(le.AppendUint64([]byte(snapshotfile.Magic+"\x01\x00\x00\x00"), uint64(12+len(name))), 1)
+	return string(le.AppendUint64(le.AppendUint32(append(b, name...), version), 1<<64-1))
+}
+
+func TestALocalSnapshotDoesNotHoldBackAReload(t *testing.T) {
+	p := newPatient(t)
+	given := p.write("latest.bin", emptySnapshot(8))
+	p.add(`snapshot = "` + given + `"`)
+	c, err := config.Load(filepath.Join(p.home, "config.toml"), nil, nil)
+	must(t, err)
+	if !doctor.MayReplaceData(c) {
+		t.Error("with a new bootstrap.snapshot: got false, want true")
+	}
+	must(t, os.Remove(given))
+	local := filepath.Join(c.Node.DataDir, "snapshots", fmt.Sprintf("snapshot-%08x%056d.bin", 100, 0))
+	record := filepath.Join(p.home, "backup", "bootstrap.json")
+	applied := `{"applied":["chain snapshot ` + given + `"]}`
+	for path, text := range map[string]string{local: emptySnapshot(8), record: applied} {
+		must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		writeFile(t, path, text)
+	}
+	p.expect(doctor.OK, "chain data", local)
+	if doctor.MayReplaceData(c) {
+		t.Error("with an applied bootstrap.snapshot and a local snapshot: got true, want false")
+	}
+}
+
+func TestDoctorKnowsWhichSnapshotsANodeCanLoad(t *testing.T) {
+	snapshot := emptySnapshot
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
 	_, err := w.Write([]byte(snapshot(8)))

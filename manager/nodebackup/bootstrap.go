@@ -213,8 +213,8 @@ func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 		s.blockStart("its initial data could not be installed: %s", text)
 		log := s.log
 		if defect, found := errors.AsType[defectError](err); found {
-			message, _ := hint.Split(defect)
-			log = log.With(firststart.DefectKey, message)
+			message, advice := hint.Split(defect)
+			log = log.With(firststart.DefectKey, message, firststart.DefectHintKey, advice)
 		}
 		log.Error("the node is not started: what it is to begin with could not be put in place",
 			logkey.Text, "cannot install the node's initial data", logkey.Err, err,

@@ -13,6 +13,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/download"
+	"roundtable/internal/feature/firststart"
 	"roundtable/internal/feature/source"
 	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -121,7 +122,7 @@ func (u *unpacker) progress(name string) func(done, size int64, text string) {
 	return func(done, size int64, text string) {
 		if now := u.now(); text != reported || now.Sub(last) > time.Minute {
 			last, reported = now, text
-			u.log.Info("fetching the node's initial data", "from", name, "step", text,
+			u.log.Info(firststart.FetchingMessage, "from", name, "step", text,
 				"done", meter.FormatSize(done), "of", meter.FormatSize(size))
 		}
 	}

@@ -23,6 +23,7 @@ import (
 type Origin struct {
 	Text    string   // such as "the chain snapshot FILE"
 	File    string   // the source, if it is a local file; *** if that file is missing
+	Own     bool     // File is a snapshot that the node already has, so nothing is installed
 	Unseen  bool     // the source cannot be checked before the node starts
 	Genesis string   // the genesis file, if the node starts a chain from it
 	Dirty   bool     // the existing state was not closed cleanly
@@ -56,7 +57,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	case from == startplan.Named:
 		o.Text, o.Unseen = "the "+sourceLabel(b), true
 	case from == startplan.LocalSnapshot:
-		o.Text, o.File = fromSnapshotFile+plan.Snapshot.Path, plan.Snapshot.Path
+		o.Text, o.File, o.Own = fromSnapshotFile+plan.Snapshot.Path, plan.Snapshot.Path, true
 	case !data.Memory && !facts.Initial.New && !facts.WritesHistory && from != startplan.Replay && v.mayRestore():
 		o.Text, o.Unseen = "the newest backup or source in the configuration", true
 	case !data.Memory && !data.Empty() && from == startplan.Nothing && v.mustWait(plan):

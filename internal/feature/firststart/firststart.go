@@ -26,9 +26,12 @@ const (
 	JoinedFile = "joined.json" // the cluster's response, because an invitation works only once
 )
 
-// DefectKey is the field of a manager's log line that says why the content of its node's source is unusable. init reads
-// it, because unlike other bootstrap failures, this one does not go away with time.
-const DefectKey = "defect"
+// The parts of a manager's log that init reads, because waiting rarely cures a source with unusable content.
+const (
+	DefectKey       = "defect"                           // the field that says what is wrong with the content
+	DefectHintKey   = "defect_hint"                      // the field that says what to do; may be empty
+	FetchingMessage = "fetching the node's initial data" // a new attempt, which makes an earlier defect obsolete
+)
 
 // Pending reports whether a home is known never to have been ready.
 func Pending(home string) bool {

@@ -8,5 +8,5 @@ func MayReplaceData(c *config.Config) bool {
 		return false
 	}
 	_, origin, err := previewBootstrap(c)
-	return err != nil || origin.Unseen || origin.File != ""
+	return err != nil || origin.Unseen || origin.File != "" && !origin.Own
 }
