@@ -101,7 +101,7 @@ func customPlugin(trial attach.Rehearsal) string {
 			continue
 		}
 		for name := range strings.FieldsSeq(strings.ReplaceAll(s.Value, ",", " ")) {
-			if !slices.ContainsFunc(stockPlugins, func(stock string) bool { return name == "eosio::"+stock+"_plugin" }) {
+			if !slices.ContainsFunc(stockPlugins, func(p string) bool { return name == "eosio::"+p+"_plugin" }) {
 				return name
 			}
 		}
