@@ -33,7 +33,7 @@ func TestEveryKeyHasAClass(t *testing.T) {
 			"backup.repository backup.parallel backup.step_limit backup.scratch backup.keep_old backup.pre_hook backup.post_hook backup.hook_timeout " +
 			"backup.volume_driver backup.trial_limit backup.snapshot_timeout backup.repositories " +
 			"bootstrap.backup bootstrap.snapshot bootstrap.latest bootstrap.archive bootstrap.sha256 bootstrap.script bootstrap.genesis tls.hosts " +
-			"notify.on_event notify.hook_timeout notify.webhook_file notify.format notify.severity notify.history notify.heartbeat_file notify.heartbeat_interval public_api.paths public_api.members public_api.allow_origin public_api.allow_headers public_api.allow_credentials public_api.max_age public_api.max_body public_api.max_connections public_api.timeout public_api.cache " +
+			"notify.on_event notify.hook_timeout notify.webhook_file notify.format notify.severity notify.repeat notify.history notify.heartbeat_file notify.heartbeat_interval public_api.paths public_api.members public_api.allow_origin public_api.allow_headers public_api.allow_credentials public_api.max_age public_api.max_body public_api.max_connections public_api.timeout public_api.cache " +
 			"reader.env_file reader.auth reader.chain_name reader.stop_block reader.one_blocks reader.prune_one_blocks " +
 			"reader.max_backlog reader.max_streams reader.max_replay",
 		AtNode: "node.path node.args node.config_template node.peers node.env node.config_map node.config_map_key",

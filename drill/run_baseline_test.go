@@ -41,7 +41,7 @@ func TestBaselineRefusals(t *testing.T) {
 	if err := os.WriteFile(program, nil, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for kind, want := range map[string]string{"haproxy": "leader and keepalived", LeaderSigns: "make build", Keepalived: "network namespaces"} {
+	for kind, want := range map[string]string{"haproxy": "leader or keepalived", LeaderSigns: "make build", Keepalived: "network namespaces"} {
 		_, err := NewSandbox(Options{Dir: filepath.Join(dir, kind), Roundtable: program, Nodeos: program, Baseline: kind})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v does not speak of %q", kind, err, want)

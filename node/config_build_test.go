@@ -106,7 +106,7 @@ func TestBuildRefuses(t *testing.T) {
 		"our port elsewhere":     {func(s *Settings) { s.Template += "http-category-address = chain_ro,0.0.0.0:18801\n" }, "http-category-address", "node.http"},
 		"a port, two hosts": {func(s *Settings) {
 			s.Template += "http-category-address = chain_ro,a:1\nhttp-category-address = chain_rw,b:1\n"
-		}, "http-category-address", "port of a:1"},
+		}, "http-category-address", "same port as a:1"},
 		"unknown category": {func(s *Settings) { s.Template += "http-category-address = chain,127.0.0.1:8889\n" },
 			"http-category-address", "API category"},
 		"category, no plugin":    {func(s *Settings) { s.Template += "http-category-address = trace_api,127.0.0.1:8889\n" }, "http-category-address", "eosio::trace_api_plugin"},
@@ -127,7 +127,7 @@ func TestBuildRefuses(t *testing.T) {
 		"no key":               {func(s *Settings) { s.Keys = nil }, "signature-provider", "[signer]"},
 		"pause without key":    {func(s *Settings) { s.Fence = FencePause }, "signature-provider", "KEY"},
 		"unknown fence":        {func(s *Settings) { s.Fence = "wish" }, "fence", "gate or pause"},
-		"endless signer":       {func(s *Settings) { s.SignerMillis = -1 }, "keosd-provider-timeout", "hang"},
+		"endless signer":       {func(s *Settings) { s.SignerMillis = -1 }, "keosd-provider-timeout", "blocks"},
 		"unknown producer":     {func(s *Settings) { s.Producers = nil; s.Template += "producer-name = x\n" }, "producer-name", "node.producers"},
 		"bls by keosd":         {func(s *Settings) { s.Template += "signature-provider = PUB_BLS_x=KEOSD:unix:///x\n" }, "signature-provider", "BLS"},
 		"an API node's option": {func(s *Settings) { s.Template += "read-only-threads = 4\n" }, "read-only-threads", "not allowed on a producer"},

@@ -53,7 +53,7 @@ func TestStrangersChains(t *testing.T) {
 		"a member":          {[]*x509.Certificate{member}, ""},
 		"with its CA":       {[]*x509.Certificate{member, root}, ""},
 		"signed in between": {[]*x509.Certificate{sign(template("m2", false), between, other.Public(), other), between, root}, "unknown authority"},
-		"a long chain":      {append([]*x509.Certificate{member}, make([]*x509.Certificate, maxChain)...), "a chain of 9"},
+		"a long chain":      {append([]*x509.Certificate{member}, make([]*x509.Certificate, maxChain)...), "has 9 certificates"},
 		"RSA":               {[]*x509.Certificate{sign(template("m2", false), root, &rsa.PublicKey{N: modulus, E: 65537}, key)}, "P-256"},
 		"P-384":             {[]*x509.Certificate{sign(template("m2", false), root, p384.Public(), key)}, "P-256"},
 		"a large one":       {[]*x509.Certificate{sign(large, root, other.Public(), key)}, "at most 8192"},

@@ -78,7 +78,7 @@ func TestRecover(t *testing.T) {
 	refuses("nobody named", 1, "the members are m1, m2, m3")
 	refuses("a stranger named", 1, "no such member: m9", "--lost", "m1,m2,m9")
 	refuses("itself named", 1, "it is the survivor", "--lost", "m1,m2,m3")
-	refuses("one not named", 1, "what about m1", "--lost", "m2", "--confirm-off", "m2")
+	refuses("one not named", 1, "not listed as lost: m1", "--lost", "m2", "--confirm-off", "m2")
 	refuses("not confirmed, and no terminal to ask at", 2, "confirm that the nodes of m1, m2 are off", "--lost", "m1,m2")
 	refuses("half confirmed", 2, "confirm that the nodes of m2 are off", "--lost", "m1,m2", "--confirm-off", "m1")
 	refuses("only looked at", 0, "No lost member answers (m1, m2)", "--lost", "m1,m2", "--look")

@@ -26,7 +26,7 @@ var safeHints = map[string]string{ // a pattern of the whole command, by reason
 	"it only reads": `roundtable (status|lease|members( add --help)?|raft --all|round|doctor|config check|` +
 		`config get overlay|history( --kind \w+)?|logs MEMBER --level error|cluster-version|operations %\w|` +
 		`(backup|job|token) list|(backup|job|plan) show %s|reader status)`,
-	"it touches no node and no lease": `roundtable (notify test|certificate renew|members promote %s)|` +
+	"it touches no node and no lease": `roundtable (notify test|backup check|certificate renew|members promote %s)|` +
 		`cleos push action eosio regfinkey .*`,
 	"the cluster refuses or asks if no other node can cover": `roundtable (rollout( --wait)?|plan run %s|` +
 		`restart (%s|--rolling) --wait|backup verify |backup create --kind %s --repository %s --wait)`,

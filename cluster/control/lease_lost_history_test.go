@@ -19,8 +19,8 @@ func TestNoTakeoverOverlapsALostLease(t *testing.T) {
 		want   string // "": no wait
 	}{
 		{"an ordinary failover", holds(900), nil, ""},
-		{"b holds a later lease", holds(now + 1), nil, "member b signs"},
-		{"b's older program has signed", health.Report{Signed: chain.Block{Slot: now}}, nil, "member b signs"},
+		{"b holds a later lease", holds(now + 1), nil, "member b is signing"},
+		{"b's older program has signed", health.Report{Signed: chain.Block{Slot: now}}, nil, "member b is signing"},
 		{"b's later lease is over", holds(now - fsm.MaxLease - 1), nil, ""},
 		{"b's report is impossible", holds(2 * now), nil, ""},
 		{"b has given the slots back", holds(now + 1), func(s *fsm.State) { s.Lease.Released = true }, ""},

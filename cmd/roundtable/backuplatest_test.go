@@ -18,7 +18,7 @@ func TestLatestIsTheNewestGoodBackup(t *testing.T) {
 	f.answer("POST /cluster/backups/2/restore", http.StatusAccepted, wire.Started{Operation: "71"})
 	f.on("GET /cluster/members/b", wire.Member{ID: "b"})
 	line := strings.Fields("backup restore latest --member b --yes --server " + f.URL)
-	if code, _, errs := command(line...); code != exit.Failed || !strings.Contains(errs, "no good backup") {
+	if code, _, errs := command(line...); code != exit.Failed || !strings.Contains(errs, "no record of a good backup") {
 		t.Errorf("without a good backup: exit %d: %s", code, errs)
 	}
 	if out := mustRun(t, line...); !strings.Contains(out, "operation 71 started") {

@@ -51,7 +51,7 @@ func TestDoctorNamesMistakes(t *testing.T) {
 		"a lost raft log": {failed, "manager", "nobody to join", func(p *patient) {
 			must(p.t, os.Remove(filepath.Join(p.home, "found")))
 		}},
-		"another member's certificate": {failed, "certificate", `not of "m2"`, func(p *patient) { p.edit(`"m1"`, `"m2"`) }},
+		"another member's certificate": {failed, "certificate", `not "m2"`, func(p *patient) { p.edit(`"m1"`, `"m2"`) }},
 		"data copied as root": {failed, "permissions", "blocks.log", func(p *patient) {
 			file := p.write("node/data/blocks/blocks.log", "")
 			p.host.Access = func(path string, _ uint32) error { return map[string]error{file: syscall.EACCES}[path] }
@@ -83,7 +83,7 @@ func TestDoctorNamesMistakes(t *testing.T) {
 		"another instance's data": {failed, "instances", "also holds the data of", (*patient).twin},
 		"another instance's user": {warning, "instances", "can read its keys", (*patient).twin},
 		"another instance's name": {warning, "instances", "is also called", (*patient).twin},
-		"a full disk":             {failed, "disk space", "nodeos wants 100", func(p *patient) { p.free(50) }},
+		"a full disk":             {failed, "disk space", "nodeos requires 100", func(p *patient) { p.free(50) }},
 		"a slow disk":             {warning, "fsync", "median 25.0 ms", func(p *patient) { p.fsync(25 * time.Millisecond) }},
 		"hosts that stall": {warning, "stalls", "dedicated CPU", func(p *patient) {
 			p.run(func(o *wire.Overview) { o.Lease.Reserve = &wire.Reserve{Ms: new(int64(2000)), Stalls: 5000} })

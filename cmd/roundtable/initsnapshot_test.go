@@ -84,8 +84,8 @@ func TestInitShowsTheHintOfADefect(t *testing.T) {
 		{`defect="it is a web page" defect_hint="use the direct link" again=2s`, "use the direct link"},
 		{`defect="it is cut off" defect_hint="" again=2s`, "take a complete snapshot"},
 	} {
-		log.note(wire.LogLine{Source: wire.SourceManager, Fields: tc.fields})
-		got := wrongSnapshot(t.Context(), &config.Config{}, wire.Overview{}, wire.Member{Node: "stopped"}, &log)
+		log.parseLine(wire.LogLine{Source: wire.SourceManager, Fields: tc.fields})
+		got := snapshotObstacle(t.Context(), &config.Config{}, wire.Overview{}, wire.Member{Node: "stopped"}, &log)
 		if !strings.Contains(fmt.Sprint(got), tc.want) {
 			t.Errorf("%s: got %v, want the hint %q", tc.fields, got, tc.want)
 		}

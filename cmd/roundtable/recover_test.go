@@ -137,7 +137,7 @@ func TestRecoverWithoutATerminal(t *testing.T) {
 	}{
 		{[]string{"--home", home, "--lost", "m2,m3"}, exit.Usage, "add --confirm-off m2,m3"},
 		{[]string{"--home", home, "--lost", "m2,m3", "--confirm-off", "m2,m3,m4"}, exit.Usage, "which --lost does not"},
-		{[]string{"--home", home, "--lost", "m2"}, exit.Failed, "what about m3? Exactly one member can be the survivor"},
+		{[]string{"--home", home, "--lost", "m2"}, exit.Failed, "not listed as lost: m3. Exactly one member can be the survivor"},
 		{[]string{"--home", home, "--look"}, exit.OK, "lease        epoch 1 of m2"},
 		{[]string{"--home", t.TempDir(), "--lost", "m2"}, exit.Failed, "config.toml"},
 	} {

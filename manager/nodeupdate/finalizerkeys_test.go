@@ -45,7 +45,7 @@ func TestAnothersFinalizerKey(t *testing.T) {
 		h.checkDisk()
 	}
 	alarms := r.Alarms()
-	if v := h.View(); v.Offers != "" || len(alarms) != 1 || !strings.HasPrefix(alarms[0], "config m1: "+rejected) || !strings.Contains(alarms[0], blsKey+" is the finalizer key of m2") || strings.Contains(alarms[0], "PVT") {
+	if v := h.View(); v.Offers != "" || len(alarms) != 1 || !strings.HasPrefix(alarms[0], "config m1: "+rejectedPrefix) || !strings.Contains(alarms[0], blsKey+" is the finalizer key of m2") || strings.Contains(alarms[0], "PVT") {
 		t.Errorf("%+v, alarms %q", v, alarms)
 	}
 	if err := h.Become(t.Context(), "", own, quiet); !node.IsConfigError(err) { // there is no node to stop

@@ -34,6 +34,10 @@ func liveMessages(c *cluster) {
 	c.run("roundtable maintenance on m1") // a note
 	c.awaitOutput("cat received", "is in maintenance")
 	c.alert("notification_failed", "on_event")
+	c.set("notify.repeat", `"5s"`)
+	c.must(c.Freeze(c.last, drill.Node))
+	c.awaitOutput("cat received", `critical \(repeat\)`)
+	c.must(c.Thaw(c.last, drill.Node))
 }
 
 func livePublicAPI(c *cluster) {

@@ -46,8 +46,8 @@ var liveTable = map[string]liveRow{
 	"bootstrap": {"bootstrap", "backup snapshot latest archive sha256 script genesis", pair, liveBootstrap},
 	"TLS":       {"tls", "hosts", drill.Options{Managers: 1, Secure: true}, liveHosts},
 	"messages": {
-		"notify", "on_event hook_timeout webhook_file format severity history heartbeat_file heartbeat_interval", single,
-		liveMessages,
+		"notify", "on_event hook_timeout webhook_file format severity repeat history heartbeat_file heartbeat_interval",
+		single, liveMessages,
 	},
 	"the public API": {
 		"public_api", "paths members allow_origin allow_headers allow_credentials max_age max_body max_connections " +

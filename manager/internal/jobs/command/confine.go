@@ -133,8 +133,8 @@ func childCalls(p plan, files ruleset, release [2]int, pins *runtime.Pinner) ([]
 	return calls, nil
 }
 
-// pinned pins a value, including everything it points to, and returns its address.
-func pinned[T any](pins *runtime.Pinner, value *T) uintptr {
+// pinnedAddr pins a value, including everything it points to, and returns its address.
+func pinnedAddr[T any](pins *runtime.Pinner, value *T) uintptr {
 	pins.Pin(value)
 	return uintptr(unsafe.Pointer(value))
 }
