@@ -1,6 +1,9 @@
 package main
 
 import (
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -9,14 +12,17 @@ import (
 
 func TestInitComparesTheKeyFileWithTheChain(t *testing.T) {
 	p := newPatient(t)
-	p.edit(p.http, strings.TrimPrefix(p.chain.URL, "http://"))
+	// The fake chain's own port may equal another one in config.toml, which would make that invalid.
+	listener, err := net.Listen("tcp", p.http)
+	must(t, err)
+	node := &httptest.Server{Listener: listener, Config: &http.Server{Handler: p.chain.Config.Handler}}
+	node.Start()
+	defer node.Close()
 	right, wrong := p.key.Export()+"\n", newKey(t).Export()+"\n"
 	for name, keys := range map[string]string{"right": right, "both": wrong + right, "wrong": wrong} {
 		p.write("keys", keys)
-		_, err := loadConfig(p.home) // checkInstalledKey passes over an invalid file
-		must(t, err)
 		var warnings strings.Builder
-		err = checkInstalledKey(t.Context(), &console{err: &term.Printer{Writer: &warnings}}, p.home)
+		err := checkInstalledKey(t.Context(), &console{err: &term.Printer{Writer: &warnings}}, p.home)
 		if want := name == "wrong"; (err != nil) != want || warnings.Len() > 0 {
 			t.Errorf("%s: got %v and %q, want no warning, and an error: %t", name, err, &warnings, want)
 		}
