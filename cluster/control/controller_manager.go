@@ -23,8 +23,8 @@ type Config struct {
 	Cluster Cluster
 	Node    Node // nil for a witness
 	Gate    Gate // nil for a witness and for a reader
-	// Repositories returns the names of this member's backup repositories for its reports, and may be nil. It must not
-	// block.
+	// Repositories returns the names of this member's backup repositories for its reports. If nil, the member has
+	// none. It must not block.
 	Repositories func() []string
 	// ConfigOK returns health.Report.ConfigOK. The default is false. It must not block.
 	ConfigOK func() bool

@@ -82,7 +82,7 @@ func TestInitShowsTheHintOfADefect(t *testing.T) {
 	var log startLog
 	for _, tc := range []struct{ fields, want string }{
 		{`defect="it is a web page" defect_hint="use the direct link" again=2s`, "use the direct link"},
-		{`defect="it is cut off" defect_hint="" again=2s`, "take a complete snapshot"},
+		{`defect="it is cut off" defect_hint="" again=2s`, "pass a complete snapshot"},
 	} {
 		log.parseLine(wire.LogLine{Source: wire.SourceManager, Fields: tc.fields})
 		got := snapshotObstacle(t.Context(), &config.Config{}, wire.Overview{}, wire.Member{Node: "stopped"}, &log)

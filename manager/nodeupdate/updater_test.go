@@ -100,7 +100,7 @@ func TestAnotherConfigurationIsOffered(t *testing.T) {
 			}
 		}
 		list := r.Alarms()
-		if len(list) != rang+1 || !strings.HasPrefix(list[rang], "config m1: "+rejected) || strings.Contains(list[rang], "secret") || strings.Contains(list[rang]+r.Said(), "5KQw") {
+		if len(list) != rang+1 || !strings.HasPrefix(list[rang], "config m1: "+rejectedPrefix) || strings.Contains(list[rang], "secret") || strings.Contains(list[rang]+r.Said(), "5KQw") {
 			t.Errorf("%s: alarms %q", what, list)
 		}
 	}

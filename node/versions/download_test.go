@@ -176,7 +176,7 @@ func TestFails(t *testing.T) {
 		s.add(assetPath, body)
 		h := home(t)
 		_, err := h.Stage(t.Context(), Request{Tag: "v1.2.2", Source: source(s), SHA256: strings.Repeat("1", 64)}, nil)
-		wantKind(t, err, ErrChecksum, sumOf(body), "says the request", "nothing was kept")
+		wantKind(t, err, ErrChecksum, sumOf(body), "according to the request", "nothing was kept")
 		wantClean(t, h)
 		if n := s.count(assetPath); n != 1 {
 			t.Errorf("fetched %d times", n)

@@ -123,7 +123,7 @@ func TestBrokenLink(t *testing.T) {
 	}
 	t.Run("none", func(t *testing.T) {
 		_, err := bareHome(t, t.TempDir()).Current()
-		wantKind(t, err, ErrCurrent, "there is no", "ln -sfn versions/")
+		wantKind(t, err, ErrCurrent, "is missing", "ln -sfn versions/")
 	})
 	t.Run("broken run.toml", func(t *testing.T) {
 		h := home(t)

@@ -125,7 +125,7 @@ func TestAChangedNodeSignsAWindowBeforeTheLastGoodNode(t *testing.T) {
 			onTrial(upgrade).down("c").report("c", func(p *health.Peer) { p.Report.Problems = health.NodeDamaged }),
 			"handoff to a",
 		},
-		"no window comes":      {onTrial(upgrade).stability("b", ranLong).after(10 * time.Minute), "signed no whole"},
+		"no window comes":      {onTrial(upgrade).stability("b", ranLong).after(10 * time.Minute), "has not signed a full"},
 		"production goes back": {onTrial(upgrade).with(blamed), "handoff to a"},
 		"and then the node":    {onTrial(upgrade).with(blamed).handedOverTo("a"), "turn roll back of b"},
 		"a restart just fails": {onTrial(restart).with(blamed).handedOverTo("a"), "failed: it hangs; to go back"},

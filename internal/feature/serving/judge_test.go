@@ -134,7 +134,7 @@ func TestAHungNode(t *testing.T) {
 	other := s.in.Others["m2"]
 	other.Report.Fit = true
 	s.in.Others["m2"] = other
-	s.expect("hangs", time.Second, 1)
+	s.expect("is hung", time.Second, 1)
 
 	delete(s.in.Others, "m2")
 	s.in.Mute = hangTimeout
