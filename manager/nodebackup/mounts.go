@@ -37,15 +37,16 @@ func (s *starter) chainFolders() []string {
 	})
 }
 
-// missingMountReason describes a file system that held the node's data and is no longer mounted, or returns "". If the
-// record is corrupt and the node has no data at all, it assumes that a mount is missing.
+// missingMountReason returns "PROBLEM; ADVICE" if a file system that held the node's data is no longer mounted, or "".
+// If the record is corrupt and the blocks or the state are missing, it assumes that a mount is missing.
 func (s *starter) missingMountReason() string {
 	var record mountRecord
 	if readJSON(s.mountsPath(), &record) != nil {
-		if slices.ContainsFunc(s.chainFolders(), hasFiles) {
+		c := s.cfg().Node
+		if dirs, _ := nodedirs.Load(c.ConfigDir, c.DataDir, c.Args); hasFiles(dirs.Blocks) && hasFiles(dirs.State) {
 			return ""
 		}
-		return "its folders are empty, and the record of their file systems cannot be read; " +
+		return "its blocks or its state are missing, and the record of their file systems cannot be read; " +
 			"if all of them are mounted, delete " + s.mountsPath()
 	}
 	mounts, err := nodedirs.ReadMounts(nodedirs.OwnMountInfo)
@@ -57,7 +58,8 @@ func (s *starter) missingMountReason() string {
 		was, known := record[folder]
 		copied := nodedirs.Within(recordPath, was.Mount) // the record is on that file system, so the home has moved
 		if known && !copied && was.isUnmounted(folder, mounts) {
-			return fmt.Sprintf("%s is not mounted; to continue without its data, delete %s", was.Mount, s.mountsPath())
+			return fmt.Sprintf("%s is not mounted; mount it and restart the service, "+
+				"or to continue without its data, delete %s", was.Mount, s.mountsPath())
 		}
 	}
 	return ""

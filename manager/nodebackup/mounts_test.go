@@ -13,6 +13,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )
@@ -118,8 +119,11 @@ func TestADamagedMountRecordHoldsOnlyANodeWithoutData(t *testing.T) {
 		{"still cut off", func() error { return nil }, true, true},
 		{"unreadable", func() error { return errors.Join(os.Remove(path), os.Mkdir(path, 0o700)) }, true, true},
 		{"deleted", func() error { return os.Remove(path) }, false, false},
-		{"empty, beside data", func() error {
-			return errors.Join(put(path, ""), put(filepath.Join(s.chainFolders()[0], "blocks.log"), "blocks"))
+		{"empty, beside a state without blocks", func() error {
+			return errors.Join(put(path, ""), put(filepath.Join(c.Node.DataDir, "state", "shared_memory.bin"), "state"))
+		}, true, true},
+		{"empty, beside both", func() error {
+			return put(filepath.Join(c.Node.DataDir, "blocks", "blocks.log"), "blocks")
 		}, false, true},
 		{"written anew", func() error { return nil }, false, false},
 	} {
@@ -131,6 +135,9 @@ func TestADamagedMountRecordHoldsOnlyANodeWithoutData(t *testing.T) {
 		hold, held := errors.AsType[*node.HeldError](err)
 		if held != step.held || held && !strings.Contains(hold.Why(), "delete "+path) {
 			t.Errorf("%s: got %v, want held = %t, with the way to go on", step.name, err, step.held)
+		}
+		if _, err := PreviewOrigin(&c, node.Setup{}); held && !strings.Contains(hint.Text(err), "delete "+path) {
+			t.Errorf("%s: got the preview's error %v, want the same advice", step.name, err)
 		}
 		if strings.Contains(log.String(), path) != step.logged {
 			t.Errorf("%s: got the log %q, want the record in it = %t", step.name, &log, step.logged)

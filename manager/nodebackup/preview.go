@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"roundtable/config"
@@ -38,6 +39,10 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	o.Args = plain
 	for _, option := range oneOffArgs {
 		o.OneOffs = append(o.OneOffs, option.name)
+	}
+	mounts := starter{cfg: func() *config.Config { return c }, paths: pathsOf(c)}
+	if problem, advice, missing := strings.Cut(mounts.missingMountReason(), "; "); missing {
+		return o, hint.New(problem, advice)
 	}
 	data, err := s.Layout().Holds()
 	if err != nil {
@@ -123,7 +128,7 @@ var errNotASnapshot = hint.New("it is not a chain snapshot",
 // snapshot.
 func checkSnapshotFile(f *os.File) error {
 	if errors.Is(snapshotfile.Verify(f.Name()), snapshotfile.ErrIncomplete) {
-		return errors.New("it is truncated or damaged")
+		return hint.New("it is truncated or damaged", "get a complete copy")
 	}
 	plain, err := snapshotfile.Decompress(f)
 	if err != nil {
