@@ -27,7 +27,7 @@ type Notify struct {
 	Format string `toml:"format" change:"live" shared:"notifications"`
 	// minimum severity: critical, warning, info
 	Severity string `toml:"severity" change:"live" shared:"notifications"`
-	// repeat a critical alert at this interval while it lasts; 0s turns repeats off
+	// repeat a critical alert at this interval while it lasts; at least 5s, or 0s for never
 	Repeat Duration `toml:"repeat" change:"live" shared:"notifications,loose"`
 	// kinds of cluster events to send as well, such as `lease.transferred`, or their prefixes, such as `operation`
 	History []string `toml:"history" change:"live" shared:"notifications"`

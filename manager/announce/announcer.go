@@ -131,8 +131,7 @@ func (l *loop) tick(ctx context.Context) {
 	for name, r := range l.receivers {
 		r.checkFile(c, now)
 		in.others = findSenders(name, l.cfg.Self, peers, now)
-		due := l.findDue(r, in)
-		if l.maySend(r, due, in) {
+		if due := l.findDue(r, in); l.maySend(r, due, in) {
 			l.start(ctx, r, due, now)
 		}
 	}
@@ -223,9 +222,7 @@ func (l *loop) readInput(peers map[string]health.Peer, now time.Time) input {
 	}
 	in.heartbeatWaits = l.config.Notify.HeartbeatFile != "" && l.Problem() != "" &&
 		nobodyDelivers(l.cfg.State().MemberIDs(), peers)
-	for id := range l.cfg.State().Members {
-		in.someAbsent = in.someAbsent || !peers[id].Alive
-	}
+	in.someAbsent = slices.ContainsFunc(l.cfg.State().MemberIDs(), func(id string) bool { return !peers[id].Alive })
 	critical := func(a wire.Alert) bool { return a.Severity == wire.Critical }
 	if l.cfg.Snapshot != nil && slices.ContainsFunc(in.alerts, critical) {
 		in.production = productionOf(headline(l.cfg.Snapshot(), in.alerts, false))
@@ -266,12 +263,11 @@ func (l *loop) start(ctx context.Context, r *receiver, due []notification, now t
 // finish records the result of a send.
 func (l *loop) finish(res result) {
 	now, r := l.cfg.Now(), res.to
-	first := r.failures == 0
 	r.done(res, now)
 	if res.err != nil {
 		l.counts.Add(countFailed, 1)
 		level := slog.LevelDebug
-		if first {
+		if r.failures == 1 {
 			level = slog.LevelWarn
 		}
 		l.cfg.Log.Log(context.Background(), level, "notification not sent", "to", r.name, logkey.Err, res.err,

@@ -3,7 +3,6 @@ package announce
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"roundtable/api/wire"
@@ -93,9 +92,7 @@ func (t *tracker) update(in input) []notification {
 	return t.due(in)
 }
 
-func keyOf(a wire.Alert) string {
-	return strings.Join([]string{a.Code, alert.KeyMember(a), a.Subject}, "\x00")
-}
+func keyOf(a wire.Alert) string { return a.Code + "\x00" + alert.KeyMember(a) + "\x00" + a.Subject }
 
 // readAlerts updates the tracked alerts from this member's own, those that its peers observe, and the log.
 func (t *tracker) readAlerts(in input) {
