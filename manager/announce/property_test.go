@@ -329,6 +329,6 @@ func TestTheReceiverFollowsTheFacts(t *testing.T) {
 		runs = n
 	}
 	for s := first; s < first+runs; s++ {
-		newModel(t, s).play()
+		t.Run(strconv.FormatUint(s, 10), func(t *testing.T) { newModel(t, s).play() })
 	}
 }

@@ -13,15 +13,16 @@ import (
 const outageConfirmation = 45 * time.Second
 
 // addRepeats lists the open critical alerts again when the interval has passed for one of them, or when the receiver's
-// last message may be wrong about production.
+// last message may be wrong about production. In that case, an outage is no longer held back for its cause.
 func (p *plan) addRepeats() {
 	now := p.in.now
 	open := slices.DeleteFunc(slices.Clone(p.sorted), func(a *trackedAlert) bool {
-		return !a.BeginSent || a.beginListed || a.Alert.Severity != wire.Critical || !a.seenAt.Equal(now)
+		heldOutage := alert.Of(a.Alert.Code).Outage && !a.heldAt.IsZero() && p.production == stopped && !p.in.yielded
+		return !a.BeginSent && !heldOutage || a.beginListed || a.Alert.Severity != wire.Critical || !a.seenAt.Equal(now)
 	})
 	var times []time.Time
 	for _, a := range open {
-		if at := p.log[a.key].Time.Add(p.filter.repeat); p.filter.repeat > 0 && !now.Before(at) {
+		if at := p.log[a.key].Time.Add(p.filter.repeat); a.BeginSent && p.filter.repeat > 0 && !now.Before(at) {
 			times = append(times, at)
 		}
 		if at, needed := p.correctionDue(a); needed {
@@ -32,7 +33,7 @@ func (p *plan) addRepeats() {
 		return
 	}
 	for _, a := range open {
-		p.begin(a, p.log[a.key].Cause, slices.MinFunc(times, time.Time.Compare)).Repeat = true
+		p.begin(a, p.log[a.key].Cause, slices.MinFunc(times, time.Time.Compare)).Repeat = a.BeginSent
 	}
 }
 

@@ -181,7 +181,7 @@ func (t *tracker) noteActive(a *trackedAlert, now time.Time) {
 // readLog sets BeginSent and Closed from the alert's entry.
 func (a *trackedAlert) readLog(e entry, observed bool, now time.Time) {
 	switch resolved := e.Alert == nil && (a.BeginSent && !a.Closed || e.Time.After(a.Began)); {
-	case resolved && observed: // this member has missed a gap
+	case observed && (resolved || a.BeginSent && e.Unsure): // this member has missed a gap, or another one is sending
 		a.restart(now)
 	case resolved:
 		a.Closed = true
