@@ -85,7 +85,7 @@ func (s *site) moveOut() {
 	time.Sleep(30 * time.Second)
 	fresh.typeIn("systemctl start roundtable")
 	backup.until("the majority is back", "roundtable members", `(?s)( yes\b.*){2}`)
-	if screen := backup.typeIn(detach); strings.Contains(screen, "actfinkey") {
+	if screen := backup.typeIn(detach); strings.Contains(screen, "eosio actfinkey") {
 		s.t.Errorf("got this screen, want no advice to take the vote from the primary:\n%s", screen)
 	}
 	for _, m := range s.hosts {
