@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"roundtable/drill"
+	"roundtable/internal/antelope/snapshotfile"
 	nodekeeper "roundtable/internal/feature/keeper"
 	"roundtable/internal/lib/proc"
 	"roundtable/test/box"
@@ -123,7 +124,7 @@ func TestANewBootstrapSourceWaitsForAReload(t *testing.T) {
 	reload.Stderr = stderr
 	box.Must(t, reload.Start())
 	b.Eventually(time.Minute, "the failed download after a reload", func(context.Context) error {
-		if got, want := files.Read(t, stderr.Name()), "answers 404"; !strings.Contains(got, want) {
+		if got, want := files.Read(t, stderr.Name()), "returned 404"; !strings.Contains(got, want) {
 			return fmt.Errorf("got %q from reload, want %q in it", got, want)
 		}
 		return nil
@@ -139,7 +140,8 @@ func TestWithdrawingARefusedSnapshotBringsTheDataBack(t *testing.T) {
 	m := b.Get(b.View().Holder())
 	path, log := filepath.Join(m.Home, "config.toml"), filepath.Join(m.Home, "manager.log")
 	original := files.Read(t, path)
-	files.Write(t, filepath.Join(m.Home, "damaged.bin"), strings.Repeat("\x01", 1000))
+	// It has a header and an end marker, so only nodeos can tell that it is useless.
+	files.Write(t, filepath.Join(m.Home, "damaged.bin"), snapshotfile.Magic+"\x01\x00\x00\x00"+strings.Repeat("\xff", 8))
 	files.Write(t, path, original+"\n[bootstrap]\nsnapshot = \"damaged.bin\"\n")
 	box.Must(t, nodekeeper.Reload(t.Context(), m.Home))
 	b.Eventually(30*time.Second, "nodeos' refusal", func(context.Context) error {

@@ -16,7 +16,7 @@ func liveBackups(c *cluster) {
 	c.set("backup.pre_hook", quote(c.script("pre", "sleep 1000")), "backup.hook_timeout", `"4s"`, "backup.step_limit", `"33m"`)
 	c.run("roundtable backup create --kind snapshot --queue 1m")
 	c.awaitDeadline(33 * time.Minute)
-	c.alert("backup_failed", "hook")
+	c.awaitOutput("roundtable history", "the hook failed") // the alert may be gone: a sweep drops a failed first backup
 	c.set("backup.pre_hook", "", "backup.post_hook", quote(c.script("post", "touch "+in(c.last, "after"))),
 		"backup.repositories.other.url", quote("file://"+files.Mkdir(c.T, c.Dir, "other")), "backup.repository", `"other"`)
 	c.run(backUp + " && ls after ../other/*")
