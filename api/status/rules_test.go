@@ -311,7 +311,8 @@ func TestFinalityAlerts(t *testing.T) {
 			f.want(`warning finalizer_silent*actfinkey '["alice", "`+key("b"),
 				"warning finalizer_setup: member a has no registered finalizer key")
 			unregister("b")
-			f.want("warning finalizer_silent*we are not voting; hint: ", "warning finalizer_setup: member a", "warning *member b")
+			f.want("warning finalizer_silent*we are not voting; hint: ", "warning finalizer_setup: member a",
+				"warning *member b")
 			if hint := f.alert(wire.AlertFinalizerSilent, "c").Hint; hint != "" {
 				f.Errorf("hint %q", hint)
 			}

@@ -250,7 +250,8 @@ func jobSource(w *term.Printer, j wire.Job) {
 	case !j.FromFile:
 		field("added by", OrDash(j.Actor))
 	case len(j.Members) == 0:
-		field("file", term.Red.Paint("none is in force; repair or restore it, or remove the job: roundtable job remove "+j.ID))
+		field("file",
+			term.Red.Paint("none is in force; repair or restore it, or remove the job: roundtable job remove "+j.ID))
 	default:
 		field("file", "on "+strings.Join(j.Members, ", "))
 	}
