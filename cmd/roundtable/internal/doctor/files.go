@@ -59,12 +59,11 @@ func (e *exam) filesToRead() []string {
 	for _, name := range c.Backup.RepositoryNames() {
 		files = append(files, c.Backup.Repositories[name].EnvFile, c.Backup.Repositories[name].EncryptionKeyFile)
 	}
-	// A nonexistent path is reported elsewhere, and may be a misplaced secret.
+	// A nonexistent path is reported elsewhere. It may be a secret pasted by mistake, so it is omitted.
 	files = slices.DeleteFunc(files, func(file string) bool { return redact.CheckPath(file) != nil })
 	return slices.DeleteFunc(append(files, others...), func(file string) bool { return file == "" })
 }
 
-// localPath returns the path of a URL with the given scheme, and "" for any other.
 func localPath(address, scheme string) string {
 	if u, err := url.Parse(address); err == nil && u.Scheme == scheme {
 		return u.Path
@@ -72,7 +71,6 @@ func localPath(address, scheme string) string {
 	return ""
 }
 
-// userName returns the name of the user that the checks run as.
 func userName() string {
 	id := strconv.Itoa(os.Geteuid())
 	if u, err := user.LookupId(id); err == nil {
@@ -134,8 +132,8 @@ func (e *exam) checkAccess(writes, reads []string) {
 	}
 }
 
-// accessFix returns a command that makes a user the owner of the denied paths. The command never touches a parent of
-// our folders.
+// accessFix returns a command that makes a user the owner of the denied paths, without touching the parents of our
+// folders.
 func (e *exam) accessFix(who string, denied []string) string {
 	if e.cfg == nil {
 		return "run this as the manager's user, who must own " + e.Home + " and the files in it"

@@ -30,7 +30,7 @@ type Host struct {
 	// Connect returns how long a TCP connection took to be accepted or refused.
 	Connect    func(ctx context.Context, address string) (time.Duration, error)
 	Advertised func(bind, advertise string) (ip, note string, err error)
-	// Unit returns a unit by name; nil without systemd.
+	// Unit returns the named unit, or nil without systemd.
 	Unit  func(ctx context.Context, name string) (attach.Unit, error)
 	Nodes func() (all []running.Node, hidden int, err error)
 	Mount func(path string) (point string, volatile bool)
@@ -57,7 +57,7 @@ const (
 	fsyncTimeout = 10 * time.Second // for a disk that hangs
 )
 
-// timeFsyncs rewrites one page of an unlinked file, as raft does in its log. That is too little to delay raft itself.
+// timeFsyncs times rewrites of one page of an unlinked file, imitating raft's log. The load is too small to delay raft.
 func timeFsyncs(ctx context.Context, dir string) ([]time.Duration, error) {
 	type result struct {
 		samples []time.Duration

@@ -42,8 +42,8 @@ func (e *exam) checkJobs(ctx context.Context) {
 	}
 }
 
-// actionJobsWithoutFile returns the cluster's action jobs that are not defined by a job file. Each member that may run
-// one needs its key.
+// actionJobsWithoutFile returns the cluster's action jobs that have no job file. Each member that may run such a job
+// needs the job's key.
 func (e *exam) actionJobsWithoutFile() (specs []fsm.JobSpec) {
 	if !e.cfg.HasNode() {
 		return nil

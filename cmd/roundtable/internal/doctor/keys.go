@@ -85,7 +85,7 @@ func (e *exam) checkAccount(ctx context.Context, account string, schedules node.
 	}
 	switch keyErr := attach.CheckKeys(e.keys, []string{account}, &schedules, registered); {
 	case keyErr != nil && e.chain.stale != "":
-		// The node may be catching up, or the chain may have stopped for this reason.
+		// The node may be catching up, or this key mismatch may have halted the chain.
 		l.warn(fix, "%v; but %s", keyErr, e.chain.stale)
 	case keyErr != nil:
 		l.fail(fix, "%v", keyErr)
@@ -165,7 +165,6 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 	}
 }
 
-// registerCommand returns the command that registers one of this node's finalizer keys.
 func (e *exam) registerCommand(key string) string {
 	proof := cmp.Or(finalizerkey.Proofs(e.cfg.Manager.Home, e.cfg.Node.ConfigTemplate)[key], "PROOF_OF_POSSESSION")
 	return fmt.Sprintf(`cleos push action eosio regfinkey '["%[1]s","%[2]s","%[3]s"]' -p %[1]s@active`,

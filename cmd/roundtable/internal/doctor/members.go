@@ -17,7 +17,7 @@ import (
 	"roundtable/config"
 )
 
-// roundTripSamples is the number of connection attempts per port. The fastest one is used.
+// roundTripSamples is the number of connection attempts per port; the fastest counts.
 const roundTripSamples = 3
 
 // peer is another member and the results of probing it.
@@ -57,7 +57,7 @@ func (e *exam) peers() (all []peer) {
 	if e.cluster != nil {
 		members = e.cluster.Members
 	}
-	known := map[string]int{} // indexes by host
+	known := map[string]int{} // host to index in all; -1 if members share the host
 	for _, m := range members {
 		api, err := url.Parse(m.API)
 		if m.ID == e.cfg.Manager.ID || m.Raft == "" || err != nil {

@@ -20,7 +20,7 @@ import (
 	"roundtable/security"
 )
 
-// previewStart builds the node's configuration and finds its data. checkNodeos reports the error.
+// previewStart builds the node's configuration and locates its data. checkNodeos reports any error.
 func (e *exam) previewStart() error {
 	start, err := nodeupdate.PreviewStart(e.cfg)
 	if err != nil {
@@ -80,7 +80,7 @@ func (e *exam) mayRun(l line) bool {
 
 const programFix = "install a tested nodeos, or correct node.path: see reference/nodeos-versions.md in the manual"
 
-// checkNextProgram checks the binary that a running node would start next, which a package may have replaced.
+// checkNextProgram checks the binary for the node's next start, since a package may have replaced it.
 func (e *exam) checkNextProgram(ctx context.Context, l line) {
 	if e.start == nil || !e.cfg.MaySign() || !e.mayRun(l) {
 		return
@@ -136,7 +136,7 @@ func (e *exam) checkRunningNodeos(program, settings line) {
 func (e *exam) checkProgram(ctx context.Context, l line) bool {
 	p := e.start.Program
 	name := p.Path
-	// ReadVersion fails for unversioned builds and those that need node.env, so the dry runs decide.
+	// ReadVersion fails for builds that have no version or need node.env, so rely on the dry runs.
 	version, versionErr := node.ReadVersion(ctx, p.Path)
 	if versionErr == nil {
 		name += " " + version.String()
@@ -188,7 +188,6 @@ func (e *exam) dryRun(ctx context.Context, l line) {
 	}
 }
 
-// isNodeStuck reports whether the manager says that its node is stuck at an old block.
 func (e *exam) isNodeStuck() bool {
 	return slices.ContainsFunc(e.cluster.Alerts, func(a wire.Alert) bool {
 		return a.Code == alert.NodeStranded && a.Member == e.cfg.Manager.ID
@@ -200,7 +199,7 @@ const (
 	leapSnapshotFix       = "use a snapshot made by Leap (version 6), or run Spring"
 )
 
-// isSpringSnapshotForLeap reports whether the node's source is known to be too new for its nodeos version.
+// isSpringSnapshotForLeap reports whether a Leap node would start from a Spring snapshot, which it cannot load.
 func (e *exam) isSpringSnapshotForLeap(ctx context.Context) bool {
 	file := e.origin.File
 	return e.originErr == nil && file != "" && file != e.cfg.Bootstrap.Archive && snapshotfile.HoldsSpring(file) &&

@@ -73,7 +73,7 @@ func (e *exam) checkPorts(ctx context.Context) {
 	}
 }
 
-// checkFree briefly binds an address.
+// checkFree tests an address by briefly binding it.
 func checkFree(ctx context.Context, l line, p neighbor.Listener) bool {
 	var network net.ListenConfig
 	tcp, err := network.Listen(ctx, "tcp", p.Address)
@@ -103,10 +103,10 @@ func portInUseFix(p neighbor.Listener) string {
 	return "stop it, or choose another port; this shows it: ss -tulpn 'sport = :" + portOf(p.Address) + "'"
 }
 
-// checkOpen connects to an address. Binding it could steal it from a restarting node.
+// checkOpen tests an address by connecting, since binding could steal the port from a restarting node.
 func (e *exam) checkOpen(ctx context.Context, l line, p neighbor.Listener) bool {
 	self, _ := e.self()
-	if p.Key == "node.p2p" && !e.nodeIsDown() { // nodeos exits without this port, and would log a probe as an error
+	if p.Key == "node.p2p" && !e.nodeIsDown() { // nodeos exits if it cannot bind it, and logs probes as errors
 		return self.Node == "running"
 	}
 	_, err := e.Host.Connect(ctx, p.Address)

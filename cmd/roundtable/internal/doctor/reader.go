@@ -17,7 +17,6 @@ import (
 // storeTimeout limits the check of a reader's store, including the search for credentials.
 const storeTimeout = 30 * time.Second
 
-// oneBlocksPrefix is the prefix of one-block files in a reader's store.
 const oneBlocksPrefix = "one-blocks/"
 
 // checkReaderStore does not write to the store. A reader needs no delete permission, so a test file might stay in the
@@ -72,7 +71,7 @@ func openStore(ctx context.Context, r config.Reader) (_ *store.Bucket, err error
 }
 
 func listStore(ctx context.Context, bucket *store.Bucket) error {
-	for _, err := range bucket.List(ctx, backup.CheckAt) { // a prefix without block files, which may number millions
+	for _, err := range bucket.List(ctx, backup.CheckAt) { // this prefix avoids listing millions of block files
 		if err != nil {
 			return err
 		}

@@ -33,7 +33,7 @@ type Check struct {
 	Name    string `json:"name"`
 	Subject string `json:"subject,omitempty"` // the key, member, job or repository, if the check covers several
 	Status  Status `json:"status"`
-	Detail  string `json:"detail"` // what was measured, or why nothing was
+	Detail  string `json:"detail"` // what was measured, or why the check was skipped
 	Fix     string `json:"fix,omitempty"`
 }
 
@@ -49,7 +49,7 @@ type Report struct {
 	Missing  int     `json:"missing"`
 	Checks   []Check `json:"checks"`
 
-	HostLosses []wire.HostLoss `json:"host_losses,omitempty"` // omitted unless a member answers and can tell
+	HostLosses []wire.HostLoss `json:"host_losses,omitempty"` // omitted unless a member reports them
 }
 
 func (e *exam) report() Report {
@@ -69,7 +69,7 @@ func (e *exam) report() Report {
 	return r
 }
 
-// Fails reports whether doctor exits with an error.
+// Fails reports whether doctor should exit with an error.
 func (r Report) Fails(strict bool) bool {
 	return slices.ContainsFunc(r.Checks, func(c Check) bool { return c.fails(strict) })
 }
@@ -170,7 +170,6 @@ func (l line) failWith(err error, fix string) {
 	l.fail(cmp.Or(hints, fix), "%s", detail)
 }
 
-// millis formats a short duration.
 func millis(d time.Duration) string {
 	if d.Abs() >= 100*time.Millisecond {
 		return fmt.Sprintf("%d ms", d.Milliseconds())
