@@ -48,8 +48,8 @@ func (e *Error) Because(reason string) *Error {
 	return e
 }
 
-// DefaultReason returns the machine-readable error code for a failure without a more specific one. These are a contract
-// too.
+// DefaultReason returns the machine-readable error code for a failure that sets no Reason. These codes are also a
+// contract.
 func DefaultReason(code int) string {
 	switch code {
 	case Usage:
