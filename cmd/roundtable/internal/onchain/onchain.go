@@ -16,7 +16,7 @@ import (
 
 const (
 	maxHeadAge = 30 * time.Second // each absent producer leaves a gap of 6 s
-	graceSlots = 4                // after a window, for late blocks and short forks
+	graceSlots = 4                // wait after a window for late blocks and short forks
 )
 
 // API is the part of node.Client that public APIs serve.
