@@ -96,7 +96,7 @@ func createAll(host Host, opts Options) error {
 	return nil
 }
 
-// planHomes plans all homes, the founder's first.
+// planHomes returns the specs of all homes, starting with the founder's.
 func (opts Options) planHomes(dir string) ([]homeSpec, error) {
 	list, err := opts.memberList()
 	if err != nil {
@@ -192,7 +192,6 @@ func (opts Options) writeKeys(founder, m homeSpec, now time.Time) error {
 	return err
 }
 
-// readOrCreate reads a file, or creates it with the result of generate.
 func readOrCreate(file string, generate func() ([]byte, error)) ([]byte, error) {
 	b, err := textlimit.ReadFile(file)
 	if !errors.Is(err, fs.ErrNotExist) {

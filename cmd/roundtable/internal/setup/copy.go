@@ -15,9 +15,9 @@ import (
 	"roundtable/security"
 )
 
-// copyHome copies a home that was created elsewhere into place, once. The manager later renews its certificate and
-// removes the initial tokens, and a second copy would undo both. The member's key is copied last and marks the copy as
-// complete.
+// copyHome installs a home that was created elsewhere. It copies only once, since a second copy would undo the
+// manager's certificate renewal and its removal of the initial tokens. The member's key is copied last, to mark
+// completion.
 func copyHome(host Host, opts Options) error {
 	if opts.Home == "" || opts.ID != "" || opts.Join != "" || opts.Dir != "" || len(opts.Members) > 0 {
 		return exit.Usagef("such as --home /var/lib/roundtable --from /seed", "--from can be combined only with --home")
