@@ -200,7 +200,7 @@ func (e *exam) checkFinalizerKeys() {
 	for _, key := range e.start.BLSKeys {
 		runs := slices.Contains(e.cluster.FinalizerKeys[e.cfg.Manager.ID], key)
 		if !runs && !finalizerkey.StandingOf(e.cfg.Manager.Home, key).Usable() {
-			l.unknown("the node gets %s... once the chain shows that no other node votes with it", finalizerkey.Short(key))
+			l.unknown("the node will get %s... once the chain shows that no other node votes with it", finalizerkey.Short(key))
 			return
 		}
 	}

@@ -126,7 +126,7 @@ func (e *exam) checkRunningNodeos(program, settings line) {
 	case self.Node != "running" || self.Home == nil:
 		settings.unknown("nodeos has not started with this configuration yet")
 	case self.Home.Offers != "" && self.Home.Offers != self.Home.RunsConfig:
-		settings.unknown("a change is waiting for its rollout, which tries it on a standby first")
+		settings.unknown("a change is waiting for its rollout, which will try it on a standby first")
 	default:
 		settings.ok("the node is running with this configuration")
 	}

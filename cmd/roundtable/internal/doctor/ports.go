@@ -100,7 +100,7 @@ func checkFree(ctx context.Context, l line, p neighbor.Listener) bool {
 }
 
 func portInUseFix(p neighbor.Listener) string {
-	return "stop it, or choose another port; this shows it: ss -tulpn 'sport = :" + portOf(p.Address) + "'"
+	return "stop it, or choose another port; to find the program: ss -tulpn 'sport = :" + portOf(p.Address) + "'"
 }
 
 // checkOpen tests an address by connecting, since binding could steal the port from a restarting node.
@@ -116,7 +116,7 @@ func (e *exam) checkOpen(ctx context.Context, l line, p neighbor.Listener) bool 
 	case p.OfNode && self.Node != "running":
 		l.unknown("the node is not running")
 	case err != nil:
-		l.warn("if config.toml has changed: roundtable reload; otherwise read its log", "%v", err)
+		l.warn("if config.toml has changed: roundtable reload; otherwise read the log", "%v", err)
 	default:
 		return true
 	}
