@@ -26,8 +26,9 @@ const (
 // "up" if this member passes the health check named by role, otherwise "down" and the reason. Like /health it needs no
 // token.
 //
-// It also supports the protocol of the checker that many producers run next to HAProxy: a query such as
-// `v1|http://host:8888|10` gets a bare "up" or "down". The result is always this member's; the address is ignored.
+// It also supports the protocol of the health checker that many producers run next to HAProxy: a query such as
+// `v1|http://host:8888|10` gets a bare "up" or "down". The address in the query is ignored; the result always describes
+// this member.
 func (s *Server) ServeAgent(ctx context.Context, l net.Listener, role string) error {
 	if !slices.Contains(healthChecks, role) {
 		return fmt.Errorf("api: agent-check: there is no health check %q", role)
@@ -77,7 +78,7 @@ func (s *Server) agentLine(check string) string {
 	return "down" + reason
 }
 
-// isChecker reports whether the client uses the checker's protocol.
+// isChecker reports whether the client uses the health checker's protocol; see ServeAgent.
 func isChecker(conn net.Conn) bool {
 	_ = conn.SetReadDeadline(time.Now().Add(agentQueryTimeout))
 	defer func() { _ = conn.SetReadDeadline(time.Now().Add(agentTimeout)) }()

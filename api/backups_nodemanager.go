@@ -16,8 +16,8 @@ import (
 	"roundtable/internal/feature/downtime"
 )
 
-// This file has the backup commands of dfuse's and StreamingFast's node-manager. Each starts an ordinary operation on
-// the node of the member that receives it.
+// This file implements the backup commands of dfuse's and StreamingFast's node-manager. Each starts an ordinary
+// operation on the receiving member's node.
 
 func (b *backups) backUpSelf(kind string) Handler {
 	return func(r *Request) (Response, error) {
@@ -32,7 +32,8 @@ func (b *backups) backUpSelf(kind string) Handler {
 	}
 }
 
-// restoreSelf restores the backup named by a query parameter. It ignores forceVerify, since every restore verifies.
+// restoreSelf restores the backup named by a query parameter. It ignores forceVerify, since restores are always
+// verified.
 func (b *backups) restoreSelf(kind, parameter string) Handler {
 	return func(r *Request) (Response, error) {
 		query := r.URL.Query()
@@ -56,8 +57,8 @@ func (b *backups) restoreSelf(kind, parameter string) Handler {
 	}
 }
 
-// findOfKind finds a backup by its id, or the newest good one if id is "latest" or empty. It prefers backups that
-// preserve this node's history, and then those that its nodeos is known to be able to read.
+// findOfKind finds a backup by its id, or the newest valid one if id is "latest" or empty. It prefers backups that
+// preserve this node's history, and then those in a format that this node is known to support.
 func (b *backups) findOfKind(kind, id string) (fsm.Backup, error) {
 	if id != "" && id != "latest" {
 		backup, err := b.find(id)
@@ -87,8 +88,8 @@ func (b *backups) findOfKind(kind, id string) (fsm.Backup, error) {
 		"there is no good backup of kind "+kind, fsm.ErrNoBackup.Hint)
 }
 
-// startCommand starts an operation. With ?sync=true it waits for the outcome, and reports a failure as 500 like
-// node-manager; after maxWait it responds with 202.
+// startCommand starts an operation. With ?sync=true it waits for the outcome and, like node-manager, reports a failure
+// as 500. After maxWait it responds with 202.
 func startCommand(r *Request, do ChangeFunc) (Response, error) {
 	wait, err := parseSync(r)
 	if err != nil {

@@ -22,7 +22,7 @@ var repositoryPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}$`)
 
 type taskDurations struct{ keep, limit, queue time.Duration }
 
-// parseTask validates the fields that all backup operations share, so that a mistyped value never enters the log.
+// parseTask validates the fields that all backup operations share, so that a typo never enters the raft log.
 func (b *backups) parseTask(repository, member, keep, limit, queue string) (d taskDurations, err error) {
 	if repository != "" && !repositoryPattern.MatchString(repository) {
 		return d, badInput("use its name in config.toml: [backup.repositories.NAME]",

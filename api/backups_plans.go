@@ -20,7 +20,7 @@ import (
 	"roundtable/fsm"
 )
 
-// planView returns a plan's view, including why a due run has not started, which only the leader knows.
+// planView returns a plan's view, including the reason a due run has not started. Only the leader knows that reason.
 func (b *backups) planView(state *fsm.State, p fsm.Plan) wire.Plan {
 	v := status.Plan(state, p)
 	v.Waits = b.cfg.Operations.PlanReason(p.ID)
@@ -73,7 +73,7 @@ func findPlan(state *fsm.State, id string) (fsm.Plan, error) {
 	return p, nil
 }
 
-// postPlan adds a plan. It replaces one with the same id, but keeps its run history.
+// postPlan adds a plan, or replaces the plan with the same id while keeping its run history.
 func (b *backups) postPlan(r *Request) (Response, error) {
 	const omitted = math.MinInt // an explicit 0 turns the default retry off
 	body := wire.PlanRequest{Tries: omitted}
@@ -135,7 +135,7 @@ func (b *backups) patchPlan(r *Request) (Response, error) {
 // patchedPlan returns the request that would create p with the patch applied.
 func patchedPlan(p fsm.Plan, c wire.PlanPatch) wire.PlanRequest {
 	v := status.Plan(fsm.New(), p)
-	if c.Every != nil || c.Cron != nil || c.Blocks != nil { // a new schedule replaces one of any kind
+	if c.Every != nil || c.Cron != nil || c.Blocks != nil { // replaces the old schedule, of whatever kind
 		v.Every, v.Cron, v.Blocks = "", "", 0
 	}
 	return wire.PlanRequest{
@@ -184,7 +184,7 @@ var planPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,63}$`) // as in fsm
 // Limits of a plan.
 const (
 	minDataInterval = 10 * time.Minute // between two data backups, since each stops a node
-	minDataBlocks   = 1200             // the same in blocks
+	minDataBlocks   = 1200             // the same limit, in blocks
 	maxTries        = 16
 	maxCron         = 128
 )
@@ -218,7 +218,7 @@ func checkPlanFields(q wire.PlanRequest) error {
 	return nil
 }
 
-// parsePlan validates a request. The state machine checks the rest, which depends on the cluster.
+// parsePlan validates a request. Checks that depend on the cluster are left to the state machine.
 func (b *backups) parsePlan(r *Request, q wire.PlanRequest) (p fsm.Plan, err error) {
 	q.Action = cmp.Or(q.Action, fsm.KindBackup)
 	if err := checkPlanFields(q); err != nil {

@@ -21,8 +21,8 @@ import (
 // majorityTimeout is how long a restore waits for a majority before proceeding without one. It spans several elections.
 const majorityTimeout = 4 * time.Second
 
-// restoreSnapshot restores this member's node from a file or URL. It needs the admin role, because it makes the manager
-// read any file or URL, and gives the node a state that the cluster did not create.
+// restoreSnapshot restores this member's node from a file or URL. It needs the admin role, because it can make the
+// manager read any file or URL, and loads chain state from outside the cluster.
 func (b *backups) restoreSnapshot(r *Request) (Response, error) {
 	var body wire.SnapshotRestoreRequest
 	if err := r.Decode(&body); err != nil {

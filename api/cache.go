@@ -8,11 +8,11 @@ import (
 	"roundtable/api/status"
 )
 
-// responseTTL is too short for a person to notice, and makes thousands of requests per second cheap.
+// responseTTL is too short for a person to notice, but makes thousands of requests per second cheap.
 const responseTTL = 50 * time.Millisecond
 
 // cached returns a handler for a view that is the same for all clients. It reuses the encoded response for responseTTL,
-// unless an entry was applied or a report arrived. One request rebuilds it while the others wait.
+// or until a raft entry or gossip report arrives. One request rebuilds the response while the others wait.
 func (s *Server) cached(view func(*status.Snapshot) any) Handler {
 	var (
 		mu   sync.Mutex
@@ -32,7 +32,7 @@ func (s *Server) cached(view func(*status.Snapshot) any) Handler {
 	}
 }
 
-// sameMap compares two maps by identity. The state and gossip copy a map on every change.
+// sameMap compares two maps by identity. That suffices because the state and gossip maps are copy-on-write.
 func sameMap[M map[K]V, K comparable, V any](a, b M) bool {
 	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
 }

@@ -15,7 +15,7 @@ func (s *Server) getClusterVersion(*Request) (Response, error) {
 
 // postFinalize finalizes an upgrade of Roundtable if every member is confirmed to run the new version.
 func (s *Server) postFinalize(r *Request) (Response, error) {
-	changed := true // also if Change repeats the result of an earlier request
+	changed := true // stays true if Change replays an earlier request's result
 	_, err := r.Change(nil, func(ctx context.Context, key string) (uint64, error) {
 		snap := s.source.quickSnapshot()
 		v := snap.ClusterVersion()

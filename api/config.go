@@ -96,11 +96,11 @@ func (s *Server) overlayDropWarning(overlay *string) string {
 	return format.Prefixed("an overlay replaces whole lists, so these lines are dropped ", strings.Join(parts, "; "))
 }
 
-// changeConfig proposes a patch. It omits FixedLease if it is off and stays off, because older versions could not
-// read such a log entry.
+// changeConfig proposes a patch. It omits FixedLease if that setting stays off, because older versions cannot read a
+// log entry that contains it.
 func (s *Server) changeConfig(ctx context.Context, key string, patch fsm.PatchCluster) (uint64, error) {
 	if patch.FixedLease != nil && !*patch.FixedLease {
-		// Another member may just have switched it on.
+		// Another member may have just enabled it.
 		if c, ok := s.cfg.Cluster.(barrier); ok {
 			if err := c.Barrier(ctx); err != nil {
 				return 0, err
@@ -116,7 +116,8 @@ func (s *Server) changeConfig(ctx context.Context, key string, patch fsm.PatchCl
 	return s.cfg.Control.Change(ctx, patch, key)
 }
 
-// checkOverlay refuses lines that no node would start with, and private keys, which must never enter the log.
+// checkOverlay refuses lines that would prevent nodeos from starting, and private keys, which must never enter the raft
+// log.
 func (s *Server) checkOverlay(lines string) error {
 	switch {
 	case len(lines) > fsm.MaxOverlay:

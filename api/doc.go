@@ -6,6 +6,6 @@
 // responses (errors.go). It makes no decisions: changes go to cluster and control. Reads use only state that is already
 // published, so they never block on running work or a lost leader; the few that query another member have a deadline.
 //
-// Read routes.go first, then request.go, which has the code that all handlers share. A feature adds routes, alerts and
-// metrics through an Extension (extension.go); backups.go is an example.
+// Read routes.go first, then request.go, which all handlers share. A feature adds routes, alerts and metrics through an
+// Extension (extension.go); backups.go is an example.
 package api

@@ -36,12 +36,12 @@ func unknownPath(message, hint string) *wire.Error {
 	return newError(http.StatusNotFound, wire.CodeUnknownPath, message, hint)
 }
 
-// notFound is a 404 with the code and hint of the fsm.Refusal for the same mistake.
+// notFound returns a 404 with the code and hint of the equivalent fsm.Refusal.
 func notFound(like *fsm.Refusal, what, id string) *wire.Error {
 	return newError(http.StatusNotFound, like.Rule, fmt.Sprintf("no such %s: %.64q", what, id), like.Hint)
 }
 
-// rejection is an error that roundtable_api_refused_total counts under its reason.
+// rejection is an error that is counted, by reason, in roundtable_api_refused_total.
 type rejection struct {
 	error
 	reason string

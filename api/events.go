@@ -31,14 +31,12 @@ const (
 // endOf returns the position after all events of state.
 func endOf(state *fsm.State) wire.Cursor { return wire.Cursor{Index: state.Index, Line: math.MaxInt32} }
 
-// streams counts the open event streams.
 type streams struct {
 	mu        sync.Mutex
 	total     int
 	perClient map[string]int
 }
 
-// acquire reserves a stream for a client.
 func (s *streams) acquire(client string) (release func(), err error) {
 	tooMany := func(status int, message string) error {
 		return reject(reasonStreams, newError(status, wire.CodeTooManyStreams, message, "close one, or try another member"))
@@ -113,7 +111,7 @@ func (s *Server) getEvents(w http.ResponseWriter, r *Request) error {
 		e.addAlerts()
 		if e.pending.Len() > 0 { // most changes are lease extensions, which produce no event
 			if !e.flush() {
-				return nil // the client is gone or too slow, and can resume
+				return nil // the client is gone or too slow; it can resume later
 			}
 			keepAlive.Reset(keepAliveInterval)
 		}
@@ -142,7 +140,7 @@ type eventStream struct {
 	cursor     wire.Cursor // position of the last history event
 	lease      *leaseKey
 	operations map[uint64]sentProgress
-	backups    map[string]fsm.Backup // initially those at the start of the stream
+	backups    map[string]fsm.Backup // initially the catalog when the stream opened
 	plans      map[string]fsm.Plan
 	comparedAt time.Time  // when backups and plans were last compared
 	alerts     []alertKey // nil until first sent
@@ -169,7 +167,7 @@ type sentProgress struct {
 	at time.Time
 }
 
-// throttled reports whether last is less than progressInterval ago, and if so schedules another check.
+// throttled reports whether less than progressInterval has passed since last, and if so schedules another check.
 func (e *eventStream) throttled(last time.Time) bool {
 	left := progressInterval - time.Since(last)
 	if left > 0 {

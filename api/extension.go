@@ -31,7 +31,7 @@ type Route struct {
 	Method string    // GET (which also serves HEAD), POST, PUT, PATCH or DELETE
 	Path   string    // a segment :name matches any value, which Request.PathValue returns
 	Role   wire.Role // the minimum role; required, so a public route must specify wire.None
-	Peers  bool      // other members may always call it for a client; see Request.GetFromMember
+	Peers  bool      // members may always call it on a client's behalf; see Request.GetFromMember
 	Query  []string  // the accepted parameters
 	Body   bool      // it accepts a JSON object; see Request.Decode
 	Handle Handler
@@ -39,8 +39,9 @@ type Route struct {
 	stream func(http.ResponseWriter, *Request) error // instead of Handle, for a route that writes its own response
 }
 
-// Handler serves a request. It may block, as for long polling, until the request's context is done. A *wire.Error is
-// sent as it is and an *fsm.Refusal as 409; an unknown error is logged and sent as 500, without its text.
+// Handler serves a request. It may block until the request's context is done, for example for long polling. A
+// *wire.Error is sent unchanged and an *fsm.Refusal as 409; an unknown error is logged and sent as 500, without its
+// text.
 type Handler func(*Request) (Response, error)
 
 // Response is the result of a Handler.
@@ -88,7 +89,7 @@ func (rt Route) validate(others []Route) error {
 	return nil
 }
 
-// overlaps reports whether a request could match both routes. The router would silently pick one, and with it a role.
+// overlaps reports whether a request could match both routes. The router would silently pick one and apply its role.
 func (rt Route) overlaps(other Route) bool {
 	sameSegment := func(a, b string) bool {
 		return a == b || a != "" && b != "" && (a[0] == ':' || b[0] == ':')

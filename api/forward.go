@@ -36,7 +36,7 @@ func (r *Request) forwardToLeader() (Response, bool) {
 	return Response{Body: rawBody{jsonType, text}}, true
 }
 
-// Forwarded reports whether another member sent the request for its own client. Such a request is answered locally.
+// Forwarded reports whether another member sent the request on a client's behalf. Such a request is answered locally.
 func (r *Request) Forwarded() bool { return r.Header.Get(viaHeader) != "" }
 
 // StatusError is the HTTP status of a member's unsuccessful response.
@@ -47,7 +47,7 @@ func (e StatusError) Error() string {
 	return fmt.Sprintf("it answered %d %s", int(e), http.StatusText(int(e)))
 }
 
-// GetFromMember repeats this GET at another member's API and decodes the response. It is safe for concurrent use.
+// GetFromMember sends this GET to another member's API and decodes the response. It is safe for concurrent use.
 func (r *Request) GetFromMember(api string, timeout time.Duration, into any) error {
 	text, err := getWithin(r.Context(), timeout, &r.server.cfg, api, r.URL.RequestURI(), r.Header.Get("Authorization"))
 	if err != nil {
@@ -56,8 +56,8 @@ func (r *Request) GetFromMember(api string, timeout time.Duration, into any) err
 	return json.Unmarshal(text, into)
 }
 
-// getFromMember sends a GET to another member. It authenticates with this member's certificate, or on a plain loopback
-// cluster with the client's credentials.
+// getFromMember sends a GET to another member. It authenticates with this member's certificate or, in a loopback
+// cluster without TLS, with the client's credentials.
 func getFromMember(ctx context.Context, cfg *Config, api, path, credentials string) ([]byte, error) {
 	return getWithin(ctx, memberTimeout, cfg, api, path, credentials)
 }

@@ -35,8 +35,8 @@ func unknownHealthCheck() error {
 		"the checks are: /health/"+strings.Join(healthChecks, ", /health/"))
 }
 
-// healthProblem returns why this member fails a check, or "" if it passes. It handles what depends on this process;
-// status.Snapshot.Health has the checks that depend on the cluster.
+// healthProblem returns why this member fails a check, or "" if it passes. Checks that depend on the cluster rather
+// than this process are in status.Snapshot.Health.
 func (s *Server) healthProblem(check string) (problem string, known bool) {
 	switch {
 	case check == "live":

@@ -28,7 +28,6 @@ func otherMemberAtHost(host, member string, members map[string]fsm.Member) strin
 	return owners[0]
 }
 
-// hostsOf returns the host names and addresses of a member.
 func hostsOf(m fsm.Member) []string {
 	var list []string
 	for _, address := range []string{m.Raft, m.P2P} {
@@ -42,7 +41,7 @@ func hostsOf(m fsm.Member) []string {
 	return list
 }
 
-// sameHost compares names ignoring case, and addresses ignoring notation.
+// sameHost compares names ignoring case, and IP addresses ignoring notation.
 func sameHost(a, b string) bool {
 	if x, y := net.ParseIP(a), net.ParseIP(b); x != nil && y != nil {
 		return x.Equal(y)
@@ -55,8 +54,8 @@ func isLoopback(host string) bool {
 	return ip != nil && ip.IsLoopback() || strings.EqualFold(host, "localhost")
 }
 
-// checkSandboxHost refuses a request to a sandbox whose Host header is not a loopback name. Every client of a sandbox
-// is an admin, and with DNS rebinding another site's page would pass the cross-origin check.
+// checkSandboxHost refuses a request to a sandbox unless its Host header is a loopback name. Every sandbox client is an
+// admin, and DNS rebinding would let another site's page pass the cross-origin check.
 func (s *Server) checkSandboxHost(r *http.Request) error {
 	if _, local := localUser(r); local || !s.cfg.Sandbox || r.Host == "" {
 		return nil
