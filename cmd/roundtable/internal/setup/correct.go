@@ -30,7 +30,7 @@ type attempt struct {
 	Files    string `json:"files"`    // a checksum of the keys, nodeos.ini and config.toml
 
 	Founds string      `json:"founds,omitempty"` // see Options.foundingIdentity
-	Join   string      `json:"join,omitempty"`   // so that it need not be pasted again
+	Join   string      `json:"join,omitempty"`   // saved so that it need not be pasted again
 	Tokens []fsm.Token `json:"tokens,omitempty"` // hashes of the printed tokens
 }
 
@@ -53,8 +53,8 @@ func updateAttempt(home string, change func(*attempt)) error {
 	return durable.Write(filepath.Join(home, firststart.MarkFile), text)
 }
 
-// installPending creates a home, or recreates the parts that a corrected run changes. It deletes nothing. The marker is
-// updated last, so that the next run finishes an interrupted one.
+// installPending creates a home, or recreates the parts affected by corrected options or files. It deletes nothing. The
+// marker is updated last, so that a rerun can finish an interrupted run.
 func installPending(ctx context.Context, host Host, opts Options, in Inputs, options []byte, stop func() error) error {
 	home := opts.Home
 	last, err := readAttempt(home)
@@ -115,8 +115,7 @@ func joinString(host Host, given, last string) (string, error) {
 	return text, err
 }
 
-// foundingIdentity describes the settings that become permanent when a founder first starts; "" if the options join a
-// cluster.
+// foundingIdentity returns the settings that become permanent when a founder first starts, or "" for a joining member.
 func (opts Options) foundingIdentity() string {
 	if opts.Join != "" {
 		return ""
@@ -124,7 +123,6 @@ func (opts Options) foundingIdentity() string {
 	return fmt.Sprint(opts.Cluster, " ", opts.ID, " ", opts.Producers)
 }
 
-// checkCorrection rejects invalid corrections before anything changes.
 func checkCorrection(opts Options, last attempt, regenerate bool) error {
 	if !regenerate {
 		return nil
@@ -202,7 +200,7 @@ func fileChecksums(home string) (sums string) {
 	return sums
 }
 
-// setDataAside moves away the data built from a previous snapshot. The voting record stays.
+// setDataAside moves away the data built from a previous snapshot, but keeps the finalizer's voting record.
 func setDataAside(host Host, home string, c *config.Config) error {
 	if !hasBootstrapped(home) {
 		return nil

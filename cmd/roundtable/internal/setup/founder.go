@@ -55,7 +55,7 @@ func Found(host Host, opts Options) error {
 	return nil
 }
 
-// prepareFounding lets a home found its cluster, with new tokens unless an earlier run of init already printed tokens.
+// prepareFounding permits a home to found its cluster. It creates tokens unless an earlier init already printed some.
 func prepareFounding(host Host, home, tokenDir string) (printTokens func(), err error) {
 	last, err := readAttempt(home)
 	if err != nil {
@@ -81,8 +81,8 @@ func permitFounding(home string, tokens []fsm.Token) error {
 	return manager.PermitFounding(home)
 }
 
-// createInitialTokens creates one token per role. Their hashes stay in the founder's home until it has stored them in
-// the cluster's state. printTokens prints the tokens, or where they are.
+// createInitialTokens creates one token per role. Their hashes stay in the founder's home until they are stored in the
+// cluster's state. printTokens prints the tokens or their location.
 func createInitialTokens(host Host, home, dir string, more ...fsm.Token) (printTokens func(), err error) {
 	hashed := slices.Clone(more)
 	var secrets [][2]string
@@ -119,7 +119,6 @@ func createInitialTokens(host Host, home, dir string, more ...fsm.Token) (printT
 	}, nil
 }
 
-// printNextSteps prints what is left to do before a manager can run.
 func printNextSteps(host Host, m homeSpec) {
 	host.printf("Next:")
 	keys := filepath.Join(m.home, "keys")

@@ -53,8 +53,7 @@ func (m homeSpec) signs() bool { return !m.witness && !m.reader && !m.NoProducer
 // sans returns the hosts that the certificate must be valid for.
 func (m homeSpec) sans() []string { return append([]string{m.advertise}, m.Hosts...) }
 
-// keysCreatedLater lists the keys whose files do not exist yet when a home is checked, because init or the operator
-// creates them later.
+// keysCreatedLater lists the config keys that name files which init or the operator creates after the home is checked.
 var keysCreatedLater = []string{
 	"tls.ca", "tls.ca_key", "tls.cert", "tls.key", "tls.gossip_key", "signer.key_file", "node.path",
 }
@@ -80,7 +79,7 @@ func (m homeSpec) check() error {
 	return errors.Join(bad...)
 }
 
-// complete creates the rest of the home. config.toml comes last and marks it as complete.
+// complete creates the rest of the home. config.toml is written last, to mark completion.
 func (m homeSpec) complete() error {
 	if !m.witness {
 		if err := nodeupdate.LayOut(m.home); err != nil {
@@ -271,7 +270,7 @@ func renderPublic(p func(format string, args ...any), s attach.PublicSettings) {
 	}
 }
 
-// commentUnless returns the prefix that turns a setting into an example, unless it is set.
+// commentUnless returns the prefix that comments out a setting, or "" if it is set.
 func commentUnless(set bool) string {
 	if set {
 		return ""
@@ -279,7 +278,6 @@ func commentUnless(set bool) string {
 	return "# "
 }
 
-// tomlList formats a TOML array of strings.
 func tomlList(list []string) string {
 	quoted := make([]string, len(list))
 	for i, s := range list {

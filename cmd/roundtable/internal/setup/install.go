@@ -29,15 +29,15 @@ const (
 	TemplateFile = "nodeos.ini"
 	SnapshotFile = "snapshot.bin"
 
-	optionsFile = "init.sha256" // fingerprint of the options behind config.toml
+	optionsFile = "init.sha256" // fingerprint of the options used to generate config.toml
 )
 
 // Inputs are the operator's files for a home. A nil input keeps the home's existing file.
 type Inputs struct{ Keys, Template, Snapshot Input }
 
 // Install copies the input files into a home and finishes creating it. It runs as the home's owner. A rerun accepts
-// corrected files. Until the member has been ready once, it also accepts corrected options and a different snapshot,
-// calling stop to stop the manager first. After that, see lateCorrection.
+// corrected files. Until the member first becomes ready, a rerun also accepts corrected options and a different
+// snapshot, and calls stop to stop the manager first. After that, see lateCorrection.
 func Install(ctx context.Context, host Host, opts Options, in Inputs, stop func() error) error {
 	opts.Guided, opts.KeyFile, opts.Start.Template = true, "", ""
 	if in.Snapshot != nil {
@@ -81,7 +81,7 @@ func fingerprint(opts Options, in Inputs) ([]byte, error) {
 	return fmt.Appendf(nil, "%x\n", sha256.Sum256(text)), err
 }
 
-// hasOptions reports whether this run describes the member. If not, the home is used as is.
+// hasOptions reports whether the options describe a member. If not, the home is used as is.
 func (opts Options) hasOptions() bool { return opts.Cluster != "" || opts.Join != "" }
 
 func putInputs(ctx context.Context, host Host, opts Options, in Inputs) error {
@@ -132,8 +132,8 @@ func putTemplate(ctx context.Context, opts Options, open Input) error {
 	return Put(opts.Home, TemplateFile, Text(next))
 }
 
-// keepFinalizerKeys carries the node's own keys from the old template over to a new one that has none. They stay in the
-// template, because earlier releases read no other file. Put keeps a copy of the old template.
+// keepFinalizerKeys copies the node's own keys from the old template to a new one that has none. They must stay in the
+// template, because earlier releases read no other file. Put backs up the old template.
 func keepFinalizerKeys(home, old, next string) (string, error) {
 	if len(finalizerkey.Keys(next)) > 0 {
 		return next, nil

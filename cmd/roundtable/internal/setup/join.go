@@ -26,7 +26,7 @@ import (
 const joinTimeout = 30 * time.Second
 
 const (
-	// JoinQuestion asks for a join string on a terminal.
+	// JoinQuestion is the terminal prompt for a join string.
 	JoinQuestion = "Paste the join string"
 	// JoinPrefix is the start of every join string.
 	JoinPrefix = "rtj1_"

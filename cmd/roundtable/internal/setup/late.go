@@ -24,7 +24,7 @@ type lateCorrection struct {
 	host                           Host
 	opts                           Options
 	in                             Inputs
-	oldFingerprint, newFingerprint []byte // the fingerprints of the home's options, and of opts
+	oldFingerprint, newFingerprint []byte // of the home's existing options, and of opts
 	stop                           func() error
 }
 
@@ -87,7 +87,7 @@ func (l lateCorrection) changesOnlyAddresses(old *config.Config) bool {
 	return err == nil && bytes.Equal(newFingerprint, l.oldFingerprint)
 }
 
-// checkNeverUsed fails unless the member is known to be alone, and never to have had a lease.
+// checkNeverUsed fails unless the member is known to be alone and to have never held the lease.
 func (l lateCorrection) checkNeverUsed(ctx context.Context) error {
 	o, err := l.host.Overview(ctx, l.opts.Home)
 	if err == nil && (len(o.Members) == 0 || o.Lease.Outdated) {
@@ -108,7 +108,7 @@ func (l lateCorrection) checkNeverUsed(ctx context.Context) error {
 	return nil
 }
 
-// changeAddresses edits config.toml in place, so the operator's other settings and the cluster's state stay.
+// changeAddresses edits config.toml in place, preserving the operator's other settings and the cluster's state.
 func (l lateCorrection) changeAddresses(ctx context.Context, old *config.Config) error {
 	home := l.opts.Home
 	text, err := textfile.Read(filepath.Join(home, "config.toml"))
@@ -139,7 +139,7 @@ func (l lateCorrection) changeAddresses(ctx context.Context, old *config.Config)
 	return durable.Write(filepath.Join(home, optionsFile), l.newFingerprint)
 }
 
-// join abandons the member's own cluster by marking the home as never ready.
+// join abandons the member's own cluster by marking the home as never having been ready.
 func (l lateCorrection) join(ctx context.Context, old *config.Config) error {
 	home := l.opts.Home
 	if err := l.checkDifferentCluster(old); err != nil {

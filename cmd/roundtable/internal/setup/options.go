@@ -18,7 +18,7 @@ import (
 // Options holds the flags of roundtable init, or their equivalents from attach.
 type Options struct {
 	Home, Dir   string
-	Mounted     string // where each home of Dir is mounted when its manager runs
+	Mounted     string // where each home under Dir is mounted at run time
 	ID, Cluster string
 	Producers   []string
 	NoProducer  bool

@@ -12,8 +12,8 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// Service starts and stops an instance's unit, even after this process has dropped root: a root shell keeps running and
-// accepts only these few commands.
+// Service starts and stops an instance's unit, even after this process has dropped root privileges. It does so through
+// a long-running root shell that accepts only a few fixed commands.
 type Service struct {
 	name     instance.Name
 	commands io.Writer
@@ -29,7 +29,7 @@ const serviceShell = `while read -r order; do
 	printf '\0%s\n' $?
 done`
 
-// OpenService returns the Service of an instance. It works until ctx is done.
+// OpenService returns an instance's Service, which is usable until ctx is done.
 func OpenService(ctx context.Context, name instance.Name) (*Service, error) {
 	shell := exec.CommandContext(ctx, "sh", "-c", serviceShell, name.Service())
 	commands, err := shell.StdinPipe()

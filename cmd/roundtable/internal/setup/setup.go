@@ -25,9 +25,9 @@ type Host struct {
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 	Now            func() time.Time
-	// Client returns the client for a request to join a cluster.
+	// Client returns the HTTP client for a join request.
 	Client func(*tls.Config) *http.Client
-	// Overview queries a home's manager. If it is nil, a member that has been ready cannot be corrected.
+	// Overview queries a home's manager. If it is nil, a member cannot be corrected after it first becomes ready.
 	Overview func(ctx context.Context, home string) (wire.Overview, error)
 }
 
@@ -61,8 +61,7 @@ func Run(ctx context.Context, host Host, opts Options) error {
 }
 
 // checkNodeos rejects a nodeos whose blocks the gate could not sign. If nodeos is not installed yet or its dry run is
-// inconclusive, the check passes with a note. If it then turns out to be incompatible with the gate, the member becomes
-// unfit.
+// inconclusive, the check passes with a note. If nodeos later proves incompatible, the member becomes unfit.
 func checkNodeos(ctx context.Context, host Host, opts Options) error {
 	if !opts.Signs() || opts.Dir != "" && len(opts.Witnesses)+len(opts.Readers) >= len(opts.Members) {
 		return nil
