@@ -79,7 +79,7 @@ func TLSConfig(ca string) (*tls.Config, error) {
 	return cfg, nil
 }
 
-// openHome lets the client read from other members with a local manager's certificate, which needs no token.
+// openHome lets the client query other members using a local manager's certificate instead of a token.
 func openHome(dir string, now func() time.Time) (client.Home, error) {
 	c, err := config.Load(filepath.Join(dir, "config.toml"), os.Environ(), nil)
 	if c == nil {

@@ -50,8 +50,8 @@ func (p Profile) withFallback(next Profile) Profile {
 }
 
 // Resolve merges, in order of precedence, the flags, the environment, a context and the local manager at socket. A
-// context applies only if it is named or nothing else names a server, so that its token never goes to a server it does
-// not list.
+// context applies only if it is selected by name or no server is specified elsewhere, so that its token is never sent
+// to an unlisted server.
 func Resolve(flags Profile, context string, environ func(string) string, socket string) (Profile, error) {
 	switch {
 	case len(flags.Servers) > 0 && flags.Home != "":
