@@ -10,7 +10,7 @@ import (
 // has to mark them. When in doubt, it includes an extra word, which only moves a line break.
 
 var (
-	// commandNames lists the words that start a command. So does any other word that is followed by an option.
+	// commandNames lists the words that start a command. Any word followed by an option also starts one.
 	commandNames = strings.Fields(`cleos spring-util leap-util sudo runuser ssh scp rsync curl systemctl
 		journalctl timedatectl chronyc sysctl chmod chown chgrp mkdir cp mv rm ln ls cat kill useradd usermod apt apt-get
 		docker kubectl aws gcloud roundtable`)
@@ -34,7 +34,6 @@ func wrapUnits(s string) (list []string) {
 	return list
 }
 
-// unstyledWords splits a string at each space, and strips its color codes.
 func unstyledWords(s string) []string { return strings.Split(sgr.ReplaceAllString(s, ""), " ") }
 
 // beginsCommand reports whether words starts with a command. Anything in backticks counts as one.
@@ -62,7 +61,7 @@ func commandLength(words []string) int {
 		return 0
 	}
 	var open nesting
-	enclosed := strings.ContainsAny(words[0][:1], "(\"`") // it ends at the closing delimiter, except in a pipeline
+	enclosed := strings.ContainsAny(words[0][:1], "(\"`") // ends at the closing delimiter, except in a pipeline
 	for i, word := range words[:len(words)-1] {
 		open.read(word)
 		switch next := words[i+1]; {
