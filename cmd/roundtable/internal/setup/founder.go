@@ -127,15 +127,15 @@ func printNextSteps(host Host, m homeSpec) {
 	if keyMissing {
 		host.printf("  Put the producer's private key into %s, mode 0600 (or set signer.kind = \"keosd\").", keys)
 	} else if m.keyFile != "" {
-		host.printf("  The producer's key stays in %s; config.toml names it.", m.keyFile)
+		host.printf("  The producer's key stays in %s; config.toml refers to it.", m.keyFile)
 	}
 	if !m.witness && m.Start.Snapshot == "" {
 		host.printf("  Give the node its chain: set a chain snapshot or the genesis in [bootstrap] of %s,",
 			filepath.Join(m.home, "config.toml"))
-		host.printf("    or copy blocks and state into %s. It waits for that.", filepath.Join(m.home, "node", "data"))
+		host.printf("    or copy blocks and state into %s. The node waits until then.", filepath.Join(m.home, "node", "data"))
 	}
 	if !m.witness && len(m.peers) == 0 && m.Start.Template == "" {
-		host.printf("  Name the p2p addresses of other nodes in %s: node.peers", filepath.Join(m.home, "config.toml"))
+		host.printf("  List the p2p addresses of other nodes in %s: node.peers", filepath.Join(m.home, "config.toml"))
 	}
 	if _, err := config.Load(filepath.Join(m.home, "config.toml"), os.Environ(), nil); err != nil {
 		for _, p := range config.Problems(err) {

@@ -297,7 +297,7 @@ func CheckUnused(home string) error {
 	}
 	if exists(home, "raft") && !firststart.Pending(home) {
 		return exit.New(exit.Failed, home+" holds the raft log of a member, and no config.toml: nothing was changed",
-			"put its config.toml back; for a new member choose an empty folder")
+			"restore its config.toml; for a new member, choose an empty folder")
 	}
 	return nil
 }
