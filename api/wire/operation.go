@@ -18,7 +18,7 @@ type Operation struct {
 	Steps    []Step      `json:"steps"`
 	Percent  int         `json:"percent"`             // overall progress, 0 to 100; a failure keeps the last value
 	Message  string      `json:"message"`             // one line on the current activity or the outcome
-	WaitsFor string      `json:"waits_for,omitempty"` // another operation, a block, a feature or a row
+	WaitsFor string      `json:"waits_for,omitempty"` // another operation, a block, a feature or a table row
 	Started  string      `json:"started"`
 	Ended    string      `json:"ended,omitempty"`
 	Deadline string      `json:"deadline,omitempty"` // of the current step
@@ -47,14 +47,14 @@ type Operation struct {
 	Unknown    bool     `json:"unknown,omitempty"` // sweep: also remove what is not in the catalog
 	Auto       bool     `json:"auto,omitempty"`    // restore: started by the member itself
 	Plan       string   `json:"plan,omitempty"`    // the plan that started it
-	Avoid      []string `json:"avoid,omitempty"`   // members chosen last, because they failed before
+	Avoid      []string `json:"avoid,omitempty"`   // members to try last, because they failed before
 	Why        string   `json:"why,omitempty"`     // why Member was chosen
 
 	// Progress.
 	Done      []string `json:"done,omitempty"`      // finished members, in order
 	Undone    []string `json:"undone,omitempty"`    // members that were rolled back
-	Fault     string   `json:"fault,omitempty"`     // why no further member is started
-	Canceling bool     `json:"canceling,omitempty"` // it stops after the current member, or once its node is back
+	Fault     string   `json:"fault,omitempty"`     // why it does not continue with the next member
+	Canceling bool     `json:"canceling,omitempty"` // stops after the current member, or once that node is back
 	WayBack   string   `json:"way_back,omitempty"`  // failed upgrade: command to roll back the upgraded nodes
 }
 

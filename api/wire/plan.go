@@ -17,9 +17,9 @@ type Plan struct {
 	Cron       string `json:"cron,omitempty"` // five fields, UTC
 	Blocks     uint32 `json:"blocks,omitempty"`
 	Jitter     string `json:"jitter,omitempty"`
-	Blackout   string `json:"blackout,omitempty"` // margin around our windows, if the schedule leaves room for it
+	Blackout   string `json:"blackout,omitempty"` // margin around our windows, if the schedule allows it
 	Missed     string `json:"missed"`             // catch up, skip
-	Late       string `json:"late,omitempty"`     // delay after which a run is missed; default: until the next is due
+	Late       string `json:"late,omitempty"`     // how late a run may start; default: until the next is due
 	Tries      int    `json:"tries"`              // retries after a failure
 	Disabled   bool   `json:"disabled"`
 
@@ -27,7 +27,7 @@ type Plan struct {
 	DueBlock  uint32      `json:"due_block,omitempty"`
 	Fired     string      `json:"fired,omitempty"`     // time of the last run
 	Operation string      `json:"operation,omitempty"` // of the last run
-	Outcome   fsm.Outcome `json:"outcome,omitempty"`   // of that operation, while the state still has it
+	Outcome   fsm.Outcome `json:"outcome,omitempty"`   // of that operation, while the cluster still stores it
 	Reason    string      `json:"reason,omitempty"`
 	Try       int         `json:"try,omitempty"` // retries of the last run so far
 	Count     uint64      `json:"count"`         // number of runs

@@ -14,7 +14,7 @@ type RaftStatus struct {
 	Peers         []RaftPeer     `json:"peers"`
 	LogBytes      int64          `json:"log_bytes"` // of the raft folder
 	Snapshots     []RaftSnapshot `json:"snapshots"`
-	Stalled       bool           `json:"stalled"` // the disk does not respond
+	Stalled       bool           `json:"stalled"` // the disk is unresponsive
 	Elections     uint64         `json:"elections"`
 	Group         string         `json:"group"`
 }

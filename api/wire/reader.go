@@ -13,7 +13,7 @@ const (
 
 // Values of Reader.Held.
 const (
-	HeldForBacklog   = "backlog"    // too much deep mind output is unread
+	HeldForBacklog   = "backlog"    // too much deep-mind output is unread
 	HeldForSpool     = "spool"      // too much data is waiting to be uploaded
 	HeldForFailure   = "failure"    // the reader has failed
 	HeldForStopBlock = "stop_block" // the reader has finished
@@ -21,7 +21,7 @@ const (
 
 // Values of Reader.Advice.
 const (
-	AdviceNoConsole = "no_console" // the node is stuck at a block in which a contract has printed too much
+	AdviceNoConsole = "no_console" // the node is stuck at a block with too much contract console output
 	AdviceOneBlocks = "one_blocks" // a relayer is connected, and there are no one-block files for it
 )
 
@@ -37,7 +37,7 @@ type Reader struct {
 	Replaying bool   `json:"replaying"`        // the node replays blocks to fill a gap
 	Restarts  uint64 `json:"restarts"`         // of the reader's process, since the manager started
 
-	// NeedsNodeRestart means that lines were lost. Reading resumes when the manager has restarted the node.
+	// NeedsNodeRestart means that deep-mind lines were lost. Reading resumes once the manager restarts the node.
 	NeedsNodeRestart bool `json:"needs_node_restart,omitempty"`
 
 	Head       uint32 `json:"head"` // the newest block that clients can get
@@ -48,12 +48,12 @@ type Reader struct {
 	StartBlock uint32 `json:"start_block,omitempty"` // as configured
 	StopBlock  uint32 `json:"stop_block,omitempty"`  // as configured
 
-	// LastBundled and LastUploaded are the last blocks of the newest written and the newest uploaded bundle.
+	// LastBundled is the last block of the newest written bundle. LastUploaded is the same for uploads.
 	LastBundled  uint32 `json:"last_bundled"`
 	LastUploaded uint32 `json:"last_uploaded"`
 
 	Store        string       `json:"store"`                 // its URL, with secrets masked
-	StoreError   string       `json:"store_error,omitempty"` // of the last attempt, until one succeeds
+	StoreError   string       `json:"store_error,omitempty"` // last store error; cleared on success
 	Spool        ReaderSpool  `json:"spool"`
 	Conflicts    []string     `json:"conflicts,omitempty"`  // files in the store that are damaged, or not ours
 	BacklogBytes int64        `json:"backlog_bytes"`        // deep mind output not yet read
@@ -61,7 +61,7 @@ type Reader struct {
 	FillError    string       `json:"fill_error,omitempty"` // of the last attempt to fill a gap from other readers
 
 	FirstConflict string       `json:"first_conflict,omitempty"` // the name of one file in Conflicts
-	Unchecked     []BlockRange `json:"unchecked,omitempty"`      // their bundles have not been seen in the store yet
+	Unchecked     []BlockRange `json:"unchecked,omitempty"`      // ranges not yet found in the store
 
 	Listen      string         `json:"listen"`                 // the gRPC address; "" while it is not listening
 	ListenError string         `json:"listen_error,omitempty"` // why it is not listening; it keeps reading, and retries
@@ -97,7 +97,7 @@ type ReaderCounters struct {
 	SentBytes      uint64 `json:"sent_bytes"`
 }
 
-// ReaderSummary is the part of a Member about its reader, from gossip.
+// ReaderSummary describes a Member's reader, as reported by gossip.
 type ReaderSummary struct {
 	State        string  `json:"state"`
 	Error        string  `json:"error,omitempty"` // may be shortened
@@ -109,7 +109,7 @@ type ReaderSummary struct {
 	LastUploaded uint32  `json:"last_uploaded"`
 	SpoolSeconds float64 `json:"spool_seconds"`  // age of the oldest file that is waiting to be uploaded
 	Conflicts    int     `json:"conflicts"`      // files in the store that are damaged, or not ours
-	Missing      uint32  `json:"missing_blocks"` // in all gaps together
+	Missing      uint32  `json:"missing_blocks"` // total over all gaps
 	Streams      int     `json:"streams"`
 	ListenFailed bool    `json:"listen_failed,omitempty"`
 	StartBlock   uint32  `json:"start_block,omitempty"`
@@ -130,7 +130,7 @@ func (s ReaderSummary) Known() bool {
 	return false
 }
 
-// Behind returns how many blocks the reader is missing, up to a node's head.
+// Behind returns how many blocks the reader lags behind a node's head.
 func (s ReaderSummary) Behind(head uint32) uint32 {
 	if s.StopBlock > 0 {
 		head = min(head, s.StopBlock)
@@ -138,7 +138,7 @@ func (s ReaderSummary) Behind(head uint32) uint32 {
 	return head - min(head, max(s.Head, max(s.StartBlock, 2)-1))
 }
 
-// Summary returns what the other members learn about r.
+// Summary returns the part of r that is gossiped.
 func (r Reader) Summary() ReaderSummary {
 	s := ReaderSummary{
 		State: r.State, Error: r.Error, Held: r.Held, Replaying: r.Replaying, Head: r.Head, Final: r.Final,

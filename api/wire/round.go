@@ -27,7 +27,7 @@ type Round struct {
 	Hours   []Total `json:"hours,omitempty"` // hours in which we had slots, newest first; not in the overview
 
 	Uncounted []Uncounted `json:"uncounted,omitempty"` // periods missing from the totals, newest first
-	// CountedSince is when this cluster began to count, if that is less than 30 days ago.
+	// CountedSince is when this cluster began counting slots, if less than 30 days ago.
 	CountedSince string `json:"counted_since,omitempty"`
 	// UnconfirmedSince is set while the cluster has lost the chain: later blocks may exist only on our nodes.
 	UnconfirmedSince string `json:"unconfirmed_since,omitempty"`

@@ -6,7 +6,7 @@ import "encoding/json"
 type Work struct {
 	Job     string `json:"job"`
 	Firing  uint64 `json:"firing"`  // the same for all attempts of one run; 0 for a removal
-	Attempt uint64 `json:"attempt"` // never reused; a higher one replaces a lower one
+	Attempt uint64 `json:"attempt"` // never reused; a higher number supersedes a lower one
 	Trigger string `json:"trigger"` // schedule, event, manual, redo or remove
 	Due     string `json:"due"`
 	Timeout int64  `json:"timeout_ms"`
@@ -30,7 +30,7 @@ type WorkEvent struct {
 	Subject string `json:"subject"`
 }
 
-// WorkItem is something that an attempt has produced. It has either a path or a place.
+// WorkItem is an output of an attempt. Either Path or Place is set.
 type WorkItem struct {
 	Path    string `json:"path,omitempty"`  // a command's file, relative to its working directory
 	Place   string `json:"place,omitempty"` // anything else, such as a URL
@@ -40,8 +40,8 @@ type WorkItem struct {
 	Expires string `json:"expires,omitempty"` // RFC 3339; default: after the job's "keep" duration
 }
 
-// WorkReport is one line of a command's output, or one report of a worker. At most one of Final, Later and Error is
-// set, and ends the attempt.
+// WorkReport is one line of a command's output, or one report from a worker. At most one of Final, Later and Error is
+// set; each ends the attempt.
 type WorkReport struct {
 	Cursor   uint32          `json:"cursor,omitempty"`   // the last finished block
 	State    json.RawMessage `json:"state,omitempty"`    // up to 1 KiB, passed to the next attempt

@@ -14,8 +14,8 @@ type RemoteWorker struct {
 
 // ClaimRequest is the body of POST /cluster/work/claim.
 type ClaimRequest struct {
-	Worker string   `json:"worker"` // its name, which no other worker may use
-	Can    []string `json:"can"`    // its capabilities; it gets work from jobs that need one of them
+	Worker string   `json:"worker"` // must be unique among workers
+	Can    []string `json:"can"`    // its capabilities; it gets jobs that require one of them
 }
 
 // ReportRequest is the body of POST /cluster/work/report: a WorkReport and the attempt that it belongs to.
