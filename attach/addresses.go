@@ -48,9 +48,9 @@ func (s *System) endpoints(ctx context.Context, n *running.Node) (apiEndpoints, 
 // nodeos' default ports.
 const httpPort, p2pPort = 8888, 9876
 
-// chooseAddresses decides where the new node listens. Its API has no authentication and can pause production, so it
-// stays on loopback, and the public API takes over a chain API at any other address. No address exposes more than
-// before.
+// chooseAddresses decides where the new node listens. Its API is unauthenticated and can pause production, so it stays
+// on loopback. If the old chain API was not on loopback, the public API takes over its address. No address exposes more
+// than before.
 func (p *Plan) chooseAddresses(ctx context.Context, ctr *container) (err error) {
 	n := &p.Node
 	if !n.Isolated {
@@ -65,7 +65,7 @@ func (p *Plan) chooseAddresses(ctx context.Context, ctr *container) (err error) 
 	}
 	for _, listener := range listeners {
 		host, port, suffix := splitListener(listener)
-		if port == "" || slices.Contains(strings.Split(suffix, ":"), "trx") { // the members exchange blocks here
+		if port == "" || slices.Contains(strings.Split(suffix, ":"), "trx") { // members need this port for blocks
 			continue
 		}
 		if ctr != nil {
@@ -96,7 +96,7 @@ func (p *Plan) chooseHTTPAddress(ctx context.Context, ctr *container) (err error
 	addsAPIs := slices.ContainsFunc(managerPlugins, func(plugin string) bool { return !n.Has(plugin) })
 	hasSocket := n.Get("unix-socket-path") != ""
 	switch {
-	case number == 0: // off, by category, or only inside a container
+	case number == 0: // disabled, configured per category, or not published by the container
 		p.HTTP, err = p.freeAddress(ctx, httpPort)
 		p.Settings.change("nodeos also serves its whole API on %s, for the manager", p.HTTP)
 	case !isLoopback(host) && n.Has("chain_api_plugin"):
@@ -151,7 +151,7 @@ func isLoopback(host string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// configuredPorts returns the ports that the old node listens on, besides its http-server-address.
+// configuredPorts returns the old node's listen ports, other than http-server-address.
 func (p *Plan) configuredPorts() (all []int) {
 	n := &p.Node
 	addresses := slices.Concat(n.All("http-category-address"), n.All("p2p-listen-endpoint"), n.All("state-history-endpoint"))
@@ -164,8 +164,8 @@ func (p *Plan) configuredPorts() (all []int) {
 	return all
 }
 
-// freeAddress returns the first loopback address at or above a port that is neither in use nor in the node's
-// configuration.
+// freeAddress returns a loopback address with the lowest port, starting at first, that is neither in use nor configured
+// for the node.
 func (p *Plan) freeAddress(ctx context.Context, first int) (string, error) {
 	const tries, lastPort = 100, 65535
 	first = min(first, lastPort-tries)

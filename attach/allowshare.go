@@ -10,12 +10,12 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// uidMismatchError explains that the service's user does not own the folder, and how to fix that.
+// uidMismatchError explains how to fix a folder that the service's user does not own.
 func (s *System) uidMismatchError(ctx context.Context, f allowedFolder) *Problem {
 	name := instance.Of(f.home)
 	text := fmt.Sprintf("%s belongs to %s, but %s runs as %s; members that share a folder need the same UID",
 		f.dir, describeUID(f.owner), name.Unit(), describeUID(f.service))
-	// On an attached member the UID cannot change, because the unit specifies it and it owns the old nodeos' files.
+	// An attached member's UID cannot change: the unit specifies it, and the old node's files belong to it.
 	_, notAttached := os.Lstat(filepath.Join(f.home, RecordName))
 	if notAttached != nil && f.service != 0 && !s.idExists(ctx, "passwd", f.owner) {
 		return &Problem{text, fmt.Sprintf("give the service that UID, and repeat this command. "+

@@ -43,7 +43,7 @@ func (r *Record) detachSummary(keep bool) []string {
 }
 
 // Detach restores the node's original setup, and returns the home's new path. If the old node does not work, production
-// returns to the cluster. If keep is true, the other members continue to produce, and the old node stays stopped. It
+// returns to the cluster. If keep is true, the other members keep producing, and the old node stays stopped. Detach
 // resumes an interrupted run.
 func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, err error) {
 	if err := s.System.validateRecord(ctx, r); err != nil {
@@ -120,8 +120,8 @@ func (m *move) detach(ctx context.Context, oldRunning bool) (string, error) {
 	return m.removeMember(ctx)
 }
 
-// ensureManager starts a stopped manager, which is the only source of the cluster's state. It returns the zero State if
-// the manager does not respond, in which case an old node that can sign will not be started.
+// ensureManager starts the manager if necessary, since only it can report the cluster's state. If the manager does not
+// respond, it returns the zero State, and an old node that can sign will not be started.
 func (m *move) ensureManager(ctx context.Context, withNode bool) (State, error) {
 	if _, err := m.state(ctx); err != nil {
 		if !m.canStartManager() || m.noMemberCanSign() || m.NoSigner {
@@ -283,9 +283,8 @@ func (m *move) keepProduction(ctx context.Context) (string, error) {
 	return m.cleanUp(ctx, Kept)
 }
 
-// removeMember removes the member once the old node is working and the member is no longer needed as a fallback. Only
-// its own manager may remove it, so the manager is started once more. Its node does not start, because the data is in
-// use.
+// removeMember removes the member once the old node is working and no fallback is needed. Only the member's own manager
+// may remove it, so the manager is started again. Its node does not start, because the data is in use.
 func (m *move) removeMember(ctx context.Context) (string, error) {
 	r := m.r
 	state, stateErr := m.state(ctx)
@@ -321,8 +320,8 @@ func (m *move) removeMember(ctx context.Context) (string, error) {
 	return m.cleanUp(ctx, Detached)
 }
 
-// warnAboutFinalizerKey warns that the old node might not vote, because a stopping manager makes another member's key
-// the active one.
+// warnAboutFinalizerKey warns that the old node might not vote, because a manager activates another member's key when
+// it stops.
 func (m *move) warnAboutFinalizerKey() {
 	config, _ := m.r.oldSettings()
 	for _, provider := range values(config, "signature-provider") {

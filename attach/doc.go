@@ -1,10 +1,9 @@
 // Package attach moves a nodeos that runs without Roundtable into a cluster, and back. Look builds the Plan without
 // changing anything. Steps executes or reverts it. Record holds what Detach needs.
 //
-// Two sides could sign, the old node and the cluster, and production switches between them in two "moves": tocluster.go
-// and toold.go. Attach makes the first move and falls back to the second; Detach does the reverse. A move starts from
-// what it observes, not from what an earlier run intended, so either can follow a run that was killed. These rules
-// hold:
+// Either the old node or the cluster can sign, and production switches between these two sides in two "moves":
+// tocluster.go and toold.go. Attach makes the first move and falls back to the second; Detach does the reverse. A move
+// acts on the observed state, not on what an earlier run intended, so either can follow a killed run. These rules hold:
 //
 //   - The cluster takes over only when the old node's processes have exited and its config.ini has been replaced by one
 //     that nodeos refuses, so that no unit, timer or script can start it again.

@@ -16,7 +16,7 @@ import (
 
 const (
 	requestTimeout = 3 * time.Second  // for each request to the old node
-	maxHeadDelay   = 10 * time.Second // how far beyond one round the old node's head may lag and still be in sync
+	maxHeadDelay   = 10 * time.Second // head lag, on top of one round, that still counts as in sync
 	logTail        = 16 << 20         // bytes of its log that are searched
 )
 
@@ -24,7 +24,7 @@ func (e Endpoint) dial() (*node.Client, error) {
 	return node.NewClient(node.ClientConfig{Addr: e.Address, Host: e.Host, Timeout: requestTimeout})
 }
 
-// observe collects the evidence for the node's role, except for its keys.
+// observe collects the evidence, other than keys, that determines the node's role.
 func (p *Plan) observe(ctx context.Context, s *System) {
 	n, e := &p.Node, &p.evidence
 	e.accounts, e.edited = n.All("producer-name"), n.Edited
@@ -61,7 +61,7 @@ func (p *Plan) queryPaused(ctx context.Context) (paused answer, reason string) {
 	return answerOf(p.evidence.startsPaused), "" // nothing can have changed the flag
 }
 
-// queryChain reads the schedules and the last block of the node's accounts, and returns the length of a round.
+// queryChain reads the schedules and the last block produced by the node's accounts, and returns the round duration.
 func (p *Plan) queryChain(ctx context.Context, s *System) (round time.Duration, err error) {
 	const window, usualProducers = chain.WindowSlots * chain.SlotMillis * time.Millisecond, 21
 	e, round := &p.evidence, usualProducers*window
@@ -130,7 +130,7 @@ func registrations(ctx context.Context, c *node.Client, accounts []string) (all 
 	return all
 }
 
-// log returns the end of the old node's log, from its file or from the journal; it is empty if the log goes elsewhere.
+// log returns the tail of the old node's log file or journal. It is empty if the node logs elsewhere.
 func (p *Plan) log(ctx context.Context, s *System) []byte {
 	if p.cachedLog == nil {
 		p.cachedLog = readLog(ctx, s, &p.Node)

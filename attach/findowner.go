@@ -15,7 +15,7 @@ import (
 
 const commandsHint = "specify the commands that start and stop it: --start-command CMD --stop-command CMD"
 
-// owner finds what starts and stops a node, and checks that it can be used for that.
+// owner finds what starts and stops a node, and checks that attach can use it.
 func (s *System) owner(ctx context.Context, n *running.Node, c *container, o Options) (Owner, error) {
 	nodeOwner, err := owner(n, c, o.StartCommand, o.StopCommand)
 	switch {
@@ -72,8 +72,8 @@ func (s *System) isWrapper(pid int) bool {
 // relativePath matches a word of a command line that may be a relative path, with its leading space.
 var relativePath = regexp.MustCompile(`(^|\s)([\w.][\w.+@/-]*)`)
 
-// withAbsolutePaths makes the relative paths in a command line absolute, because the operator means the current
-// directory, but the command will run in the node's.
+// withAbsolutePaths resolves the relative paths in a command line against the current directory, as the operator
+// intends, because the command will run in the node's directory.
 func withAbsolutePaths(line string) string {
 	previous := ""
 	return relativePath.ReplaceAllStringFunc(line, func(match string) string {
@@ -91,7 +91,7 @@ func withAbsolutePaths(line string) string {
 	})
 }
 
-// owner determines from a node's control group what started it.
+// owner uses a node's control group to determine what started it.
 func owner(n *running.Node, c *container, start, stop string) (Owner, error) {
 	hint := commandsHint
 	switch {

@@ -13,7 +13,7 @@ import (
 	"roundtable/textfile"
 )
 
-// savedConfigPath returns the path of the old config.ini while the node is attached.
+// savedConfigPath returns where the old config.ini is kept while attached.
 func savedConfigPath(config string) string { return config + ".before-roundtable" }
 
 const guardText = `# The data of this node belongs to the Roundtable manager in HOME.
@@ -49,7 +49,7 @@ func (r *Record) writeGuard() error {
 	return durable.Write(r.Config, []byte(text))
 }
 
-// hasGuardFile reports whether config.ini is still the guard file that nodeos refuses.
+// hasGuardFile reports whether config.ini is still the guard file.
 func (r *Record) hasGuardFile() (bool, error) {
 	if r.Config == "" {
 		return true, nil
@@ -61,8 +61,8 @@ func (r *Record) hasGuardFile() (bool, error) {
 	return strings.Contains(string(text), guardMark), err
 }
 
-// restoreConfig restores the old config.ini: the same file, with its owner, mode and mtime.
-// One line is added if the node was paused, because otherwise it would produce as soon as it started.
+// restoreConfig restores the old config.ini, preserving its owner, mode and mtime. If the node was paused, it adds
+// pause-on-startup; otherwise the node would produce as soon as it started.
 func (r *Record) restoreConfig() error {
 	if r.Config == "" {
 		return nil
@@ -87,7 +87,6 @@ func (r *Record) restoreConfig() error {
 	})
 }
 
-// setPauseOnStartup sets pause-on-startup in a config.ini.
 func setPauseOnStartup(config string) error {
 	text, err := textfile.Read(config)
 	if err != nil {

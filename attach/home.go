@@ -15,10 +15,10 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// detachedMarker is part of the name of a home that was detached.
+// detachedMarker appears in the name of a detached home.
 const detachedMarker = ".detached-"
 
-// isRetired reports whether the home has been renamed by a detach.
+// isRetired reports whether detach has renamed the home.
 func (r *Record) isRetired() bool { return strings.Contains(filepath.Base(r.Home), detachedMarker) }
 
 // makeHome creates the home's folder for the manager's user, and records what it already contains.
@@ -118,8 +118,8 @@ func (r *Record) retire() error {
 	})
 }
 
-// isUnrelatedEntry reports whether an entry of the home does not belong to the manager: it predates the attach, it is
-// an earlier home, or the old node needs it.
+// isUnrelatedEntry reports whether an entry in the home is not the manager's: it predates the attach, is a retired
+// home, or is needed by the old node.
 func (r *Record) isUnrelatedEntry(name string) bool {
 	if name == "lost+found" || strings.Contains(name, detachedMarker) || slices.Contains(r.Found, name) {
 		return true
