@@ -27,7 +27,7 @@ func (s *System) uidMismatchError(ctx context.Context, f allowedFolder) *Problem
 		"hosts to that UID (NFS: all_squash,anonuid=%d), and repeat this command", f.owner)
 	if f.service != 0 {
 		remedy += fmt.Sprintf(".\nOr give the folder to this host's UID. "+
-			"The other hosts then cannot use it until you repeat this command there too, and follow its hint:\n"+
+			"The other hosts then cannot use it until you run this command on them and follow its hint:\n"+
 			"  chown -hR --from=%d %d %s", f.owner, f.service, shellQuoted(f.dir+"/"))
 	}
 	return &Problem{text, remedy}
