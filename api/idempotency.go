@@ -13,7 +13,6 @@ import (
 	"unicode"
 )
 
-// maxKeyLength limits the length of a client's Idempotency-Key.
 const maxKeyLength = 100
 
 // idempotencyKey derives the log entry's key from the client's Idempotency-Key, or returns "" if there is none. It
@@ -54,8 +53,8 @@ func withoutOmitEmpty(body any) any {
 	return v.Convert(reflect.StructOf(fields)).Interface()
 }
 
-// resultCache provides idempotency for changes that are not log entries, such as a leadership transfer. It is in memory
-// only, and drops half of its entries when it is full.
+// resultCache provides idempotency for changes that are not raft entries, such as a leadership transfer. It is in
+// memory only, and drops half its entries when full.
 type resultCache[T any] struct {
 	mu      sync.Mutex
 	results map[string]*cachedResult[T]

@@ -31,7 +31,7 @@ type Identity struct {
 	Actor  string // as recorded in the history: token:NAME, member:ID, local:UID, sandbox; "" if anonymous
 	Role   wire.Role
 	Member string // the member's id, if it authenticated with a member's certificate
-	OnHost bool   // it is on the manager's machine and owns its home; always true in a sandbox
+	OnHost bool   // the client is on the manager's host and owns the manager's home; always true in a sandbox
 }
 
 // identify authenticates the client by the local socket, a token, the web page's cookie or a certificate, in that
@@ -85,7 +85,7 @@ func (s *Server) byToken(header []string) (Identity, error) {
 	return Identity{Actor: "token:" + t.Name, Role: wire.Role(t.Role)}, nil
 }
 
-// isCatchingUp reports whether this manager has not yet applied what the cluster had committed when it started.
+// isCatchingUp reports whether this manager is still applying the entries committed before it started.
 func (s *Server) isCatchingUp() bool {
 	if s.caughtUp.Load() {
 		return false
@@ -99,7 +99,6 @@ func (s *Server) isCatchingUp() bool {
 	return false
 }
 
-// parseBearer extracts the token from the values of the Authorization header.
 func parseBearer(header []string) (secret, id string, ok bool) {
 	if len(header) != 1 {
 		return "", "", false

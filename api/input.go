@@ -62,8 +62,8 @@ func (r *Request) Decode(v any) error {
 	return checkFieldNames(body, v)
 }
 
-// fromBrowser reports whether a request has a header that browsers add. curl and wget label even an empty body as a form,
-// but an empty form from a browser may come from another site.
+// fromBrowser reports whether a request has a header that browsers add. An empty form must be accepted from curl and
+// wget, which label even an empty body as a form, but from a browser it may be a cross-site request.
 func fromBrowser(r *http.Request) bool {
 	return slices.ContainsFunc([]string{"Origin", "Sec-Fetch-Site", "Referer", "Cookie"}, func(name string) bool {
 		return r.Header.Get(name) != ""
@@ -101,7 +101,8 @@ func checkFieldNames(body []byte, v any) error {
 	return nil
 }
 
-// newNested returns a pointer to a new value of a field that is an object, and nil for any other field.
+// newNested returns a pointer to a zero value of the named field's struct type, or nil if the field is not a JSON
+// object.
 func newNested(v any, name string) any {
 	t := reflect.TypeOf(v).Elem().Field(slices.Index(fields(v), name)).Type
 	if t.Kind() != reflect.Pointer || t.Elem().Kind() != reflect.Struct {
@@ -129,7 +130,7 @@ func jsonKind(t reflect.Type) string {
 	return "a " + t.String()
 }
 
-// withArticle puts an article before a JSON type.
+// withArticle prefixes a JSON type name with "a" or "an".
 func withArticle(found string) string {
 	switch kind, value, number := strings.Cut(found, " "); {
 	case number && kind == "number": // a number out of range

@@ -19,7 +19,7 @@ import (
 type Authority interface {
 	// Sign issues a member's certificate. It returns security.ErrNoCA if this member does not have the CA's key.
 	Sign(request []byte, member string) (security.Issued, error)
-	// Gossip returns what a new member needs to find the others: the content of the key file, and addresses.
+	// Gossip returns what a new member needs to find the others: the gossip key file's contents and their addresses.
 	Gossip() (key string, addresses []string)
 	// Alarm adds an event to the history without blocking.
 	Alarm(name, subject, text string)
@@ -82,9 +82,9 @@ func (s *Server) postJoin(r *Request) (Response, error) {
 	return Response{Body: joined}, nil
 }
 
-// checkJoin refuses, without proposing anything, a request that the state machine or the CA would refuse, because
-// unauthenticated clients must not be able to fill the log. The invite is checked first, because checking the CSR's
-// signature costs more.
+// checkJoin refuses, without proposing anything, a request that the state machine or the CA would refuse, so that
+// unauthenticated clients cannot fill the raft log. The invite is checked first, because verifying the CSR's signature
+// costs more.
 func (s *Server) checkJoin(body wire.JoinRequest) (fsm.UseInvite, error) {
 	use := fsm.UseInvite{Member: body.ID, Hash: security.HashToken(body.Invite)}
 	var err error
@@ -110,8 +110,8 @@ func (s *Server) checkJoin(body wire.JoinRequest) (fsm.UseInvite, error) {
 }
 
 // joinCommands returns the commands that admit a member. A member that was invited with a token is recorded as a
-// nonvoter before it gets a certificate, and its own record preserves that. A leader of any version then leaves it
-// without a vote until an operator on a member's host promotes it.
+// nonvoter before it gets a certificate, and stays one when it registers itself. A leader of any version then withholds
+// its vote until an operator on a member's host promotes it.
 func (s *Server) joinCommands(use fsm.UseInvite) []fsm.Command {
 	if !s.state().Invites[use.ID].ByToken() {
 		return []fsm.Command{use}
@@ -122,7 +122,7 @@ func (s *Server) joinCommands(use fsm.UseInvite) []fsm.Command {
 	return []fsm.Command{use, fsm.PutMember{Member: m}, fsm.SetMember{ID: use.Member, Nonvoter: new(true)}}
 }
 
-// checkCSR refuses a certificate request that names another member's id or host, which would allow impersonating it.
+// checkCSR prevents impersonation by refusing a certificate request that names another member's id or host.
 func (s *Server) checkCSR(member, csr string) error {
 	hosts, err := security.CheckRequest([]byte(csr))
 	if err != nil {

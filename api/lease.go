@@ -66,7 +66,7 @@ func (s *Server) queueHandoff(
 			if !errors.Is(err, fsm.ErrBusy) {
 				return id, err
 			}
-			blocker = "another handoff" // it won the race
+			blocker = "another handoff" // which won the race
 			if key != "" {
 				key += "+" // the same key would get the cached refusal again
 			}
@@ -111,7 +111,7 @@ func (s *Server) postTakeover(r *Request) (Response, error) {
 	return Response{Body: wire.TakenOver{Index: index, Lease: s.source.quickSnapshot().Lease()}}, err
 }
 
-// postYield gives production to a node outside of the cluster, and responds once no member can sign.
+// postYield hands production to a node outside the cluster, and responds once no member can sign.
 func (s *Server) postYield(r *Request) (Response, error) {
 	var body wire.YieldRequest
 	if err := r.Decode(&body); err != nil {
@@ -134,8 +134,8 @@ func (s *Server) postYield(r *Request) (Response, error) {
 	return Response{Body: v}, nil
 }
 
-// releaseTimeout is how long a holder may take after its last slot to release the lease. A holder that takes longer is
-// unreachable, and cannot sign either.
+// releaseTimeout is how long a holder may take after its last slot to release the lease. After that it is considered
+// unreachable, and it cannot sign anyway.
 const releaseTimeout = 2 * time.Second
 
 // awaitYield waits until no member can sign.

@@ -19,7 +19,7 @@ import (
 const (
 	readRate, readBurst           = 10_000, 2_000
 	changeRate, changeBurst       = 20, 40
-	workRate, workBurst           = 100, 200 // claims and reports, since all workers may share a token
+	workRate, workBurst           = 100, 200 // job claims and reports; high because all workers may share a token
 	failureRate, failureBurst     = 10, 20   // failed authentication or authorization; always by address
 	handshakeRate, handshakeBurst = 200, 400 // TLS; always by address
 )
@@ -33,8 +33,8 @@ const (
 
 type limiter struct{ reads, changes, work, failures, handshakes *rate.Limiter }
 
-// limiters holds the rate limiters of recent clients in two generations. When the young one is full it replaces the old
-// one, and a client in neither gets a new limiter.
+// limiters holds the rate limiters of recent clients in two generations. When the young generation is full it replaces
+// the old one. A client in neither gets a new limiter.
 type limiters struct {
 	mu         sync.Mutex
 	young, old map[string]*limiter
@@ -64,7 +64,8 @@ func (ls *limiters) of(client string) *limiter {
 // localClient is the address of every client of the local socket.
 const localClient = "local"
 
-// clientAddress returns the address by which a connection is limited. For IPv6 it is the /64, which one machine can own.
+// clientAddress returns the address used for a connection's limits. For IPv6 it is the /64, since one machine can own
+// the whole prefix.
 func clientAddress(remote string) string {
 	host, _, err := net.SplitHostPort(remote)
 	if err != nil {
@@ -114,7 +115,6 @@ func rateLimited(limit int, what, client string) error {
 	return reject(reasonRate, newError(http.StatusTooManyRequests, wire.CodeRateLimited, message, "retry in a second"))
 }
 
-// connections counts the open connections.
 type connections struct {
 	mu        sync.Mutex
 	clientOf  map[net.Conn]string

@@ -6,7 +6,7 @@ import (
 	"net/url"
 )
 
-// GetLocal returns this member's response to a GET of another path, with the client's own permissions.
+// GetLocal serves a GET of another path on this member, with the client's permissions, and returns the response body.
 func (r *Request) GetLocal(path string) ([]byte, error) {
 	get := r.Clone(r.Context())
 	get.Method, get.URL, get.RequestURI = http.MethodGet, &url.URL{Path: path}, path

@@ -9,7 +9,7 @@ import (
 	"roundtable/internal/feature/hostloss"
 )
 
-// Range of the duration of a maintenance period that ends automatically.
+// Allowed duration of a maintenance period that ends automatically.
 const (
 	minMaintenance = time.Minute
 	maxMaintenance = 30 * day
@@ -41,7 +41,7 @@ func (s *Server) postMaintenance(r *Request) (Response, error) {
 		c = fsm.SetMember{ID: body.Member, Maintenance: body.On, Until: until}
 	}
 	index, err := r.propose(body, c)
-	state := s.state() // a repeated request reports the end time of the first
+	state := s.state() // a repeated request reports the original end time
 	if until = state.Cluster.MaintenanceUntil; body.Member != "" {
 		until = state.Members[body.Member].Until
 	}

@@ -19,7 +19,7 @@ import (
 )
 
 // collector reads the metrics at scrape time from what other components publish, so that nothing is counted in two
-// places. It never waits for the disk, the node or another member, and takes no lock that signing or the lease needs.
+// places. It never waits for the disk, the node or another member, and takes no lock used for signing or the lease.
 type collector struct {
 	server *Server
 	totals *totals
@@ -84,7 +84,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	c.totals.collect(v, out)
 }
 
-// alerts uses the last evaluation, which is at most a second old, because a new one could wait for the disk.
+// alerts uses the last evaluation, which is at most a second old, because reevaluating could block on the disk.
 func (c *collector) alerts(out metrics.Writer) { collectAlerts(c.server.status.LatestAlerts(), out) }
 
 func collectAlerts(alerts []wire.Alert, out metrics.Writer) {
@@ -188,7 +188,6 @@ func (c *collector) members(v *status.Snapshot, out metrics.Writer) {
 	}
 }
 
-// headAgeSeconds returns the age of a block in seconds.
 func headAgeSeconds(now time.Time, head chain.Block) float64 {
 	if head.Slot == 0 {
 		return 0

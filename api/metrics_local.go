@@ -22,13 +22,13 @@ type LocalNode struct {
 	Paused   bool
 	Starts   uint64
 	Restarts uint64            // starts after an unexpected exit
-	Lines    map[string]uint64 // of its log, by level
+	Lines    map[string]uint64 // log lines by level
 	Unknown  uint64            // lines in no known format
 	Dropped  uint64            // lines that did not reach our log
 	DB       status.LocalDB    // zero if unknown
 	Disks    []LocalDisk
 
-	SnapshotAge float64 // of the newest local chain snapshot, in seconds; 0 if unknown
+	SnapshotAge float64 // age in seconds of the newest local chain snapshot; 0 if unknown
 }
 
 // LocalDisk is a disk that holds node data. Sizes are in bytes. Left is the space that nodeos can use before it stops.
@@ -48,7 +48,7 @@ type LocalGate struct {
 	Refused     map[string]uint64 // by reason
 	Mismatches  uint64
 	SignSeconds meter.Distribution
-	WaitSeconds meter.Distribution // of requests that waited for an extension of the lease
+	WaitSeconds meter.Distribution // time that requests waited for a lease extension
 }
 
 func (n *LocalNode) collect(v *status.Snapshot, out metrics.Writer) {

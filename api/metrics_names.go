@@ -2,8 +2,8 @@ package api
 
 import "roundtable/internal/lib/metrics"
 
-// Dashboards and alert rules, ours and operators', depend on the names, types and labels of the metrics, so those never
-// change. A help text should say what to do. docs/reference/metrics.md is generated from these declarations.
+// Metric names, types and labels must never change, because our dashboards and alert rules, and those of operators,
+// depend on them. Help text should say what to do. docs/reference/metrics.md is generated from these declarations.
 
 var (
 	coreMetrics    metrics.Set // written by collector
@@ -151,7 +151,7 @@ var (
 			"format has changed, and data that comes from the log may be missing.")
 	metricLogDropped = coreMetrics.Counter("node_log_dropped_total", "Node log lines dropped because the manager's log was too slow.")
 
-	// These keep the names that node-manager gave them.
+	// These keep their node-manager names.
 	metricHeadNumber = coreMetrics.UnprefixedGauge("head_block_number", "Head block number.")
 	metricHeadDrift  = coreMetrics.UnprefixedGauge("head_block_time_drift", "Age of the head block in seconds.")
 	metricReady      = coreMetrics.UnprefixedGauge("ready",

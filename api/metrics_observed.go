@@ -7,7 +7,7 @@ import (
 	"roundtable/internal/lib/metrics"
 )
 
-// ObservedMetrics returns a collector for a node that no manager runs. It uses the same names as a manager.
+// ObservedMetrics returns a collector for an unmanaged node. It uses the same metric names as a manager.
 func ObservedMetrics(read func() status.ObservedNode) prometheus.Collector { return observed(read) }
 
 type observed func() status.ObservedNode

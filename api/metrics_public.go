@@ -8,7 +8,7 @@ import (
 // PublicAPI is the state of this member's public API. Counts are since this manager started.
 type PublicAPI struct {
 	Closed      string // why the local node does not serve public requests, or ""
-	Leaving     bool   // it is closed because of a planned stop of the node
+	Leaving     bool   // the API is closed for a planned stop of the node
 	Connections int64
 	Requests    map[string]uint64 // by outcome
 	Seconds     meter.Distribution

@@ -17,15 +17,15 @@ var (
 		"How long your slots have gone uncounted; 0 while counting keeps up. Above 0, the slot counters are incomplete.")
 )
 
-// assumeFinalAfter is the age at which a provisional count is treated as final, because finality may have stalled or a
-// member may be too old to record final counts. It is longer than the slowest normal finality.
+// assumeFinalAfter is the age at which a window's provisional slot count is treated as final, in case finality has
+// stalled or a member's version cannot record final counts. It exceeds the slowest normal time to finality.
 const assumeFinalAfter = 4 * time.Minute
 
-// slotCounters sums up the windows that began after this manager started. A counter cannot decrease, so a signed slot is
-// added only when its window is final. A missed slot is added at once, since alerts depend on it.
+// slotCounters totals the slots of the windows that began after this manager started. A counter cannot decrease, so a
+// signed slot is added only when its window is final. A missed slot is added immediately, since alerts depend on it.
 type slotCounters struct {
 	after                          chain.Slot
-	added                          map[chain.Slot]addedWindow // kept while the state or our own count has the window
+	added                          map[chain.Slot]addedWindow // kept while the state or OwnCount has the window
 	due, signed, missed, recovered int
 }
 
@@ -50,7 +50,7 @@ func (c *slotCounters) collect(v *status.Snapshot, out metrics.Writer) {
 
 func (c *slotCounters) update(v *status.Snapshot) {
 	windows := map[chain.Slot]fsm.Window{}
-	for _, list := range [][]fsm.Window{v.OwnCount.Windows, v.State.Round.Windows} { // the state's count wins
+	for _, list := range [][]fsm.Window{v.OwnCount.Windows, v.State.Round.Windows} { // the replicated count wins
 		for _, w := range list {
 			if w.First > c.after {
 				windows[w.First] = w
@@ -61,7 +61,7 @@ func (c *slotCounters) update(v *status.Snapshot) {
 	for first, w := range windows {
 		a := c.added[first]
 		if _, stored := v.State.Round.Counted(first); !stored && !v.State.Round.Lacks(first) && a.newest.Due > 0 {
-			w = a.newest // the state had it, and may have corrected it
+			w = a.newest // keep the last replicated count, which may include corrections
 		}
 		final := v.State.Round.IsFinal(first) || v.Now.UnixMilli()-first.UnixMilli() > assumeFinalAfter.Milliseconds()
 		added[first] = c.add(a, w, final)
@@ -74,7 +74,7 @@ func (c *slotCounters) update(v *status.Snapshot) {
 	c.added = added
 }
 
-// add raises the counters to a window's count.
+// add adds the part of a window's count that the counters do not include yet.
 func (c *slotCounters) add(a addedWindow, w fsm.Window, final bool) addedWindow {
 	raise := func(total, part *int, to int) {
 		if to > *part {

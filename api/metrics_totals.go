@@ -23,12 +23,12 @@ type totals struct {
 	counted  uint64 // log index up to which the history is counted
 	changes  map[string]uint64
 	alarms   uint64
-	ended    map[uint64]bool // counted operations that the state still has
+	ended    map[uint64]bool // operations already counted and still in the state
 	outcomes map[[2]string]uint64
 	seconds  map[string]float64 // total duration by kind
 }
 
-// These label values start at 0, because rate() misses the first event of a series that appears with it.
+// The series for these label values start at 0, because rate() misses the event that creates a series.
 var (
 	operationKinds = []string{
 		fsm.KindHandoff, fsm.KindRestart, fsm.KindUpgrade, fsm.KindRollout,
@@ -100,7 +100,7 @@ func (t *totals) operations(v *status.Snapshot, out metrics.Writer) {
 }
 
 // busySince returns when a running operation started working, in Unix ms. It returns 0 while the operation waits for
-// its turn, a block or a feature, which can take weeks.
+// its turn, a block or a protocol feature, which can take weeks.
 func busySince(o fsm.Operation) int64 {
 	for i := len(o.Steps) - 1; i >= 0; i-- {
 		if !opstep.Of(o.Steps[i].Name).Waits {
