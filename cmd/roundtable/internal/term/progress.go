@@ -21,7 +21,7 @@ func (p *Printer) Progress() *Progress { return &Progress{w: p, began: p.Now()} 
 // Live reports whether the lines are redrawn in place.
 func (p *Progress) Live() bool { return p.w.Width > 0 }
 
-// maxExtraLines limits the redrawn lines, because lines that scroll off the screen cannot be erased.
+// maxExtraLines limits how many lines are redrawn, because those that scroll off the screen cannot be erased.
 const maxExtraLines = 16
 
 // Show displays text as the current state. The lines below it appear only on a terminal.
@@ -42,7 +42,7 @@ func (p *Progress) Show(text string, below ...string) {
 	p.shown = text
 }
 
-// cut shortens a line so that margin columns stay free.
+// cut truncates a line, leaving margin columns free.
 func (p *Progress) cut(line string, margin int) string { return Cut(Printable(line), p.w.Width-margin) }
 
 // Keep writes a permanent line.

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The keys that edit a line.
+// Line-editing keys.
 const (
 	keyTypedAheadEOF = 0 // how Linux stores a Ctrl-D typed ahead in canonical mode
 	keyEOF           = 'D' - '@'

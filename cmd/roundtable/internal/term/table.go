@@ -54,7 +54,7 @@ func columnNames(header []string) []string {
 	return names
 }
 
-// dropColumns drops optional columns, starting from the right, until the rest fits or none is left.
+// dropColumns drops optional columns, starting from the right, until the table fits or none are left.
 func dropColumns(header []string, rows [][]any, fits func([]string, [][]any) bool) (names []string, cells [][]any) {
 	names, cells = columnNames(header), rows
 	for i := len(header) - 1; i >= 0 && !fits(names, cells); i-- {
@@ -70,7 +70,7 @@ func dropColumns(header []string, rows [][]any, fits func([]string, [][]any) boo
 	return names, cells
 }
 
-// list prints each cell on a line of its own.
+// list prints each cell on its own line.
 func (p *Printer) list(header []string, rows [][]any) {
 	label := 0
 	for _, h := range header {
@@ -87,11 +87,10 @@ func (p *Printer) list(header []string, rows [][]any) {
 	}
 }
 
-// columnGap is the space between columns.
 const columnGap = 2
 
-// measure returns the width of each column, and that of its longest word or command. A command in the last column
-// does not count, since it can run past the edge.
+// measure returns each column's natural width, and the width of its longest word or command. Commands in the last
+// column do not count, since they can run past the edge.
 func measure(header []string, rows [][]any) (natural, minWidths []int) {
 	natural, minWidths = make([]int, len(header)), make([]int, len(header))
 	for i, h := range header {
@@ -139,7 +138,8 @@ func (p *Printer) fit(natural, minWidths []int) (widths []int, fits bool) {
 	return widths, true
 }
 
-// render prints the rows. widths limits the columns unless it is nil, and narrow returns the lines of a wider cell.
+// render prints the rows. If widths is not nil, it limits the columns, and narrow wraps or truncates cells that are too
+// wide.
 func (p *Printer) render(header []string, rows [][]any, widths []int, narrow func(cell string, width int) []string) {
 	t := table.NewWriter()
 	style := table.StyleDefault
