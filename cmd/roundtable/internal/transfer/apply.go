@@ -103,8 +103,8 @@ func (p *Plan) withStagedFiles(use func(dir string) error) error {
 	return use(dir)
 }
 
-// Apply carries out the plan. Each file is replaced atomically, before the job file or config.toml that refers to it.
-// Repeating an interrupted import completes it.
+// Apply executes the plan. Each file is replaced atomically, before the job file or config.toml that refers to it. An
+// interrupted import can be completed by running it again.
 func (p *Plan) Apply(now time.Time) error {
 	if text, err := textfile.Read(p.config.File()); err != nil || !bytes.Equal(text, p.original) {
 		return hint.With(fmt.Errorf("%s has changed in the meantime", configName), "repeat the import")

@@ -45,8 +45,8 @@ type setting struct {
 }
 
 type file struct {
-	// Path is relative to the home, or to the jobs folder in bundle.Jobs. It is absolute if another file uses its
-	// absolute path.
+	// Path is relative to the home or, for bundle.Jobs, to the jobs folder. It is absolute if another file references
+	// it by absolute path.
 	Path       string    `json:"path"`
 	Content    []byte    `json:"content"`
 	Executable bool      `json:"executable,omitempty"`
@@ -54,7 +54,7 @@ type file struct {
 }
 
 // ciphers derives a cipher from each gossip key, so that only the cluster's members can read or create an export. A
-// cluster without TLS has no secret, so only its name identifies it.
+// cluster without TLS has no secret, so its key depends only on its name.
 func ciphers(c *config.Config) (list []cipher.AEAD, err error) {
 	secrets := [][]byte{make([]byte, security.GossipKeySize)}
 	if !c.Plain() {
@@ -85,7 +85,7 @@ func ciphers(c *config.Config) (list []cipher.AEAD, err error) {
 	return list, nil
 }
 
-// seal encodes a bundle as PEM, which survives a login banner and changed line endings.
+// seal encrypts a bundle and encodes it as PEM, which survives a login banner and changed line endings.
 func (b *bundle) seal(c *config.Config) ([]byte, error) {
 	keys, err := ciphers(c)
 	if err != nil {

@@ -67,8 +67,8 @@ type exporter struct {
 	size     int64 // total bytes so far
 }
 
-// addFiles adds the files that a key refers to. A secret from outside the home gets a name inside it. A program from
-// outside must be installed on each host.
+// addFiles adds the files that a key refers to. A secret stored outside the home is exported under a path inside it. A
+// program outside the home must be installed on each host.
 func (e *exporter) addFiles(s *setting, f fields.Field) error {
 	if f.File() == "" {
 		return nil

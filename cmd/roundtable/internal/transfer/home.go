@@ -18,13 +18,13 @@ import (
 	"roundtable/textfile"
 )
 
-// reservedNames matches the names in a home that the manager uses without a setting. See docs/reference/files.md.
+// reservedNames matches the fixed names that the manager uses in a home. See docs/reference/files.md.
 var reservedNames = regexp.MustCompile(`^(config\.toml|finalizer-key\.ini|keys\.retained-.*|found|current|init\.\w+|` +
 	`snapshot\.bin|manager\.lock|\w+\.sock|raft(\..*)?|backup/swap\.json|` +
 	`finalizer-checks|replaced|jobs|log|reader|versions|downloads|configs|configmap|` +
 	`(finalizer|logging|votes|timeline|attached|tokens|joined|configured|notified|synced)\.json)(/|$)`)
 
-// within returns a path relative to dir, if it is dir or below it.
+// within returns path relative to dir, and whether it is dir or below it.
 func within(dir, path string) (string, bool) {
 	name, err := filepath.Rel(dir, path)
 	return name, err == nil && filepath.IsLocal(name)
@@ -81,7 +81,8 @@ func literal(f fields.Field) json.RawMessage {
 	return bytes.TrimSpace(b.Bytes())
 }
 
-// parseAsWritten parses config.toml and the environment by key, without resolving paths or deriving defaults.
+// parseAsWritten returns the settings from config.toml and the environment, indexed by key, without resolving paths or
+// deriving defaults.
 func parseAsWritten(file string, text []byte) (map[string]fields.Field, error) {
 	c, err := config.Parse(file, text, os.Environ(), nil)
 	if err != nil {
@@ -119,7 +120,7 @@ func readHostKeys(c *config.Config) hostKeys {
 	return keys
 }
 
-// find returns which of the keys a file contains, or "".
+// find describes the host key that content contains, or returns "".
 func (k hostKeys) find(content []byte) string {
 	if text, err := textfile.Decode(content); err == nil {
 		content = text
@@ -140,7 +141,6 @@ func (k hostKeys) find(content []byte) string {
 	return ""
 }
 
-// publicKeysOf returns the public key of each private key found in text.
 func publicKeysOf(text []byte) (keys []k1.PublicKey) {
 	for _, word := range privateKeyPattern.FindAll(text, -1) {
 		if key, err := k1.ParsePrivate(string(word)); err == nil {

@@ -109,7 +109,7 @@ func (p *Plan) accepts(topic sharedconf.Topic) bool {
 
 const keptNote = "kept %s, which is not in the export; unless that is deliberate, copy it back or remove it here"
 
-// noteUnmatched adds a note for the features and repositories that only this host has.
+// noteUnmatched adds a note for each feature or repository that only this host has.
 func (p *Plan) noteUnmatched() {
 	sectionOf := func(key string) string { return "[" + key[:strings.LastIndexByte(key, '.')] + "]" }
 	matched := map[string]bool{"[backup]": true} // its repositories are listed individually
@@ -193,8 +193,8 @@ func (p *Plan) addSettings(b *bundle) error {
 	return nil
 }
 
-// keepsLocalValue reports whether a setting is left as it is, because the export would turn off a receiver, credentials
-// or encryption that this host has.
+// keepsLocalValue reports whether a setting is left unchanged, because the export would disable this host's
+// notification receiver, credentials or encryption.
 func (p *Plan) keepsLocalValue(s setting, b *bundle) bool {
 	if s.Key == "notify.format" { // keep the format whenever the webhook is kept
 		webhook := slices.IndexFunc(b.Settings, func(s setting) bool { return s.Key == "notify.webhook_file" })
@@ -209,7 +209,6 @@ func (p *Plan) keepsLocalValue(s setting, b *bundle) bool {
 	return true
 }
 
-// edit writes a key's imported value into p.text.
 func (p *Plan) edit(current fields.Field, defaultValue []byte) {
 	old, value := shortenDuration(current, literal(current)), shortenDuration(current, p.values[current.Key])
 	if bytes.Equal(old, value) {

@@ -63,7 +63,8 @@ func (p *Plan) withNeededKeys(replacement []byte, oldFile, repository string) []
 	return fmt.Appendf(nil, "%s\n%s\n", bytes.TrimSpace(text), strings.Join(lost, "\n"))
 }
 
-// addFixedFile adds a file whose path is fixed: it is in the jobs folder, or another file references its absolute path.
+// addFixedFile adds a file that cannot be relocated: it is in the jobs folder, or another file references its absolute
+// path.
 func (p *Plan) addFixedFile(f file) error {
 	path := f.Path
 	if !filepath.IsAbs(path) {
@@ -108,7 +109,7 @@ func (p *Plan) addFile(f file) error {
 }
 
 // definesAJob reports whether a file is in the jobs folder and is not a key. Replacing it may change a job for the
-// whole cluster, and that job's payments cannot be undone.
+// whole cluster, and any payments that the job makes cannot be undone.
 func (p *Plan) definesAJob(path string) bool {
 	_, inFolder := within(p.config.Jobs.Dir, path)
 	_, err := gate.ReadKeys(path)
