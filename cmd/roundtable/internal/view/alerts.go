@@ -24,7 +24,7 @@ func markOf(a wire.Alert) string {
 	return problemMark
 }
 
-// markOfAll returns the mark of a line that stands for several alerts.
+// markOfAll returns the mark for a line that summarizes several alerts.
 func markOfAll(list []wire.Alert) string {
 	if slices.ContainsFunc(list, func(a wire.Alert) bool { return a.Severity != wire.Info }) {
 		return problemMark

@@ -58,7 +58,6 @@ func HeadBlock(b wire.Backup) string {
 	return fmt.Sprint(b.Head)
 }
 
-// verifiedText describes when and how a backup was verified.
 func verifiedText(b wire.Backup, now time.Time) string {
 	text := Relative(b.Verified, now)
 	if b.Trial && b.Verified != "" {

@@ -7,7 +7,7 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 )
 
-// BlockLookup shows a block, and any missed slots after it that include the requested time.
+// BlockLookup prints a block and, if the requested time falls in a gap after it, the missed slots.
 func BlockLookup(w *term.Printer, v wire.BlockLookup) {
 	const width = 10
 	if v.Estimate != 0 {

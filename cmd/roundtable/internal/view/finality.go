@@ -8,8 +8,8 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 )
 
-// printFinality prints who has the active finalizer key. It prints nothing if no member has a key and none of our keys
-// is known to be active.
+// printFinality prints which member has the active finalizer key. It prints nothing if no member has a key and none of
+// our keys is known to be active.
 func printFinality(w *term.Printer, o wire.Overview) {
 	f := o.Finality
 	if f == nil || f.State != wire.FinalizerActive && len(o.FinalizerKeys) == 0 {
@@ -31,10 +31,9 @@ func printFinality(w *term.Printer, o wire.Overview) {
 	w.Para("", "finalizer ", line)
 }
 
-// finalizerState returns a member's cell in the FINALIZER column. An older manager does not report the state.
+// finalizerState returns a member's cell in the FINALIZER column. Older managers do not report the state.
 func finalizerState(m wire.Member) string { return cmp.Or(m.Finalizer, wire.FinalizerUnknown) }
 
-// finalizerLine describes a member's finalizer key.
 func finalizerLine(m wire.Member, now time.Time) string {
 	switch m.Finalizer {
 	case wire.FinalizerActive:

@@ -24,7 +24,6 @@ func formatUTC(t, layout string) string {
 	return at.UTC().Format(layout)
 }
 
-// clockMillis formats the time of day with milliseconds.
 func clockMillis(t string) string { return formatUTC(t, "15:04:05.000Z") }
 
 // Clock formats the time of day for use in a sentence.
@@ -121,7 +120,7 @@ func yesOrRedNo(yes bool) any {
 	return term.Red.Paint("no")
 }
 
-// Warning prints the warning of a response, if it has one.
+// Warning prints a response's warning, if any.
 func Warning(w *term.Printer, text string) {
 	if text != "" {
 		w.Para(term.Yellow, "warning: ", text)
