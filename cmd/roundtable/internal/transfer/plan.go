@@ -219,7 +219,7 @@ func (p *Plan) edit(current fields.Field, defaultValue []byte) {
 		change.Detail = fmt.Sprintf("%s -> %s", old, value)
 	}
 	if _, had := p.config.Backup.Repositories[current.Repository]; had && current.Topic == sharedconf.Retention {
-		p.note("once all members have these keep rules, the backups that they do not cover expire")
+		p.note("once all members have these keep rules, backups that the rules do not cover will expire")
 	}
 	if bytes.Equal(value, shortenDuration(current, defaultValue)) {
 		change.Action, value = "unset", nil

@@ -101,7 +101,7 @@ func (p *Plan) addFile(f file) error {
 				"host instead, or touch the file on %[2]s and repeat the import", f.Path, p.From))
 			return nil
 		}
-		change.Detail = "with an OLDER file; check that you copy in the right direction"
+		change.Detail = "with an OLDER file; check that you are copying in the right direction"
 		p.Warnings = append(p.Warnings, fmt.Sprintf("%s is newer here than on %s, and will be replaced", f.Path, p.From))
 	}
 	p.files, p.Changes = append(p.files, f), append(p.Changes, change)
