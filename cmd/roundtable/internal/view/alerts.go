@@ -63,7 +63,7 @@ func Alerts(w *term.Printer, list []wire.Alert) (shown []wire.Alert) {
 		}
 	}
 	if cut {
-		w.Line("    To see the whole lines, add: | cat")
+		w.Line("    To see the full lines, add: | cat")
 	}
 	return shown
 }
