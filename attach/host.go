@@ -23,12 +23,12 @@ type System struct {
 	model host // replaces the machine in tests
 }
 
-// ThisSystem returns the System of the local machine, with run as its Run.
+// ThisSystem returns a System for the local machine that uses run to run programs.
 func ThisSystem(run func(ctx context.Context, program string, args ...string) (string, error)) *System {
 	return &System{Run: run, Proc: "/proc", Etc: "/etc"}
 }
 
-// host is how the steps observe processes and nodes.
+// host lets the steps observe processes and nodes.
 type host interface {
 	Find() (all []running.Node, hidden int, err error)
 	Using(dataDir string) ([]running.Node, error)
@@ -96,7 +96,6 @@ func (localHost) reserve(dataDir string) (release func(), err error) {
 	return release, nil
 }
 
-// errNoAPI is returned for an endpoint that a node does not have.
 var errNoAPI = errors.New("the node has no such API")
 
 // query makes one call to a node.

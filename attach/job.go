@@ -15,7 +15,7 @@ type job struct {
 	ended time.Time // valid after done
 }
 
-// launch starts a job. Only job.kill stops it, not canceling ctx, because a node must not die with the command that
+// launch starts a job. Canceling ctx does not stop it, only job.kill does, because a node must outlive the command that
 // started it.
 func (s *Steps) launch(ctx context.Context, run func(context.Context) error) *job {
 	ctx, kill := context.WithCancel(context.WithoutCancel(ctx))
@@ -42,7 +42,7 @@ func (j *job) finishedFor(d time.Duration, now time.Time) bool {
 	return j.finished() && now.Sub(j.ended) >= d
 }
 
-// explain adds the command's error, if it has one, to an observed failure.
+// explain adds the command's error, if any, to an observed failure.
 func (j *job) explain(err error) error {
 	if j.finished() {
 		return errors.Join(err, j.err)
@@ -50,8 +50,8 @@ func (j *job) explain(err error) error {
 	return err
 }
 
-// finishStop gives a stop command some time to clean up after its target has exited, and then kills it. Left running, a
-// command that matches by process name would wait for the next nodeos, or kill it.
+// finishStop gives a stop command time to clean up after its target exits, and then kills the command. If left running,
+// a command that matches by process name would wait for the next nodeos, or kill it.
 func (s *Steps) finishStop(j *job, grace time.Duration) {
 	defer j.kill()
 	select {
@@ -70,7 +70,7 @@ func (s *Steps) finishStop(j *job, grace time.Duration) {
 }
 
 // stopGracePeriod returns the time limit for finishStop. A script may use part of the gap between our windows.
-// systemctl and docker get longer, because killing them would not cancel the work that they have requested.
+// systemctl and docker get more time, because killing them would not cancel the stop they requested.
 func (m *move) stopGracePeriod(script bool) time.Duration {
 	if !script {
 		return time.Minute

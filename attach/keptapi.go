@@ -14,14 +14,14 @@ import (
 // managerPlugins are the API plugins that the manager enables.
 var managerPlugins = []string{"chain_api_plugin", "producer_api_plugin", "net_api_plugin", "db_size_api_plugin"}
 
-// hasHTTP reports whether the old node has an API, or an address for one that a proxy may already point to.
+// hasHTTP reports whether the old node has an API, or an HTTP address that a proxy may already point to.
 func (p *Plan) hasHTTP() bool {
 	has := func(c nodeargs.Category) bool { return p.Node.Has(c.Plugin) }
 	return p.Node.Get("http-server-address") != "" || slices.ContainsFunc(nodeargs.Categories, has)
 }
 
-// keepAPIsAt adds lines that serve the old node's API categories at an address. Categories that control the node are
-// kept only if the address is local.
+// keepAPIsAt adds template lines that serve the old node's API categories at an address. Categories that control the
+// node are kept only if the address is local.
 func (p *Plan) keepAPIsAt(address string, local bool) {
 	s := p.Settings
 	var kept []string
@@ -46,7 +46,7 @@ func (p *Plan) keepAPIsAt(address string, local bool) {
 func (p *Plan) keepSocket() {
 	var path string
 	lines := slices.DeleteFunc(strings.SplitAfter(p.Settings.Template, "\n"), func(line string) bool {
-		one, _ := nodeargs.ParseINI(line) // the converter has parsed it
+		one, _ := nodeargs.ParseINI(line) // already validated by the converter
 		value, found := nodeargs.Lookup(one, "unix-socket-path")
 		if found {
 			path = value

@@ -25,7 +25,7 @@ func canonicalKey(key string) string {
 	return key
 }
 
-// ownKeys are the public keys that the old node signs blocks with.
+// ownKeys returns the old node's public block-signing keys.
 func (p *Plan) ownKeys() []string {
 	if len(p.Node.All("signature-provider"))+len(p.Node.All("private-key")) == 0 {
 		return []string{developmentKey}
@@ -33,7 +33,7 @@ func (p *Plan) ownKeys() []string {
 	return slices.Concat(p.Settings.Public, p.Settings.keosdKeys)
 }
 
-// onChainKeys are the on-chain keys of the node's accounts.
+// onChainKeys returns the on-chain keys of the node's accounts.
 func (p *Plan) onChainKeys() (keys []string) {
 	producers := slices.Clone(p.registered)
 	for _, e := range entries(p.evidence.schedules, p.evidence.accounts) {
@@ -100,13 +100,13 @@ func (s *Settings) addKeyFile(file string) error {
 	return nil
 }
 
-// checkKeys refuses a signer that has no key for an account in the active, the pending or the proposed schedule.
+// checkKeys rejects a signer that lacks the key for an account in the active, pending or proposed schedule.
 func (p *Plan) checkKeys(accounts []string) error {
 	return CheckKeys(p.keys, accounts, p.evidence.schedules, p.registered)
 }
 
-// CheckKeys returns a *Problem if these public keys could not sign for one of the accounts, according to the schedules,
-// which may be nil, or the registrations.
+// CheckKeys returns a *Problem if these public keys cannot sign for one of the accounts, according to the schedules
+// (which may be nil) or the registrations.
 func CheckKeys(keys, accounts []string, schedules *node.Schedules, registered []node.Producer) error {
 	for _, e := range entries(schedules, accounts) {
 		if !hasKey(e.Producer, keys) {
@@ -149,7 +149,7 @@ func (p *Plan) verify(state State) error {
 	return p.checkKeys(state.Ours)
 }
 
-// checkAccounts refuses a takeover for accounts other than those that the old node signs for.
+// checkAccounts refuses a takeover if the cluster's accounts differ from the old node's.
 func (p *Plan) checkAccounts(cluster []string) error {
 	own := p.evidence.accounts
 	if p.verdict.produces != yes {

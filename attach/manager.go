@@ -32,7 +32,7 @@ func (m *move) startManager(ctx context.Context) error {
 		case err != nil:
 			return "", err
 		case runs: // it is starting or stopping
-		case start != nil && (start.err == nil || tries > 1): // a command that has failed is retried once
+		case start != nil && (start.err == nil || tries > 1): // a failed command is retried once
 			return "", &Problem{"the manager is not running after its start command", m.r.logHint()}
 		default:
 			m.Say("starting the manager")
@@ -159,7 +159,7 @@ func (m *move) stopManager(ctx context.Context) error {
 	return nil
 }
 
-// describeRunning describes what is still running, the manager or its node; "" if neither is.
+// describeRunning says whether the manager or its node is still running. It returns "" if neither is.
 func (m *move) describeRunning() (string, error) {
 	if runs, err := m.host.managerRunning(m.r.Home); runs || err != nil {
 		return "it is still running", err
@@ -176,7 +176,7 @@ func (m *move) managedNodeRunning() (bool, error) {
 	return slices.ContainsFunc(all, func(n running.Node) bool { return n.Managed }), err
 }
 
-// yield waits until no member is signing, and none will sign until a takeover.
+// yield makes the cluster give up production, and waits until no member signs. None signs again until a takeover.
 func (m *move) yield(ctx context.Context, limit time.Duration) error {
 	return m.pollUntil(ctx, limit, "the cluster to yield", func(ctx context.Context) (string, error) {
 		state, err := m.liveState(ctx)
@@ -190,14 +190,14 @@ func (m *move) yield(ctx context.Context, limit time.Duration) error {
 		if next != "" && state.holder() != "" {
 			m.Say("our next window begins at %s", next)
 		}
-		// Only now is the member list current: a manager that has just started is still reading its log.
+		// Reread the member list: a newly started manager may still have been replaying its raft log earlier.
 		state, _ = m.state(ctx)
 		m.yielded, m.r.Peers = true, state.Members != 1
 		return "", nil
 	})
 }
 
-// leaveCluster removes this member. It records that first, because a removed member can no longer yield.
+// leaveCluster removes this member. It records the removal first, because a removed member can no longer yield.
 func (m *move) leaveCluster(ctx context.Context) error {
 	const limit = 30 * time.Second
 	r := m.r

@@ -11,7 +11,6 @@ import (
 	"roundtable/meter"
 )
 
-// Timeouts of the steps.
 const (
 	pollInterval = 100 * time.Millisecond
 	stateTimeout = 5 * time.Second  // for one response from the manager
@@ -38,7 +37,7 @@ type move struct {
 	startChecked  bool // the old node's start command has passed checkOneTimeOptions
 	earlyTakeover bool // the cluster may take over while the old node writes its state
 	votesOutside  bool // from the latest State
-	starts        int  // how often this run has started the manager
+	starts        int  // number of times this run has started the manager
 	restarts      int  // how many of those starts replaced a manager that had exited
 	start         *job // the old node's start command, if launched by this run
 }
@@ -51,8 +50,8 @@ func (s *Steps) since(t time.Time) time.Duration { return s.Now().Sub(t) }
 
 func (s *Steps) slot() chain.Slot { return chain.SlotAt(s.Now().UnixMilli()) }
 
-// recordStep records a step. A failure is an error only before the move has begun, because a full disk must not prevent
-// a rollback.
+// recordStep records a step. It ignores write failures once the move has begun, because a full disk must not prevent a
+// rollback.
 func (m *move) recordStep(step Step) error {
 	before := m.r.Step
 	err := m.r.write(step)
@@ -85,8 +84,8 @@ func (m *move) state(ctx context.Context) (State, error) {
 	return state, nil
 }
 
-// pollUntil calls check until it reports nothing missing. A Problem aborts at once; other errors are retried. During a
-// long wait it prints what it is waiting for.
+// pollUntil calls check until it reports nothing missing. A Problem aborts immediately; other errors are retried.
+// During a long wait it prints what it is waiting for.
 func (s *Steps) pollUntil(
 	ctx context.Context, limit time.Duration, what string, check func(context.Context) (missing string, err error),
 ) error {
@@ -178,7 +177,6 @@ func (m *move) describeSigners(ctx context.Context) string {
 	return signerUnknown + ": the old node is stopped, and this host's manager does not answer. Check on another member."
 }
 
-// slotTime formats the time of a slot.
 func slotTime(slot chain.Slot) string {
 	return strings.TrimSuffix(time.UnixMilli(slot.UnixMilli()).UTC().Format("15:04:05.0"), ".0") + " UTC"
 }

@@ -22,8 +22,8 @@ type oldNode struct {
 	isStray bool // see Record.isStray
 }
 
-// oldNodes returns the old node's processes: the recorded one, any other unmanaged user of the data, and strays. After
-// an error, the list is unreliable.
+// oldNodes returns the old node's processes: the recorded one, any other unmanaged process using the data, and strays.
+// After an error, the list is unreliable.
 func (m *move) oldNodes() (all []oldNode, err error) {
 	r := m.r
 	users, err := m.host.Using(r.Data)
@@ -56,8 +56,8 @@ func (m *move) oldNodes() (all []oldNode, err error) {
 	return all, err
 }
 
-// isStray reports whether a node looks like the result of the old node's start command, although it runs on other data.
-// That happens with scripts that depend on their folder or environment. It may still sign.
+// isStray reports whether a node appears to have been launched by the old node's start command, but on different data.
+// That happens with scripts that depend on their working directory or environment. Such a node may still sign.
 func (r *Record) isStray(n *running.Node) bool {
 	const precision = 2 * time.Second // of a process' start time
 	if n.Managed || n.DataDir == r.Data || n.Started.Before(r.Launched.Add(-precision)) {
@@ -124,13 +124,13 @@ func (r *Record) oldSettings() ([]options.Setting, error) {
 		file = r.Config
 		text, err = textfile.Read(file)
 	}
-	if errors.Is(err, fs.ErrNotExist) { // nodeos runs without one
+	if errors.Is(err, fs.ErrNotExist) { // nodeos can run without a config.ini
 		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
 	all, err := nodeargs.ParseINI(string(text))
-	if err != nil { // the error might quote a key
+	if err != nil { // omit the error: it might quote a private key
 		return nil, &Problem{file + " has a line that is not `key = value`", "correct it: nodeos would not start"}
 	}
 	return all, nil
@@ -147,7 +147,7 @@ func startsPaused(all []options.Setting) (paused bool) {
 	return paused
 }
 
-// signingKeys returns the public keys of the block signature providers among settings.
+// signingKeys returns the public block-signing keys in the signature-provider settings.
 func signingKeys(all []options.Setting) (keys []string) {
 	for _, s := range all {
 		public, _, _ := strings.Cut(s.Value, "=")
@@ -162,7 +162,7 @@ func signingKeys(all []options.Setting) (keys []string) {
 type keyMatch struct {
 	scheduled   bool     // one of the accounts is in a schedule
 	matches     bool     // at least one key is in a schedule
-	complete    bool     // the keys certainly reach every threshold
+	complete    bool     // the keys are certain to meet every threshold
 	missingKeys []string // the keys of an authority that the node cannot sign for at all
 }
 

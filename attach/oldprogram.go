@@ -27,8 +27,8 @@ const (
 	nodeosFlagHint = "; or, if the old node now starts a different binary, specify it: roundtable detach --nodeos PATH"
 )
 
-// recordProgram records which nodeos detach will return to. A script named by the operator is assumed to be the old
-// node's own wrapper.
+// recordProgram records which nodeos binary detach will revert to. If the operator names a script, it is assumed to be
+// the old node's wrapper.
 func (p *Plan) recordProgram() {
 	r, n := p.record, &p.Node
 	r.Program = p.Program

@@ -23,7 +23,7 @@ type Owner struct {
 	Stop      string `json:"stop,omitempty"`
 }
 
-// String names the owner for messages.
+// String describes the owner in messages.
 func (o Owner) String() string {
 	switch {
 	case o.Unit != "":
@@ -90,8 +90,8 @@ func (s *System) stop(ctx context.Context, r *Record, runs bool) error {
 	return nil
 }
 
-// setRestart sets a container's restart policy. A container without one is left alone: older podman versions cannot set
-// it.
+// setRestart sets a container's restart policy. A container without one is left alone, because older podman versions
+// cannot change the policy.
 func (s *System) setRestart(ctx context.Context, o Owner, policy string) error {
 	if o.Restart == "no" {
 		return nil
@@ -143,7 +143,6 @@ func (s *System) start(ctx context.Context, r *Record, runs bool) error {
 	return s.shell(ctx, r, r.nodeCommand(o.Start))
 }
 
-// unblockUnit lets a unit start again.
 func (s *System) unblockUnit(ctx context.Context, unit string) error {
 	file := s.dropIn(unit)
 	if err := os.Remove(file); errors.Is(err, os.ErrNotExist) {

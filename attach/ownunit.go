@@ -8,7 +8,7 @@ import (
 )
 
 // checkUnitIsFree fails if a home's unit serves another home. Call it before changing, starting or stopping the unit,
-// because another home may have claimed it since attached.json was written.
+// which another home may have claimed since attached.json was written.
 func (s *System) checkUnitIsFree(home string) error {
 	name := instance.Of(home)
 	other := name.ConfiguredHome(s.Etc)

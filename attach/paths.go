@@ -19,7 +19,7 @@ import (
 type dataLayout struct {
 	writes  []string          // folders
 	renames [][2]string       // pairs of folders that nodeos moves files between
-	moved   map[string]string // host paths, by option, where the old value is wrong on this host
+	moved   map[string]string // by option: host paths for values that are invalid on the host
 }
 
 // dirsOf returns a node's folders as its process sees them.
@@ -55,7 +55,7 @@ func locateData(n *running.Node) (dataLayout, error) {
 	return p, nil
 }
 
-// onHost is like running.Node.OnHost, but also translates a symlink's target from the process's view.
+// onHost is like running.Node.OnHost, but also resolves a symlink's target as the process sees it.
 func onHost(n *running.Node, path string) string {
 	at := n.OnHost(path)
 	if target, err := os.Readlink(at); err == nil {

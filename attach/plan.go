@@ -29,7 +29,7 @@ type Options struct {
 	Home         string
 	Member       string // the member's id; empty to take it from the invite
 	Cluster      string // the cluster to create; empty to join one
-	NoProducer   bool   // for a cluster without a producer, even if the node has a key
+	NoProducer   bool   // use a cluster without a producer, even if the node has a key
 	Producers    []string
 	Program      string // the nodeos binary, if the old node's cannot be used
 	KeyFile      string // if the old configuration has no key
@@ -59,7 +59,7 @@ type Plan struct {
 	Env            map[string]string // node.env; the values may be secret
 	CPU            string            // node.cpu
 
-	keptAPIAddress string // the old API address, if nodeos keeps serving only the old paths there
+	keptAPIAddress string // the old API address, if nodeos still serves its original APIs there
 	record         *Record
 	service        map[string]string // files by path below /etc; nil unless systemd runs the manager
 	unit           service           // the source of those files
@@ -71,13 +71,13 @@ type Plan struct {
 	verdict    verdict
 	role       string          // Options.Role
 	registered []node.Producer // the system contract's entries, for accounts outside the schedule
-	cachedLog  []byte          // the end of the old node's log, while it is searched
+	cachedLog  []byte          // the tail of the old node's log, cached during observe
 
 	config       []byte            // the old config.ini
 	features     map[string][]byte // the files in its protocol-features-dir
 	keys         []string          // the public keys of the manager's signer
 	finalizers   []string          // the node's public BLS keys
-	trialResults []string          // what the trial runs showed, for the plan
+	trialResults []string          // findings of the trial runs, shown in the plan
 }
 
 // Find returns the running node that the options select.
@@ -190,7 +190,7 @@ func draftPlan(ctx context.Context, s *System, o Options) (*Plan, error) {
 	return p, p.record.checkCommands()
 }
 
-// containerOf returns the container that a node runs in, nil if there is none.
+// containerOf returns the node's container, or nil.
 func (s *System) containerOf(ctx context.Context, n *running.Node) (ctr *container, err error) {
 	if n.Container != "" {
 		ctr, err = s.inspect(ctx, n)
@@ -245,7 +245,7 @@ func (p *Plan) checkTemplate(home string) error {
 	return err
 }
 
-// decide determines what the cluster signs for, and whether the old node is the one that produces.
+// decide determines which accounts the cluster signs for, and whether the old node is the active producer.
 func (p *Plan) decide(o Options) (err error) {
 	for _, name := range slices.Concat(p.evidence.accounts, o.Producers) {
 		if !slices.Contains(p.Producers, name) {
@@ -311,7 +311,7 @@ func (p *Plan) planService(ctx context.Context, s *System, o Options, layout dat
 func (p *Plan) fillRecord(s *System, o Options, nodeOwner Owner) {
 	n, e := &p.Node, &p.evidence
 	produced := p.verdict.produces == yes
-	// A standby must not start unpaused after a detach, unless it is known to have run that way.
+	// A standby must not start unpaused after a detach, unless it is known to have run unpaused before.
 	paused := !produced && len(e.accounts) > 0 && (e.paused == yes || e.paused == unknown)
 	p.record = &Record{
 		Version: 1, Began: time.Now().UTC().Format(time.RFC3339), Member: o.Member, Home: o.Home, Founded: o.Cluster != "",
@@ -323,7 +323,7 @@ func (p *Plan) fillRecord(s *System, o Options, nodeOwner Owner) {
 	}
 	p.recordProgram()
 	if o.ManagerStart != "" {
-		p.record.Manager.Dir, _ = os.Getwd() // if unknown, later runs use their own folder
+		p.record.Manager.Dir, _ = os.Getwd() // if unknown, later runs use their working directory
 	}
 	if !n.Has("producer_api_plugin") {
 		p.record.ProducerAPI, p.record.ResumeAPI = Endpoint{}, Endpoint{}

@@ -15,7 +15,7 @@ import (
 	"roundtable/node"
 )
 
-// runNodeos runs nodeos as its user, with an option that only prints something.
+// runNodeos runs nodeos as the node's user, with a print-only option.
 func (p *Plan) runNodeos(ctx context.Context, option string) (string, error) {
 	program := node.Program{Path: p.Program, Env: p.environ()}
 	return runNodeos(ctx, program, option, credential(p.Node.UID, p.Node.GID, p.groups))
@@ -32,7 +32,7 @@ func runNodeos(ctx context.Context, p node.Program, option string, user *syscall
 	return out.String(), err
 }
 
-// checkGate tests nodeos with a signing gate, as its user.
+// checkGate tests nodeos against a signing gate, running as the node's user.
 func (p *Plan) checkGate(ctx context.Context) error {
 	tempHome, err := p.makeTrialDir() // stands in for the home, which does not exist yet
 	if err != nil {
@@ -78,7 +78,7 @@ func (p *Plan) checkProgram(ctx context.Context) error {
 	return nil
 }
 
-// releaseVersion returns a version without its commit. A nodeos built from a source archive reports "unknown".
+// releaseVersion strips the commit hash from a version. A nodeos built from a source archive reports "unknown".
 func releaseVersion(version string) string {
 	if v, err := node.ParseVersion(version); err == nil {
 		return v.String()
@@ -87,7 +87,7 @@ func releaseVersion(version string) string {
 	return line
 }
 
-// usage maps the options of a nodeos to whether they take a value.
+// usage maps each nodeos option to whether it takes a value.
 type usage map[string]bool
 
 var usageLine = regexp.MustCompile(`(?m)^  (?:-\w \[ )?--([\w-]+)(?: \])?( arg\b| runtime\b)?`)

@@ -38,8 +38,8 @@ type productionCheck struct {
 	ready        time.Time  // when it became ready
 }
 
-// evaluate returns either the result for the operator, or what is still missing, or a Problem if the side has missed
-// one of our windows.
+// evaluate returns one of three things: a result for the operator, what is still missing, or a Problem if the side
+// missed one of our windows.
 func (p *productionCheck) evaluate(s observation) (result, missing string, err error) {
 	if s.signed > p.after {
 		return fmt.Sprintf("%s produces: it signed the block of %s", p.side, slotTime(s.signed)), "", nil
@@ -70,7 +70,7 @@ func (p *productionCheck) evaluate(s observation) (result, missing string, err e
 	return "", "no block of ours yet; the next one is due at " + slotTime(max(next, now+1)), nil
 }
 
-// count returns how many slots of a range are ours.
+// count returns how many slots in the range are ours.
 func (r Round) count(from, to chain.Slot) (n int) {
 	for slot := from; slot <= to && len(r.Schedule) > 0; slot++ {
 		if r.ours(r.Schedule[slot.Owner(len(r.Schedule))]) {
