@@ -95,7 +95,7 @@ func (s *Settings) addKeyFile(file string) error {
 	}
 	if s.Keosd != "" {
 		s.Keosd = ""
-		s.drop("keosd: the manager signs with the keys of --key-file instead")
+		s.drop("keosd: the manager signs with the keys from --key-file instead")
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func notOnHost(key, path string) error {
 	return &Problem{
 		fmt.Sprintf("%s: %s exists only inside the container or the unit of nodeos, and disappears when that stops",
 			key, path),
-		"move it to a folder of the host first",
+		"move it to a folder on the host first",
 	}
 }
 

@@ -109,7 +109,7 @@ func (o Options) Find(s *System) (*running.Node, error) {
 			list = append(list, fmt.Sprintf("%d (%s)", n.PID, n.DataDir))
 		}
 		return nil, &Problem{
-			"several nodeos run here: " + strings.Join(list, ", "), "select one: --unit NAME, or --pid PID",
+			"several nodeos processes are running: " + strings.Join(list, ", "), "select one: --unit NAME, or --pid PID",
 		}
 	case unit != "":
 		return nil, &Problem{
