@@ -284,7 +284,7 @@ func jobAttempts(w *term.Printer, list []wire.JobAttempt) {
 
 func attemptRunner(a wire.JobAttempt) string { return cmp.Or(a.Member, "worker "+a.Worker) }
 
-// JobItems prints what a job has produced, and why removals fail.
+// JobItems prints what a job has produced, and the reasons for any failed removals.
 func JobItems(w *term.Printer, list []wire.JobItem) {
 	if len(list) == 0 {
 		w.Line("no items")

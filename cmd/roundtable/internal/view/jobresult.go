@@ -111,8 +111,7 @@ func JobFailure(id string, r wire.JobResult) error {
 	return exit.New(exit.Failed, term.Printable(JobEnding(id, r)), hint)
 }
 
-// JobLogs prints the newest output to w. It prints where the output came from, and which members did not respond, to
-// the notes printer.
+// JobLogs prints the newest output to w, and its source and any unresponsive members to notes.
 func JobLogs(w, notes *term.Printer, logs []wire.JobLog) {
 	for _, l := range logs {
 		if l.Problem != "" {
@@ -143,7 +142,7 @@ func JobLogsFailure(id string, logs []wire.JobLog) error {
 
 func hasOutput(l wire.JobLog) bool { return l.Problem == "" }
 
-// SpanOfDoubt describes the time and the blocks in which an action may have taken effect.
+// SpanOfDoubt formats the time range and block range in which an action with an unknown outcome may have run.
 func SpanOfDoubt(s wire.JobSpan) (times, blocks string) {
 	switch {
 	case s.Until == "":

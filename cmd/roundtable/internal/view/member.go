@@ -15,7 +15,7 @@ import (
 	"roundtable/node/versions"
 )
 
-// Members prints one line per member with its host, followed by the reason for each unfit member.
+// Members prints one line per member, including its host, followed by why any member is unfit.
 func Members(w *term.Printer, list []wire.Member) { memberTable(w, list, nil, true) }
 
 // memberTable prints the member table, omitting reasons that an alert already covers. Without the host column, it fits
@@ -79,7 +79,6 @@ func numericCells(m wire.Member) (head, lag, peers, clock any) {
 // hasHead reports whether a member's node is known to be running and has responded.
 func hasHead(m wire.Member) bool { return m.Alive && m.Node == "running" && m.Head.Num > 0 }
 
-// headLine describes a node's position on the chain.
 func headLine(m wire.Member) string {
 	switch {
 	case hasHead(m):
@@ -91,7 +90,7 @@ func headLine(m wire.Member) string {
 	return "unknown"
 }
 
-// Versions prints the versions that the members run and their operator settings.
+// Versions prints each member's versions and the settings that the operator has made for it.
 func Versions(w *term.Printer, list []wire.Member) {
 	rows := [][]any{}
 	for _, m := range list {

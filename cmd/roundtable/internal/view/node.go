@@ -28,7 +28,6 @@ func NodeLine(s observe.Status) string {
 	return Clock(s.At) + "  " + strings.Join(parts, "; ")
 }
 
-// missedSinceWatchStart describes the slots missed since the watch command started.
 func missedSinceWatchStart(r wire.Round) string {
 	if len(r.Uncounted) > 0 {
 		return totalText(wire.Total{Due: r.Due, Missed: r.Missed}) + " that were counted; " + UncountedText(r.Uncounted[0])

@@ -35,7 +35,7 @@ func Purpose(o wire.Operation) string {
 	return members
 }
 
-// Activity describes what an operation is doing, and why it is blocked if it is. An older manager sends only the step.
+// Activity describes what an operation is doing and, if it is blocked, why. Older managers send only the step.
 func Activity(o wire.Operation) string {
 	text := cmp.Or(o.Message, o.Step)
 	if o.Outcome == fsm.Running && !strings.Contains(text, o.Reason) {
@@ -110,7 +110,7 @@ func Operation(w *term.Printer, o wire.Operation) {
 	printSteps(w, o)
 }
 
-// printSteps prints the steps, with each member's result if there are parts.
+// printSteps prints the steps, with per-member results if there are any.
 func printSteps(w *term.Printer, o wire.Operation) {
 	header, rows := []string{"step", "by", "since", "took"}, [][]any{}
 	if hasParts(o) {
@@ -208,7 +208,7 @@ func failedStep(o wire.Operation) string {
 	return ""
 }
 
-// truncatedReasonLen is the length in bytes at or above which a reason may have been truncated by the state machine.
+// A reason of truncatedReasonLen bytes or more may have been truncated by the state machine.
 const truncatedReasonLen = 397
 
 // reasonWithEllipsis returns an operation's reason, with an ellipsis if it was truncated.
@@ -235,8 +235,8 @@ func resultText(o wire.Operation) string {
 	}
 }
 
-// memberStates groups the members of a rolling operation by the state it left them in. While it runs, only the finished
-// ones are listed.
+// memberStates groups members by the state that a rolling operation left them in. While the operation runs, only
+// finished members are listed.
 func memberStates(o wire.Operation) string {
 	var rest, down []string
 	for _, id := range o.Members {

@@ -7,8 +7,7 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 )
 
-// OtherNode prints when a node outside the cluster last signed and voted. other is nil if the manager does not report
-// it.
+// OtherNode prints when a node outside the cluster last signed and voted. other is nil for older managers.
 func OtherNode(w *term.Printer, other *wire.OtherNode) {
 	signed, voted := "unknown: this manager is too old to tell", "unknown"
 	if other != nil {

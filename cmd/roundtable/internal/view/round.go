@@ -98,14 +98,14 @@ func UncountedText(u wire.Uncounted) string {
 	return "not counted from " + DateTime(u.Since) + " to " + DateTime(u.Until)
 }
 
-// withinDay reports whether a time is less than a day before another.
+// withinDay reports whether then is less than a day before now.
 func withinDay(then, now string) bool {
 	a, err := time.Parse(time.RFC3339, then)
 	b, err2 := time.Parse(time.RFC3339, now)
 	return err != nil || err2 != nil || b.Sub(a) < 24*time.Hour
 }
 
-// countedText returns the total of the last day or, failing that, of the last windows; "" if none was counted.
+// countedText returns the total for the last day, falling back to the latest windows, or "" if nothing was counted.
 func countedText(r wire.Round) string {
 	total, when := r.Day, "in the last 24 h"
 	if total.Due == 0 {
@@ -217,7 +217,6 @@ func signedText(x wire.Window) string {
 	return text
 }
 
-// slotsText draws a window, slot by slot.
 func slotsText(x wire.Window) any {
 	if x.Slots == "" {
 		return "-"
@@ -239,7 +238,7 @@ func missedCell(n int) any {
 	return n
 }
 
-// Totals groups the hours starting at "from" into periods, as formatted by layout, and prints their sums.
+// Totals prints the sums of the hourly totals since from, grouping hours that format identically with layout.
 func Totals(w *term.Printer, unit, layout string, from time.Time, hours []wire.Total) {
 	var list []wire.Total
 	for _, t := range hours {

@@ -68,7 +68,7 @@ func printHostLosses(w *term.Printer, o wire.Overview) {
 	}
 }
 
-// printHolder includes the host only on a terminal, because scripts read this line.
+// printHolder includes the host only on a terminal, because scripts parse this line.
 func printHolder(w *term.Printer, o wire.Overview) {
 	if w.Width > 0 {
 		o.Lease.Holder = nameWithHost(o.Members, o.Lease.Holder)
@@ -76,7 +76,7 @@ func printHolder(w *term.Printer, o wire.Overview) {
 	w.Para("", "holder    ", holderLine(o))
 }
 
-// holderLine is like holder, but a member without a leader cannot know what happened after the last lease it saw.
+// holderLine is like holder, but reports "unknown" if there is no leader and the last known lease has expired.
 func holderLine(o wire.Overview) string {
 	if l := o.Lease; o.Leader == "" && l.Epoch > 0 && l.SlotsLeft < 0 && l.Yielded == nil {
 		if revokedByRecovery(l) {
@@ -148,7 +148,7 @@ func operationLine(o wire.Operation) string {
 	return fmt.Sprintf("%s %s, %s: %s, %sfor %.1f s", o.Kind, o.ID, Purpose(o), Activity(o), percent, o.Seconds)
 }
 
-// leaseRefusals are gate refusals that accompany any outage or holder change, and so explain nothing.
+// leaseRefusals are the gate refusals seen in every outage or holder change, so they do not indicate a cause.
 var leaseRefusals = []string{gate.ReasonNoLease, gate.ReasonClosed, gate.ReasonOutOfRange}
 
 // printSigning prints the gate's last refusal if slots were missed, and a line for each signing key.

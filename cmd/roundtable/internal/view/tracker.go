@@ -13,11 +13,10 @@ import (
 	"roundtable/fsm"
 )
 
-// ReportEvery is how often progress is printed without a terminal.
+// ReportEvery is how often progress is printed if the output is not a terminal.
 const ReportEvery = 5 * time.Second
 
-// waitReportInterval is how often the reason for a wait is printed without a terminal, if only the numbers in it
-// change.
+// waitReportInterval is how often a wait reason is reprinted, outside a terminal, if only its numbers change.
 const waitReportInterval = 30 * time.Second
 
 // Tracker prints one operation's progress from its successive states. The zero value is ready to use.
@@ -72,10 +71,10 @@ func (t *Tracker) Show(p *term.Progress, o wire.Operation, now time.Time) {
 	}
 }
 
-// part prints a part's result at once, and its progress at intervals.
+// part prints a part's result immediately, and its progress periodically.
 func (t *Tracker) part(p *term.Progress, key partKey, step wire.Step, part wire.Part, now time.Time) {
 	text := partLine(part)
-	if part.Fault != "" && step.Name == fsm.StepStage { // the outcome gives the reason once
+	if part.Fault != "" && step.Name == fsm.StepStage { // the reason is printed once, with the outcome
 		text = "failed"
 	}
 	ended := part.Ended != ""
