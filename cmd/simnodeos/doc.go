@@ -66,9 +66,9 @@
 //
 //	go build -ldflags "-X roundtable/cmd/simnodeos/sim.Version=v1.2.3 -X 'roundtable/cmd/simnodeos/sim.Args=--sim-never-sync'"
 //
-// Its data directory has the same file names as nodeos', but its own formats, except for the first bytes of blocks.log
-// and blocks.index. It reacts like nodeos to missing, truncated, damaged or mismatched files. A copy, whether complete
-// or a subset that nodeos can recover from, starts elsewhere and syncs.
+// Its data directory uses nodeos' file names but its own formats, except for the first bytes of blocks.log and
+// blocks.index. It reacts like nodeos to missing, truncated, damaged or mismatched files. A node can start and sync
+// from a complete copy, or from any subset that nodeos can recover from.
 //
 // block-log-retain-blocks prunes the log as in nodeos, but after every 4 KiB of blocks instead of every 4 MiB.
 //
@@ -81,9 +81,9 @@
 //	  {"name": "jobs", "key": "EOS...", "links": ["eosio::claimrewards"]}]}]
 //
 // With deep-mind on, and api-accept-transactions and p2p-accept-transactions off, it prints its chain in Spring's
-// format: onblock, the built-in actions with the notifications of a transfer, eosmechanics::cpu for each made-up
-// transaction, and fork switches. They go to the dmlog appender of logging.json, whose file is reopened on SIGHUP, or
-// to standard output if there is no logging.json.
+// format: onblock, the built-in actions (including transfer notifications), eosmechanics::cpu for each synthetic
+// transaction, and fork switches. The output goes to the dmlog appender of logging.json, whose file is reopened on
+// SIGHUP, or to standard output if there is no logging.json.
 //
 // With state_history_plugin, trace-history and chain-state-history write their logs and indexes in nodeos' framing,
 // with an empty list for each block. The logs survive a replay, and the node exits at a block that would leave a gap in
