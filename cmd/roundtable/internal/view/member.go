@@ -143,7 +143,7 @@ func Member(w *term.Printer, m wire.Member) {
 	if m.Home != nil {
 		field("runs", nodeVersion(m.Home))
 		field("config", ShortHash(m.Home.RunsConfig))
-		if change := "the change of operation " + m.Home.Trial; m.Home.TrialFailed {
+		if change := "the change made by operation " + m.Home.Trial; m.Home.TrialFailed {
 			field("trial", term.Yellow.Paint(change+" has failed"))
 		} else if m.Home.Trial != "" {
 			field("trial", change)
