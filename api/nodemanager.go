@@ -21,7 +21,7 @@ import (
 )
 
 // nodeManagerRoutes lists the routes of dfuse's and StreamingFast's node-manager, except those for backups. They keep
-// its paths, status codes and bodies, and each applies to the member that receives it.
+// node-manager's paths, status codes and bodies. Each acts on the member that receives the request.
 func (s *Server) nodeManagerRoutes() []Route {
 	return []Route{
 		get("/v1/ping", wire.None, func(*Request) (Response, error) { return Response{Body: "pong"}, nil }),
@@ -85,7 +85,7 @@ func (s *Server) resetFinalizer(*Request) (Response, error) {
 
 func (s *Server) self() fsm.Member { return s.state().Members[s.cfg.Self] }
 
-// node returns the state of the local node, which is zero if there is none.
+// node returns the state of the local node, or the zero value if there is no node.
 func (s *Server) node() *LocalNode { return cmp.Or(s.cfg.Local().Node, &LocalNode{}) }
 
 func (s *Server) errNoNode() error {
@@ -151,7 +151,7 @@ func acceptsDowntime(r *Request) (bool, error) {
 		"allows stopping a node that no other node can cover for")
 }
 
-// parseBoolParam reads a boolean parameter. effect completes the hint "?name=true".
+// parseBoolParam reads a boolean parameter. effect says what "?name=true" does, for the error's hint.
 func parseBoolParam(r *Request, name string, fallback bool, effect string) (bool, error) {
 	text := cmp.Or(r.URL.Query().Get(name), strconv.FormatBool(fallback))
 	on, err := strconv.ParseBool(text)
@@ -218,7 +218,7 @@ func (s *Server) moveProductionAway(r *Request) (uint64, error) {
 	return s.startSafeHandoff(r, "")
 }
 
-// pauseProduction moves production away, and keeps it away until it is resumed on any member.
+// pauseProduction moves production off this member, until it is resumed on any member.
 func (s *Server) pauseProduction(r *Request) (c pendingCommand, err error) {
 	if c.operation, err = s.moveProductionAway(r); err != nil {
 		return c, err

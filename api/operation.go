@@ -12,7 +12,7 @@ import (
 	"roundtable/fsm"
 )
 
-// operationView returns an operation's view, including why it is blocked, which only the leader knows.
+// operationView returns an operation's view, including the reason it is blocked. Only the leader knows that reason.
 func (s *Server) operationView(state *fsm.State, o fsm.Operation) wire.Operation {
 	v := status.LiveOperation(state, o, s.cfg.Cluster.Peers(), s.cfg.Now())
 	if o.Outcome == fsm.Running && v.Reason == "" {
@@ -57,8 +57,8 @@ func (s *Server) getOperation(r *Request) (Response, error) {
 	return Response{Body: s.operationView(state, o)}, nil
 }
 
-// cancelOperation cancels an operation if that is still safe. A rolling operation that has stopped a node first
-// finishes that member, so the response is 202.
+// cancelOperation cancels an operation if that is still safe. A rolling operation that has already stopped a node must
+// finish with that member first, so the response is then 202.
 func (s *Server) cancelOperation(r *Request) (Response, error) {
 	if err := s.requestCancel(r); err != nil {
 		return Response{}, err

@@ -11,8 +11,8 @@ import (
 	"roundtable/fsm"
 )
 
-// missingOperations replaces a nil Config.Operations. It starts nothing: without the caller running a coordinator, an
-// operation would be accepted and then never execute.
+// missingOperations replaces a nil Config.Operations. It starts nothing, because without a running coordinator an
+// operation would be accepted but never executed.
 type missingOperations struct{ cluster Cluster }
 
 func errNoOperations() error {

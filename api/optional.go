@@ -26,7 +26,7 @@ type (
 	}
 )
 
-// A changed signature must fail to compile, not make the assertions fail silently.
+// Catch signature changes at compile time; the type assertions would fail silently.
 var (
 	_ barrier          = (*cluster.Cluster)(nil)
 	_ control.Cluster  = (*cluster.Cluster)(nil)

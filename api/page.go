@@ -78,9 +78,9 @@ func sessionCookie(r *http.Request, name, token string, maxAge int) *http.Cookie
 	}
 }
 
-// cookieNames returns the name that a login sets, followed by the one that older versions set. Browsers share cookies
-// between the ports of a host, so the name includes the port in case another cluster runs on the same host. With the
-// prefix __Host-, neither a sibling host nor a page without TLS can replace the cookie.
+// cookieNames returns the session cookie's name, followed by the name that older versions used. Browsers share cookies
+// between the ports of a host, so the name includes the port in case another cluster runs there. The __Host- prefix
+// keeps sibling hosts and non-TLS pages from replacing the cookie.
 func cookieNames(r *http.Request) []string {
 	name := "roundtable"
 	if r.TLS != nil {
@@ -90,7 +90,6 @@ func cookieNames(r *http.Request) []string {
 	return []string{name + "-" + cmp.Or(port, "default"), name}
 }
 
-// sessionToken returns the token in the page's cookie, or "".
 func sessionToken(r *http.Request) string {
 	for _, name := range cookieNames(r) {
 		if c, err := r.Cookie(name); err == nil {

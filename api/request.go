@@ -22,11 +22,11 @@ type Request struct {
 	client Identity
 }
 
-// ChangeFunc makes a change and returns its log index, which for an operation is its id, once the change is applied on
-// this member. It proposes with key, which is "" unless the client sent an Idempotency-Key.
+// ChangeFunc makes a change, waits until this member has applied it, and returns its log index, which is also an
+// operation's id. key is the proposal's idempotency key, or "" if the client sent none.
 type ChangeFunc func(ctx context.Context, key string) (uint64, error)
 
-// Require returns an error unless the client has the role. It is for fields that need more than the route's role.
+// Require returns an error unless the client has the role. Use it for fields that need a higher role than the route.
 func (r *Request) Require(role wire.Role) error { return authorize(r.client, role) }
 
 // Recheck returns an error if the client's credentials have expired or were revoked since the request arrived.
@@ -35,9 +35,9 @@ func (r *Request) Recheck() error {
 	return err
 }
 
-// Change calls do with a timeout, once a leader is known. If the log already has a request with the same client,
+// Change calls do with a timeout, once a leader is known. If the log already contains a request with the same client,
 // method, path, Idempotency-Key and body, Change returns that request's result instead. body is the decoded request,
-// including any parameter that distinguishes it from another, or nil.
+// including any parameters that identify it, or nil.
 func (r *Request) Change(body any, do ChangeFunc) (uint64, error) {
 	s := r.server
 	if s.stopping.Load() {
@@ -113,7 +113,7 @@ func (r *Request) propose(body any, c fsm.Command) (uint64, error) {
 	})
 }
 
-// set is Change for an action that is idempotent by itself and so needs no key. It returns the resulting state.
+// set is Change for an inherently idempotent action, which needs no key. It returns the resulting state.
 func (r *Request) set(body any, do func(context.Context) error) (state *fsm.State, err error) {
 	_, err = r.Change(body, func(ctx context.Context, _ string) (uint64, error) {
 		err := do(ctx)
@@ -122,7 +122,7 @@ func (r *Request) set(body any, do func(context.Context) error) (state *fsm.Stat
 	return r.server.state(), err
 }
 
-// awaitLeader waits long enough for an election, so that only a cluster without a majority fails.
+// awaitLeader waits long enough for an election, so it fails only if the cluster has no majority.
 func (s *Server) awaitLeader(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()

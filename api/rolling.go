@@ -15,7 +15,7 @@ import (
 	"roundtable/internal/feature/downtime"
 )
 
-// Limits of the request for a rolling operation.
+// Limits on rolling operation requests.
 const (
 	minLimit   = time.Second
 	maxLimit   = fsm.MaxStep * time.Millisecond

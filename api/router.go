@@ -59,7 +59,7 @@ func (s *Server) router() http.Handler {
 	})
 }
 
-// acceptManageosPaths renames manageos' paths before routing, so that they share the roles and checks of /v1/NAME.
+// acceptManageosPaths rewrites manageos' paths before routing, so that they share the roles and checks of /v1/NAME.
 func acceptManageosPaths(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		u := c.Request().URL
@@ -122,7 +122,6 @@ func (s *Server) serve(rt Route) echo.HandlerFunc {
 	}
 }
 
-// admit authenticates the client and checks its rate limit and role.
 func (s *Server) admit(r *http.Request, rt Route) (Identity, error) {
 	if rt.Role == wire.None { // a bad token must not fail a health check
 		anonymous := Identity{Role: wire.None}

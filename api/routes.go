@@ -77,7 +77,6 @@ func post(path string, role wire.Role, h Handler, query ...string) Route {
 	return Route{Method: http.MethodPost, Path: path, Role: role, Query: query, Body: true, Handle: h}
 }
 
-// postWithoutBody is a POST without a body.
 func postWithoutBody(path string, role wire.Role, h Handler, query ...string) Route {
 	return Route{Method: http.MethodPost, Path: path, Role: role, Query: query, Handle: h}
 }

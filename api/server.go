@@ -27,7 +27,7 @@ const (
 	maxBody           = 64 << 10         // bytes
 	maxHeader         = 16 << 10         // bytes
 	maxMemberResponse = 1 << 20          // bytes
-	maxWait           = time.Hour        // of ?wait=
+	maxWait           = time.Hour        // for ?wait=
 	headerTimeout     = 5 * time.Second  // to receive the header
 	readTimeout       = 10 * time.Second // to receive the whole request
 	writeTimeout      = 10 * time.Second // to send the response

@@ -37,13 +37,13 @@ type Cluster interface {
 }
 
 // Control is the API's view of the lease controllers; *control.Manager implements it. A method that makes a change
-// returns its log index, which for an operation is its id, once it is applied on this member.
+// waits until this member has applied it, and returns its log index, which is also an operation's id.
 type Control interface {
 	// Change proposes an operator's command.
 	Change(ctx context.Context, c fsm.Command, key string) (uint64, error)
 	Handoff(ctx context.Context, to, when, key string) (uint64, error)
 	TakeOver(ctx context.Context, key string) (uint64, error)
-	// Yield gives production to a node outside of the cluster, after the current window.
+	// Yield hands production to a node outside the cluster, after the current window.
 	Yield(ctx context.Context, reason, key string) (uint64, error)
 
 	Candidates() []control.Candidate
@@ -58,7 +58,7 @@ type Control interface {
 
 // Operations is the API's view of all operations except handoffs; *operations.Coordinator implements it.
 type Operations interface {
-	// These start an operation and return its id, once it is applied on this member.
+	// These start an operation, and return its id once this member has applied the entry.
 	Restart(ctx context.Context, r operations.RestartRequest, key string) (uint64, error)
 	Upgrade(ctx context.Context, r operations.UpgradeRequest, key string) (uint64, error)
 	Rollout(ctx context.Context, limit, queue time.Duration, key string) (uint64, error)
@@ -88,7 +88,7 @@ type Config struct {
 	Version string // of the Roundtable binary
 	Cluster Cluster
 	Control Control
-	// Operations defaults to Control if that implements it. Without it, requests that need it fail with 501.
+	// Operations defaults to Control, if Control implements it. Otherwise requests that need it fail with 501.
 	Operations Operations
 	// Extensions add routes, alerts and metrics. Backups is added if it is not listed.
 	Extensions []Extension
@@ -101,8 +101,8 @@ type Config struct {
 	Local func() Local
 	// ResetFinalizer lets the local node vote even though its record of votes is lost, and returns the affected keys.
 	ResetFinalizer func() (keys []string, err error)
-	// Halt stops the local node, once production no longer needs it, until the maintenance that began at index ends. It
-	// must not block.
+	// Halt stops the local node once production no longer needs it, and keeps it stopped until the maintenance that
+	// began at index ends. It must not block.
 	Halt func(index uint64)
 	// Command returns the local node's last command line, without secrets; "" before the node first starts.
 	Command func() string
@@ -117,7 +117,7 @@ type Config struct {
 	Sandbox bool
 	// Overlay validates config.ini lines for all nodes. It returns an *fsm.Refusal, which must not quote a key.
 	Overlay func(lines string) error
-	// Dropped returns the entries of the local node's lists that an overlay would replace; nil without a node.
+	// Dropped returns the entries of the local node's list options that an overlay would drop; nil without a node.
 	Dropped func(overlay string) []string
 
 	// The next four are nil on a cluster without TLS, which no member can join over the API.

@@ -64,7 +64,7 @@ func (s *source) quickSnapshot() *status.Snapshot {
 	v.State, _ = c.Cluster.View()
 	v.Leader, _ = c.Cluster.Leader()
 	v.CertificateEnds, v.CertificateProblem = c.Certificate()
-	// *control.Manager has these two methods. They are optional because adding them would break other implementations.
+	// *control.Manager has these two methods. Adding them to Control would break other implementations.
 	if m, ok := c.Control.(ownCounter); ok {
 		v.OwnCount = m.OwnCount()
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // ListenLocal listens on a manager's local socket. A client that can open it owns the manager's home, and so needs no
-// token. A stale socket is removed, so the caller must hold the home's lock.
+// token. ListenLocal removes a stale socket, so the caller must hold the home's lock.
 func ListenLocal(path string) (net.Listener, error) {
 	switch info, err := os.Lstat(path); {
 	case err == nil && info.Mode().Type() != os.ModeSocket:
