@@ -27,7 +27,7 @@ var (
 	// ErrLater is returned by Worker.Do, wrapped or not, for work that cannot be done yet.
 	ErrLater = errors.New("not yet")
 	// ErrAttemptLost is the cancellation cause of Worker.Do's context when the cluster has refused a report, or has
-	// accepted none for so long that it may soon reassign the work.
+	// gone so long without accepting one that it may soon reassign the work.
 	ErrAttemptLost = errors.New("the attempt is lost")
 
 	errReportTimeout = fmt.Errorf("%w: no member has accepted a report in time", ErrAttemptLost)
@@ -42,7 +42,7 @@ type Attempt struct {
 	changed bool
 }
 
-// Report records the work's progress, and returns at once. The newest cursor, state, progress and message, and all
+// Report records the work's progress, and returns immediately. The newest cursor, state, progress and message, and all
 // items, are sent about once a second and when Do returns. Final, Later and Error are ignored, because they are derived
 // from Do's result. It is safe for concurrent use.
 func (a *Attempt) Report(r wire.WorkReport) {
@@ -57,7 +57,7 @@ func (a *Attempt) Report(r wire.WorkReport) {
 }
 
 // nextReport returns the next report, whether it has changes, and whether more reports are pending. The cursor and
-// state are sent with the last items, or else a failure could lose those items for good.
+// state go with the last batch of items; if they went earlier, a failure could permanently lose the remaining items.
 func (a *Attempt) nextReport() (r wire.WorkReport, hasChanges, more bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -79,7 +79,7 @@ type reporter struct {
 	lostTimeout time.Duration // the attempt is lost if no report is accepted for this long
 }
 
-// runAttempt calls do and reports on it. It returns why the cluster did not get do's result.
+// runAttempt calls do and reports its progress. It returns an error if do's result did not reach the cluster.
 func (c *Client) runAttempt(ctx context.Context, work wire.Work, do func(context.Context, *Attempt) error) error {
 	silence := cmp.Or(time.Duration(work.Silence)*time.Millisecond, defaultSilenceTimeout)
 	a, r := &Attempt{Work: work}, &reporter{client: c, work: work, sent: time.Now(), lostTimeout: silence * 2 / 3}
@@ -137,7 +137,7 @@ func (r *reporter) keepAlive(ctx context.Context, a *Attempt, returned <-chan st
 	}
 }
 
-// finish sends what is left, and ends the attempt with the result of Worker.Do.
+// finish sends the remaining reports, and ends the attempt with the result of Worker.Do.
 func (r *reporter) finish(ctx context.Context, a *Attempt, result error) error {
 	last, _, more := a.nextReport()
 	for ; more; last, _, more = a.nextReport() {
@@ -158,7 +158,7 @@ func (r *reporter) finish(ctx context.Context, a *Attempt, result error) error {
 
 // send retries a report until it is accepted or refused, or the attempt must be abandoned.
 func (r *reporter) send(ctx context.Context, report wire.WorkReport) error {
-	const maxText = 1000 // characters; the cluster keeps fewer, and a whole stack trace would exceed a request's size
+	const maxText = 1000 // characters; the cluster keeps fewer, and a full stack trace would exceed the request limit
 	report.Message = fmt.Sprintf("%.*s", maxText, report.Message)
 	report.Error = fmt.Sprintf("%.*s", maxText, report.Error)
 	ctx, cancel := context.WithDeadline(ctx, r.sent.Add(r.lostTimeout))
