@@ -44,7 +44,7 @@ type Record struct {
 	Member   string `json:"member"`
 	Home     string `json:"home"`
 	Founded  bool   `json:"founded"`  // this member founded the cluster
-	Produced bool   `json:"produced"` // the old node signed for its account whenever that was scheduled
+	Produced bool   `json:"produced"` // the old node signed its account's scheduled slots
 	Paused   bool   `json:"paused"`   // it was paused through its API, which a restart would undo
 
 	PID    int    `json:"pid"` // of the old node
@@ -58,18 +58,18 @@ type Record struct {
 
 	// Earlier releases did not record the fields below, so empty may mean unknown.
 
-	Process     running.Process `json:"process,omitzero"`      // PID and start time, because PIDs are reused
-	Dir         string          `json:"dir,omitempty"`         // the old node's working directory, where its scripts are run
-	Resumed     bool            `json:"resumed,omitempty"`     // it starts paused, and was resumed through its API
-	Accounts    []string        `json:"accounts,omitempty"`    // its producer-name values
-	Keys        []string        `json:"keys,omitempty"`        // the public keys that it can sign blocks with
-	ChainID     string          `json:"chain_id,omitempty"`    // of its chain
+	Process     running.Process `json:"process,omitzero"`   // PID and start time, because PIDs are reused
+	Dir         string          `json:"dir,omitempty"`      // the old node's working directory, where its scripts are run
+	Resumed     bool            `json:"resumed,omitempty"`  // it starts paused, and was resumed through its API
+	Accounts    []string        `json:"accounts,omitempty"` // its producer-name values
+	Keys        []string        `json:"keys,omitempty"`     // the public keys that it can sign blocks with
+	ChainID     string          `json:"chain_id,omitempty"`
 	ChainAPI    Endpoint        `json:"chain_api,omitzero"`    // serves get_info
-	ProducerAPI Endpoint        `json:"producer_api,omitzero"` // serves paused
-	ResumeAPI   Endpoint        `json:"resume_api,omitzero"`   // serves resume
+	ProducerAPI Endpoint        `json:"producer_api,omitzero"` // serves the "paused" call
+	ResumeAPI   Endpoint        `json:"resume_api,omitzero"`   // serves the "resume" call
 	OneStart    []string        `json:"one_start,omitempty"`   // its one-time options, such as snapshot
 
-	OneStartInFiles  []string `json:"one_start_in_files,omitempty"` // those that attach found in the start command
+	OneStartInFiles  []string `json:"one_start_in_files,omitempty"` // the OneStart options found in the start command
 	PausedByArgument bool     `json:"paused_by_argument,omitempty"` // its command line has --pause-on-startup
 	Relayed          bool     `json:"relayed,omitempty"`            // the manager's public API takes over ChainAPI's port
 	Relay            bool     `json:"relay,omitempty"`              // its cluster has no producer
@@ -78,19 +78,19 @@ type Record struct {
 	Image   string `json:"image,omitempty"`   // the version of nodeos in its container
 
 	OldSeen  time.Time       `json:"old_seen,omitzero"` // when the old node was last seen running
-	Ending   running.Process `json:"ending,omitzero"`   // its process at that time
+	Ending   running.Process `json:"ending,omitzero"`   // its process at OldSeen
 	Launched time.Time       `json:"launched,omitzero"` // earliest time its start command may have run
 	Peers    bool            `json:"peers,omitempty"`   // the cluster had other members when last checked
-	APIs     []string        `json:"apis,omitempty"`    // their URLs, after detach --keep-production
-	Found    []string        `json:"found,omitempty"`   // the entries that the home had before attach
-	Retired  string          `json:"retired,omitempty"` // the name under which the home is kept after detach
+	APIs     []string        `json:"apis,omitempty"`    // the other members' URLs, after detach --keep-production
+	Found    []string        `json:"found,omitempty"`   // entries in the home that predate attach
+	Retired  string          `json:"retired,omitempty"` // the home's new name after detach
 
 	untrusted bool // read by root, but writable by another user; see validateRecord
 }
 
 // Endpoint is where a nodeos serves part of its API. The zero value means absent or unknown.
 type Endpoint struct {
-	Address string `json:"address"`        // HOST:PORT or unix:///PATH, as this host reaches it
+	Address string `json:"address"`        // HOST:PORT or unix:///PATH, as seen from this host
 	Host    string `json:"host,omitempty"` // the Host header, if it must differ from Address
 }
 
@@ -146,7 +146,7 @@ func (r *Record) write(step Step) error {
 	return r.Manager.asUser(func() error { return durable.Write(filepath.Join(r.Home, RecordName), text) })
 }
 
-// Lock prevents a concurrent attach or detach of the same home or data, until it is released or the process exits.
+// Lock prevents a concurrent attach or detach of the same home or data, until release is called or the process exits.
 func Lock(dirs ...string) (release func(), err error) {
 	var held []*os.File
 	release = func() {

@@ -25,9 +25,9 @@ import (
 // trialTimeout limits a trial run of nodeos, which takes a second or two on an idle machine.
 const trialTimeout = 90 * time.Second
 
-// trialRun lets nodeos itself check the generated configuration. It starts on an empty chain in a temporary folder, as
-// the user and in the sandbox that the manager will have, and is stopped as soon as its API answers. The live folders
-// are only tested for access.
+// trialRun has nodeos itself check the generated configuration. nodeos starts on an empty chain in a temporary folder,
+// with the manager's future user and sandbox, and is stopped as soon as its API answers. The live folders are only
+// tested for access.
 func (p *Plan) trialRun(ctx context.Context, s *System) error {
 	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
@@ -89,8 +89,8 @@ func (p *Plan) sandbox(ctx context.Context, s *System) ([]directive, error) {
 	return nil, nil
 }
 
-// executionDirectives returns the directives of a unit that affect its processes' view of the machine. Those that
-// create, clean or start something are omitted.
+// executionDirectives returns a unit's directives that affect its processes' view of the machine. It omits directives
+// that create, clean or start something.
 func executionDirectives(name instance.Name, unit string) (all []directive) {
 	prefixes := []string{
 		"Protect", "Private", "Restrict", "SystemCall", "Limit", "Capability", "Ambient", "NoNewPrivileges", "LockPersonality",
@@ -124,7 +124,7 @@ func (p *Plan) makeTrialDir() (string, error) {
 	return trialdir.Make(append([]string{fsutil.NearestExisting(parent)}, others...)...)
 }
 
-// prepareTrial writes the configuration and the start script, and returns the address of the API.
+// prepareTrial writes the configuration and the start script, and returns the API address.
 func (p *Plan) prepareTrial(ctx context.Context, dir string) (address string, err error) {
 	config, address, err := p.trialConfig(ctx)
 	if err != nil {
@@ -153,7 +153,7 @@ func (p *Plan) prepareTrial(ctx context.Context, dir string) (address string, er
 	return address, err
 }
 
-// trialScript tests access to the live files and then executes nodeos.
+// trialScript returns a script that tests access to the live files and then executes nodeos.
 func (p *Plan) trialScript(dir string) string {
 	var b strings.Builder
 	test := func(flag, verb string, paths []string) {
@@ -186,12 +186,11 @@ type trialCommand struct {
 	stop    func(*child.Process) // kills everything that cmd started
 }
 
-// directTrial returns a trialCommand for a nodeos that is a child of this process, and dies with it.
+// directTrial returns a trialCommand that runs nodeos as a child that dies with this process.
 func directTrial(cmd *exec.Cmd) trialCommand {
 	return trialCommand{cmd, child.Options{DeathSignal: syscall.SIGKILL}, (*child.Process).Kill}
 }
 
-// newTrialCommand returns the command that runs the start script.
 func (p *Plan) newTrialCommand(ctx context.Context, s *System, dir string, sandbox []directive) trialCommand {
 	ctx = context.WithoutCancel(ctx) // trialCommand.stop terminates it
 	script := filepath.Join(dir, "start")
@@ -222,7 +221,7 @@ func transientUnit(sandbox []directive) []string {
 	return args
 }
 
-// runUntilAPIAnswers runs a nodeos until its main thread answers at an address, and then stops it.
+// runUntilAPIAnswers runs nodeos until its main thread answers an API call, and then stops it.
 func (t trialCommand) runUntilAPIAnswers(ctx context.Context, address string) (output string, err error) {
 	client, err := Endpoint{Address: address}.dial()
 	if err != nil {
@@ -255,7 +254,7 @@ func (t trialCommand) runUntilAPIAnswers(ctx context.Context, address string) (o
 	}
 }
 
-// failureLines returns the lines of nodeos' output that explain why it failed, without keys.
+// failureLines returns the lines of nodeos' output that explain its failure, with keys masked.
 func failureLines(output string) string {
 	const maxLines, width = 6, 300
 	var lines []string

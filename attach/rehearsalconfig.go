@@ -12,10 +12,10 @@ import (
 	"roundtable/node"
 )
 
-// trialConfig returns the isolated config.ini for the plan, and the address of its API.
+// trialConfig returns the isolated config.ini for the plan, and the trial's API address.
 func (p *Plan) trialConfig(ctx context.Context) (config []byte, address string, err error) {
 	producers := p.Producers
-	if len(producers) == 0 && !p.NoProducer { // a placeholder, since the cluster that it joins defines them
+	if len(producers) == 0 && !p.NoProducer { // a placeholder; the cluster being joined defines the producers
 		producers = []string{"eosio"}
 	}
 	r := Rehearsal{Template: p.Settings.Template, DataDir: p.Node.DataDir, Producers: producers}
@@ -23,7 +23,7 @@ func (p *Plan) trialConfig(ctx context.Context) (config []byte, address string, 
 }
 
 // config returns the config.ini that the manager would generate, with every folder, port and peer replaced, and the
-// address of its API.
+// trial's API address.
 func (r Rehearsal) config(ctx context.Context, keys []string, stateHistory bool) (config []byte, address string, err error) {
 	ports := &portPool{}
 	defer ports.release()
@@ -46,7 +46,7 @@ func (r Rehearsal) config(ctx context.Context, keys []string, stateHistory bool)
 			extra = append(extra, node.Setting{Key: key, Value: small})
 		}
 	}
-	if stateHistory { // it has a default port
+	if stateHistory { // override the plugin's default port
 		extra = append(extra, node.Setting{Key: "state-history-endpoint", Value: ports.take(ctx)})
 	}
 	text, err := nodeargs.FormatINI(kept)
@@ -68,8 +68,8 @@ func isNumber(text string) bool {
 	return err == nil
 }
 
-// namesExternalResource reports whether an option names a folder, a socket, a port or a peer. It checks the name's
-// suffix, so that the options of other builds are covered too.
+// namesExternalResource reports whether an option names a folder, socket, port or peer. It goes by the name's suffix,
+// to cover other nodeos builds too.
 func namesExternalResource(key string) bool {
 	endings := []string{"-dir", "-path", "-address", "-endpoint", "-peer"}
 	return slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(key, ending) })
@@ -105,7 +105,7 @@ func (r Rehearsal) isolate(s node.Setting, api string, port func() string) (isol
 	return s, true
 }
 
-// portPool hands out loopback addresses. They stay reserved until release, so that none is handed out twice.
+// portPool allocates loopback addresses. They stay reserved until release, to avoid duplicates.
 type portPool struct {
 	held []net.Listener
 	err  error // the first error

@@ -8,7 +8,7 @@ import (
 	"roundtable/node"
 )
 
-// The values of Options.Role.
+// Values of Options.Role.
 const (
 	roleProducer = "producer"
 	roleStandby  = "standby"
@@ -40,18 +40,18 @@ type evidence struct {
 	schedules          *node.Schedules // nil if its chain API did not answer
 	inSync             bool            // its head block is at most a round old
 	savanna            bool            // nodeos pauses itself when votes are missing
-	signed             answer          // the chain has a block of its accounts from the last round
+	signed             answer          // one of its accounts produced a block in the last round
 	signedHere         answer          // its log shows that it produced (yes) or received (no) that block
-	logShowsProduction bool            // its log has a block that it produced within the last round, for any account
+	logShowsProduction bool            // its log shows it producing in the last round, for any account
 	registered         answer          // if unscheduled: one of its keys is registered for the account
 	unknownReason      string          // why the schedules or the pause flag are unknown
 }
 
-// verdict is the conclusion on whether the old node is the one that signs for its accounts.
+// verdict says whether the old node is the active signer for its accounts.
 type verdict struct {
 	produces   answer
 	why        string
-	hasNoSlots bool // unknown, but harmless because none of its accounts has a slot
+	hasNoSlots bool // produces is unknown, but that is harmless: its accounts have no slots
 }
 
 // evaluate decides whether the old node is the producer. Both mistakes are costly: a wrong yes makes the cluster sign
@@ -91,8 +91,8 @@ func (e evidence) evaluate() verdict {
 	return verdict{produces: yes}
 }
 
-// outsideSchedule evaluates an unpaused node whose accounts have no slots. It is the producer if it would sign once
-// elected.
+// outsideSchedule evaluates an unpaused node whose accounts have no slots. The node is the producer if it would sign
+// once elected.
 func (e evidence) outsideSchedule() verdict {
 	absent := strings.Join(e.accounts, ", ") + " is not in the schedule"
 	switch {
@@ -104,13 +104,13 @@ func (e evidence) outsideSchedule() verdict {
 	return verdict{produces: yes}
 }
 
-// mayHavePausedItself reports whether a paused node may be the producer, which resumes when votes return.
+// mayHavePausedItself reports whether a paused node may be the producer, waiting for finality votes to resume.
 func (e evidence) mayHavePausedItself() bool {
 	with, _ := e.scheduled()
 	return e.savanna && with > 0 && (e.signed == no || e.signedHere == yes)
 }
 
-// scheduled counts the entries of the node's accounts in all schedules: those with one of its keys, and the others.
+// scheduled counts the schedule entries for the node's accounts, separating those with and without one of its keys.
 func (e evidence) scheduled() (with, without int) {
 	for _, entry := range entries(e.schedules, e.accounts) {
 		if hasKey(entry.Producer, e.keys) {
@@ -183,8 +183,8 @@ func hasKey(producer node.Producer, keys []string) bool {
 	return listed && producer.SignableWith(keys)
 }
 
-// chooseKind decides whether the node becomes a relay. A non-producing node does, except that one joining with a key
-// becomes a standby by default.
+// chooseKind decides whether the node becomes a relay. A non-producing node does, unless it has a key and is joining a
+// cluster; then it defaults to a standby.
 func (p *Plan) chooseKind(o Options) error {
 	s := p.Settings
 	signs := len(p.evidence.accounts)+len(o.Producers) > 0 || p.evidence.logShowsProduction || o.KeyFile != ""

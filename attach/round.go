@@ -30,7 +30,7 @@ func (r Round) gap() time.Duration {
 	return time.Duration(longest*chain.WindowSlots*chain.SlotMillis) * time.Millisecond
 }
 
-// gapStart returns the start of the next gap, or the current slot if at least three quarters of a gap are left.
+// gapStart returns the start of the next gap, or the current slot if at least three quarters of a gap remain.
 func (r Round) gapStart(now time.Time) time.Time {
 	slots := int64(r.gap() / (chain.SlotMillis * time.Millisecond))
 	if slots == 0 {
@@ -44,7 +44,7 @@ func (r Round) gapStart(now time.Time) time.Time {
 	}
 }
 
-// awaitGap waits for the start of a gap, which leaves a stopped node the most time to come back.
+// awaitGap waits for the start of a gap, which gives a stopped node the most time to restart.
 func (s *Steps) awaitGap(ctx context.Context, r Round) error {
 	wait := r.gapStart(s.Now()).Sub(s.Now())
 	if wait > time.Second {

@@ -29,7 +29,7 @@ type State struct {
 	NodeAPI    Endpoint            // of this member's node
 	Lease      *Lease              // nil if not reported
 
-	VotesOutside bool // the chain has a finalizer key of ours, and no member has it
+	VotesOutside bool // one of our on-chain finalizer keys is not held by any member
 }
 
 // Lease is the cluster's signing lease.
@@ -57,38 +57,36 @@ type Cluster interface {
 	Remove(ctx context.Context) error   // removes this member from the cluster
 }
 
-// Steps executes or reverts a plan. Canceling the context aborts a run only while both sides are unchanged. After
-// that the run finishes, because stopping halfway would leave no signer.
+// Steps executes or reverts a plan. Canceling the context aborts a run only until the old node or the cluster is
+// changed. After that the run finishes, because stopping halfway would leave no signer.
 type Steps struct {
 	System  *System
 	Cluster Cluster
 	Say     func(format string, args ...any) // prints a progress message
 	Now     func() time.Time
 
-	// NoSigner confirms that no member signs or will sign. It replaces the yield when that cannot be requested from
-	// this host.
+	// NoSigner asserts that no member signs or will sign. Use it when this host cannot ask the cluster to yield.
 	NoSigner bool
 	// AllowOneStart lets the old node start even though an option such as --delete-all-blocks may take effect again.
 	AllowOneStart bool
 }
 
-// Stopped is the error of a step that failed. Now describes which side can sign after the failure.
+// Stopped is the error for a failed step. Now describes which side can sign after the failure.
 type Stopped struct {
 	Err       error
 	Now, Hint string
 }
 
-// Error returns the reason and the state.
+// Error returns Err followed by Now.
 func (e *Stopped) Error() string { return e.Err.Error() + "\n" + e.Now }
 
-// Unwrap returns the reason.
+// Unwrap returns Err.
 func (e *Stopped) Unwrap() error { return e.Err }
 
-// Template is the file in the home with the lines of the old config.ini.
+// Template names the file in the home that holds the old config.ini's settings.
 const Template = "nodeos.ini"
 
-// Attach executes a plan. createHome creates the home; it is called as the manager's user, unless the home is
-// complete.
+// Attach executes a plan. Unless the home is already complete, it calls createHome as the manager's user.
 func (s *Steps) Attach(ctx context.Context, p *Plan, createHome func() error) error {
 	m := s.newMove(p.record, "attach")
 	m.round, m.service, m.oldWorking = p.round(), p.service, true
@@ -126,7 +124,7 @@ func (m *move) prepare(ctx context.Context, p *Plan, createHome func() error) er
 	}); err != nil {
 		return err
 	}
-	// Not interruptible: before the manager is stopped again, it must report whether the others need its vote.
+	// Not interruptible: before a rollback stops the manager, the manager must report whether the others need its vote.
 	if err := m.startManager(context.WithoutCancel(ctx)); err != nil {
 		return err
 	}
@@ -163,8 +161,8 @@ func (r *Record) hasHome() bool {
 	return !errors.Is(err, os.ErrNotExist)
 }
 
-// Resume finishes an attach that was interrupted after it had begun to stop the old node. It also reverts a detach
-// that was interrupted while the member still belonged to the cluster.
+// Resume finishes an attach that was interrupted after it began to stop the old node. It also reverts a detach that was
+// interrupted before the member left the cluster.
 func (s *Steps) Resume(ctx context.Context, r *Record) error {
 	switch {
 	case r.Step == Attached:
@@ -217,7 +215,7 @@ func (m *move) checkSinceInterruption(ctx context.Context) error {
 	return nil
 }
 
-// toClusterOrRollBack moves to the cluster, or back if that fails.
+// toClusterOrRollBack moves production to the cluster, and rolls back on failure.
 func (m *move) toClusterOrRollBack(ctx context.Context) error {
 	err := m.toCluster(ctx, false)
 	if _, final := errors.AsType[*noRollbackError](err); final {
@@ -228,7 +226,7 @@ func (m *move) toClusterOrRollBack(ctx context.Context) error {
 	return nil
 }
 
-// rollBack undoes an attach that failed. The home stays, so that the command can be repeated.
+// rollBack undoes a failed attach. It keeps the home, so that the command can be repeated.
 func (m *move) rollBack(ctx context.Context, reason error) error {
 	hint := "repeat the command to try again, or undo the rest: roundtable detach"
 	m.Say("that failed, rolling back to the old node: %v", reason)

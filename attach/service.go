@@ -30,8 +30,8 @@ var (
 // directive is a line of a unit's [Service] section. Its value is quoted, but its % signs are not yet escaped.
 type directive struct{ key, value string }
 
-// service holds what the manager's unit needs so that its nodeos can use the data where it is: the old node's user,
-// folders and tuning.
+// service holds what the manager's unit needs for nodeos to use the data in place: the old node's user, folders and
+// tuning.
 type service struct {
 	home       string
 	uid, gid   int
@@ -79,7 +79,7 @@ func (v service) outermost(dirs []string) (kept []string) {
 	return kept
 }
 
-// directives are the additions to the unit's [Service] section, without its command.
+// directives returns the additions to the unit's [Service] section, except the command.
 func (v service) directives() []directive {
 	// With RemoveIPC, stopping the service would delete the user's files in /dev/shm, where some operators keep the
 	// state.
@@ -181,7 +181,7 @@ func (v service) files() map[string]string {
 	return map[string]string{dropInFile(v.home): escaped(unit.String()), tmpfilesFile(v.home): escaped(tmpfiles.String())}
 }
 
-// mountUnits names the mounts that hold the data. A mount that came up after the service would stay hidden or
+// mountUnits names the mounts that hold the data. If mounted after the service started, they would stay hidden or
 // read-only.
 func (v service) mountUnits() (units []string) {
 	for _, dir := range v.writableDirs() {
@@ -207,7 +207,7 @@ func (v service) mountUnits() (units []string) {
 	return units
 }
 
-// quoted writes a path as one word of a unit or a tmpfiles line.
+// quoted quotes a path for a unit file or tmpfiles line.
 func quoted(path string) string {
 	if strings.ContainsAny(path, " \t\"'\\") {
 		return nodeargs.QuotePath(path)
@@ -222,7 +222,7 @@ func ownerOf(info fs.FileInfo) (uid, gid uint32) {
 	return 0, 0
 }
 
-// hasOtherUsersFiles reports whether a folder has files of other users, which root can only write with
+// hasOtherUsersFiles reports whether a folder contains other users' files, which root can write only with
 // CAP_DAC_OVERRIDE.
 func hasOtherUsersFiles(dir string) bool {
 	found := false
@@ -313,7 +313,6 @@ func (s *System) install(ctx context.Context, files map[string]string) error {
 	return err
 }
 
-// writeWorldReadable writes a world-readable file.
 func (s *System) writeWorldReadable(file, text string) error {
 	if err := mkdirWorldReadable(filepath.Dir(file)); err != nil {
 		return err

@@ -25,7 +25,7 @@ var (
 	// userSwitch matches the start of a command that runs its arguments as another user.
 	userSwitch = regexp.MustCompile(`^(\S*/)?(runuser|su|setpriv|gosu|su-exec|chpst|setuidgid|daemonize|` +
 		`start-stop-daemon|(sudo|doas)(\s+-\w+)*\s+(-\w*u|--user))(\s|=)`)
-	// rootTool matches a program that only root can use for a node.
+	// rootTool matches a program that needs root to control a node.
 	rootTool = regexp.MustCompile(`(?m)(^|[\s;&|(/])(runuser|su|sudo|doas|setpriv|gosu|su-exec|chpst|setuidgid|` +
 		`daemonize|start-stop-daemon|systemctl|systemd-run|service|rc-service|supervisorctl|monit|sv|s6-svc|` +
 		`docker|docker-compose|podman|lxc|machinectl|chroot|nsenter)\s`)
@@ -97,7 +97,6 @@ func (r *Record) describeUser(c shellCommand) string {
 	return ", as user " + userName(r.Manager.UID)
 }
 
-// shell runs a command line.
 func (s *System) shell(ctx context.Context, r *Record, c shellCommand) error {
 	line, m := c.line, r.Manager
 	if as := credential(m.UID, m.GID, groupsOf(m.UID)); as != nil && !r.runsAsRoot(c) {
@@ -121,7 +120,7 @@ func loginEnv(uid int) string {
 	return fmt.Sprintf("export HOME=%s USER=%s LOGNAME=%[2]s; ", shellQuoted(account.HomeDir), shellQuoted(account.Username))
 }
 
-// withoutSwitchTo removes a leading su, sudo or runuser to a user, since that user could not run it.
+// withoutSwitchTo strips a leading su, sudo or runuser that switches to uid, which that user could not run.
 func withoutSwitchTo(uid int, line string) string {
 	name := regexp.QuoteMeta(userName(uid))
 	line = regexp.MustCompile(`^\s*(runuser|sudo)\s+-u\s+`+name+`\s+(--\s+)?`).ReplaceAllString(line, "")
@@ -145,8 +144,8 @@ func needsRoot(line, dir string) bool {
 	return search(line, 0)
 }
 
-// userWritableFile returns a file that a command line would run, take instructions from or overwrite with the caller's
-// rights, and that a non-root user can change; "" if it finds none.
+// userWritableFile returns a file that a non-root user can change and that the command line would run, take
+// instructions from or overwrite with the caller's rights. It returns "" if it finds none.
 func (r *Record) userWritableFile(c shellCommand) string {
 	dir := c.dir
 	for _, command := range commandEnd.Split(c.line, -1) {
@@ -200,7 +199,7 @@ func executedFiles(words []string, dir string, isTool bool) (files []string) {
 
 var shellWord = regexp.MustCompile(`'([^']*)'|"([^"]*)"|([^\s'"]+)`)
 
-// shellWords splits a command into its words, and adds the words within quoted ones, as in sh -c 'exec ./start'.
+// shellWords splits a command into words, and appends the words inside quoted arguments, as in sh -c 'exec ./start'.
 func shellWords(command string) (words []string) {
 	var inner []string
 	for _, m := range shellWord.FindAllStringSubmatch(command, -1) {

@@ -35,8 +35,8 @@ func (m *move) probe(ctx context.Context, e Endpoint) error {
 }
 
 // takeOverEarly gives production to another member while the old node is still exiting. nodeos closes its listener only
-// after its main loop, which signs, has exited for good. A timeout proves nothing. The guard file keeps a new nodeos
-// from starting.
+// after its main loop, which signs, has exited for good. So a refused connection proves that it has stopped signing; a
+// timeout does not. The guard file keeps a new nodeos from starting.
 func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 	if e.api.Address == "" {
 		return nil
@@ -77,7 +77,7 @@ func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 	return nil
 }
 
-// pollWhile is like pollUntil, but restarts the time limit while advances reports progress.
+// pollWhile is like pollUntil, but renews the timeout as long as advances returns true.
 func (m *move) pollWhile(ctx context.Context, limit time.Duration, what string,
 	check func(context.Context) (missing string, err error), advances func() bool,
 ) error {

@@ -14,10 +14,10 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 )
 
-// riskyOption is a nodeos option that does harm if a start command uses it again.
+// riskyOption is a nodeos option that is harmful if reused on a later start.
 type riskyOption struct {
 	name     string
-	destroys bool // it deletes data; the others make the start fail or take long
+	destroys bool // it deletes data; the others make startup fail or slow it down
 }
 
 var riskyOptions = []riskyOption{
@@ -34,8 +34,7 @@ type optionSources map[string]string
 
 func (m optionSources) names() []string { return slices.Sorted(maps.Keys(m)) }
 
-// checkOneTimeOptions refuses to start the old node if an option that was meant to be used only once would take effect
-// again.
+// checkOneTimeOptions refuses to start the old node if a one-time option would take effect again.
 func (m *move) checkOneTimeOptions(ctx context.Context) error {
 	if m.startChecked {
 		return nil
@@ -107,7 +106,8 @@ var (
 	pathWord      = regexp.MustCompile(`[\w@+.-]*[/.][\w@+./-]+`)
 )
 
-// candidates returns the files that a word may name. One that looks absolute may follow a variable, as in $DIR/env.
+// candidates returns the files that a word may name. An apparently absolute path may have followed a variable, as in
+// $DIR/env.
 func candidates(word string, dirs []string) (files []string) {
 	if filepath.IsAbs(word) {
 		files = append(files, word)

@@ -24,7 +24,7 @@ type oldNodeStart struct {
 	pidSince      time.Time
 	api           apiEndpoints
 	logRead       time.Time
-	seen          time.Time // when it was last seen after the start command
+	seen          time.Time // when the node was last seen after the start command
 	head          uint32
 	headAt        time.Time // when head last changed
 	resumed       bool
@@ -99,8 +99,7 @@ func (c *oldNodeStart) startOrGiveUp(ctx context.Context) (missing string, err e
 	return "no process is using the data", nil
 }
 
-// findAPI finds the API of a node that has just appeared. It falls back to the record if the process does not reveal
-// it.
+// findAPI finds the API of a newly started node by inspecting its process, and falls back to the record.
 func (c *oldNodeStart) findAPI(ctx context.Context, n *running.Node) apiEndpoints {
 	r := c.r
 	found, err := c.System.endpoints(ctx, n)
@@ -110,7 +109,6 @@ func (c *oldNodeStart) findAPI(ctx context.Context, n *running.Node) apiEndpoint
 	return found
 }
 
-// readChain reads the node's head and schedules.
 func (c *oldNodeStart) readChain(ctx context.Context) (info node.Info, s node.Schedules, err error) {
 	if info, err = query(ctx, c.host, c.api.chain, nodeAPI.Info); err != nil {
 		return info, s, err
@@ -133,7 +131,7 @@ func (c *oldNodeStart) identity(n *running.Node) (accounts, keys []string) {
 	return n.All("producer-name"), signingKeys(n.Settings)
 }
 
-// noAPI reports whether an error means that a node does not offer a call at all.
+// noAPI reports whether an error means that the node does not support the call.
 func noAPI(err error) bool {
 	return errors.Is(err, errNoAPI) || errors.Is(err, node.ErrUnknownEndpoint)
 }
@@ -176,7 +174,7 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 		c.head, c.headAt = info.HeadNum, s.now
 	}
 	fresh := info.Head().Slot+freshSlots >= c.slot()
-	if !fresh && c.since(c.headAt) < minReadyTime { // a stalled head fails once it has missed a window
+	if !fresh && c.since(c.headAt) < minReadyTime { // if the head stalls, the check fails after a missed window
 		s.missing = fmt.Sprintf("it is catching up: its head block is from %s", slotTime(info.Head().Slot))
 	}
 	s.verified = fresh && match.complete && err == nil && !paused
