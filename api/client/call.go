@@ -7,7 +7,6 @@ import (
 	"net/url"
 )
 
-// call sends a request and decodes the response.
 func call[T any](ctx context.Context, c *Client, method, path string, body any, opts []Option) (T, error) {
 	var result, zero T
 	resp, err := c.Do(ctx, method, path, body, opts...)
@@ -24,7 +23,7 @@ func get[T any](ctx context.Context, c *Client, path string, opts []Option) (T, 
 	return call[T](ctx, c, http.MethodGet, path, nil, opts)
 }
 
-// withQuery appends the parameters that are not empty.
+// withQuery appends the nonempty parameters to path.
 func withQuery(path string, query url.Values) string {
 	maps.DeleteFunc(query, func(_ string, values []string) bool { return values[0] == "" })
 	if len(query) == 0 {

@@ -32,8 +32,8 @@ type Config struct {
 	// Direct sends each request once, to the only server, and returns the result as is: no retry, no discovery, and no
 	// idempotency key unless the call has one. Use it to observe one member.
 	Direct bool
-	// Home, if set, lets a client of a socket read from the other members when the local manager is down.
-	// dir is the socket's directory.
+	// Home, if set, lets a client that uses the local socket read from the other members when the local manager is
+	// down. dir is the socket's directory.
 	Home func(dir string) (Home, error)
 	// Notify, if set, receives a Notice when the client changes servers. It runs on the goroutine that made the call.
 	Notify func(Notice)
@@ -49,7 +49,7 @@ type Client struct {
 
 	mu              sync.Mutex
 	endpoints       []*endpoint // in order of preference; the slice is replaced, never modified
-	lastAnsweredURL string      // URL of the server that answered last
+	lastAnsweredURL string
 }
 
 // New validates cfg and returns a client. It does not connect.
@@ -140,7 +140,6 @@ func (c *Client) snapshot() []*endpoint {
 	return c.endpoints
 }
 
-// move puts a server at the front or the back of the list.
 func (c *Client) move(url string, front bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

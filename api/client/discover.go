@@ -17,8 +17,8 @@ type Home struct {
 }
 
 // Discover gets the member list from the preferred server and adds the members to Servers, so that later calls survive
-// the loss of the configured ones. It skips a member that would get the token unencrypted. Wait and Follow call it
-// themselves. On a direct client it does nothing.
+// the loss of the configured servers. It skips members to which the token would be sent unencrypted. Wait and Follow
+// call it automatically. On a direct client it does nothing.
 func (c *Client) Discover(ctx context.Context) error { return c.discover(ctx, c.snapshot()[0]) }
 
 func (c *Client) discover(ctx context.Context, source *endpoint) error {
@@ -46,7 +46,7 @@ func (c *Client) discover(ctx context.Context, source *endpoint) error {
 	return nil
 }
 
-// savedPeers returns the other members from the home directory, if the only server is a socket.
+// savedPeers returns the other members saved in the home directory, if the only server is a socket.
 func (c *Client) savedPeers() (local Server, peers []*endpoint) {
 	if c.cfg.Direct || c.cfg.Home == nil || !c.first.Local() || len(c.snapshot()) > 1 {
 		return Server{}, nil

@@ -14,8 +14,8 @@ var (
 	// request but did not answer, or could not confirm the commit. It accompanies the call's other error, even a
 	// rejection by a second server. Repeating the call with the same IdempotencyKey is safe.
 	//
-	// If the error of a change does not match it, every server that got the request rejected it. The exception is an
-	// Error with an Operation, which started and then failed.
+	// If a change fails with an error that does not match ErrUnknownOutcome, every server that received it rejected it.
+	// The exception is an Error with Operation set: that operation started and then failed.
 	ErrUnknownOutcome = errors.New("the change may or may not have been applied")
 	// ErrBadResponse means that a successful response or an event could not be decoded.
 	ErrBadResponse = errors.New("cannot decode the response")
@@ -68,8 +68,8 @@ func (e *Error) mayHaveApplied() bool {
 type UnreachableError struct {
 	Errs []error // one for each server that was tried, prefixed with its URL
 
-	// Member and Alternatives are set if a change failed because the local manager is down (see Config.Home): its id,
-	// and the other members, which accept the change from a client that has a token.
+	// Member and Alternatives are set if a change failed because the local manager is down (see Config.Home). Member is
+	// that manager's id. Alternatives are the other members, which accept the change with a token.
 	Member       string
 	Alternatives []Server
 }

@@ -22,14 +22,14 @@ const (
 	maxEventLine      = 1 << 20          // bytes
 )
 
-// Event is one message of the event stream. The field that corresponds to Type is set; for a type that this version
-// does not know, only Data is.
+// Event is one message of the event stream. The field that corresponds to Type is set; for an unknown type, only Data
+// is set.
 //
 // Only history events can be resumed. The others describe the current state, and may be repeated or skipped when the
 // stream reconnects.
 type Event struct {
 	Type string          // wire.EventHistory, wire.EventGap and so on
-	ID   wire.Cursor     // of a history event; pass it to Follow to resume after this event
+	ID   wire.Cursor     // set for history events; pass it to Follow to resume after this event
 	Data json.RawMessage // as received
 
 	History   *wire.Event
@@ -45,11 +45,11 @@ type Event struct {
 // zero cursor selects all the history that the cluster has. When a stream breaks or stalls, Follow resumes from
 // another member without losing or repeating a history event; a direct client returns the error instead.
 //
-// It always returns an error: ctx's, handle's, an *UnreachableError if no stream could ever be opened, an *Error that
-// every member would return, or ErrBadResponse.
+// It always returns an error: the error of ctx or handle, an *UnreachableError if no stream could ever be opened, an
+// *Error that every member would return, or ErrBadResponse.
 func (c *Client) Follow(ctx context.Context, after wire.Cursor, handle func(Event) error) error {
 	f := &follower{client: c, after: after, handle: handle}
-	var errs []error // of the current round over the servers
+	var errs []error // from the current pass over the servers
 	for {
 		e, started := c.snapshot()[0], time.Now()
 		opened, err := f.stream(ctx, e)
@@ -63,7 +63,7 @@ func (c *Client) Follow(ctx context.Context, after wire.Cursor, handle func(Even
 			return fmt.Errorf("%s: the stream ended: %w", e.URL, err)
 		case opened:
 			c.notify(Notice{Kind: NoticeStreamLost, Server: c.withMemberID(e), Err: err})
-			if time.Since(started) > reconnectDelay { // otherwise servers that hang up at once would cause a busy loop
+			if time.Since(started) > reconnectDelay { // avoids a busy loop if servers hang up immediately
 				errs = nil
 			}
 		}
@@ -82,7 +82,7 @@ func (c *Client) Follow(ctx context.Context, after wire.Cursor, handle func(Even
 	}
 }
 
-// withMemberID returns e's Server with the member id that may have been discovered since.
+// withMemberID returns e's Server, including a member id discovered in the meantime.
 func (c *Client) withMemberID(e *endpoint) Server {
 	list := c.snapshot()
 	return list[indexOf(list, e.URL)].Server

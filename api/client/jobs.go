@@ -12,7 +12,6 @@ import (
 
 func jobPath(id string) string { return "/cluster/jobs/" + url.PathEscape(id) }
 
-// withWait adds ?wait= to a path, unless wait is 0.
 func withWait(path string, wait time.Duration) string {
 	if wait == 0 {
 		return path
@@ -30,8 +29,8 @@ func (c *Client) Job(ctx context.Context, id string, opts ...Option) (wire.Job, 
 	return get[wire.Job](ctx, c, jobPath(id), opts)
 }
 
-// AddJob adds a job. It replaces a job of the same name that was added this way, but keeps its stored state. The member
-// that answers checks an action's key against the chain, so it needs a node and the key file.
+// AddJob adds a job. If a job of the same name was added through the API, AddJob replaces it but keeps its stored
+// state. The responding member checks an action's key against the chain, so it needs a node and the key file.
 func (c *Client) AddJob(ctx context.Context, req wire.JobRequest, opts ...Option) (wire.JobSet, error) {
 	return call[wire.JobSet](ctx, c, http.MethodPost, "/cluster/jobs", req, opts)
 }
@@ -56,7 +55,7 @@ func (c *Client) RunJob(ctx context.Context, id string, wait time.Duration, opts
 	return call[wire.JobRun](ctx, c, http.MethodPost, withWait(jobPath(id)+"/run", wait), nil, opts)
 }
 
-// RedoJob is RunJob for blocks behind the job's cursor. The cursor stays where it is.
+// RedoJob is RunJob for blocks behind the job's cursor. The cursor does not move.
 func (c *Client) RedoJob(
 	ctx context.Context, id string, req wire.RedoRequest, wait time.Duration, opts ...Option,
 ) (wire.JobRun, error) {
@@ -81,7 +80,8 @@ type JobLogFilter struct {
 	Firing, Attempt uint64
 }
 
-// JobLogs returns each member's newest output that matches, newest first, and then the members that did not answer.
+// JobLogs returns each member's latest matching output, newest first, followed by entries for members that did not
+// answer.
 func (c *Client) JobLogs(ctx context.Context, id string, f JobLogFilter, opts ...Option) ([]wire.JobLog, error) {
 	query := url.Values{"member": {f.Member}}
 	for name, n := range map[string]uint64{"firing": f.Firing, "attempt": f.Attempt} {

@@ -49,7 +49,7 @@ func (c *Client) TakeOver(ctx context.Context, opts ...Option) (wire.TakenOver, 
 	return call[wire.TakenOver](ctx, c, http.MethodPost, "/cluster/takeover", struct{}{}, opts)
 }
 
-// Yield gives production to a node outside the cluster. It returns when the lease has ended.
+// Yield hands production to a node outside the cluster. It returns when the lease has ended.
 func (c *Client) Yield(ctx context.Context, req wire.YieldRequest, opts ...Option) (wire.YieldedTo, error) {
 	return call[wire.YieldedTo](ctx, c, http.MethodPost, yieldPath, req, opts)
 }

@@ -34,20 +34,20 @@ const (
 
 	yieldPath = "/cluster/yield"
 
-	unavailableGrace = 500 * time.Millisecond // wait for a better response after a 503
-	maxRateLimitWait = time.Minute            // total delay of one call
+	unavailableGrace = 500 * time.Millisecond // how long to wait for a better response after a 503
+	maxRateLimitWait = time.Minute            // total per call
 	maxResponse      = 16 << 20               // bytes
 )
 
 // Option adjusts one call.
 type Option func(*request)
 
-// IdempotencyKey sets the key of a change, in place of a random one. The cluster applies calls with the same key,
-// caller and content once, so a program can repeat a call after ErrUnknownOutcome or after its own restart.
+// IdempotencyKey sets the key of a change, instead of a random one. The cluster applies calls with the same key, caller
+// and content only once, so a program can repeat a call after ErrUnknownOutcome or after its own restart.
 func IdempotencyKey(key string) Option { return func(r *request) { r.key = key } }
 
-// RawBody stores the undecoded body of a successful response in *body. It includes the fields from a newer server that
-// the typed result does not have.
+// RawBody stores the undecoded body of a successful response in *body, including any fields from a newer server that
+// the typed result lacks.
 func RawBody(body *[]byte) Option { return func(r *request) { r.rawBody = body } }
 
 // request is the state of one call, across all its attempts.
@@ -99,8 +99,8 @@ func (c *Client) newRequest(method, path string, body any, opts []Option) (*requ
 	return r, nil
 }
 
-// Do sends a request to any route, including one that has no method here. path may have a query. body is nil, a
-// []byte that is sent as it is, or a value that is encoded as JSON.
+// Do sends a request to any route, including routes without a Client method. path may have a query. body is nil, a
+// []byte to send unchanged, or a value to encode as JSON.
 //
 // Like http.Client.Do, it returns a response of any status without an error: use Response.Err or Response.Decode.
 func (c *Client) Do(ctx context.Context, method, path string, body any, opts ...Option) (*Response, error) {
@@ -132,7 +132,7 @@ func (c *Client) Do(ctx context.Context, method, path string, body any, opts ...
 	return resp, nil
 }
 
-// send tries the known servers and then, for a read from a local manager that is down, the other members.
+// send tries the known servers. If the local manager is down, a read then goes to the other members.
 func (c *Client) send(ctx context.Context, r *request) (*Response, error) {
 	resp, err := c.hedge(ctx, r)
 	unreachable, ok := errors.AsType[*UnreachableError](err)
@@ -238,7 +238,6 @@ func (c *Client) hedge(ctx context.Context, r *request) (*Response, error) {
 	return nil, &UnreachableError{Errs: errs}
 }
 
-// try sends r to e once.
 func (e *endpoint) try(ctx context.Context, r *request) attempt {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
@@ -249,7 +248,7 @@ func (e *endpoint) try(ctx context.Context, r *request) attempt {
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	}), r)
 	if err != nil && ctx.Err() != nil {
-		err = fmt.Errorf("no answer in %s", r.timeout) // must not match DeadlineExceeded, the caller's own timeout
+		err = fmt.Errorf("no answer in %s", r.timeout) // not DeadlineExceeded, which means the caller timed out
 	}
 	return attempt{endpoint: e, resp: resp, err: err, unsent: connecting.Load() && !connected.Load()}
 }

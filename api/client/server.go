@@ -106,7 +106,7 @@ func serversOf(list []*endpoint) []Server {
 	return servers
 }
 
-// checkProxy names a proxy that refuses a connection. Package http would report only the status text.
+// checkProxy names the proxy in the error when it refuses a connection. net/http would report only the status text.
 func checkProxy(_ context.Context, proxy *url.URL, _ *http.Request, answer *http.Response) error {
 	if answer.StatusCode == http.StatusOK {
 		return nil

@@ -19,10 +19,11 @@ const (
 	tokenGrace = 5 * time.Second
 )
 
-// Claim asks for work, and waits up to wait for some. It returns false if there is none. A worker has one attempt at
-// a time, and must Report on it before Work.Silence has passed. Client.Work does all that.
+// Claim asks for work, waiting up to wait, and returns false if there is none. A worker runs one attempt at a time, and
+// must Report on it before Work.Silence has passed. Client.Work handles all of this.
 //
-// After an error, repeat the call with the same IdempotencyKey: if only the response was lost, it returns that work.
+// After an error, repeat the call with the same IdempotencyKey: if only the response was lost, the retry returns the
+// same work.
 func (c *Client) Claim(
 	ctx context.Context, req wire.ClaimRequest, wait time.Duration, opts ...Option,
 ) (work wire.Work, ok bool, err error) {
@@ -31,13 +32,13 @@ func (c *Client) Claim(
 		return wire.Work{}, false, err
 	}
 	if err := resp.Decode(&work); err != nil {
-		c.move(resp.Server.URL, false) // a hedged long poll would never answer in time to replace this server
+		c.move(resp.Server.URL, false) // demote it; a hedged long poll would never answer soon enough to displace it
 		return wire.Work{}, false, err
 	}
 	return work, true, nil
 }
 
-// Report sends an attempt's next report. Repeating the last one is safe. If the attempt has ended in any other way, the
+// Report sends an attempt's next report. Repeating the last report is safe. If anything else has ended the attempt, the
 // error has the code job.attempt, and the work must stop.
 func (c *Client) Report(ctx context.Context, req wire.ReportRequest, opts ...Option) (wire.Reported, error) {
 	return call[wire.Reported](ctx, c, http.MethodPost, "/cluster/work/report", req, opts)
@@ -51,16 +52,17 @@ type Worker struct {
 	// Do performs one attempt. Returning nil means that all work is done, up to block To. An error that matches
 	// ErrLater retries the work without an alarm; any other fails the attempt.
 	//
-	// Do must return soon after ctx is done: when the attempt times out, when Work's context is done, or with the cause
-	// ErrAttemptLost. The same blocks may be handed out twice, so processing them must be idempotent.
+	// Do must return soon after ctx is done, which happens when the attempt times out, Work's context is done, or the
+	// attempt is lost (cause ErrAttemptLost). The same blocks may be handed out twice, so processing them must be
+	// idempotent.
 	Do func(ctx context.Context, a *Attempt) error
 	// OnError, if set, receives Work's non-fatal errors, except those that Do returns.
 	OnError func(error)
 }
 
-// Work claims work and does it, one attempt at a time, until ctx is done or the cluster rejects the token or the
-// worker's description. It sends heartbeats while Do runs, and retries at the other servers when one fails. A worker's
-// token cannot list the members, so list them all in Config.Servers.
+// Work claims and performs work, one attempt at a time, until ctx is done or the cluster rejects the token or the
+// worker's description. It sends heartbeats while Do runs, and fails over to the other servers. A worker's token cannot
+// list the members, so put them all in Config.Servers.
 //
 // For several attempts at a time, call Work from several goroutines, each with its own Name.
 func (c *Client) Work(ctx context.Context, w Worker) error {
