@@ -9,12 +9,12 @@ import (
 	"roundtable/internal/feature/alert"
 )
 
-// AlertType holds what all alerts with one code have in common.
+// AlertType holds what all alerts with the same code have in common.
 type AlertType struct {
 	Code     string        // such as no_holder; programs depend on it, so it must never change
 	Severity string        // wire.Critical, wire.Warning or wire.Info
 	Grace    time.Duration // an alert younger than this is one level less severe
-	Link     string        // to a section of the manual, relative to docs
+	Link     string        // a section of the manual, relative to docs/
 	Hint     string        // the default command to run
 }
 
@@ -70,7 +70,6 @@ func (d *Draft) Detail(format string, args ...any) *Draft {
 	return d
 }
 
-// optionalDetail appends prefix and text, unless text is empty.
 func (d *Draft) optionalDetail(prefix, text string) *Draft {
 	if text != "" {
 		d.alert.Text += prefix + text
@@ -109,7 +108,7 @@ func (d *Draft) Hint(format string, args ...any) *Draft {
 	return d
 }
 
-// Planned makes the alert one level less severe if planned is true, which means that an operator caused it on purpose.
+// Planned makes the alert one level less severe if planned is true, meaning that an operator caused it deliberately.
 func (d *Draft) Planned(planned bool) *Draft {
 	d.planned = planned
 	return d

@@ -50,8 +50,8 @@ type BackupSummary struct {
 	trackedSince    int64 // fsm.BackupSeries.Since; 0 if unknown
 }
 
-// BackupSummaries returns a summary for each repository and kind that has a backup or an enabled plan, sorted by both.
-// now is in Unix milliseconds.
+// BackupSummaries returns a summary for each repository and kind that has a backup or an enabled plan, sorted by
+// repository and kind. now is in Unix milliseconds.
 func BackupSummaries(state *fsm.State, now int64) []*BackupSummary {
 	type key struct{ repository, kind string }
 	summaries := map[key]*BackupSummary{}
