@@ -17,7 +17,7 @@ type account struct {
 	Permissions []permission `json:"permissions"`
 }
 
-// permission is a child of active that one key satisfies.
+// permission is a single-key child of the active permission.
 type permission struct {
 	Name  string   `json:"name"`
 	Key   string   `json:"key"`
@@ -52,8 +52,8 @@ func (a account) permissionsJSON() string {
 	return text.String()
 }
 
-// authorize checks that each declared permission is linked to its action. Except in a dry run, each must have signed,
-// and no other signature is allowed.
+// authorize checks that each declared permission is linked to its action. Except in a dry run, it also requires a
+// signature for each permission and rejects extra signatures.
 func (c *controller) authorize(t transaction, dry bool) *chainRefusal {
 	signers, used := c.signers(t), map[k1.PublicKey]bool{}
 	for _, a := range t.actions {
@@ -68,7 +68,7 @@ func (c *controller) authorize(t transaction, dry bool) *chainRefusal {
 	return nil
 }
 
-// authorizeAction authorizes one action. It adds the signers that it needs to used.
+// authorizeAction authorizes one action, and records the signers that it needed in used.
 func (c *controller) authorizeAction(a action, signers []k1.PublicKey, used map[k1.PublicKey]bool, dry bool) *chainRefusal {
 	for _, l := range a.auth {
 		actor, exists := c.account(l.actor)
@@ -103,7 +103,7 @@ func unknownAccount(name, method string) response {
 		httpDetail{"unable to retrieve account info (unknown key: (0 " + name + "))", "chain_plugin.cpp", 2579, method})
 }
 
-// getCurrencyBalance answers for the one token, SYS of eosio.token.
+// getCurrencyBalance supports only eosio.token's SYS token.
 func (n *Node) getCurrencyBalance(body []byte) response {
 	var q struct {
 		Code    string `json:"code"`

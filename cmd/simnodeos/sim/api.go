@@ -137,14 +137,14 @@ func validJSON(s string) bool {
 	return json.Valid([]byte(s)) || !strings.ContainsAny(s, "{}[]\"")
 }
 
-// blockRef returns the block that a request names, or the error response of recordings 10, 12 and 84 in testdata/http.
-// line and method go into the error for an unknown block.
+// blockRef returns the requested block, or the error response of recordings 10, 12 and 84 in testdata/http. line and
+// method are the source location reported for an unknown block.
 func (n *Node) blockRef(body []byte, line int, method string) (*Block, *response) {
 	var request struct {
 		NumOrID *json.RawMessage `json:"block_num_or_id"`
 		Num     *json.RawMessage `json:"block_num"`
 	}
-	_ = json.Unmarshal(body, &request) // any other body names no block
+	_ = json.Unmarshal(body, &request) // a malformed body names no block
 	var ref string
 	if given := cmp.Or(request.NumOrID, request.Num); given != nil {
 		ref = strings.Trim(string(*given), `"`)
@@ -203,7 +203,7 @@ func (s signedTransaction) fields() string {
 		signatures, quoteJSON(s.Packed))
 }
 
-// blockWith answers with a block. format gets nil for a made-up transaction.
+// blockWith responds with a block. format is passed nil for a made-up transaction.
 func (n *Node) blockWith(body []byte, format func(Hash, *signedTransaction) string) response {
 	b, bad := n.blockRef(body, 1966, "get_raw_block")
 	if bad != nil {

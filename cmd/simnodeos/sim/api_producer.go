@@ -26,7 +26,7 @@ func (n *Node) pauseAtBlock(body []byte) response {
 	return ok201(resultOK)
 }
 
-// getGreylist and getLists only show the options: the stand-in does not apply them to transactions.
+// getGreylist and getLists only report the configured lists; the stand-in does not enforce them.
 func (n *Node) getGreylist([]byte) response {
 	return ok201(`{"accounts":` + jsonList(n.opts.all("greylist-account")) + `}`)
 }

@@ -21,7 +21,7 @@ type Hash [32]byte
 
 func (h Hash) String() string { return hex.EncodeToString(h[:]) }
 
-// Short is what nodeos logs of a block id: hex digits 8 to 23.
+// Short abbreviates a block id as nodeos' logs do: hex digits 8 to 23.
 func (h Hash) Short() string { return hex.EncodeToString(h[4:12]) }
 
 // MarshalText returns 64 hex digits.
@@ -58,7 +58,7 @@ type Header struct {
 	ScheduleVersion uint32 `json:"schedule_version"`
 }
 
-// Num returns the block's height. The previous block's id begins with that block's height.
+// Num returns the block's height, derived from the height prefix of the previous block's id.
 func (h *Header) Num() uint32 { return binary.BigEndian.Uint32(h.Previous[:4]) + 1 }
 
 func (h *Header) pack() []byte {
@@ -111,7 +111,7 @@ func (b *Block) ID() Hash {
 	return b.id
 }
 
-// decodeBlock reads a block and checks that its transactions are the ones its header names.
+// decodeBlock decodes a block and checks its transactions against the header's root.
 func decodeBlock(data []byte) (*Block, error) {
 	b := &Block{}
 	if err := json.Unmarshal(data, b); err != nil {
@@ -140,7 +140,7 @@ func actionRoot(previous Hash, slot uint32) Hash {
 	return Hash(sha256.Sum256(binary.LittleEndian.AppendUint32(previous[:], slot)))
 }
 
-// nameValue returns the 64 bits of a name, or 0 if text is not one.
+// nameValue returns a name's 64-bit value, or 0 if it is invalid.
 func nameValue(text string) uint64 {
 	value, _ := chainname.Parse(text)
 	return value

@@ -19,15 +19,15 @@ import (
 // ends with the position of its last block; the index has 8 bytes per block. The rest of the format is the stand-in's
 // own. The main thread writes it; network threads only read.
 //
-// Only the plain log was recorded; strides follow Spring's source. When a block's number is a multiple of the stride,
-// the log is renamed to <retained>/blocks-<first>-<last>.log and an empty one replaces it.
+// Only the unsplit log was recorded from a real nodeos; strides follow Spring's source. When a block's number is a
+// multiple of the stride, the log is renamed to <retained>/blocks-<first>-<last>.log and an empty one replaces it.
 type blockLog struct {
 	dirs    folders
 	rule    strideRule
 	genesis json.RawMessage
 	old     []*logFile // strides, oldest first
 	cur     *logFile   // blocks.log
-	failure error      // like nodeos, it appends nothing after a failed write
+	failure error      // as in nodeos, nothing is appended after a failed write
 }
 
 // strideRule holds the options for block retention.
@@ -35,7 +35,7 @@ type strideRule struct {
 	stride uint32 // 0: none
 	keep   int    // number of strides to keep
 	noLog  bool   // block-log-retain-blocks = 0: no block is written
-	retain uint32 // its other values: prune the log to this many blocks
+	retain uint32 // a nonzero block-log-retain-blocks: prune to this many blocks
 }
 
 func (o *options) strides() strideRule {
@@ -53,7 +53,7 @@ type logFile struct {
 	path        string // of the file of blocks
 	file, index *os.File
 	first, last uint32 // last = first - 1 when empty
-	origin      uint32 // the first block of the index; before first in a pruned log
+	origin      uint32 // first block in the index; less than first in a pruned log
 	end         int64  // end offset of the last block
 	pruned      bool
 }
@@ -120,7 +120,6 @@ func openBlockLog(f folders, rule strideRule) (*blockLog, error) {
 
 var strideName = regexp.MustCompile(`^blocks-(\d+)-(\d+)\.log$`)
 
-// createBlockLog creates an empty log that starts at the given block.
 func createBlockLog(f folders, rule strideRule, genesis json.RawMessage, first uint32) (*blockLog, error) {
 	if rule.noLog {
 		return &blockLog{dirs: f, rule: rule, genesis: genesis, cur: &logFile{first: first, last: first - 1}}, nil
@@ -303,7 +302,7 @@ func (l *logFile) moveTo(path string) error {
 	return err
 }
 
-// position returns where a block begins, according to the index.
+// position looks up a block's offset in the index.
 func (l *logFile) position(num uint32) (int64, error) {
 	var pos [8]byte
 	_, err := l.index.ReadAt(pos[:], int64(num-l.origin)*8)

@@ -16,11 +16,11 @@ const (
 	logPruned = 1 << 31
 	countSize = 4
 
-	// pruneIntervalBytes is how much a log grows between two prunings: nodeos' 4 MiB, scaled down like the blocks.
+	// pruneIntervalBytes is how much a log grows between prunings: nodeos' 4 MiB, scaled down for our smaller blocks.
 	pruneIntervalBytes = 4 << 10
 )
 
-// checkRetention refuses to both prune and split the log.
+// checkRetention rejects options that both prune and split the log.
 func (o *options) checkRetention() error {
 	splits := o.set("blocks-retained-dir") || o.set("blocks-archive-dir") || o.set("blocks-log-stride") ||
 		o.set("max-retained-block-files")

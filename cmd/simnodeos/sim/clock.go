@@ -20,7 +20,6 @@ type clock struct {
 
 func (c clock) now() time.Time { return time.Now().Add(c.offset + c.moved.Shift()) }
 
-// clockOf returns the clock that the options configure.
 func clockOf(o *options) (clock, error) {
 	c := clock{offset: o.duration("sim-clock-offset")}
 	if path := o.get("sim-clock-file"); path != "" {

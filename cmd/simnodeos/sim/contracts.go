@@ -23,7 +23,7 @@ const (
 	reward       = 100 * tokenUnit
 )
 
-// contracts maps each account to the structs of its ABI, as "NAME FIELD:TYPE...". All but quote are actions.
+// contracts maps each account to its ABI's structs, as "NAME FIELD:TYPE...". Every struct except "quote" is an action.
 var contracts = map[string][]string{
 	"eosio": {
 		"claimrewards owner:name", "voteproducer voter:name proxy:name producers:name[]", "unregprod producer:name",
@@ -43,14 +43,13 @@ var cooldowns = map[string]struct {
 	"write":        {55 * time.Second, "can only call every 55 seconds"},
 }
 
-// builtInAction reports whether a built-in contract has the action.
 func builtInAction(a action) bool {
 	return a.name != "quote" &&
 		slices.ContainsFunc(contracts[a.account], func(s string) bool { return strings.Fields(s)[0] == a.name })
 }
 
-// effects is what the transactions of a branch have changed since the genesis. It is immutable once attached to a
-// block, so blocks without transactions share their parent's.
+// effects holds the state changes made by a branch's transactions since genesis. It is immutable once attached to a
+// block, so blocks without transactions share their parent's value.
 type effects struct {
 	Balances map[string]int64  `json:"balances,omitempty"` // balance change, by account
 	Called   map[string]uint32 `json:"called,omitempty"`   // by "ACTION ACCOUNT": the slot of the last call
@@ -83,7 +82,7 @@ func (e effects) with(t transaction, slot uint32) effects {
 	return next
 }
 
-// after returns the effects after a block, whose producer has checked its transactions.
+// after returns the effects after a block. Its producer has already validated the transactions.
 func (e effects) after(b *Block) effects {
 	for _, s := range b.Sent {
 		if t, err := s.unpack(); err == nil {
@@ -93,7 +92,7 @@ func (e effects) after(b *Block) effects {
 	return e
 }
 
-// arguments are the fields of a built-in action that matter.
+// arguments holds the relevant fields of a built-in action.
 type arguments struct {
 	caller string // the account that must authorize it
 	to     string
@@ -111,14 +110,14 @@ func (a action) arguments() (args arguments) {
 		args.to = r.name()
 	}
 	if a.name == "transfer" {
-		args.to, args.amount, args.symbol = r.name(), int64(r.uint64()), r.uint64() // an asset is signed
+		args.to, args.amount, args.symbol = r.name(), int64(r.uint64()), r.uint64() // an asset's amount is signed
 		r.take(r.length())
 	}
 	args.err = r.err
 	return args
 }
 
-// execute returns the effects after a transaction, or why it cannot be in a block of that slot.
+// execute returns the effects after a transaction, or the reason for rejecting it in that slot.
 func (c *controller) execute(e effects, t transaction, slot uint32) (effects, *chainRefusal) {
 	switch _, duplicate := e.Recent[t.id]; {
 	case t.expires.Before(slotStart(slot)):
@@ -171,7 +170,6 @@ func (c *controller) refusal(e effects, a action, slot uint32) *chainRefusal {
 	return nil
 }
 
-// getRawABI answers get_raw_abi.
 func (n *Node) getRawABI(body []byte) response {
 	var q struct {
 		Name string `json:"account_name"`
@@ -237,7 +235,7 @@ func packABI(account string) []byte {
 	return packed
 }
 
-// cpu returns the microseconds of CPU time that an account has left: little, unless it was powered up.
+// cpu returns an account's remaining CPU time in microseconds, which is low unless it was powered up.
 func (e effects) cpu(account string) int {
 	if _, powered := e.Called["powered "+account]; powered {
 		return 1_000_000
@@ -245,7 +243,7 @@ func (e effects) cpu(account string) int {
 	return 1000
 }
 
-// active returns is_active of a producer, which unregprod clears.
+// active returns a producer's is_active field, which unregprod clears.
 func (e effects) active(producer string) int {
 	if _, unregistered := e.Called["unregprod "+producer]; unregistered {
 		return 0
@@ -253,7 +251,7 @@ func (e effects) active(producer string) int {
 	return 1
 }
 
-// producerRows returns the table producers as lines of --sim-table, on a chain with accounts.
+// producerRows returns the producers table in --sim-table format, or "" if the genesis has no accounts.
 func (c *controller) producerRows() string {
 	if len(c.genesis.accounts) == 0 {
 		return ""

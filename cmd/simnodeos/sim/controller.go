@@ -246,7 +246,7 @@ func loggedLib(n *node) uint32 {
 
 func (c *controller) commit(n *node) {
 	if c.history.add(n) != nil {
-		return // the main loop ends
+		return // the main loop will exit
 	}
 	c.deepMindOut.block(n, n.parent)
 	c.head = n
@@ -262,7 +262,7 @@ func (c *controller) commit(n *node) {
 				break
 			}
 			if err := c.store(m.block); err != nil {
-				c.log.raw(err.Error() + "\n") // the disk is full, so watchSpace ends the process
+				c.log.raw(err.Error() + "\n") // the disk is full, so watchSpace will exit
 				break
 			}
 			c.forks.advance(m)

@@ -26,7 +26,6 @@ type deepMind struct {
 	tear   atomic.Bool // kill the process in the middle of the next block
 }
 
-// initDeepMind handles the option deep-mind.
 func (n *Node) initDeepMind() error {
 	if !n.opts.flag("deep-mind") {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// logDeepMind is the logger of deep-mind lines. Without it, an existing logging.json silences them.
+// logDeepMind is the logger for deep-mind lines. A logging.json that omits it silences them.
 const logDeepMind = "deep-mind"
 
 // dmlogAppender is logging.json's dmlog appender. Each load of logging.json reopens its files, which is how they are
@@ -43,7 +43,7 @@ func (a *dmlogAppender) open(names ...string) error {
 	return nil
 }
 
-// write prints a line. After a failure nodeos prints no more, still commits its block, and stops cleanly.
+// write prints a line. As in nodeos, after a failure the node stops printing, commits its block, and exits cleanly.
 func (a *dmlogAppender) write(line []byte) {
 	for _, fd := range a.fds {
 		for rest := line; len(rest) > 0; {
