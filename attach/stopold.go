@@ -12,7 +12,7 @@ import (
 	"roundtable/node/running"
 )
 
-// orphanGracePeriod is how long the old node's forks may outlive it before they get SIGTERM.
+// orphanGracePeriod is how long the old node's child processes may outlive it before getting SIGTERM.
 const orphanGracePeriod = 5 * time.Second
 
 // stopOld stops the old node, waits for all its processes to exit, and keeps it from starting again.
@@ -28,8 +28,8 @@ func (m *move) stopOld(ctx context.Context) error {
 	if err := m.recordStep(Stopping); err != nil {
 		return err
 	}
-	// The manager's node must not start before the stop command has finished, because the command may mistake it for
-	// the old one.
+	// The manager's node must not start until the stop command finishes, because the command may mistake it for the old
+	// node.
 	if release, err := m.host.reserve(r.Data); err != nil {
 		m.Say("the manager's node may start before the stop command has finished: %v", err)
 	} else {
@@ -52,7 +52,7 @@ func (m *move) stopOld(ctx context.Context) error {
 	}
 	if err := m.awaitExit(ctx, "the old node to exit", e.step); err != nil {
 		defer e.stop.kill()
-		if errors.Is(err, context.DeadlineExceeded) { // it cannot be replaced or restarted
+		if errors.Is(err, context.DeadlineExceeded) { // a node that will not exit cannot be replaced or restarted
 			err = &noRollbackError{err}
 		}
 		return e.stop.explain(err)
@@ -68,7 +68,7 @@ func (m *move) stopOld(ctx context.Context) error {
 	return nil
 }
 
-// oldNodeStop monitors the old node from the start of its stop command.
+// oldNodeStop monitors the old node while it is being stopped.
 type oldNodeStop struct {
 	*move
 	stop     *job
@@ -120,7 +120,7 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 	return processList(old) + " is still using the data", nil
 }
 
-// terminateOrphans sends SIGTERM to forks that have outlived the old node. Stop scripts do not know about them.
+// terminateOrphans sends SIGTERM to child processes that outlived the old node. Stop scripts miss them.
 func (e *oldNodeStop) terminateOrphans(left []oldNode) {
 	if e.orphaned = cmp.Or(e.orphaned, e.Now()); e.signaled || e.since(e.orphaned) < orphanGracePeriod {
 		return
@@ -129,8 +129,7 @@ func (e *oldNodeStop) terminateOrphans(left []oldNode) {
 	e.terminateOlder(left, e.began)
 }
 
-// terminateOlder sends SIGTERM to the nodeos processes that started before the given time, and returns how many there
-// were.
+// terminateOlder sends SIGTERM to the nodeos processes that started before the given time, and returns their count.
 func (m *move) terminateOlder(nodes []oldNode, before time.Time) (count int) {
 	for _, n := range nodes {
 		if n.PID > 0 && len(n.Args) > 0 && !n.Started.After(before) {
@@ -144,8 +143,8 @@ func (m *move) terminateOlder(nodes []oldNode, before time.Time) (count int) {
 	return count
 }
 
-// oldNodesWithoutOrphans is like oldNodes, but first terminates the forks of an old node that an interrupted run has
-// stopped. They would be mistaken for the node itself.
+// oldNodesWithoutOrphans is like oldNodes, but first terminates any forked processes left over from an old node that an
+// interrupted run stopped. They would be mistaken for the node itself.
 func (m *move) oldNodesWithoutOrphans(ctx context.Context) ([]oldNode, error) {
 	old, err := m.oldNodes()
 	if err != nil || len(old) == 0 || m.r.Ending.PID <= 0 {

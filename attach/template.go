@@ -14,14 +14,13 @@ import (
 	"roundtable/node/running"
 )
 
-// oneTimeOptions are meant to be used only once. If repeated, they would destroy or replace data, stop the node, or be
-// refused.
+// oneTimeOptions are meant for a single start. If repeated, they would destroy or replace data, stop the node, or be
+// rejected.
 var oneTimeOptions = []string{
 	"snapshot", "genesis-json", "genesis-timestamp", "delete-all-blocks", "delete-state-history", "replay-blockchain",
 	"hard-replay-blockchain", "truncate-at-block", "terminate-at-block",
 }
 
-// oneTimeOptionNames returns the names of a node's one-time options.
 func oneTimeOptionNames(n *running.Node) (names []string) {
 	for _, s := range n.Settings {
 		if slices.Contains(oneTimeOptions, s.Key) && !slices.Contains(names, s.Key) {
@@ -39,12 +38,12 @@ var managedOptions = map[string]string{
 
 // Settings is nodeos' configuration converted for Roundtable.
 type Settings struct {
-	Template string   // lines for node.config_template; BLS keys are among them
+	Template string   // lines for node.config_template, including BLS keys
 	Args     []string // for node.args
 	Keys     string   // text of the key file; secret
 	Public   []string // the public keys of Keys
 	Keosd    string   // for signer.url
-	Changes  []string // what is different, without secrets
+	Changes  []string // descriptions of the changes, without secrets
 
 	dropped   []string // what is not carried over, without secrets
 	keosdKeys []string // the public keys that the old node signs with through Keosd
@@ -65,7 +64,7 @@ func addPlanLine(lines *[]string, format string, args ...any) {
 // converter turns config.ini and the command line into the lines of a template.
 type converter struct {
 	node   *running.Node
-	wanted []string          // the keys that sign blocks on the chain; nil if they are unknown
+	wanted []string          // the on-chain block-signing keys; nil if unknown
 	moved  map[string]string // see dataLayout.moved
 	usage  usage
 	lines  []string
@@ -115,12 +114,12 @@ func (c *converter) convert(text string) error {
 	return nil
 }
 
-// convertArgument converts an option of the command line.
+// convertArgument converts a command-line option.
 func (c *converter) convertArgument(g options.Setting) error {
 	switch {
 	case slices.Contains([]string{"config-dir", "data-dir", "config", "logconf"}, g.Key):
 		return nil
-	case strings.Contains(g.Value, "#") && !slices.Contains(oneTimeOptions, g.Key): // it would start a comment
+	case strings.Contains(g.Value, "#") && !slices.Contains(oneTimeOptions, g.Key): // "#" starts a comment
 		c.s.Args = append(c.s.Args, "--"+g.Key+"="+g.Value)
 		return nil
 	case g.Key == "force-all-checks": // not allowed in config.ini
@@ -167,8 +166,8 @@ func (c *converter) convertSetting(s options.Setting, line string) error {
 	return nil
 }
 
-// file returns the path in a setting that names a socket or a file to read, the text before it, and the list that it
-// belongs in. Relative paths are resolved against the data directory.
+// file parses a setting that names a socket or an input file. It returns the text before the path, the path, and the
+// list to add it to. Relative paths are resolved against the data directory.
 func (c *converter) file(s options.Setting) (prefix, path string, list *[]string) {
 	switch s.Key {
 	case "unix-socket-path", "state-history-unix-socket-path":
@@ -207,7 +206,7 @@ func (c *converter) convertProvider(value, line string) error {
 	}
 }
 
-// keosd records a key that a keosd signs with.
+// keosd records a key held by keosd.
 func (c *converter) keosd(public, url string) error {
 	url = strings.TrimSuffix(url, "/v1/wallet/sign_digest")
 	if socket, isSocket := strings.CutPrefix(url, "unix://"); isSocket {

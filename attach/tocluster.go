@@ -12,7 +12,7 @@ const (
 	// minUptime is how long a process must use the data before it counts as running. A nodeos that fails to start exits
 	// sooner.
 	minUptime = time.Second
-	// stuckTimeout is how long a running node may be unfit for the same reason.
+	// stuckTimeout is how long a running node may stay unfit for an unchanged reason.
 	stuckTimeout = time.Minute
 )
 
@@ -136,13 +136,13 @@ func (t *takeover) checkOld() (missing string, err error) {
 	return processList(old) + " uses the data", nil
 }
 
-// takeOverProduction takes over as soon as that is safe, and then waits until the cluster is confirmed to be producing.
+// takeOverProduction takes over as soon as that is safe, and waits for confirmation that the cluster is producing.
 func (t *takeover) takeOverProduction(ctx context.Context, state State) (missing string, err error) {
 	if state.holder() == "" && (t.production == nil || state.Lease != nil && state.Lease.Yielded != 0) {
 		if missing, err := t.takeoverBlocker(state); missing != "" || err != nil {
 			return missing, err
 		}
-		t.yielded = false // even if the response is lost
+		t.yielded = false // clear it first, in case the response is lost
 		if err := t.Cluster.TakeOver(ctx); err != nil {
 			return "", err
 		}
@@ -154,8 +154,8 @@ func (t *takeover) takeOverProduction(ctx context.Context, state State) (missing
 	return missing, err
 }
 
-// takeoverBlocker returns why the cluster cannot take over yet, or "". It requires that the manager's node holds the
-// data. From then on, no old node can start on it.
+// takeoverBlocker returns why the cluster cannot take over yet, or "". The manager's node must already be using the
+// data, so that no old node can start on it.
 func (t *takeover) takeoverBlocker(state State) (missing string, err error) {
 	if !t.lastResort && state.Node != "running" {
 		runs, err := t.managedNodeRunning()
@@ -172,11 +172,10 @@ func (t *takeover) takeoverBlocker(state State) (missing string, err error) {
 	return "", nil
 }
 
-// observeCluster turns the manager's state into an observation.
 func (m *move) observeCluster(state State) observation {
 	s := observation{now: m.Now(), round: m.round, verified: true}
 	switch l := state.Lease; {
-	case l == nil: // blocks are not reported, so a fit member is all that can be seen
+	case l == nil: // no blocks are reported, so settle for a fit member
 		s.round = Round{}
 		if state.Fit == "" {
 			s.missing = "no member is fit to produce"

@@ -52,7 +52,7 @@ func (m *move) toOld(ctx context.Context) error {
 }
 
 // ensureYield ensures that the cluster will not sign alongside the old node. The recorded step is not enough, because
-// an operator may since have run roundtable takeover on any member.
+// an operator may have run roundtable takeover on any member since then.
 func (m *move) ensureYield(ctx context.Context) error {
 	r := m.r
 	_, stateErr := m.state(ctx)
@@ -91,7 +91,7 @@ var errNoYield = &Problem{
 	"run roundtable yield on another member, or stop all of them; then: roundtable detach --confirm-no-signer",
 }
 
-// noMemberCanSign reports whether there is no cluster that could sign: it had no other member, and this one is stopped.
+// noMemberCanSign reports whether the cluster cannot sign because this is its only member and is stopped.
 func (m *move) noMemberCanSign() bool {
 	r := m.r
 	if runs, err := m.host.managerRunning(r.Home); runs || err != nil {

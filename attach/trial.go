@@ -22,9 +22,9 @@ type Rehearsal struct {
 	Producers []string     // none for a node that never signs
 }
 
-// Run starts nodeos as the calling user on an empty chain in a temporary folder, with none of the live node's folders,
-// ports and peers, and stops it as soon as its API answers. A *Problem means that nodeos refuses the configuration; any
-// other error is inconclusive.
+// Run starts nodeos as the calling user on an empty chain in a temporary folder, sharing no folders, ports or peers
+// with the live node, and stops it as soon as its API answers. A *Problem means that nodeos rejects the configuration;
+// any other error is inconclusive.
 func (r Rehearsal) Run(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
@@ -69,7 +69,7 @@ func (r Rehearsal) Run(ctx context.Context) error {
 	for i, line := range masked {
 		masked[i] = node.Mask(line) // line by line, because Mask may hide everything after a secret
 	}
-	// The trial has its own values for folders and ports, so an error about those says nothing about the node.
+	// The trial uses its own folders and ports, so errors about them do not apply to the live node.
 	why := nodeargs.FindRejection(strings.Join(masked, "\n"))
 	if why == nil || !why.Unknown && namesExternalResource(why.Option) {
 		return problem
@@ -77,7 +77,7 @@ func (r Rehearsal) Run(ctx context.Context) error {
 	return rejectedError{problem, why}
 }
 
-// rejectedError is a Problem for which nodeos blames its configuration.
+// rejectedError is a Problem that nodeos attributes to its configuration.
 type rejectedError struct {
 	problem *Problem
 	why     *nodeargs.Rejection
@@ -89,7 +89,7 @@ func (e rejectedError) Unwrap() []error { return []error{e.problem, e.why} }
 // locksMemory reports whether a setting needs the service's resource limits, which the caller's shell does not have.
 func locksMemory(s node.Setting) bool { return s.Key == "database-map-mode" && s.Value == "locked" }
 
-// isolatedArgs omits the arguments that reach outside of the trial, or would allocate as much space as the live state.
+// isolatedArgs omits arguments that refer to resources outside the trial, or would allocate the full state size.
 func isolatedArgs(args nodeargs.Line) []string {
 	risky := []string{
 		"blocks-dir", "blocks-retained-dir", "blocks-archive-dir", "state-dir", "snapshots-dir", "finalizers-dir",

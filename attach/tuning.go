@@ -16,8 +16,8 @@ import (
 	"roundtable/node/running"
 )
 
-// tuner compares the old node's tuning with what the new one would inherit. It carries a difference over as a directive
-// of the unit, or reports that it is lost.
+// tuner compares the old node's tuning with what the new node would inherit. Each difference either becomes a unit
+// directive or is reported as lost.
 type tuner struct {
 	instance   instance.Name
 	settings   *Settings
@@ -96,7 +96,7 @@ func (t *tuner) tune(old, base running.Tuning) {
 	t.limits(old.Limits, base.Limits)
 }
 
-// affinity keeps the CPUs of the main thread in node.cpu, and those of the other threads in the unit.
+// affinity preserves the main thread's CPU affinity in node.cpu, and the other threads' in the unit.
 func (t *tuner) affinity(old running.Tuning, base string) {
 	inherited := base
 	switch others := cmp.Or(old.OtherCPUs, old.CPUs); {
@@ -140,7 +140,7 @@ func parseLimit(limit string) uint64 {
 	return ^uint64(0)
 }
 
-// Environment variables, by their prefixes.
+// Prefixes of environment variables.
 var (
 	// runtimeVariables configure the libraries that nodeos runs with.
 	runtimeVariables = []string{
@@ -156,9 +156,9 @@ var (
 	}
 )
 
-// planEnvironment keeps the variables that affect nodeos and lists the others, never with their values. If inherits is
-// true, the manager gets this process's environment. A container's variables are not kept, since they refer to its own
-// libraries.
+// planEnvironment keeps the variables that affect nodeos and lists the others by name only. If inherits is true, the
+// manager gets this process's environment. A container's variables are not kept, since they refer to libraries inside
+// it.
 func (p *Plan) planEnvironment(inherits bool) {
 	var inherited, lost []string
 	if inherits {
@@ -202,7 +202,7 @@ func (p *Plan) absoluteLibraryPaths(name, value string) string {
 	return strings.Join(paths, ":")
 }
 
-// environ is the environment of the new node, for a trial run.
+// environ returns the new node's environment, for a trial run.
 func (p *Plan) environ() []string {
 	env := os.Environ()
 	for _, name := range slices.Sorted(maps.Keys(p.Env)) {
@@ -220,7 +220,7 @@ func (t *tuner) log(old running.Tuning) {
 	}
 }
 
-// listUnitCommands lists the commands that the old unit runs around nodeos, such as one that mounts a tmpfs.
+// listUnitCommands lists the old unit's hooks, such as a command that mounts a tmpfs.
 func (p *Plan) listUnitCommands(ctx context.Context, s *System, unit string) {
 	if unit == "" {
 		return

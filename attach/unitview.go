@@ -61,7 +61,7 @@ func (u Unit) Denies(path string, write bool) error {
 	return nil
 }
 
-// RequiredPaths returns the writable folders without which systemd does not start the service.
+// RequiredPaths returns the writable folders that must exist for systemd to start the service.
 func (u Unit) RequiredPaths() (paths []string) {
 	for _, entry := range listEntries(u["ReadWritePaths"]) {
 		if !strings.HasPrefix(entry, "-") {
@@ -71,7 +71,7 @@ func (u Unit) RequiredPaths() (paths []string) {
 	return paths
 }
 
-// lists reports whether a property with a list of folders covers a path.
+// lists reports whether a path is inside one of the folders listed in a property.
 func (u Unit) lists(path, property string) bool {
 	for _, entry := range listEntries(u[property]) {
 		parts := strings.Split(strings.TrimLeft(entry, "-+"), ":") // a bind mount is source:destination:options
@@ -86,7 +86,7 @@ func (u Unit) lists(path, property string) bool {
 	return false
 }
 
-// listEntries splits a list at the spaces that are not in double quotes.
+// listEntries splits a list at spaces outside double quotes.
 func listEntries(list string) (entries []string) {
 	for i, part := range strings.Split(list, `"`) {
 		if i%2 == 1 {

@@ -19,7 +19,7 @@ import (
 )
 
 // In earlier releases, attached.json belonged to the home's owner, who can also replace a root-owned file. Root acts on
-// such a record only as that user, or where root's own files confirm it.
+// such a record only with that user's privileges, or where root-owned files confirm it.
 
 // markUntrusted marks a record as untrusted, and attributes it to the owner of its file, or else of its home.
 func (r *Record) markUntrusted(file fs.FileInfo) error {
@@ -57,8 +57,8 @@ func (s *System) validateRecord(ctx context.Context, r *Record) error {
 	}
 	unverified := s.unconfirmedReason(ctx, r)
 	if unverified == "" {
-		// Detach removes the evidence, and may have to be repeated. So a record without command lines is trusted from
-		// now on.
+		// Detach removes the files that confirm the record, and may have to be repeated. So a record without command
+		// lines stays trusted.
 		r.untrusted = r.Owner.Start+r.Owner.Stop+r.Manager.Start+r.Manager.Stop != ""
 		return nil
 	}
@@ -70,8 +70,8 @@ func (s *System) validateRecord(ctx context.Context, r *Record) error {
 	}
 }
 
-// unconfirmedReason describes the first entry of a record that would need root privileges but that root cannot confirm,
-// or "".
+// unconfirmedReason describes the first record field that needs root privileges and cannot be confirmed. It returns ""
+// if there is none.
 func (s *System) unconfirmedReason(ctx context.Context, r *Record) string {
 	o := r.Owner
 	for _, line := range []string{o.Start, o.Stop, r.Manager.Start, r.Manager.Stop} {
@@ -98,7 +98,7 @@ func (r *Record) userControls(path string) bool {
 	return err == nil && int(uid) == r.Manager.UID
 }
 
-// namedIn reports whether a file names the record's home after a prefix.
+// namedIn reports whether a file contains prefix followed by the record's home.
 func (r *Record) namedIn(file, prefix string) bool {
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 		return false

@@ -13,7 +13,8 @@ import (
 	"roundtable/durable"
 )
 
-// asUser runs do as the manager's user, so that it owns the files, and root never writes into another user's folder.
+// asUser runs do as the manager's user, so that this user owns the files and root never writes into another user's
+// folder.
 func (m Manager) asUser(do func() error) error { return asUser(m.UID, m.GID, do) }
 
 // asUser runs do with a user's privileges, if this process is root. Programs started by do cannot regain root.
@@ -40,7 +41,7 @@ func asUserWithGroups(uid, gid int, groups []int, do func() error) (err error) {
 	return do()
 }
 
-// asOwner runs do as the owner of dir. If the path crosses a non-root user's symlink, it runs as that user, who
+// asOwner runs do as the owner of dir. If the path crosses a non-root user's symlink, do runs as that user, who
 // controls the target.
 func asOwner(dir string, do func() error) error {
 	uid, gid, err := controllerOf(dir)
