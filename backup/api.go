@@ -49,7 +49,7 @@ func (d *Damage) Error() string {
 // Unwrap returns the error of the first object.
 func (d *Damage) Unwrap() error { return d.Err }
 
-// Damages returns every Damage in a joined error, such as that of Repository.List.
+// Damages returns every Damage in a joined error, such as one from Repository.List.
 func Damages(err error) (all []*Damage) {
 	var joined interface{ Unwrap() []error }
 	if d := (*Damage)(nil); errors.As(err, &joined) {
@@ -77,13 +77,13 @@ type Options struct {
 	Create     bool             // Open creates the repository if the store is empty
 	Log        *slog.Logger     // nil: no logging
 	Now        func() time.Time // nil: time.Now
-	Parallel   int              // segments processed, and packs transferred, at a time; 0: up to 4, and 8
+	Parallel   int              // concurrent segments and pack transfers; 0: up to 4 segments, 8 packs
 	PackBytes  int              // target size of a pack; 0: 16 MiB, which is the maximum
 	Cache      string           // local folder that speeds up resuming after a kill; optional, may be lost
 	Reserve    int64            // bytes that a restore leaves free on its disk
 
-	// Manifests maps backup IDs to the manifest checksums (Info.Manifest) that are known from another source. Any use of a
-	// backup whose manifest does not match fails with ErrExchanged.
+	// Manifests maps backup IDs to independently known manifest checksums (Info.Manifest). Any use of a backup whose
+	// manifest does not match fails with ErrExchanged.
 	Manifests map[string]string
 }
 
@@ -109,16 +109,16 @@ type Source struct {
 	Except []string // paths to exclude, in the same form or as path.Match patterns for the whole path
 	Meta   Meta
 	Bases  []string // IDs of finished backups whose packs may be reused; the best two are chosen
-	Fresh  bool     // no earlier run stored all files, so an existing manifest cannot be ours
+	Fresh  bool     // no earlier run finished, so an existing manifest cannot be ours
 	Ahead  bool     // the node is running: store only whole segments of append-only and immutable files; no manifest
 
-	// ReadBack reads packs back while later ones are uploaded, so that Readback can skip them. It needs Options.Cache
-	// and a bucket.
+	// ReadBack verifies uploaded packs while later ones are still uploading, so that Repository.Readback can skip them.
+	// It needs Options.Cache and a bucket.
 	ReadBack bool
 
-	// Sizes maps the paths of append-only files to the number of bytes to back up. Data appended later is ignored. Such a
-	// file may be renamed or lose another link meanwhile, so its times are unreliable and its ctime is recorded as 0. A
-	// shorter file causes ErrChanged.
+	// Sizes maps the paths of append-only files to the number of bytes to back up. Data appended later is ignored. Such
+	// a file may be renamed or lose a hard link meanwhile, so its timestamps are unreliable and its ctime is recorded
+	// as 0. A shorter file causes ErrChanged.
 	Sizes map[string]int64
 }
 
@@ -129,13 +129,13 @@ type Info struct {
 	Files    int      `json:"files"`
 	Size     int64    `json:"size"`   // bytes in all files, including holes
 	Data     int64    `json:"data"`   // Size without the holes
-	Disk     int64    `json:"disk"`   // upper bound of the bytes that a restore writes, in whole pages
+	Disk     int64    `json:"disk"`   // upper bound on the bytes that a restore writes, in whole pages
 	Stored   int64    `json:"stored"` // size of its own objects in the repository
 	Bases    []string `json:"bases,omitempty"`
 	Manifest string   `json:"manifest,omitempty"` // checksum of the manifest, in hex; empty for Source.Ahead
 }
 
-// Progress describes how far an operation has progressed.
+// Progress is an operation's progress report.
 type Progress struct {
 	Percent int    `json:"percent"` // 0 to 100; never decreases
 	Done    int64  `json:"done"`    // bytes read, or read back; in a sweep, objects
@@ -165,7 +165,7 @@ type Swept struct {
 	Gone      []string `json:"gone,omitempty"`    // sorted IDs from Keep.Drop that are gone, except for shared packs
 }
 
-// validID checks that an ID can be part of an object's name.
+// validID checks that an ID is usable in an object name.
 func validID(id string) error {
 	if id == "" || len(id) > 100 || strings.HasPrefix(id, ".") || strings.ContainsFunc(id, func(r rune) bool {
 		return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.", r)

@@ -13,9 +13,9 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Backup stores a folder: first packs and tables, then pending/<id>. If it fails or is killed, another call resumes
-// with the packs already stored. If the backup is already pending or committed, it only returns its Info. With
-// Source.Ahead it writes packs, tables and ahead/<id>, for the final run with the same ID to reuse.
+// Backup stores a folder: first packs and tables, then pending/<id>. If it fails or is killed, the next call resumes
+// from the packs already stored. If the backup is already pending or committed, Backup just returns its Info. With
+// Source.Ahead it writes packs, tables and ahead/<id>, which the final run with the same ID reuses.
 //
 // It returns ErrSource, ErrChain, or ErrChanged if a file was modified during the backup. Other errors come from the
 // store or the disk, and can be retried. report may be nil, and is never called concurrently.
@@ -66,7 +66,7 @@ type writer struct {
 	packer      *packer
 	tables      *tableWriter
 	progress    *progress
-	recentAfter int64 // Unix ns: a file modified after this may change again and keep its timestamp
+	recentAfter int64 // Unix ns: files modified after this may change without a new timestamp
 
 	fail  func(error)
 	jobs  chan job
@@ -74,8 +74,8 @@ type writer struct {
 	m     *manifest
 }
 
-// timestampSlack is how long after a write to a file another write may leave its timestamp unchanged. It allows for
-// file systems with coarse clocks.
+// timestampSlack is the interval within which two writes may get the same timestamp, on file systems with coarse
+// clocks.
 const timestampSlack = 2 * time.Second
 
 func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*writer, error) {
@@ -165,7 +165,7 @@ func (w *writer) run(ctx context.Context, report func(Progress)) (*manifest, err
 	return w.m, nil
 }
 
-// collect writes the entries of the files into tables, in the order of the files.
+// collect writes the files' entries into tables, in file order.
 func (w *writer) collect(ctx context.Context) {
 	w.tables.encoder = newEncoder()
 	defer func() { _ = w.tables.encoder.Close() }()

@@ -48,14 +48,14 @@ func (r *Repository) newBase(m *manifest, src Source, present map[string]int64) 
 	return b
 }
 
-// has reports whether a segment of the base can be referenced without reading it. Zero segments are in no pack.
+// has reports whether a segment of the base can be referenced without reading it. All-zero segments are in no pack.
 func (b *base) has(e entry) bool {
 	return !e.hole() && int(e.pack) < len(b.unusable) && !b.unusable[e.pack]
 }
 
 // dropSparsePacks excludes packs that are less than half used by the base, so that their segments are stored again. A
-// pack is kept while any backup refers to one of its segments. With a state file that is modified all over, almost no
-// pack would otherwise be deleted, and a restore would have to read them all.
+// pack is kept while any backup refers to one of its segments. Writes to the state file are scattered, so otherwise
+// almost no pack would be deleted, and a restore would have to read them all.
 func (b *base) dropSparsePacks(ctx context.Context) error {
 	needed := make([]int64, len(b.m.Packs)) // bytes
 	for from := int64(0); from < b.m.Entries; from += tableEntries {
@@ -162,11 +162,10 @@ func (m *manifest) checkChain(chainID string) error {
 type match struct {
 	base  *base
 	file  *file
-	grown bool // judging by the metadata, the new file starts with its content
-	same  bool // it has not been modified since
+	grown bool // metadata suggests that the new file extends this one
+	same  bool // the file is unmodified since the base was made
 }
 
-// matches returns the matches for one file.
 func matches(bases []*base, f *sourceFile) []match {
 	var all []match
 	for _, b := range bases {
@@ -178,7 +177,7 @@ func matches(bases []*base, f *sourceFile) []match {
 			of = i // it was renamed when the log was rotated
 		}
 		if name, ok := activeLogName(path.Base(f.Path)); of == nil && ok {
-			for _, folder := range []string{path.Dir(f.Path), path.Dir(path.Dir(f.Path))} { // the base is another member's
+			for _, folder := range []string{path.Dir(f.Path), path.Dir(path.Dir(f.Path))} { // base from another member
 				if of == nil {
 					of = b.byPath[path.Join(folder, name)]
 				}
