@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// maxEncoded is the size of a report that fits into an Ethernet frame, with gossip's own fields and encryption.
+// maxEncoded is the largest report size that fits in an Ethernet frame with gossip's fields and encryption.
 const maxEncoded = 1200
 
 // Shortened returns the report with its messages truncated as needed to fit into one packet. No message is removed

@@ -1,12 +1,12 @@
 package health
 
-// Stability says how stable a node has been with its current version, configuration and binary. The zero value means
-// that it has run them for a long time, or that the member runs an older release. Times are Unix ms by the member's
+// Stability describes how stable a node has been with its current version, configuration and binary. The zero value
+// means that they have long been unchanged, or that the member runs an older release. Times are Unix ms by the member's
 // clock.
 type Stability struct {
 	// Unproven is set until the node has run for upgrade.min_ready without a crash.
 	Unproven bool `json:"u,omitempty"`
-	// ReadyAt is when that time ends, or has just ended; 0 while the node is not running.
+	// ReadyAt is when that period will end, or recently ended; 0 while the node is not running.
 	ReadyAt int64 `json:"r,omitempty"`
 	// Untried is set until the node has signed a window. A standby may stay untried indefinitely.
 	Untried bool `json:"w,omitempty"`
@@ -14,7 +14,7 @@ type Stability struct {
 	Replaced bool `json:"p,omitempty"`
 	// Program identifies the running binary, if it has been replaced or is a replacement.
 	Program uint32 `json:"g,omitempty"`
-	// Checks is set if the member checks its replaced binary as soon as a restart or rollout begins.
+	// Checks is set if the member validates a replaced binary when a restart or rollout begins.
 	Checks bool `json:"k,omitempty"`
 	// CheckedFor is the last operation for which it ran that check, and Refusal is why the check failed.
 	CheckedFor uint64 `json:"o,omitempty"`
@@ -25,9 +25,9 @@ type Stability struct {
 	// CrashedAt is the time of a recent crash: the node failed by itself, or its host repeatedly killed it.
 	CrashedAt int64  `json:"c,omitempty"`
 	Exit      string `json:"e,omitempty"` // how it exited
-	Early     bool   `json:"y,omitempty"` // it crashed before it had ever proved this version and configuration
-	ChangedAt int64  `json:"b,omitempty"` // after a crash: when the setup that crashed was introduced
+	Early     bool   `json:"y,omitempty"` // this version and configuration had never been proven
+	ChangedAt int64  `json:"b,omitempty"` // when the setup that crashed was introduced
 }
 
-// Failing reports whether the node has crashed, and has not proved itself since.
+// Failing reports whether the node has crashed and has not yet run for upgrade.min_ready since.
 func (s Stability) Failing() bool { return s.Unproven && s.CrashedAt != 0 }

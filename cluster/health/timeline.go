@@ -4,7 +4,7 @@ import "roundtable/chain"
 
 // Timeline lets members detect that one of them was restored from a VM snapshot; package timeline explains how.
 type Timeline struct {
-	// First and Last bound the saved part of the sender's current run; 0 without a finalizer key.
+	// First and Last bound the part of the sender's current run that is on disk; 0 without a finalizer key.
 	First chain.Slot `json:"f,omitempty"`
 	Last  chain.Slot `json:"l,omitempty"`
 

@@ -8,9 +8,9 @@ import (
 
 // Watch is what a member's watchdog (manager/watchdog) observes on its node. Times are in seconds.
 type Watch struct {
-	Behind    int    `json:"b,omitempty"` // how long the node has had no block while other members' nodes have; else 0
-	Tried     int    `json:"t,omitempty"` // how often its peers have been reconnected since then
-	Restarted bool   `json:"r,omitempty"` // the node was also restarted because of this
+	Behind    int    `json:"b,omitempty"` // how long the node has been stalled while other nodes advance; else 0
+	Tried     int    `json:"t,omitempty"` // how many times its peers have been reconnected during the stall
+	Restarted bool   `json:"r,omitempty"` // the node was also restarted because of the stall
 	Still     int    `json:"s,omitempty"` // how long no member's node has received a block, if over the limit
 	Stranded  bool   `json:"o,omitempty"` // its peers have probably pruned its next block
 	First     uint32 `json:"e,omitempty"` // the oldest block that the node has; 0: unknown
@@ -20,7 +20,7 @@ type Watch struct {
 	History nodehistory.Report `json:"h,omitzero"`
 }
 
-// History returns the history of the member's node as a restore would find it. No snapshot fits a forked node.
+// History returns the node's history as a restore would find it. No snapshot is compatible with a forked node.
 func (r Report) History() nodehistory.History {
 	h := r.Watch.History.History
 	switch {
@@ -45,7 +45,7 @@ type Kept struct {
 // Deprecated: there is no limit.
 const MaxRooms = 2
 
-// Room describes a nearly full, or soon to be full, data disk or state database of the node. Sizes are in MiB.
+// Room describes a node's data disk or state database that is, or soon will be, nearly full. Sizes are in MiB.
 type Room struct {
 	Dir   string `json:"d,omitempty"` // a folder on the disk; "": the state database
 	Left  uint64 `json:"l"`           // space left before nodeos stops
@@ -55,7 +55,7 @@ type Room struct {
 
 	// The remaining fields apply only to the state database.
 
-	Exhausted bool   `json:"x,omitempty"` // nodeos stopped because it is full, and will again
+	Exhausted bool   `json:"x,omitempty"` // nodeos stopped because it is full, and would stop again
 	Limit     uint64 `json:"m,omitempty"` // the largest size that the host's memory allows; 0: none
 	InArgs    bool   `json:"a,omitempty"` // a nodeos argument sets the size, so an overlay cannot change it
 }
