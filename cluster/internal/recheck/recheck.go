@@ -1,6 +1,5 @@
-// Package recheck keeps a request from being refused for a transient difference between the members' reports. Members
-// report at different moments, so after a gap in the chain a healthy node seems many slots behind until its next
-// report.
+// Package recheck keeps a request from being refused because the members' reports briefly disagree. Members report at
+// different moments, so after a gap in the chain a healthy node seems many slots behind until its next report.
 package recheck
 
 import (
