@@ -1,8 +1,8 @@
 // Package timeline lets a member notice that its host was restored from a VM snapshot.
 //
 // A member records when it is running, and reports only times that it has saved. So if another member heard from it at
-// a time that falls into a gap in the record, the record is an old copy. A restart, a power loss or a full disk leaves
-// no such evidence, and a new home has no gaps. The package does no I/O and reads no clock.
+// a time that falls into a gap in the record, the record must be an old copy. A restart, a power loss or a full disk
+// cannot produce such evidence, and a new home has no gaps. The package does no I/O and reads no clock.
 package timeline
 
 import (
@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// Step is how often a running member extends its record. Restoring a snapshot younger than this may go unnoticed.
+	// Step is how often a running member extends its record. Restoring a snapshot newer than this may go unnoticed.
 	Step = chain.Slot(5 * time.Second / time.Millisecond / chain.SlotMillis)
 	// maxPause is the longest pause within a run. A process resumed from a memory snapshot sees a longer one.
 	maxPause = 3 * Step
@@ -35,10 +35,10 @@ type Heard struct {
 type Record struct {
 	Runs  []Run            `json:"runs,omitempty"` // oldest first
 	Heard map[string]Heard `json:"heard,omitempty"`
-	// WentBack is set when a rollback of this host is detected, until it is no longer dangerous.
+	// WentBack is set from the detection of a rollback of this host until the danger has passed.
 	WentBack bool `json:"went_back,omitempty"`
 
-	running bool // the newest run is this process's
+	running bool // this process started the newest run
 }
 
 // Newest returns the newest run, or zero.
@@ -86,7 +86,7 @@ func (r *Record) Lacks(slot, margin chain.Slot) bool {
 	return false
 }
 
-// MarkWentBack sets WentBack. It drops the gaps, so that the same evidence does not count again.
+// MarkWentBack sets WentBack. It discards the older runs, so that their gaps do not trigger it again.
 func (r *Record) MarkWentBack() {
 	r.WentBack, r.Runs = true, []Run{r.Newest()}
 }
