@@ -208,7 +208,7 @@ func checkAttach(l *setup.Options, o *attach.Options) error {
 	return nil
 }
 
-// withLock calls do() while holding the lock on dirs, with signals turned into cancellation.
+// withLock calls do() while holding the lock on dirs. Signals cancel its context.
 func withLock(ctx context.Context, steps *attach.Steps, do func(context.Context) error, dirs ...string) error {
 	release, err := attach.Lock(dirs...)
 	if err != nil {
@@ -220,7 +220,6 @@ func withLock(ctx context.Context, steps *attach.Steps, do func(context.Context)
 	return do(ctx)
 }
 
-// explainAttach converts an error from package attach into an exit error with its hint.
 func explainAttach(err error) error {
 	var p *attach.Problem
 	var s *attach.Stopped

@@ -39,7 +39,7 @@ func (m *localMember) State(ctx context.Context) (attach.State, error) {
 	return s, nil
 }
 
-// nodeAPI returns the address of the member's nodeos. The address is empty if config.toml cannot be read.
+// nodeAPI returns the address of the member's nodeos, which is empty if config.toml cannot be read.
 func (m *localMember) nodeAPI() attach.Endpoint {
 	if m.node.Address != "" {
 		return m.node
@@ -116,7 +116,6 @@ func (m *localMember) TakeOver(ctx context.Context) error {
 	return err
 }
 
-// removeTimeout limits one call of Remove.
 const removeTimeout = 5 * time.Second
 
 // Remove takes this member out of the cluster. The response may never arrive, because the others drop their connections

@@ -14,10 +14,10 @@ import (
 )
 
 // runner runs external commands for attach and detach. Each gets its own session, so that neither Ctrl-C nor a dropped
-// SSH connection reaches it or the node that it starts. Its output goes to a file, which that node may keep open.
+// SSH connection reaches the command or a node that it starts. Output goes to a file, which that node may keep open.
 type runner struct {
 	mu   sync.Mutex
-	open map[string]string // output files that are still in use, with their command lines
+	open map[string]string // maps the output files still in use to their command lines
 }
 
 // run runs a program and waits for it. When ctx is done, it kills the program's whole process group.
@@ -79,8 +79,8 @@ func lastLines(text string) string {
 	return strings.Join(lines[max(0, len(lines)-maxLines):], "\n")
 }
 
-// trapSignals turns terminal and hangup signals into context cancellation, so that the steps decide where to stop.
-// It also survives SIGPIPE. Signals are caught rather than ignored, because children inherit ignored signals.
+// trapSignals turns terminal and hangup signals into context cancellation, so that the steps decide where to stop. It
+// also catches SIGPIPE. Signals are caught rather than ignored, because children inherit ignored signals.
 func trapSignals(ctx context.Context, logf func(format string, args ...any)) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	signals, pipes, done := make(chan os.Signal, 1), make(chan os.Signal, 1), make(chan struct{})

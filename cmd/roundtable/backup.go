@@ -116,7 +116,6 @@ func backupShowCommand() *cobra.Command {
 
 const anyStandbyUsage = "`ID` of the member that does the work (default: the least needed standby)"
 
-// addTaskFlags adds the flags shared by all backup operations.
 func addTaskFlags(cmd *cobra.Command, member, limit, queue *string, memberUsage string) {
 	cmd.Flags().StringVar(member, "member", "", memberUsage)
 	completeFlag(cmd, "member", completeMembers)

@@ -81,8 +81,8 @@ it may have other credentials, and systemd may deny it access to a folder.`,
 	return cmd
 }
 
-// selectRepositories returns the repositories to check. missing reports any other nonexistent files that config.toml
-// refers to.
+// selectRepositories returns the repositories to check. missing is an error naming any files in [backup] that are
+// absent or unusable.
 func selectRepositories(home string, from directRepository, args []string) (list []namedRepository, missing, err error) {
 	if from.url != "" {
 		if len(args) > 0 {

@@ -123,12 +123,12 @@ func patchBackup(cl *client.Client, patch wire.BackupPatch) backupSender {
 // backupEdit is a change to catalog entries.
 type backupEdit struct {
 	send    backupSender
-	applied func(wire.Backup) bool   // if true, a batch skips the backup, so an interrupted command can be rerun
+	applied func(wire.Backup) bool   // true if a batch can skip the backup, as when a command is rerun
 	result  func(wire.Backup) string // follows "backup ID" in the output
 }
 
-// run changes the backups one by one. If one is rejected, it continues with the rest. JSON and YAML show one response,
-// or a list if there are several IDs.
+// run edits the backups one by one, and continues past any that are rejected. JSON and YAML output is one response, or
+// a list if there are several IDs.
 func (e backupEdit) run(ctx context.Context, con *console, cl *client.Client, ids []string) error {
 	known := map[string]wire.Backup{}
 	if len(ids) > 1 {

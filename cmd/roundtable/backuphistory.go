@@ -37,8 +37,8 @@ func preferKeepingHistory(con *console, list []wire.Backup, m wire.Member) []wir
 	return fitting
 }
 
-// printHistoryImpact prints how a restore affects the node's history, if it keeps any, even with --yes. It sets
-// req.AcceptHistoryLoss only when it prints that notice.
+// printHistoryImpact prints, even with --yes, how a restore affects any history that the node keeps. It sets
+// req.AcceptHistoryLoss only if it has printed that notice.
 func printHistoryImpact(
 	ctx context.Context, con *console, cl *client.Client, id string, req *wire.RestoreRequest,
 ) (stateOnly bool, err error) {

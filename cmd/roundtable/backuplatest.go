@@ -15,9 +15,9 @@ import (
 // latestBackup can be given instead of a backup ID.
 const latestBackup = "latest"
 
-// resolveBackup returns id, or for latestBackup the ID of the newest good backup of any kind. The command resolves it
-// once, so that the backup that was confirmed is the one that is used. If a member is specified, backups that its
-// nodeos is known to support are preferred.
+// resolveBackup returns id, or for latestBackup the ID of the newest good backup of any kind. Commands call it only
+// once, so that they use the backup that the operator confirmed. If a member is specified, backups that its nodeos is
+// known to support are preferred.
 func resolveBackup(ctx context.Context, con *console, cl *client.Client, id, member string) (string, error) {
 	if id != latestBackup {
 		return id, nil
@@ -56,6 +56,6 @@ func newestReadable(con *console, list []wire.Backup, m wire.Member) wire.Backup
 	return list[max(i, 0)]
 }
 
-// errLatestWithURL rejects latestBackup for a repository that is read directly, which may hold several chains.
+// errLatestWithURL rejects latestBackup with --url, because a repository may hold backups of several chains.
 var errLatestWithURL = exit.Usagef("choose an id from: roundtable backup list --url URL",
 	"%s cannot be combined with --url", latestBackup)

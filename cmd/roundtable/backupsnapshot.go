@@ -86,8 +86,8 @@ func restoreSnapshot(cmd *cobra.Command, con *console, cl *client.Client, member
 	return start(cmd, con, cl, bindWithDowntime(con, send, &req, &req.AcceptDowntime))
 }
 
-// clientOf returns a client that talks only to one member. If that member cannot be addressed, for example through
-// another member's socket, it falls back to the first server, whose error says what to do.
+// clientOf returns a client that talks only to one member. If that member cannot be addressed (for example, cl uses
+// another member's socket), it falls back to the first server, whose error says what to do.
 func clientOf(ctx context.Context, cl *client.Client, member string) *client.Client {
 	if localHome(cl) == "" {
 		_, _ = cl.Members(ctx) // moves a responsive server to the front

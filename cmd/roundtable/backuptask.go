@@ -128,7 +128,6 @@ named by --to, which a node can then use as its data folder.`,
 	return cmd
 }
 
-// restorePrompt returns the confirmation prompt for a restore.
 func restorePrompt(ctx context.Context, cl *client.Client, id, member string, stateOnly bool, now time.Time) (string, error) {
 	b, err := cl.Backup(ctx, id)
 	if err != nil {

@@ -44,7 +44,8 @@ block does not exist yet. With --estimate, it prints the estimate as its result,
 	return cmd
 }
 
-// blockOrEstimate asks for an estimate only if there is no block yet, because earlier releases reject the parameter.
+// blockOrEstimate asks for an estimate only if the block does not exist yet, because earlier releases reject that
+// parameter.
 func blockOrEstimate(cl *client.Client, at string) request[wire.BlockLookup] {
 	return func(ctx context.Context, opts ...client.Option) (wire.BlockLookup, error) {
 		found, err := cl.BlockAt(ctx, at, opts...)

@@ -33,7 +33,7 @@ type certificateView struct {
 	Issuer    string   `json:"issuer"` // fingerprint; "" if that CA is not trusted
 	CAs       []caView `json:"cas"`
 	CAKey     bool     `json:"ca_key"`            // this home has the CA's key
-	Problem   string   `json:"problem,omitempty"` // why other members reject it
+	Problem   string   `json:"problem,omitempty"` // why other members reject the certificate
 }
 
 type caView struct {

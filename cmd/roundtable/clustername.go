@@ -13,10 +13,9 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// clusterNameTimeout limits how long asking for a cluster's name may delay a change.
+// clusterNameTimeout limits how long a command waits for the cluster's name before making its change.
 const clusterNameTimeout = time.Second
 
-// printCluster prints which cluster a command is about to change.
 func printCluster(w *term.Printer, cluster, home string) {
 	if name := instance.Of(home); name != instance.Default {
 		cluster += " (" + name.Service() + ")"
@@ -56,8 +55,7 @@ func localHome(cl *client.Client) string {
 	return ""
 }
 
-// withClusterName makes a command print its home's cluster name first. remote does this for commands that send
-// requests.
+// withClusterName makes a command print its home's cluster name first. Commands built with remote already do so.
 func withClusterName(cmd *cobra.Command) *cobra.Command {
 	cmd.PreRun = func(cmd *cobra.Command, _ []string) { printClusterOf(machineOf(cmd), homeOf(cmd)) }
 	return cmd
