@@ -171,7 +171,7 @@ func checkHomeForAttach(home string) error {
 	}
 	return exit.New(exit.Failed, home+" is a manager's home already: nothing was changed",
 		"if init made it by mistake, run systemctl disable --now "+instance.Of(home).Service()+
-			", move the home's content away, and run this command again; to join, first get a new invitation on "+
+			", move the home's contents aside, and run this command again; to join, first get a new invitation on "+
 			"another member's host (members remove ID if it is listed, then members add ID); "+
 			"for a second cluster on this host, add --instance NAME")
 }

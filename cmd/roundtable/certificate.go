@@ -123,7 +123,7 @@ func certificateRenewCommand() *cobra.Command {
 		Use: "renew", Short: "Renew the certificate now, even if the manager is stopped", Args: cobra.NoArgs,
 		Long: `Gets a new certificate now. If this host has the CA key (tls.ca_key), the certificate is signed
 locally. Otherwise a member that has the key signs it (--server). A running manager uses the new
-certificate at once, and connections stay open.
+certificate immediately, and connections stay open.
 
 Running managers renew their certificates automatically. Use this command for a manager that was off
 for a long time, or to change to a new CA. If the old certificate has already expired, the CA key
