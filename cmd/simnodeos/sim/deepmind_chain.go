@@ -20,7 +20,7 @@ type chainTracer struct{ chain *controller }
 // their numbers are derived from the block number.
 const sequencesPerBlock = 1 << 16
 
-// The usage in every receipt, as in get_block.
+// The resource usage in every receipt, as in get_block.
 const (
 	receiptCPU      = 100
 	receiptNetWords = 15
@@ -66,7 +66,7 @@ func (t chainTracer) block(n *node, parent *Block) ([]byte, error) {
 // blockTrace collects the lines of one block.
 type blockTrace struct {
 	node     *node
-	sequence uint64 // of the last action
+	sequence uint64 // global sequence number of the last action
 	out      []byte
 }
 
@@ -91,12 +91,12 @@ func (w *blockTrace) onblock(parent *Block) {
 type execution struct {
 	action
 	receiver string
-	creator  int // the ordinal of the action that notified the receiver; 0 for an action of the transaction
+	creator  int // ordinal of the notifying action; 0 for a top-level action
 	sequence uint64
 }
 
-// transaction prints the execution of a transaction. Its own actions get the first ordinals, as in nodeos, and each
-// runs before the notifications that it causes.
+// transaction prints a transaction's execution. As in nodeos, top-level actions get the first ordinals, and each runs
+// before its notifications.
 func (w *blockTrace) transaction(id Hash, actions ...action) {
 	runs, executed := make([]execution, len(actions)), 0
 	for i, a := range actions {
@@ -126,7 +126,6 @@ func (w *blockTrace) transaction(id Hash, actions ...action) {
 	w.line("APPLIED_TRANSACTION %d %x", w.node.num, bytesOf(&p))
 }
 
-// notifies returns the accounts that a built-in action notifies.
 func (a action) notifies() []string {
 	if a.account != tokenAccount || !builtInAction(a) {
 		return nil
@@ -227,7 +226,7 @@ func packSignature(p *tx.Packer, text string) error {
 	return err
 }
 
-// packFinalityData claims a certificate for the parent. Its digests are zero.
+// packFinalityData packs finality data that claims a certificate for the parent. All digests are zero.
 func packFinalityData(n *node, parent *Block) []byte {
 	var p tx.Packer
 	var zero Hash
@@ -265,7 +264,7 @@ func (t chainTracer) packProposerPolicy(slot uint32) []byte {
 	return bytesOf(&p)
 }
 
-// packFinalizerPolicy lists no finalizers: their file changes outside of the chain, so a replay would differ.
+// packFinalizerPolicy lists no finalizers: their file can change independently of the chain, so replays would differ.
 func packFinalizerPolicy() []byte {
 	var p tx.Packer
 	p.Uint32(1) // generation

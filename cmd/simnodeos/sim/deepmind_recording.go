@@ -17,19 +17,19 @@ import (
 )
 
 // recording plays back a file of deep-mind lines. For block N of the simulated chain, it prints the lines up to the
-// recording's (N-1)th accepted block, whatever that block's number. It tracks the recorded ABIs, so that it can dump
-// them after a restart.
+// recording's (N-1)th accepted block, regardless of that block's number. It tracks the recorded ABIs, so that it can
+// dump them after a restart.
 type recording struct {
 	in     *bufio.Reader // its file stays open until the process ends
 	played uint32        // accepted blocks that have been read
 	ended  bool
 
 	version string         // the last version line
-	head    uint32         // the number of the last accepted block, or that of the last dump
+	head    uint32         // block number of the last accepted block or ABI dump
 	history []recordedStep // since the last dump, excluding abandoned forks
 }
 
-// recordedStep is what an ABI dump or a transaction has changed.
+// recordedStep holds the changes made by an ABI dump or a transaction.
 type recordedStep struct {
 	block    uint32
 	sequence uint64 // of its last action
@@ -52,8 +52,8 @@ func openRecording(path string) (*recording, error) {
 	return &recording{in: in}, nil
 }
 
-// start skips what was printed up to head. At the genesis it prints nothing: the recording's own start comes with its
-// first block.
+// start skips the lines up to head. At genesis it prints nothing, because the recording's own startup lines are printed
+// with its first block.
 func (r *recording) start(head uint32) ([]byte, error) {
 	if _, err := r.readTo(head, false); head < 2 || r.version == "" {
 		return nil, err
@@ -68,7 +68,7 @@ func (r *recording) start(head uint32) ([]byte, error) {
 	return appendABIDump([]byte(r.version), r.head, sequence, abis), nil
 }
 
-// block prints nothing for a height that has been played, so forks of the simulated chain do not show.
+// block prints nothing for a height that was already played, so forks of the simulated chain are not visible.
 func (r *recording) block(n *node, _ *Block) ([]byte, error) { return r.readTo(n.num, true) }
 
 func (*recording) switchFork(_, _ Hash) []byte { return nil }
@@ -93,7 +93,8 @@ func (r *recording) readTo(num uint32, keep bool) (lines []byte, err error) {
 	return lines, nil
 }
 
-// follow updates the state needed for a later ABI dump. It ignores malformed lines: a test may want them played.
+// follow updates the state needed for a later ABI dump. It ignores malformed lines, since tests may play them on
+// purpose.
 func (r *recording) follow(line string) {
 	words := append(strings.SplitN(strings.TrimSpace(line), " ", 5), "", "", "", "")
 	if words[0] != "DMLOG" {
@@ -123,7 +124,7 @@ func (r *recording) follow(line string) {
 	}
 }
 
-// note adds a transaction to the history, which keeps one step for each block unless ABIs change.
+// note adds a transaction to the history, merging it into the block's last step unless it changes an ABI.
 func (r *recording) note(step recordedStep) {
 	if last := len(r.history) - 1; last > 0 && r.history[last].block == step.block && step.abis == nil {
 		r.history[last].sequence = step.sequence
@@ -137,7 +138,7 @@ func blockNumber(text string) uint32 {
 	return uint32(n)
 }
 
-// readTrace reads a transaction trace. It reports false for a transaction without effect.
+// readTrace parses a transaction trace. It returns false if the transaction had no effect.
 func readTrace(trace []byte) (step recordedStep, ok bool) {
 	const executed, softFail = 0, 1
 	r := unpacker{rest: trace}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// exitCode ends the process with that code and no message.
+// exitCode is an error that makes the process exit silently with that code.
 type exitCode int
 
 func (c exitCode) Error() string { return "exit code " + strconv.Itoa(int(c)) }

@@ -70,9 +70,9 @@ func (n *Node) features() error {
 	return nil
 }
 
-// activatedFeatures lists the features in --sim-feature-file; without that file it lists none, as recorded. It ignores
-// the request's bounds and order. The JSON keys and their order follow Spring's source, since no recorded chain had an
-// active feature.
+// activatedFeatures lists the features in --sim-feature-file, or none without that file, as in the recordings. It
+// ignores the request's bounds and order. The JSON keys and their order follow Spring's source, since no recorded chain
+// had an active feature.
 func (n *Node) activatedFeatures([]byte) response {
 	var parts []string
 	for line := range strings.Lines(readSimFile(n.opts.get("sim-feature-file"))) {
@@ -95,8 +95,7 @@ func (n *Node) activatedFeatures([]byte) response {
 	return ok200(`{"activated_protocol_features":[` + strings.Join(parts, ",") + `]}`)
 }
 
-// featureNamed finds a feature by code name or digest. For an unknown name it invents one, as a later nodeos might
-// have.
+// featureNamed finds a feature by code name or digest. For an unknown name it invents one, to imitate a newer nodeos.
 func featureNamed(name string) feature {
 	for _, f := range builtins {
 		if f.name == name || f.digest == name {

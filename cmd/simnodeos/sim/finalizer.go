@@ -15,10 +15,10 @@ import (
 	"strings"
 )
 
-// safetyFile is finalizers/safety.dat of a node with BLS keys, in nodeos' format. As recorded, it is created at the
-// first vote, overwritten in place at each later one, and keeps the records of the node's former keys. votes.go does
-// not read it. With sim-finalizer, every block gets a vote. Tests use its content to check that backups and restores
-// leave it alone.
+// safetyFile is finalizers/safety.dat of a node with BLS keys, in nodeos' format. As in the recordings, it is created
+// at the first vote, is overwritten in place at each later vote, and keeps the records of the node's former keys.
+// votes.go does not read it. With sim-finalizer, every block gets a vote. Tests use its content to check that backups
+// and restores leave it alone.
 type safetyFile struct {
 	path    string
 	own     []string
@@ -33,7 +33,6 @@ const (
 	safetyRecord = 2*(32+4+32) + 4 // last vote and lock: id, slot, digest; the time of another branch
 )
 
-// finalizerKeys are the BLS keys of this node.
 func (n *Node) finalizerKeys() (keys []string) {
 	for _, spec := range n.opts.all("signature-provider") {
 		if key, _, _ := strings.Cut(spec, "="); strings.HasPrefix(key, "PUB_BLS_") {

@@ -42,7 +42,7 @@ func (c contractState) lines(word string, arguments int) (found [][]string) {
 	return found
 }
 
-// number returns the argument of a line; 0 if there is none.
+// number returns the integer argument of the line that begins with word, or 0.
 func (c contractState) number(word string) (n int) {
 	for _, args := range c.lines(word, 1) {
 		n, _ = strconv.Atoi(args[0])
@@ -90,7 +90,7 @@ func due(words []string, certified uint32) bool {
 	return err == nil && block <= uint64(certified)
 }
 
-// promoted returns the state with the due proposals in the policy.
+// promoted returns the state with all due proposals applied to the policy.
 func (c contractState) promoted(certified uint32) (next contractState) {
 	for _, words := range c {
 		if !due(words, certified) {
@@ -104,7 +104,7 @@ func (c contractState) promoted(certified uint32) (next contractState) {
 	return next
 }
 
-// change rewrites the file, which other nodes may change, too. f.mu is held.
+// change rewrites the file under a lock, since other nodes share it. f.mu must be held.
 func (f *finalizers) change(edit func(contractState) contractState) error {
 	lock, err := os.OpenFile(f.file+".lock", os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
@@ -124,7 +124,7 @@ func (f *finalizers) change(edit func(contractState) contractState) error {
 	return errors.Join(os.WriteFile(fresh, []byte(text.String()), 0o644), os.Chmod(fresh, 0o644), os.Rename(fresh, f.file))
 }
 
-// promote activates the proposed keys that were waiting for a certificate. f.mu is held.
+// promote activates the proposed keys that were waiting for a certificate. f.mu must be held.
 func (f *finalizers) promote(certified uint32) {
 	if slices.ContainsFunc(f.state, func(words []string) bool { return due(words, certified) }) {
 		_ = f.change(func(c contractState) contractState { return c.promoted(certified) }) // retried at the next block
@@ -144,7 +144,7 @@ func (f *finalizers) propose(name, key string, head uint32) error {
 	})
 }
 
-// contract reads the file; it is empty on a chain without finalizers.
+// contract reads the contract's state, which is empty on a chain without finalizers.
 func (f *finalizers) contract() contractState {
 	if f == nil {
 		return nil
@@ -152,7 +152,7 @@ func (f *finalizers) contract() contractState {
 	return readContractState(f.file)
 }
 
-// finkeyRows returns the table finkeys as lines of --sim-table.
+// finkeyRows returns the finkeys table in --sim-table format.
 func (f *finalizers) finkeyRows() string {
 	var text strings.Builder
 	for i, r := range f.contract().lines("+registered", 2) {

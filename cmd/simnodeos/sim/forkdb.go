@@ -22,7 +22,7 @@ type node struct {
 	effects effects // of the transactions up to this block
 
 	lastProduced map[string]uint32 // producer -> its last block on this branch
-	lastImplied  map[string]uint32 // producer -> what its last block proposed as irreversible
+	lastImplied  map[string]uint32 // producer -> the block that it last proposed as irreversible
 }
 
 // finality holds the rules that derive a branch's irreversible block.
@@ -33,9 +33,9 @@ type finality struct {
 	lag     uint32 // with a single producer: minimum lag of the irreversible block, as if awaiting others' votes
 }
 
-// extend returns the node for block b on top of parent. Legacy: a block is proposed irreversible once 2/3+1 producers
-// have built on it, and irreversible once 2/3+1 producers' last blocks propose that much; a single producer makes its
-// previous block irreversible. Savanna: head - 2, as if all finalizers voted.
+// extend returns the node for block b on top of parent. In legacy consensus, a block is proposed as irreversible once
+// 2/3+1 producers have built on it, and becomes irreversible once 2/3+1 producers have proposed it; a single producer
+// makes its previous block irreversible. Under Savanna, head - 2 is irreversible, as if all finalizers voted.
 func (f finality) extend(parent *node, b *Block) *node {
 	n := &node{block: b, id: b.ID(), num: b.Num(), parent: parent, lib: parent.lib, effects: parent.effects.after(b)}
 	if f.savanna && f.voted {
@@ -65,7 +65,7 @@ func (f finality) extend(parent *node, b *Block) *node {
 	return n
 }
 
-// reached is the highest number that at least quorum producers have reached.
+// reached returns the highest block number that at least quorum producers have reached.
 func (f finality) reached(of map[string]uint32, quorum int) uint32 {
 	var all []uint32
 	for _, name := range f.names {
@@ -121,7 +121,7 @@ func (f *forkDB) add(b *Block, own bool) (*node, error) {
 	return n, nil
 }
 
-// better is nodeos' order of fork heads: higher irreversible block, then longer, then smaller id.
+// better compares fork heads as nodeos does: higher irreversible block, then greater height, then smaller id.
 func better(a, b *node) bool {
 	if a.lib != b.lib {
 		return a.lib > b.lib

@@ -8,13 +8,13 @@ import (
 	"syscall"
 )
 
-// A released nodeos for x86-64 has EOS VM OC. Whatever its configuration, it forks oc-monitor, which forks
-// oc-trampoline. Both have the node's command line and open files, ignore the usual signals, and exit with their
+// Release builds of nodeos for x86-64 include EOS VM OC. Regardless of configuration, nodeos forks oc-monitor, which
+// forks oc-trampoline. Both inherit its command line and open files, ignore the usual signals, and exit with their
 // parent.
 const (
 	monitor    = "oc-monitor"
 	trampoline = "oc-trampoline"
-	helperName = "SIMNODEOS_HELPER" // environment variable: Go cannot fork, so a helper is this program run again
+	helperName = "SIMNODEOS_HELPER" // environment variable; Go cannot fork, so helpers re-execute this program
 )
 
 // forkHelper starts a helper, which exits when the returned pipe is closed or this process exits.
@@ -30,7 +30,6 @@ func forkHelper(name string) (io.Closer, error) {
 	return lifeline, cmd.Start()
 }
 
-// runHelper is the main function of a helper.
 func runHelper(name string) int {
 	signal.Ignore(syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGPIPE)
 	if os.WriteFile("/proc/self/comm", []byte(name), 0) != nil {

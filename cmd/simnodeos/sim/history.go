@@ -12,8 +12,8 @@ import (
 	"sync"
 )
 
-// An entry of a state history log is a header, a payload of the size that the header gives, and the entry's own offset.
-// The index has the offset of each block's newest entry: a fork switch adds entries, and removes none.
+// A state history log entry consists of a header, a payload of Size bytes, and the entry's own offset. The index holds
+// the offset of each block's newest entry, since a fork switch only appends entries.
 type historyHeader struct {
 	Magic uint64
 	Block Hash
@@ -40,10 +40,10 @@ type historyLog struct {
 	ids         branch
 }
 
-// A branch is the ids of consecutive blocks.
+// A branch holds the ids of consecutive blocks.
 type branch []Hash
 
-// indexOf returns the index for a block's number. It may be out of range.
+// indexOf returns the index that corresponds to a block's number. It may be out of range.
 func (b branch) indexOf(id Hash) int {
 	if len(b) == 0 {
 		return 0
@@ -105,7 +105,7 @@ func (h *history) begin(head *node) error {
 	return h.rows.add(head)
 }
 
-// add writes a block to each log. After an error, the node must end without applying that block.
+// add writes a block to each log. After an error, the node must exit without applying that block.
 func (h *history) add(n *node) error {
 	if h == nil {
 		return nil
@@ -152,7 +152,7 @@ func openHistoryLog(stem string) (*historyLog, error) {
 	return l, errors.Join(file.Truncate(l.size), l.trimIndex())
 }
 
-// add appends a block, unless the log has it already, as during a replay.
+// add appends a block, unless the log already contains it, as during a replay.
 func (l *historyLog) add(n *node) error {
 	switch l.ids.stepFor(n.id, n.block.Previous) {
 	case historySkip:

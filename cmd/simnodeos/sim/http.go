@@ -16,9 +16,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// httpServer serves the API: any method for any path, headers in nodeos' order, keep-alive. Each connection has its own
-// goroutine, like nodeos' http threads. It answers get_info, net and similar calls itself; the main thread answers the
-// rest.
+// httpServer serves the API with keep-alive and nodeos' header order, accepting any method on any path. Each connection
+// has its own goroutine, like nodeos' http threads. That goroutine handles get_info, net and similar calls; the main
+// thread handles the rest.
 type httpServer struct {
 	node     *Node
 	address  string

@@ -13,7 +13,7 @@ const (
 	leapSyncingAge = 5 * time.Second
 )
 
-// arrivals are the received blocks that the main thread has not processed yet.
+// arrivals holds received blocks that the main thread has not processed yet.
 type arrivals struct {
 	mu     sync.Mutex
 	blocks []*node

@@ -120,7 +120,7 @@ func (n *Node) ensureLog(p startPlan) error {
 	if err != nil {
 		return err
 	}
-	_ = n.chain.disk.close() // an empty one, if any
+	_ = n.chain.disk.close() // any existing log is empty
 	n.chain.disk = log
 	if p.newLogAt == p.base.num && log.append(p.base.block) != nil {
 		return errors.New("blocks.log: cannot write")
@@ -140,11 +140,11 @@ func (c *controller) applyFromLog(rule finality, parent *node) (*node, error) {
 		return nil, err
 	}
 	c.deepMindOut.block(child, parent)
-	child.parent = nil // or the whole log would stay in memory
+	child.parent = nil // otherwise the whole log would stay in memory
 	return child, nil
 }
 
-// loadForkDB adds those of the plan's reversible blocks that descend from root, and sets the head.
+// loadForkDB adds the plan's reversible blocks that descend from root, and sets the head.
 func (c *controller) loadForkDB(rule finality, root *node, p startPlan) error {
 	c.forks, c.head = newForkDB(rule, root), root
 	for _, b := range p.reversible {

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 )
 
-// takeInventory reads the startup inputs, and fails if one is unusable by itself (N3). It leaves the block log open
-// in n.chain.disk. Opening may prune or remove the log, so it is skipped if the state already prevents startup.
+// takeInventory reads the startup inputs, and fails if any is invalid on its own (N3). It leaves the block log open in
+// n.chain.disk. Opening may prune or remove the log, so that step is skipped if the state already prevents startup.
 func (n *Node) takeInventory() (inventory, error) {
 	o, f := n.opts, n.dirs
 	in := inventory{
@@ -77,7 +77,7 @@ func (f folders) peekState() *stateHead {
 	return &head
 }
 
-// prepareFolders discards what the options ask to discard (N7), and creates the folders that are missing.
+// prepareFolders deletes data as the options request (N7), and creates missing folders.
 func (n *Node) prepareFolders() error {
 	o, f := n.opts, n.dirs
 	wipe, salvage := o.flag("delete-all-blocks"), o.flag("hard-replay-blockchain")

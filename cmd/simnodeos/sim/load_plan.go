@@ -16,8 +16,8 @@ type inventory struct {
 	head     *savedHead  // written by a clean shutdown
 	forks    *savedForks // likewise
 	log      *logExtent
-	snapshot *snapshotFile   // of --snapshot
-	genesis  json.RawMessage // of --genesis-json
+	snapshot *snapshotFile   // from --snapshot
+	genesis  json.RawMessage // from --genesis-json
 
 	forkFile   bool // fork_db.dat exists, even if it is unreadable
 	keepsUndo  bool // replayed blocks can be undone like any others
@@ -44,8 +44,8 @@ const (
 	fromLastStop stateSource = "the last stop"
 )
 
-// A startPlan has one form for all sources: take base, apply the rest of the block log, add the reversible blocks, and
-// go to head unless the log has passed it.
+// A startPlan has the same steps for every source: start at base, apply the rest of the block log, add the reversible
+// blocks, and move to head unless the log is already past it.
 type startPlan struct {
 	source  stateSource
 	genesis *genesis
@@ -94,7 +94,7 @@ func planStart(in inventory) (startPlan, error) {
 	return p, nil
 }
 
-// beginAt plans a new state at one block.
+// beginAt plans a new state that starts at base.
 func (p *startPlan) beginAt(base *node, log *logExtent) {
 	p.base, p.head, p.headNum = base, base.id, base.num
 	if log == nil {
@@ -218,7 +218,7 @@ const (
 	markHistory         = "state_history_write_exception"
 )
 
-// ownSite marks a message that is the stand-in's own.
+// ownSite is the source location for messages that do not imitate nodeos.
 var ownSite = site{"simnodeos", 1, "load"}
 
 var (
