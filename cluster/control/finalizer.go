@@ -14,8 +14,8 @@ import (
 	"roundtable/logkey"
 )
 
-// Finalizer activates a registered finalizer key: it calls actfinkey of the system contract, with a permission that allows
-// only this.
+// Finalizer activates a registered finalizer key by calling the system contract's actfinkey, with a permission limited
+// to that action.
 type Finalizer interface {
 	// Activate returns once the chain's node has accepted the transaction. The finalizer policy shows when it takes
 	// effect.
@@ -29,8 +29,9 @@ var (
 )
 
 // Only the active finalizer key votes, and only while its member's node runs. When that member is down, the holder
-// activates the key of a live member, preferably its own. While the active key votes nothing is sent, so production can
-// move as often as needed. A member that stops intentionally also moves the key itself (finalizer_planned_stop.go).
+// activates the key of a live member, preferably its own. No transaction is sent while the active key is voting, so
+// production can move as often as needed. A member that stops intentionally moves the key itself
+// (finalizer_planned_stop.go).
 const (
 	downMemberTimeout  = 10 * time.Second // for a member that disappeared without notice; about one restart
 	silentVoterTimeout = time.Minute      // for a member that looks healthy although its votes do not count
@@ -38,7 +39,6 @@ const (
 	requestTimeout     = 5 * time.Second  // for the requests of one attempt or check
 )
 
-// finalizerInput is the input of planFinalizer.
 type finalizerInput struct {
 	holds   bool // this process has the lease and may produce
 	node    NodeView
@@ -72,9 +72,9 @@ func planFinalizer(in finalizerInput) string {
 	return ""
 }
 
-// replacementKeys returns the keys that could replace a member's, best first. They belong to other members whose nodes
-// are synced and not stopping. Unregistered keys are omitted, as are members whose safety.dat may be outdated. If there
-// are none, the error says why.
+// replacementKeys returns the keys that could replace a member's key, best first. They belong to other members whose
+// nodes are synced and not stopping. Unregistered keys are omitted, as are members whose safety.dat may be outdated. If
+// no key remains, the error says why.
 func (m *Manager) replacementKeys(s *fsm.State, from string, head chain.Slot) ([]string, error) {
 	peers := m.cluster.Peers()
 	unregistered := m.unregistered(peers)
@@ -144,8 +144,8 @@ type finalizerController struct {
 
 func (*finalizerController) Name() string { return "finalizer" }
 
-// retryAfter returns the pause after a number of failed attempts. It grows, since a contract that refuses once usually
-// refuses again.
+// retryAfter returns the backoff after failed attempts. It grows, since a contract that refuses once usually refuses
+// again.
 func retryAfter(tries int) time.Duration {
 	return backoff.Delay(activationTimeout, time.Hour, tries-1)
 }
@@ -194,7 +194,6 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 	return again, nil
 }
 
-// follow tracks the active key and its owner.
 func (c *finalizerController) follow(s *fsm.State, n NodeView) {
 	active := n.Votes.Key
 	_, member := s.Members[c.owner]

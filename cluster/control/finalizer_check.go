@@ -18,8 +18,8 @@ type FinalizerChecker interface {
 	Finalizer
 	// Account returns the producer whose keys it activates.
 	Account() string
-	// Check returns those of the keys that are not registered for the account, and what else would make Activate fail.
-	// An error means that it could not tell.
+	// Check returns the keys that are not registered for the account, and any other problem that would make Activate
+	// fail. An error means that the check was inconclusive.
 	Check(ctx context.Context, keys []string) (unregistered []string, problem string, err error)
 	// Rehearse performs a dry run of Activate.
 	Rehearse(ctx context.Context, key string) error
@@ -29,14 +29,14 @@ const (
 	checkInterval     = time.Hour        // while the check passes
 	recheckInterval   = 15 * time.Second // while the check fails, so that a fix is noticed soon
 	checkRetryDelay   = 3 * time.Second  // after an inconclusive check
-	checkOverdueAfter = 30 * time.Second // after this delay the result counts as unknown
-	maxHeadAgeSlots   = 6                // in slots; a node with an older head may not have the current chain state
+	checkOverdueAfter = 30 * time.Second // a check this late has an unknown result
+	maxHeadAgeSlots   = 6                // a node with an older head may not have the current chain state
 )
 
 // finalizerSetup is what this member knows about its [finalizer] section. Safe for concurrent use.
 type finalizerSetup struct {
 	mu             sync.Mutex
-	result         string // health.CheckPassed and so on; "": none yet
+	result         string // health.CheckPassed and so on; "" before the first result
 	problem        string
 	unregistered   health.KeySet
 	checkRequested bool // the chain has refused a transaction since the last check
@@ -67,11 +67,10 @@ func (f *finalizerSetup) repairCount() int {
 	return f.repairs
 }
 
-// setResult records the result of a check.
 func (f *finalizerSetup) setResult(problem string, unregistered health.KeySet) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	// A key that controls the account does work, so the check passes with a warning.
+	// A signing key that controls the whole account still works, so the check passes with a warning.
 	works := problem == "" || problem == authority.FinalizerKeyControlsAccount
 	if works && (f.result == health.CheckFailed || len(unregistered) < len(f.unregistered)) {
 		f.repairs++
@@ -91,14 +90,15 @@ func (f *finalizerSetup) setOverdue(why error) {
 	}
 }
 
-// read returns the setup's part of a report.
+// read returns the setup's fields of the health report.
 func (f *finalizerSetup) read() health.Finality {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return health.Finality{Check: f.result, Problem: f.problem, Unregistered: f.unregistered}
 }
 
-// unregistered returns the keys that the chain refuses, according to this member or, if it cannot tell, the others.
+// unregistered returns the keys that the chain refuses. Unless its own check passed, this member also uses the others'
+// reports.
 func (m *Manager) unregistered(peers map[string]health.Peer) health.KeySet {
 	own := m.voteState.setup.read()
 	if own.Check == health.CheckPassed {
@@ -162,7 +162,7 @@ func (c *finalizerCheckController) Reconcile(ctx context.Context, s *fsm.State) 
 	return 0, nil
 }
 
-// check asks the chain, and records the result if there is one.
+// check queries the chain and records any conclusive result.
 func (c *finalizerCheckController) check(ctx context.Context, s *fsm.State, now time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

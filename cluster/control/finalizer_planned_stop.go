@@ -25,7 +25,7 @@ const (
 	transferResendDelay  = 4 * time.Second        // delay after an accepted transaction had no effect
 	transferRetryDelay   = time.Second            // delay after a refused transaction
 	maxRefusals          = 3                      // refusals before this member gives up
-	// finalityStallTimeout is how long finality must have stalled before waiting is pointless: more than one missed
+	// finalityStallTimeout is how long finality may stall before a transfer is abandoned. It outlasts one missed
 	// window.
 	finalityStallTimeout = 8 * time.Second
 )
@@ -134,7 +134,7 @@ func (p *keyTransfer) uses(v Votes) bool {
 	return slices.Contains(p.keys, v.Key) || slices.Contains(p.keys, v.Next)
 }
 
-// proposed reports whether the contract has just activated one of the member's keys, which no policy shows yet.
+// proposed reports whether the contract has just activated one of the member's keys, before any policy shows it.
 func (p *keyTransfer) proposed(ctx context.Context) bool {
 	checker, ok := p.finalizer.(FinalizerChecker)
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -154,8 +154,8 @@ func (p *keyTransfer) votes(ctx context.Context) Votes {
 	return p.node.View().Votes
 }
 
-// send activates a successor's key when that is due. It returns an error only if there is no successor, or no member
-// can send the transaction.
+// send activates a successor's key if an attempt is due. It fails only if there is no successor, or no member can send
+// the transaction.
 func (p *keyTransfer) send(ctx context.Context, n NodeView) error {
 	s, _ := p.cluster.View()
 	keys, err := p.replacementKeys(s, p.from, n.Head.Slot)

@@ -27,8 +27,8 @@ type voteTracker struct {
 	timeline notify.Value[health.Timeline]
 }
 
-// finalityTimeout is how long finality may stall without an alarm. Before instant finality, it advances with each
-// producer's window (6 s), and a few producers may be down.
+// finalityTimeout is how long finality may stall without an alarm. Before instant finality, the last irreversible block
+// advances once per window (6 s), and a few producers may be down.
 const finalityTimeout = 30 * time.Second
 
 // youngChainBlocks is how many blocks a chain may have before its first one becomes final. Before instant finality,
@@ -58,8 +58,8 @@ func (m *Manager) finality(n NodeView) health.Finality {
 	case n.othersAreVoting(slot):
 		f.Silent = int(now.Sub(b.late).Seconds())
 	}
-	// A halted chain has nothing left to finalize, except with instant finality, where missing finality is what stops
-	// the producers.
+	// A halted chain has nothing left to finalize. The exception is instant finality, where stalled finality itself
+	// stops the producers.
 	waits := n.Head.Slot+2*chain.WindowSlots >= chain.SlotAt(now.UnixMilli()) || n.Savanna && n.Head.Num > n.LIB+2
 	young := !n.Savanna && n.LIB <= 1 && n.Head.Num < youngChainBlocks
 	if stalledFor := now.Sub(n.FinalAt); !young && n.State == "running" && !n.FinalAt.IsZero() &&

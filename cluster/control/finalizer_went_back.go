@@ -18,13 +18,14 @@ import (
 // forgotten (fact 38). Those votes were for blocks from before the restore. Once a later block is final on its chain,
 // the node can only vote for descendants of that block, and the old votes no longer matter (fact 68).
 //
-// Not every restore can be detected, so after every boot, the vote may move to that host only once such a block is
-// final. That normally takes no longer than catching up. A member that detects a restore also warns, and waits longer.
+// Not every restore can be detected, so after every boot, the host's key may be activated only once such a block is
+// final. That normally takes no longer than catching up. A member that detects a restore also logs a warning and waits
+// longer.
 
 const (
 	// wentBackMargin allows for a clock that is still behind after the restore, and for blocks that arrived early.
 	wentBackMargin = 30 * slotsPerSecond
-	// voteMargin is how much older than the node's start time a block may be and still get its vote, plus a few seconds
+	// voteMargin is the maximum age, at node startup, of a block that the node may still vote for, plus a few seconds
 	// (fact 68).
 	voteMargin     = 35 * slotsPerSecond
 	slotsPerSecond = chain.Slot(1000 / chain.SlotMillis)
@@ -38,8 +39,8 @@ func (m *Manager) finalSinceStart(n NodeView) bool {
 }
 
 // WatchTimeline looks for evidence that this member's host was restored, and collects such evidence about the others,
-// until ctx ends. saved is what save last wrote, if anything; save must be durable. recordedVote returns a key's last
-// vote according to the safety.dat that the node started with, or 0.
+// until ctx is canceled. saved is the data last passed to save, if any; save must be durable. recordedVote returns a
+// key's last vote according to the safety.dat that the node started with, or 0.
 func (m *Manager) WatchTimeline(ctx context.Context, saved []byte, save func([]byte) error,
 	recordedVote func(key string) chain.Slot,
 ) {
@@ -48,7 +49,6 @@ func (m *Manager) WatchTimeline(ctx context.Context, saved []byte, save func([]b
 	m.Loop(ctx, c)
 }
 
-// timelineController is the controller of WatchTimeline.
 type timelineController struct {
 	*Manager
 	record       timeline.Record
@@ -119,7 +119,7 @@ func (c *timelineController) store() {
 	c.failing = err != nil
 }
 
-// updateWentBack sets or clears record.WentBack, and reports whether it did.
+// updateWentBack sets or clears record.WentBack, and reports whether the record changed.
 func (c *timelineController) updateWentBack(n NodeView, peers map[string]health.Peer, now chain.Slot) (changed bool) {
 	switch evidence := c.evidence(n, peers); {
 	case evidence != "":
@@ -128,7 +128,7 @@ func (c *timelineController) updateWentBack(n NodeView, peers map[string]health.
 		c.safeAfter, c.alarm = now+wentBackMargin, "went back in time, and so did its safety.dat: "+evidence
 		return true
 	case !c.record.WentBack:
-	case c.safeAfter == 0: // an earlier process detected it, perhaps with a wrong clock
+	case c.safeAfter == 0: // a previous process detected the restore, perhaps with a wrong clock
 		c.safeAfter = now + wentBackMargin
 	case n.FinalSlot > c.safeAfter || c.node == nil:
 		c.log.Info("this member can vote safely again", "final_block", n.LIB)

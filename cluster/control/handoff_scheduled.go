@@ -13,10 +13,10 @@ import (
 	"roundtable/fsm"
 )
 
-// maxHandoffDelay is how late a planned handoff may still start. After that it would be a surprise, so it is skipped.
+// maxHandoffDelay is how late a planned handoff may start. A later one would surprise the operator and is skipped.
 const maxHandoffDelay = 3 * time.Minute
 
-// scheduledHandoffLeader starts the planned handoffs at their time; it runs only while this member leads.
+// scheduledHandoffLeader starts planned handoffs when they are due; it runs only while this member leads.
 type scheduledHandoffLeader struct {
 	*Manager
 	since time.Time
@@ -86,8 +86,8 @@ func planScheduledHandoff(
 	return fsm.FireHandoff{ID: id, Start: &start}, true
 }
 
-// HandoffBlocker returns the running operation that a handoff to a member ("": any) has to wait for, such as "restart 7"; ""
-// if there is none.
+// HandoffBlocker names the running operation that blocks a handoff, such as "restart 7", or returns "". An empty to
+// means any member.
 func HandoffBlocker(s *fsm.State, to string) string {
 	for _, o := range s.RunningOperations() {
 		if o.Handoff != nil {

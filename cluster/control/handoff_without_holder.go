@@ -32,7 +32,7 @@ func stranded(s *fsm.State, peers map[string]health.Peer, now time.Time) bool {
 // supportsHandoffGrants reports whether every member understands a grant for a handoff.
 func supportsHandoffGrants(s *fsm.State) bool { return s.Understood(fsm.GrantHandoff{}) == nil }
 
-// leaderMovesLease reports whether the leader moves the lease for a running handoff if its source does not.
+// leaderMovesLease reports whether the leader will move the lease for a running handoff if the old holder does not.
 func leaderMovesLease(s *fsm.State, o fsm.Operation) bool {
 	return o.Handoff != nil && o.Handoff.Epoch == s.Lease.Epoch && (o.Vacant || s.Cluster.Maintenance) && supportsHandoffGrants(s)
 }
@@ -72,8 +72,8 @@ func abandonsFinalBlock(in leaseInput, o fsm.Operation) bool {
 	return o.Vacant && o.Parent == 0 && BestHead(in.state, in.peers) < finalSlot(in.state)
 }
 
-// markIfVacant sets Vacant on a handoff's start command if the lease is stranded, or refuses the handoff if it could
-// only expire.
+// markIfVacant sets Vacant on a handoff's start command if the lease is stranded, or refuses a handoff that is bound to
+// expire.
 func markIfVacant(start fsm.StartOperation, s *fsm.State, peers map[string]health.Peer, now time.Time) (fsm.StartOperation, error) {
 	switch {
 	case !stranded(s, peers, now):

@@ -15,31 +15,31 @@ import (
 )
 
 const (
-	// incidentMergeWindow is the interval within which incidents of the same kind are merged into one line, since the
-	// history is short.
+	// incidentMergeWindow is the interval within which incidents of the same kind are merged into one line, to save
+	// space in the history.
 	incidentMergeWindow = 10 * time.Minute
 	// memberLostTimeout is how long a member must be silent to be recorded as lost. A restart takes less.
 	memberLostTimeout = 10 * time.Second
 	// minWithheldTime is how long nodeos must refuse to produce before that is recorded.
 	minWithheldTime = time.Second
-	// leaderlessSlots is how many slots without a signer must precede a new leader to count as an outage, since an
-	// ordinary election ends before the lease does.
+	// leaderlessSlots is how many slots must pass without a signer before an election counts as an outage. An ordinary
+	// election ends before the lease does.
 	leaderlessSlots = 2
 	// minLeaderlessTime is the minimum time without a known leader for an outage.
 	minLeaderlessTime = 2 * time.Second
 )
 
-// incidents holds the outages that this process has seen until they are in the history. Safe for concurrent use.
+// incidents buffers the outages seen by this process until they are recorded in the history. Safe for concurrent use.
 type incidents struct {
 	mu      sync.Mutex
 	leader  string
 	last    time.Time // when a leader was last known here
-	before  time.Time // the same, before the current leader took over; zero if never in this process
+	before  time.Time // the value of last before the current leader took over; zero if there was none
 	began   time.Time // when the current leader was first known here
 	pending []fsm.NoteIncident
 }
 
-// observeLeader records the leader that is known at a moment; "" for none.
+// observeLeader records the currently known leader; "" for none.
 func (k *incidents) observeLeader(leader string, now time.Time) {
 	if leader == "" {
 		return
@@ -102,7 +102,7 @@ type incidentController struct {
 
 func (*incidentController) Name() string { return "incidents" }
 
-// Reconcile proposes at most one line.
+// Reconcile proposes at most one history line.
 func (c *incidentController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now, why := c.now(), c.skippedSlotReason()
 	leader, _ := c.cluster.Leader()
@@ -151,9 +151,9 @@ func isRecurrence(last fsm.Event, since int64) bool {
 	return last.Until != 0 && since-last.Until < incidentMergeWindow.Milliseconds()
 }
 
-// planWithheld returns the next history line about withheld production. One is added when nodeos begins to refuse, and
-// replaced when that ends. last is the newest such line, why is nodeos' current reason ("" if it is not refusing),
-// latest is the last reason seen by this process, and since is when the refusal began.
+// planWithheld returns the next history line about withheld production. A line is added when nodeos begins refusing to
+// produce, and replaced when it resumes. last is the newest such line, why is nodeos' current reason ("" if it is not
+// refusing), latest is the last reason seen by this process, and since is when the refusal began.
 func planWithheld(last fsm.Event, id, why, latest string, since, now time.Time) (fsm.NoteIncident, bool) {
 	n := fsm.NoteIncident{Name: fsm.ProductionWithheld, Subject: id, Since: since.UnixMilli()}
 	open := last.Index != 0 && last.Until == 0

@@ -10,8 +10,8 @@ import (
 	"roundtable/logkey"
 )
 
-// historyLogger logs the new lines of the replicated history that concern this member. The history has every change of the
-// lease, members, operations and the cluster, so no other code logs them.
+// historyLogger logs the new lines of the replicated history that concern this member. The history records every change
+// to the lease, members, operations and cluster, so no other code logs them.
 //
 // It starts where this process joined, because the previous process logged the earlier lines.
 type historyLogger struct {
@@ -73,7 +73,6 @@ func eventsAfter(history []fsm.Event, index uint64) []fsm.Event {
 	return history[i:]
 }
 
-// levelOf returns the log level of a history line.
 func levelOf(e fsm.Event) slog.Level {
 	switch {
 	case strings.HasPrefix(e.Kind, "alarm."):

@@ -25,7 +25,7 @@ const (
 	fateUnknown  fate = "unknown"
 )
 
-// heldMissedSlot reports whether a history line is about missed slots of which this member held one.
+// heldMissedSlot reports whether a history line covers a missed slot that was leased to this member.
 func (m *Manager) heldMissedSlot(s *fsm.State, e fsm.Event) bool {
 	held := func(slot chain.Slot) bool { return leaseOf(s, slot).Holder == m.id }
 	return e.Kind == roundMissed && slices.ContainsFunc(m.missedSlots(s, e.Details().First), held)
@@ -56,8 +56,8 @@ func (m *Manager) explainMissed(s *fsm.State, first chain.Slot) []slog.Attr {
 		m.describeNeighbor(s, "next", first+chain.WindowSlots, func(w slotloss.Received) slotloss.Arrival { return w.First }))
 }
 
-// missedSlots returns the slots of a window that the cluster has counted as missed. If the state does not say which
-// they are, the local node's chain does.
+// missedSlots returns the slots of a window that the cluster has counted as missed. If the state does not list them, it
+// consults the local node's chain.
 func (m *Manager) missedSlots(s *fsm.State, first chain.Slot) (slots []chain.Slot) {
 	w, counted := s.Round.Counted(first)
 	if !counted || strings.Count(w.Slots, "m") != w.Missed {
@@ -99,8 +99,8 @@ func leaseOf(s *fsm.State, slot chain.Slot) fsm.Lease {
 	return fsm.Lease{}
 }
 
-// describeNeighbor returns log attributes for the window containing slot; none if it is ours. nearest picks the block
-// closest to our window.
+// describeNeighbor returns log attributes for the window containing slot, unless that window is ours. nearest picks the
+// block closest to our window.
 func (m *Manager) describeNeighbor(
 	s *fsm.State, key string, slot chain.Slot, nearest func(slotloss.Received) slotloss.Arrival,
 ) []slog.Attr {
