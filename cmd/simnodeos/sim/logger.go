@@ -48,7 +48,7 @@ type site struct {
 	fn   string
 }
 
-// mainThread is the name of the main thread: the file name of the executable, links resolved (fact 54).
+// mainThread is the main thread's name: the executable's file name, with symlinks resolved (fact 54).
 var mainThread = func() string {
 	exe, err := os.Readlink("/proc/self/exe")
 	if err != nil {
@@ -60,7 +60,7 @@ var mainThread = func() string {
 type sink struct {
 	level level
 	fds   []int
-	files []string // of its dmlog appenders
+	files []string // output files of its dmlog appenders
 }
 
 // logger writes nodeos' log. Each record takes two write(2) calls: the text, then the newline. As in nodeos, a reader
@@ -68,7 +68,7 @@ type sink struct {
 type logger struct {
 	clock    clock
 	journal  bool
-	oneWrite bool   // on stdout, the newline comes with the text (fact 75)
+	oneWrite bool   // on stdout, write text and newline together (fact 75)
 	mute     string // see --sim-mute
 
 	mu     sync.Mutex
@@ -91,8 +91,8 @@ func (l *logger) setDefault() {
 	l.sinks = map[string]sink{logDefault: {level: levelInfo, fds: []int{2}}}
 }
 
-// load reads logging.json. A file that does not exist gives nodeos' default: info to standard error, and deep
-// deepMindOut to standard output.
+// load reads logging.json. If the file is missing, nodeos' default applies: info to standard error, and deep-mind
+// output to standard output.
 func (l *logger) load(path string) error {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -185,12 +185,10 @@ func parseLogging(data []byte) (map[string]sink, error) {
 	return sinks, nil
 }
 
-// log writes one record from the main thread.
 func (l *logger) log(name string, lv level, at site, format string, args ...any) {
 	l.logFrom(mainThread, name, lv, at, format, args...)
 }
 
-// logFrom writes one record from the given thread.
 func (l *logger) logFrom(thread, name string, lv level, at site, format string, args ...any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -268,7 +266,7 @@ type chainError struct {
 	name    string
 	what    string
 	entries []errorEntry
-	exit    int // process exit code if it ends the start-up; 0 means 254
+	exit    int // process exit code if it aborts startup; 0 means 254
 }
 
 type errorEntry struct {
@@ -297,7 +295,7 @@ func (e *chainError) detail() string {
 	return b.String()
 }
 
-// with returns the exception with one more entry, as a rethrow adds it.
+// with returns a copy of the exception with another entry, as a rethrow would.
 func (e *chainError) with(message, data string, at site) *chainError {
 	c := *e
 	c.entries = append(append([]errorEntry(nil), e.entries...), errorEntry{message, data, at})

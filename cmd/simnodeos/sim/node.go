@@ -39,7 +39,7 @@ type Node struct {
 	term     chan struct{} // closed at the first SIGTERM or SIGINT
 	tasks    chan func()
 	quitting bool
-	quits    int // "appbase quit called" lines written
+	quits    int // number of quitLines calls; only the first one logs
 	info     atomic.Pointer[chainInfo]
 	produced atomic.Int64  // blocks
 	ending   chan struct{} // closed when the main loop has ended
@@ -139,9 +139,9 @@ func (n *Node) run(argErr error) int {
 
 func printStdout(text string) { _, _ = os.Stdout.WriteString(text) }
 
-// signals handles SIGTERM and SIGINT (quit) and SIGHUP (reload logging.json). nodeos also quits on a SIGPIPE sent by
-// hand. They act on the main thread, so they wait while it is blocked. An external SIGSEGV or SIGABRT kills the process
-// at once: Go would exit with 2, which is nodeos' code for a dirty state.
+// signals handles SIGTERM and SIGINT (quit) and SIGHUP (reload logging.json). nodeos also quits on a manually sent
+// SIGPIPE. These signals are handled on the main thread, so they wait while it is blocked. An external SIGSEGV or
+// SIGABRT kills the process immediately, because Go would otherwise exit with 2, nodeos' code for a dirty state.
 func (n *Node) signals() {
 	fatal := make(chan os.Signal, 1)
 	signal.Notify(fatal, syscall.SIGSEGV, syscall.SIGABRT)
@@ -204,7 +204,7 @@ func (n *Node) call(f func()) bool {
 	}
 }
 
-// quit ends the main loop after the task that calls it. Main thread only.
+// quit ends the main loop after the current task. Main thread only.
 func (n *Node) quit() {
 	n.quitting = true
 	n.quitLines()
@@ -350,7 +350,7 @@ func (n *Node) cannotListen(endpoint string, err error) {
 	n.log.log(logDefault, levelError, site{"listener.hpp", 255, "create_listener"}, "none of the addresses resolved from %s can be listened to", endpoint)
 }
 
-// loop runs production and posted tasks until quit. Signals have priority, then a block that is due (B6).
+// loop runs production and posted tasks until quit. Signals take priority, followed by a block that is due (B6).
 func (n *Node) loop() {
 	for !n.quitting {
 		switch wait := n.production.untilStep(); {
@@ -367,7 +367,7 @@ func (n *Node) loop() {
 	}
 }
 
-// runWaitingTask keeps requests from starving while each failed block is followed by one that is due at once (B27).
+// runWaitingTask keeps requests from starving when blocks keep failing and the next one is always due (B27).
 func (n *Node) runWaitingTask() {
 	select {
 	case task := <-n.tasks:
@@ -376,13 +376,13 @@ func (n *Node) runWaitingTask() {
 	}
 }
 
-// runTask runs one posted task, if one comes in time.
+// runTask runs one posted task, if one arrives within wait.
 func (n *Node) runTask(wait time.Duration) {
 	select {
 	case <-n.term:
 	case <-time.After(wait):
 	case task := <-n.tasks:
-		// If the process was frozen while it waited here, a block may have become due, and that goes first (fact 30).
+		// If the process was frozen while waiting here, a block may now be due, and it takes priority (fact 30).
 		if n.production.untilStep() <= 0 && !n.interrupted() {
 			n.production.step()
 		}
@@ -392,8 +392,8 @@ func (n *Node) runTask(wait time.Duration) {
 	}
 }
 
-// shutdown ends the process as nodeos does: the block in progress is dropped, state and fork database are written, and the
-// exit code shows why.
+// shutdown stops the node as nodeos does: it drops the block in progress, writes the state and the fork database, and
+// returns an exit code that reflects the cause.
 func (n *Node) shutdown(err error, started bool) int {
 	close(n.ending)
 	if n.http != nil {
@@ -461,7 +461,7 @@ func (n *Node) closeChain(started bool) {
 	n.state = nil
 }
 
-// snapshotPath is where the snapshot of a block is, or is being made: prefix is "", ".pending-" or ".incomplete-".
+// snapshotPath returns the path of a block's snapshot. prefix is "", or ".pending-" or ".incomplete-" if unfinished.
 func (n *Node) snapshotPath(id Hash, prefix string) string {
 	return filepath.Join(n.dirs.snapshots, prefix+"snapshot-"+id.String()+".bin")
 }

@@ -279,7 +279,7 @@ func (o *options) get(name string) string {
 	return optionSpecs[name].def
 }
 
-// all returns every value of an option that may be repeated.
+// all returns every value of a repeatable option.
 func (o *options) all(name string) []string {
 	var out []string
 	for _, s := range o.settings {
@@ -290,7 +290,7 @@ func (o *options) all(name string) []string {
 	return out
 }
 
-// first is the first value of an option that may be repeated, "" for none.
+// first returns the first value of a repeatable option, or "".
 func (o *options) first(name string) string {
 	if all := o.all(name); len(all) > 0 {
 		return all[0]
@@ -345,7 +345,6 @@ func (o *options) profile() profile.Profile {
 	return p
 }
 
-// path resolves a name that is relative to a folder.
 func (o *options) path(dir, name string) string {
 	if filepath.IsAbs(name) {
 		return name
@@ -353,7 +352,7 @@ func (o *options) path(dir, name string) string {
 	return filepath.Join(dir, name)
 }
 
-// nonDefault is nodeos' "Non-default options" line, with private keys masked.
+// nonDefault returns nodeos' "Non-default options" line, with private keys masked.
 func (o *options) nonDefault() string {
 	var parts []string
 	for _, s := range o.settings {

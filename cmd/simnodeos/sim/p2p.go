@@ -39,7 +39,7 @@ type network struct {
 	closeOnce    sync.Once
 
 	mu     sync.Mutex
-	next   int              // connection ids
+	next   int              // last connection id assigned
 	conns  map[int]*peer    // open connections
 	wanted map[string]*want // peers we connect to, by address
 	order  []string
@@ -107,7 +107,7 @@ func (n *network) accept(c net.Conn) {
 	n.start(c, nil)
 }
 
-// connect adds a peer and dials it at once. It returns false if the peer is already known.
+// connect adds a peer and dials it immediately. It returns false if the peer is already known.
 func (n *network) connect(address string) bool {
 	n.mu.Lock()
 	if _, ok := n.wanted[address]; ok {
@@ -124,7 +124,7 @@ func (n *network) connect(address string) bool {
 	return true
 }
 
-// dial makes one attempt in the background.
+// dial makes one connection attempt in the background.
 func (n *network) dial(w *want) {
 	n.mu.Lock()
 	if w.conn != nil || w.busy || n.isClosed() || n.connectedLocked(w.node) {
@@ -216,7 +216,7 @@ func (n *network) peers() []*peer {
 	return out
 }
 
-// disconnect drops a peer and forgets its address. It returns false unless connect has added that address.
+// disconnect drops a peer and forgets its address. It returns false if connect never added that address.
 func (n *network) disconnect(address string) bool {
 	n.mu.Lock()
 	w, ok := n.wanted[address]

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	syncSpan       = 1000             // blocks asked for at once (sync-fetch-span)
+	syncSpan       = 1000             // blocks per request (sync-fetch-span)
 	heartbeat      = 30 * time.Second // nodeos checks every 10 s whether a peer has been silent for 20 s
 	maxKnownBlocks = 4096
 )
@@ -84,7 +84,7 @@ func (p *peer) String() string {
 	return fmt.Sprintf(`["%s" - %d %s:%s]`, name, p.id, p.host, p.port)
 }
 
-// lastHandshake is zero before the first one arrives.
+// lastHandshake returns the zero value until a handshake arrives.
 func (p *peer) lastHandshake() Handshake {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -93,7 +93,7 @@ func (p *peer) lastHandshake() Handshake {
 
 func (p *peer) ready() bool { return p.lastHandshake().NodeID != Hash{} }
 
-// markKnown notes that the peer has (or is being sent) a block. It returns false if that was already known.
+// markKnown records that the peer has (or is being sent) a block. It returns false if that was already known.
 func (p *peer) markKnown(id Hash) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -293,7 +293,6 @@ func (p *peer) sendHandshake() {
 	})
 }
 
-// sendGoAway sends the peer the reason and then closes the connection.
 func (p *peer) sendGoAway(reason error) error {
 	p.net.info(1829, "operator()", "sent a go away message: %s, closing connection %d", reason, p.id)
 	if frame, err := encodeMessage(msgGoAway, goAway{reason.Error()}); err == nil {
@@ -304,8 +303,8 @@ func (p *peer) sendGoAway(reason error) error {
 	return reason
 }
 
-// duplicate finds a second connection to the same node and returns the one to close: the one that the node with the
-// greater id opened, or the newer one. Both sides choose the same one.
+// duplicate finds a second connection to the same node and returns the one to close: the one opened by the node with
+// the greater id or, if one node opened both, the newer one. Both sides make the same choice.
 func (n *network) duplicate(p *peer) *peer {
 	n.mu.Lock()
 	defer n.mu.Unlock()

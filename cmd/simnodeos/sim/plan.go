@@ -10,10 +10,10 @@ import (
 // This file decides what production does next. It reads no clock and changes nothing.
 // "B7" and the like refer to docs/design/standin.md.
 
-// syncingAge is the age beyond which a block counts as history, and normally gets no log lines (B17, B29).
+// syncingAge is the age beyond which a block counts as historical, and is normally not logged (B17, B29).
 const syncingAge = 5 * time.Minute
 
-// position is the place of a block in the chain and in time.
+// position is a block's number and slot.
 type position struct{ num, slot uint32 }
 
 func (n *node) position() position { return position{n.num, n.block.Slot} }
@@ -33,7 +33,7 @@ type situation struct {
 	now          time.Time
 	head         position
 	irreversible position
-	limit        uint32 // of pause_at_block; 0: none
+	limit        uint32 // set by pause_at_block; 0: none
 	stale        bool   // B14
 	paused       bool
 	votes        missingVotes
@@ -43,7 +43,7 @@ type situation struct {
 	ours      bool
 	authority authority
 	hasKey    bool
-	highest   position // its highest block that the node has produced or applied (B16)
+	highest   position // its highest block produced or applied by this node (B16)
 }
 
 type plannedAction int
@@ -61,7 +61,7 @@ type plan struct {
 	action   plannedAction
 	slot     uint32
 	obstacle *obstacle // why our slot is not signed
-	wake     time.Time // when production acts again; zero if only a block or a request can give it work
+	wake     time.Time // when production next runs; zero to wait for a block or a request
 }
 
 func (p plan) signs() bool { return p.action == actionProduce || p.action == actionWait }
@@ -70,7 +70,7 @@ func (p plan) signs() bool { return p.action == actionProduce || p.action == act
 type obstacle struct {
 	level   level
 	reason  string
-	details string // what Leap leaves out (B30)
+	details string // the part of the message that Leap omits (B30)
 }
 
 // slot returns the slot that a block started now would have (B1).
@@ -110,8 +110,8 @@ func (s situation) plan() plan {
 	return p
 }
 
-// nextWake returns when a node that has nothing to sign decides again. A producer does so at every slot, because the
-// schedule and the limit can change unannounced. That also makes it start its window on time (B5).
+// nextWake returns when a node with nothing to sign should plan again. A producer replans at every slot, because the
+// schedule and the pause_at_block limit can change at any time. That also makes it start its window on time (B5).
 func (s situation) nextWake() time.Time {
 	if !s.hasProducer {
 		return time.Time{}

@@ -8,7 +8,7 @@ import (
 )
 
 // A transaction for a built-in contract is relayed to all nodes and waits in their pools. It stays there until it
-// expires, so that a fork which drops its block does not lose it. Main thread only.
+// expires, so that it is not lost if its block is forked out. Main thread only.
 
 // maxPool limits the pool, which also keeps included transactions until they expire.
 const maxPool = 4096
@@ -17,8 +17,8 @@ func duplicateRefusal(id Hash) *chainRefusal {
 	return &chainRefusal{3040008, "tx_duplicate", "Duplicate transaction", "duplicate transaction " + id.String()}
 }
 
-// pack executes the pool on top of a block. It returns the transactions for the next block and the effects after
-// them, and drops those that have expired or fail.
+// pack executes the pooled transactions on top of parent, dropping any that have expired or fail. It returns those to
+// include in the next block, and the resulting effects.
 func (c *controller) pack(parent *node, slot uint32) (packed []transaction, e effects) {
 	e = parent.effects
 	c.pool = slices.DeleteFunc(c.pool, func(t transaction) bool {
@@ -34,8 +34,8 @@ func (c *controller) pack(parent *node, slot uint32) (packed []transaction, e ef
 	return packed, e
 }
 
-// admit checks a transaction against the head and the pool. Unless it is a dry run, it then adds it to the pool and
-// sends it to all peers but the one it came from.
+// admit validates a transaction against the head and the pool. Except in a dry run, the transaction is then pooled and
+// relayed to all peers except its sender.
 func (n *Node) admit(t transaction, from *peer, dry bool) *chainRefusal {
 	c, slot := n.chain, n.production.situation().slot()
 	_, pending := c.pack(c.head, slot)

@@ -49,7 +49,7 @@ func (p *production) launch() {
 	if p.rules.hasProducer {
 		p.log.launching(len(p.node.producers))
 	}
-	// Leap mode applies only what has arrived, and the last process may have left blocks waiting.
+	// Leap mode applies only blocks listed in arrived, so add any that the previous run left unapplied.
 	c := p.node.chain
 	if best, _ := c.forks.heads(); c.leap && best.id != c.head.id {
 		c.arrived.add(best)
@@ -111,7 +111,7 @@ func (p *production) planNextSlot(prompted bool) {
 	case actionTerminate:
 		p.log.terminating(s.head.num, s.terminateAt)
 		p.node.quit()
-	case actionHold: // it counts as producing if it did before (B22)
+	case actionHold: // producing keeps its previous value (B22)
 	case actionFollow:
 		p.producing = false
 		if next.obstacle != nil {

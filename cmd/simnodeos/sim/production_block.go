@@ -13,7 +13,7 @@ const (
 	savannaScheduleVersion = 1 << 31
 )
 
-// draft is a block in progress. It keeps its slot and its parent however late it is signed (B6).
+// draft is a block in progress. It keeps its slot and parent, no matter how late it is signed (B6).
 type draft struct {
 	parent    *node
 	slot      uint32
@@ -74,7 +74,7 @@ func (p *production) assemble(d *draft) *Block {
 	return b
 }
 
-// sign blocks until the signers have answered (B9). The ledger gets every signed block, even one that fails later.
+// sign waits for the signers to respond (B9). The ledger records every signed block, even one that fails later.
 func (p *production) sign(b *Block, auth authority) (err error) {
 	digest, began := b.Digest(p.node.chain.savanna), time.Now()
 	if b.Sigs, err = p.signers.sign(auth, digest); err != nil {
@@ -93,7 +93,7 @@ func madeUpTransactions(perSecond float64) []Hash {
 		return nil
 	}
 	count := perSecond * slotDuration.Seconds() * (0.5 + rand.Float64())
-	ids := make([]Hash, max(1, int(count+rand.Float64()))) // rounding at random keeps the average
+	ids := make([]Hash, max(1, int(count+rand.Float64()))) // random rounding preserves the average
 	for i := range ids {
 		ids[i] = Hash(randomBytes(int64(len(Hash{}))))
 	}

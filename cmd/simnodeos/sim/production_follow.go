@@ -25,7 +25,7 @@ func (p *production) mustCatchUp(next plan) bool {
 	return !p.producing || !next.signs() || p.node.chain.headLacksIrreversible()
 }
 
-// headLacksIrreversible reports whether the best branch makes a block irreversible that the head is not built on.
+// headLacksIrreversible reports whether the best branch's irreversible block is missing from the head's branch.
 func (c *controller) headLacksIrreversible() bool {
 	best, _ := c.forks.heads()
 	return c.forks.ancestor(c.head, best.lib) != c.forks.ancestor(best, best.lib)
@@ -40,7 +40,7 @@ func (p *production) catchUp() bool {
 	}
 	blocks := c.arrived.take()
 	for _, n := range blocks {
-		// A block that has waited may be on a branch that has been dropped since.
+		// The block's branch may have been dropped while it was waiting.
 		if c.forks.find(n.id) != nil && better(n, c.head) {
 			p.moveHead(n)
 		}
