@@ -80,7 +80,6 @@ func listClusters(m machine) ([]*clusterRow, error) {
 	return rows, nil
 }
 
-// ask queries the cluster and fills in the row.
 func (r *clusterRow) ask(ctx context.Context, m machine) {
 	var o wire.Overview
 	cl, err := r.profile.Connect(client.Config{}, strings.NewReader(""), m.now)
@@ -121,7 +120,6 @@ func printClusters(w *term.Printer, rows []*clusterRow) {
 	w.Table([]string{"select with", "cluster", "state", "holder", "problem"}, table)
 }
 
-// holderOrRelays returns the holder, or the serving relays.
 func (r clusterRow) holderOrRelays() string {
 	if len(r.Serving) > 0 {
 		return "serving: " + strings.Join(r.Serving, ",")

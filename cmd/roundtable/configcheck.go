@@ -103,7 +103,7 @@ func checkOwnConfig(ctx context.Context, c *config.Config) error {
 	}
 }
 
-// memberOfHome returns the member ID from a home's certificate or, without TLS, its running manager; "" if unknown.
+// memberOfHome gets a home's member ID from its certificate or, without TLS, from its running manager; "" if unknown.
 func memberOfHome(ctx context.Context, c *config.Config) string {
 	if c.Plain() {
 		o, _ := localOverview(ctx, c.Manager.Home)
@@ -116,7 +116,7 @@ func memberOfHome(ctx context.Context, c *config.Config) string {
 	return ""
 }
 
-// checkLastResortKey checks the last-resort key. Without it, a manager starts but cannot send unregprod.
+// checkLastResortKey checks the last-resort key. A manager starts without that key, but cannot send unregprod.
 func checkLastResortKey(c *config.Config) error {
 	if c.LastResort.MissedRounds == 0 {
 		return nil

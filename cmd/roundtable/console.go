@@ -20,7 +20,7 @@ import (
 	"roundtable/internal/lib/textlimit"
 )
 
-// console is a command's input and output, as set by --output, --color and --yes.
+// console holds a command's input and output, as configured by --output, --color and --yes.
 type console struct {
 	machine
 	format   string // table, json or yaml
@@ -50,7 +50,7 @@ func newConsole(cmd *cobra.Command) (*console, error) {
 		return p
 	}
 	con.out, con.err = newPrinter(con.stdout), newPrinter(con.stderr)
-	con.yes, _ = cmd.Flags().GetBool("yes") // false without the flag
+	con.yes, _ = cmd.Flags().GetBool("yes") // false if the command has no such flag
 	return con, nil
 }
 
@@ -130,7 +130,6 @@ func loadConfig(home string) (*config.Config, error) {
 	return config.Load(filepath.Join(home, "config.toml"), os.Environ(), nil)
 }
 
-// human reports whether the output format is human-readable.
 func (con *console) human() bool { return con.format == "table" }
 
 // show calls render for human-readable output. Otherwise it stores raw as the command's result, which is printed as
@@ -148,14 +147,14 @@ func (con *console) show(raw []byte, render func(w *term.Printer)) error {
 	return nil
 }
 
-// flush prints the result now, for a command that keeps running while the result is used.
+// flush prints the result immediately, for a command that keeps running after it has one.
 func (con *console) flush() error {
 	err := con.result.finish(con.out, con.format, nil)
 	con.result.printed = true
 	return err
 }
 
-// showValue encodes v and passes it to show.
+// showValue is like show, but first encodes v as JSON.
 func (con *console) showValue(v any, render func(*term.Printer)) error {
 	raw, err := json.Marshal(v)
 	if err != nil {

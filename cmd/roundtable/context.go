@@ -23,7 +23,7 @@ type contextView struct {
 	Name    string `json:"name"`
 	Current bool   `json:"current"`
 	target.Profile
-	Token string `json:"token,omitempty"` // where it is stored
+	Token string `json:"token,omitempty"` // where the token is stored
 }
 
 func describeContext(c *target.Contexts, name string) contextView {
@@ -148,7 +148,6 @@ func contextRemoveCommand() *cobra.Command {
 	})
 }
 
-// changeContexts applies edit to the contexts file and prints the result.
 func changeContexts(con *console, name, what string, edit func(*target.Contexts) error) error {
 	all, err := target.LoadContexts(con.environ)
 	if err != nil {
@@ -212,7 +211,7 @@ commands still work when that server is down.`,
 	return cmd
 }
 
-// otherServers discovers the other members' URLs if the profile has a single server and that server responds quickly.
+// otherServers discovers the other members' URLs if the client has a single remote server that responds quickly.
 func otherServers(ctx context.Context, cl *client.Client) (more []string) {
 	if servers := cl.Servers(); len(servers) != 1 || servers[0].Local() {
 		return nil

@@ -28,10 +28,11 @@ import (
 	"roundtable/web"
 )
 
-// dashboardAddress is tried first, so that an SSH tunnel to it keeps working. No manager listens there by default.
+// dashboardAddress is tried first, so that an SSH tunnel keeps working across restarts. No manager listens there by
+// default.
 const dashboardAddress = "127.0.0.1:9085"
 
-// readTimeout limits how long the dashboard and watch servers read a request.
+// readTimeout is the HTTP read timeout of the dashboard and watch servers.
 const readTimeout = 4 * time.Second
 
 func dashboardCommand() *cobra.Command {
@@ -95,7 +96,6 @@ func serveDashboard(ctx context.Context, m machine, servers ...string) (address 
 	return d.address(l), nil
 }
 
-// listenDashboard listens on a loopback address.
 func listenDashboard(ctx context.Context, address string) (net.Listener, error) {
 	wanted := cmp.Or(address, dashboardAddress)
 	host, _, err := net.SplitHostPort(wanted)
@@ -179,7 +179,6 @@ func writeError(w http.ResponseWriter, status int, e wire.Error) {
 	_ = json.NewEncoder(w).Encode(wire.ErrorBody{Error: &e}) // the browser may have disconnected
 }
 
-// serve runs until ctx is done.
 func (d *dashboard) serve(ctx context.Context, l net.Listener) error {
 	srv := &http.Server{Handler: d.handler(), ReadTimeout: readTimeout, IdleTimeout: time.Minute,
 		BaseContext: func(net.Listener) context.Context { return ctx }}
@@ -245,8 +244,8 @@ func (d *dashboard) send(r *http.Request, body any) (*client.Response, error) {
 	return resp, err
 }
 
-// betterOverview returns the first overview from another member that has a leader, and prefers that member from then
-// on. It returns nil if there is none.
+// betterOverview asks the other members and returns the first overview that names a leader, or nil. The client prefers
+// that member from then on.
 func (d *dashboard) betterOverview(ctx context.Context, except client.Server) *client.Response {
 	ctx, cancel := context.WithTimeout(ctx, 600*time.Millisecond)
 	defer cancel()

@@ -115,8 +115,8 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 	return nil
 }
 
-// keyFilesIn returns the non-empty key files in a home, going by their default names. With keosd, or on a relay, the
-// home has no producer key.
+// keyFilesIn finds the non-empty key files in a home by their default names. With keosd, or on a relay, the home has no
+// producer key.
 func keyFilesIn(home string) (found []string) {
 	for _, pattern := range []string{"keys", "keys.retained-*", finalizerkey.File, "*.key", "tls/*.key", "tls/key.pem"} {
 		names, _ := fs.Glob(os.DirFS(home), pattern) // the patterns are valid

@@ -8,8 +8,8 @@ import (
 	"roundtable/attach"
 )
 
-// checkOldProgram checks the nodeos binary that detach restores. Resuming an interrupted run skips the check, because
-// production may be down.
+// checkOldProgram checks the nodeos binary that detach restores. The check is skipped when resuming an interrupted run,
+// because production may be down.
 func checkOldProgram(ctx context.Context, steps *attach.Steps, r attach.Record, o detachOptions) (err error) {
 	const unchecked = "not checked: the version of the old nodeos, because "
 	switch {
@@ -23,7 +23,7 @@ func checkOldProgram(ctx context.Context, steps *attach.Steps, r attach.Record, 
 	case r.Program == "" && r.Owner.Container != "":
 		steps.Say(unchecked + "the release that attached the container did not record it")
 		return nil
-	case r.Program == "": // earlier releases wrote it only into config.toml
+	case r.Program == "": // earlier releases recorded the path only in config.toml
 		c, err := loadConfig(r.Home)
 		if c == nil {
 			steps.Say(unchecked+"config.toml cannot be read: %v", err)
@@ -33,7 +33,7 @@ func checkOldProgram(ctx context.Context, steps *attach.Steps, r attach.Record, 
 		steps.Say("the old node is assumed to start %s; if it starts another nodeos, add --nodeos PATH", r.Program)
 	}
 	err = steps.CheckOldProgram(ctx, &r)
-	if problem, ok := errors.AsType[*attach.Problem](err); ok && o.keep { // the old node is not started yet
+	if problem, ok := errors.AsType[*attach.Problem](err); ok && o.keep { // the old node will stay stopped for now
 		steps.Say("warning, for when you start the old node: %s", problem.Text)
 		return nil
 	} else if ok {

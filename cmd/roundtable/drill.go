@@ -133,7 +133,7 @@ the drill.
 	return c
 }
 
-// drillVerdict returns the last line of a drill. err is the error that ended it early, if any.
+// drillVerdict returns a drill's last line of output. err is the error that ended the drill early, if any.
 func drillVerdict(reports []drill.Report, err error) string {
 	var failed, notJudged []string
 	excuses := 0
@@ -160,7 +160,7 @@ func drillVerdict(reports []drill.Report, err error) string {
 	return "PASSED: no slot was signed twice, and no run exceeded its limit of missed slots"
 }
 
-// drillError returns the error that the drill exits with. err is the error that ended it early, if any.
+// drillError returns the error that the drill exits with. err is as in drillVerdict.
 func drillError(reports []drill.Report, err error) error {
 	switch {
 	case slices.ContainsFunc(reports, drillFailed):
@@ -173,7 +173,7 @@ func drillError(reports []drill.Report, err error) error {
 
 func drillFailed(r drill.Report) bool { return !r.OK() || len(r.Broken()) > 0 }
 
-// markNotJudged gives excuse.ErrNotJudged its exit code, and returns other errors unchanged.
+// markNotJudged attaches an exit code to excuse.ErrNotJudged, and returns other errors unchanged.
 func markNotJudged(err error) error {
 	if !errors.Is(err, excuse.ErrNotJudged) {
 		return err
@@ -181,7 +181,6 @@ func markNotJudged(err error) error {
 	return exit.New(exit.NotJudged, err.Error(), "run it again on an idle machine")
 }
 
-// checkDrill validates the flags before anything is started.
 func checkDrill(names []string, p drill.Plan) error {
 	for _, name := range names {
 		if !slices.Contains(drill.Scenarios(), name) {

@@ -11,7 +11,7 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// loadServiceEnvironment loads the environment of a home's service into this process, so that it sees the same
+// loadServiceEnvironment loads the environment of a home's service into this process, so that both use the same
 // configuration, credentials and proxy. When running as root, call it before switching to the home's owner.
 func (m machine) loadServiceEnvironment(home string) doctor.Environment {
 	home, err := filepath.Abs(home)

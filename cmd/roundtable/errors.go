@@ -67,7 +67,7 @@ func refusalHint(e *client.Error, uncertain bool) string {
 		return quorum
 	case e.Code == wire.CodeNoLeader:
 		return "nothing was changed: " + quorum
-	case uncertain && e.Code != wire.CodeUnknownOutcome: // that server's hint ignores the earlier attempt
+	case uncertain && e.Code != wire.CodeUnknownOutcome: // this server's hint does not account for an earlier attempt
 		if remedy := strings.TrimPrefix(e.Hint, "nothing was changed; "); remedy != "" {
 			return mayHaveAppliedHint + "; otherwise: " + remedy
 		}
@@ -108,8 +108,8 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error 
 	return exit.New(exit.Unreachable, e.Error(), hint)
 }
 
-// explainUnconfirmed returns the error for a change whose context was done before a response arrived; check is the
-// command that shows whether it happened. It returns other errors unchanged.
+// explainUnconfirmed converts the error of a change that timed out or was canceled before a response arrived. check is
+// the command that shows whether the change took effect. Other errors are returned unchanged.
 func explainUnconfirmed(err error, check string) error {
 	if !errors.As(err, new(*client.UnreachableError)) &&
 		(errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)) {
