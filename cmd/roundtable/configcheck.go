@@ -37,7 +37,7 @@ type configProblem struct {
 func configCheckCommand() *cobra.Command {
 	return atHomeAsRoot(&cobra.Command{
 		Use: "check [FILE]", Short: "Validate a config.toml and the files it names", Args: cobra.MaximumNArgs(1),
-		Long: `Reads the home's config.toml, or FILE, as a starting manager would, and lists every problem. It
+		Long: `Reads the home's config.toml, or FILE, as a manager does at startup, and lists every problem. It
 needs no running manager and changes nothing. ROUNDTABLE_SECTION_KEY variables apply, including
 those in the service's environment file. The exit code is 0 for a valid file and 1 otherwise.
 Warnings do not change it; the JSON output lists them under "warnings", and the checks that

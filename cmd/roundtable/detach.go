@@ -50,9 +50,9 @@ deleted. The command is safe to rerun if interrupted.`,
 	f.BoolVar(&o.noSigner, "confirm-no-signer", false,
 		"confirm that the cluster has yielded or is stopped, if this host cannot reach it")
 	f.BoolVar(&o.allowOneStart, "allow-one-start-options", false,
-		"start the old node even if an option meant for one start, such as --delete-all-blocks, may apply again")
+		"start the old node even if an option meant for a single start, such as --delete-all-blocks, may apply again")
 	f.StringVar(&o.nodeos, "nodeos", "",
-		"the `PATH` of the nodeos that the old node starts, if you have changed that since attach")
+		"the `PATH` of the nodeos that the old node starts, if it has changed since attach")
 	return c
 }
 
@@ -107,7 +107,7 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 	}
 	con.out.Line("The old node is running again, with its old configuration. The manager's home is kept: %s", to)
 	if files := keyFilesIn(to); len(files) > 0 {
-		con.printf("That folder still has secret keys, in: %s", strings.Join(files, ", "))
+		con.printf("That folder still contains secret keys, in: %s", strings.Join(files, ", "))
 	}
 	if r.Relay {
 		con.printf("If your proxy uses a public API that you added, or checks /v1/health, point it back at nodeos.")

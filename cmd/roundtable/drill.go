@@ -225,7 +225,7 @@ func clusterFlags(c *cobra.Command, o *drill.Options) {
 	f.IntVar(&o.Managers, "managers", 3, "number of managers")
 	f.IntVar(&o.Witnesses, "witnesses", 0, "number of additional members that vote but have no node")
 	f.StringVar(&o.Profile, "profile", "",
-		"imitate a main-net node, with a second for each minute: `NAME` is mainnet or bad-day")
+		"imitate a mainnet node, with each minute scaled to a second: `NAME` is mainnet or bad-day")
 	f.BoolVar(&o.FullBlocks, "full-blocks", false, "fill every block, so that the nodes sign ahead of the clock")
 	f.IntVar(&o.Producers, "producers", 1,
 		"number of producers; the cluster runs one of them, and an extra node runs the rest")

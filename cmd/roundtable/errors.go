@@ -101,7 +101,7 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error 
 	case errors.Is(e, http.ErrSchemeMismatch):
 		hint = "that port does not use TLS: is it http:// (a sandbox), or another program's port?"
 	case errors.Is(e, fs.ErrPermission):
-		hint = "the socket is for the user that runs the manager: run this as that user, or name a --server and give a token"
+		hint = "only the manager's user may use the socket: run this as that user, or name a --server and give a token"
 	case errors.Is(e, syscall.ENOENT):
 		hint = "no manager is running with that home; name any member with --server URL, or a context"
 	}
