@@ -14,7 +14,7 @@ func (m *Manager) usesAnswers(s *fsm.State) bool {
 	return leaseanswer.InUse(s) && !s.FixedLease() && capability.Has[capability.AnswerKeeper](m.cluster)
 }
 
-// withAnswer returns a state whose lease has the extensions that are committed, but not yet applied here.
+// withAnswer returns a state whose lease includes the extensions that are committed but not yet applied here.
 func (m *Manager) withAnswer(s *fsm.State) *fsm.State {
 	cluster, ok := m.cluster.(capability.AnswerKeeper)
 	if !ok || !m.Holds(s.Lease) {
@@ -38,7 +38,7 @@ func (m *Manager) answerChanged() (changed <-chan struct{}) {
 	return changed
 }
 
-// maxLogLag is how long a holder may rely on answers alone. During that time it sees no commands, such as a handoff
+// maxLogLag is how long a holder may rely on the leader's answers alone. Meanwhile it misses commands such as a handoff
 // [L19].
 const maxLogLag = 4 * time.Second
 
@@ -48,7 +48,7 @@ type logLag struct {
 	since   time.Time
 }
 
-// observe returns how long the oldest watched extension has been known, but not applied.
+// observe returns how long the oldest tracked extension has been known but not applied.
 func (g *logLag) observe(applied, known fsm.Lease, now time.Time) time.Duration {
 	if applied.Last >= g.awaited || applied.Epoch != known.Epoch {
 		g.awaited, g.since = known.Last, now

@@ -13,9 +13,9 @@ import (
 // split permanently. The state has our last final block (lease_final_block.go). This file covers the few blocks that no
 // entry could record, because they were signed after the last extension, or before the first lease [L17].
 
-// unrecordedBlocksReason returns why a node with this head must not produce yet, or "". A lease that was never released
-// may have been used up to its last slot. Only the holder's node, or that of a member that outlived the lease, can show
-// how far it was used.
+// unrecordedBlocksReason returns why a node with this head must not produce yet, or "". If a lease was never released,
+// its holder may have signed every slot in it. Only the holder's node, or the node of a member that outlived the lease,
+// can show how many were signed.
 func unrecordedBlocksReason(s *fsm.State, peers map[string]health.Peer, head chain.Slot) string {
 	l := s.Lease
 	if !l.Open() || head >= l.Last || !chain.Gapless(s.Round.Schedule, s.Cluster.Ours) {
@@ -47,7 +47,7 @@ func keepsFailing(m fsm.Member, p health.Peer) bool {
 
 func cannotStart(p health.Peer) bool { return p.Report.Node == "failed" || p.Report.Node == "backoff" }
 
-// hasHead reports whether a member's node is known to be running, with a head that is not on a lost fork.
+// hasHead reports whether a member's node is known to be running, with a head that is not on an abandoned fork.
 func hasHead(p health.Peer) bool {
 	return p.Alive && p.Report.Node == "running" && p.Report.Head.Num > 0 && !p.Report.Forked
 }

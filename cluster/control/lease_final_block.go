@@ -12,17 +12,17 @@ import (
 	"roundtable/fsm"
 )
 
-// A node that produces without one of our final blocks splits the chain permanently. So the holder records our last
-// final block with its extensions and its release, and only an operator can give the lease to a node that is missing it
-// [L17].
+// A node that produces while missing one of our final blocks splits the chain permanently. So the holder records our
+// last final block when it extends or releases the lease, and only an operator can give the lease to a node without
+// that block [L17].
 
 // supportsFinalBlock reports whether every member understands entries with a final block.
 func supportsFinalBlock(s *fsm.State) bool {
 	return s.EntryVersion() >= fsm.Needs(fsm.Grant{Rollback: true})
 }
 
-// finalSlot returns the slot that a node's head must have reached. Without a recorded block, as before an upgrade is
-// finalized, that is the start of our newest irreversible window.
+// finalSlot returns the slot that a node's head must have reached. If no final block is recorded, for example before an
+// upgrade is finalized, it uses the start of our newest irreversible window.
 func finalSlot(s *fsm.State) chain.Slot {
 	if s.Final.Num != 0 {
 		return s.Final.Slot
@@ -58,8 +58,8 @@ func behindStateReason(s *fsm.State, id string, r health.Report, now chain.Slot)
 }
 
 // missingBlocks returns the maximum number of blocks between a head and the last one that we signed. Counting slots
-// alone would include a production halt. The first block after a halt may never reach the chain, and only a holder
-// could produce another.
+// would mistake a production halt for missing blocks. The first block after a halt may never reach the chain, and only
+// a holder could produce another.
 func missingBlocks(s *fsm.State, head chain.Block) int64 {
 	last, b := int64(lastSignedSlot(s)), s.LastBlock
 	slots := last - int64(head.Slot)
@@ -75,8 +75,8 @@ func missingBlocks(s *fsm.State, head chain.Block) int64 {
 	return min(slots, max(int64(b.Num)-int64(head.Num), 0)+last-int64(b.Slot))
 }
 
-// countedSince returns the maximum number of blocks in our signed windows after a slot. That is the chain's growth only
-// if nobody else produces, and the stored windows reach back to the slot.
+// countedSince returns the maximum number of blocks in our signed windows after a slot. This equals the chain's growth
+// only if nobody else produces and the stored windows reach back to the slot.
 func countedSince(s *fsm.State, slot chain.Slot) (blocks int64, known bool) {
 	r := s.Round
 	shared := slices.ContainsFunc(r.Schedule, func(producer string) bool { return !s.Cluster.Ours(producer) })
@@ -95,7 +95,7 @@ func forkedReason(s *fsm.State) string {
 	return fmt.Sprintf("its node is on a fork without our final block %d", s.Final.Num)
 }
 
-// bestChain holds the newest blocks of the local node's chain. Unlike recentBlocks, it drops those of a fork that lost.
+// bestChain holds the newest blocks of the local node's chain. Unlike recentBlocks, it drops blocks on abandoned forks.
 // Safe for concurrent use.
 type bestChain struct {
 	mu     sync.Mutex
@@ -155,7 +155,7 @@ func (m *Manager) forked(s *fsm.State, n NodeView) bool {
 		return false
 	case n.Head.Num < final.Num:
 		noRoom := n.Head.Slot+chain.Slot(final.Num-n.Head.Num) > final.Slot // too few slots for the blocks in between
-		// A peer can forge nodeos' line, so it only explains why a node is far behind.
+		// A peer can forge the notice in nodeos' log, so it counts only if the node is also far behind.
 		return noRoom || n.Head.Slot+chain.WindowSlots < final.Slot && m.now().Sub(n.ForkedAt) < forkNoticeTTL
 	}
 	if b, known := m.best.newest(n.Head, numbered(final.Num)); known {
@@ -176,7 +176,7 @@ type forkCheck struct {
 	differs bool
 }
 
-// forkController asks the node for our last final block if that is older than the blocks in memory.
+// forkController asks the node for our last final block if it is older than the blocks in memory.
 type forkController struct{ *Manager }
 
 func (*forkController) Name() string { return "fork" }

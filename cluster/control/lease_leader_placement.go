@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/lib/backoff"
 )
 
-// If one member is both leader and holder, its death needs an election and then a grant, and costs 3 or 4 slots. So a
+// Losing a member that is both leader and holder requires an election and then a grant, which costs 3 or 4 slots. So a
 // leader that holds the lease transfers the leadership [L14].
 
 const (
@@ -23,8 +23,8 @@ const (
 )
 
 // planLeaderPlacement decides whether a leader that holds the lease transfers the leadership. to is "" if any voter
-// will do, in which case the nearest is chosen. It remains the leader unless the other voters form a majority, since
-// its death would stop the cluster anyway.
+// will do, in which case the nearest is chosen. The leader stays unless the other voters form a majority, since losing
+// it would stop the cluster anyway.
 func planLeaderPlacement(s *fsm.State, peers map[string]health.Peer, self string, now time.Time) (to string, ok bool) {
 	if handoff, _ := handoffInProgress(s); handoff || s.FixedLease() {
 		return "", false

@@ -9,8 +9,8 @@ import (
 )
 
 // A leader that receives no reports finds no other member fit, so it can neither replace a holder nor plan an
-// operation. If gossip is blocked everywhere, the next leader is no better. So each one keeps leading for a while: long
-// enough to take a vacant lease itself, and much longer while production runs.
+// operation. If gossip is blocked everywhere, the next leader is no better. So each leader waits before stepping down:
+// long enough to take a vacant lease itself, and much longer while production runs.
 const (
 	noGossipTenureVacant = (firstReportWaitSlots + graceSlots) * slotTime
 	noGossipTenure       = 20 * time.Second

@@ -37,9 +37,9 @@ func lostSlots(w fsm.Window, l fsm.Lease) (n int) {
 	return n
 }
 
-// withoutForkLosses returns a window without the losses that another holder would have had too. A window's first blocks
-// are lost when the producer before us is late, and the later ones show that our blocks get through. Its last blocks
-// are lost when the next producer is late to receive them, which is not the holder's fault if the holder was on time.
+// withoutForkLosses returns a window without the losses that any holder would have had. The first blocks are lost when
+// the preceding producer is late; the later ones show that our blocks get through. The last blocks are lost when the
+// next producer receives them late, which is not the holder's fault if it sent them on time.
 func withoutForkLosses(w fsm.Window, punctual bool) fsm.Window {
 	first, last := slotloss.AtEdges(w.Slots)
 	if !punctual {
@@ -49,8 +49,7 @@ func withoutForkLosses(w fsm.Window, punctual bool) fsm.Window {
 	return w
 }
 
-// damagedWindows returns our windows since the last round without a missed slot, newest first. This file calls them
-// damaged.
+// damagedWindows returns our windows since the last round without a missed slot, newest first.
 func damagedWindows(s *fsm.State) (list []fsm.Window) {
 	whole := map[string]bool{} // by producer
 	for _, w := range slices.Backward(s.Round.Windows) {
@@ -72,8 +71,8 @@ func recentLosses(s *fsm.State) map[string]int {
 	return lost
 }
 
-// faultIsShared reports whether more leases have lost slots than there are members. With fewer, the others' losses may
-// come from separate, temporary faults.
+// faultIsShared reports whether the leases that lost slots outnumber the members. Fewer such leases may be explained by
+// separate, temporary faults.
 func faultIsShared(s *fsm.State) bool {
 	damaged, losers := damagedWindows(s), map[uint64]bool{} // by epoch
 	for _, l := range append(slices.Clip(s.Past), s.Lease) {
@@ -84,9 +83,9 @@ func faultIsShared(s *fsm.State) bool {
 	return len(losers) > len(s.Members)
 }
 
-// planStepDown returns why the holder should release the lease between two windows, or "". It adds up the holder's own
-// losses since the last window without a miss; see delivery for punctual. If the fault is shared, the lease moves only
-// to a member whose worst loss is smaller than the holder's, so it soon stops moving.
+// planStepDown returns why the holder should release the lease between two windows, or "". It sums the holder's losses
+// since the last window without a miss; see delivery.punctual. If the fault is shared, the lease moves only to a member
+// whose worst loss is smaller than the holder's, so it soon settles.
 func planStepDown(s *fsm.State, successors []string, now chain.Slot, punctual []chain.Slot) string {
 	if handoff, _ := handoffInProgress(s); handoff || ourSlotWithin(s, now, resumeLeadSlots) ||
 		now < s.Lease.First+countDelaySlots {
@@ -112,8 +111,8 @@ func planStepDown(s *fsm.State, successors []string, now chain.Slot, punctual []
 }
 
 // mayStayOnOwnFork reports whether a holder whose node is behind may keep the lease for now. Before instant finality, a
-// node whose blocks were lost stays on them until the chain is longer. If that happened to every successor too, a move
-// would only repeat it.
+// node whose blocks were dropped stays on its own fork until the main chain is longer. If every successor has lost
+// blocks too, moving the lease would not help.
 func mayStayOnOwnFork(s *fsm.State, successors []string, head, now chain.Slot) bool {
 	if !ours(s, head) || ourSlotWithin(s, now, 2*resumeLeadSlots) {
 		return false
@@ -130,7 +129,7 @@ func mayStayOnOwnFork(s *fsm.State, successors []string, head, now chain.Slot) b
 type delivery struct {
 	followers []string    // the members whose nodes were following the chain when the window began
 	sent      []sentBlock // in the current window, oldest first
-	// punctual holds the first slots of the windows whose last block was on another node when the next producer began.
+	// punctual lists, by first slot, the windows whose last block reached another node before the next producer began.
 	punctual []chain.Slot
 }
 
@@ -158,7 +157,7 @@ func (d *delivery) observe(s *fsm.State, peers map[string]health.Peer, head chai
 	}
 }
 
-// notePunctual looks for the last block of our window in the reports that the others sent at that block's time.
+// notePunctual marks our window as punctual if another member reported its last block on time.
 func (d *delivery) notePunctual(s *fsm.State, peers map[string]health.Peer) {
 	for id, p := range peers {
 		head := p.Report.Head.Slot

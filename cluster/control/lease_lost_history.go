@@ -19,7 +19,7 @@ func lostLeaseReason(s *fsm.State, peers map[string]health.Peer, now chain.Slot)
 		return "waiting for a lease from the lost history to expire at " + chain.Clock(s.LostLeaseEnd.UnixMilli())
 	}
 	for _, id := range s.MemberIDs() {
-		// A later report may be on its way, and an impossible one must not stop production forever.
+		// A later report may be on its way. Implausible slots are ignored, so they cannot stop production forever.
 		if last := unloggedSlot(s, peers[id].Report); last != 0 && now <= last+fsm.MaxLease && last <= now+2*fsm.MaxLease {
 			return fmt.Sprintf("member %s is signing under a lease that is not in this log: "+
 				"were hosts restored from VM snapshots?", id)
@@ -49,7 +49,7 @@ func silentSigner(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (i
 		switch m, r := s.Members[other], peers[other].Report; {
 		case r.Incarnation == m.Incarnation && outlivedLease(m, s.Lease):
 			return "", 0
-		case r.Incarnation == m.Incarnation && chain.SlotAt(m.Started) <= now+1: // or its clock was wrong
+		case r.Incarnation == m.Incarnation && chain.SlotAt(m.Started) <= now+1: // a later start means a wrong clock
 			until = max(until, chain.SlotAt(m.Started)+fsm.MaxLease)
 		case r.Incarnation == "" && m.MaySign() && s.Lease.Epoch > 0:
 			id = other

@@ -14,21 +14,20 @@ import (
 )
 
 // The account may also produce outside this cluster: on the node that the cluster replaces, or on one that was started
-// while all members were down. Each member reports the newest block by our producers on its chain that no lease covers.
-// The leader grants no lease until a whole round has passed without such a block, or an operator confirms that the
-// other node is stopped (TakeOver).
+// while all members were down. Each member reports the newest block on its chain that our producers signed outside any
+// lease. The leader grants no lease until a whole round has passed without such a block, or an operator confirms that
+// the other node is stopped (TakeOver).
 
 const (
 	// defaultRoundSlots is the assumed round length if the schedule is unknown.
 	defaultRoundSlots = 21 * chain.WindowSlots
-	// idleSlots is how long the lease must have been free before a candidate has to know the chain's last round. Nobody
-	// starts an old node during a normal failover.
+	// idleSlots is how long the lease may be free before a candidate must check the chain's last round. Nobody starts
+	// an old node during a normal failover.
 	idleSlots = 2 * chain.WindowSlots
 	// peerConnectSlots is how long a node may take to connect to its peers after the manager starts.
 	peerConnectSlots = 40
 )
 
-// roundSlots returns the length of a round.
 func roundSlots(schedule []string) chain.Slot {
 	if len(schedule) == 0 {
 		return defaultRoundSlots
@@ -113,8 +112,8 @@ func SignedElsewhere(s *fsm.State, peers map[string]health.Peer, now chain.Slot)
 	return foreignBlock(s, peers, now)
 }
 
-// foreignBlock returns the newest reported block by our producers that no node of this cluster can have signed. A
-// lagging member may report a block whose lease it has not applied; s has that lease.
+// foreignBlock returns the newest reported block by our producers that no node of this cluster can have signed. It
+// checks reports against s, since a lagging member may not have applied the lease that covers a block.
 func foreignBlock(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (newest health.Foreign, ok bool) {
 	for _, id := range s.MemberIDs() {
 		r := peers[id].Report
@@ -147,7 +146,7 @@ func grantedAfter(s *fsm.State, slot chain.Slot) bool {
 // pausing nodeos does not stop the block in progress.
 const nextBlockSlots = 2
 
-// takeOverTimeout is the longest such wait.
+// takeOverTimeout bounds that wait.
 const takeOverTimeout = 5 * time.Second
 
 // TakeOver grants the lease even though the account recently produced elsewhere, because an operator confirms that the

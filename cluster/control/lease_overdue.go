@@ -6,11 +6,11 @@ import (
 	"roundtable/fsm"
 )
 
-// The missing extension is the failure detector [L13].
+// The leader detects a failed holder by its missing extension [L13].
 
 const (
-	// grantDelay is how long after the time of its last slot the leader replaces a holder. nodeos builds the next slot
-	// if it is resumed before that slot's time, which leaves 250 ms for the commit and the resume.
+	// grantDelay is how long after a lease's last slot the leader replaces the holder. nodeos builds the next slot if
+	// it is resumed before that slot's time, which leaves 250 ms for the commit and the resume.
 	grantDelay = 250 * time.Millisecond
 	// grantSlots is the length of a new lease, whose holder needs time for a first extension.
 	grantSlots = 2
@@ -24,29 +24,28 @@ func newLeaseSlots(s *fsm.State) uint64 {
 	return min(grantSlots, s.Cluster.Slots)
 }
 
-// holderTime returns the earliest of the leader's time, the median and the holder's time. So clock offsets can only
-// delay a grant. This matters because they are wrong for a while after the round-trip time changes.
+// holderTime returns the earliest of the leader's, the median and the holder's time, so clock offsets can only delay a
+// grant. This matters because offsets are inaccurate for a while after the round-trip time changes.
 func holderTime(in leaseInput) time.Time {
 	behind := max(0, in.ahead, in.ahead-in.offsets[in.state.Lease.Holder])
 	return in.at.Add(-min(behind, maxOffset))
 }
 
 // overdue reports whether it is time to replace a holder that has not extended. changed is when the leader last saw the
-// lease change. It matters because after a log stall, the response to one late extension is soon followed by the next
-// extension.
+// lease change. A recent change postpones the replacement, because after a log stall the holder sends its next
+// extension as soon as the late one is answered.
 func overdue(in leaseInput, changed time.Time) bool {
 	return holderTime(in).Sub(timeOf(in.state.Lease.Last)) >= grantDelay && in.at.Sub(changed) >= grantDelay
 }
 
-// leaderLogIsSlow reports whether an extension is stuck in the leader's own log. A grant would only lengthen that
-// queue.
+// leaderLogIsSlow reports whether an extension is stuck in the leader's own log. A grant would only queue behind it.
 func leaderLogIsSlow(in leaseInput, e *fsm.Extend) bool {
 	l := in.state.Lease
 	return e != nil && e.Epoch == l.Epoch && e.Last > l.Last && e.Last <= l.Last+fsm.MaxLease &&
 		in.now <= e.Last+extensionWaitSlots
 }
 
-// untilOverdue returns the time until the next moment at which a holder may become overdue.
+// untilOverdue returns the time until a holder may next become overdue.
 func untilOverdue(in leaseInput) time.Duration {
 	return untilNextSlot(holderTime(in).Add(-grantDelay))
 }

@@ -24,8 +24,8 @@ func RecoveredFrom(s *fsm.State) chain.Slot {
 	return s.Lease.Last + resumeSlots + roundSlots(s.Round.Schedule) + countDelaySlots
 }
 
-// Fence explains why the lease cannot be granted, and what to do, if the cause is the fence or blocks that only an
-// absent node may have. Otherwise it returns "".
+// Fence explains why the lease cannot be granted, and what to do, if the cause is the recovery fence or an absent node
+// that may have newer blocks. Otherwise it returns "".
 func Fence(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	if wait := survivorWaitReason(s, now); wait != "" {
 		return wait
@@ -57,11 +57,11 @@ func supersededReason(s *fsm.State, peers map[string]health.Peer, now chain.Slot
 		"start %[1]s, or make sure that nobody ran it there, then: roundtable takeover", strings.Join(missing, ", "))
 }
 
-// possibleSurvivors returns the members that may have been recovered long enough ago to be signing by now. A recovery
-// needs a moment in which all other members are off, so one manager that has been running throughout rules it out.
+// possibleSurvivors returns the members on which a recovery may have been run long enough ago for them to be signing. A
+// recovery requires all other members to be off, so any manager that ran throughout rules it out.
 //
 // A recovery is unlikely if the managers were back within resumeSlots, or if the member never signs. Taking turns is
-// then enough, provided that the member's version does so too.
+// then enough, provided that the member's version supports it.
 func possibleSurvivors(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (unlikely, likely []string) {
 	var silent []fsm.Member
 	runningSince := now
@@ -122,8 +122,8 @@ func (m *Manager) fenceView(s *fsm.State, n NodeView) fence.Chain {
 }
 
 // oldGroupResumed reports whether the account has signed elsewhere between a recovery and the first lease after it. The
-// leader then yields, so that only a takeover lets this cluster sign. The old group resumes by itself after a pause,
-// and a round without its blocks does not show that it is gone.
+// leader then yields, so that only a takeover lets this cluster sign. A round without the old group's blocks does not
+// prove that it is gone, since it resumes automatically after a pause.
 func (m *Manager) oldGroupResumed(in leaseInput) bool {
 	s := in.state
 	if !s.Lease.Fenced() || s.Yielded != nil {
