@@ -26,7 +26,6 @@ const (
 	successorCooldown = 10 * time.Second
 )
 
-// releaseInput is the input of planRelease.
 type releaseInput struct {
 	state        *fsm.State
 	ours         bool // this incarnation has the open lease, whatever the gate's state
@@ -38,12 +37,12 @@ type releaseInput struct {
 	clock        time.Duration                   // persistent clock offset from the median; 0: none
 	cutOff       string                          // why the node is cut off, if another member is fit; else ""
 	inTransfer   bool                            // a handoff closed the gate and its transfer is in progress
-	withheld     string                          // why nodeos stays paused although it may produce; "" if it does not
-	final        string                          // member whose node sees newer final blocks than this one; "" if there is none
+	withheld     string                          // why nodeos stays paused despite the lease; "" if it is not paused
+	final        string                          // a member whose node has newer final blocks; "" for none
 	at           time.Time
 	logLag       time.Duration // see logLag
 	long         bool          // see longLease
-	outcome      string        // why the holder should step down over lost blocks [L18]; "" if none are lost
+	outcome      string        // why lost blocks call for a release [L18]; "" if none are lost
 	hasSuccessor bool          // a successor is available that has not just released the lease
 	excused      chain.Slot    // newest slot that passed without a lease, or during a process stall
 }
@@ -69,7 +68,7 @@ func planRelease(in releaseInput) string {
 	// An unhealthy node is given cutOffTimeout unless one of our slots is coming up.
 	case in.node.State != "running" || !in.node.Healthy && ourSlotWithin(in.state, in.now, resumeLeadSlots):
 		return "node not healthy: " + in.node.Reason
-	case in.withheld != "": // release only if another member is not cut off too
+	case in.withheld != "": // release only if some other member is not cut off
 		if in.final != "" {
 			return fmt.Sprintf("nodeos does not produce: %s, while %s sees blocks become final", in.withheld, in.final)
 		}
@@ -86,8 +85,8 @@ func planRelease(in releaseInput) string {
 }
 
 // nodeHangs reports whether nodeos has left a slot unsigned for longer than maxSigningDelay, although nothing kept it
-// from signing. If nodeos is paused or gives a reason, it gets silentSlots instead, because another node would probably
-// do the same.
+// from signing. If nodeos is paused or gives a reason, the longer silentSlots limit applies, because another node would
+// probably do the same.
 func nodeHangs(in releaseInput) bool {
 	if in.state.FixedLease() || in.long || in.node.PausedKnown && in.node.Paused || refusalSuffix(in) != "" {
 		return false
@@ -183,7 +182,8 @@ func (c *releaseController) cutOffReason(s *fsm.State) string {
 
 func (*releaseController) Name() string { return "release" }
 
-// Reconcile releases the lease if planRelease gives a reason, and repeats that until the state shows the end of the epoch.
+// Reconcile releases the lease if planRelease gives a reason, and retries until the state shows that the epoch has
+// ended.
 func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	l, node, at := s.Lease, c.node.View(), c.now()
 	now := slotAt(at)

@@ -9,7 +9,8 @@ import (
 )
 
 // The reserve is one slot [L12]. Until every member supports the leader's answers, the holder must also ride out stalls
-// of its own disk, so it learns its reserve: the second longest delay of the last day. A single stall may be a fluke.
+// of its own disk. It then uses the second longest delay of the last day as its reserve, since the longest may be a
+// fluke.
 
 // stallThreshold is the shortest delay that costs slots if the lease has no reserve.
 const stallThreshold = 700 * time.Millisecond
@@ -21,14 +22,13 @@ type delay struct {
 	cause  health.ReserveCause
 }
 
-// delaySummary summarizes the delays of a period.
 type delaySummary struct {
 	longest, second delay
 	stalls          int // delays of stallThreshold or more
 }
 
-// rank keeps a delay if it is one of the two longest. One with the same start as the longest is a new measurement of
-// it.
+// rank keeps a delay if it is one of the two longest. A delay that began at the same time as the longest is the same
+// delay, measured again.
 func (s *delaySummary) rank(d delay) {
 	switch again := d.began.Equal(s.longest.began); {
 	case again && d.length > s.longest.length:
@@ -84,8 +84,9 @@ func reserveLimit(s *fsm.State) time.Duration { return time.Duration(s.Cluster.S
 // outageSlots is the length beyond which a delay counts as a failure rather than a stall.
 func outageSlots(s *fsm.State) chain.Slot { return chain.Slot(2 * s.Cluster.Slots) }
 
-// noSpareMargin is added to the limit while every healthy voter is needed. A stall of any of them then stops the log,
-// and a pause is followed by an election. It is small, because a manager that crashes must wait for its old lease.
+// noSpareMargin is added to reserveLimit while every healthy voter is needed. A stall of any voter then stops the log,
+// and a pause causes an election. The margin is small because after a crash, a manager must wait for its old lease to
+// expire.
 const noSpareMargin = 2 * slotTime
 
 // lacksSpareVoter reports whether there are several voters, but too few are healthy to commit without the holder.
@@ -96,7 +97,7 @@ func lacksSpareVoter(s *fsm.State, peers map[string]health.Peer, now time.Time) 
 }
 
 // planReserve returns how much earlier than one slot ahead the holder asks for a slot, and why [L12]. A short lease
-// only helps a successor, so a holder without one uses the maximum.
+// helps only if there is a successor; otherwise the holder uses the maximum reserve.
 func planReserve(s *fsm.State, day delaySummary, hasSuccessor, answered bool) (time.Duration, health.ReserveCause) {
 	switch {
 	case !hasSuccessor:

@@ -19,9 +19,9 @@ func (m *Manager) Yield(ctx context.Context, reason, key string) (uint64, error)
 	return m.cluster.Propose(ctx, fsm.Yield{From: planYield(s, m.slotNow()), Reason: reason}, key)
 }
 
-// planYield returns the first slot that the other node may sign. That is after our current window, or after one that
-// begins too soon for the other node; if nobody signs here, it is the next slot. The state moves it past any slots
-// already granted.
+// planYield returns the first slot that the other node may sign. It follows our current window, or the next window if
+// that begins too soon for the other node. If no member is signing, it is the next slot. The state machine moves it
+// past any slots already granted.
 func planYield(s *fsm.State, now chain.Slot) chain.Slot {
 	switch {
 	case !s.Lease.Open():
@@ -41,8 +41,8 @@ func isYielded(s *fsm.State, now chain.Slot) bool {
 	return now >= s.Yielded.From || next >= s.Yielded.From
 }
 
-// Away returns a message if production is, or is about to be, with a node outside this cluster: since when, and what to
-// do. Otherwise it returns "".
+// Away returns a message if production has been yielded to a node outside this cluster, even if that node has yet to
+// start. The message says since when, and what to do. Otherwise Away returns "".
 func Away(s *fsm.State) string {
 	if s.Yielded == nil {
 		return ""
@@ -54,7 +54,7 @@ func Away(s *fsm.State) string {
 }
 
 // Neglected detects an outside node that is not producing. It returns the first slot of our last finished window if
-// production is yielded and the outside node signed nothing in it.
+// production is yielded and the outside node signed nothing in that window.
 func Neglected(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (first chain.Slot, ok bool) {
 	schedule := s.Round.Schedule
 	if s.Yielded == nil || len(schedule) == 0 || now < countDelaySlots+chain.WindowSlots {
@@ -70,7 +70,8 @@ func Neglected(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (firs
 		}
 		first -= chain.WindowSlots
 	}
-	// A member whose node is behind has not seen the window. But if every slot is ours, a halted chain is the symptom.
+	// If our nodes are behind, they have not seen the window. But if every slot is ours, an idle outside node halts the
+	// chain.
 	if BestHead(s, peers) < first && !chain.Gapless(schedule, s.Cluster.Ours) {
 		return 0, false
 	}

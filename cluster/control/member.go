@@ -27,7 +27,7 @@ type Settings struct {
 	NoFailover bool `json:"nofailover"`
 }
 
-// Configure sets the configured settings. Those that differ from before take effect. Safe for concurrent use.
+// Configure supplies the configured settings. Only changed values take effect. Safe for concurrent use.
 func (m *Manager) Configure(s Settings) { m.configured.Store(&s) }
 
 // planSettings merges the configured settings with those in the state, which an operator may have changed. last holds
@@ -78,7 +78,7 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	switch {
 	case known && have.Incarnation == want.Incarnation: // the new incarnation is in the state
 		if proposed, err := c.set(ctx, start, state); proposed || err != nil {
-			return 0, err // check the record once that is applied
+			return 0, err // recheck the record after the change is applied
 		}
 		want.Priority, want.NoFailover = state.Priority, state.NoFailover
 	case known:
@@ -90,8 +90,8 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	}
 	want.Until, want.Paused = 0, false // PutMember does not change these
 	err := Propose(ctx, c.cluster, fsm.PutMember{Member: want}, "")
-	// A paused node still votes, so one with another member's finalizer key must stop. A version that is too old for
-	// the log also stops at once, as does a reader among older members, which would mistake it for a producer.
+	// A paused node still votes, so a node with another member's finalizer key must stop. So must a member that is too
+	// old for the log, and a reader among older members, which would mistake it for a producer.
 	var refused *fsm.Refusal
 	switch {
 	case !errors.As(err, &refused) || c.onFatal == nil:
@@ -105,7 +105,7 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 }
 
 // set proposes the configured settings that have changed, and saves them for the next process once they have taken
-// effect. If they were saved earlier, a failed proposal would lose the change.
+// effect. Saving them first would lose the change if the proposal failed.
 func (c *memberController) set(ctx context.Context, start, state Settings) (proposed bool, err error) {
 	now := start
 	if s := c.configured.Load(); s != nil {

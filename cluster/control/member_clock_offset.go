@@ -74,9 +74,9 @@ type peerClock struct {
 	offset      time.Duration // how far it is ahead of ours
 }
 
-// ahead returns how far this clock is ahead of the median of the live members' clocks, its own included; 0 with fewer than
-// three, since then no clock can be called wrong. apart is the difference between two clocks if there are exactly two,
-// else 0. k.mu is held.
+// ahead returns how far this clock is ahead of the median of all live members' clocks. It is 0 with fewer than three
+// clocks, since none can then be called wrong. apart is the difference between the clocks if there are exactly two,
+// otherwise 0. k.mu is held.
 func (k *clocks) ahead() (ahead, apart time.Duration) {
 	offsets := []time.Duration{0}
 	for _, m := range k.members {
@@ -111,14 +111,14 @@ func (k *clocks) offsets(ahead time.Duration) map[string]time.Duration {
 	return list
 }
 
-// clockOff reports whether this member's clock is too far off to expire anything.
+// clockOff reports whether this member's clock is too far off to enforce deadlines.
 func (m *Manager) clockOff() bool {
 	ahead, _, _ := m.clocks.status(m.now())
 	return ahead.Abs() > maxOffset || m.jumped()
 }
 
-// Clock reports whether this member's clock is too far off to start or expire anything, and how far two clocks differ if
-// there is no third one to compare with.
+// Clock reports whether this member's clock is too far off to act on schedules or deadlines. If there are only two
+// clocks, apart is their difference.
 func (m *Manager) Clock() (off bool, apart time.Duration) {
 	_, apart, _ = m.clocks.status(m.now())
 	return m.clockOff(), apart

@@ -36,11 +36,10 @@ const (
 // Rank rates every member as a holder, best first: the holder, then by priority, head and id. planned is for a handoff
 // that an operator requested, and allows members that are nofailover or in maintenance.
 //
-// Members that gave up the lease recently come last, the most recent at the very end, because a member whose signer is
-// unresponsive looks fit to the others and would get the lease back again and again. Before them come members whose
-// node may soon run out of space, or be stopped by a backup or restore, which would have to wait while they hold the
-// lease. While the holder is on trial with a new version or configuration, members without that change come before
-// those with it.
+// Members that gave up the lease recently come last, the most recent at the very end. Otherwise a member with an
+// unresponsive signer, which looks fit to the others, would keep getting the lease back. Before them come members whose
+// node may soon run out of space or is due for a backup or restore, which cannot run on the holder. While the holder is
+// on trial with a new version or configuration, members without that change are preferred.
 func Rank(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool) []Candidate {
 	return rankBy(s, peers, now, planned, Unfit, "")
 }
@@ -95,10 +94,10 @@ func hasBackupTask(s *fsm.State, id string) bool {
 	})
 }
 
-// releasedEpoch returns the newest epoch that a member released or transferred in the last minute, if the lease is
-// released now; else 0.
+// releasedEpoch returns the newest epoch that a member released or transferred in the last minute. It returns 0 unless
+// the lease is currently released.
 func releasedEpoch(s *fsm.State, id string, now time.Time) uint64 {
-	const recentSlots = 120 // slots: a minute
+	const recentSlots = 120 // one minute
 	if !s.Lease.Released {
 		return 0
 	}
@@ -177,8 +176,8 @@ func operationReason(s *fsm.State, id string, now time.Time) string {
 	return ""
 }
 
-// unhealthyReason is Unfit without the checks for running operations. If no member passes Unfit, one whose node is
-// about to restart, is writing a snapshot or has not been checked since it started is better than none.
+// unhealthyReason is Unfit without the checks for running operations. It is the fallback when no member passes Unfit: a
+// node that is about to restart, is writing a snapshot or has not been checked since startup is better than none.
 func unhealthyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
 	if s.Members[id].Reader {
 		return "is a reader: it never signs"
@@ -243,8 +242,8 @@ func lastSignedSlot(s *fsm.State) chain.Slot {
 	return last
 }
 
-// restoredByOperator reports whether an operator restored a member's node after we had signed nothing for a while, and so
-// accepted the loss of newer blocks. If we were signing at the time, the node has to catch up first.
+// restoredByOperator reports whether an operator restored a member's node after we had signed nothing for a while,
+// thereby accepting the loss of newer blocks. A node restored while we were signing must catch up first.
 func restoredByOperator(s *fsm.State, id string) bool {
 	return slices.ContainsFunc(s.Remembered(), func(o fsm.Operation) bool {
 		return o.Kind == fsm.KindRestore && o.Task != nil && o.Task.Member == id && !o.Task.Auto && chain.SlotAt(o.Started) > lastSignedSlot(s)+2*chain.WindowSlots

@@ -8,8 +8,8 @@ import (
 	"roundtable/fsm"
 )
 
-// maintenanceLeader ends maintenance when it expires; it runs only while this member leads. The state accepts each end
-// only once, and refuses it if the maintenance was extended.
+// maintenanceLeader ends maintenance when it expires; it runs only while this member leads. The state refuses an
+// EndMaintenance if the maintenance has already ended or was extended.
 type maintenanceLeader struct {
 	*Manager
 }

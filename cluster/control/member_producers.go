@@ -8,7 +8,7 @@ import (
 	"roundtable/fsm"
 )
 
-// A node and its gate take their accounts from config.toml, so the cluster's list can only follow those files.
+// A node and its gate read their accounts from config.toml, so those files must change before the cluster's list does.
 
 // missingAccount reports whether a member is known not to sign for an account.
 func missingAccount(s *fsm.State, id, account string) bool {
@@ -16,8 +16,8 @@ func missingAccount(s *fsm.State, id, account string) bool {
 	return len(has) > 0 && !slices.Contains(has, account)
 }
 
-// checkProducers refuses to add an account that a member would not sign for, or to remove one that it still would.
-// Member records list no accounts until an upgrade is finalized; before that, only self can be checked.
+// checkProducers refuses to add an account that a member would not sign for, or to remove one that a member still signs
+// for. Member records list no accounts until an upgrade is finalized; before that, only self can be checked.
 func checkProducers(s *fsm.State, self fsm.Member, want []string) error {
 	var problems []string
 	for _, id := range s.MemberIDs() {

@@ -11,7 +11,7 @@ import (
 	"roundtable/fsm"
 )
 
-// reportInterval is the interval of a member's reports; important changes are reported at once.
+// reportInterval is the time between a member's reports; important changes are reported immediately.
 const reportInterval = chain.SlotMillis * time.Millisecond
 
 // chainDigits is how many digits of the chain id a report contains.
@@ -27,7 +27,7 @@ type reportController struct {
 
 func (*reportController) Name() string { return "report" }
 
-// Reconcile publishes a report once a slot, and at once if it differs in a field that affects the others' decisions.
+// Reconcile publishes a report once a slot, and immediately after a change that affects the others' decisions.
 func (c *reportController) Reconcile(_ context.Context, s *fsm.State) (time.Duration, error) {
 	c.observeClocks(c.cluster.Peers())
 	now := c.slotNow()
@@ -43,7 +43,7 @@ func (c *reportController) Reconcile(_ context.Context, s *fsm.State) (time.Dura
 	return c.untilSlot(now + 1), nil
 }
 
-// differsMaterially reports whether two reports differ in more than what changes with each block.
+// differsMaterially reports whether two reports differ, ignoring fields that change with every block.
 func differsMaterially(a, b health.Report) bool {
 	return a.Node != b.Node || a.Fit != b.Fit || a.Reason != b.Reason || a.Paused != b.Paused || a.Sealed != b.Sealed ||
 		a.Stalled != b.Stalled || a.Leaving != b.Leaving || a.Withheld != b.Withheld || a.Doubled != b.Doubled || a.Chain != b.Chain ||
@@ -143,7 +143,7 @@ type reportedBlocks struct {
 	blocks []chain.Block
 }
 
-// maxReportedBlocks bounds the list. The others check a block for comparedBlocks slots.
+// maxReportedBlocks bounds the list. Other members may ask about a block for comparedBlocks slots.
 const maxReportedBlocks = 4 * comparedBlocks
 
 func (s *reportedBlocks) add(b chain.Block) {

@@ -16,10 +16,10 @@ import (
 // member sees the block before the grant.
 const suspectSlots = 8
 
-// watchController compares every block by our producers on the chain, read from the local node's API, with the leases,
-// with what this gate signed, and with what the other members report as signed [S10]. A mismatch closes the gate
-// permanently. Gossip reports are unauthenticated, so they close no gate on their own. The member is asked directly,
-// and if it does not confirm its report or does not answer, only an alarm is raised.
+// watchController reads our producers' blocks from the local node's API. It compares each with the leases, with what
+// this gate signed, and with what the other members report as signed [S10]. A mismatch closes the gate permanently.
+// Gossip reports are unauthenticated, so they cannot close a gate on their own: the reporting member is asked directly,
+// and unless it confirms its report, only an alarm is raised.
 type watchController struct {
 	*Manager
 
@@ -27,9 +27,9 @@ type watchController struct {
 	epoch   uint64 // epoch at the last check
 	pending []seenBlock
 	heard   []seenBlock              // from the node's log, on any fork
-	logged  map[chain.Slot]seenBlock // the first logged block by our producers in each slot; only for Reconcile
-	recent  []seenBlock              // our newest blocks that passed the checks; only for Reconcile
-	alarmed time.Time                // time of the last alarm for gossip or log lines; only for Reconcile
+	logged  map[chain.Slot]seenBlock // our first logged block in each slot; used only by Reconcile
+	recent  []seenBlock              // our newest blocks that passed the checks; used only by Reconcile
+	alarmed time.Time                // last alarm for gossip or log lines; used only by Reconcile
 }
 
 type seenBlock struct {
@@ -44,7 +44,6 @@ const comparedBlocks = 16
 
 func (*watchController) Name() string { return "watch" }
 
-// saw adds a block of the local node's chain.
 func (c *watchController) saw(b chain.Block, producer string) {
 	c.add(seenBlock{block: b, producer: producer})
 }
@@ -116,10 +115,10 @@ func (c *watchController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	return 0, nil
 }
 
-// provesSecondSigner reports whether a block that no epoch could sign proves a second signer during the current lease:
-// it falls between two leases, and the later one was granted without knowing about it. A block after the last lease, or
-// from before this process started, proves nothing, because no lease is granted while such blocks appear
-// (lease_outside_producer.go).
+// provesSecondSigner reports whether a block outside every lease proves that a second signer is active during the
+// current lease. It does if the block falls between two leases, and the later lease was granted without knowledge of
+// it. A block after the last lease, or from before this process started, proves nothing, because no lease is granted
+// while such blocks appear (lease_outside_producer.go).
 func (c *watchController) provesSecondSigner(s *fsm.State, b seenBlock) bool {
 	return b.block.Slot >= c.started && b.block.Slot <= s.Lease.Last && b.epoch == s.Lease.Epoch &&
 		!grantedAfter(s, b.block.Slot)
@@ -145,7 +144,7 @@ func signable(s *fsm.State, b chain.Block) bool {
 	return ok || !known
 }
 
-// fullIDLength is the length of a block id that is itself signed (Savanna). A shorter one was read from nodeos' stderr,
+// fullIDLength is the length of a block id that is itself signed (Savanna). A shorter id comes from nodeos' stderr,
 // where a peer can forge a line [S5], so it must not close a gate.
 const fullIDLength = 64
 
@@ -191,8 +190,8 @@ func (c *watchController) gateMismatchReason(b chain.Block) string {
 // unverifiedAlarmInterval is the shortest interval between alarms from unauthenticated sources.
 const unverifiedAlarmInterval = time.Minute
 
-// contradictedByGossip reports whether another member reports a different signed block for the slot. That is counted and
-// raises an alarm. The gate closes only if the member confirms it over its own authenticated stream.
+// contradictedByGossip reports whether another member claims to have signed a different block for the slot. A conflict
+// is counted and raises an alarm. The gate closes only if the member confirms its claim over an authenticated stream.
 func (c *watchController) contradictedByGossip(ctx context.Context, b seenBlock, signed []signedBlock) bool {
 	i := slices.IndexFunc(signed, func(g signedBlock) bool { return differs(g.Block, b.block) })
 	if i < 0 {
@@ -235,7 +234,7 @@ func (c *watchController) alarm(ctx context.Context, b seenBlock, problem string
 	c.raise(ctx, b, "doubled", problem)
 }
 
-// raise adds an alarm about a block to the history, once for all members.
+// raise adds an alarm about a block to the history, deduplicated across members.
 func (c *watchController) raise(ctx context.Context, b seenBlock, key, problem string) {
 	alarm := fsm.RaiseAlarm{Name: "doubled", Subject: b.producer, Text: problem, Details: fsm.Details{Critical: true}}
 	if err := Propose(ctx, c.cluster, alarm, fmt.Sprintf("%s-%d-%s", key, b.block.Slot, b.block.ID)); err != nil {

@@ -14,19 +14,20 @@ import (
 // others are known to vote.
 
 const (
-	// maxVoteAge is the maximum age of the others' newest vote: votes are read every 2 s and are then a second old.
+	// maxVoteAge is the maximum age of the others' newest vote. Votes are polled every 2 s, and are already a second
+	// old when read.
 	maxVoteAge = 10 // slots
 	// maxVoteLag is how far our finalizer's newest vote may lag behind the others'. The lag must be noticed well within
 	// nodeos' 6 s.
 	maxVoteLag = 3 // slots
 	// resumeInterval is the interval between resume calls in and near our windows while our finalizer is not voting.
-	// Each one resets nodeos' 6 s timer.
+	// Each call resets nodeos' 6 s timer.
 	resumeInterval = 3 * time.Second
 	// resumeLeadSlots is how long before one of our windows the resume calls start.
-	resumeLeadSlots = 4 // slots
+	resumeLeadSlots = 4
 )
 
-// voteTimeoutInput is the input of planVoteTimeout: the state of a node that was resumed for its lease.
+// voteTimeoutInput is the state of a node that was resumed for its lease.
 type voteTimeoutInput struct {
 	node    NodeView
 	now     chain.Slot
@@ -68,8 +69,7 @@ func (n NodeView) ownVoteIsLate(now chain.Slot) bool {
 	return n.Votes.Key != "" && n.Votes.Own+maxVoteLag < min(n.Votes.Others, now)
 }
 
-// ourSlotWithin reports whether one of our slots is due within that many slots, or may be because the schedule is
-// unknown.
+// ourSlotWithin reports whether one of our slots is due within the given number of slots, or the schedule is unknown.
 func ourSlotWithin(s *fsm.State, now, within chain.Slot) bool {
 	for slot := now; slot <= now+within; slot++ {
 		if len(s.Round.Schedule) == 0 || ours(s, slot) {
@@ -79,7 +79,7 @@ func ourSlotWithin(s *fsm.State, now, within chain.Slot) bool {
 	return false
 }
 
-// Withheld returns the reason for a justified pause by the local nodeos while it may produce; "" if there is none.
+// Withheld returns why nodeos has rightly paused itself although this member holds the lease, or "".
 func (m *Manager) Withheld() string {
 	if r := m.withheld.Load(); r != nil {
 		return *r
@@ -95,7 +95,7 @@ func (m *Manager) skippedSlotReason() string {
 	return ""
 }
 
-// setWithheld records why nodeos is not producing even though it is allowed to. why is nil otherwise.
+// setWithheld records why nodeos is not producing although it is allowed to; nil clears the reason.
 func (m *Manager) setWithheld(why *string) {
 	if why != nil && *why != unexplainedPause {
 		m.refusal.Store(why) // withheld may change before incidentController reads it
