@@ -22,10 +22,10 @@ const (
 	IncarnationC = "cccccccccccccccccccccccccccccccc"
 )
 
-// Now is the time in World, in slot 103.
+// Now is the current time in World: slot 103.
 var Now = time.UnixMilli(chain.Slot(103).UnixMilli())
 
-// World returns a state of three members in which a holds the lease for slots 100..104, and their reports.
+// World returns the state and reports of three members. Member "a" holds the lease for slots 100..104.
 func World() (*fsm.State, map[string]health.Peer) {
 	s := fsm.New()
 	s.Cluster = fsm.Cluster{Name: "t", ChainID: strings.Repeat("c1", 32), Producers: []string{"bp"}, Slots: 4}
@@ -46,7 +46,8 @@ type Group struct {
 	changed     chan struct{}
 	Reports     map[string]health.Peer
 	DiskStalled bool
-	// Before is called before each proposal is applied; an error is returned to the proposer, and nothing is applied.
+	// Before is called before each proposal is applied. If it fails, the proposer gets the error and nothing is
+	// applied.
 	Before     func(fsm.Command) error
 	Admit      func(fsm.Command) (fsm.Command, error) // the leader's check; nil: none
 	Log        []fsm.Command                          // applied commands
