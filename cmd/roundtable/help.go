@@ -40,7 +40,7 @@ func commandsOf(cmd *cobra.Command, group string) []*cobra.Command {
 	return list
 }
 
-// helpWidth is the maximum width of the help, and its width without a terminal.
+// helpWidth is the maximum width of the help. It is also used when there is no terminal.
 const helpWidth = 100
 
 // printHelp prints --help, wrapped to the terminal.
@@ -90,7 +90,6 @@ func lastLine(s string) string { return s[strings.LastIndexByte(s, '\n')+1:] }
 
 func length(s string) int { return len([]rune(s)) }
 
-// wrapHanging wraps a line and indents its continuation.
 func (p helpPage) wrapHanging(l string, indent int) string {
 	if length(l) <= p.width {
 		return l
@@ -147,8 +146,8 @@ func (p helpPage) usage(cmd *cobra.Command) string {
 	return b.String()
 }
 
-// example indents a command line. Without a terminal, it breaks long lines before a flag, so that it can still be
-// pasted.
+// example indents a command line. Without a terminal, it breaks a long line with a backslash before a flag, so that it
+// can still be pasted.
 func (p helpPage) example(l string) string {
 	var b strings.Builder
 	b.WriteString("  ")

@@ -18,11 +18,11 @@ import (
 
 // clusterSelector describes how the command line or the environment selects a cluster.
 type clusterSelector struct {
-	flag    string // such as "instance"; "" if nothing was named
+	flag    string // such as "instance"; "" if no cluster was selected
 	words   string // the flags and their values, with a leading space
 	service string // the systemd service of a named local instance, or ""
 
-	root *cobra.Command // for looking up commands; cobra never frees a tree, so status --watch must not build new ones
+	root *cobra.Command // for command lookup; reused because cobra never frees a tree, and status --watch would leak
 }
 
 func clusterSelectorOf(cmd *cobra.Command) (n clusterSelector) {
@@ -58,8 +58,8 @@ func clusterSelectorOf(cmd *cobra.Command) (n clusterSelector) {
 }
 
 var (
-	// managerFlagPattern matches the flag that a manager puts in hints to select its own cluster. It is valid only on
-	// that host.
+	// managerFlagPattern matches the flag that a manager puts in hints to select its own cluster. The flag is valid
+	// only on the manager's host.
 	managerFlagPattern = regexp.MustCompile(` --(instance|home) ('.*'|\S+)$`)
 	clusterFlag        = regexp.MustCompile(` --(instance|home|context|server|dir)\b`)
 	serviceName        = regexp.MustCompile(`\b(systemctl [a-z -]+|journalctl -u) roundtable($|[ ,;)])`)
@@ -83,7 +83,7 @@ func (n clusterSelector) rewriteAlertText(member, text string) string {
 // commandMentionPattern matches a command anywhere in a sentence, up to the end of its clause.
 var commandMentionPattern = regexp.MustCompile(`(^|[\s(])roundtable(?: [^\s|;&()]*[^\s|;&(),.:])+`)
 
-// rewriteHint adds the cluster flag to commands in an error's or check's hint, where text may follow the command.
+// rewriteHint adds the cluster flag to the commands in a hint from an error or check. Text may follow a command.
 func (n clusterSelector) rewriteHint(text string) string {
 	if n.service != "" {
 		text = serviceName.ReplaceAllString(text, "$1 "+n.service+"$2")

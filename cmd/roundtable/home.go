@@ -25,7 +25,6 @@ func homeCommand() *cobra.Command {
 	return cmd
 }
 
-// homePath is the result of the home subcommands.
 type homePath struct {
 	Path string `json:"path"`
 }
@@ -110,7 +109,7 @@ sandbox can write there. It needs root, and takes effect at the service's next s
 	})
 }
 
-// serviceOf returns the instance whose unit runs a home, if this process can manage that unit.
+// serviceOf returns the instance whose systemd unit runs a home. It fails unless this process can manage that unit.
 func serviceOf(home string) (instance.Name, error) {
 	home, err := filepath.Abs(home)
 	name := instance.Of(home)

@@ -99,7 +99,7 @@ func importSettings(cmd *cobra.Command, _ []string, con *console) error {
 		return exit.Usagef("on the other host, run: "+copySettingsExample, "the export must come from a pipe or a file")
 	}
 	before, err := loadConfigAsOwner(homeOf(cmd))
-	if before == nil { // the import may fix any less serious problem
+	if before == nil { // an invalid config is tolerated, since the import may fix it
 		return err
 	}
 	plan, err := transfer.Prepare(before, con.stdin, func(repository string) bool {
@@ -122,7 +122,7 @@ func importSettings(cmd *cobra.Command, _ []string, con *console) error {
 	return errors.Join(err, con.showValue(result, result.print))
 }
 
-// importRequestTimeout is the timeout for a request to a store or to the local manager.
+// importRequestTimeout applies to each request to a store or the local manager.
 const importRequestTimeout = 10 * time.Second
 
 // keyMayOpenRepository returns false only if the repository is known to be missing or to use a different key.
@@ -201,8 +201,8 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 	return awaitCheck(ctx, con, cl, check)
 }
 
-// assessReload reports whether a member's shared settings need a reload, and any reason to leave that to the operator.
-// imported lists the live keys that the import changed; a manager may defer them along with the others.
+// assessReload reports whether a member's shared settings need a reload, and any reason to leave it to the operator.
+// imported lists the changed keys that normally apply without a reload; a manager may defer them too.
 func assessReload(alerts []wire.Alert, member string, imported []string) (waiting bool, blocker string) {
 	risks := []string{wire.AlertNoQuorumMargin, wire.AlertNoStandby, wire.AlertOneMember, wire.AlertTwoMembers}
 	for _, a := range alerts {

@@ -152,7 +152,6 @@ func listenOnIPv6(cmd *cobra.Command, o *setup.Options) {
 // allInterfaces turns a default loopback address into one that listens on all interfaces.
 func allInterfaces(addr string) string { return strings.Replace(addr, "127.0.0.1", "0.0.0.0", 1) }
 
-// setupHost adapts the machine for package setup.
 func (m machine) setupHost() setup.Host {
 	return setup.Host{
 		Stdin: m.stdin, Stdout: m.stdout, Stderr: m.stderr, Now: m.now, Client: memberClient,

@@ -55,7 +55,7 @@ func (v interview) readHidden(prompt string) string {
 	return line
 }
 
-// askUntilValid asks a question until check accepts the answer. An empty answer takes the default, and is not checked.
+// askUntilValid repeats a question until check accepts the answer. An empty answer selects the default, unchecked.
 func (v interview) askUntilValid(read func(prompt string) string, question, defaultValue string,
 	check func(string) error) string {
 	if term.Columns(v.stdin) == 0 {
@@ -101,7 +101,7 @@ func setProducers(o *setup.Options, answer string) {
 	}
 }
 
-// expandHome expands a leading ~ as a shell would. Under sudo, it means the invoking user.
+// expandHome expands a leading ~ as a shell would. Under sudo, ~ is the invoking user's home.
 func (v interview) expandHome(path string) string {
 	rest, found := strings.CutPrefix(path, "~/")
 	if !found {
@@ -169,7 +169,6 @@ func (v interview) askJoin(o setup.Options) io.Reader {
 	return strings.NewReader(v.askSecret(setup.JoinQuestion, checkJoinString) + "\n")
 }
 
-// askCluster fills in the options that identify the member and its cluster.
 func (v interview) askCluster(o *setup.Options) {
 	if o.Join == "" && o.Cluster == "" {
 		const question = "Name of the new cluster (leave empty to join an existing one)"

@@ -15,8 +15,8 @@ import (
 
 // How long init --start waits for a node to get its finalizer keys.
 const (
-	keyCheckTimeout   = 3 * time.Minute // for the check, which takes one round of the schedule
-	keyRestartTimeout = time.Minute     // from then until the node restarts
+	keyCheckTimeout   = 3 * time.Minute // for the check that no other node uses them, which takes one round
+	keyRestartTimeout = time.Minute     // for the node to restart after that
 )
 
 // awaitReadyWithKeys is like awaitReady, but also waits until the node uses the home's finalizer keys.

@@ -12,9 +12,9 @@ import (
 	"roundtable/node/k1"
 )
 
-// checkInstalledKey compares a ready member's key file with the chain. A member can be ready with the wrong file,
-// because the manager retains an earlier key while the chain needs it, and a producer outside the schedule needs no
-// key.
+// checkInstalledKey compares a ready member's key file with the keys on chain. A member can be ready despite a wrong
+// file, because the manager retains an earlier key while the chain needs it, and a producer outside the schedule needs
+// no key.
 func checkInstalledKey(ctx context.Context, con *console, home string) error {
 	c, err := loadConfig(home)
 	if c == nil {

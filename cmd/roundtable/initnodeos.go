@@ -18,7 +18,7 @@ import (
 	"roundtable/node/running"
 )
 
-// checkRunningNodeos suggests attach before init creates a home or uses up an invitation.
+// checkRunningNodeos suggests attach if nodeos is already running, before init creates a home or uses an invitation.
 func checkRunningNodeos(ctx context.Context, m machine, o setup.Options, start bool) error {
 	if o.Home == "" || o.From != "" || o.Witness || setup.IsComplete(o.Home) {
 		return nil
@@ -28,7 +28,7 @@ func checkRunningNodeos(ctx context.Context, m machine, o setup.Options, start b
 }
 
 // adviseAttach returns an error only if the new node is certain to fail. A nodeos on other ports may be on another
-// chain, and without --start, a script may still stop it.
+// chain, and without --start, a script may stop the existing nodeos in time.
 func adviseAttach(ctx context.Context, m machine, o setup.Options, nodes []running.Node, start bool) error {
 	i := slices.IndexFunc(nodes, func(n running.Node) bool { return !n.Managed })
 	if i < 0 {

@@ -21,12 +21,12 @@ import (
 	"roundtable/node"
 )
 
-// startLog collects snapshot problems from a member's log since its manager started. The log is read once from the
-// beginning, because nodeos does not reconnect to a peer on another chain, so it logs that peer only once.
+// startLog collects the snapshot problems that a member has logged since its manager started. It reads the log from the
+// beginning, because nodeos logs a peer on another chain only once and never reconnects to it.
 type startLog struct {
 	started    string
 	next       int64
-	defect     string       // why the manager cannot use the source
+	defect     string       // why the manager cannot use the snapshot
 	defectHint string       // may be empty
 	otherChain map[int]bool // keyed by nodeos connection number; 0 if a line has none
 }
@@ -36,7 +36,7 @@ var (
 	connectionNumber = regexp.MustCompile(`" - (\d+) |closing connection (\d+)`)
 )
 
-// follow reads the new lines. After an error, the next call retries.
+// follow reads new log lines. After an error, the next call retries.
 func (l *startLog) follow(ctx context.Context, cl *client.Client, self wire.Member) {
 	if l.started != self.Started {
 		*l = startLog{started: self.Started}
@@ -81,9 +81,8 @@ func (l *startLog) parseLine(line wire.LogLine) {
 	l.otherChain[number] = true
 }
 
-// peerTimeout returns how long a node with no connections may wait for its remaining peers; 0 if no peer is on
-// another chain. nodeos gives configured peers the lowest connection numbers, so a higher number is an incoming
-// connection from some other node.
+// peerTimeout returns how long a node with no connections may wait for its remaining peers; 0 if no peer is on another
+// chain. nodeos gives configured peers the lowest connection numbers, so a higher number is an incoming connection.
 func (l *startLog) peerTimeout(peers int, onlyMember bool) time.Duration {
 	wrongChainPeers := 0
 	for number := range l.otherChain {
@@ -153,7 +152,7 @@ func onDifferentChain(ctx context.Context, c *config.Config, o wire.Overview, se
 	return err == nil && cmp.Or(info.ChainID, o.ChainID) != o.ChainID
 }
 
-// configuredPeers counts the peers that the node connects to at startup; 0 if that is unknown.
+// configuredPeers counts the peers that the node connects to at startup; 0 if unknown.
 func configuredPeers(c *config.Config) (n int) {
 	text, _ := os.ReadFile(filepath.Join(c.Node.ConfigDir, "config.ini"))
 	file, _ := nodeargs.ParseINI(string(text))

@@ -26,8 +26,8 @@ import (
 	"roundtable/manager"
 )
 
-// initAndStart sets up and starts a member on this host. It uses root only to open the operator's files and start the
-// service.
+// initAndStart sets up and starts a member on this host. It acts as root only to open the operator's files and start
+// the service.
 func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	if o.Dir != "" || o.From != "" {
 		return exit.Usagef("leave out --dir and --from", "--start is for the member of this host")
@@ -96,7 +96,7 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 }
 
 // keepInstancePorts restores the configured ports of a named instance that has been ready before. assignInstancePorts
-// saw them in use and chose others.
+// would otherwise replace them, because they are in use.
 func keepInstancePorts(cmd *cobra.Command, o *setup.Options) {
 	if instance.Of(o.Home) == instance.Default || firststart.Pending(o.Home) {
 		return
@@ -154,7 +154,7 @@ func stopForCorrection(ctx context.Context, con *console, home string, stop func
 	return stop()
 }
 
-// checkNewHost runs doctor before the service is started. A running manager picks up corrected files by itself.
+// checkNewHost runs doctor unless the service is already running. A running manager picks up corrected files by itself.
 func checkNewHost(ctx context.Context, con *console, doctorOpts doctor.Options) error {
 	if _, err := keeper.Inspect(doctorOpts.Home); err == nil {
 		return nil
