@@ -90,7 +90,7 @@ func homeAllowCommand() *cobra.Command {
 	return atHomeAsRoot(&cobra.Command{
 		Use: "allow DIR", Short: "Let the service write to a folder outside its home", Args: cobra.ExactArgs(1),
 		Long: `Gives a new or empty folder to the home's owner, and opens it in the sandbox of the systemd service. A
-folder with content must belong to that user already. The command succeeds only if a trial in that
+folder with content must belong to that user already. The command succeeds only if a test in that
 sandbox can write there. It needs root, and takes effect at the service's next start.`,
 		Example: "roundtable home allow /mnt/backups",
 	}, func(cmd *cobra.Command, args []string, con *console) error {

@@ -31,7 +31,7 @@ const copySettingsExample = "roundtable home export | ssh bp2 roundtable home im
 
 func homeExportCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "export", Short: "Write the settings that members share to a pipe", Args: cobra.NoArgs,
+		Use: "export", Short: "Export the shared settings to stdout", Args: cobra.NoArgs,
 		Long: `Writes the settings of notifications, backups, jobs, the finalizer's switch and the last resort to
 stdout, with their files, for roundtable home import on another host. The export is encrypted with
 the cluster's gossip key, unless TLS is off. It never contains this member's identity, the CA key,
@@ -49,7 +49,7 @@ or a block-signing or BLS key.`,
 		}
 		if term.Columns(con.stdout) > 0 {
 			return exit.Usagef("pipe it: "+copySettingsExample,
-				"an export has secrets, and is not written to a terminal")
+				"an export contains secrets, so it is not written to a terminal")
 		}
 		if err := con.loadServiceEnvironment(homeOf(cmd)).Err; err != nil {
 			con.err.Line("warning: settings from the service's environment may be missing: %v", err)
@@ -78,7 +78,7 @@ func homeImportCommand() *cobra.Command {
 		Use: "import", Short: "Apply the settings of another member's export",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return exit.Usagef("for a file, write: < FILE", "the export is read from stdin, not from an argument")
+				return exit.Usagef("to import a file, redirect it: < FILE", "the export is read from stdin, not from an argument")
 			}
 			return nil
 		},
@@ -186,7 +186,7 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 	case statusErr != nil || keeperErr != nil:
 		blocker = "the manager does not answer"
 	case doctor.MayReplaceData(after):
-		blocker = "it may apply [bootstrap]"
+		blocker = "it could replace the node's data from [bootstrap]"
 	}
 	if blocker != "" {
 		r.Notes = append(r.Notes, "some settings are waiting for a reload, which was not done because "+blocker+
