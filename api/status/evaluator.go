@@ -22,7 +22,7 @@ const (
 
 // Rule raises alerts from a Snapshot.
 type Rule struct {
-	// Types declares the codes that Check may add, other than those of Roundtable itself.
+	// Types declares the codes that Check may add, other than the built-in ones.
 	Types []AlertType
 	// Check adds an alert for each current problem. It runs for every status request, possibly concurrently, and must
 	// not block.
@@ -78,18 +78,18 @@ func (e *Evaluator) Types() (types []AlertType) {
 	return types
 }
 
-// NameCluster makes the commands in alerts select this cluster on a host that has several. flag is the roundtable
-// option that selects it, with a leading space; nodeAPI is the address of the local nodeos. Call it before the first
-// evaluation.
+// NameCluster makes the commands suggested in alerts target this cluster on a host that runs several. flag is the
+// roundtable option that selects the cluster, with a leading space; nodeAPI is the local nodeos address. Call it before
+// the first evaluation.
 func (e *Evaluator) NameCluster(flag, nodeAPI string) { e.flag, e.nodeAPI = flag, nodeAPI }
 
-// SetProofs supplies the proofs of possession of the local finalizer keys, by public key, for the command that
-// registers one. Call it before the first evaluation.
+// SetProofs supplies the proofs of possession of the local finalizer keys, by public key, for the suggested command
+// that registers a key. Call it before the first evaluation.
 func (e *Evaluator) SetProofs(proofs map[string]string) { e.proofs = proofs }
 
 func (e *Evaluator) nameCluster(a *wire.Alert, self string) {
 	named := func(args string) string {
-		// The members of a cluster share an instance's name, but not the path of a home.
+		// All members of a cluster share the instance name, but their home paths may differ.
 		if a.Member != "" && a.Member != self && hint.NeedsHost(args) && strings.HasPrefix(e.flag, " --home ") {
 			return args
 		}
@@ -145,8 +145,8 @@ func (e *Evaluator) CachedAlerts() []wire.Alert {
 	return e.cached
 }
 
-// Run evaluates the alerts every second until ctx is done. Without it, an alert would seem to start at the first
-// request.
+// Run evaluates the alerts every second until ctx is done. Otherwise an alert would appear to start when it is first
+// requested.
 func (e *Evaluator) Run(ctx context.Context) {
 	for clock.Sleep(ctx, clock.NextTick(evaluateInterval)) == nil {
 		e.CachedAlerts()

@@ -9,8 +9,8 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// maxPolicyLag is how many slots a node's head may trail the best reported head while its finalizer policy still counts
-// as current. A policy change takes about as long.
+// maxPolicyLag is how many slots a node's head may trail the highest reported head before its finalizer policy counts
+// as stale. A policy change takes about as long.
 const maxPolicyLag = 6
 
 // Finality returns the state of our finalizer.
@@ -31,7 +31,7 @@ func (s *Snapshot) Finality() wire.Finality {
 		}
 		return f
 	}
-	// A member's key is only pending, or the policy lists it under an account that is not ours.
+	// Either a member's key is still pending, or the policy lists it under an account that is not ours.
 	for _, id := range s.State.MemberIDs() {
 		if voted, active := policy.Members[id]; active {
 			f.Member, f.LastVoteAt = id, voteTime(voted)
@@ -44,7 +44,7 @@ func (s *Snapshot) Finality() wire.Finality {
 	return wire.Finality{State: wire.FinalizerNone}
 }
 
-// finalizerOf returns wire.Member.Finalizer and LastVoteAt.
+// finalizerOf returns the values for wire.Member.Finalizer and LastVoteAt.
 func (s *Snapshot) finalizerOf(id string) (state, lastVoteAt string) {
 	m := s.State.Members[id]
 	policy, _ := s.policy()
@@ -62,9 +62,9 @@ func (s *Snapshot) finalizerOf(id string) (state, lastVoteAt string) {
 	return wire.FinalizerStandby, ""
 }
 
-// policy returns the finalizer policy according to the running node with the newest head, and the prefix of our
-// finalizer's key in it. Among equal heads it prefers the newest vote, since a node only knows the votes cast since it
-// started. The result is nil if no node that follows the chain has reported a policy.
+// policy returns the finalizer policy reported by the running node with the newest head, and the prefix of our
+// finalizer key in that policy. Ties go to the newest vote, since a node only knows the votes cast since it started.
+// The result is nil if no node that follows the chain has reported a policy.
 func (s *Snapshot) policy() (policy *health.Policy, keyStart string) {
 	var best health.Report
 	var newest chain.Slot

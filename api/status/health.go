@@ -55,7 +55,7 @@ func (s *Snapshot) Health(check string) (problem string, known bool) {
 		}
 	case "holder":
 		conditions = []condition{joined, {holds, "this member does not hold the lease"},
-			{s.State.Lease.Last >= s.slot(), "the extension of its lease is late"}} // two members must never pass together
+			{s.State.Lease.Last >= s.slot(), "the extension of its lease is late"}} // only one member may pass at a time
 	case "standby":
 		conditions = []condition{joined, {!holds, "this member holds the lease"}, {m.Fit, "not fit: " + m.Reason}}
 	case "leader":
@@ -74,7 +74,7 @@ func (s *Snapshot) Health(check string) (problem string, known bool) {
 	return "", true
 }
 
-// relaySyncProblem is the strict check for a serving relay. It can fail even if no other member is better.
+// relaySyncProblem is the strict "synced" check for a serving relay. It can fail even on the healthiest member.
 func (s *Snapshot) relaySyncProblem(r health.Report) string {
 	switch {
 	case !r.Fit:
@@ -88,7 +88,7 @@ func (s *Snapshot) relaySyncProblem(r health.Report) string {
 }
 
 // staleAndAlone reports whether head is more than a round old while no other node is visible. The local head is then
-// the best one, so a lag of 0 proves nothing.
+// trivially the highest, so a lag of 0 proves nothing.
 func (s *Snapshot) staleAndAlone(head chain.Block) bool {
 	producers := len(s.State.Round.Schedule)
 	round := chain.Slot(producers+1) * chain.WindowSlots

@@ -7,9 +7,8 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// Operators often paste a hint without reading the text next to it. So when a hint is shown, running it must not be
-// able to double-sign a slot, lose data or stop production. These checks are here rather than in the rules, so that
-// they apply to every alert.
+// Operators often paste a hint without reading the text next to it, so a displayed hint must never double-sign a slot,
+// lose data or stop production. These checks are here rather than in the rules, so that they apply to every alert.
 
 const (
 	hintTakeover = "roundtable takeover"
@@ -21,7 +20,7 @@ var gateOpeningCommands = []string{
 	hintTakeover, "roundtable handoff", "roundtable reload", "roundtable maintenance off",
 }
 
-// makeHintsSafe replaces the hints that could do harm now.
+// makeHintsSafe replaces hints that are currently dangerous.
 func (s *Snapshot) makeHintsSafe(alerts *Alerts) {
 	for _, d := range alerts.drafts {
 		begins := func(command string) bool { return strings.HasPrefix(d.alert.Hint, command) }
@@ -36,7 +35,7 @@ func (s *Snapshot) makeHintsSafe(alerts *Alerts) {
 	}
 }
 
-// hasIrreplaceableNode reports whether there is a node that no other node could ever replace.
+// hasIrreplaceableNode reports whether there is a node that no other node could cover for.
 func (s *Snapshot) hasIrreplaceableNode() bool {
 	unique := func(id string) bool { return serving.Unique(s.State, s.Peers, id) != "" }
 	return s.State.OnlyNode() != "" || slices.ContainsFunc(s.State.MemberIDs(), unique)

@@ -13,8 +13,8 @@ import (
 
 // Times in milliseconds.
 const (
-	blameBeforeMs = 15_000  // a lease grant is blamed for slots that were missed this long before it
-	blameAfterMs  = 2_000   // and this long after it
+	blameBeforeMs = 15_000  // a lease grant is blamed for slots missed up to this long before it
+	blameAfterMs  = 2_000   // and up to this long after it
 	handoffLeadMs = 1_000   // a holder signs until about this long before its transfer is committed
 	seriesGapMs   = 600_000 // events closer than this can belong to one incident
 )
@@ -32,13 +32,13 @@ type incident struct {
 	fsm.Event        // the first event, updated with the later ones
 	text      string // replaces Event.Text; "" for missed slots without a known cause
 
-	blameFrom, blameTo int64  // slots missed in this period belong to it; Unix ms, 0 for none
+	blameFrom, blameTo int64  // slots missed in this period count toward the incident; Unix ms, 0 for none
 	lostHolder         string // the holder that a failover replaced
 	routine            bool   // it is an incident only if slots were missed
 
 	missed        int
-	windows       int  // with missed slots, if they have no known cause
-	countedInBulk bool // it includes a range counted in bulk, so windows is too low
+	windows       int  // number of windows whose missed slots have no known cause
+	countedInBulk bool // some slots were counted in bulk, so windows is an undercount
 }
 
 // Incidents condenses a history to one event per problem, newest first. now is in Unix milliseconds.
@@ -133,7 +133,7 @@ func incidentOf(e fsm.Event, now int64) *incident {
 	case "cluster.recovered":
 		i.text = e.Subject + " recovered the cluster without " + e.Details().Lost
 	case "operation.failed", "operation.expired":
-		if e.Details().Operation == fsm.KindHandoff { // production stayed where it was, and the caller got the error
+		if e.Details().Operation == fsm.KindHandoff { // production did not move, and the caller got the error
 			return nil
 		}
 		i.text = e.Text
@@ -210,8 +210,8 @@ func addMissedSlots(list []*incident, history []fsm.Event) []*incident {
 	return list
 }
 
-// explainedSlots returns how many of the slots between start and end an incident can have cost. A grant comes after the
-// problem that it fixes, but a handoff cannot have caused earlier misses.
+// explainedSlots returns how many of the slots between start and end the incident could have cost. A grant explains
+// earlier misses, because it follows the problem that it fixes; a handoff does not.
 func (i *incident) explainedSlots(start, end int64) int {
 	if i.blameTo == 0 || start > i.blameTo || end < i.blameFrom {
 		return 0

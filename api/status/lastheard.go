@@ -8,7 +8,8 @@ import (
 	"roundtable/internal/feature/alert"
 )
 
-// lastHeard remembers each member's alerts from its last report, because going silent does not fix them.
+// lastHeard remembers each member's alerts as of its last report, because a member's problems do not go away when it
+// stops reporting.
 type lastHeard struct {
 	mu     sync.Mutex
 	alerts []wire.Alert
@@ -26,7 +27,7 @@ func (l *lastHeard) record(s *Snapshot, current []wire.Alert) {
 	}
 }
 
-// reraise raises the alerts of silent members again. None of them is critical, since production does not depend on
+// reraise raises the remembered alerts of silent members. They are never critical, since production does not depend on
 // those members.
 func (l *lastHeard) reraise(s *Snapshot, alerts *Alerts) {
 	l.mu.Lock()

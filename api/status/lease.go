@@ -17,16 +17,16 @@ const (
 	reasonNoLeader    = "no leader is known that could grant it"
 )
 
-// Held reports whether a member may sign the current slot, or its extension is late but no slot is known to be
-// lost. It describes the cluster; no signature depends on it.
+// Held reports whether a member may sign the current slot, or the lease extension is late but no slot is known to be
+// lost. It is for reporting only; signing never depends on it.
 func (s *Snapshot) Held() bool {
 	l := s.State.Lease
 	return l.Open() && l.Last+s.lateSlots() >= s.slot() && s.State.Members[l.Holder].Incarnation == l.Incarnation
 }
 
 // lateSlots returns how many slots past its range a lease still counts as held, if it is extended slot by slot [L11].
-// The gate waits for the extension [L4], and a block may be a slot late. Other members may learn of it another slot
-// later.
+// The gate waits for the extension [L4], and a block may be a slot late. Other members may see the extension one slot
+// after that.
 func (s *Snapshot) lateSlots() chain.Slot {
 	switch y := s.State.Yielded; {
 	case s.State.FixedLease(), y != nil && s.State.Lease.Last+1 >= y.From:
@@ -101,7 +101,7 @@ func (s *Snapshot) leaseReason() string {
 		return control.Away(s.State)
 	case s.Peers[s.Self].Report.DisagreesWith != "":
 		return "this member's history contradicts that of " + s.Peers[s.Self].Report.DisagreesWith
-	case s.quorumLost(): // blocks without a known lease may be from the other members
+	case s.quorumLost(): // the other members may be signing under a lease unknown here
 		return "a new lease needs a quorum; if the other members still reach each other, one of them may be signing"
 	case s.stateIsStale():
 		return "this member's raft log does not advance, so ask another member"
@@ -109,7 +109,7 @@ func (s *Snapshot) leaseReason() string {
 	return s.inferredReason()
 }
 
-// maxGrantTime is the maximum time to grant a new lease after the old one has ended, including an election.
+// maxGrantTime is the longest a new lease takes to grant after the old one ends, including an election.
 const maxGrantTime = 3 * time.Second
 
 // inferredReason explains a vacant lease without the leader's help.
@@ -145,7 +145,6 @@ func (s *Snapshot) holderSilent() bool {
 		(seen.IsZero() || s.Now.Sub(seen) > control.Fresh)
 }
 
-// silenceText describes how long the holder has been silent.
 func (s *Snapshot) silenceText() string {
 	holder := s.State.Lease.Holder
 	seen := s.Peers[holder].Seen

@@ -82,7 +82,7 @@ func (s *Snapshot) role(m fsm.Member) string {
 	return wire.RoleStandby
 }
 
-// Lag returns how many slots head is behind the best head of all running nodes. It is 0 for a zero head.
+// Lag returns how many slots head is behind the highest head of all running nodes. It is 0 for a zero head.
 func (s *Snapshot) Lag(head chain.Block) uint64 {
 	if head.Slot == 0 {
 		return 0
@@ -125,8 +125,8 @@ func (s *Snapshot) excludedStandbys() (ids []string) {
 	return ids
 }
 
-// plannedOutage reports whether an operator caused a member's outage: by maintenance, by a recent graceful stop, or by
-// an operation that is working on it.
+// plannedOutage reports whether an operator caused a member's outage, through maintenance, a recent graceful stop, or
+// an operation in progress on the member.
 func (s *Snapshot) plannedOutage(id string) bool {
 	p := s.Peers[id]
 	if s.State.Members[id].Maintenance || p.Report.Leaving && s.Now.Sub(p.Seen) < rebootGrace {

@@ -16,7 +16,7 @@ type ObservedNode struct {
 	Peers   *int
 	Paused  *bool
 	DB      *LocalDB
-	Account *wire.Total   // of the windows that ended since the observation began
+	Account *wire.Total   // slot totals of the windows that ended since observation began
 	Alerts  *[]wire.Alert // a pointer keeps the type comparable
 }
 

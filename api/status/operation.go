@@ -24,7 +24,7 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 		Percent: percent(o), Message: message(state, o), WaitsFor: waitsFor(state, o),
 		Started: wire.FormatMillis(o.Started), Ended: wire.FormatMillis(o.Ended), Seconds: format.Seconds(o.Started, end),
 	}
-	overdue := o.Rolling() && o.Current().Over() && now > o.Deadline // the next step may be waiting, with a reason
+	overdue := o.Rolling() && o.Current().Over() && now > o.Deadline // the next step may have a valid reason to wait
 	if o.Outcome == fsm.Running && !overdue {
 		view.Deadline = wire.FormatMillis(o.Deadline)
 	}
@@ -53,8 +53,8 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 	return view
 }
 
-// LiveOperation is like Operation, but uses the members' reports to add any wait for an upgraded or reconfigured node
-// to be confirmed working.
+// LiveOperation is like Operation, but also uses the members' reports to show when the operation is waiting for an
+// upgraded or reconfigured node to prove healthy.
 func LiveOperation(state *fsm.State, o fsm.Operation, peers map[string]health.Peer, now time.Time) wire.Operation {
 	view := Operation(state, o, now.UnixMilli())
 	if wait := operations.ProofWait(state, o, peers, now); wait != "" {

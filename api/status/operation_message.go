@@ -59,7 +59,7 @@ func partText(p fsm.Part, withPercent bool) string {
 	return p.Member + format.Prefixed(": ", p.Text)
 }
 
-// rollText describes how many members are done, and why the operation will stop early.
+// rollText describes how many members are done and, if the operation will stop early, why.
 func rollText(o fsm.Operation) (text string) {
 	r, step := o.Roll, o.Current()
 	switch done := len(r.Done); {
@@ -74,7 +74,6 @@ func rollText(o fsm.Operation) (text string) {
 	return text + format.Prefixed("; because ", r.Fault)
 }
 
-// childHandoff returns the running handoff that belongs to an operation.
 func childHandoff(state *fsm.State, parent fsm.Operation) (fsm.Operation, bool) {
 	for _, o := range state.RunningOperations() {
 		if o.Parent == parent.ID && o.Handoff != nil {

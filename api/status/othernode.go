@@ -28,7 +28,7 @@ func (s *Snapshot) watchesChain(id string) bool {
 	return p.Alive && p.Report.Node == "running" && p.Report.Unsure == ""
 }
 
-// sawDoubleSigning reports whether any member has seen a block of ours that another node signed during a lease.
+// sawDoubleSigning reports whether any member has seen another node sign for our producer during a lease.
 func (s *Snapshot) sawDoubleSigning() bool {
 	for id := range s.State.Members {
 		if s.Peers[id].Report.Doubled > 0 {

@@ -10,7 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-// Plan returns the view of a plan. It leaves Waits empty, because only the leader knows it.
+// Plan returns the view of a plan. It leaves Waits empty, because only the leader knows that value.
 func Plan(state *fsm.State, p fsm.Plan) wire.Plan {
 	t := p.Task
 	last, _ := state.Operation(p.Operation)
@@ -41,7 +41,7 @@ func PlannedHandoff(id string, h fsm.PlannedHandoff) wire.Plan {
 	}
 }
 
-// plannedHandoffs returns the scheduled handoffs, the next one first.
+// plannedHandoffs returns the scheduled handoffs, soonest first.
 func plannedHandoffs(state *fsm.State) (list []wire.Plan) {
 	byTime := func(a, b string) int {
 		return cmp.Or(cmp.Compare(state.Handoffs[a].At, state.Handoffs[b].At), cmp.Compare(a, b))

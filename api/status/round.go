@@ -12,10 +12,10 @@ import (
 	"roundtable/fsm"
 )
 
-// maxWindows limits a response to as many windows as the state stores. The local count may have more.
+// maxWindows limits a response to as many windows as the state stores. OwnCount may hold more.
 const maxWindows = 32
 
-// Round returns the production round by the local clock.
+// Round returns the production round according to the local clock.
 func (s *Snapshot) Round() wire.Round { return s.round(s.hours()) }
 
 // RoundDetails is Round with the hourly totals.
@@ -56,8 +56,8 @@ func (s *Snapshot) round(hours []fsm.Hour) wire.Round {
 	return r
 }
 
-// producer returns the state of one of our producers. The stored state reflects only the schedule, so it is corrected
-// if no member may sign.
+// producer returns the state of one of our producers. The stored state reflects only the schedule, so it is overridden
+// when no member may sign.
 func (s *Snapshot) producer(name string) wire.ProducerRound {
 	p, known := s.State.Round.Producers[name]
 	switch {
@@ -102,8 +102,8 @@ func (s *Snapshot) windowOwner(first chain.Slot) string {
 	return schedule[first.Owner(len(schedule))]
 }
 
-// currentWindow returns our window in progress, or nil. The last slots of a window are known only after its end, so it
-// stays current during the next window, until it is counted.
+// currentWindow returns our window in progress, or nil. The outcome of a window's last slots is known only after it
+// ends, so it stays current into the next window, until it is counted.
 func (s *Snapshot) currentWindow() *wire.Window {
 	if len(s.State.Round.Schedule) == 0 {
 		return nil
@@ -125,8 +125,8 @@ func (s *Snapshot) currentWindow() *wire.Window {
 	}
 }
 
-// marks returns a window's slots according to the local node, or according to the holder if the local node knows none
-// of them.
+// marks returns one character per slot of a window, according to the local node, or to the holder if the local node
+// knows none of the slots.
 func (s *Snapshot) marks(first chain.Slot) string {
 	marks := strings.Repeat(".", chain.WindowSlots)
 	if s.Marks != nil {

@@ -46,8 +46,8 @@ func (s *Snapshot) finishedWindow(w fsm.Window) wire.Window {
 	return view
 }
 
-// hours returns the hourly totals, oldest first. Older versions do not store them, so the stored windows replace an
-// hour's total where they cover more slots.
+// hours returns the hourly slot totals, oldest first. Older versions do not store totals, so an hour is summed from the
+// stored windows if they cover more slots than its stored total.
 func (s *Snapshot) hours() []fsm.Hour {
 	byStart := map[int64]fsm.Hour{}
 	add := func(windows []fsm.Window) {
@@ -77,7 +77,8 @@ func (s *Snapshot) total(hours []fsm.Hour, period time.Duration) (t wire.Total) 
 	return t
 }
 
-// countedSince returns when counting began, in Unix ms; 0 if nothing is counted yet, or all totals are covered.
+// countedSince returns when slot counting began, in Unix ms; 0 if nothing is counted yet, or if the counts span every
+// total's whole period.
 func (s *Snapshot) countedSince(hours []fsm.Hour) int64 {
 	first := s.State.Lease
 	if len(s.State.Past) > 0 {
@@ -86,7 +87,7 @@ func (s *Snapshot) countedSince(hours []fsm.Hour) int64 {
 	if len(hours) == 0 {
 		return 0
 	}
-	since := hours[0].At // accurate only to the hour; used once the first lease has left the state
+	since := hours[0].At // accurate only to the hour; used once the state has dropped the first lease
 	if first.Epoch == 1 {
 		since = first.First.UnixMilli()
 	}
@@ -96,8 +97,8 @@ func (s *Snapshot) countedSince(hours []fsm.Hour) int64 {
 	return since
 }
 
-// UncountedSince returns the first slot of our oldest window whose count is overdue. It returns false while the cluster
-// or the local member keeps up with counting.
+// UncountedSince returns the first slot of our oldest window that is overdue for counting. It returns false if either
+// the cluster's count or the local one is up to date.
 func (s *Snapshot) UncountedSince() (chain.Slot, bool) { return s.firstUncounted(countGraceSlots) }
 
 func (s *Snapshot) firstUncounted(grace chain.Slot) (chain.Slot, bool) {

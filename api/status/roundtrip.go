@@ -2,8 +2,8 @@ package status
 
 import "time"
 
-// HeartbeatNeeded returns the raft.heartbeat required for a round trip between two voters, or 0 if the given one is
-// enough to keep a leader.
+// HeartbeatNeeded returns the raft.heartbeat required for a given round-trip time between two voters, or 0 if heartbeat
+// is already long enough to keep a leader.
 func HeartbeatNeeded(rtt, heartbeat time.Duration) time.Duration {
 	if rtt <= maxRoundTrip(heartbeat) {
 		return 0

@@ -6,7 +6,7 @@ import (
 	"roundtable/cluster/control/operations"
 )
 
-// recentPeriod is how long a one-off event raises an alert. After that it is only in the history.
+// recentPeriod is how long a one-off event raises an alert. After that it appears only in the history.
 const recentPeriod = time.Hour
 
 // checkBuiltin runs the built-in rules. Their order ranks alerts of equal severity: double signing, lost production,

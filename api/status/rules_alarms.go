@@ -11,7 +11,7 @@ import (
 )
 
 // configProblem is a problem that a member reports until it is fixed. The details are in an alarm in the history,
-// unless there was no quorum to record it or it has been evicted.
+// unless the alarm was evicted or there was no quorum to record it.
 type configProblem struct {
 	flag    health.Problems
 	code    string
@@ -43,7 +43,6 @@ var configProblems = []configProblem{
 	},
 }
 
-// problemOf returns the configuration problem that an alarm is about, or nil.
 func problemOf(e fsm.Event) *configProblem {
 	for i, p := range configProblems {
 		if e.Kind == p.code && (p.cause == "" || p.cause == e.Details().Cause) {
@@ -63,7 +62,7 @@ type lastHeadTimes struct {
 	head map[string]int64 // time of the latest head in Unix ms, by member
 }
 
-// update records the heads in s and returns those of all current members.
+// update records the head times in s and returns them for all current members.
 func (n *lastHeadTimes) update(s *Snapshot) map[string]int64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -142,7 +141,7 @@ func (s *Snapshot) alarmCausePresent(e fsm.Event, problem *configProblem, headAt
 		}
 		return true, s.entryVersion(m.ID) >= configOKVersion && e.At >= m.Started
 	case problem != nil:
-		return false, s.entryVersion(m.ID) > configOKVersion && r.At > e.At // older members do not report these
+		return false, s.entryVersion(m.ID) > configOKVersion && r.At > e.At // older versions do not report these
 	case e.Details().Cause == fsm.CauseNodeNotStarted:
 		ranSince := headAt > e.At
 		return !ranSince, ranSince || r.Node != "running" && e.At >= m.Started

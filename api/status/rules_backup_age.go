@@ -13,8 +13,7 @@ import (
 	"roundtable/internal/feature/verifyrest"
 )
 
-// checkBackupAges reports backups and verifications that a plan should have repeated by now. Without a plan, there is
-// no age limit.
+// checkBackupAges reports planned backups and verifications that are overdue. Without a plan, there is no age limit.
 func (s *Snapshot) checkBackupAges(alerts *Alerts) {
 	for _, id := range slices.Sorted(maps.Keys(s.State.Plans)) {
 		p := s.State.Plans[id]
@@ -69,24 +68,25 @@ func (s *Snapshot) checkVerificationAges(alerts *Alerts, p fsm.Plan) {
 	}
 }
 
-// unverifiedSince returns the start of the period, in Unix ms, in which a kind of backup is known to be unverified.
+// unverifiedSince returns the time, in Unix ms, since which this kind of backup is known to have gone unverified.
 func (s *Snapshot) unverifiedSince(p fsm.Plan, b *BackupSummary) int64 {
 	removed := b.States[fsm.BackupExpired] > 0 ||
 		slices.ContainsFunc(s.State.Dropped, func(d fsm.Dropped) bool { return d.Repository == b.Repository })
 	if !removed {
 		return max(b.VerifiedAt, b.oldest)
 	}
-	// Before entry version 10, a verification is deleted together with its backup, so any run may have verified one.
+	// Before entry version 10, deleting a backup also deletes the record of its verification, so any past run may have
+	// verified one.
 	return max(b.VerifiedAt, cmp.Or(b.trackedSince, p.Fired, b.oldest))
 }
 
-// hasMissedRuns reports whether a plan should have finished that many runs since a time in Unix ms. It is false if
-// since is 0.
+// hasMissedRuns reports whether a plan should have finished the given number of runs after since (Unix ms). It is false
+// if since is 0.
 func (s *Snapshot) hasMissedRuns(p fsm.Plan, since int64, runs int) bool {
 	if p.Blocks > 0 {
 		p.Every = int64(p.Blocks) * chain.SlotMillis
 	}
-	p.Due = 0 // an interval counts from since
+	p.Due = 0 // measure the interval from since
 	due := time.UnixMilli(since)
 	for range runs {
 		var err error
