@@ -22,7 +22,7 @@ import (
 // How long init --start waits.
 const (
 	syncTimeout              = 2 * time.Minute  // for a member that shows no progress
-	failureTimeout           = time.Minute      // for a failed node; after an earlier failure it is retried within 30 s
+	failureTimeout           = time.Minute      // for a failed node, which is retried within 30 s
 	probableMisconfigTimeout = 20 * time.Second // for a probable misconfiguration, such as peers on another chain
 	definiteMisconfigTimeout = 2 * time.Second  // for a misconfiguration that waiting will not fix
 	adviceDelay              = 10 * time.Second // time without progress before a likely cause is shown
@@ -35,8 +35,7 @@ type obstacle struct {
 	timeout time.Duration // how long it may last without progress
 }
 
-// awaitReady shows the progress of a home's member until it is in sync, is a voter, and has found its producer accounts
-// on chain.
+// awaitReady shows a member's progress until it is in sync, is a voter, and has found its producer accounts on chain.
 func awaitReady(ctx context.Context, con *console, home string) (wire.Overview, error) {
 	c, err := loadConfig(home)
 	if c == nil {

@@ -80,7 +80,7 @@ func addInstance(ctx context.Context, name instance.Name) error {
 }
 
 // assignInstancePorts finds the host's other instances, and picks free ports for a named instance unless flags set
-// them. It ignores a home that has no systemd unit, since that home may be meant for another host.
+// them. It ignores a home without a systemd unit, which may be meant for another host.
 func assignInstancePorts(cmd *cobra.Command, o *setup.Options) error {
 	home, err := filepath.Abs(o.Home)
 	name := instance.Of(home)

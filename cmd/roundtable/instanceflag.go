@@ -66,7 +66,7 @@ func selectInstance(cmd *cobra.Command) error {
 // conflictingFlag returns the name of another flag on the command line that selects a home or cluster, or "".
 func conflictingFlag(cmd *cobra.Command) string {
 	selectors := []string{"home", "context"}
-	if cmd.Flag("ca") != nil { // without --ca, --server only says whom to ask on a home's behalf
+	if cmd.Flag("ca") != nil { // on commands without --ca, --server does not select a cluster
 		selectors = append(selectors, "server")
 	}
 	if cmd.Name() == "init" {
@@ -89,7 +89,7 @@ func (m machine) instanceNames() (names []string) {
 	return names
 }
 
-// instanceNote lists the instances if a command selected no cluster and found no manager.
+// instanceNote returns a note listing the instances if a command selected no cluster and found no manager.
 func instanceNote(cmd *cobra.Command, m machine, f *exit.Error) string {
 	if f.Code == exit.Unreachable && cmd.Flag("instance") != nil && conflictingFlag(cmd) == "" {
 		if names := strings.Join(m.instanceNames(), ", "); names != "" && names != instance.Default.String() {

@@ -20,7 +20,7 @@ import (
 	"roundtable/textfile"
 )
 
-// maxJobFileSize is the size of the largest definition that a manager accepts.
+// maxJobFileSize is the largest job definition that a manager accepts.
 const maxJobFileSize = 64 << 10
 
 func jobAddCommand() *cobra.Command {

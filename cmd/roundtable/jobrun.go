@@ -21,8 +21,8 @@ import (
 // jobWaitTimeout is the default --timeout. It exceeds an attempt's default timeout.
 const jobWaitTimeout = 15 * time.Minute
 
-// maxMissedPolls is how many consecutive polls must miss a request before it counts as lost. One is not enough, because
-// the member that answers may be behind. Tests lower it.
+// maxMissedPolls is how many consecutive polls must fail to find a requested run before it counts as lost. One is not
+// enough, because the member that answers may be behind. Tests lower it.
 var maxMissedPolls = 30
 
 func jobRunCommand() *cobra.Command {
@@ -62,8 +62,8 @@ must be behind the job's cursor, which does not move. Needs the operate role.`,
 	return cmd
 }
 
-// withDefaultWait is like withWait, for a command that waits by default. It still accepts --wait, which other commands
-// need.
+// withDefaultWait is like withWait, for a command that waits by default. It still accepts --wait, for consistency with
+// other commands.
 func withDefaultWait(cmd *cobra.Command) *cobra.Command {
 	withWait(cmd, jobWaitTimeout).Flag("wait").Hidden = true
 	cmd.Flag("timeout").Usage = "how long to wait; the run continues after a timeout"
@@ -71,7 +71,6 @@ func withDefaultWait(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// requestRun requests a run and reports its result.
 func requestRun(cmd *cobra.Command, con *console, cl *client.Client, id string, send request[wire.JobRun]) error {
 	noWait, _ := cmd.Flags().GetBool("no-wait")
 	if noWait && shouldWait(cmd) {

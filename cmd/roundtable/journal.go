@@ -11,8 +11,7 @@ import (
 	"syscall"
 )
 
-// isJournal reports whether w is connected to systemd's journal, that is, the file whose device and inode are in
-// JOURNAL_STREAM.
+// isJournal reports whether w is systemd's journal, whose device and inode are given by JOURNAL_STREAM.
 func isJournal(w io.Writer, stream string) bool {
 	f, ok := w.(*os.File)
 	if !ok || stream == "" {
@@ -40,7 +39,6 @@ type journalWriter struct {
 	w    io.Writer
 }
 
-// newJournalHandler wraps the handler that build returns.
 func newJournalHandler(w io.Writer, build func(io.Writer) slog.Handler) slog.Handler {
 	to := &journalWriter{w: w}
 	return &journalHandler{build(&to.line), to}
@@ -74,7 +72,7 @@ func (h *journalHandler) Handle(ctx context.Context, r slog.Record) error {
 	return err
 }
 
-// priority is syslog's number for a level.
+// priority returns the syslog priority for a level.
 func priority(l slog.Level) int {
 	switch {
 	case l >= slog.LevelError:

@@ -15,7 +15,7 @@ const (
 )
 
 // logQueue writes lines in the background, so that a slow log reader cannot block this process. It drops lines when
-// full, and reports that once the reader has caught up.
+// full, and reports the loss once the reader has caught up.
 type logQueue struct {
 	lines   chan queuedLine
 	size    atomic.Int64 // total bytes queued

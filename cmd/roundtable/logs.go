@@ -120,7 +120,6 @@ func showLog(ctx context.Context, con *console, log *memberLog, cfg *config.Conf
 	}
 }
 
-// isUnreachable reports whether err means that a member is unreachable.
 func isUnreachable(err error) bool {
 	return errors.As(err, new(*client.UnreachableError)) || refusedWith(err, http.StatusServiceUnavailable)
 }
@@ -155,7 +154,7 @@ func (l *memberLog) readSaved(saved manager.Saved, show func(wire.LogPage) error
 	})
 }
 
-// pages shows the lines up to the one that is newest at the time of the call.
+// pages fetches and shows pages until it reaches the line that was newest when it began.
 func (l *memberLog) pages(show func(wire.LogPage) error, fetch func() (wire.LogPage, error)) error {
 	for end := int64(-1); end < 0 || l.filter.After < end; {
 		page, err := fetch()
@@ -173,8 +172,8 @@ func (l *memberLog) pages(show func(wire.LogPage) error, fetch func() (wire.LogP
 	return nil
 }
 
-// tryEachServer sends a request about a member to each known server until one succeeds: a server may be too old to
-// forward it, or cut off from that member. If all fail, an error response is preferred to a connection error.
+// tryEachServer sends a request about a member to each known server until one succeeds, since a server may be too old
+// to forward it, or cut off from that member. If all fail, an error response is preferred to a connection error.
 func tryEachServer[T any](cl *client.Client, member string,
 	ask func(*client.Client) (T, error)) (result T, failure error) {
 	best := 0

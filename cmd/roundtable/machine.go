@@ -27,7 +27,7 @@ type machine struct {
 	synced         func() (bool, error) // whether the kernel reports the clock as synchronized
 	socket         string               // the default server, if it exists
 	root           string               // file system root for finding instances
-	result         *document            // for stdout; set by run
+	result         *document            // buffered JSON or YAML output; set by run
 }
 
 func thisMachine() machine {
@@ -48,7 +48,6 @@ func interruptible(cmd *cobra.Command) (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
 }
 
-// ownerOf returns the user ID of a file's owner.
 func ownerOf(path string) (uid int, ok bool) {
 	info, err := os.Stat(path)
 	if err != nil {

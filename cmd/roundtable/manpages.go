@@ -105,7 +105,6 @@ func manPage(cmd *cobra.Command, date string) string {
 	return b.String()
 }
 
-// roffFlags describes flags, one paragraph each.
 func roffFlags(flags *pflag.FlagSet) string {
 	var b strings.Builder
 	flags.VisitAll(func(f *pflag.Flag) {

@@ -93,7 +93,7 @@ expires after --ttl. --wait waits until the member has joined and is a voter. Ne
 		if err != nil {
 			return err
 		}
-		if err := con.flush(); err != nil { // nobody can join without the string
+		if err := con.flush(); err != nil { // print the join string before waiting for the member
 			return err
 		}
 		if o, err := overview(); err == nil {
@@ -144,8 +144,8 @@ role.`,
 	}), shortWaitTimeout))
 }
 
-// warnAboutRemoval warns about what the cluster would lose by removing a member. The cluster itself protects its
-// majority and its holder.
+// warnAboutRemoval warns about what the cluster would lose by removing a member. It omits the majority and the holder,
+// which the cluster itself protects.
 func warnAboutRemoval(con *console, o wire.Overview, id string) {
 	for _, loss := range o.HostLosses {
 		for _, risk := range loss.Risks {
@@ -157,7 +157,6 @@ func warnAboutRemoval(con *console, o wire.Overview, id string) {
 	}
 }
 
-// removalPrompt returns the confirmation prompt for removing a member.
 func removalPrompt(ctx context.Context, cl *client.Client, id string) (string, error) {
 	o, err := cl.Overview(ctx)
 	if err != nil {
