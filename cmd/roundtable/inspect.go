@@ -22,8 +22,8 @@ func leaseCommand() *cobra.Command {
 for the next lease, and earlier leases.
 
 The holder extends the lease one slot at a time. The reserve is the safety margin by which it
-extends earlier than strictly needed. It is one slot, and one more for each that the setting slots
-has above 4. Without a fit standby, or in maintenance, it is as long as that setting. Each 500 ms of
+extends earlier than strictly needed. It is one slot, plus the amount by which the slots setting
+exceeds 4. Without a fit standby, or in maintenance, it is as long as that setting. Each 500 ms of
 reserve adds one slot to the cost of a failure within our window.`,
 		Example: "roundtable lease",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
@@ -103,7 +103,7 @@ the first --server is asked. The checks are:
 
   live     the manager answers
   ready    the manager is a member and knows the leader, and its node is running
-  synced   the node is healthy, and its head block is near the best one in the cluster
+  synced   the node is healthy, and its head block is near the highest one in the cluster
   holder   the member holds the lease for the current slot
   standby  the member does not hold the lease, but is fit to take over
   leader   the member leads the raft group

@@ -23,7 +23,7 @@ import (
 func instanceCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "instance", Short: "Prepare this host for a member of another cluster", Args: onlyArgs(),
-		Long: `One host can run members of several clusters, such as a main net's and a testnet's. Each additional
+		Long: `One host can run members of several clusters, such as one for mainnet and one for a testnet. Each additional
 member is an instance with its own unit (roundtable@NAME), user, home, ports and environment. Select
 it with --instance NAME. To list the instances, run: roundtable clusters`,
 		Example: "roundtable instance add testnet",

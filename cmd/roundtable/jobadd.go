@@ -65,7 +65,7 @@ func checkJobInput(cmd *cobra.Command, args []string) error {
 	case args[0] == "-" && stringFlag(cmd, "name") == "":
 		return exit.Usagef("such as: roundtable job add - --name claim", "a job from stdin needs --name")
 	case args[0] == "-" && stringFlag(cmd, "token-file") == "-":
-		return exit.Usagef("put one of them into a file", "the job and the token cannot both come from stdin")
+		return exit.Usagef("put one of them in a file", "the job and the token cannot both come from stdin")
 	case !fsm.JobName(name):
 		return exit.Usagef(fmt.Sprintf("give --name with up to %d lowercase letters, digits, '-' or '_'", fsm.MaxJobID),
 			"%q is not a valid name for a job", name)
@@ -93,7 +93,7 @@ func readJobFile(file string, stdin io.Reader) (string, error) {
 			"is it the right file?")
 	}
 	if text, err = textfile.Decode(text); err != nil || !utf8.Valid(text) {
-		return "", exit.New(exit.Failed, name+" is not UTF-8 text, or was cut off", "save it as UTF-8")
+		return "", exit.New(exit.Failed, name+" is not UTF-8 text, or is truncated", "save it as UTF-8")
 	}
 	if strings.TrimSpace(string(text)) == "" {
 		return "", exit.New(exit.Failed, name+" is empty", "a job needs a section [action] or [worker]")

@@ -19,8 +19,8 @@ func jobSettleCommand() *cobra.Command {
 		Args: cobra.ExactArgs(1), ValidArgsFunction: firstArg(completeJobs),
 		Long: `Settles a run that waits because the cluster cannot tell whether its action has taken effect:
 after a recovery, in a new cluster with older job files, or if no node has the blocks.
-"roundtable job show" gives the span of time and blocks and, if it is known, the transaction. Look
-for the action in that whole span first, for example in a block explorer.
+"roundtable job show" gives the time and block range and, if it is known, the transaction. Look
+for the action in that whole range first, for example in a block explorer.
 With --done, the run is recorded as done, and nothing is sent. With --not-done, the action is
 signed and sent again, so a wrong answer makes it take effect twice. Needs the operate role.`,
 		Example: "roundtable job settle pay --done\nroundtable job settle pay --not-done",
