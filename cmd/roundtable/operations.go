@@ -51,7 +51,6 @@ reaches every node. Ctrl-C does not cancel the operation.`,
 	return cmd
 }
 
-// followOperation follows the named operation, or the one that is running.
 func followOperation(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 	w, ctx, stop := newWaiter(cmd, con, cl)
 	defer stop()

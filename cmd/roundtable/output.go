@@ -21,8 +21,8 @@ type document struct {
 	printed bool   // already flushed, so an error goes to stderr only
 }
 
-// finish prints the buffered result, with the failure if there is one. Without a result the failure is printed as one
-// record, which is a whole document and can also end a stream.
+// finish prints the buffered result, with the failure if there is one. Without a result, the failure is printed as a
+// single record, which is valid both as a whole document and as the end of a stream.
 func (d *document) finish(w io.Writer, format string, failure *wire.Error) error {
 	switch {
 	case d.printed, d.held == nil && failure == nil:
@@ -31,14 +31,14 @@ func (d *document) finish(w io.Writer, format string, failure *wire.Error) error
 		return writeDocument(w, format, d.held)
 	}
 	if d.held == nil {
-		body, _ := json.Marshal(wire.ErrorBody{Error: failure, Operation: failure.Operation}) // strings only
+		body, _ := json.Marshal(wire.ErrorBody{Error: failure, Operation: failure.Operation}) // cannot fail
 		return writeRecord(w, format, body)
 	}
 	field, _ := json.Marshal(failure)
 	return writeDocument(w, format, withError(d.held, field))
 }
 
-// withError adds the error to a result that is an object. A list is left unchanged, since scripts expect uniform
+// withError adds the error to a result if that is a JSON object. A list is left unchanged, since scripts expect uniform
 // elements.
 func withError(result, failure []byte) []byte {
 	var fields map[string]json.RawMessage

@@ -19,8 +19,8 @@ import (
 	"roundtable/manager"
 )
 
-// enterHome switches from root to a home's owner. It then returns an absolute path, since the owner may lack access to
-// the working directory.
+// enterHome switches from root to a home's owner. If it switches, it returns the home's absolute path, since the owner
+// may lack access to the working directory.
 func enterHome(home string) (string, error) {
 	if owner, ok := ownerOf(home); !ok || owner == 0 || os.Geteuid() != 0 {
 		return home, nil
@@ -52,8 +52,8 @@ func inHome(home, path string) bool {
 	return found
 }
 
-// enterHomeOfFlags switches to the home's owner if a named flag points into the home, for commands that work without a
-// manager.
+// enterHomeOfFlags switches to the home's owner if any of the named flags is a path inside the home. It is for commands
+// that work without a manager.
 func enterHomeOfFlags(cmd *cobra.Command, names ...string) error {
 	names = slices.DeleteFunc(names, func(name string) bool { return !cmd.Flags().Changed(name) })
 	if !slices.ContainsFunc(names, func(name string) bool { return inHome(homeOf(cmd), stringFlag(cmd, name)) }) {
@@ -68,8 +68,8 @@ func enterHomeOfFlags(cmd *cobra.Command, names ...string) error {
 	return becomeOwner(homeOf(cmd))
 }
 
-// becomeOwner drops root privileges and becomes the home's owner. Root would pass every permission check, leave
-// root-owned files in repositories, and run programs that the owner chose.
+// becomeOwner drops root privileges and becomes the home's owner. As root, a command would pass every permission check,
+// leave root-owned files in repositories, and run programs that the owner chose.
 func becomeOwner(home string) error {
 	info, err := os.Stat(home)
 	if err != nil || os.Geteuid() != 0 {
@@ -81,11 +81,11 @@ func becomeOwner(home string) error {
 	}
 	gid, dir := int(owner.Gid), home
 	var groups []int
-	if u, err := user.LookupId(strconv.Itoa(int(owner.Uid))); err == nil { // in a container it may have no account
+	if u, err := user.LookupId(strconv.Itoa(int(owner.Uid))); err == nil { // in a container, the uid may have no account
 		if id, err := strconv.Atoi(u.Gid); err == nil {
 			gid, dir = id, u.HomeDir
 		}
-		names, _ := u.GroupIds() // on error, the process only has fewer permissions
+		names, _ := u.GroupIds() // on error, the process just has fewer permissions
 		for _, name := range names {
 			if id, err := strconv.Atoi(name); err == nil {
 				groups = append(groups, id)

@@ -213,7 +213,6 @@ Prints the operation's ID and returns; --wait waits for the operation to finish.
 	}), backupWaitTimeout)
 }
 
-// checkPlan validates a plan's schedule and fills in the default kind of backup.
 func checkPlan(p *wire.PlanRequest) error {
 	schedules := 0
 	for _, given := range []bool{p.Every != "", p.Cron != "", p.Blocks != 0} {

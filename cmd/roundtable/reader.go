@@ -28,7 +28,6 @@ import (
 // pipeGracePeriod is how long an interrupted reader waits for the last blocks of a nodeos that is stopping too.
 const pipeGracePeriod = 3 * time.Second
 
-// readerFlags are the flags of `roundtable reader FILE`.
 type readerFlags struct {
 	out, workDir, envFile, suffix string
 	json, fire, oneBlocks         bool
@@ -155,7 +154,7 @@ func (f *readerFlags) run(cmd *cobra.Command, input string, con *console) error 
 	if failure, ok := errors.AsType[*reader.ConvertError](err); ok {
 		return exit.New(exit.Failed, err.Error(), failure.Hint)
 	}
-	if err == nil && summary.Interrupted && size > 0 { // a pipe normally ends this way
+	if err == nil && summary.Interrupted && size > 0 { // for a pipe, Ctrl-C is the normal way to stop
 		return exit.New(exit.Failed, "interrupted before the end of "+o.Name, "run it again to convert the rest")
 	}
 	return err
@@ -225,7 +224,7 @@ func outputStore(out, envFile string) (storeURL string, env []string, err error)
 
 func isURL(location string) bool { return strings.Contains(location, "://") }
 
-// storeAccess returns the URL and the credentials of a store, which may be given as a folder.
+// storeAccess returns a store's URL and credentials. location may be a URL or a folder.
 func storeAccess(location, envFile string) (storeURL string, env []string, err error) {
 	if storeURL = location; !isURL(location) {
 		path, err := filepath.Abs(location)

@@ -89,7 +89,7 @@ func (p *readerProgress) finish(s reader.ConvertSummary, out string) {
 		out = store.Mask(out)
 	}
 	switch {
-	case out == "" || s.Waiting > 0: // the error explains it
+	case out == "" || s.Waiting > 0: // pending uploads are reported by the error
 	case s.Uploaded == 0:
 		p.con.err.Line("No bundle of 100 irreversible blocks is complete: the blocks are in one-blocks/ of %s.", out)
 	case s.Uploaded < s.Last:

@@ -163,13 +163,12 @@ func printUncertainJobs(con *console, before, after *fsm.State) {
 	}
 }
 
-// mayHaveRun reports whether the lost members may have run a job, or a job that it follows.
+// mayHaveRun reports whether the lost members may have run j, or the job that j follows.
 func mayHaveRun(s *fsm.State, j fsm.Job) bool {
 	followed, follows := s.Jobs[j.Spec.When.Follows]
 	return j.MayHaveFired() || follows && mayHaveRun(s, followed)
 }
 
-// printSurvivor prints the contents of a home's raft folder.
 func printSurvivor(con *console, self string, r *manager.Recovery) {
 	f := r.Found()
 	s := f.State

@@ -23,7 +23,7 @@ import (
 	"roundtable/manager/nodeupdate"
 )
 
-// reloadTimeout is the timeout for a reload. It is below the unit's TimeoutStartSec, which also applies to ExecReload.
+// reloadTimeout is below the unit's TimeoutStartSec, which also applies to ExecReload.
 const reloadTimeout = 110 * time.Second
 
 // reloadResult is the machine-readable output of reload.
@@ -170,8 +170,8 @@ func awaitCheck(ctx context.Context, con *console, cl *client.Client, check stri
 			ok, reason, _ = cl.Health(ctx, "ready")
 		}
 		last = cmp.Or(reason, last)
-		// Pause even after the check passes, so that this member's report reaches the other members before the next one
-		// is reloaded.
+		// Pause even after the check passes, so that this member's report reaches the others before the next member is
+		// reloaded.
 		if timedOut := clock.Sleep(ctx, pause) != nil; ok {
 			return nil
 		} else if timedOut {
@@ -184,7 +184,7 @@ func awaitCheck(ctx context.Context, con *console, cl *client.Client, check stri
 	}
 }
 
-// explainWait prints the alerts about this member whose codes are not in shown, and adds those codes.
+// explainWait prints each alert about this member once. shown records the codes already printed.
 func explainWait(ctx context.Context, con *console, cl *client.Client, shown map[string]bool) {
 	status, err := cl.Overview(ctx)
 	if err != nil {

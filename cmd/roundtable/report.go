@@ -25,7 +25,7 @@ func report(err error, stderr io.Writer, name clusterSelector) int {
 	}
 	list := failures(err)
 	for _, f := range list {
-		if f.Message != "" { // otherwise the exit code is the whole result
+		if f.Message != "" { // without a message, only the exit code is reported
 			printError(stderr, f.Message, name.rewriteHint(f.Hint))
 		}
 	}
@@ -62,8 +62,8 @@ func failures(err error) (list []*exit.Error) {
 	return append(list, exit.From(exit.Failed, err))
 }
 
-// machineReadableError returns an error in the API's format, or nil if there is none or the exit code is the whole
-// result. Multiple configuration problems are joined into one message.
+// machineReadableError returns an error in the API's format, or nil if it is nil or has no message. Multiple
+// configuration problems are joined into one message.
 func machineReadableError(err error) *wire.Error {
 	if err == nil {
 		return nil
