@@ -96,7 +96,7 @@ repository also has snapshots, a verify plan without --kind reads a data backup 
 			w.Line("plan %s: %s; next %s", v.Plan.ID, view.PlanSummary(v.Plan), due)
 			switch {
 			case v.MonthlyDownload > 0:
-				w.Line("it downloads about %s a month, at the size of today's backups", view.Size(v.MonthlyDownload))
+				w.Line("it downloads about %s a month, at the current backup size", view.Size(v.MonthlyDownload))
 			case v.Plan.Action == fsm.KindVerify:
 				w.Line("its monthly download is not known yet: each run reads a whole backup")
 			}
@@ -126,7 +126,7 @@ repository also has snapshots, a verify plan without --kind reads a data backup 
 	f.StringVar(&p.Member, "member", "", "`ID` of the member that does the work (default: any fit member)")
 	f.BoolVar(&p.Trial, "trial", false, "for verify: restore to a scratch directory and start a node there")
 	f.BoolVar(&p.AcceptDowntime, "accept-downtime", false,
-		"let the plan interrupt a node that no other can cover for")
+		"let the plan interrupt a node that no other node can cover for")
 	f.BoolVar(&p.Unknown, "unknown", false, "for sweep: also remove backups unknown to the cluster; needs the admin role")
 	f.BoolVar(&p.Disabled, "disabled", false, "add the plan, but leave it disabled")
 	completeFlag(cmd, "member", completeMembers)

@@ -28,12 +28,12 @@ func readerPlanCommand() *cobra.Command {
 	cmd := interactive(&cobra.Command{
 		Use: "plan SNAPSHOT...|-", Short: "Divide old blocks into ranges for a backfill", Args: cobra.ArbitraryArgs,
 		Long: `Prints one range of blocks on each line, as JSON. Each begins with the first bundle after a chain
-snapshot, and ends where the next begins. Without --stop-block, the newest snapshot only ends the
+snapshot, and ends where the next begins. Without --stop-block, the newest snapshot only marks the end of the
 last range.
 
 A SNAPSHOT is a file or a URL, and is not opened. Its name must contain its block's id, or end with
-its number. Otherwise, or if the number may be a date, write it as NUMBER=SNAPSHOT. With -, stdin has
-one on each line. Comments and other files, such as checksums, are left out.`,
+its number. Otherwise, or if the number may be a date, write it as NUMBER=SNAPSHOT. With -, stdin lists
+one per line. Comments and other files, such as checksums, are ignored.`,
 		Example: "roundtable reader plan --genesis genesis.json snapshots/* > ranges.jsonl\n" +
 			"roundtable reader plan - --stop-block 449999999 < urls.txt > ranges.jsonl",
 	}, func(_ *cobra.Command, snapshots []string, con *console) error {
@@ -85,7 +85,7 @@ the blocks from its peers, and their bundles go to the store. Bundles that are a
 read and checked, not made again. The command exits with 0 only when it has written or read every
 bundle of the range, and can be run again after any failure.
 Ranges can run at the same time: on one machine with xargs -P, or on many as an Indexed Job of
-Kubernetes. Each needs the memory and the disk for a state of the chain.`,
+Kubernetes. Each needs enough memory and disk space for the chain state.`,
 		Example: "roundtable reader backfill ranges.jsonl --index 0 --out blocks --peer archive.example.com:9876\n" +
 			"roundtable reader backfill ranges.jsonl --index 7 --out s3://firehose/eos --nodeos-config nodeos.ini",
 	}, func(cmd *cobra.Command, args []string, con *console) error {
@@ -128,7 +128,7 @@ Kubernetes. Each needs the memory and the disk for a state of the chain.`,
 	flags.StringVar(&template, "nodeos-config", "",
 		"a `FILE` with further options for nodeos, such as chain-state-db-size-mb")
 	flags.StringSliceVar(&job.Peers, "peer", nil, "`HOST:PORT` of a node that has the range's blocks; may be repeated")
-	flags.BoolVar(&job.Console, "console", false, "keep what contracts print in the blocks, like reader.console")
+	flags.BoolVar(&job.Console, "console", false, "include contract console output in the blocks, like reader.console")
 	return cmd
 }
 

@@ -135,7 +135,7 @@ bundle or after the last one count as missing only if --start-block or --stop-bl
 				"name the folder that contains merged-blocks/. A bundle needs 100 irreversible blocks")
 		case slices.ContainsFunc(report.Problems, func(p reader.CheckProblem) bool { return p.Kind == "unknown_format" }):
 			return exit.New(exit.Failed, "the store has "+view.Plural(len(report.Problems), "problem"),
-				"keep the files of an unknown format: check that the store is of an Antelope chain, or use a newer Roundtable")
+				"keep the files of an unknown format: check that the store is for an Antelope chain, or use a newer Roundtable")
 		case len(report.Problems) > 0:
 			return exit.New(exit.Failed, "the store has "+view.Plural(len(report.Problems), "problem"),
 				"move any bad bundles away. Then copy the missing ones from another store, or make them with: "+

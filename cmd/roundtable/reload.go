@@ -38,7 +38,7 @@ func reloadCommand() *cobra.Command {
 		Use: "reload", Short: "Replace the manager, and keep its node running", Args: cobra.NoArgs,
 		Long: `Replaces this host's manager with the installed program, as after an upgrade of Roundtable. It is
 what systemctl reload runs. A holder hands production over first. nodeos keeps following the chain
-and voting. A change of its configuration is left to a rollout, and the command says so.
+and voting. A change to its configuration is left to a rollout, and the command says so.
 Only a new snapshot or backup in [bootstrap] stops the node and replaces its data.
 
 Nothing is stopped if the installed program refuses config.toml. The command returns when the member
