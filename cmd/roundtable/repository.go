@@ -148,7 +148,6 @@ func progressText(p backup.Progress) string {
 	return text
 }
 
-// repositoryFailure adds an exit code and a hint to a job's failure.
 func repositoryFailure(ctx context.Context, f *worker.Failure) error {
 	switch {
 	case ctx.Err() != nil:

@@ -8,7 +8,6 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 )
 
-// addRollingFlags adds the flags that all rolling operations share.
 func addRollingFlags(cmd *cobra.Command, limit, queue *string) {
 	addDurationFlag(cmd, limit, "limit",
 		"time limit for each node to stop and become healthy again, up to 1h (default: upgrade.step_timeout)")

@@ -27,10 +27,10 @@ type rolloutWait struct {
 
 	config  wire.ClusterConfig // the last response
 	rollout *trackedOperation  // the last rollout seen running, or nil
-	blocked time.Time          // when it became blocked; zero if it is not
+	blocked time.Time          // when the rollout became blocked, or zero
 }
 
-// awaitRollout succeeds once every member has reported that its node runs that revision of the overlay.
+// awaitRollout succeeds once every member reports that its node runs the given overlay revision.
 func awaitRollout(ctx context.Context, w waiter, revision uint64) (*rolloutWait, error) {
 	r := &rolloutWait{waiter: w, revision: revision}
 	return r, w.poll(ctx, &subject{name: "the rollout", check: "check with: roundtable operations --follow"}, r.check)
@@ -101,7 +101,7 @@ func (w *rolloutWait) summary(out *term.Printer) {
 }
 
 // followRollout implements operations --follow for a rollout, which may not have started yet. followed is false if
-// there is none to report. list holds the cluster's operations; only rollouts may be running.
+// there is none to report. list holds the cluster's operations, and any running ones must be rollouts.
 func followRollout(ctx context.Context, w waiter, list []wire.Operation) (followed bool, err error) {
 	c, err := w.cl.Settings(ctx)
 	if err != nil {
@@ -125,8 +125,8 @@ func followRollout(ctx context.Context, w waiter, list []wire.Operation) (follow
 	return false, nil // no node needed a restart
 }
 
-// isLatestOperation reports whether a failed rollout is the newest operation, ignoring its handoffs and the rollout
-// that returns the members it had already updated to the previous overlay.
+// isLatestOperation reports whether a failed rollout is the newest operation. It ignores that rollout's handoffs, and
+// the follow-up rollout that reverts the updated members to the previous overlay.
 func isLatestOperation(list []wire.Operation, id string) bool {
 	i := slices.IndexFunc(list, func(o wire.Operation) bool { return o.ID == id })
 	if i < 0 {

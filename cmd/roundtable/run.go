@@ -130,23 +130,23 @@ func prepareProcess(home string) (*config.Config, error) {
 	return conf, nil
 }
 
-// flushAndExit exits with code, or with err's code after reporting err through the queue. Returning the error would
-// print it directly, and a full pipe would then keep a failed raft leader alive.
+// flushAndExit exits with code, or with err's code after logging err through the queue. Returning the error would print
+// it directly, which could block on a full pipe and keep a failed raft leader alive.
 func flushAndExit(queue *logQueue, code int, err error) {
 	code = cmp.Or(report(err, queue, clusterSelector{}), code)
 	queue.flush()
 	os.Exit(code)
 }
 
-// crashBySignal makes a panic, running out of memory and SIGQUIT end the process with SIGABRT. Go would exit with 2,
-// the code for a usage error, after which a supervisor may not restart the manager. No core dump is written: see
+// crashBySignal makes the process exit with SIGABRT on a panic, on running out of memory, or on SIGQUIT. By default, Go
+// exits with 2, the code for a usage error, so a supervisor might not restart the manager. No core dump is written: see
 // security.NoCoreDumps.
 func crashBySignal() { debug.SetTraceback("crash") }
 
-// limitToOneProcessor stops the Go runtime from waking a second thread whenever a goroutine becomes ready, which is
-// most of an idle manager's cost: without this, a member that is both holder and leader uses a third more CPU, and its
-// gate answers in 0.54 ms instead of 0.40. A burst of work can delay a signature, but the runtime preempts after 10 ms
-// and nodeos waits 400. GOMAXPROCS overrides it.
+// limitToOneProcessor stops the Go runtime from waking a second thread whenever a goroutine becomes ready. Those
+// wakeups are most of an idle manager's cost: with them, a member that is both holder and leader uses a third more CPU,
+// and its gate answers in 0.54 ms instead of 0.40. A burst of work can delay a signature, but the runtime preempts
+// after 10 ms, and nodeos waits 400 ms. GOMAXPROCS overrides this limit.
 func limitToOneProcessor() {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(1)

@@ -70,8 +70,8 @@ func onlyArgs(words ...string) cobra.PositionalArgs {
 	}
 }
 
-// flagErrorHandler returns cobra's flag error handler for the command line args. If the command is mistyped, the
-// handler reports that instead: the flag is probably right for the intended command.
+// flagErrorHandler returns cobra's flag error handler for args. If the command name is mistyped, the handler reports
+// that instead, since the flag is probably valid for the intended command.
 func flagErrorHandler(args []string) func(*cobra.Command, error) error {
 	return func(cmd *cobra.Command, badFlag error) error {
 		_, rest, err := cmd.Root().Find(args)
@@ -101,7 +101,6 @@ func pathsOf(cmd *cobra.Command, name string) (paths []string) {
 	return paths
 }
 
-// suggestions returns the commands that the user may have meant.
 func suggestions(cmd *cobra.Command, word string) (list []string) {
 	if own, ok := commandEquivalents[strings.ToLower(word)]; ok && !cmd.HasParent() {
 		return []string{cmd.CommandPath() + " " + own}
@@ -117,8 +116,8 @@ func suggestions(cmd *cobra.Command, word string) (list []string) {
 	return list
 }
 
-// explainMissingArg replaces cobra's error for a missing argument with one that names it, and its error for a stray word
-// with one that suggests a command.
+// explainMissingArg improves cobra's argument errors: it names a missing argument, and suggests a command for an
+// unexpected one.
 func explainMissingArg(cmd *cobra.Command, args []string, err error) error {
 	_, wanted, _ := strings.Cut(cmd.Use, " ")
 	var f *exit.Error

@@ -53,8 +53,8 @@ make sure that nobody ran "roundtable recover" on the missing member.`,
 	}))
 }
 
-// takeoverQuestion requires a typed word rather than "y", unless the other node is known to be inactive. It never
-// refuses: a node that was just stopped, as instructed, still has recent blocks and votes.
+// takeoverQuestion requires a typed word rather than "y", unless the other node is known to be inactive. Recent blocks
+// and votes never prevent a takeover, because a node that was just stopped, as instructed, still has them.
 func takeoverQuestion(other *wire.OtherNode) (text, word string) {
 	const risk = "Slots are signed twice if another node still produces, or if a missing member was recovered.\n"
 	switch {

@@ -68,7 +68,6 @@ func tokenShowCommand() *cobra.Command {
 	})
 }
 
-// expiry describes when a token expires.
 func expiry(t string, now time.Time) any {
 	at, err := time.Parse(time.RFC3339, t)
 	switch {

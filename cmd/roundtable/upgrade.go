@@ -96,7 +96,6 @@ func oneTag(cmd *cobra.Command, args []string) error {
 	return cobra.ExactArgs(1)(cmd, args)
 }
 
-// parseRow parses CODE/SCOPE/TABLE/KEY/FIELD=VALUE.
 func parseRow(text string) (wire.TableRow, error) {
 	path, value, ok := strings.Cut(text, "=")
 	parts := strings.Split(path, "/")
