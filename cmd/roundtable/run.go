@@ -40,7 +40,7 @@ func runCommand() *cobra.Command {
 override the file.
 
 SIGTERM or SIGINT stops the manager cleanly: a holder hands production over first, then the node is
-stopped. A second signal speeds up the shutdown, but the node may always finish writing its state.
+stopped. A second signal speeds up the shutdown, but the node is always allowed to finish writing its state.
 SIGHUP is ignored.
 
 This process stays as a small keeper, which is the parent of the manager and the node. If the manager

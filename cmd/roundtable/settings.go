@@ -117,7 +117,7 @@ func configSetCommand() *cobra.Command {
   fixed_lease  true or false: whether the lease always reaches that far
   chain_id     the chain that the cluster is bound to
 
-A larger reserve helps if several disks stall at once, but each slot of it is lost in a failover. A
+A larger reserve helps if several disks stall at once, but a failover loses every slot in it. A
 fixed lease loses the most on hosts that stall. Change chain_id after a first start with the wrong
 data; at least one node must be on the new chain.
 

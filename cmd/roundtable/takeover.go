@@ -19,13 +19,13 @@ func takeoverCommand() *cobra.Command {
 
 No member produces while the chain has new blocks of your producer that this cluster did not sign,
 because two nodes would then sign the same slots. Stop the outside node, or pause its production, in
-the gap after its window. Then run this command to start producing at once. Without the command, the
+the gap after its window. Then run this command to start producing immediately. Without the command, the
 cluster waits until a whole round of the schedule has passed without an outside block. After
 "roundtable yield" or "roundtable init --start", the command is always required.
 
-The question shows when the other node last signed and voted. While that is recent, if no member
+The prompt shows when the other node last signed and voted. While that is recent, if no member
 can tell, or after a slot was signed twice, you must type "stopped" rather than "y". --yes skips
-the question in any case.
+the prompt in all cases.
 
 A cluster that was down and restarts without one of its members also waits for this command. First
 make sure that nobody ran "roundtable recover" on the missing member.`,

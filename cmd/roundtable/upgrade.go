@@ -22,7 +22,7 @@ func upgradeCommand() *cobra.Command {
 		Use: "upgrade TAG", Short: "Upgrade nodeos member by member without missing a slot", Args: oneTag,
 		Long: `Installs the nodeos version TAG on every member, from HOME/versions/TAG or from the source in
 [upgrade] of config.toml. It then switches the nodes one by one, as "roundtable restart --rolling"
-does. The switch starts at once, or when the condition of --at-block, --feature or --row is met. A
+does. The switch starts immediately, or when the condition of --at-block, --feature or --row is met. A
 downgrade works the same way.
 
 No node is stopped until all members have the new version. A node that does not come back returns to

@@ -87,7 +87,7 @@ reachable.`,
 				w.Line("server    %s", versionLine(*v.Server))
 				if v.Server.Version != v.Client.Version && len(cl.Servers()) == 1 && cl.Servers()[0].Local() {
 					w.Para("", "          ", "This machine's manager runs a different version from this command. "+
-						"Reload it, one member after another: systemctl reload "+instance.Of(localHome(cl)).Service())
+						"Reload the members one at a time: systemctl reload "+instance.Of(localHome(cl)).Service())
 				}
 			case v.Error != "":
 				w.Para("", "server    ", v.Error)
