@@ -67,7 +67,7 @@ func newWaiter(cmd *cobra.Command, con *console, cl *client.Client) (waiter, con
 	return waiter{con, cl, timeout}, ctx, func() { cancel(); stop() }
 }
 
-// subject describes what is awaited, for timeout and interrupt messages.
+// subject describes what a command is waiting for, in timeout and interrupt messages.
 type subject struct {
 	name   string // such as "restart 563"
 	check  string // how to check on it later

@@ -72,7 +72,6 @@ and 3 if it cannot tell.`,
 	return cmd
 }
 
-// watchOptions holds the flags of roundtable watch.
 type watchOptions struct {
 	node      string
 	chainAPI  string
@@ -122,14 +121,13 @@ func watchNode(ctx context.Context, con *console, o watchOptions) error {
 	return followNode(ctx, con, w)
 }
 
-// watchedNode is the node to watch.
 type watchedNode struct {
 	address   string
 	host      string   // required Host header; "" to use the address
 	producers []string // accounts whose windows are counted
 }
 
-// findNode selects the node from --node and the processes on this machine.
+// findNode picks the node to watch, based on --node and the processes on this machine.
 func findNode(notes *term.Printer, o watchOptions) (f watchedNode, err error) {
 	all, hidden, err := running.Find()
 	if err != nil {

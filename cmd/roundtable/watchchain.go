@@ -13,7 +13,8 @@ import (
 	"roundtable/node"
 )
 
-// verdictSeverity maps the verdicts that indicate a problem to a severity. A standby producer is never in the schedule.
+// verdictSeverity maps each problem verdict to a severity. NotScheduled is only a warning, because a standby producer
+// is never in the schedule.
 var verdictSeverity = map[onchain.Verdict]string{
 	onchain.MissingSlots: wire.Warning, onchain.NotScheduled: wire.Warning, onchain.NotProducing: wire.Critical,
 }
