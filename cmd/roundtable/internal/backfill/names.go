@@ -14,7 +14,7 @@ import (
 var (
 	explicitNumber = regexp.MustCompile(`^(\d+)=(.+)$`)
 	idInName       = regexp.MustCompile(`(?:^|[^0-9a-f])([0-9a-f]{8})[0-9a-f]{56}(?:$|[^0-9a-f])`)
-	// numberAtEnd also captures the text before the number. Date components have fewer digits.
+	// numberAtEnd also captures the text before the number. Requiring five digits excludes years, months and days.
 	numberAtEnd = regexp.MustCompile(`^(|.*[-_])(\d{5,10})(?:\.[a-z][a-z0-9]*)*$`)
 	dateAtEnd   = regexp.MustCompile(`(?:\d{4}[-_.]?\d\d[-_.]?\d\d|\d\d[-_.]\d\d[-_.]\d{4})[-_T]+$`)
 
@@ -28,7 +28,7 @@ func fileName(source string) string {
 	return path.Base(name)
 }
 
-// IsSnapshot reports whether a line of a list may name a snapshot, rather than being a comment or a checksum.
+// IsSnapshot reports whether a line in a snapshot list may name a snapshot, rather than a comment or checksum.
 func IsSnapshot(text string) bool {
 	if strings.HasPrefix(text, "#") || checksumLine.MatchString(text) {
 		return false

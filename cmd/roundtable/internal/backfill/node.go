@@ -87,7 +87,7 @@ func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, erro
 	return &process{Process: p, output: output, log: logPath, http: http}, nil
 }
 
-// writeConfig configures the node like a reader member's.
+// writeConfig configures the node like that of a reader member.
 func (j Job) writeConfig(ctx context.Context, dir string) error {
 	tiersUp, err := node.TiersUp(ctx, node.Program{Path: j.Nodeos})
 	if err != nil {
@@ -193,7 +193,7 @@ func (p *process) Read(b []byte) (int, error) {
 }
 
 // awaitChainID asks the node for its chain ID; "" if the node exits first or exceeds firstResponseTimeout. A node
-// responds only while its output is being drained, so the output is spooled to a file in dir, which is returned
+// responds only while its output is being drained, so the output is spooled to a file in dir. That file is returned
 // rewound.
 func (p *process) awaitChainID(ctx context.Context, dir string) (chainID string, printed *os.File, err error) {
 	api, err := node.NewClient(node.ClientConfig{Addr: p.http})
@@ -235,7 +235,7 @@ func (p *process) kill() {
 	p.output.Close()
 }
 
-// failure describes a node that exited unexpectedly.
+// failure returns the error for a node that exited unexpectedly.
 func (p *process) failure() error {
 	code, signal := p.Exit()
 	how := fmt.Sprintf("with exit code %d", code)

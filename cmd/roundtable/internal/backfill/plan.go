@@ -19,7 +19,7 @@ const (
 	maxBlock   = math.MaxUint32 - 2*bundleSize
 )
 
-// Range is a run of whole bundles and the node's starting point. Either Snapshot or Genesis is set, to a file or URL.
+// Range is a series of whole bundles and the node's starting point. Either Snapshot or Genesis is set to a file or URL.
 type Range struct {
 	First    uint32 `json:"first"`
 	Last     uint32 `json:"last"`
@@ -49,7 +49,7 @@ func Plan(genesis string, snapshots []string, stop uint32) ([]Range, error) {
 		}
 		starts = append(starts, start{Range{First: nextBundle(uint32(block)), Snapshot: source}, block})
 	}
-	// Among snapshots in the same bundle, the newest has the least to replay.
+	// Among snapshots in the same bundle, prefer the newest, which needs the shortest replay.
 	slices.SortFunc(starts, func(a, b start) int {
 		return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(b.block, a.block))
 	})

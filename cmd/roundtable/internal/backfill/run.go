@@ -64,7 +64,7 @@ func (j Job) Run(ctx context.Context) error {
 		return hint.With(fmt.Errorf("cannot lock %s: %w", dir, err), "is this range running already?")
 	}
 	defer lock.Close()
-	// An earlier node's state is useless, because the node would not print its blocks again.
+	// Discard the state of any earlier attempt, because nodeos would not print those blocks again.
 	scratch := filepath.Join(dir, "scratch")
 	if err := os.RemoveAll(scratch); err != nil {
 		return err

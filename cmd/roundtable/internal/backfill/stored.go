@@ -19,8 +19,8 @@ import (
 var errNoChainID = hint.New("nodeos does not report its chain ID, so it cannot be compared with the store's",
 	"check that --nodeos-config leaves the chain API on, and run this range again")
 
-// missing returns the range's first and last block missing from the store, or zeros. It fails if a bundle is damaged or
-// does not link to its neighbors.
+// missing returns the first and last blocks of the range that the store lacks, or zeros. It fails if a bundle is
+// damaged or does not link to its neighbors.
 func (j Job) missing(ctx context.Context, listOnly bool) (first, last uint32, err error) {
 	report, err := reader.Check(ctx, reader.CheckOptions{
 		Store: j.Store, Env: j.Env, From: j.First - 1, To: j.Last + 1, ListOnly: listOnly,
@@ -43,10 +43,9 @@ func (j Job) missing(ctx context.Context, listOnly bool) (first, last uint32, er
 	return first, last, nil
 }
 
-// receiptKey returns the name of the object that records that the range's snapshot or genesis matches the store's
-// chain.
+// receiptKey names the object whose existence shows that the range's snapshot or genesis matches the store's chain.
 func (j Job) receiptKey() string {
-	const sampleSize = 1 << 20 // a snapshot's block is at the start of the file
+	const sampleSize = 1 << 20 // a snapshot identifies its block near the start of the file
 	source, _, _ := strings.Cut(cmp.Or(j.Genesis, j.Snapshot), "?")
 	digest := sha256.New()
 	digest.Write([]byte(source))
@@ -57,7 +56,7 @@ func (j Job) receiptKey() string {
 	return fmt.Sprintf("%sranges/%010d-%x", storemark.Folder, j.First, digest.Sum(nil)[:16])
 }
 
-// needsChainID reports whether a fully stored range must still be checked against the store's chain mark.
+// needsChainID reports whether a fully stored range must still be checked against the store's recorded chain ID.
 func (j Job) needsChainID(ctx context.Context, s backup.Store) (bool, error) {
 	marked, err := storemark.Check(ctx, s, "")
 	if err != nil {
