@@ -12,9 +12,9 @@ import (
 	"roundtable/node"
 )
 
-// CheckBootstrap fails if a new manager would stop a node that has data in order to install a local file that is
-// unreadable, truncated or not a snapshot. A file that was already applied may be missing. CheckBootstrap also fails if
-// it cannot tell.
+// CheckBootstrap fails if a new manager would stop a node that has data, only to install a local file that is
+// unreadable, truncated or not a snapshot. It also fails if it cannot tell. A file that was already applied need not
+// exist.
 func CheckBootstrap(c *config.Config) error {
 	setup, origin, problem := previewBootstrap(c)
 	if problem == nil {

@@ -37,7 +37,6 @@ func (v chainView) unusableReason() string {
 	return v.stale
 }
 
-// chainID is a chain ID and its source.
 type chainID struct{ source, id string }
 
 // checkChain compares the node's chain ID with those of the cluster and the APIs, and selects the API for later checks.

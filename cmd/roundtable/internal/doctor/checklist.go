@@ -13,13 +13,13 @@ import (
 // checklist is the manual section that explains how to set up Missing items.
 const checklist = "install.md#production-checklist"
 
-// Checks that also feed the host-loss table.
+// Names of the checks that also appear in the host-loss table.
 const (
 	notificationsCheck = "notifications"
 	planCheck          = "backup plan"
 )
 
-// checkChecklist looks for the production checklist's items. Other checks test whether they work.
+// checkChecklist checks that the production checklist's items are set up. Other checks test whether they work.
 func (e *exam) checkChecklist(ctx context.Context) {
 	if e.cfg.HasNode() {
 		e.checkReceivers()
@@ -64,7 +64,7 @@ func (e *exam) checkReceivers() {
 	}
 }
 
-// checkCAKeyCopies can see only the copies on members. Keeping the key offline is a valid choice, so this check never
+// checkCAKeyCopies sees only the copies on members. Keeping the key offline is a valid choice, so this check never
 // affects the exit code.
 func (e *exam) checkCAKeyCopies() {
 	const fix = "see security.md#ca in the manual"
@@ -110,7 +110,8 @@ func (e *exam) checkPlans(ctx context.Context) {
 	}
 }
 
-// checkClaim matches jobs by name, because the action differs between chains, and a command may send it.
+// checkClaim recognizes a reward claim by name, because the action differs between chains, and a command job may send
+// it.
 func (e *exam) checkClaim() {
 	l := e.checkFor("claim", "")
 	if e.jobsErr != nil {

@@ -22,7 +22,7 @@ import (
 // skew is how far this clock is ahead of another: at least low, at most high.
 type skew struct{ low, high time.Duration }
 
-// maxOverviewAge is how long a manager may reuse an overview, with a margin.
+// maxOverviewAge is how long a manager may cache an overview, plus a margin.
 const maxOverviewAge = 100 * time.Millisecond
 
 // fetchOverview gets the cluster's status from the home's manager or, if that is not running, from the first member
@@ -182,7 +182,7 @@ func (e *exam) checkClock() {
 	}
 }
 
-// maxStalls is the daily stall count at which a cluster starts losing more slots to stalls than a plain nodeos.
+// maxStalls is the daily stall count at which a cluster starts losing more slots than a plain nodeos would.
 const maxStalls = 100
 
 // checkStalls rates the hosts by the delays that members have recorded, which a short measurement would miss. A stall
@@ -213,7 +213,6 @@ func (e *exam) checkStalls() {
 	}
 }
 
-// countAlive counts the live members.
 func (e *exam) countAlive() (n int) {
 	for _, m := range e.cluster.Members {
 		if m.Alive {
@@ -223,7 +222,6 @@ func (e *exam) countAlive() (n int) {
 	return n
 }
 
-// checkAlerts reports the running manager's alerts.
 func (e *exam) checkAlerts() {
 	if !e.running || e.cluster == nil {
 		return

@@ -9,7 +9,7 @@ import (
 	"roundtable/node/running"
 )
 
-// checkCPU compares the CPUs of the node's main thread with node.cpu.
+// checkCPU compares the CPU affinity of the node's main thread with node.cpu.
 func (e *exam) checkCPU() {
 	want, err := cpulist.Parse(string(e.cfg.Node.CPU))
 	if err != nil { // node.cpu is not set

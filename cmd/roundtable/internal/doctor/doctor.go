@@ -33,7 +33,7 @@ type Options struct {
 	Host        Host
 	Neighbors   []neighbor.Neighbor
 	Environment Environment
-	// Repository tests a backup repository. It returns an unnamed Check, and what effect deletions have in that
+	// Repository tests a backup repository. It returns an unnamed Check and the effect of deleting from that
 	// repository.
 	Repository func(ctx context.Context, name string, r config.Repository) (Check, deletion.Finding)
 }
@@ -120,7 +120,7 @@ func Examine(ctx context.Context, o Options) Report {
 	return e.report()
 }
 
-// Validate reads a config.toml as a starting manager would, and checks the files that it refers to. The configuration
+// Validate reads a config.toml as a manager does at startup, and checks the files that it refers to. The configuration
 // is nil if the file cannot be parsed. config.Problems unpacks the error.
 func Validate(file string) (*config.Config, error) {
 	c, err := config.Load(file, os.Environ(), nil)

@@ -14,7 +14,7 @@ import (
 type Environment struct {
 	Pairs   []string // NAME=value, from the environment file; this process has loaded them
 	Running []string // the service process's variables; nil if it is not running
-	Err     error    // why either is unknown
+	Err     error    // why Pairs or Running is unknown
 }
 
 // WithRunning adds the variables of a home's running service.
