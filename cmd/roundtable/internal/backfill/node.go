@@ -102,7 +102,7 @@ func (j Job) writeConfig(ctx context.Context, dir string) error {
 		hasPeers = hasPeers || s.Key == "p2p-peer-address"
 		if nodeargs.IsPath(s.Key) && filepath.IsAbs(s.Value) && strings.HasSuffix(s.Key, "-dir") {
 			return hint.With(fmt.Errorf("%s names a folder that all ranges and other nodes would share", s.Key),
-				"remove it from the --nodeos-config file: each range has its folders in --work-dir")
+				"remove it from the --nodeos-config file: each range keeps its own folders in --work-dir")
 		}
 	}
 	if !hasPeers {

@@ -37,7 +37,7 @@ func (j Job) missing(ctx context.Context, listOnly bool) (first, last uint32, er
 			return 0, 0, hint.With(
 				fmt.Errorf("the store's blocks %d to %d (merged-blocks/%010d.dbin.zst) are not usable: %s",
 					p.First, p.Last, p.Last/bundleSize*bundleSize, p.Detail),
-				"nothing is overwritten: find the bad bundles with roundtable reader check, move them away, and run this again")
+				"nothing is overwritten: find the bad bundles with roundtable reader check, move them aside, and run this again")
 		}
 	}
 	return first, last, nil
