@@ -139,7 +139,7 @@ func (e *exam) checkPrometheus(ctx context.Context) {
 	case err != nil:
 		l.unknown("the cluster's tokens cannot be listed: %v", err)
 	case slices.ContainsFunc(tokens, named):
-		l.ok("it has a token; its own list of targets shows whether it reaches the members")
+		l.ok("it has a token; its targets page shows whether it can reach the members")
 	default:
 		l.missing("roundtable token create prometheus --role read", `no token has "prometheus" in its name`)
 	}
