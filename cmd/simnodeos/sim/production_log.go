@@ -75,7 +75,7 @@ func (l productionLog) returned(num uint32, produced bool) {
 	l.debug(siteTimer, "Producing Block #%d returned: %t", num, produced)
 }
 
-// failed writes FAILED and ABORT.
+// failed writes the log lines FAILED and ABORT.
 func (l productionLog) failed(err error) {
 	var exception *chainError
 	if !errors.As(err, &exception) {
@@ -95,7 +95,7 @@ func (l productionLog) waiting(at site, until time.Time) {
 
 func (l productionLog) notProducing(o obstacle) {
 	const format = "Not producing block because %s"
-	if l.leap && o.details != "" { // the reasons of B16 have no details, and are the same in Leap (B30)
+	if l.leap && o.details != "" { // B16's reasons have no details, and are the same in Leap (B30)
 		l.out.log(logDefault, levelError, siteStart, format, o.reason)
 		return
 	}
@@ -157,7 +157,7 @@ func blockTitle(n *node) string {
 	return fmt.Sprintf("%s... #%d @ %s signed by %s", n.id.Short(), n.num, slotTime(n.block.Slot), n.block.Producer)
 }
 
-// blockCosts are made up: net in bytes, and the rest in microseconds.
+// blockCosts holds fake costs: net in bytes, the rest in microseconds.
 type blockCosts struct{ net, cpu, elapsed, total int }
 
 func costsOf(b *Block) blockCosts {

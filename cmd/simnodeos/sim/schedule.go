@@ -81,26 +81,26 @@ func (a authority) json() string {
 	return `[0,{"threshold":1,"keys":[` + strings.Join(parts, ",") + `]}]`
 }
 
-// schedule is who produces when.
+// schedule assigns slots to producers.
 type schedule struct {
 	names []string
 	auths map[string]authority
-	path  string // of --sim-schedule-file
+	path  string // from --sim-schedule-file
 
 	mu    sync.Mutex
-	read  time.Time // when the file was last read
-	later []change  // ascending
+	read  time.Time
+	later []change // in slot order
 }
 
 // change is a schedule that takes effect at a given slot.
 type change struct {
 	from  uint32
 	names []string
-	auths map[string]authority // of the producers whose keys the line names
+	auths map[string]authority // only for producers whose keys the line specifies
 }
 
-// at returns the schedule of a slot, and its version. All nodes read one file, so they agree without a contract. Any
-// goroutine may call it.
+// at returns the schedule for a slot, and its version. All nodes read the same file, so they agree without a contract.
+// It is safe for concurrent use.
 func (s *schedule) at(slot uint32) (names []string, version int) {
 	names = s.names
 	if s.path == "" {
@@ -150,7 +150,7 @@ func parseAuthority(list string) (auth authority, err error) {
 	return auth, nil
 }
 
-// authAt returns a producer's authority in a slot: the keys in the change then in force, if it names any.
+// authAt returns a producer's authority in a slot. Keys in the schedule change for that slot override the initial ones.
 func (s *schedule) authAt(slot uint32, name string) authority {
 	_, version := s.at(slot)
 	s.mu.Lock()
@@ -163,7 +163,7 @@ func (s *schedule) authAt(slot uint32, name string) authority {
 	return s.auth(name)
 }
 
-// pendingJSON is the pending schedule of get_producer_schedule: one that takes effect within a round.
+// pendingJSON returns get_producer_schedule's pending schedule: the one that takes effect within a round.
 func (s *schedule) pendingJSON(slot uint32) string {
 	names, version := s.at(slot)
 	later := slot + 12*uint32(len(names))

@@ -27,7 +27,7 @@ type keyProvider struct{ key *k1.PrivateKey }
 
 func (p keyProvider) sign(digest Hash) (string, error) { return p.key.Sign(digest).String(), nil }
 
-// parseProvider reads PUB=KEY:PRIVATE or PUB=KEOSD:URL. The errors are nodeos'.
+// parseProvider parses PUB=KEY:PRIVATE or PUB=KEOSD:URL. Its errors match nodeos'.
 func parseProvider(spec string, timeout time.Duration) (k1.PublicKey, provider, *chainError) {
 	at := func(line int) site {
 		return site{"signature_provider_plugin.cpp", line, "parse_signature_provider_spec"}
@@ -70,8 +70,8 @@ func parseProvider(spec string, timeout time.Duration) (k1.PublicKey, provider, 
 	return pub, nil, configError(fmt.Sprintf("Unsupported key provider type %q", kind), "", at(57))
 }
 
-// keosdProvider asks a wallet for each signature, as recorded (facts 40 to 45).
-// It is used by the main thread only and blocks it.
+// keosdProvider asks a wallet for each signature, as the recorded nodeos does (facts 40 to 45). Only the main thread
+// uses it, and it blocks that thread.
 type keosdProvider struct {
 	pub     k1.PublicKey
 	url     string
@@ -79,7 +79,7 @@ type keosdProvider struct {
 	after   string        // the part after ://
 	timeout time.Duration // negative: wait forever
 
-	socket string // unix only: found at the first use
+	socket string // unix only: resolved on first use
 	conn   net.Conn
 	in     *bufio.Reader
 }
@@ -117,8 +117,8 @@ func (p *keosdProvider) sign(digest Hash) (string, error) {
 	return p.read(status, body)
 }
 
-// findSocket hangs, like nodeos, if the path is not a socket, because a URL path follows it or the signer has not
-// started: 100 % CPU forever, SIGTERM ignored (fact 47). Once found, the socket is remembered.
+// findSocket finds and caches the socket. If the path is not a socket (a URL path follows it, or the signer has not
+// started), it hangs like nodeos: 100% CPU forever, SIGTERM ignored (fact 47).
 func (p *keosdProvider) findSocket() {
 	for p.socket == "" {
 		if st, err := os.Stat(p.after); err == nil && st.Mode()&os.ModeSocket != 0 {
@@ -226,7 +226,7 @@ func asioError(err error) string {
 // signers are this node's signature providers by key.
 type signers map[k1.PublicKey]provider
 
-// newSigners parses all specs. If a key has several, the last wins (fact 49).
+// newSigners parses the specs. The last spec for a key wins (fact 49).
 func newSigners(specs []string, timeoutMillis int64) (signers, string, *chainError) {
 	s := signers{}
 	for _, spec := range specs {
@@ -278,7 +278,6 @@ func (s signers) sign(auth authority, digest Hash) ([]string, error) {
 	return sigs, nil
 }
 
-// canSign reports whether any provider can sign for the authority.
 func (s signers) canSign(auth authority) bool {
 	return slices.ContainsFunc(auth.keys, func(k k1.PublicKey) bool { _, ok := s[k]; return ok })
 }

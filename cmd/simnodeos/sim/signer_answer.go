@@ -24,7 +24,6 @@ func (p *keosdProvider) read(status int, body string) (string, error) {
 	}
 }
 
-// parseException returns the exception that the signer has sent.
 func parseException(body string) *chainError {
 	var answer struct {
 		Error struct {
@@ -56,7 +55,7 @@ func parseSignatureBody(body string) (string, error) {
 	if _, err := k1.ParseSignature(text); err == nil {
 		return text, nil
 	}
-	if strings.Contains(text, "_") { // reuse the first entry of the only recording for all malformed signatures
+	if strings.Contains(text, "_") { // every malformed signature gets the first entry of the one recorded error
 		return "", newError(8, "out_of_range_exception", "Out of Range", "read datastream of length 6 over by -5",
 			`{"method":"read","len":6,"over":-5}`, site{"datastream.cpp", 6, "throw_datastream_range_error"})
 	}
@@ -67,7 +66,7 @@ func parseSignatureBody(body string) (string, error) {
 	return "", err
 }
 
-// looseString reads an answer as a string, as forgivingly as nodeos; kind names what cannot be cast.
+// looseString casts an answer to a string as leniently as nodeos does. If it cannot, kind is the answer's type.
 func looseString(body string) (text, kind string) {
 	body = strings.TrimSpace(body)
 	switch {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// snapshots are the chain snapshots that are in progress or scheduled. Main thread only.
+// snapshots tracks pending and scheduled chain snapshots. Main thread only.
 type snapshots struct {
 	node   *Node
 	asked  []*snapshotRequest
@@ -36,7 +36,8 @@ func (e errSnapshotExists) Error() string { return "snapshot named " + string(e)
 // errForkedOut is nodeos' error if another block of that height becomes irreversible (from its source, not recorded).
 var errForkedOut = errors.New("the block was forked out")
 
-// write creates the file as .incomplete-*, then renames it to .pending-*. Neither is ever cleaned up (fact 22).
+// write creates the file as .incomplete-*, then renames it to .pending-*. Leftovers of either are never deleted (fact
+// 22).
 func (s *snapshots) write(head *node) error {
 	temporary := s.node.snapshotPath(head.id, ".incomplete-")
 	if err := os.MkdirAll(filepath.Dir(temporary), 0o755); err != nil {
@@ -57,14 +58,14 @@ func (s *snapshots) write(head *node) error {
 	return os.Rename(temporary, s.node.snapshotPath(head.id, ".pending-"))
 }
 
-// irreversible finishes the snapshots up to that block and starts the scheduled ones.
+// irreversible finishes the snapshots up to block n and starts any that are due.
 func (s *snapshots) irreversible(n *node) {
 	s.resolvePending(n)
 	head := s.node.chain.head.num
 	var left []*snapshotRequest
 	for _, r := range s.asked {
 		if head >= r.Start && head <= r.End && (r.Spacing == 0 || (head-r.Start)%r.Spacing == 0) {
-			s.create(func(*node, error) {}) // nobody waits for a scheduled one
+			s.create(func(*node, error) {}) // no caller waits for it
 			if r.Spacing == 0 {
 				continue // a finished one-shot disappears from the list
 			}

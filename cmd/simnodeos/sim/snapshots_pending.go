@@ -5,7 +5,6 @@ import (
 	"os"
 )
 
-// snapshotAnswer receives the outcome of a snapshot request, and the snapshot's block.
 type snapshotAnswer func(block *node, err error)
 
 // pendingSnapshot is a file that waits for its block to become irreversible, and the requests that share it (B32).
@@ -14,7 +13,7 @@ type pendingSnapshot struct {
 	answers []snapshotAnswer
 }
 
-// create makes a snapshot of the head (B31). It answers at once only if it fails.
+// create snapshots the head (B31). It answers immediately only on failure.
 func (s *snapshots) create(answer snapshotAnswer) {
 	head := s.node.chain.head
 	if final := s.node.snapshotPath(head.id, ""); s.node.dirs.exists(final) {
@@ -38,7 +37,7 @@ func (s *snapshots) create(answer snapshotAnswer) {
 	s.pending = append(s.pending, &pendingSnapshot{head, []snapshotAnswer{answer}})
 }
 
-// resolvePending answers the requests up to the height of a block that has become irreversible.
+// resolvePending answers the requests for snapshots at or below a newly irreversible block.
 func (s *snapshots) resolvePending(irreversible *node) {
 	var left []*pendingSnapshot
 	for _, p := range s.pending {

@@ -34,7 +34,7 @@ func (n *Node) spaceLines() {
 	}
 }
 
-// watchSpace watches the disk: a full file system ends the process, with exit code 0 (fact 15).
+// watchSpace makes the process exit with code 0 when the file system is full (fact 15).
 func (n *Node) watchSpace() {
 	every := time.Duration(max(n.opts.num("resource-monitor-interval-seconds"), 1)) * time.Second
 	go func() {

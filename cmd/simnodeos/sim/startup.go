@@ -24,7 +24,7 @@ func (n *Node) logInfo(at site, format string, args ...any) {
 	n.log.log(logDefault, levelInfo, at, format, args...)
 }
 
-// knownPlugins are the plugins nodeos 1.2.2 has.
+// knownPlugins lists nodeos 1.2.2's plugins.
 var knownPlugins = strings.Fields("chain_plugin chain_api_plugin producer_plugin producer_api_plugin net_plugin net_api_plugin http_plugin " +
 	"db_size_api_plugin prometheus_plugin resource_monitor_plugin signature_provider_plugin state_history_plugin trace_api_plugin test_control_plugin test_control_api_plugin")
 
@@ -95,7 +95,7 @@ func (n *Node) optionsLine() {
 	n.logInfo(mainSite(69, "log_non_default_options"), "Non-default options: %s", n.opts.nonDefault())
 }
 
-// calibrate is nodeos' CPU timer calibration: about 0.55 s at every startup.
+// calibrate imitates nodeos' CPU timer calibration, which takes about 0.55 s at every startup.
 func (n *Node) calibrate() {
 	select {
 	case <-time.After(n.opts.duration("sim-calibration")):
@@ -114,7 +114,7 @@ func (n *Node) pluginFailed(plugin string, err error, at site) error {
 	n.log.log(logDefault, levelWarn, at, "%s", e.detail())
 	n.log.raw(fmt.Sprintf("appbase: exception thrown during plugin %q initialization.\n%s\n", "eosio::"+plugin, e.what))
 	if e.code == 13 {
-		return e // boost's own exception is wrapped by the log entry alone
+		return e // Boost's own exception is logged, but gets no rethrow entry
 	}
 	return e.with("rethrow", "", at)
 }
@@ -142,7 +142,6 @@ func (n *Node) resourceMonitorLines() {
 	line(103, "Warning interval set to %s", n.opts.get("resource-monitor-warning-interval"))
 }
 
-// initProducer reads the keys and the options of production.
 func (n *Node) initProducer() error {
 	o := n.opts
 	specs := o.all("signature-provider")
@@ -166,7 +165,6 @@ func (n *Node) initProducer() error {
 	return nil
 }
 
-// cleanNames trims the names, and drops empty and repeated ones.
 func cleanNames(names []string) []string {
 	var out []string
 	for _, n := range names {

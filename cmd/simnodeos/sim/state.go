@@ -55,7 +55,6 @@ var errDirty = &chainError{code: 13, name: "N5boost10wrapexceptISt12system_error
 
 var chainInitSite = site{"chain_plugin.cpp", 1130, "plugin_initialize"}
 
-// stateSize holds the options for the state.
 type stateSize struct {
 	mib, data, churn int64
 	build, magic     string
@@ -104,7 +103,7 @@ func openState(f folders, size stateSize, genesis json.RawMessage) (*stateFile, 
 	if fresh {
 		s.head = stateHead{Size: size.mib << 20, Genesis: genesis, Unborn: true, Build: size.build}
 		s.head.Runs = max(min(size.data<<20, s.head.Size-runsBegin)/runSize, 0)
-		dirtyHeader := []byte(size.magic + "\x01") // in one write: a kill must not leave a clean state without a head
+		dirtyHeader := []byte(size.magic + "\x01") // one write: a kill must not leave a clean state with no header
 		return s, errors.Join(file.Truncate(s.head.Size), s.write(dirtyHeader, 0), s.lock(), s.mark(1), s.fill(), s.writeHead())
 	}
 	if err := s.check(); err != nil {
@@ -201,7 +200,6 @@ func (s *stateFile) run(i int64) int64 {
 	return runsBegin + i*step
 }
 
-// fill writes all runs.
 func (s *stateFile) fill() error {
 	buf := make([]byte, runSize)
 	for i := range s.head.Runs {
@@ -259,7 +257,7 @@ func next(x uint64) uint64 {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// sum returns the checksum of the first runs, and copies them to w unless w is nil.
+// sum checksums the given number of runs, and copies them to w unless w is nil.
 func (s *stateFile) sum(w io.Writer, runs int64) (uint32, error) {
 	h := crc32.New(castagnoli)
 	both := io.Writer(h)

@@ -39,7 +39,7 @@ func (f folders) exists(p string) bool {
 	return err == nil
 }
 
-// savedNode is a node of the fork database on disk: in fork_db.dat, chain_head.dat and snapshots.
+// savedNode is a fork database node as stored in fork_db.dat, chain_head.dat and snapshots.
 type savedNode struct {
 	Block        *Block            `json:"block"`
 	Lib          uint32            `json:"lib"`
@@ -61,7 +61,7 @@ type savedForks struct {
 	Root   savedNode `json:"root"`
 	Blocks []*Block  `json:"blocks"` // parents before children
 
-	Head *savedHead `json:"head,omitempty"` // only Leap keeps it here
+	Head *savedHead `json:"head,omitempty"` // only Leap stores the head here
 }
 
 type savedHead struct {
@@ -80,13 +80,13 @@ type snapshotFile struct {
 	Head    savedNode       `json:"head"`
 	Size    int64           `json:"size"` // of the data
 	Sum     uint32          `json:"sum"`
-	Leap    bool            `json:"leap,omitempty"` // Leap made it, and so can read it
+	Leap    bool            `json:"leap,omitempty"` // written by Leap, so Leap can read it
 }
 
 const snapshotMagic = "SIMSNAP1"
 
-// snapshotHead returns what precedes a chain snapshot's data: nodeos' magic and version, three of its sections, and our
-// own section with line.
+// snapshotHead returns what precedes a chain snapshot's data: nodeos' magic and version, three nodeos sections, and our
+// own section, which contains line.
 func snapshotHead(line []byte, chain Hash, block *Block, data int64, leap bool) []byte {
 	le := binary.LittleEndian
 	section := func(b []byte, name string, row []byte, more int64) []byte {
@@ -110,7 +110,7 @@ const (
 	ownSection          = "simnodeos"
 )
 
-// skipToOwnSection reads up to the row of ownSection. The caller notices if the file ends before that.
+// skipToOwnSection advances to the row of ownSection. The caller detects a truncated file.
 func skipToOwnSection(in *bufio.Reader) {
 	for skip := 8; ; {
 		var head struct{ Size, Rows int64 }
@@ -128,7 +128,6 @@ func skipToOwnSection(in *bufio.Reader) {
 // snapshotEnd follows the last section.
 var snapshotEnd = bytes.Repeat([]byte{0xff}, 8)
 
-// readSnapshot reads and verifies a whole snapshot.
 func readSnapshot(path string) (*snapshotFile, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -170,7 +169,6 @@ func readJSON(path string, v any) error {
 	return json.Unmarshal(data, v)
 }
 
-// removeState empties state/, and removes the fork database.
 func (f folders) removeState() error {
 	return errors.Join(removeInside(f.state), removeIfExists(f.forkDB()))
 }
@@ -193,7 +191,7 @@ func removeIfExists(path string) error {
 	return nil
 }
 
-// ledger is the append-only record of every block this process signed, for the drills' verdict.
+// ledger is the append-only record of every block this process signed. The drills' checker reads it.
 type ledger struct{ file *os.File }
 
 type ledgerLine struct {
@@ -217,7 +215,7 @@ func openLedger(path string) (*ledger, error) {
 	return &ledger{f}, nil
 }
 
-// record writes one line with one write.
+// record appends a line in a single write.
 func (l *ledger) record(line ledgerLine) error {
 	if l == nil {
 		return nil

@@ -2,7 +2,7 @@ package sim
 
 import "errors"
 
-// handleHandshake handles a handshake. It rejects incompatible peers, and requests blocks from a peer that is ahead.
+// handleHandshake rejects incompatible peers, and requests blocks from a peer that is ahead.
 func (p *peer) handleHandshake(h Handshake) error {
 	n := p.net
 	p.mu.Lock()
@@ -91,7 +91,7 @@ func (p *peer) serve(r request) {
 	p.send(msgEnd, endOfBlocks{Last: num, Head: best.num})
 }
 
-// handleEndOfBlocks handles the end of the requested blocks: it requests more, or compares heads again.
+// handleEndOfBlocks requests more blocks, or compares heads again.
 func (p *peer) handleEndOfBlocks(e endOfBlocks) {
 	p.mu.Lock()
 	was := p.asked

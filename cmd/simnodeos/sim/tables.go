@@ -18,8 +18,9 @@ type tableRow struct {
 	Row   json.RawMessage `json:"row"` // null: only declares the table
 }
 
-// getTableRows answers from --sim-table, read at each request. The fields of results and errors follow Spring's source,
-// since no chain with a contract was recorded. Only the primary index exists, and a binary row is its JSON text.
+// getTableRows answers from the --sim-table file, which it rereads for each request. Result and error fields follow
+// Spring's source, since no chain with a contract was recorded. Only the primary index exists, and a row's binary form
+// is its JSON text.
 func (n *Node) getTableRows(body []byte) response {
 	q := struct {
 		JSON    bool   `json:"json"`

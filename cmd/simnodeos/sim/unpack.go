@@ -16,7 +16,7 @@ type signedTransaction struct {
 	Packed     string   `json:"packed_trx"`
 }
 
-// transaction is the unpacked form.
+// transaction is an unpacked signedTransaction.
 type transaction struct {
 	signed    signedTransaction
 	packed    []byte
@@ -84,5 +84,5 @@ func (r *unpacker) length() uint64 {
 
 func (r *unpacker) uint64() uint64 { return binary.LittleEndian.Uint64(r.take(8)) }
 
-// name is the reverse of nameValue.
+// name is the inverse of nameValue.
 func (r *unpacker) name() string { return string(chainname.Append(nil, r.uint64())) }

@@ -13,7 +13,8 @@ var (
 	// Version is what --version, get_info and the log show.
 	Version = recordedVersion
 
-	// Args holds space-separated arguments that precede the command line's, to build in a fault ("--sim-never-sync").
+	// Args holds space-separated arguments to prepend to the command line, for building in a fault
+	// ("--sim-never-sync").
 	Args = ""
 )
 
@@ -40,5 +41,4 @@ func afterSpring12() bool {
 
 func fullVersion() string { return Version + "-" + commit() }
 
-// withBuildArgs puts the build's own arguments before the others.
 func withBuildArgs(args []string) []string { return append(strings.Fields(Args), args...) }
