@@ -30,7 +30,7 @@ type check struct {
 	visit    func(h *checker, p segmentRef, segment []byte) error // called concurrently; may be nil
 	failFast bool                                                 // stop at the first damage
 	progress *progress
-	verified verifiedPacks // the backup's own packs that need not be read again
+	verified verifiedPacks // this backup's packs that need not be read again
 
 	loaded [][]entry // cached tables, if there are few
 	mu     sync.Mutex
@@ -90,8 +90,8 @@ func (c *check) run(ctx context.Context) error {
 	return c.read(ctx, counts)
 }
 
-// count returns the number of the backup's segments in each pack, reading only the tables. Their sizes must add up to
-// the manifest's total, for which disk space was reserved.
+// count returns how many of the backup's segments each pack holds, reading only the tables. The segment sizes must add
+// up to the manifest's total, which was used to reserve disk space.
 func (c *check) count(ctx context.Context) ([]int64, error) {
 	c.progress.total(c.packBytes())
 	counts, data := make([]int64, len(c.m.Packs)), int64(0)
@@ -111,7 +111,8 @@ func (c *check) count(ctx context.Context) ([]int64, error) {
 	return counts, err
 }
 
-// read reads all packs, in batches with a bounded number of segments. A pack that exceeds the bound is read repeatedly.
+// read reads all packs, in batches with a bounded number of segments. A pack that exceeds the bound is read more than
+// once.
 func (c *check) read(ctx context.Context, counts []int64) error {
 	pass := int64(c.r.pass)
 	for from := 0; from < len(counts); {
@@ -146,7 +147,7 @@ func (c *check) packBytes() (n int64) {
 	return n
 }
 
-// entries visits all segments of the backup in the order of the tables.
+// entries visits all segments of the backup in table order.
 func (c *check) entries(ctx context.Context, visit func(segmentRef) error) error {
 	keep := c.m.Entries <= int64(c.r.pass)
 	var table []entry
@@ -208,7 +209,7 @@ func (c *check) table(ctx context.Context, i int, keep bool) ([]entry, error) {
 	return entries, nil
 }
 
-// packs reads the packs in [from, to), and processes n of their segments after the first "skip" segments.
+// packs reads the packs in [from, to), skips their first "skip" segments, and processes the next n.
 func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error {
 	segmentRefs := make([]segmentRef, 0, n)
 	err := c.entries(ctx, func(p segmentRef) error {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// class is how nodeos writes a file (facts 16 to 22).
+// class categorizes a file by how nodeos writes it (facts 16 to 22).
 type class int
 
 const (
@@ -50,10 +50,9 @@ func activeLogName(name string) (string, bool) {
 	return m[1] + "." + m[2], true
 }
 
-// inFolder reports whether a path contains a folder with this name.
 func inFolder(p, folder string) bool { return strings.Contains("/"+p, "/"+folder+"/") }
 
-// isTransient reports whether a name is that of a lock, a socket or an unfinished file, which are useless in a backup.
+// isTransient reports whether name is a lock, socket or unfinished file, all useless in a backup.
 func isTransient(name string) bool {
 	if name == "LOCK" || name == "lost+found" || strings.HasPrefix(name, Marker) || strings.HasPrefix(name, "."+Marker) {
 		return true

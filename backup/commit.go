@@ -56,7 +56,7 @@ func (r *Repository) Whole(ctx context.Context, id string) error {
 	return r.checkPresent(ctx, m)
 }
 
-// checkPresent checks that all objects that a manifest refers to exist and have the right size.
+// checkPresent checks that a manifest's objects exist and have the right size.
 func (r *Repository) checkPresent(ctx context.Context, m *manifest) error {
 	var folders []string
 	for _, p := range runsOf(m.Packs) {
@@ -94,7 +94,7 @@ func (r *Repository) sizes(ctx context.Context, folders []string) (map[string]in
 	})
 }
 
-// checkListed returns a *Damage unless all objects that the manifest refers to are in sizes, with the right size.
+// checkListed returns a *Damage unless sizes lists all of the manifest's objects with the right size.
 func (m *manifest) checkListed(sizes map[string]int64) error {
 	c := &check{m: m}
 	for at, refs := range map[string][]packRef{packsPrefix: m.Packs, tablesPrefix: m.Tables} {
@@ -175,7 +175,7 @@ func (r *Repository) commit(ctx context.Context, id string) (*manifest, error) {
 	return m, nil
 }
 
-// find reads a backup's manifest from the first of the prefixes that has it, or returns ErrNoBackup.
+// find reads a backup's manifest from the first prefix that has it, or returns ErrNoBackup.
 func (r *Repository) find(ctx context.Context, id string, prefixes ...string) (*manifest, error) {
 	if err := validID(id); err != nil {
 		return nil, err
@@ -199,8 +199,7 @@ func (r *Repository) Info(ctx context.Context, id string) (Info, error) {
 }
 
 // List returns all committed backups, oldest first. If some manifests are damaged, it returns the other backups and an
-// error that joins a *Damage for each. Manifests that have a summary are not read, so only Verify detects damage to
-// them.
+// error that joins a *Damage for each. Manifests that have a summary are not read, so only Verify detects their damage.
 func (r *Repository) List(ctx context.Context) ([]Info, error) {
 	manifests, summaries, err := r.listCommitted(ctx)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Limits of a manifest. Anyone with write access to the store can create one, and it is read on nodeos' host by a
-// process with a memory limit. Real backups are far smaller: 1 TiB of blocks fills 65,536 packs.
+// Limits on a manifest. Anyone with write access to the store can forge one, and it is parsed on nodeos' host by a
+// memory-limited process. Real backups are far smaller: 1 TiB of blocks fills 65,536 packs.
 const (
 	maxFiles    = 1 << 18  // files and folders
 	maxNames    = 16 << 20 // bytes of all paths together
@@ -49,7 +49,7 @@ func parseManifest(body []byte) (*manifest, error) {
 	return m, nil
 }
 
-// manifestDecoder reads a manifest element by element: its JSON is never in memory as a whole.
+// manifestDecoder streams a manifest element by element, never holding all of its JSON in memory.
 type manifestDecoder struct {
 	*json.Decoder
 	in      *valueLimiter

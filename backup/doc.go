@@ -3,9 +3,9 @@
 // A file is split into segments at fixed offsets (segment.go). A segment that no earlier backup has at the same
 // position is compressed and added to a pack, an object of about 16 MiB (pack.go). Tables map each segment of each file
 // to its pack (entry.go, table.go), and a backup's manifest lists its files, tables and packs (manifest.go). The
-// manifest is written last: as pending/<id>, and as manifests/<id> once the backup has been read back. Objects are
-// immutable, so a writer or sweeper that resumes after being frozen does no harm: each backup writes packs under its
-// own ID, and refers to other packs only through the manifests of finished backups. docs/reference/backup-format.md
+// manifest is written last: first as pending/<id>, then as manifests/<id> once the backup has been read back. Objects
+// are immutable, so a writer or sweeper that resumes after being frozen does no harm: each backup writes packs under
+// its own ID, and refers to other packs only through the manifests of finished backups. docs/reference/backup-format.md
 // specifies the format byte by byte.
 //
 // The package starts no processes and knows nothing about store locations; its subpackages handle both. Read backup.go

@@ -10,7 +10,7 @@ import (
 )
 
 // sum is a 32-byte BLAKE3 checksum, as b3sum prints it. Every byte of a backup is hashed at least twice. With SHA-256
-// or BLAKE2b that took as long as all other work together; BLAKE3 takes a tenth of the time.
+// or BLAKE2b, hashing took as long as all other work combined; BLAKE3 is ten times faster.
 type sum [32]byte
 
 func sumOf(b []byte) sum { return blake3.Sum256(b) }
@@ -34,7 +34,7 @@ type entry struct {
 	sum  sum    // of the segment
 	pack uint32 // index into the manifest's packs; in a pack's directory, the segment's uncompressed size
 	off  uint32 // byte offset in the pack
-	len  uint32 // stored size; less than the segment's own size if it is zstd-compressed
+	len  uint32 // stored size; less than the segment's size if zstd-compressed
 }
 
 // entryBytes is the size of an entry in a table, or in a pack's directory: sum, pack, off, len, little endian.

@@ -20,12 +20,12 @@ type fileWork struct {
 	*sourceFile
 	file    file // as it will appear in the manifest
 	entries []entry
-	open    *os.File // nil if the file has only one job, whose reader opens it
+	open    *os.File // nil for a single-job file, which the reader opens itself
 	left    atomic.Int64
 	done    chan struct{}
 }
 
-// job is a run of segments that must be read.
+// job is a range of consecutive segments to read.
 type job struct {
 	*fileWork
 	first, n   int64
@@ -38,7 +38,7 @@ type candidate struct {
 	entries []entry
 }
 
-// feed plans each file in turn, and queues a reader job for the segments that must be read.
+// feed plans each file in turn, and queues jobs for the segments that must be read.
 func (w *writer) feed(ctx context.Context) error {
 	for _, f := range w.sources {
 		k := &fileWork{sourceFile: f, file: f.file, done: make(chan struct{})}
@@ -181,7 +181,7 @@ func runLength(entries []entry, has func(entry) bool) int {
 	return len(entries)
 }
 
-// reuse reuses a whole file from a base, if the base can supply all of it.
+// reuse takes a whole file from a base, if the base can supply all of it.
 func (w *writer) reuse(ctx context.Context, k *fileWork, m match) (bool, error) {
 	entries, err := m.entries(ctx, 0, int64(len(k.entries)))
 	if err != nil || len(entries) != len(k.entries) || slices.ContainsFunc(entries, func(e entry) bool { return !e.hole() && !m.base.has(e) }) {
@@ -211,8 +211,8 @@ func (w *writer) copyEntries(k *fileWork, m match, at int64, entries []entry) {
 }
 
 // commonPrefix returns how many segments a growing file shares with a base. If the first and last of the base's
-// complete segments are unchanged, it shares them all. A log whose tail was rewritten after a fork switch shares fewer;
-// such a rewrite always extends to the end of the file.
+// complete segments are unchanged, all are shared. Fewer are shared if the log's tail was rewritten after a fork
+// switch; such a rewrite always extends to the end of the file.
 func (w *writer) commonPrefix(ctx context.Context, k *fileWork, m match) (int64, error) {
 	n := min(k.Shift.whole(m.file.Size), int64(len(k.entries)))
 	if n == 0 {
@@ -296,8 +296,8 @@ func (w *writer) release(k *fileWork) {
 	close(k.done)
 }
 
-// checkUnchanged returns ErrChanged if the file has changed since the walk. A file that may grow only has to be long
-// enough.
+// checkUnchanged returns ErrChanged if the file has changed since the directory walk. A file that may grow only needs
+// to be long enough.
 func (k *fileWork) checkUnchanged(ahead bool) error {
 	ahead = ahead || k.capped
 	info, err := k.open.Stat()

@@ -17,12 +17,11 @@ import (
 // formatVersion is the version that this release writes, and the newest that it reads.
 const formatVersion = 1
 
-// format is the object that marks a store as a repository: a few lines of text, the last of which is a checksum of the
-// others.
+// format is the object that marks a store as a repository: a few lines of text, followed by their checksum.
 type format struct {
 	version int
 	id      string // 32 hex digits
-	check   []byte // if encrypted: the ID as an age file, which any key of the repository decrypts
+	check   []byte // if encrypted: the ID as an age file, decryptable with any repository key
 }
 
 const (

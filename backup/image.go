@@ -23,8 +23,8 @@ import (
 // may write to the source until Image returns. By then everything is synced, because the machine may crash before the
 // image is read.
 //
-// The links are created first, so that a folder on another file system (EXDEV) fails before anything is copied. If it
-// fails or is killed, another call recreates every file. It removes nothing else: the caller owns the folder.
+// The links are created first, so that a destination on another file system (EXDEV) fails before anything is copied. If
+// Image fails or is killed, the next call recreates every file. It removes nothing else: the caller owns the folder.
 func Image(ctx context.Context, src Source, folder string, report func(Progress)) error {
 	all, err := walk(src, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -124,13 +124,13 @@ func copyFile(ctx context.Context, f *sourceFile, to string, done func(n int64))
 	return errors.Join(out.Chmod(fs.FileMode(f.Mode)), setTime(f, to), out.Sync(), out.Close())
 }
 
-// setTime gives a copy the modification time of its original.
+// setTime gives a copy the original's modification time.
 func setTime(f *sourceFile, to string) error {
 	at := time.Unix(0, f.MTime)
 	return os.Chtimes(to, at, at)
 }
 
-// syncChunk is how many bytes are copied between syncs. More would delay all other writes, including raft's.
+// syncChunk is how many bytes are copied between syncs. Larger chunks would delay all other writes, including raft's.
 const syncChunk = 64 << 20
 
 // copyData copies everything but the holes into an empty file.
@@ -179,7 +179,7 @@ func copyChunk(ctx context.Context, out, in *os.File, at, n int64) error {
 	return nil
 }
 
-// removeIfExists removes the leftover of an earlier attempt.
+// removeIfExists removes a file left by an earlier attempt.
 func removeIfExists(path string) error {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

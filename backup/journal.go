@@ -13,9 +13,8 @@ import (
 	"time"
 )
 
-// journal is a local file that lists the packs that a backup has written and their contents, so that a backup that
-// resumes after being killed need not read them back. Packs whose records are lost or torn are read from the store
-// instead.
+// journal is a local file that lists a backup's stored packs and their contents, so that a resumed backup need not read
+// them back. Packs whose records are lost or torn are read from the store instead.
 //
 // A record consists of: the checksum of the rest, the record's length (4 bytes), and the pack's number (4 bytes), size
 // (8 bytes), checksum and directory. Numbers are little endian.
@@ -44,8 +43,8 @@ func (r *Repository) journalPath(id string) string {
 	return filepath.Join(r.cache, r.format.id+"-"+id+journalSuffix)
 }
 
-// openJournal opens the journal for appending, and returns an earlier run's records. If it cannot be opened, the backup
-// runs without one.
+// openJournal opens the journal for appending, and returns an earlier run's records. On failure, the backup runs
+// without a journal.
 func (r *Repository) openJournal(id string) (*journal, map[uint32]record) {
 	j := &journal{log: r.log}
 	if r.cache == "" {

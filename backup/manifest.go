@@ -38,7 +38,7 @@ type file struct {
 	Dir   bool        `json:"dir,omitempty"`
 	Mode  uint32      `json:"mode"`            // permissions
 	MTime int64       `json:"mtime"`           // Unix ns
-	CTime int64       `json:"ctime,omitempty"` // Unix ns; 0 if so recent that another write may not change it
+	CTime int64       `json:"ctime,omitempty"` // Unix ns; 0 if too recent to reveal a later write
 	Inode uint64      `json:"inode,omitempty"`
 	Size  int64       `json:"size,omitempty"`
 	Shift segmentSize `json:"shift,omitempty"` // determines the segment size
@@ -62,7 +62,7 @@ const (
 
 func (m *manifest) encode() ([]byte, error) { return encodeJSON(manifestMagic, m) }
 
-// check refuses an inconsistent manifest: anyone with access to the store may have written it.
+// check rejects an inconsistent manifest, since anyone with access to the store may have written it.
 func (m *manifest) check() error {
 	if m.Version != formatVersion || m.Entries < 0 || m.Size < 0 || m.Data < 0 {
 		return errors.New("the manifest has an invalid version, size or segment count")
@@ -148,8 +148,8 @@ func validPath(p string) error {
 	return nil
 }
 
-// isVoteRecord reports whether a name is that of a finalizer's vote record, which is never backed up and never touched
-// by a restore. A finalizer with an outdated record votes twice.
+// isVoteRecord reports whether name is a finalizer's vote record, which backups and restores never touch. A finalizer
+// with an outdated record votes twice.
 func isVoteRecord(name string) bool { return name == "finalizers" || name == "safety.dat" }
 
 // info describes the manifest's backup.
@@ -187,9 +187,9 @@ func (r *Repository) manifest(ctx context.Context, at, id string) (*manifest, er
 	return r.parse(at, id, object)
 }
 
-// manifestThrottled is like manifest, for concurrent callers. Downloads are limited by their listed size, which is 0 if
-// unknown, so that many small ones overlap. Parsing takes weight from r.reading, which the caller must release unless
-// there is an error.
+// manifestThrottled is like manifest, for concurrent callers. Downloads are throttled by size (0 if unknown), so that
+// many small ones can overlap. Parsing acquires weight from the r.reading semaphore; on success, the caller must
+// release it.
 func (r *Repository) manifestThrottled(ctx context.Context, at, id string, size, weight int64) (*manifest, error) {
 	if size <= 0 {
 		size = weight

@@ -18,8 +18,8 @@ const (
 	summariesPrefix = "summaries/"
 	clockPrefix     = "clock/"
 
-	// CheckAt is the prefix that store.Check writes under. Its leftovers in a store that forbids deletion are not part of
-	// a repository.
+	// CheckAt is the prefix that store.Check writes under. Objects left there because the store forbids deletion are
+	// not part of a repository.
 	CheckAt = "check/"
 )
 
@@ -27,7 +27,7 @@ func numberedName(at, id string, number uint32) string {
 	return fmt.Sprintf("%s%s/%08d", at, id, number)
 }
 
-// parseNumbered parses a name that numberedName returned.
+// parseNumbered is the inverse of numberedName.
 func parseNumbered(name string) (at, id string, number uint32, ok bool) {
 	folder, last := path.Split(name)
 	for _, at := range []string{packsPrefix, tablesPrefix} {

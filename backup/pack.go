@@ -7,12 +7,12 @@ import (
 )
 
 // A pack consists of: packMagic, the segments, a directory with one entry per segment (whose pack field holds the
-// segment's uncompressed size), the number of segments (4 bytes, little endian), and packEnd. The directory lets a
-// killed writer resume using only the packs.
+// segment's uncompressed size), the number of segments (4 bytes, little endian), and packEnd. The directory lets an
+// interrupted backup resume from the packs alone.
 const (
 	packMagic    = "RTPACK1\n"
 	packEnd      = "RTPEND1\n"
-	maxPackBytes = 16 << 20             // the target size, and so the memory that reading a pack needs
+	maxPackBytes = 16 << 20             // target size; also the memory needed to read a pack
 	maxObject    = maxPackBytes + 1<<20 // including framing and encryption; also applies to tables
 )
 

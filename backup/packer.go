@@ -10,7 +10,7 @@ import (
 )
 
 // packer fills packs with segments, stores them, and tracks the packs that the new manifest refers to. It is safe for
-// concurrent use. It keeps a few packs in memory, and add blocks while all of them are being stored.
+// concurrent use. It keeps a few packs in memory; add blocks while all of them are being uploaded.
 type packer struct {
 	r       *Repository
 	id      string
@@ -57,7 +57,7 @@ func newPacker(r *Repository, id string, next uint32, j *journal) *packer {
 	return p
 }
 
-// refer returns the index of a pack in the manifest, and adds the pack if it is new.
+// refer returns a pack's index in the manifest, adding the pack if it is new.
 func (p *packer) refer(ref packRef) uint32 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -103,7 +103,7 @@ func (p *packer) add(ctx context.Context, s sum, stored []byte, n int) (entry, e
 		}
 		p.current.reset()
 		p.current.index = uint32(len(p.refs))
-		p.refs = append(p.refs, packRef{Of: p.id}) // it gets its number when it is stored
+		p.refs = append(p.refs, packRef{Of: p.id}) // numbered when stored
 	}
 	return p.current.add(s, stored, n), nil
 }

@@ -26,8 +26,7 @@ type Kept struct {
 	Pinned  bool  // never expires, and counts only toward Bytes
 }
 
-// Expired returns the ids that no rule keeps, oldest first. The newest of each kind never expires, nor does a pinned
-// one.
+// Expired returns the IDs that no rule keeps, oldest first. Pinned backups and the newest of each kind never expire.
 func (p Policy) Expired(all []Kept, now time.Time) []string {
 	sorted := slices.Clone(all)
 	slices.SortFunc(sorted, func(a, b Kept) int {
@@ -57,8 +56,8 @@ func (p Policy) Expired(all []Kept, now time.Time) []string {
 	return expired
 }
 
-// rules returns the newest backup of each kind, and the backups that a rule other than Bytes keeps. sorted must have
-// the newest first.
+// rules returns the newest backup of each kind, and the backups that a rule other than Bytes keeps. sorted must be
+// ordered newest first.
 func (p Policy) rules(sorted []Kept, now time.Time) (newest, keep map[string]bool) {
 	newest, keep = map[string]bool{}, map[string]bool{}
 	kinds := map[string]*tally{}
@@ -90,7 +89,7 @@ func (p Policy) rules(sorted []Kept, now time.Time) (newest, keep map[string]boo
 	return newest, keep
 }
 
-// tally counts what the rules have kept of one kind so far.
+// tally counts, for one kind of backup, what each rule has seen so far.
 type tally struct {
 	last             int
 	day, week, month period
@@ -101,7 +100,7 @@ type period struct {
 	count, latest int
 }
 
-// first reports whether this is the newest backup of its period, and the period is among the latest n that have one.
+// first reports whether this is the newest backup in its period, and the period is among the latest n with a backup.
 func (p *period) first(n, of int) bool {
 	if p.count > 0 && p.latest == of {
 		return false

@@ -53,8 +53,8 @@ func (s presentStore) List(ctx context.Context, prefix string) iter.Seq2[Object,
 	}
 }
 
-// unconfirmed returns the repository without presentStore, which costs up to three round trips for each lookup. Use it
-// only where overlooking an object does no more harm than repeating some work.
+// unconfirmed returns the repository without presentStore, whose checks cost up to three round trips per lookup. Use it
+// only where missing an object merely causes repeated work.
 func (r *Repository) unconfirmed() *Repository {
 	quick := *r
 	if present, ok := r.store.(presentStore); ok {
