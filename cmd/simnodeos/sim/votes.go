@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// Finalizer votes (option sim-finalizers). A file that all nodes read lists the keys that may vote, as lines "NAME
+// Finalizer votes (option sim-finalizers). A file shared by all nodes lists the keys that may vote, as lines "NAME
 // PUB_BLS_..."; actfinkey (finkeys.go) replaces a key there. A node with a signature-provider for such a key votes for
-// each block that it applies, even while paused. Votes travel by p2p and are not signed. The next producer puts the
-// votes of two thirds of the finalizers into its block as a certificate, and only certificates make blocks
-// irreversible. While the file is empty, blocks become irreversible as without the option.
+// each block that it applies, even while paused. Votes travel over p2p, unsigned. The next producer puts the votes of
+// two thirds of the finalizers into its block as a certificate, and only certificates make blocks irreversible. While
+// the file is empty, the option does not affect irreversibility.
 
 // vote is one finalizer's vote, as sent to peers.
 type vote struct {
@@ -37,15 +37,15 @@ type finalizerKey struct{ name, key string }
 type finalizers struct {
 	file    string
 	clock   clock
-	own     []string      // keys of this node
-	names   []string      // its producers
-	timeout time.Duration // production-pause-vote-timeout-ms; 0: it never pauses itself
+	own     []string      // this node's keys
+	names   []string      // this node's producers
+	timeout time.Duration // production-pause-vote-timeout-ms; 0: never pause
 
 	mu      sync.Mutex
 	read    time.Time
 	state   contractState
 	policy  []finalizerKey
-	votes   map[Hash]map[string]bool // of the newest blocks, by key
+	votes   map[Hash]map[string]bool // for recent blocks, by voter key
 	order   []Hash
 	tracked map[string]certificate // by key: the newest certificate that includes its vote
 
@@ -62,7 +62,7 @@ func (n *Node) newFinalizers() *finalizers {
 	return f
 }
 
-// active returns the policy, reading the file at most twice a second. The lock is held.
+// active returns the policy, reading the file at most twice a second. The caller holds f.mu.
 func (f *finalizers) active() []finalizerKey {
 	if now := time.Now(); now.Sub(f.read) > slotDuration {
 		f.read = now
@@ -132,7 +132,7 @@ func (f *finalizers) applied(n *node) (mine []vote) {
 	return mine
 }
 
-// threshold is how many votes make a certificate: two thirds, as on the recorded chain. The lock is held.
+// threshold is the number of votes a certificate needs: two thirds, as on the recorded chain. The caller holds f.mu.
 func (f *finalizers) threshold() int {
 	return cmp.Or(f.state.number("+threshold"), (2*len(f.policy)+2)/3)
 }
@@ -159,7 +159,6 @@ func (f *finalizers) certify(parent *node) *certificate {
 	return nil
 }
 
-// finalizerInfo answers get_finalizer_info.
 func (n *Node) finalizerInfo([]byte) response {
 	const none = `{"active_finalizer_policy":null,"pending_finalizer_policy":null,"last_tracked_votes":[]}`
 	f := n.chain.finalizers

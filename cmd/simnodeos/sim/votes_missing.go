@@ -11,7 +11,7 @@ import (
 // voteGrace is how long a vote also counts for later blocks.
 const voteGrace = time.Second
 
-// voterGroup is what the node has heard from a group of finalizers.
+// voterGroup tracks the votes of a group of finalizers.
 type voterGroup struct {
 	lastVote   time.Time
 	unanswered time.Time // when the first block without a vote arrived; zero if there is none
@@ -37,7 +37,7 @@ func (g *voterGroup) describe(label string) string {
 	return fmt.Sprintf(", %s %s, conflict block %s", label, formatTime(last), formatTime(g.unanswered))
 }
 
-// missingVotes has the groups whose votes are overdue; the others are nil.
+// missingVotes holds the groups whose votes are overdue; the others are nil.
 type missingVotes struct{ ours, others *voterGroup }
 
 func (m missingVotes) any() bool { return m.ours != nil || m.others != nil }
@@ -55,7 +55,7 @@ func (m missingVotes) describe() (reason, times string) {
 	}
 }
 
-// groupOf returns the group of a finalizer. The lock is held.
+// groupOf returns a finalizer's group. The caller holds f.mu.
 func (f *finalizers) groupOf(name string) *voterGroup {
 	if slices.Contains(f.names, name) {
 		return &f.ours
@@ -63,7 +63,7 @@ func (f *finalizers) groupOf(name string) *voterGroup {
 	return &f.others
 }
 
-// expectVotes records a new head. Only non-empty groups are expected to vote. The lock is held.
+// expectVotes records a new head. Only non-empty groups are expected to vote. The caller holds f.mu.
 func (f *finalizers) expectVotes(n *node, now time.Time) {
 	came := now
 	if at := slotStart(n.block.Slot); at.Before(now) {

@@ -7,8 +7,8 @@ import (
 
 // Faults that a watchdog must notice: silent peers, and running out of space.
 
-// mute serves /sim/mute: the node ignores all but handshakes from the currently connected peers. With the body "all",
-// that applies to every peer until the node restarts.
+// mute serves /sim/mute: the node ignores everything but handshakes from its current peers. With the body "all", it
+// mutes future peers too, until the node restarts.
 func (n *Node) mute(body []byte) response {
 	n.net.mute.Store(string(body) == "all")
 	for _, p := range n.net.peers() {
@@ -17,7 +17,6 @@ func (n *Node) mute(body []byte) response {
 	return ok200(resultOK)
 }
 
-// isMuted reports whether a message is dropped because the peer is muted.
 func (p *peer) isMuted(kind byte) bool {
 	return kind != msgHandshake && kind != msgGoAway && (p.mute.Load() || p.net.mute.Load())
 }

@@ -14,7 +14,7 @@ const (
 	msgGoAway    byte = 2
 	msgRequest   byte = 3
 	msgBlock     byte = 4
-	msgEnd       byte = 5 // end of the blocks that were asked for
+	msgEnd       byte = 5 // end of the requested blocks
 	msgTime      byte = 6
 	msgVote      byte = 7
 
@@ -50,7 +50,7 @@ type request struct {
 }
 
 type endOfBlocks struct {
-	Last uint32 `json:"last"` // height of the last one sent
+	Last uint32 `json:"last"` // height of the last block sent
 	Head uint32 `json:"head"` // height of the sender's best head
 }
 
@@ -64,10 +64,10 @@ func WriteMessage(w io.Writer, kind byte, v any) error {
 	return err
 }
 
-// WriteHandshake sends a handshake; nothing in it is checked here.
+// WriteHandshake sends a handshake without validating it.
 func WriteHandshake(w io.Writer, h Handshake) error { return WriteMessage(w, msgHandshake, h) }
 
-// ReadHandshake reads messages until the peer's handshake comes.
+// ReadHandshake reads messages until the peer's handshake arrives.
 func ReadHandshake(r io.Reader) (Handshake, error) {
 	for {
 		kind, data, err := readMessage(r)

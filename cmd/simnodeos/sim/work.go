@@ -26,7 +26,7 @@ func (n *Node) preload() {
 	}
 }
 
-// writeState takes as long as --sim-slow-stop says, and ignores signals. It logs its progress each second, except in
+// writeState runs for the duration of --sim-slow-stop, ignoring signals. It logs its progress each second, except in
 // mode "mapped", which waits for the disk silently.
 func (n *Node) writeState() {
 	takes := cmp.Or(n.opts.duration("sim-slow-stop"), n.opts.profile().Stop)
@@ -46,7 +46,7 @@ func (n *Node) writeState() {
 	n.log.raw(writing + "complete.\n")
 }
 
-// loadRows takes as long as the profile needs to load a snapshot, and logs its progress (fact 73).
+// loadRows runs for the profile's snapshot load time, and logs its progress (fact 73).
 func (n *Node) loadRows() {
 	const every = 5 * time.Second
 	takes := n.opts.profile().Load
