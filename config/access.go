@@ -15,8 +15,8 @@ import (
 	"roundtable/textfile"
 )
 
-// checkAccess rejects files that other users can modify, if the manager executes them or the programs they refer to.
-// Anyone who can change config.toml can run any program as the manager's user.
+// checkAccess rejects files that other users can modify and that determine what the manager executes. Anyone who can
+// change config.toml can run any program as the manager's user.
 func (c *Config) checkAccess(found *problems) {
 	paths := [][2]string{{"", c.file}, {"manager.home", c.Manager.Home}}
 	if c.HasNode() {
@@ -44,8 +44,8 @@ func (c *Config) checkNotWritable(found *problems, paths ...[2]string) {
 	}
 }
 
-// OpenVolume warns if the home is a mounted volume that other local users can modify and only root can restrict. That
-// is normal in containers, which have no other users, so it does not prevent startup.
+// OpenVolume returns a warning if the home is a mounted volume that other local users can modify and only root can
+// restrict. That is normal in containers, which have no other users, so it does not prevent startup.
 func (c *Config) OpenVolume() error {
 	for _, open := range security.OpenToWriters(c.Manager.Home) {
 		if c.isTolerated(open) {

@@ -40,12 +40,12 @@ type Backup struct {
 	HookTimeout Duration `toml:"hook_timeout" change:"live"`
 	// executable that snapshots the node's volume to minimize downtime; see deploy/volume
 	VolumeDriver string `toml:"volume_driver" change:"live" secret:"program"`
-	// when to restore a backup if nodeos' database is dirty: `last` (if the host has no snapshot and cannot replay,
-	// or if that is much slower), `first` (also in place of any replay) or `off`
+	// when to restore a backup if nodeos' database is dirty: `last` (if the host has no snapshot and cannot replay, or
+	// if local recovery is much slower), `first` (also instead of any replay) or `off`
 	AutoRestore string `toml:"auto_restore" change:"manager"`
-	// how long the node of `roundtable backup verify --trial` may take to start without its state growing
+	// how long the node of `roundtable backup verify --trial` may spend starting up while its state does not grow
 	TrialLimit Duration `toml:"trial_limit" change:"live"`
-	// how long a chain snapshot may make no progress, as in the wait for its block to become irreversible
+	// how long a chain snapshot may make no progress, such as while waiting for its block to become irreversible
 	SnapshotTimeout Duration `toml:"snapshot_timeout" change:"live"`
 	// see below
 	Repositories map[string]Repository `toml:"repositories" change:"live"`
@@ -74,14 +74,15 @@ type Repository struct {
 	KeepMonthly int `toml:"keep_monthly" shared:"retention"`
 	// keep all backups up to this age
 	KeepWithin Duration `toml:"keep_within" shared:"retention"`
-	// of the backups that the other rules keep, expire the oldest until the rest stay within this size.
-	// It counts only the bytes that each backup added to the repository
+	// expire the oldest backups kept by the other rules until the rest fit within this size; counts only the bytes that
+	// each backup added to the repository
 	KeepBytes Size `toml:"keep_bytes" shared:"retention"`
 	// upload rate limit in bytes per second, such as "20MiB"; if set, uploads do not yield to other traffic; default:
 	// no limit
 	UploadLimit   Size `toml:"upload_limit"`
 	DownloadLimit Size `toml:"download_limit"` // the same for downloads; default: no limit
-	// another cluster's repository, which [bootstrap] reads from in place of backup.repository; nothing is written to it
+	// marks another cluster's repository, which [bootstrap] reads instead of backup.repository; nothing is written to
+	// it
 	ReadOnly bool `toml:"read_only"`
 }
 
@@ -156,7 +157,6 @@ func (b Backup) Writable() []string {
 	return slices.DeleteFunc(b.RepositoryNames(), func(name string) bool { return b.Repositories[name].ReadOnly })
 }
 
-// fillBackup resolves the backup and bootstrap paths.
 func (c *Config) fillBackup(under func(p *string, defaultPath ...string)) {
 	b := &c.Backup
 	under(&b.Scratch, "backup", "scratch")
@@ -215,7 +215,6 @@ func (c *Config) checkBackup(found *problems) {
 	}
 }
 
-// schemes lists the supported store URL schemes.
 var schemes = []string{"file", "s3", "gs", "azblob"}
 
 func (c *Config) checkRepository(found *problems, name string, r Repository) {
@@ -238,7 +237,6 @@ func (c *Config) checkRepository(found *problems, name string, r Repository) {
 	}
 }
 
-// checkStoreURL checks the URL of a folder or bucket.
 func (c *Config) checkStoreURL(found *problems, key, address string) {
 	const forms = "write file:///folder, s3://bucket/prefix, gs://bucket/prefix or azblob://container/prefix"
 	u, err := url.Parse(address)
@@ -308,7 +306,7 @@ func (c *Config) Missing() error {
 	return found.join()
 }
 
-// mixesKeyTypes reports whether a repository's keys mix post-quantum and classic ones.
+// mixesKeyTypes reports whether a repository mixes post-quantum and classic keys.
 func mixesKeyTypes(keys []age.Identity, recipients []string) bool {
 	quantum, all := 0, len(keys)
 	for _, k := range keys {
@@ -332,7 +330,7 @@ func mixesKeyTypes(keys []age.Identity, recipients []string) bool {
 func ReadKey(file string) (string, error) {
 	info, err := os.Stat(file)
 	if err != nil {
-		return "", &fs.PathError{Op: "cannot open", Path: "it", Err: errors.Unwrap(err)} // file may be the key itself
+		return "", &fs.PathError{Op: "cannot open", Path: "it", Err: errors.Unwrap(err)} // file may be a pasted key
 	}
 	if err := fileaccess.CheckPrivate(file, info); err != nil {
 		return "", err

@@ -7,7 +7,7 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// Class says when a changed key takes effect in a running manager.
+// Class determines when a changed key takes effect in a running manager.
 type Class string
 
 // The classes. Each configuration field declares its class in a change tag.
@@ -29,7 +29,7 @@ func (c *Config) Changes(to *Config, class Class) []string {
 	return list
 }
 
-// equalValues compares two values, treating empty and nil as equal.
+// equalValues treats empty and nil as equal.
 func equalValues(a, b reflect.Value) bool {
 	if k := a.Kind(); (k == reflect.Slice || k == reflect.Map) && a.Len() == 0 && b.Len() == 0 {
 		return true

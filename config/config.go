@@ -38,7 +38,7 @@ type Config struct {
 	file    string          // for messages
 	set     map[string]bool // keys that were given, not defaulted
 	origin  map[string]string
-	environ []string // overrides, kept for Again
+	environ []string // overrides, kept so that Again can reapply them
 	flags   map[string]string
 }
 
@@ -50,12 +50,12 @@ type Manager struct {
 	Raft      string `toml:"raft" change:"manager"`      // raft listen host:port (TCP)
 	Gossip    string `toml:"gossip" change:"manager"`    // gossip listen host:port (TCP and UDP)
 	Advertise string `toml:"advertise" change:"manager"` // host advertised to other members; default: the listen host
-	// host:port of other members' gossip; if empty, this manager creates the cluster, provided that its home is
-	// authorized to
+	// other members' gossip host:port; if empty, this manager creates the cluster, provided that its home is authorized
+	// to
 	Join []string `toml:"join" change:"manager"`
 	// the fit member with the highest priority is preferred as holder
 	Priority int `toml:"priority" change:"live"`
-	// never make this member the holder automatically; a handoff can still name it
+	// never make this member the holder automatically; a handoff can still target it
 	NoFailover bool `toml:"nofailover" change:"live"`
 	// make this member a witness, which votes but has no node; omit [node] and [signer]
 	Witness bool `toml:"witness" change:"manager"`
@@ -74,7 +74,7 @@ type Manager struct {
 	// cluster without a producer: ready
 	AgentCheckRole string `toml:"agent_check_role" change:"manager"`
 	// groups of [shared settings](#shared-settings) in which this member differs on purpose; they raise no warning, and
-	// `roundtable home import` leaves them alone
+	// `roundtable home import` skips them
 	OwnSettings []string `toml:"own_settings" change:"live"`
 }
 
@@ -83,8 +83,8 @@ type Manager struct {
 type Cluster struct {
 	Name      string   `toml:"name" change:"manager"`      // the cluster's name, the same on all members
 	Producers []string `toml:"producers" change:"manager"` // producer accounts; default: node.producers
-	// URLs of chain APIs outside the cluster, to confirm our blocks; informational only; default: those of the last
-	// resort
+	// URLs of chain APIs outside the cluster, to confirm our blocks; informational only; default: last_resort.apis, if
+	// the last resort is on
 	OutsideAPIs []string `toml:"outside_apis" change:"manager" secret:"all"`
 	// a cluster of relays and API nodes, without keys and without a lease; the same on all members; omit producers,
 	// [signer], [finalizer] and [last_resort]
@@ -118,19 +118,19 @@ type Node struct {
 	StartLimit  Duration `toml:"start_limit" change:"live"`
 	StopTimeout Duration `toml:"stop_timeout" change:"live"` // kill a stopping nodeos after this long without I/O or log activity, leaving its database dirty
 	StopLimit   Duration `toml:"stop_limit" change:"live"`   // kill a stopping nodeos after this long, even if it is still writing state
-	// interval between the local chain snapshots from which the node recovers after a power loss; members take turns,
-	// and the holder hands production over if it must; if not set, 2h for each second that a snapshot takes, up to 24h;
-	// 0s: never; on a relay, setting it implies snapshot_accept_downtime
+	// interval between the local chain snapshots used for recovery after a power loss; members take turns, and the
+	// holder hands off if necessary; if not set, 2h for each second that a snapshot takes, up to 24h; 0s: never; on a
+	// relay, setting it implies snapshot_accept_downtime
 	SnapshotEvery Duration `toml:"snapshot_every" change:"live"`
-	// take local chain snapshots even if this is the cluster's only node, or a relay that offers more than all others;
-	// a producer then misses the slots and votes that fall into each snapshot
+	// take local chain snapshots even if this is the cluster's only node, or a relay that no other can replace; a
+	// producer then misses slots and votes during each snapshot
 	SnapshotAcceptDowntime bool `toml:"snapshot_accept_downtime" change:"live"`
 	// number of local chain snapshots to keep
 	SnapshotKeep int `toml:"snapshot_keep" change:"live"`
 	// intervene when the node receives no blocks, or when its disk or state database is nearly full; false: only raise
 	// an alert
 	Watchdog    bool `toml:"watchdog" change:"live"`
-	CrashBudget int  `toml:"crash_budget" change:"live"` // after this many crashes within crash_window, the node has failed and is tried every 30 s
+	CrashBudget int  `toml:"crash_budget" change:"live"` // after this many crashes within crash_window, the node counts as failed; retry every 30 s
 	// period in which crashes count toward crash_budget
 	CrashWindow Duration          `toml:"crash_window" change:"live"`
 	Env         map[string]string `toml:"env" change:"node" secret:"all"` // extra nodeos environment variables
@@ -165,11 +165,11 @@ type Finalizer struct {
 
 // Lease is how far ahead the holder may sign. This section is used only when the cluster is created.
 type Lease struct {
-	// limit of the reserve, or length of a fixed lease, in slots of 500 ms; each slot above 4 also adds one to the usual
-	// reserve; to change it in a running cluster, use `roundtable config set slots=N`
+	// maximum reserve, or length of a fixed lease, in slots of 500 ms; each slot above 4 also adds one slot to the
+	// usual reserve; to change it in a running cluster, use `roundtable config set slots=N`
 	Slots int `toml:"slots" change:"manager"`
-	// always extend the lease `slots` ahead: a failover then costs that many slots, and hosts that stall lose
-	// more; to change it in a running cluster, use `roundtable config set fixed_lease=true`
+	// always extend the lease `slots` ahead: a failover then costs that many slots, and hosts that stall miss more; to
+	// change it in a running cluster, use `roundtable config set fixed_lease=true`
 	Fixed bool `toml:"fixed" change:"manager"`
 }
 
@@ -208,12 +208,12 @@ type Upgrade struct {
 	Hook string `toml:"hook" change:"live" secret:"program"`
 	// kill the hook after this long, which counts as a failure
 	HookTimeout Duration `toml:"hook_timeout" change:"live"`
-	// how long a node may make no progress with its stop and start in a restart, upgrade or rollout; at most 1h; default:
-	// 10m, or node.stop_timeout plus 5m if longer
+	// how long a node's stop and start may make no progress in a restart, upgrade or rollout; at most 1h; default: 10m,
+	// or node.stop_timeout plus 5m if longer
 	StepTimeout Duration `toml:"step_timeout" change:"live"`
-	// how long a node must run with a new version, configuration or program, without a crash, before the last unchanged
-	// node gets it; at most 30m; if not set, 5m, or 20s for a chain whose state is below 50 MiB; 0s: no wait, not even
-	// for a signed window
+	// how long a node must run a new version, configuration or program without crashing before the last unchanged node
+	// gets the change; at most 30m; if not set, 5m, or 20s for a chain whose state is below 50 MiB; 0s: no wait, not
+	// even for a changed node to sign a window
 	MinReady Duration `toml:"min_ready" change:"live"`
 	// how changes to the template, and to `node` keys in this file, reach the node: `auto`, or `manual` (run
 	// `roundtable rollout`)
@@ -293,7 +293,7 @@ func Default() *Config {
 	}
 }
 
-// fill fills in defaults and resolves paths.
+// fill sets defaults and resolves paths.
 func (c *Config) fill() {
 	if c.Manager.Home == "" && c.file != "" {
 		c.Manager.Home = filepath.Dir(c.file)
@@ -393,7 +393,6 @@ func (c *Config) APISocket() string { return filepath.Join(c.Manager.Home, "api.
 // RaftDir returns the folder of raft's log and snapshots.
 func (c *Config) RaftDir() string { return filepath.Join(c.Manager.Home, "raft") }
 
-// advertisedAddr converts a listen address to the advertised one.
 func (c *Config) advertisedAddr(listen string) string {
 	host, port, err := net.SplitHostPort(listen)
 	if err != nil {

@@ -45,7 +45,6 @@ func Problems(err error) []*Problem {
 	return list
 }
 
-// problems accumulates configuration errors.
 type problems []error
 
 // add records a problem with a key, looking up its file and value.

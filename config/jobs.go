@@ -8,7 +8,8 @@ type Jobs struct {
 	Dir string `toml:"dir" change:"manager"`
 }
 
-// checkJobs keeps the manager's own files out of the jobs folder, where a request could use one as an action's key.
+// checkJobs keeps the manager's own files out of the jobs folder, where a request could use one as an action's key
+// file.
 func (c *Config) checkJobs(found *problems) {
 	if dir := filepath.Clean(c.Jobs.Dir); dir == c.Manager.Home || c.file != "" && dir == filepath.Dir(c.file) {
 		found.add(c, "jobs.dir", "give jobs a folder of their own, such as jobs.d",

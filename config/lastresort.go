@@ -11,7 +11,7 @@ import (
 )
 
 // LastResort unregisters the producer when the chain shows that it has stopped producing. This needs neither a quorum
-// nor a node, so a witness can do it. Roundtable never registers the producer again.
+// nor a node, so a witness can do it. Roundtable never re-registers the producer.
 type LastResort struct {
 	// send unregprod after this many rounds in a row without a block from your producer; 0: off
 	MissedRounds int `toml:"missed_rounds" change:"manager" shared:"last_resort"`
