@@ -77,7 +77,6 @@ func Parse(file string, text []byte, environ []string, flags map[string]string) 
 	return c, errors.Join(found...)
 }
 
-// putAll stores a decoded table.
 func (c *Config) putAll(table map[string]any, prefix string, found *problems) {
 	sections := c.sections()
 	for _, name := range slices.Sorted(maps.Keys(table)) {
@@ -106,7 +105,6 @@ func (c *Config) putAll(table map[string]any, prefix string, found *problems) {
 	}
 }
 
-// suggest returns the hint for an unknown key.
 func (c *Config) suggest(key string) string {
 	if !strings.Contains(key, ".") {
 		if n := Nearest(key, c.sections()); n != "" {

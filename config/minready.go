@@ -2,17 +2,17 @@ package config
 
 import "time"
 
-// Defaults for upgrade.min_ready. A small chain is rebuilt in seconds, so the risk is low.
+// Defaults for upgrade.min_ready. A small chain's state is rebuilt in seconds, so a short wait suffices.
 const (
 	minReadyLarge  = 5 * time.Minute
 	minReadySmall  = 20 * time.Second
 	largeStateSize = 50 << 20 // bytes
 
-	maxMinReady = 30 * time.Minute // an operation waits for at most twice as long
+	maxMinReady = 30 * time.Minute // an operation waits at most twice this long
 )
 
-// MinReady returns how long a node must run with a change before the last unchanged node gets it. stateSize is the
-// amount of state in use, in bytes; 0 if unknown.
+// MinReady returns how long a node must run with a change before the last unchanged node receives it. stateSize is the
+// state in use, in bytes; 0 if unknown.
 func (c *Config) MinReady(stateSize uint64) time.Duration {
 	given := c.Upgrade.MinReady.D()
 	if c.set["upgrade.min_ready"] || given != minReadyLarge || stateSize == 0 || stateSize >= largeStateSize {

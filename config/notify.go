@@ -32,9 +32,9 @@ type Notify struct {
 	// kinds of cluster events to send as well, such as `lease.transferred`, or their prefixes, such as `operation`
 	History []string `toml:"history" change:"live" shared:"notifications"`
 
-	// file with the URL of an outside monitor, which is called while the cluster produces; mode 0600
+	// file with the URL of an external monitor, which is pinged while the cluster produces; mode 0600
 	HeartbeatFile string `toml:"heartbeat_file" change:"live" secret:"file" shared:"notifications"`
-	// time between calls of the heartbeat URL, for the whole cluster; 5s to 1h
+	// interval between heartbeat pings, for the whole cluster; 5s to 1h
 	HeartbeatInterval Duration `toml:"heartbeat_interval" change:"live" shared:"notifications"`
 }
 
@@ -47,7 +47,7 @@ const (
 	FormatNtfy     = "ntfy"
 )
 
-// Active reports whether there is a receiver.
+// Active reports whether a hook or webhook is configured.
 func (n Notify) Active() bool { return n.OnEvent != "" || n.WebhookFile != "" }
 
 var kindPattern = regexp.MustCompile(`^[a-z]+(\.[a-z_]+)?$`)
@@ -101,7 +101,6 @@ func (c *Config) CheckReceivers() error {
 // maxNotifyTimeout limits one delivery attempt.
 const maxNotifyTimeout = 5 * time.Minute
 
-// maxWebhookFileSize limits the URL file's size in bytes.
 const maxWebhookFileSize = 8 << 10
 
 // Webhook reads the webhook's URL. Errors never include the URL.
@@ -110,12 +109,12 @@ func (n Notify) Webhook() (*url.URL, error) { return readSecretURL(n.WebhookFile
 // Heartbeat reads the external monitor's URL. Errors never include the URL.
 func (n Notify) Heartbeat() (*url.URL, error) { return readSecretURL(n.HeartbeatFile, "") }
 
-// readSecretURL reads a file with one URL, and checks that it suits the webhook format, if given.
+// readSecretURL reads a URL from a file, and validates it for the webhook format, if given.
 func readSecretURL(file, format string) (*url.URL, error) {
 	info, err := os.Stat(file)
 	switch {
 	case err != nil:
-		return nil, errors.Unwrap(err) // without the path, which may be the URL itself
+		return nil, errors.Unwrap(err) // omit the path, which may be a pasted URL
 	case !info.Mode().IsRegular() || info.Size() > maxWebhookFileSize:
 		return nil, fmt.Errorf("%s is not a file with a URL, of at most %d KiB", file, maxWebhookFileSize>>10)
 	}
@@ -146,7 +145,6 @@ func readSecretURL(file, format string) (*url.URL, error) {
 	return u, nil
 }
 
-// webhookHint shows an example URL for a format.
 func webhookHint(format string) string {
 	switch format {
 	case FormatSlack:

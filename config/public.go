@@ -10,14 +10,14 @@ import (
 	"roundtable/publicapi"
 )
 
-// PublicAPI lets anyone read the chain and send transactions through the local nodeos. It serves plain HTTP, and passes
-// requests to another member while that one is better placed to answer.
+// PublicAPI lets anyone read the chain and send transactions through the local nodeos. It serves plain HTTP, and
+// forwards requests to another member whenever that member is better able to answer.
 type PublicAPI struct {
 	Listen string `toml:"listen" change:"manager"` // listen host:port, such as `0.0.0.0:9999`; empty: off
 	// paths allowed besides the standard /v1/chain/ ones, such as `/v1/trace_api/get_block`
 	Paths []string `toml:"paths" change:"live"`
-	// host:port of the other members' public APIs, by member ID; needed only if they are not reached at their own
-	// host and the port that they listen on
+	// host:port of the other members' public APIs, by member ID; needed only if that address differs from the member's
+	// host and listen port
 	Members     map[string]string `toml:"members" change:"live"`
 	AllowOrigin string            `toml:"allow_origin" change:"live"` // allowed CORS origin, such as `https://wallet.example.org`; `*`: all, empty: no CORS headers at all
 	// request headers that pages of that origin may send, such as `*`; empty: only those that browsers always allow
@@ -29,11 +29,11 @@ type PublicAPI struct {
 	MaxBody Size `toml:"max_body" change:"live"`
 
 	MaxConnections int `toml:"max_connections" change:"live"` // maximum busy connections; further requests get 503
-	// maximum number of concurrent requests to nodeos; further requests wait; on a relay, those that only wait for
-	// finality or for a slow client do not count
+	// maximum concurrent requests to nodeos; further requests are queued; on a relay, requests blocked on finality or a
+	// slow client do not count
 	MaxRequests int `toml:"max_requests" change:"manager"`
-	// time limit for nodeos to answer and for the client to read the answer; at most 1h; default in a cluster
-	// without a producer: 1m, and 15m for `send_transaction2`, which may wait for finality
+	// time limit for nodeos to answer and the client to read the answer; at most 1h; on relays, defaults to 1m (15m for
+	// `send_transaction2`, which may wait for finality)
 	Timeout Duration `toml:"timeout" change:"live"`
 	// size of the response cache, which keeps get_info for 100 ms and irreversible blocks for 10 minutes; 0: off
 	Cache Size `toml:"cache" change:"live"`

@@ -32,11 +32,11 @@ type Reader struct {
 	StartBlock int `toml:"start_block" change:"manager"`
 	// last block to keep; once it is final and uploaded, the node is stopped; 0: never stop
 	StopBlock int `toml:"stop_block" change:"live"`
-	// keep what contracts print in the blocks; any account can then stop the node. `init` writes false
+	// include contracts' console output in the blocks; any account can then stop the node. `init` writes false
 	Console bool `toml:"console" change:"manager"`
 	// also upload each block as a one-block file, for Firehose's relayer or merger
 	OneBlocks bool `toml:"one_blocks" change:"live"`
-	// delete this reader's one-block files 1,000 blocks after they are bundled; not with an outside merger
+	// delete this reader's one-block files 1,000 blocks after they are bundled; do not use with an external merger
 	PruneOneBlocks bool `toml:"prune_one_blocks" change:"live"`
 	// keep the node stopped while its unread deep-mind output, or the files waiting for upload, exceed this size
 	MaxBacklog Size `toml:"max_backlog" change:"live"`

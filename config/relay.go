@@ -9,7 +9,7 @@ import (
 const (
 	relayStopDelay = 5 * time.Second // long enough for a few load balancer checks
 	relayTimeout   = time.Minute     // longer than most clients and load balancers wait
-	// relayRetryTimeout covers a transaction's expiration and then finality, which takes three minutes before Savanna.
+	// relayRetryTimeout covers a transaction's expiration plus finality, which takes three minutes before Savanna.
 	relayRetryTimeout = 15 * time.Minute
 )
 

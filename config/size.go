@@ -22,7 +22,6 @@ var units = []struct {
 
 var errSize = errors.New(`must be a size, such as "20MiB" or "500GB"`)
 
-// parseSize parses a number with any of the suffixes in units.
 func parseSize(text string) (Size, error) {
 	for _, u := range units {
 		number, ok := strings.CutSuffix(text, u.name)

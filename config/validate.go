@@ -32,12 +32,12 @@ import (
 const (
 	maxSocketPath = 107 // bytes in sockaddr_un, minus the trailing NUL
 	slot          = 500 * time.Millisecond
-	minHeartbeat  = 100 * time.Millisecond // below this, a loaded machine flaps
+	minHeartbeat  = 100 * time.Millisecond // below this, leadership flaps under load
 	maxLeaseSlots = 14                     // fsm.MaxSlots
 	// With 300 ms timeouts, the slowest measured election took 820 ms. It scales with the timeouts.
 	measuredElection = 820 * time.Millisecond
 	measuredTimeout  = 300 * time.Millisecond
-	// The manager sets keosd-provider-timeout so that the signer gets 400 ms; the gate must answer sooner.
+	// The manager sets keosd-provider-timeout so that nodeos waits 400 ms for a signature; the gate must answer sooner.
 	maxSignerTimeout = 350 * time.Millisecond
 	maxStepTimeout   = time.Hour       // fsm.MaxStep
 	restartAllowance = 5 * time.Minute // time allowed for a stopped node to come back
@@ -54,7 +54,6 @@ func (r Raft) WorstElection() time.Duration {
 // move production. The result may exceed the maximum lease.
 func (r Raft) MinSlots() int { return int((r.WorstElection()+2*slot)/slot) + 1 }
 
-// validate reports all problems.
 func (c *Config) validate() error {
 	var found problems
 	c.checkManager(&found)
@@ -145,7 +144,6 @@ func (c *Config) checkManager(found *problems) {
 	}
 }
 
-// checkAddresses checks the listen, advertise and join addresses.
 func (c *Config) checkAddresses(found *problems) {
 	listen := map[string]string{"manager.api": c.Manager.API, "manager.raft": c.Manager.Raft, "manager.gossip": c.Manager.Gossip}
 	if c.HasNode() {
@@ -429,7 +427,6 @@ func (c *Config) checkRange(found *problems, key string, n, least, most int, hin
 	}
 }
 
-// checkExecutable checks that a file exists and can be run.
 func (c *Config) checkExecutable(found *problems, key, file string) {
 	if err := redact.CheckPath(file); err != nil {
 		found.add(c, key, missingProgramHint, "cannot be run: %v", err)
@@ -438,7 +435,7 @@ func (c *Config) checkExecutable(found *problems, key, file string) {
 	}
 }
 
-// checkReadable checks that a file is readable and, if private, only by its owner.
+// checkReadable checks that a file is readable and, if private is set, that only its owner can read it.
 func (c *Config) checkReadable(found *problems, key, file string, private bool) {
 	info, err := os.Stat(file) // stat first: opening a pipe would wait for a writer
 	if err == nil && info.Mode().IsRegular() {
