@@ -1,9 +1,9 @@
-// Package docs has the manual, so that the page can show it where there is no other copy.
+// Package docs embeds the manual, so that the web page can show it where no other copy is available.
 package docs
 
 import "embed"
 
-// Pages are the pages for operators. Their base names differ.
+// Pages holds the operator documentation. The base names are unique.
 //
 //go:embed *.md reference/*.md
 var Pages embed.FS
