@@ -109,7 +109,7 @@ type transaction struct {
 	}
 }
 
-// inserts returns the SQL that stores a block. Running it twice does no harm.
+// inserts returns idempotent SQL that stores a block.
 func (b block) inserts(num uint32) (string, error) {
 	var sql strings.Builder
 	fmt.Fprintf(&sql, "INSERT OR REPLACE INTO blocks VALUES (%d, %s, %s, %s);\n",
