@@ -18,7 +18,6 @@ import (
 // maxDocumentSize limits documents that are read into memory, in bytes.
 const maxDocumentSize = 8 << 20
 
-// maxBackoff is the longest delay between two attempts.
 const maxBackoff = 30 * time.Second
 
 // Config configures a Client.
@@ -37,7 +36,7 @@ type Client struct {
 	http *http.Client
 }
 
-// Request is a document or file on a server.
+// Request identifies a document or file on a server.
 type Request struct {
 	URL    *url.URL
 	Accept string // empty accepts anything
@@ -49,7 +48,7 @@ var (
 	errTooManyRedirects = errors.New("there are too many redirects")
 )
 
-// New creates a client. Close it to close its connections.
+// New creates a client. Call Close to release its connections.
 func New(cfg Config) *Client {
 	c := &Client{Config: cfg}
 	if c.Pause == nil {
@@ -83,8 +82,8 @@ func Origin(u *url.URL) string { return u.Scheme + "://" + u.Host }
 // Shown returns a URL for display, without user, password, query and fragment, which may be secret.
 func Shown(s string) string { return urlmask.Label(s) }
 
-// get sends one request. It returns responses with status 200, 206 or 416; any other status is an error. Reading the
-// body also returns Problems.
+// get sends one request. Any status other than 200, 206 or 416 is an error. Errors from reading the body are also
+// Problems.
 func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.Response, error) {
 	name := urlmask.Mask(r.URL.String())
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -157,7 +156,7 @@ func (b *body) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// There checks that the server has a file by requesting its first byte.
+// There checks that a file exists on the server by requesting its first byte.
 func (c *Client) There(ctx context.Context, r Request) error {
 	return c.retry(ctx, func() (int64, error) {
 		resp, err := c.get(ctx, r, http.Header{"Range": {"bytes=0-0"}})
@@ -208,7 +207,7 @@ func withoutAddresses(err error) string {
 }
 
 // retry calls try again after a lost connection, with backoff. try returns its progress, in any unit; getting further
-// than any earlier attempt resets the count.
+// than any earlier attempt resets the failure count.
 func (c *Client) retry(ctx context.Context, try func() (reached int64, err error)) error {
 	var best int64
 	for failed := 0; ; {
@@ -231,7 +230,7 @@ func (c *Client) retry(ctx context.Context, try func() (reached int64, err error
 // retryable reports whether only the connection failed, so that another attempt may succeed.
 func retryable(err error) bool { return errors.Is(err, ErrConnection) || errors.Is(err, ErrStalled) }
 
-// Pause waits, or returns the context's error.
+// Pause sleeps for d, or returns ctx's error if it is done first.
 func Pause(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -243,7 +242,7 @@ func Pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Small downloads a small document.
+// Small downloads a small document into memory.
 func (c *Client) Small(ctx context.Context, r Request) (text []byte, err error) {
 	err = c.retry(ctx, func() (int64, error) {
 		resp, err := c.get(ctx, r, nil)
@@ -261,7 +260,7 @@ func (c *Client) Small(ctx context.Context, r Request) (text []byte, err error) 
 	return text, err
 }
 
-// parseContentRange parses a Content-Range: "bytes 5-9/10" gives 5 and 10. whole is -1 if unknown.
+// parseContentRange parses a Content-Range: "bytes 5-9/10" gives 5 and 10. total is -1 if unknown.
 func parseContentRange(s string) (from, total int64, ok bool) {
 	var to int64
 	if n, err := fmt.Sscanf(s, "bytes %d-%d/%d", &from, &to, &total); err == nil && n == 3 {
