@@ -38,26 +38,26 @@ type File struct {
 	Dir    string // an existing folder dedicated to this download; other contents are deleted
 	Most   int64  // size limit in bytes; 0 means limited only by the disk
 
-	// Room returns an error if the disk does not have enough space for the missing bytes of a file of this size. Both
-	// are 0 if unknown.
+	// Room returns an error if the disk lacks space for the missing bytes of a file of the given size. Both are 0 if
+	// unknown.
 	Room func(missing, size int64) error
 	// Report receives the progress in bytes; size is 0 if unknown.
 	Report func(done, size int64, text string)
-	// Step is called after each file change.
+	// Step is called after each change on disk.
 	Step func(op string)
 }
 
-// metadata identifies the file of a partial download. It is written before the first byte of the partial file.
+// metadata identifies the source of a partial download. It is written before the download's first byte.
 type metadata struct {
 	Source   string `json:"source"` // in display form
 	SHA256   string `json:"sha256"`
 	Size     int64  `json:"size,omitempty"`     // total size, 0 if the server does not report it
-	ETag     string `json:"etag,omitempty"`     // only a strong one
+	ETag     string `json:"etag,omitempty"`     // strong ETags only
 	Modified string `json:"modified,omitempty"` // Last-Modified, if there is no strong ETag
 }
 
 // validator returns the If-Range value, which lets the server check that the partial download is still valid. A date
-// cannot distinguish two versions from the same second, so it needs a checksum.
+// cannot distinguish two versions from the same second, so it is used only with a checksum.
 func (n metadata) validator() string {
 	if n.ETag != "" || n.SHA256 == "" {
 		return n.ETag
@@ -115,13 +115,13 @@ func (c *Client) Fetch(ctx context.Context, file File) (path string, size int64,
 	}
 }
 
-// mayKeepPart reports whether a partial download may be kept after ErrNoSpace. It may if the disk still has enough
-// space for other uses.
+// mayKeepPart reports whether to keep a partial download after ErrNoSpace: only if the disk still has enough space for
+// other uses.
 func (f *fetch) mayKeepPart(err error) bool {
 	return errors.Is(err, ErrNoSpace) && !isDiskFull(err) && f.Room(0, 0) == nil
 }
 
-// previousAttempt reads the state of an earlier attempt at the same file; anything else is deleted.
+// previousAttempt reads the state of an earlier attempt at the same file. Leftovers of any other download are deleted.
 func (f *fetch) previousAttempt() (n metadata, have int64) {
 	text, err := os.ReadFile(f.metadataPath())
 	if err == nil {
@@ -134,7 +134,6 @@ func (f *fetch) previousAttempt() (n metadata, have int64) {
 	return n, f.size()
 }
 
-// size is the size of the partial download.
 func (f *fetch) size() int64 {
 	info, err := os.Stat(f.partPath())
 	if err != nil {
@@ -148,7 +147,7 @@ func (f *fetch) discard() {
 	f.Step("discard the download")
 }
 
-// Discard deletes what a download left in its folder, but not the folder.
+// Discard empties a download's folder.
 func Discard(dir string) {
 	entries, _ := os.ReadDir(dir) // includes temporary files from an interrupted durable.Write
 	for _, e := range entries {
@@ -200,7 +199,7 @@ func (f *fetch) try(ctx context.Context) error {
 			Source: f.source, SHA256: f.SHA256,
 			Size: max(resp.ContentLength, 0), Modified: resp.Header.Get("Last-Modified"),
 		}
-		if tag := resp.Header.Get("ETag"); strings.HasPrefix(tag, `"`) { // a weak one (W/) does not guarantee identical bytes
+		if tag := resp.Header.Get("ETag"); strings.HasPrefix(tag, `"`) { // weak ETags (W/) do not guarantee identical bytes
 			n.ETag = tag
 		}
 	}
@@ -310,7 +309,7 @@ func (f *fetch) write(body io.Reader, n metadata, have int64) error {
 	}
 }
 
-// verify computes the SHA-256 of the download and deletes it if it is wrong.
+// verify checks the download's SHA-256, and deletes the file on a mismatch.
 func (f *fetch) verify(ctx context.Context) (size int64, err error) {
 	file, err := os.Open(f.partPath())
 	if err != nil {
@@ -326,7 +325,7 @@ func (f *fetch) verify(ctx context.Context) (size int64, err error) {
 	return size, err
 }
 
-// Sum computes the SHA-256 of a file from its offset, in hex.
+// Sum returns the hex SHA-256 of a file, from its current offset.
 func Sum(ctx context.Context, file *os.File, report func(done, size int64, text string)) (sum string, size int64, err error) {
 	info, err := file.Stat()
 	if err != nil {
@@ -350,7 +349,6 @@ func Sum(ctx context.Context, file *os.File, report func(done, size int64, text 
 	}
 }
 
-// contextReader is a reader that stops when its context is done.
 type contextReader struct {
 	ctx context.Context
 	io.Reader

@@ -62,7 +62,6 @@ func Hint(err error) string {
 	return ""
 }
 
-// isDiskFull reports whether a write failed for lack of space.
 func isDiskFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
 
 // Broken returns the Problem for a local path that cannot be read or written.

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Pinged returns a copy of a transport that detects a dead HTTP/2 connection within half of timeout. Canceling an
-// HTTP/2 request keeps its connection, so without pings every retry would reuse the dead one. A nil base means
+// Pinged returns a copy of base that detects a dead HTTP/2 connection within half of timeout. Canceling an HTTP/2
+// request leaves its connection open, so without pings every retry would reuse the dead connection. A nil base means
 // http.DefaultTransport.
 func Pinged(base *http.Transport, timeout time.Duration) *http.Transport {
 	if base == nil {
