@@ -77,7 +77,7 @@ func (s *Sandbox) withAccounts(genesis []byte) ([]byte, error) {
 	return json.MarshalIndent(fields, "", "  ")
 }
 
-// DeployToken prepares a real chain whose only producer is eosio for transfers like the stand-in's. It deploys
+// DeployToken enables transfers, as on the stand-in, on a real chain whose only producer is eosio. It deploys
 // eosio.token from a folder like Options.Contracts, issues tokens, and creates the account alice and JobKeyFile's
 // permission. The members must be running.
 func (s *Sandbox) DeployToken(ctx context.Context, contracts string) error {

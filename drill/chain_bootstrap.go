@@ -27,7 +27,7 @@ const bootstrapTimeout = 60 * time.Second
 var systemAuth = []tx.Permission{{Actor: systemAccount, Name: "active"}}
 
 // bootstrap sets the chain's producers and, with instant finality, its finalizers. It talks to the other producers'
-// node, which is the only producer until then.
+// node, which alone produces until then.
 func (s *Sandbox) bootstrap(parent context.Context) error {
 	ctx, cancel := context.WithTimeout(parent, bootstrapTimeout)
 	defer cancel()
@@ -76,15 +76,14 @@ func (s *Sandbox) bootstrap(parent context.Context) error {
 	return nil
 }
 
-// bootStep is a transaction of the bootstrap, and the check that it has taken effect.
+// bootStep is a bootstrap transaction, and a check that it took effect.
 type bootStep struct {
 	name    string
 	actions []tx.Action
 	done    func(context.Context) error
 }
 
-// bootSteps returns the steps of the bootstrap; the first sends the actions in begin. Each step depends on the one
-// before it.
+// bootSteps returns the bootstrap steps; the first sends the actions in begin. Each depends on the previous one.
 func (s *Sandbox) bootSteps(begin []tx.Action) ([]bootStep, error) {
 	producers, err := s.producersAction(s.Schedule())
 	if err != nil {
@@ -104,8 +103,8 @@ func (s *Sandbox) bootSteps(begin []tx.Action) ([]bootStep, error) {
 	}, err
 }
 
-// features returns the digest of PREACTIVATE_FEATURE, which allows the other protocol features to be activated, and
-// their digests in dependency order.
+// features returns the digest of PREACTIVATE_FEATURE, which allows other protocol features to be activated, and the
+// other features' digests in dependency order.
 func (s *Sandbox) features(ctx context.Context) (first string, others []byte, err error) {
 	var list []node.Feature
 	if err := Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
@@ -149,7 +148,8 @@ func packPolicy(finalizers []finalizer) ([]byte, error) {
 	return p.Bytes()
 }
 
-// finalizers returns the nodes that have a finalizer key of our producer. The first one's key is active initially.
+// finalizers returns the nodes that hold one of our producer's finalizer keys. The first node's key is active
+// initially.
 func (s *Sandbox) finalizers() []*Member {
 	if s.outside == nil {
 		return s.Members
@@ -180,7 +180,7 @@ func (s *Sandbox) finalityActions() ([]tx.Action, error) {
 // activationPermission names our producer's permission that may activate another finalizer key, and do nothing else.
 const activationPermission = "finkey"
 
-// permitActivation returns the actions that create that permission, with a key of its own.
+// permitActivation returns the actions that create activationPermission, with its own key.
 func (s *Sandbox) permitActivation() ([]tx.Action, error) {
 	producer := tx.Name(s.Producer)
 	var update, link tx.Packer
@@ -215,7 +215,6 @@ func (s *Sandbox) SetSchedule(ctx context.Context, names []string) error {
 	return Poll(ctx, 100*time.Millisecond, s.scheduleActive(names))
 }
 
-// producersAction returns the action that sets the schedule.
 func (s *Sandbox) producersAction(names []string) (tx.Action, error) {
 	var p tx.Packer
 	p.Len(len(names))
@@ -231,7 +230,6 @@ func (s *Sandbox) producersAction(names []string) (tx.Action, error) {
 	return tx.Action{Account: systemAccount, Name: "setprods", Auth: systemAuth, Data: data}, err
 }
 
-// keyOf returns a producer's key.
 func (s *Sandbox) keyOf(producer string) k1.PublicKey {
 	if producer == s.Producer {
 		return s.key.Public()
@@ -239,7 +237,6 @@ func (s *Sandbox) keyOf(producer string) k1.PublicKey {
 	return s.others.key.Public()
 }
 
-// featureActive returns a check that a protocol feature is active.
 func (s *Sandbox) featureActive(feature string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		var now struct {
@@ -262,7 +259,6 @@ func (s *Sandbox) finalityActive(ctx context.Context) error {
 	return err
 }
 
-// scheduleActive returns a check that the active schedule is want.
 func (s *Sandbox) scheduleActive(want []string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		var now node.Schedules

@@ -10,8 +10,8 @@ import (
 
 const (
 	// On a real chain, each transaction is billed so much CPU that a block has room for only onblock and one more. The
-	// nodes get twice as many as fit, so that a window's worth is always waiting; they expire soon, which bounds the
-	// queue.
+	// nodes receive twice as many transactions as fit, so that a window's worth is always queued; a short expiry bounds
+	// the queue.
 	fullBlockTxCPU      = 70_000
 	fullBlockTxInterval = time.Second / 4
 	fullBlockTxExpiry   = 12 * time.Second
@@ -48,8 +48,8 @@ func (r *Report) observeAhead(ledger []Signature, first, last uint64) {
 	}
 }
 
-// requireAhead fails a drill with full blocks whose nodes did not run ahead, because it did not measure what it was
-// meant to.
+// requireAhead fails a full-block drill if the nodes did not run ahead of the clock, since it then measured the wrong
+// thing.
 func (r *Report) requireAhead() {
 	if r.AheadMs.P50 < int(minAhead.Milliseconds()) {
 		r.Failures = append(r.Failures,

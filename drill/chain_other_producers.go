@@ -24,11 +24,10 @@ type otherProducers struct {
 	*Member
 	names      []string
 	key        *k1.PrivateKey // its producers' key, and the genesis key of a real chain
-	finalizers []finalizer    // of a real chain
+	finalizers []finalizer    // only on a real chain
 	activation *k1.PrivateKey // the key for our producer's activationPermission
 }
 
-// otherNames are the names of the chain's other producers.
 var otherNames = [maxProducers - 1]string{
 	"alder", "aspen", "beech", "birch", "cedar", "elm", "fir", "hazel", "larch", "laurel",
 	"linden", "maple", "oak", "pine", "poplar", "rowan", "spruce", "sycamore", "walnut", "willow",
@@ -113,7 +112,7 @@ func (r *otherProducers) keyArgs() []string {
 	return args
 }
 
-// StartRest starts the rest of the chain before any member.
+// StartRest starts the other producers' node before any member.
 func (s *Sandbox) StartRest() error { return s.openOthers() }
 
 // openOthers starts the rest of the chain unless it is running. On the first start, it bootstraps a real chain.
@@ -173,7 +172,7 @@ func (s *Sandbox) closeOthers(ctx context.Context) error {
 	return errors.Join(s.Thaw(s.others.Member, Both), s.others.process.stop(ctx))
 }
 
-// endpoints returns everything that the network connects.
+// endpoints returns every host on the sandbox's network.
 func (s *Sandbox) endpoints() []*Member {
 	all := s.Managers()
 	if s.outside != nil && !slices.Contains(all, s.outside.Member) {

@@ -46,7 +46,6 @@ func readChain(ctx context.Context, client *http.Client, url string, from, head 
 	return list, nil
 }
 
-// headOf returns the number of a node's head block.
 func headOf(ctx context.Context, client *http.Client, url string) (uint32, error) {
 	t, err := chainRangeOf(ctx, client, url)
 	return t.Head, err
@@ -64,9 +63,9 @@ func chainRangeOf(ctx context.Context, client *http.Client, url string) (t chain
 	return t, err
 }
 
-// Chain reads the chain starting at a block number. Blocks that Remember saved come from memory, and the others from
-// the member's node with the highest head among those that have them. If the members prune their block logs, it reads
-// from the other producers' node.
+// Chain reads the chain starting at a block number. Blocks saved by Remember come from memory; the rest come from
+// whichever member's node has them and has the highest head. If the members prune their block logs, it reads from the
+// other producers' node.
 func (s *Sandbox) Chain(ctx context.Context, from uint32) ([]ChainBlock, error) {
 	list, _, err := s.readBestChain(ctx, from)
 	return list, err
@@ -97,8 +96,8 @@ func (s *Sandbox) readBestChain(ctx context.Context, from uint32) ([]ChainBlock,
 	return append(list, more...), end.Irreversible, err
 }
 
-// Remember saves the irreversible part of the chain. The checker counts every block, but a node restored from a
-// snapshot does not have the older ones.
+// Remember caches the irreversible part of the chain. The checker counts every block, but a node restored from a
+// snapshot lacks the older ones.
 func (s *Sandbox) Remember(ctx context.Context) error {
 	list, end, err := s.readBestChain(ctx, s.firstBlock())
 	if err != nil {
@@ -111,8 +110,8 @@ func (s *Sandbox) Remember(ctx context.Context) error {
 	return nil
 }
 
-// chains returns the full chain that it is given, followed by the newest blocks of each member's chain. With
-// requireAll, a node that does not answer is an error.
+// chains returns whole, followed by the newest blocks of each member's chain. With requireAll, an unresponsive node is
+// an error.
 func (s *Sandbox) chains(ctx context.Context, whole []ChainBlock, requireAll bool) ([][]ChainBlock, error) {
 	const end = 100 // blocks; a fork that persists extends to the head
 	chains := [][]ChainBlock{whole}
@@ -136,7 +135,6 @@ func (s *Sandbox) chains(ctx context.Context, whole []ChainBlock, requireAll boo
 	return chains, nil
 }
 
-// get fetches and decodes JSON.
 func get(ctx context.Context, client *http.Client, url string, v any) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -145,7 +143,6 @@ func get(ctx context.Context, client *http.Client, url string, v any) error {
 	return do(client, req, v)
 }
 
-// post sends a JSON body.
 func post(ctx context.Context, client *http.Client, url, body string, v any) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(body))
 	if err != nil {

@@ -16,16 +16,13 @@ import (
 // windowMargin is the minimum time between a fault and our window: 4 s, in which another member must get ready to sign.
 const windowMargin = 8 // slots
 
-// isOurSlot reports whether a slot is ours.
 func (s *Sandbox) isOurSlot(slot uint64) bool {
 	schedule := s.Schedule()
 	return schedule[slot/12%uint64(len(schedule))] == s.Producer
 }
 
-// roundSlots is the number of slots in a round.
 func (s *Sandbox) roundSlots() uint64 { return uint64(12 * len(s.Schedule())) }
 
-// roundTime is how long a round lasts.
 func (s *Sandbox) roundTime() time.Duration {
 	return time.Duration(s.roundSlots()) * 500 * time.Millisecond
 }
@@ -48,7 +45,7 @@ func (d *drill) randomEventTime(now time.Time, planned bool) time.Time {
 	return slotTime(slots[d.rand.IntN(len(slots))] - 1).Add(time.Duration(d.rand.Int64N(int64(500 * time.Millisecond))))
 }
 
-// The time from creating a sandbox until it has settled, plus a margin. If it takes longer, the run waits a round.
+// How long a new sandbox takes to settle, plus a margin. If it takes longer, the run waits a round.
 const (
 	standInStartupTime = 12 * time.Second
 	nodeosStartupTime  = 45 * time.Second // with the bootstrap of its chain
@@ -75,7 +72,7 @@ func (d *drill) waitForOurWindow(ctx context.Context) error {
 	return clock.Sleep(ctx, time.Until(slotTime(s)))
 }
 
-// waitForWindowEnd waits for the end of our first window that has a slot after the given time.
+// waitForWindowEnd waits until our current or next window, as of from, has ended.
 func (d *drill) waitForWindowEnd(ctx context.Context, from time.Time) error {
 	s := slotAt(from) + 1
 	for !d.isOurSlot(s) {

@@ -128,7 +128,7 @@ func issueTokens() *batch {
 	})
 }
 
-// stakeTokens initializes the system contract and gives the voter its weight.
+// stakeTokens initializes the system contract and stakes tokens for the voter.
 func stakeTokens() *batch {
 	return new(batch).call(systemAccount, "init", systemAccount, func(p *tx.Packer) {
 		p.Len(0) // the version
@@ -196,7 +196,7 @@ func (s *Sandbox) Transact(ctx context.Context, actions ...tx.Action) error {
 	})
 }
 
-// packABI reads an ABI in JSON and returns it as setabi takes it, without its Ricardian contracts and result types.
+// packABI reads a JSON ABI and packs it for setabi, without its Ricardian contracts and result types.
 func packABI(file string) ([]byte, error) {
 	var abi struct {
 		Version string

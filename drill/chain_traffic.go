@@ -14,9 +14,9 @@ import (
 	"roundtable/node/tx"
 )
 
-// On an idle chain, two nodes that produce in the same slot make the same block, since signatures are deterministic,
-// and nothing shows that both signed. So a chain of real nodes gets a steady flow of transactions; the stand-in
-// generates its own.
+// On an idle chain, two nodes that produce in the same slot make identical blocks, since signatures are deterministic,
+// so double signing would go unnoticed. A chain of real nodes therefore gets a steady flow of transactions; the
+// stand-in generates its own.
 
 const (
 	trafficInterval = time.Second / 15
@@ -81,8 +81,8 @@ func nonceAction(n uint64) tx.Action {
 	return tx.Action{Account: "eosio.null", Name: "nonce", Auth: systemAuth, Data: data}
 }
 
-// push signs a transaction with the genesis key and sends it to a node. nil means that the node accepted it, not that
-// it is in a block.
+// push signs a transaction with the genesis key and sends it to a node. Success means that the node accepted it, not
+// that it is in a block.
 func (s *Sandbox) push(ctx context.Context, to *Member, actions ...tx.Action) error {
 	return s.pushWithKey(ctx, s.genesisKey(), to, actions...)
 }
@@ -91,7 +91,6 @@ func (s *Sandbox) pushWithKey(ctx context.Context, key *k1.PrivateKey, to *Membe
 	return s.pushWithExpiry(ctx, trafficExpiry, key, to, actions...)
 }
 
-// pushWithExpiry pushes a transaction that expires after the given lifetime.
 func (s *Sandbox) pushWithExpiry(ctx context.Context, lifetime time.Duration, key *k1.PrivateKey, to *Member,
 	actions ...tx.Action) error {
 	var info node.Info

@@ -12,13 +12,13 @@ type fault struct {
 	name                 string
 	minLength, maxLength time.Duration // bounds on its duration
 	standInOnly          bool          // only simnodeos can simulate it
-	sandboxOnly          bool          // the manager injects it itself, only in a sandbox without TLS
+	sandboxOnly          bool          // injected by the manager, only in a sandbox without TLS
 	selfHeals            bool          // the manager recovers from it without the drill
 	needs                func(*Options)
 	randomize            func(r *rand.Rand) injectedFault
 }
 
-// injectedFault is a fault whose random choices have been made: how to inject it into a member, and how to undo it.
+// injectedFault is a fault with its random choices made, and the functions that inject and undo it.
 type injectedFault struct {
 	detail       string // describes the choices
 	inject, undo func(d *drill, ctx context.Context, m *Member) error
@@ -60,7 +60,7 @@ func (d *drill) restartIfStopped(_ context.Context, m *Member) error {
 	return d.StartMember(m)
 }
 
-// noUndo is the undo function for a fault that needs none, because the member recovers by itself.
+// noUndo is the undo function for faults from which the member recovers by itself.
 func (*drill) noUndo(context.Context, *Member) error { return nil }
 
 var (

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// cpuLoad loads every core with processes that have the same priority as the cluster's.
+// cpuLoad keeps every core busy with processes at the same priority as the cluster's.
 var cpuLoad = fault{name: "load", minLength: 30 * time.Second, maxLength: 30 * time.Second, randomize: fixedFault(
 	func(d *drill, _ context.Context, _ *Member) error { return d.startLoad() },
 	func(d *drill, _ context.Context, _ *Member) error { return d.stopLoad() })}
