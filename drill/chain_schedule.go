@@ -88,7 +88,7 @@ func (d *drill) waitForWindowEnd(ctx context.Context, from time.Time) error {
 func (s *Sandbox) handoffsInWindow(epochs []replay.Epoch) (list []string) {
 	for _, e := range epochs {
 		if e.By == "lease.transfer" && s.isOurSlot(e.First) && s.isOurSlot(e.First-1) {
-			list = append(list, fmt.Sprintf("the handoff to %s, epoch %d, fell into our window, at its slot %d of 12",
+			list = append(list, fmt.Sprintf("the handoff to %s, epoch %d, happened during our window, at slot %d of 12",
 				e.Holder, e.Epoch, e.First%12+1))
 		}
 	}
