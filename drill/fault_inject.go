@@ -117,7 +117,7 @@ func checkStopped(pid int) error {
 	return nil
 }
 
-// Thaw resumes the processes that Freeze stopped, and no others. One that has died meanwhile is not an error.
+// Thaw resumes only the processes that Freeze stopped. It ignores those that have since died.
 func (s *Sandbox) Thaw(m *Member, what What) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -137,8 +137,8 @@ func (s *Sandbox) Thaw(m *Member, what What) error {
 	return all
 }
 
-// StepClock offsets the wall clock of a member's manager and simulated node from the machine's clock in a single step.
-// Repeated steps do not add up.
+// StepClock steps the wall clock of a member's manager and simulated node to an offset from the machine's clock.
+// Repeated steps do not accumulate.
 func (s *Sandbox) StepClock(m *Member, offset time.Duration) error {
 	if s.opts.Secure {
 		return errSandboxOnly
@@ -173,7 +173,7 @@ func (s *Sandbox) delayWrites(m *Member, delay string) error {
 	return nil
 }
 
-// UnstallDisk resumes the writes.
+// UnstallDisk undoes StallDisk.
 func (s *Sandbox) UnstallDisk(m *Member) error {
 	if err := os.Remove(m.stallFile()); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("drill: %w", err)

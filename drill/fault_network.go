@@ -18,7 +18,6 @@ func needProxies(o *Options) { o.Wire = true }
 // needChain adds a node outside the cluster to the proxied network.
 func needChain(o *Options) { o.Wire, o.needsOthers = true, true }
 
-// The network faults.
 var (
 	partition = fault{name: "partition", minLength: minFaultLength, maxLength: maxFaultLength, needs: needProxies,
 		randomize: fixedFault(func(d *drill, _ context.Context, m *Member) error {

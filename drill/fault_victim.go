@@ -10,7 +10,7 @@ import (
 	apiwire "roundtable/api/wire"
 )
 
-// victim chooses the member that a fault hits, and first makes sure that such a member exists.
+// victim chooses the member that a fault hits, after ensuring that one exists.
 type victim func(d *drill, ctx context.Context) (*Member, error)
 
 // roles waits until both the holder and the leader are known. On a busy machine, either may be changing.
@@ -27,7 +27,6 @@ func (d *drill) roles(ctx context.Context) (v View, err error) {
 	return v, err
 }
 
-// holder returns the member that is producing.
 func (d *drill) holder(ctx context.Context) (*Member, error) {
 	v, err := d.roles(ctx)
 	if err != nil {
@@ -79,11 +78,12 @@ func (d *drill) standby(ctx context.Context) (*Member, error) {
 	return list[d.rand.IntN(len(list))], nil
 }
 
-// separationTimeout is several times as long as a leader that holds the lease takes to transfer the leadership [L14].
+// separationTimeout is several times what a leader that holds the lease needs to transfer leadership [L14].
 const separationTimeout = 5 * time.Second
 
-// waitForSeparateLeader waits until the leader and the holder are different members, if the cluster separates them by itself. A timeout
-// is not an error here: for faults with a limit, awaitSteady waits longer and then fails.
+// waitForSeparateLeader waits until the leader and the holder are different members, if the cluster separates them
+// automatically. A timeout is not an error here: for faults with a missed-slot limit, awaitSteady waits longer and then
+// fails.
 func (d *drill) waitForSeparateLeader(parent context.Context) error {
 	if d.system != (roundtableSystem{}) || d.opts.FixedLease || len(d.voters()) < 3 {
 		return nil

@@ -42,7 +42,6 @@ func (s *Sandbox) openNetwork() error {
 	return nil
 }
 
-// openProxies starts the proxies.
 func (s *Sandbox) openProxies() error {
 	w := newProxyNetwork(s.caller, s.opts.Latency, s.opts.Loss)
 	var all error
@@ -66,7 +65,6 @@ func (s *Sandbox) openProxies() error {
 	return nil
 }
 
-// closeNetwork shuts the network down.
 func (s *Sandbox) closeNetwork() {
 	s.http.CloseIdleConnections() // a socket keeps its namespace alive
 	if s.network != nil {
@@ -122,7 +120,7 @@ func (s *Sandbox) change(f func(cuts map[link]bool)) error {
 	return s.network.change(f)
 }
 
-// SetLatency sets the one-way latency between the members, for data that is sent from now on.
+// SetLatency sets the one-way latency between the members, for data sent from now on.
 func (s *Sandbox) SetLatency(d time.Duration) error {
 	if s.network == nil {
 		return errNoProxies
@@ -153,8 +151,8 @@ func (s *Sandbox) memberAt(ip net.IP) *Member {
 	return nil
 }
 
-// caller returns the member that dialed a connection. It uses the source address, or else the process that has the
-// other end open, because nodeos cannot be given a source address.
+// caller returns the member that dialed a connection. It checks the source address first. nodeos cannot be given one,
+// so it falls back to finding the process that owns the other end.
 func (s *Sandbox) caller(c net.Conn) *Member {
 	remote, ok1 := c.RemoteAddr().(*net.TCPAddr)
 	here, ok2 := c.LocalAddr().(*net.TCPAddr)
@@ -187,7 +185,7 @@ func (s *Sandbox) caller(c net.Conn) *Member {
 		}
 		for _, node := range nodes {
 			if hasOpen(node, name) {
-				m.nodePid.Store(int64(node)) // scanning all processes takes milliseconds
+				m.nodePid.Store(int64(node)) // cached, since a full scan takes milliseconds
 				return m
 			}
 		}

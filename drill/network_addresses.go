@@ -14,17 +14,17 @@ import (
 )
 
 // Without the network proxies (Options.Wire), everything uses 127.0.0.1. With them, member i listens at 127.a.b.(10+i),
-// and the others dial 127.a.b.(110+i), where the proxies listen on the same ports. With namespaces, each member listens
-// in its own namespace, at the address that the others dial; so does its API.
+// and the others dial 127.a.b.(110+i), where the proxies listen on the same ports. With namespaces, each member and its
+// API listen in the member's namespace, at the address that the others dial.
 const (
 	hostBase     = 10
 	proxyBase    = 110
 	maxEndpoints = 90
 )
 
-// libLag is how many blocks it takes for a block to become irreversible on a simulated chain with network proxies. A
-// real chain takes about 330 blocks or, with Savanna, a quorum of finalizer votes. Without the lag, a single producer
-// would make the blocks that it signed while cut off irreversible, and its node could never follow the others again.
+// libLag is the irreversibility lag, in blocks, of a simulated chain with network proxies. A real chain needs about 330
+// blocks or, with Savanna, a quorum of finalizer votes. Without the lag, a single producer would finalize the blocks
+// that it signed while cut off, and its node could never rejoin the others.
 const libLag = 200
 
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
@@ -69,7 +69,7 @@ func (m *Member) peerAddresses(s *Sandbox) []string {
 	return list
 }
 
-// nodeArgs returns the arguments of the member's node other than addresses, folders and its signer.
+// nodeArgs returns the node's arguments, except for addresses, folders and the signer.
 func (m *Member) nodeArgs(s *Sandbox) []string {
 	args := []string{"--genesis-json", filepath.Join(s.Dir, "genesis.json"), "--p2p-max-nodes-per-host", "50"}
 	if !s.simulated() {
@@ -118,7 +118,6 @@ func (m *Member) clockFile() string { return filepath.Join(m.Home, "clock") }
 func (m *Member) holdFile() string  { return filepath.Join(m.Home, "hold") }
 func (m *Member) stallFile() string { return filepath.Join(m.Home, "stall") }
 
-// setHosts gives every member its addresses.
 func (s *Sandbox) setHosts() error {
 	members := s.endpoints()
 	for _, m := range members {
@@ -149,7 +148,6 @@ func (s *Sandbox) setHosts() error {
 	return errors.New("drill: the network proxies need a free loopback network (127.x.y.0), and none was found")
 }
 
-// addressesFree reports whether all addresses of the members can be listened on.
 func addressesFree(members []*Member) bool {
 	for _, m := range members {
 		for _, host := range []string{m.host, m.proxyHost} {

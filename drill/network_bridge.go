@@ -12,9 +12,9 @@ import (
 	"time"
 )
 
-// bridgeHost followed by 10+i is the address of member i. Every sandbox uses it, since it is not visible outside. It is
-// a loopback address because managers and nodes run without TLS only there; route_localnet makes the kernel accept it
-// on another link.
+// bridgeHost followed by 10+i is the address of member i. All sandboxes share this prefix, since it is not visible
+// outside their namespaces. It is a loopback address because managers and nodes run without TLS only on loopback;
+// route_localnet makes the kernel accept it on another link.
 const bridgeHost = "127.77.0."
 
 var (
@@ -36,7 +36,7 @@ type bridge struct {
 	delay     time.Duration
 }
 
-// checkBridge returns an error if this machine is missing something that a bridge needs.
+// checkBridge returns an error if this machine cannot create a bridge.
 func checkBridge() error {
 	for tool, from := range map[string]string{"ip": "iproute2", "nft": "nftables"} {
 		if _, err := exec.LookPath(tool); err != nil {

@@ -18,9 +18,9 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// namespace is an unnamed network namespace. It exists only while a process, a socket or our file refers to it. So the
-// kernel removes it and its links no matter how the drill exits, and it cannot be confused with another one. nil is the
-// namespace in which the drill was started.
+// namespace is an unnamed network namespace. It exists only while a process, a socket or our file refers to it, so the
+// kernel removes it and its links however the drill exits, and names cannot collide. nil stands for the drill's
+// original namespace.
 type namespace struct {
 	file *os.File
 	name string // net:[INODE], as in the links of /proc

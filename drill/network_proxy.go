@@ -22,8 +22,8 @@ const (
 // proxyNetwork is a network of proxies in the drill's own process, one in front of each of the members' listeners. It
 // carries raft, gossip, the managers' requests to each other and the nodes' p2p, and identifies the sender by its
 // socket. Each direction between two members can be cut separately: nothing arrives, connections stay open, and new
-// ones hang. TCP data that was held back arrives after the link is restored; a lost chunk arrives one retransmission
-// later, in order.
+// ones hang. TCP data that was held back arrives after the link is restored; a lost chunk arrives in order, after a
+// retransmission delay.
 type proxyNetwork struct {
 	caller func(net.Conn) *Member // the member that dialed; nil for an outside client, which sees no faults
 	ctx    context.Context
@@ -39,7 +39,7 @@ type proxyNetwork struct {
 	changed   chan struct{} // closed at the next change of the cuts
 }
 
-// link is one direction between two members. With p2p, it covers only the nodes' connections.
+// link is one direction between two members. If p2p is set, it covers only the nodes' connections.
 type link struct {
 	from, to *Member
 	p2p      bool
@@ -65,7 +65,6 @@ func (w *proxyNetwork) close() {
 	w.wg.Wait()
 }
 
-// change edits the set of cut links.
 func (w *proxyNetwork) change(f func(cuts map[link]bool)) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -89,7 +88,7 @@ func (w *proxyNetwork) setLoss(p float64) error {
 	return nil
 }
 
-// mute drops all data for a member's node on connections opened before a time. They stay open.
+// mute drops all data for a member's node on connections opened before the given time, without closing them.
 func (w *proxyNetwork) mute(m *Member, before time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -123,8 +122,8 @@ func (w *proxyNetwork) arrivalTime(l link, now time.Time) (at time.Time, lost bo
 	return now.Add(w.latency), w.loss > 0 && rand.Float64() < w.loss
 }
 
-// waitForArrival waits until the given time has come and the link is not cut. It returns false if the network or the
-// "gone" channel is closed first.
+// waitForArrival waits until at has passed and the link is not cut. It returns false if the network or the "gone"
+// channel is closed first.
 func (w *proxyNetwork) waitForArrival(l link, at time.Time, gone <-chan struct{}) bool {
 	timer := time.NewTimer(time.Until(at))
 	defer timer.Stop()
@@ -166,7 +165,7 @@ func (w *proxyNetwork) tcp(to *Member, p2p bool, front, back string) error {
 	return nil
 }
 
-// connect carries one connection.
+// connect proxies one connection.
 func (w *proxyNetwork) connect(client *net.TCPConn, to *Member, p2p bool, back string) {
 	defer closeQuietly(client)
 	forward := link{w.caller(client), to, p2p}
@@ -211,7 +210,7 @@ type flow struct {
 	w            *proxyNetwork
 	link         link
 	chunks       chan chunk
-	done         chan struct{} // closed when no more chunks are taken
+	done         chan struct{} // closed when chunks are no longer consumed
 	created      time.Time     // when the connection was made
 	notBefore    time.Time     // the earliest time at which its data can arrive
 	senderClosed chan struct{} // closed when the sender has closed
@@ -230,7 +229,6 @@ func (f *flow) muted() bool {
 	return f.link.p2p && f.created.Before(f.w.muted[f.link.to])
 }
 
-// read queues the sender's data.
 func (f *flow) read(from *net.TCPConn) {
 	buf := make([]byte, chunkSize)
 	var last time.Time
@@ -297,5 +295,4 @@ func (f *flow) write(to *net.TCPConn) {
 	}
 }
 
-// closeQuietly closes a connection that is no longer needed, so an error does not matter.
 func closeQuietly(c io.Closer) { _ = c.Close() }

@@ -37,7 +37,7 @@ type Report struct {
 	LatencyMs      int64          `json:"latency_ms,omitempty"` // one-way, between the nodes
 	Namespaces     bool           `json:"namespaces,omitempty"` // the members were in network namespaces, not behind proxies
 	SlotsDue       int            `json:"slots_due"`
-	Missed         Distribution   `json:"missed"`           // total over the whole drill; the rest per event
+	Missed         Distribution   `json:"missed"`           // Total is for the whole drill; the rest are per event
 	Elsewhere      int            `json:"missed_elsewhere"` // slots missed outside of every event
 	Doubled        int            `json:"doubled"`
 	Lost           int            `json:"lost"`  // blocks that were signed, but orphaned
@@ -51,11 +51,11 @@ type Report struct {
 	Verdict        string         `json:"verdict"` // set by WriteJSON: "passed", "not judged" or "failed"
 	Failures       []string       `json:"failures,omitempty"`
 	Doubles        []Double       `json:"doubles,omitempty"`
-	Outside        []Signature    `json:"outside,omitempty"` // by a node that did not hold the lease for that slot
+	Outside        []Signature    `json:"outside,omitempty"` // signed by a node without the lease for that slot
 	Events         []Event        `json:"events,omitempty"`
 	Epochs         []replay.Epoch `json:"epochs,omitempty"` // from the raft logs
-	MissedSlots    []uint64       `json:"-"`                // all of them, in one sandbox
-	Dir            string         `json:"-"`                // of the sandbox
+	MissedSlots    []uint64       `json:"-"`                // all missed slots, in one sandbox
+	Dir            string         `json:"-"`                // the sandbox's folder
 
 	// how the cluster differed from the default, as display text
 	Setup           string      `json:"setup,omitempty"`
@@ -108,7 +108,7 @@ type Event struct {
 	Doubled      int           `json:"doubled"`
 	Lost         int           `json:"lost"`
 	FirstBlockMs int           `json:"first_block_ms"`     // 0: no other node signed in this event
-	Members      []string      `json:"-"`                  // rows of the timeline; those that held or signed are added
+	Members      []string      `json:"-"`                  // timeline rows; holders and signers are added
 	Timeline     *Timeline     `json:"-"`                  // for the HTML page
 	Exposure     *exposure     `json:"exposure,omitempty"` // nil if it was not measured
 
@@ -174,8 +174,8 @@ func (r Report) histogram() string {
 	return strings.Join(parts, ", ")
 }
 
-// writeMissedWithQuorum prints the missed slots excluding the runs that lost quorum, if there were any. In those, no
-// safe system can sign.
+// writeMissedWithQuorum prints the missed slots excluding the runs that lost quorum, if there were any. No safe system
+// can sign without a quorum.
 func (r Report) writeMissedWithQuorum(w io.Writer) {
 	kept := map[int]bool{}
 	for _, e := range r.Events {

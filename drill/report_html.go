@@ -20,11 +20,11 @@ const (
 	maxVisibleRuns  = 10
 )
 
-// page builds HTML. It does not use templates: they look up methods by name, so the linker would keep every method that
-// the program's libraries export, which would be a quarter of the binary.
+// page builds HTML without templates. They look up methods by name, so the linker would keep every method that the
+// program's libraries export: a quarter of the binary.
 type page struct{ strings.Builder }
 
-// add appends formatted HTML, and escapes the strings among the values.
+// add appends formatted HTML, escaping string values.
 func (p *page) add(format string, values ...any) {
 	for i, v := range values {
 		if text, ok := v.(string); ok {
@@ -146,7 +146,6 @@ func (p *page) runs(system string, events []Event, plots []*Timeline) []*Timelin
 	return plots
 }
 
-// run appends the summary line of a run.
 func (p *page) run(e Event) {
 	p.add("><summary>run %d: %s", e.Run, cmp.Or(e.Fault, e.What))
 	if e.From != "" || e.To != "" {

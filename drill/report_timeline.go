@@ -8,8 +8,8 @@ import (
 	"roundtable/drill/replay"
 )
 
-// Timeline is the plot of one run: a row for each member, and one for the chain. Slots are relative to First, which
-// keeps it small.
+// Timeline is the plot of one run: a row for each member, and one for the chain. Slots are relative to First, to save
+// space.
 type Timeline struct {
 	First   uint64   `json:"first"` // slot
 	Slots   int      `json:"slots"`
@@ -102,7 +102,6 @@ func timeline(e Event, ledger []Signature, chain []ChainBlock, epochs []replay.E
 	return t
 }
 
-// rows returns the names of a timeline's rows.
 func rows(members []string, ledger []Signature, epochs []replay.Epoch) []string {
 	all := map[string]bool{}
 	for _, m := range members {
