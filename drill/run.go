@@ -22,10 +22,10 @@ import (
 type Plan struct {
 	Scenario  string
 	Runs      int
-	Only      int           // perform only this run, to repeat it; 0 for all
+	Only      int           // repeat only this run; 0 for all
 	Seed      int64         // for all random choices; run N depends only on Seed and N
-	Parallel  int           // sandboxes at once, each with its share of the runs; default 1
-	Length    time.Duration // of every fault; 0 for a random length
+	Parallel  int           // concurrent sandboxes, which share the runs; default 1
+	Length    time.Duration // duration of every fault; 0 for random
 	Longest   time.Duration // caps the random length; 0 for no cap
 	Baselines bool          // also run the scenario on the conventional setups
 	InWindow  bool          // with several producers, put events in our window instead of in the gap
@@ -86,7 +86,6 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 	return r, err
 }
 
-// lockedWriter lets several goroutines write lines.
 type lockedWriter struct {
 	mu sync.Mutex
 	w  io.Writer
@@ -192,7 +191,7 @@ func (d *drill) revive() error {
 	return err
 }
 
-// watch waits, and meanwhile restarts managers that exit.
+// watch sleeps, restarting any manager that exits meanwhile.
 func (d *drill) watch(ctx context.Context, length time.Duration) error {
 	for end := time.Now().Add(length); ; {
 		rest := time.Until(end)

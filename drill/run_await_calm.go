@@ -11,9 +11,9 @@ import (
 	"roundtable/internal/feature/excuse"
 )
 
-// The limits assume a steady state: the holder is not the raft leader [L14], and has a successor and thus a one-slot
-// reserve [L12]. A healthy cluster on a quiet machine reaches that state by itself, so the drill waits for it before a
-// fault, and fails otherwise.
+// The missed-slot limits assume a steady state: the holder is not the raft leader [L14], and has a successor and thus a
+// one-slot reserve [L12]. A healthy cluster on a quiet machine reaches that state by itself, so the drill waits for it
+// before a fault, and fails if it never comes.
 
 const (
 	// steadyReserve is the reserve of a holder with a fit standby.
@@ -21,7 +21,8 @@ const (
 	// steadyTimeout is how long the drill waits for the holder and the leader to be different members, and for a fit
 	// standby.
 	steadyTimeout = 45 * time.Second
-	// maxSteadyAttempts is how many times a fault is postponed because the cluster is no longer steady when it is due.
+	// maxSteadyAttempts limits how often a fault is postponed because the cluster is no longer steady when the fault is
+	// due.
 	maxSteadyAttempts = 3
 
 	// overloadedTimeout replaces steadyTimeout on an overloaded machine.
@@ -52,8 +53,8 @@ func (d *drill) checkSteadyNow(ctx context.Context) error {
 }
 
 // awaitFault calls awaitMoment, which waits for the next suitable moment for a fault. If the fault's limits assume a
-// steady state, it also waits for that. It sets unsteady if machine stalls prevented a steady state: the fault then
-// goes ahead, but cannot be held to its limit.
+// steady state, it also waits for that. It sets unsteady if machine stalls prevented a steady state: the fault is then
+// injected anyway, but its limit is not enforced.
 func (d *drill) awaitFault(
 	ctx context.Context, l *limits, awaitMoment func(context.Context) error,
 ) (unsteady bool, err error) {
@@ -118,7 +119,6 @@ func overloaded(stalls []excuse.Stall, p excuse.Period) bool {
 	return excuse.TimeCoverage(p, stalls).Overloaded()
 }
 
-// stalls returns the machine's stalls so far.
 func (d *drill) stalls() []excuse.Stall {
 	if d.machine == nil {
 		return nil

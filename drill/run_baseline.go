@@ -16,14 +16,13 @@ import (
 
 // The baselines, as values of Options.Baseline.
 const (
-	LeaderSigns = "leader"     // a raft leader resumes its node, the others pause theirs
+	LeaderSigns = "leader"     // the raft leader resumes its node; the others pause theirs
 	Keepalived  = "keepalived" // the installed keepalived does the same; needs Options.Namespaces
 )
 
 // baseline is a conventional failover setup, implemented by the program in test/baseline.
 type baseline struct{ kind string }
 
-// systemOf returns the system that Options.Baseline names.
 func systemOf(kind string) system {
 	if kind == "" {
 		return roundtableSystem{}

@@ -19,7 +19,7 @@ import (
 type campaign struct {
 	Plan
 	scenario scenario
-	baseline string         // its kind; "" for Roundtable
+	baseline string         // baseline kind; "" for Roundtable
 	machine  *stall.Monitor // set by run
 }
 
@@ -103,8 +103,7 @@ func (p Plan) setup() string {
 	return strings.Join(parts, ", ")
 }
 
-// longRoundProducers is the number of producers at or above which starting a new cluster is quicker than waiting for
-// our next window.
+// With longRoundProducers or more producers, starting a new cluster is quicker than waiting for our next window.
 const longRoundProducers = 8
 
 // repeatCommand returns the command that repeats a run.
@@ -176,7 +175,7 @@ func (c campaign) runInSandbox(ctx context.Context, o Options, runs []int) (done
 	if err != nil {
 		return 0, Report{}, err
 	}
-	r.Nodeos, r.Scenario, r.Limit = s.opts.Nodeos, c.Scenario, c.limit() // so that exceeding a limit keeps the logs
+	r.Nodeos, r.Scenario, r.Limit = s.opts.Nodeos, c.Scenario, c.limit() // needed to keep the logs if a limit is exceeded
 	d := &drill{Sandbox: s, machine: c.machine, length: c.length, inWindow: c.InWindow,
 		faultsInWindow: c.InWindow && !c.scenario.planned}
 	closed := false

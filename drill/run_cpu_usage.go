@@ -7,7 +7,6 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// cpuTimes is one reading of the machine's CPU times.
 type cpuTimes proc.CPUTimes
 
 func readCPU() (cpuTimes, error) {

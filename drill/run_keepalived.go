@@ -25,7 +25,7 @@ var keepalivedBanner = regexp.MustCompile(`(?m)^Keepalived v(\S+)`)
 // keepalivedVersion returns the version of the installed keepalived. The error says why it cannot run in a sandbox with
 // these options.
 func keepalivedVersion(ctx context.Context, o Options) (string, error) {
-	if os.Geteuid() != 0 { // checked first: a non-root PATH misses some installed tools
+	if os.Geteuid() != 0 { // checked first: a non-root PATH omits some installed tools
 		return "", errors.New("it runs in network namespaces, which need root")
 	}
 	var missing []string
@@ -74,7 +74,7 @@ func keepalivedNote(version string, p Plan) string {
 }
 
 // vrrpPriority spreads the members' priorities as widely as possible. A VRRP backup with a lower priority waits longer,
-// and backups that wait about equally long both become masters.
+// and two backups with similar delays both become master.
 func vrrpPriority(s *Sandbox, m *Member) int {
 	return 250 - 240*slices.Index(s.Members, m)/max(1, len(s.Members)-1)
 }
@@ -90,8 +90,8 @@ func (s *Sandbox) belongsToKeepalived(pid int) bool {
 	return err == nil && its != own
 }
 
-// freezeKeepalived stops keepalived's processes below a stopped parent. It stops parents first, so that they cannot
-// start more children.
+// freezeKeepalived stops the keepalived processes that descend from a stopped parent. It stops parents first, so that
+// they cannot start more children.
 func (s *Sandbox) freezeKeepalived(ctx context.Context, m *Member, parent int) error {
 	if s.opts.Baseline != Keepalived {
 		return nil

@@ -15,7 +15,7 @@ import (
 // system is the subject of a drill: Roundtable, or a baseline to compare it with. The sandbox provides the same
 // folders, nodes, networks, clocks and faults for all.
 type system interface {
-	// name is its name in the report.
+	// name returns the system's name for reports.
 	name() string
 	// writeConfig writes whatever the member's process reads at startup.
 	writeConfig(s *Sandbox, m *Member, keyFile string) error
@@ -32,17 +32,16 @@ type system interface {
 // View is what a drill needs to know about a running system.
 type View struct {
 	Holder  string            // the producing member; "" if there is none, or two claim to be
-	Leader  string            // of the raft group, if there is one
+	Leader  string            // the raft leader, if there is one
 	Heads   map[string]uint64 // slot of each live member's head block
-	HeadNum uint32            // the highest block number of all
+	HeadNum uint32            // the highest head of any member
 
 	reserve apiwire.Reserve // of our lease; zero if unknown
 }
 
-// currentView returns the system's current status.
 func (s *Sandbox) currentView(ctx context.Context) (View, error) { return s.system.currentView(ctx, s) }
 
-// checkLease returns an error unless the cluster has the kind of lease that was configured.
+// checkLease returns an error unless the cluster uses the configured kind of lease.
 func (s *Sandbox) checkLease(ctx context.Context) error {
 	if s.system != (roundtableSystem{}) || s.outside != nil {
 		return nil
@@ -54,7 +53,6 @@ func (s *Sandbox) checkLease(ctx context.Context) error {
 	return err
 }
 
-// roundtableSystem is the system that runs Roundtable.
 type roundtableSystem struct{}
 
 func (roundtableSystem) name() string { return "roundtable" }
@@ -81,7 +79,7 @@ func (roundtableSystem) currentView(ctx context.Context, s *Sandbox) (View, erro
 	return v, nil
 }
 
-// settled checks each member's view of all members, because a report on a member may predate its restart.
+// settled checks every member's view of every other, because a view may predate a member's restart.
 func (roundtableSystem) settled(ctx context.Context, s *Sandbox) error {
 	if s.outside != nil && !slices.Contains(s.Members, s.outside.Member) {
 		return s.checkOutsideProduces(ctx)

@@ -31,17 +31,17 @@ type Options struct {
 	Roundtable string        // path of the roundtable binary; default: this program
 	Nodeos     string        // path of nodeos; default: StandIn, which is part of Roundtable
 	NodeosNext string        // path of another version of nodeos; default: see setUpVersions
-	Versions   bool          // every member has two versions in its home, to upgrade to
+	Versions   bool          // install two versions in each member's home, for upgrades
 	Latency    time.Duration // one-way, between the members; implies Wire
 	Loss       float64       // the fraction of traffic that is lost, 0..1; implies Wire
-	Keosd      bool          // the drill serves each member's signer, so that it can be slow, hang or die
+	Keosd      bool          // the drill runs each member's signer, and can slow, hang or kill it
 	Wire       bool          // proxies between the members, so that Cut, SetLatency and SetLoss work
 	Namespaces bool          // like Wire, but in the kernel, with a network namespace for each member; needs root
 	LogLevel   string        // of the managers, default info
 	Env        []string      // NAME=VALUE, added to the managers' environment
 	Baseline   string        // an alternative to run instead of Roundtable: LeaderSigns or Keepalived
 	Secure     bool          // TLS, tokens and encrypted gossip, as in production; rules out clock and disk faults
-	Producers  int           // on the chain, default 1; one is ours, and one extra node signs for the others
+	Producers  int           // default 1; one is ours, and one extra node signs for the others
 	Savanna    bool          // instant finality; always on for a real Spring with several producers or Wire
 	Outside    bool          // a non-member node, run by scripts, produces for the account; needs Secure and Producers
 
@@ -60,7 +60,7 @@ type Options struct {
 	Profile string
 
 	needsOthers bool // a node outside of the cluster must follow the chain, even if ours is the only producer
-	earlyWindow bool // our producer gets the place in the schedule whose window comes soon after startup
+	earlyWindow bool // schedule our producer so that its window comes soon after startup
 }
 
 // Sandbox is a whole cluster on this machine's loopback. Each manager is a separate process with its own node.
@@ -78,8 +78,8 @@ type Sandbox struct {
 	versions    []version       // in addition to genesis; none without Options.Versions
 	signersOpen bool            // the signers have been started
 	secure      *secure         // nil without Options.Secure
-	traffic     *traffic        // of a real chain; nil until started
-	key         *k1.PrivateKey  // our producer's
+	traffic     *traffic        // real chains only; nil until started
+	key         *k1.PrivateKey  // our producer's key
 	savedBlocks []ChainBlock    // from block 2 on; see Remember
 
 	witnesses        []*Member
@@ -97,14 +97,14 @@ type Member struct {
 	api       int
 	raft      int
 	gossip    int
-	http      int // of its node
+	http      int // its node's API port
 	p2p       int
-	client    *http.Client // of the sandbox
+	client    *http.Client // the sandbox's client
 	process   *process
 	remote    bool         // started and stopped by something else, such as a container
-	pid       atomic.Int64 // of process, for the proxies
+	pid       atomic.Int64 // process's pid, for the proxies
 	signer    *keySigner   // nil without Options.Keosd
-	nodePid   atomic.Int64 // of its node, cached for the proxies
+	nodePid   atomic.Int64 // cached for the proxies
 
 	firehose int // a reader's gRPC port; 0 for other members
 	witness  bool
@@ -187,7 +187,7 @@ func (s *Sandbox) chooseChain() error {
 		return errors.New("drill: the baselines need " + StandIn + ", because a real nodeos keeps no ledger")
 	}
 	// Without votes, a chain's only producer finalizes the blocks that it signs while cut off, and its node can never
-	// rejoin. With several producers, finality would lag by about 40 blocks, and a restart would roll back as many.
+	// rejoin. With several producers, finality would lag by about 40 blocks, and a restart would roll those back.
 	switch {
 	case !leap:
 		s.opts.Savanna = s.opts.Savanna || s.hasGaps() || s.opts.Wire
@@ -274,8 +274,8 @@ func (s *Sandbox) setUp() error {
 	return nil
 }
 
-// genesisKey is the chain's initial key: our producer's, except on a real chain with other producers, whose node then
-// owns it.
+// genesisKey is the chain's initial key. It is the other producers' key on a real chain that has their node, and
+// otherwise ours.
 func (s *Sandbox) genesisKey() *k1.PrivateKey {
 	if s.others == nil || s.simulated() {
 		return s.key
@@ -302,7 +302,7 @@ func (s *Sandbox) writeGenesis(key string) error {
 // Ledgers is a glob pattern that matches the nodes' ledgers.
 func (s *Sandbox) Ledgers() string { return filepath.Join(s.Dir, "*", ledgerFile) }
 
-// Repository is the folder of the members' repository, named "default".
+// Repository is the folder of the members' backup repository, named "default".
 func (s *Sandbox) Repository() string { return filepath.Join(s.Dir, "backups") }
 
 // Start starts every manager; Settle waits until the cluster is producing.
@@ -339,8 +339,8 @@ func (m *Member) start(program string, args []string, log string, env []string) 
 	return nil
 }
 
-// Close stops every manager, cleanly if possible. It stops all at once, since no member needs to take over. Network
-// faults stay in force until the managers have exited.
+// Close stops every manager, cleanly if possible. It stops them concurrently, since no member needs to take over.
+// Network faults stay in force until the managers have exited.
 func (s *Sandbox) Close(ctx context.Context) error {
 	defer s.closeNetwork()
 	defer s.closeSigners()
@@ -375,7 +375,6 @@ func (s *Sandbox) Member(id string) (*Member, error) {
 // get reads JSON from a node or from a baseline's member.
 func (s *Sandbox) get(ctx context.Context, url string, v any) error { return get(ctx, s.http, url, v) }
 
-// post sends a JSON body.
 func (s *Sandbox) post(ctx context.Context, url, body string, v any) error {
 	return post(ctx, s.http, url, body, v)
 }
@@ -393,7 +392,6 @@ func (s *Sandbox) Overview(ctx context.Context) (Overview, error) {
 	return best, err
 }
 
-// overviewOf fetches the cluster's state from one member.
 func (s *Sandbox) overviewOf(ctx context.Context, m *Member) (o Overview, err error) {
 	if !m.Running() {
 		return o, fmt.Errorf("drill: %s is not running", m.ID)

@@ -32,7 +32,7 @@ type Compose struct {
 	containers map[string]string // ids by service
 }
 
-// memberHome is where a member's home is in its container.
+// memberHome is a member's home inside its container.
 const memberHome = "/var/lib/roundtable"
 
 // services are the members in docker-compose.yml.
@@ -40,7 +40,7 @@ var services = []string{"m1", "m2", "m3"}
 
 var errNoEngine = errors.New("drill: cannot reach the Docker engine")
 
-// open looks for the engine, the compose tool and the image.
+// open checks for the engine, the compose tool and the image.
 func (c *Compose) open(ctx context.Context) error {
 	if _, err := c.docker(ctx, "version", "--format", "{{.Server.Version}}"); err != nil {
 		return fmt.Errorf("%w: %w", errNoEngine, err)
@@ -173,7 +173,7 @@ func (c *Compose) address(ctx context.Context, service string) (netip.Addr, erro
 	return netip.Addr{}, errors.Join(err, fmt.Errorf("drill: the container of %s is not on any network", service))
 }
 
-// network is the one network that the members share.
+// network returns the members' shared network.
 func (c *Compose) network(ctx context.Context, service string) (string, error) {
 	v, err := c.inspect(ctx, service)
 	if err != nil {
@@ -254,7 +254,7 @@ func (c *Compose) client(ctx context.Context) (*http.Client, error) {
 		return nil, err
 	}
 	token, err := os.ReadFile(file)
-	if err = errors.Join(err, os.Remove(file)); err != nil { // the folder may be kept
+	if err = errors.Join(err, os.Remove(file)); err != nil { // c.Dir may be kept, so delete the token
 		return nil, fmt.Errorf("drill: %w", err)
 	}
 	transport := tokenTransport{strings.TrimSpace(string(token)), &http.Transport{TLSClientConfig: config}}

@@ -64,8 +64,7 @@ producers = [%q]
 
 const raftSection = "[raft]\ntrailing_logs = 1048576 # the checker replays all of it\n"
 
-// nodeSections returns the parts of config.toml that only a member with a node has: its line in [manager], and its
-// sections.
+// nodeSections returns the parts of config.toml for a member with a node: its role line in [manager], and its sections.
 func (s *Sandbox) nodeSections(m *Member, keyFile string) (role, sections string, err error) {
 	own := fmt.Sprintf("[signer]\nkind = \"file\"\nkey_file = %q\n", keyFile)
 	if url := m.signerURL(); url != "" {
@@ -108,7 +107,6 @@ url = %q
 // nodeos the gate does.
 const ledgerFile = "ledger.jsonl"
 
-// tomlArray writes a TOML array of strings.
 func tomlArray(items []string) string {
 	quoted := make([]string, len(items))
 	for i, s := range items {

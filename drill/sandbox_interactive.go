@@ -13,8 +13,8 @@ import (
 	"roundtable/fsm"
 )
 
-// Show runs the sandbox for interactive use until ctx is canceled or, if length is not 0, until length has elapsed.
-// page is optional: it serves the web page for the given servers and returns its address.
+// Show runs the sandbox for interactive use until ctx is canceled or a nonzero length has elapsed. page is optional: it
+// serves the web page for the given servers and returns its address.
 func (s *Sandbox) Show(ctx context.Context, w io.Writer, length time.Duration, page func(ctx context.Context, servers []string) (string, error)) error {
 	return s.withCluster(ctx, func(d *drill) error {
 		o, err := d.Overview(ctx)
@@ -79,7 +79,6 @@ func (s *Sandbox) exports() ([]string, error) {
 	return append(lines, "export ROUNDTABLE_CA="+shellWord(s.Members[0].Files().CA), "export ROUNDTABLE_TOKEN_FILE="+shellWord(token)), nil
 }
 
-// suggestions returns commands to try.
 func (s *Sandbox) suggestions(holder string) []string {
 	lines := []string{"roundtable status --watch", "roundtable handoff --wait"}
 	if n := len(s.versions); n > 0 {
