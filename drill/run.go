@@ -175,7 +175,7 @@ func (d *drill) settle(ctx context.Context) error {
 			since = time.Now()
 		}
 		if time.Since(since) < stableTime {
-			return errors.New("it has not been settled for long enough")
+			return errors.New("it has not been stable for long enough")
 		}
 		return nil
 	}); err != nil {

@@ -88,7 +88,7 @@ func (c *Compose) up(ctx context.Context) error {
 	for _, service := range append([]string{"init"}, services...) {
 		id, err := c.command(ctx, "ps", "-a", "-q", service)
 		if err == nil && id == "" {
-			err = fmt.Errorf("drill: compose made no container for %s", service)
+			err = fmt.Errorf("drill: compose created no container for %s", service)
 		}
 		if err != nil {
 			all = errors.Join(all, err)
@@ -247,7 +247,7 @@ func (c *Compose) client(ctx context.Context) (*http.Client, error) {
 	}
 	config := &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS13}
 	if !config.RootCAs.AppendCertsFromPEM(pem) {
-		return nil, errors.New("drill: ca.pem of m1 holds no certificate")
+		return nil, errors.New("drill: ca.pem of m1 contains no certificate")
 	}
 	file := filepath.Join(c.Dir, "operate.token")
 	if _, err := c.docker(ctx, "cp", c.containers["init"]+":/homes/tokens/operate.token", file); err != nil {
