@@ -66,7 +66,6 @@ func (k *keySigner) close() {
 	}
 }
 
-// set changes the injected fault.
 func (k *keySigner) set(delay time.Duration, hangs bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -104,7 +103,7 @@ func (k *keySigner) handler() http.Handler {
 	return mux
 }
 
-// waitForFault blocks for as long as the injected fault demands. It returns false if the client has disconnected.
+// waitForFault applies the injected delay or hang. It returns false if the client has disconnected.
 func (k *keySigner) waitForFault(ctx context.Context) bool {
 	k.mu.Lock()
 	delay, hangs, changed := k.delay, k.hangs, k.changed
@@ -135,7 +134,6 @@ func (m *Member) signerURL() string {
 	return "http://" + m.signer.address
 }
 
-// openSigners starts the signers unless they were already started.
 func (s *Sandbox) openSigners() error {
 	if !s.opts.Keosd || s.signersOpen {
 		return nil

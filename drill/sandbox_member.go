@@ -24,7 +24,7 @@ func (s *Sandbox) KillMember(ctx context.Context, m *Member) error {
 		return err
 	}
 	pids = append(pids, m.PID())
-	// As in a power loss, no process gets time to react. Killing the keeper first would send the node SIGTERM.
+	// As in a power loss, no process gets time to react. Killing the keeper first would send SIGTERM to the node.
 	err = m.process.signal(syscall.SIGSTOP)
 	for _, pid := range slices.Backward(pids) {
 		_ = syscall.Kill(pid, syscall.SIGKILL) // it may have exited
@@ -196,7 +196,7 @@ func (m *Member) recordCrash() bool {
 	return true
 }
 
-// takeCrashes returns the recorded crashes of all managers and clears them. Running managers add none.
+// takeCrashes returns and clears the recorded crashes of all managers. A running manager is not counted as crashed.
 func (s *Sandbox) takeCrashes() (list []string) {
 	for _, m := range s.Managers() {
 		m.recordRestarts()

@@ -28,7 +28,7 @@ import (
 // outsideNode is a node that its operator runs with scripts, without Roundtable and with the producer's key in its
 // config.ini. It produces for the account while no member does.
 type outsideNode struct {
-	*Member               // the member that it becomes when attached; it has the node's ports
+	*Member               // the member it becomes when attached; holds the node's ports
 	dir            string // holds the node's data, its configuration and the scripts
 	originalConfig []byte // the config.ini as its operator wrote it
 }
@@ -140,7 +140,6 @@ while grep -qs '^State:.[^ZX]' "/proc/$pid"/task/*/status; do sleep 0.05; done
 `, name)
 }
 
-// run runs one of the operator's scripts.
 func (o *outsideNode) run(ctx context.Context, script string) error {
 	c := exec.CommandContext(ctx, filepath.Join(o.dir, script))
 	if text, err := c.CombinedOutput(); err != nil {
@@ -162,8 +161,8 @@ func (o *outsideNode) pid(name string) int {
 	return pid
 }
 
-// openOutside starts the node as its operator would, and waits until a window of its blocks is on the chain. Otherwise
-// the members would start producing too.
+// openOutside starts the node as its operator would, and waits until a full window of its blocks is on the chain.
+// Without that wait, the members would start producing too.
 func (s *Sandbox) openOutside() error {
 	if s.outside == nil {
 		return nil
@@ -185,8 +184,8 @@ func (s *Sandbox) openOutside() error {
 	})
 }
 
-// acceptedOutsideBlocks counts the blocks of the last round that the operator's node signed and that the rest of the
-// chain has.
+// acceptedOutsideBlocks counts the last round's blocks that the operator's node signed and the rest of the chain
+// accepted.
 func (s *Sandbox) acceptedOutsideBlocks(ctx context.Context) (n int, err error) {
 	t, err := chainRangeOf(ctx, s.http, s.others.NodeHTTP())
 	if err != nil {
@@ -268,8 +267,8 @@ var producedLine = regexp.MustCompile(
 	`^\S+ +(\S+) .* Produced block ([0-9a-f]{16})\.\.\. #(\d+) @ (\S+) signed by (\S+) `)
 
 // signedBlocks lists the blocks that the node signed while its operator ran it. They come from its log, since a node
-// with its own key has no gate to keep a ledger. It may build a slot's block several times, which is not the cluster's
-// fault, so only the last one counts.
+// with its own key has no gate to keep a ledger. The node may build a slot's block several times, which is not the
+// cluster's fault, so only the last one counts.
 func (o *outsideNode) signedBlocks(producer string) ([]Signature, error) {
 	text, err := os.ReadFile(filepath.Join(o.dir, "nodeos.log"))
 	if errors.Is(err, fs.ErrNotExist) {

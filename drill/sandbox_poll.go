@@ -10,8 +10,8 @@ import (
 // permanentError wraps an error that makes Poll return immediately.
 type permanentError struct{ error }
 
-// Poll calls f until it returns nil or a permanent error, or ctx is done. In the last case it returns f's last error
-// from before that, if any, since a later one may only repeat the context's error.
+// Poll calls f until it returns nil or a permanent error, or ctx is done. On cancellation it prefers f's last error
+// from before ctx was done, since a later one may only repeat the context's error.
 func Poll(ctx context.Context, every time.Duration, f func(context.Context) error) error {
 	tick := time.NewTicker(every)
 	defer tick.Stop()

@@ -16,7 +16,6 @@ var ports struct {
 	reserved []net.PacketConn // held for as long as this process lives
 }
 
-// reservePorts sets each variable to a free port.
 func reservePorts(list ...*int) (err error) {
 	for _, port := range list {
 		if *port, err = freePort(); err != nil {
@@ -27,8 +26,8 @@ func reservePorts(list ...*int) (err error) {
 }
 
 // freePort finds a loopback port that is free for TCP and UDP, and that no running process has reserved: a killed
-// member does not listen, but needs its port again. It looks below the kernel's range of ephemeral ports, where an
-// outgoing connection could take the port.
+// member stops listening, but will need its port again. It stays below the kernel's ephemeral range, so that no
+// outgoing connection can take the port.
 func freePort() (int, error) {
 	ports.Lock()
 	defer ports.Unlock()
@@ -52,7 +51,7 @@ func freePort() (int, error) {
 	return 0, errors.New("drill: no free port on loopback")
 }
 
-// canListen reports whether an address is free. It blocks forks meanwhile: a child would inherit the socket until it
+// canListen reports whether an address is free. It blocks forks while it checks: a child would hold the socket until it
 // execs, and the next listener would find the address in use.
 func canListen(network, host string, port int) bool {
 	syscall.ForkLock.RLock()

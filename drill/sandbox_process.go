@@ -22,7 +22,7 @@ type process struct {
 	done          <-chan struct{} // closed when it has been reaped
 	stopRequested bool            // the drill killed it or asked it to stop
 
-	restarts     int // manager restarts by this keeper that have been recorded
+	restarts     int // this keeper's manager restarts recorded so far
 	managerKills int // restarts caused by the drill and not yet recorded
 }
 
@@ -81,7 +81,7 @@ func (p *process) kill() error {
 	<-p.done
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	return awaitExit(ctx, manager) // it dies with its keeper, and holds the home's lock until then
+	return awaitExit(ctx, manager) // the manager dies with its keeper, and holds the home's lock until then
 }
 
 // killPid kills a process that is not our child, such as a manager's node, and waits until all its threads have exited.
@@ -106,7 +106,6 @@ func awaitExit(ctx context.Context, pid int) error {
 	})
 }
 
-// children lists the processes whose parent is pid.
 func children(pid int) ([]int, error) {
 	all, err := proc.Default.All()
 	if err != nil {

@@ -24,7 +24,7 @@ func (s *Sandbox) checkProfile() error {
 	return err
 }
 
-// profileArgs returns a node's arguments for the profile. As in WAX's guide, its blocks are outside the data folder.
+// profileArgs returns a node's arguments for the profile. As in WAX's guide, blocks are stored outside the data folder.
 func (s *Sandbox) profileArgs(m *Member) []string {
 	if s.opts.Profile == "" {
 		return nil
@@ -36,8 +36,8 @@ func (s *Sandbox) profileArgs(m *Member) []string {
 	return args
 }
 
-// prunes reports whether the members prune their logs. That requires a node outside the cluster, which keeps the blocks
-// that they need after a rebuild.
+// prunes reports whether the members prune their block logs. That requires a node outside the cluster to keep the
+// blocks that they need after a rebuild.
 func (s *Sandbox) prunes() bool { return s.profile().Retain > 0 && s.others != nil }
 
 // firstBlock is the number of the block after genesis.
@@ -49,8 +49,8 @@ func (s *Sandbox) extraTimeout() time.Duration {
 	return 2 * time.Duration(len(s.Members)) * (p.Stop + p.Load + p.Write)
 }
 
-// checkRecoverable returns nil once every node of a profile has had its first chain snapshot for a while. Like a
-// mainnet node, it cannot replay its chain from the beginning.
+// checkRecoverable returns nil once every node has had its first chain snapshot for a while. With a profile, as on
+// mainnet, a node cannot replay the chain from the beginning.
 func (s *Sandbox) checkRecoverable() error {
 	const handbackDelay = 15 * time.Second // for production to return to a holder after its snapshot
 	if s.opts.Profile == "" {

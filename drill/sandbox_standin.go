@@ -15,13 +15,12 @@ import (
 // of roundtable, which acts as the stand-in when it is started under this name.
 const StandIn = "simnodeos"
 
-// simulated reports whether the nodes are the stand-in.
 func (s *Sandbox) simulated() bool { return isSimulated(s.opts.Nodeos) }
 
 // isSimulated reports whether a value of Options.Nodeos means the stand-in.
 func isSimulated(nodeos string) bool { return nodeos == "" || filepath.Base(nodeos) == StandIn }
 
-// runsOn reports whether a scenario works with a nodeos; "" is the stand-in.
+// runsOn reports whether a scenario works with nodeos; "" means the stand-in.
 func (s scenario) runsOn(nodeos string) bool {
 	return !s.standIn || isSimulated(nodeos)
 }
@@ -55,8 +54,8 @@ func isQuery(pid int) bool {
 	return slices.Contains(args, "--full-version") || slices.Contains(args, "--help")
 }
 
-// isStandIn reports whether a process was started as the stand-in. Its binary does not show that, since a manager's
-// workers may run the same file.
+// isStandIn reports whether a process was started as the stand-in. The executable is not enough to tell, since a
+// manager's workers may run the same file.
 func isStandIn(pid int) bool {
 	args, _ := proc.Default.Args(pid)
 	return len(args) > 0 && filepath.Base(args[0]) == StandIn

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// genesisTag is the tag of the version that a home starts with, whichever nodeos that is.
+// genesisTag is the tag of a home's initial nodeos version.
 const genesisTag = "genesis"
 
 // version is one of the two versions that every member has in its home, in addition to genesis.
@@ -79,8 +79,8 @@ func (m *Member) writeVersion(v version, binary, script string) error {
 	return nil
 }
 
-// nextVersion returns the version to upgrade to: the second one, or the first if the member's link already points to
-// the second.
+// nextVersion returns the version to upgrade to: the second, or the first if the member's "current" link already points
+// to the second.
 func (s *Sandbox) nextVersion(m *Member) (version, error) {
 	if len(s.versions) == 0 {
 		return version{}, errors.New("drill: the sandbox was created without Options.Versions")
@@ -97,7 +97,6 @@ func (s *Sandbox) nextVersion(m *Member) (version, error) {
 	return s.versions[0], nil
 }
 
-// versionOf returns the version that a nodeos binary reports.
 func versionOf(ctx context.Context, binary string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -108,7 +107,7 @@ func versionOf(ctx context.Context, binary string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-// Runs returns an error if a member's running node does not report the version of a tag.
+// Runs returns an error unless a member's running node reports the version that tag refers to.
 func (s *Sandbox) Runs(ctx context.Context, m *Member, tag string) error {
 	var info struct {
 		Version string `json:"server_version_string"`

@@ -16,7 +16,7 @@ import (
 // recover by itself.
 type scenario struct {
 	name       string
-	help       string         // in the command's help
+	help       string         // shown in the command's help
 	needs      func(*Options) // sets the options that it requires
 	act        func(d *drill, ctx context.Context) (Event, error)
 	pickVictim victim  // the target of its single fault; nil for other scenarios
@@ -100,7 +100,6 @@ const (
 	reasonSigner       = "their nodeos holds the key itself"
 )
 
-// versions sets the option that an upgrade needs.
 func versions(o *Options) { o.Versions = true }
 
 // Scenarios returns the names that Run accepts.
@@ -154,7 +153,7 @@ func notForBaselines(s scenario, why string) scenario {
 	return s
 }
 
-// faultScenario returns the scenario of one fault on one kind of member.
+// faultScenario returns a scenario that injects one fault into the member that pickVictim chooses.
 func faultScenario(name, help string, f fault, pickVictim victim) scenario {
 	return scenario{name: name, help: help, needs: f.needs, pickVictim: pickVictim,
 		act: func(d *drill, ctx context.Context) (Event, error) {
@@ -199,12 +198,11 @@ func (d *drill) inject(ctx context.Context, f fault, m *Member) (e Event, err er
 	return e, waited
 }
 
-// logUniform returns a random duration for which every order of magnitude is equally likely.
+// logUniform returns a random duration, with every order of magnitude equally likely.
 func (d *drill) logUniform(least, most time.Duration) time.Duration {
 	return time.Duration(float64(least) * math.Pow(float64(most)/float64(least), d.rand.Float64()))
 }
 
-// handoff hands production to another member.
 func (d *drill) handoff(ctx context.Context) (Event, error) {
 	v, err := d.currentView(ctx)
 	if err != nil {

@@ -27,8 +27,8 @@ func withOutside(o *Options) {
 	o.Producers = max(o.Producers, 3)
 }
 
-// yieldToOutsideNode makes the cluster leave production to the operator's node, once that node is producing and before
-// it is attached.
+// yieldToOutsideNode makes the cluster leave production to the operator's node. It is called once that node is
+// producing, before it is attached.
 func (s *Sandbox) yieldToOutsideNode(ctx context.Context) error {
 	if s.outside == nil {
 		return nil
@@ -141,7 +141,7 @@ func (d *drill) runLogged(ctx context.Context, name, input string, args ...strin
 	return nil
 }
 
-// withStderr adds what a command wrote to standard error.
+// withStderr appends a command's stderr to its error.
 func withStderr(err error) error {
 	if exitErr, ok := errors.AsType[*exec.ExitError](err); ok {
 		return fmt.Errorf("%w: %s", err, bytes.TrimSpace(exitErr.Stderr))

@@ -85,7 +85,6 @@ func RunCompose(ctx context.Context, c Compose, w io.Writer) (r Report, err erro
 	return d.report, annotateOverload(err, machine, startedAt)
 }
 
-// run performs all steps and then runs the checker.
 func (d *composeDrill) run(ctx context.Context, machine *stall.Monitor) error {
 	d.printf("docker compose up: project %s, three managers, each with its node, one producer account on every slot", d.compose.Project)
 	if err := d.begin(ctx); err != nil {
@@ -171,7 +170,7 @@ func (d *composeDrill) locate(ctx context.Context, m *Member) error {
 	return err
 }
 
-// handOver requests a handoff from a random member.
+// handOver sends a handoff request to a random member.
 func (d *composeDrill) handOver(ctx context.Context) (Event, error) { return d.handoff(ctx) }
 
 // killContainer kills the holder's container and starts it again when another member has taken over.
