@@ -70,7 +70,7 @@ var scenarios = append([]scenario{
 		(*drill).holder), reasonSigner),
 	withLimits(holderCannotSign, notForBaselines(faultScenario("signer-hangs", "the holder's signer does not answer",
 		signerHangs, (*drill).holder), reasonSigner)),
-	withLimits(holderCannotSign, notForBaselines(faultScenario("signer-dead", "the holder's signer refuses at once",
+	withLimits(holderCannotSign, notForBaselines(faultScenario("signer-dead", "the holder's signer refuses connections",
 		signerDead, (*drill).holder), reasonSigner)),
 	{name: "rolling-restart", help: "restart every member in turn; the holder hands off first", act: (*drill).rolling,
 		planned: true, mustMissNothing: true},
