@@ -9,8 +9,8 @@ import (
 // isolationVersion is the first entry version whose members send health.Report.Isolation.
 const isolationVersion = 7
 
-// lostChain reports whether no running node follows the chain, and returns the report of the last one to lose it. A
-// member without a quorum cannot determine this.
+// lostChain reports whether all running nodes have lost the chain, and returns the report of the last node to lose it.
+// A member without a quorum cannot determine this.
 func (s *Snapshot) lostChain() (latest health.Isolation, lost bool) {
 	if s.quorumLost() {
 		return latest, false
@@ -19,7 +19,7 @@ func (s *Snapshot) lostChain() (latest health.Isolation, lost bool) {
 		r := s.Peers[id].Report
 		switch {
 		case !s.nodeRunning(id) || s.entryVersion(id) < isolationVersion:
-		case s.State.Members[id].Reader: // it may have peers of its own, which do not get our blocks
+		case s.State.Members[id].Reader: // it may have its own peers, which do not get our blocks
 		case r.Isolation.Since > latest.Since:
 			latest = r.Isolation
 		case r.Isolation.Absent == 0 && r.Head.Num > 0:
@@ -76,8 +76,8 @@ func (s *Snapshot) isolationCause(isolation health.Isolation) string {
 	return "our peers are cut off too, our nodes reject its blocks, or it has halted"
 }
 
-// unconfirmedFrom returns the first slot whose block may exist only on our nodes; 0 while they follow the chain. This
-// includes the window before the first empty one, since nobody has built on it.
+// unconfirmedFrom returns the first slot whose block may exist only on our nodes; 0 while they follow the chain. The
+// range includes the window before the first empty window, since no producer has built on its blocks.
 func (s *Snapshot) unconfirmedFrom() chain.Slot {
 	isolation, lost := s.lostChain()
 	if !lost {
@@ -86,7 +86,6 @@ func (s *Snapshot) unconfirmedFrom() chain.Slot {
 	return max(isolation.Since-chain.WindowSlots, s.outsideAPIResults().Confirmed+1, s.State.Final.Slot+1)
 }
 
-// markUnconfirmed flags the windows with unconfirmed blocks.
 func (s *Snapshot) markUnconfirmed(r *wire.Round) {
 	from := s.unconfirmedFrom()
 	if from == 0 {

@@ -58,7 +58,7 @@ func (s *Snapshot) checkRollout(alerts *Alerts, rollout operations.RolloutStatus
 	}
 }
 
-// hasFailedConfigOnDisk reports whether the configuration on a member's disk is one that has failed there.
+// hasFailedConfigOnDisk reports whether the configuration on a member's disk has already failed on that member.
 func (s *Snapshot) hasFailedConfigOnDisk(id string) bool {
 	h := s.State.Homes[id]
 	return h.Refused != "" && h.Runs.Offers == h.Refused
@@ -127,8 +127,8 @@ func (s *Snapshot) checkMaintenance(alerts *Alerts) {
 	}
 }
 
-// enabledSince returns when a setting was switched on, according to the events of a kind about subject. It returns 0
-// unless the latest event shows it as on.
+// enabledSince returns when a setting was enabled, according to the history events with the given kind and subject. It
+// returns 0 unless the latest event shows the setting as on.
 func (s *Snapshot) enabledSince(kind, subject string, on func(fsm.Event) bool) (at int64) {
 	for _, e := range slices.Backward(s.State.History) {
 		if e.Kind != kind || e.Subject != subject {

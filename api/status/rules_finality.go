@@ -56,7 +56,7 @@ func (s *Snapshot) checkVMRestores(alerts *Alerts) {
 	}
 }
 
-// checkFinalizerSetup reports the results of the members' checks of their [finalizer] sections.
+// checkFinalizerSetup reports problems that the members found when checking their [finalizer] sections.
 func (s *Snapshot) checkFinalizerSetup(alerts *Alerts) {
 	ids := s.State.MemberIDs()
 	seenBy := map[string][]string{} // by problem, since most are on-chain and reported by every member
@@ -109,8 +109,8 @@ func (s *Snapshot) checkFinalizerSetup(alerts *Alerts) {
 	}
 }
 
-// finality merges the reports of the nodes that follow the chain. It takes the best values, because a node that is
-// cut off sees fewer votes than the others. The result is zero if no node is running.
+// finality merges the reports of the nodes that follow the chain. It takes the most optimistic values, because an
+// isolated node sees fewer votes than the others. The result is zero if no node is running.
 func (s *Snapshot) finality() (merged health.Finality) {
 	first := true
 	for _, id := range s.State.MemberIDs() {

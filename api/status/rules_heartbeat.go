@@ -11,11 +11,11 @@ import (
 	"roundtable/internal/feature/slotloss"
 )
 
-// Vitals returns whether the cluster is confirmed to be alive and producing, and otherwise why not. That requires a
-// leader, a fit holder, and more than half of the slots signed in the latest window of each scheduled producer. A
-// failover or a late block from the adjacent producer is tolerated, but an outage is not. A producer outside the
-// schedule has no slots, so being ready to sign is enough. Anything unknown counts as not producing. Without a
-// producer, a node must serve recent blocks.
+// Vitals reports whether the cluster is confirmed to be alive and producing, and if not, why. Producing requires a
+// leader, a fit holder, and more than half of the slots signed in the latest window of each scheduled producer. This
+// tolerates a failover or a late block from the adjacent producer, but not an outage. An unscheduled producer has no
+// slots, so it only has to be ready to sign. Anything unknown counts as not producing. In a cluster without a producer,
+// a node must serve recent blocks instead.
 func (s *Snapshot) Vitals() (ok bool, problem string) {
 	if s.NoProducer() {
 		current := func(id string) bool { return !s.hasOldHead(s.Peers[id].Report) }
@@ -59,7 +59,8 @@ func (s *Snapshot) Vitals() (ok bool, problem string) {
 	return true, ""
 }
 
-// lostToNeighbors reports whether a producer's latest window has only routine losses at its edges.
+// lostToNeighbors reports whether a producer's latest window missed only slots at its edges, as adjacent producers
+// routinely cause.
 func (s *Snapshot) lostToNeighbors(latest fsm.Window) bool {
 	var series slotloss.Series
 	for _, w := range s.windows() {
@@ -71,8 +72,8 @@ func (s *Snapshot) lostToNeighbors(latest fsm.Window) bool {
 	return first+last > 0 && series.Ordinary() && !s.failedDuring(latest, incidents(s.State.History, s.Now.UnixMilli()))
 }
 
-// latestWindow returns a producer's last counted window, unless it is from an earlier period in the schedule. A new
-// schedule can put almost two rounds between two windows.
+// latestWindow returns a producer's last counted window, unless it predates the producer's current stint in the
+// schedule. A schedule change can put almost two rounds between consecutive windows.
 func (s *Snapshot) latestWindow(producer string) (fsm.Window, bool) {
 	maxAge := chain.Slot(2*len(s.State.Round.Schedule)+1)*chain.WindowSlots + countGraceSlots
 	for _, w := range slices.Backward(s.windows()) {

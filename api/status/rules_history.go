@@ -6,7 +6,7 @@ import (
 	"roundtable/fsm"
 )
 
-// checkNodeHistories reports nodes that stay down rather than lose their history.
+// checkNodeHistories reports nodes that are kept down to avoid losing their history.
 func (s *Snapshot) checkNodeHistories(alerts *Alerts) {
 	for _, id := range s.State.MemberIDs() {
 		h := s.Peers[id].Report.Watch.History
@@ -38,7 +38,7 @@ func (s *Snapshot) beingRestored(id string) bool {
 	return false
 }
 
-// historyView returns the history of a member's node, as it affects a restore; nil if it keeps none.
+// historyView describes the history that a member's node keeps and how a restore affects it; nil if it keeps none.
 func historyView(r health.Report) *wire.NodeHistory {
 	h := r.History()
 	if !h.Kept() {

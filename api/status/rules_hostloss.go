@@ -16,7 +16,8 @@ func (s *Snapshot) risksWithout(member string) []wire.Risk {
 	return hostloss.Cluster{State: s.State, Peers: s.Peers, Voters: s.voters(), Candidates: s.Candidates}.Without(member)
 }
 
-// HostLosses returns the risks for each member. It is nil in an outage, or if this member cannot assess the others.
+// HostLosses returns the risks of losing each member's host; nil in an outage, or if this member cannot assess the
+// others.
 func (s *Snapshot) HostLosses() (list []wire.HostLoss) {
 	if _, lost := s.lostChain(); lost || !s.Held() && len(s.Serving()) == 0 ||
 		s.stateIsStale() || s.receivesNoGossip(s.Self) {
@@ -28,8 +29,8 @@ func (s *Snapshot) HostLosses() (list []wire.HostLoss) {
 	return list
 }
 
-// StopRisk returns a warning if the working voters are not a majority without a member, and "" otherwise. Without a
-// producer, the warning is about the last serving node.
+// StopRisk returns a warning if stopping member would leave no working majority, and "" otherwise. In a cluster without
+// a producer, it warns about stopping the last serving node.
 func (s *Snapshot) StopRisk(member string) string {
 	need := hostloss.Majority
 	if s.NoProducer() {
@@ -56,7 +57,8 @@ var specificAlerts = map[string][]string{
 	hostloss.Settings:  {alertSettingsDiffer},
 }
 
-// checkHostLosses ensures an alert for every host that is a single point of failure. It runs after the other rules.
+// checkHostLosses ensures that every host that is a single point of failure has an alert. It runs after the other
+// rules.
 func (s *Snapshot) checkHostLosses(alerts *Alerts) {
 	if s.Uptime < startupGrace {
 		return
@@ -78,7 +80,7 @@ func (s *Snapshot) checkHostLosses(alerts *Alerts) {
 	}
 }
 
-// onlyPlannedOutages reports whether some nodes are out of service, and all of them on purpose.
+// onlyPlannedOutages reports whether there are node outages and all of them are planned.
 func (s *Snapshot) onlyPlannedOutages() bool {
 	out := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool {
 		p := s.Peers[id]
@@ -87,7 +89,7 @@ func (s *Snapshot) onlyPlannedOutages() bool {
 	return len(out) > 0 && !slices.ContainsFunc(out, func(id string) bool { return !s.plannedOutage(id) })
 }
 
-// checkCAKey reports that every member is known not to have the CA key.
+// checkCAKey raises an alert if every member is known to lack the CA key.
 func (s *Snapshot) checkCAKey(alerts *Alerts) {
 	mayHaveIt := func(id string) bool {
 		r := s.Peers[id].Report.Reach

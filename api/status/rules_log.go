@@ -20,7 +20,7 @@ func (s *Snapshot) logProblem(id string) string {
 	}
 }
 
-// stateIsStale reports whether the others may have moved on without the local member, leaving its state stale.
+// stateIsStale reports whether the local state may have fallen behind the other members'.
 func (s *Snapshot) stateIsStale() bool { return s.quorumLost() || s.logProblem(s.Self) != "" }
 
 // stateFromPreviousRun reports whether the state is still the one that this manager loaded from disk.
@@ -29,7 +29,6 @@ func (s *Snapshot) stateFromPreviousRun() bool {
 	return recorded != "" && recorded != own
 }
 
-// anotherMemberProducing reports whether another member says that its node is producing.
 func (s *Snapshot) anotherMemberProducing() bool {
 	return slices.ContainsFunc(s.State.MemberIDs(), func(id string) bool {
 		return id != s.Self && s.State.Members[id].MaySign() && s.nodeRunning(id) && !s.Peers[id].Report.Paused
@@ -45,7 +44,8 @@ func (s *Snapshot) checkLogs(alerts *Alerts) {
 	}
 }
 
-// knownMembers includes the servers in raft's configuration: after a restart without a leader, the state may be empty.
+// knownMembers includes the servers in raft's configuration, because the state may be empty after a restart without a
+// leader.
 func (s *Snapshot) knownMembers() []string {
 	ids := s.State.MemberIDs()
 	for _, server := range s.Servers {
@@ -66,7 +66,8 @@ func (s *Snapshot) historyConflict() (id, other string) {
 	return "", ""
 }
 
-// checkHistories reports two conflicting histories while neither has won. A member that is down may break the tie.
+// checkHistories reports an unresolved conflict between two raft histories. A member that is down may break the tie
+// when it returns.
 func (s *Snapshot) checkHistories(alerts *Alerts) {
 	id, other := s.historyConflict()
 	if id == "" {

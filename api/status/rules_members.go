@@ -22,7 +22,7 @@ const (
 	maxReaderNodeLag = 20 // slots
 )
 
-// receivesNoGossip reports whether a live member has said that no gossip reaches it.
+// receivesNoGossip reports whether a live member says that it receives no gossip.
 func (s *Snapshot) receivesNoGossip(id string) bool {
 	return s.Peers[id].Alive && s.Peers[id].Report.DeafAt != ""
 }
@@ -112,7 +112,7 @@ func (s *Snapshot) checkFit(alerts *Alerts, m wire.Member, planned bool) {
 	switch report := s.Peers[m.ID].Report; {
 	case m.Fit || m.Sealed != "" || m.Role == wire.RoleWitness:
 	case report.LogProblem != "": // checkLogs reports it
-	case !s.Held(): // the reasons explain why no member may sign
+	case !s.Held(): // each member's reason explains why none may sign
 		add("member", m.Reason)
 	case m.Role != wire.RoleStandby || m.Maintenance:
 	case !m.NoFailover:
@@ -126,7 +126,7 @@ func (s *Snapshot) checkFit(alerts *Alerts, m wire.Member, planned bool) {
 func (s *Snapshot) checkReaderNode(alerts *Alerts, m wire.Member, planned bool) {
 	var reason string
 	switch report := s.Peers[m.ID].Report; {
-	case m.Reader.Held != "" || m.Reader.Replaying: // the alerts of readers explain these
+	case m.Reader.Held != "" || m.Reader.Replaying: // the reader alerts cover these
 		return
 	case !report.Fit:
 		reason = report.Reason
@@ -168,8 +168,8 @@ func crashedWithNewBinary(s health.Stability) bool {
 	return s.Program != 0 && s.CrashedAt != 0 && (s.Early || s.CrashedAt-s.ChangedAt < recentPeriod.Milliseconds())
 }
 
-// restoreCommand returns a format string for the command that restores a member. A node stranded after a block needs a
-// newer backup, from which its peers can continue.
+// restoreCommand returns a format string for the command that restores a member. after is 0, or the block at which the
+// node is stuck; the backup must then be newer, so that peers can supply the remaining blocks.
 func (s *Snapshot) restoreCommand(after uint32) string {
 	for _, b := range s.State.Backups {
 		fresh := after == 0 || b.Of.Head > after && s.age(b.Created) < peerlogs.Kept
@@ -180,7 +180,8 @@ func (s *Snapshot) restoreCommand(after uint32) string {
 	return "roundtable backup restore --snapshot FILE --member %s --wait"
 }
 
-// allNodesOn reports whether a majority of the nodes are running, and all report the given chain id digits.
+// allNodesOn reports whether a majority of the nodes are running, and all of those report the given abbreviated chain
+// id.
 func (s *Snapshot) allNodesOn(digits string) bool {
 	nodes, agree := 0, 0
 	for id, m := range s.State.Members {

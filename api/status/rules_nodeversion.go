@@ -10,7 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-// configuredTag is the tag of the nodeos that config.toml names. It may be the same binary as another tag.
+// configuredTag is the tag of the nodeos set in config.toml. Another tag may refer to the same binary.
 const configuredTag = "genesis"
 
 // checkNodeVersions reports nodes that run different versions while no operation is changing them.
@@ -68,13 +68,13 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 	}
 }
 
-// adviseUpgrade suggests the command that brings all nodes to a tag, after naming the members that may not have it yet,
-// such as a new host. No member reports which versions it has installed.
+// adviseUpgrade suggests the command that upgrades all nodes to tag. Members do not report their installed versions, so
+// it also names those that may lack this one, such as a new host.
 func (s *Snapshot) adviseUpgrade(d *Draft, tag string, last fsm.Operation) {
 	d.Hint("roundtable upgrade %s --yes --wait", tag)
 	maybeMissing := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool {
 		m := s.State.Members[id]
-		// An upgrade installs its version on all of its members before it changes the first.
+		// An upgrade installs the version on all its members before switching any of them.
 		staged := last.ID != 0 && last.Outcome != fsm.Done && last.Roll.Upgrade.Tag == tag && m.Joined <= last.Started &&
 			slices.Contains(last.Roll.Members, id)
 		return !m.HasNode() || s.State.Homes[id].Runs.Tag == tag || staged
@@ -104,13 +104,12 @@ func rollbackCommand(s *fsm.State) (command string, upgrade uint64) {
 	return fmt.Sprintf("roundtable upgrade %s --members %s --yes --wait", tag, strings.Join(members, ",")), upgrade
 }
 
-// shouldRollBack reports whether an upgrade's version has failed on a node, or was to be undone after any failure.
+// shouldRollBack reports whether an upgrade's version has failed on a node, or the upgrade failed with UndoAll set.
 func shouldRollBack(s *fsm.State, o fsm.Operation) bool {
 	if o.Roll.Upgrade.HardFork || s.LeavesCrashedVersion(*o.Roll, o.Roll.Done[0]) {
 		return false
 	}
-	// A rollback counts, whatever its outcome, unless the leader gave up on the member, which says nothing about the
-	// version.
+	// Any attempted rollback counts as a failure of the version, unless the leader merely gave up on the member.
 	rolledBack := slices.ContainsFunc(o.Steps, func(step fsm.Step) bool { return step.Name == fsm.StepUndo }) &&
 		!o.ChangeFailedBy(fsm.CauseGivenUp)
 	return o.Crashed() || rolledBack || failed(o) && o.Roll.Upgrade.UndoAll

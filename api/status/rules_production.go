@@ -16,7 +16,7 @@ func (s *Snapshot) checkProduction(alerts *Alerts) {
 	if s.logProblem(s.Self) != "" && s.anotherMemberProducing() {
 		return // only this member's state is stale, which checkLogs reports
 	}
-	if s.quorumLost() { // first, since it is the cause of the others
+	if s.quorumLost() { // first, since it causes the other alerts
 		s.addQuorumLost(alerts)
 	}
 	switch {
@@ -123,8 +123,8 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 	}
 }
 
-// explainUnfit adds why one of the live members cannot sign, and how to repair it, since one fit member ends the
-// outage.
+// explainUnfit appends why a live member cannot sign, and how to repair it. It covers only one member, since one fit
+// member ends the outage.
 func (s *Snapshot) explainUnfit(d *Draft) {
 	for _, c := range s.Candidates {
 		if !c.Fit && s.State.Members[c.ID].MaySign() && s.Peers[c.ID].Alive {
@@ -134,7 +134,7 @@ func (s *Snapshot) explainUnfit(d *Draft) {
 	}
 }
 
-// checkHolder reports what keeps the holder from signing, or soon will.
+// checkHolder reports problems that prevent the holder from signing, or soon will.
 func (s *Snapshot) checkHolder(alerts *Alerts) {
 	holder := s.State.Lease.Holder
 	p := s.Peers[holder]

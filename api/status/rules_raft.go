@@ -19,7 +19,7 @@ const transferElections = 2
 // leaderFlapping reports whether there were too many elections within the last minute that the history does not
 // explain.
 func (s *Snapshot) leaderFlapping() bool {
-	const window = time.Minute + 5*time.Second // the margin covers an election that comes after its event
+	const window = time.Minute + 5*time.Second // the margin covers an election that follows its event
 	limit, extraPerTransfer := flappingElections, 0
 	if !s.State.FixedLease() {
 		limit, extraPerTransfer = limit+transferElections, 1
@@ -83,7 +83,7 @@ func (s *Snapshot) farthestVoter() (id string, rtt time.Duration) {
 	return id, rtt
 }
 
-// majorityRoundTrip returns how long it takes from here to hear from a majority of the voters, or 0 if that is unknown.
+// majorityRoundTrip returns the round-trip time from this member to a majority of the voters, or 0 if unknown.
 func (s *Snapshot) majorityRoundTrip() time.Duration {
 	voters := s.voters()
 	var trips []time.Duration

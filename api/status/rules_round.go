@@ -21,7 +21,7 @@ const (
 	missedWarningPeriod = 15 * time.Minute // after the last missed slot, the alert is a warning for this long
 
 	refusalOutOfRange = "out_of_range" // a gate's reason for a slot beyond its lease
-	refusalNoLease    = "no_lease"     // this and the next occur at every holder change, so they are ignored
+	refusalNoLease    = "no_lease"     // this and refusalClosed are normal when the holder changes, so they are ignored
 	refusalClosed     = "closed"
 )
 
@@ -54,7 +54,7 @@ func (s *Snapshot) checkSchedule(alerts *Alerts) {
 // checkMissedSlots reports the last hour's missed slots. Routine losses are only informational.
 func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 	var due, missed, burst, atStart, atEnd int
-	var first, last int64                  // starts of windows with missed slots
+	var first, last int64                  // start times of the first and last windows with misses
 	series := map[string]slotloss.Series{} // by producer
 	history := sync.OnceValue(func() []*incident { return incidents(s.State.History, s.Now.UnixMilli()) })
 	urgent, ongoing := false, false
@@ -116,7 +116,7 @@ func (s *Snapshot) slotsIfNeighbors(w fsm.Window) string {
 	return w.Slots
 }
 
-// failedDuring reports whether the cluster is known to have had a fault of its own during a window.
+// failedDuring reports whether the cluster itself is known to have had a fault during a window.
 func (s *Snapshot) failedDuring(w fsm.Window, history []*incident) bool {
 	for i, mark := range w.Slots {
 		if leased, known := s.State.Signable(w.First + chain.Slot(i)); mark == 'm' && known && !leased {
@@ -128,7 +128,7 @@ func (s *Snapshot) failedDuring(w fsm.Window, history []*incident) bool {
 	return cause != nil && !cause.routine || s.refusalDuring(start) != nil
 }
 
-// refusalDuring returns the last refusal of a gate if it can explain misses in the window that begins at start, or nil.
+// refusalDuring returns the latest gate refusal if it can explain misses in the window that begins at start, or nil.
 func (s *Snapshot) refusalDuring(start int64) *wire.GateRefusal {
 	from, until := start-blameAfterMs, start+chain.WindowSlots*chain.SlotMillis+blameAfterMs
 	r := s.lastRefusal()
@@ -139,9 +139,9 @@ func (s *Snapshot) refusalDuring(start int64) *wire.GateRefusal {
 	return r
 }
 
-// explainMisses describes the incident that cost the most slots between the starts of two windows, or returns "". A
-// gate's refusal in the last window takes precedence over a routine holder change. cause is short enough for a
-// headline.
+// explainMisses describes the incident that cost the most slots in the windows that start from first to last, or
+// returns "". A gate refusal in the last window takes precedence over a routine holder change. cause is short enough
+// for a headline.
 func (s *Snapshot) explainMisses(history []*incident, missed int, first, last int64) (cause, detail string) {
 	worst := &incident{routine: true}
 	for _, i := range history {

@@ -15,8 +15,8 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// NoProducer reports whether the cluster only serves clients and never signs. A member that starts without a majority
-// may have no state yet.
+// NoProducer reports whether the cluster only serves clients and never signs. It also checks the local report, because
+// a member that starts without a majority may have no state yet.
 func (s *Snapshot) NoProducer() bool {
 	return s.State.Cluster.NoProducer || s.Peers[s.Self].Report.Service != ""
 }
@@ -28,7 +28,7 @@ func (s *Snapshot) Serving() []string {
 	})
 }
 
-// checkService takes the place of checkProduction in a cluster without a producer.
+// checkService replaces checkProduction in a cluster without a producer.
 func (s *Snapshot) checkService(alerts *Alerts) {
 	var reasons []string
 	for _, id := range slices.Sorted(maps.Keys(s.Peers)) {
@@ -78,7 +78,7 @@ func (s *Snapshot) checkOldHeads(alerts *Alerts) {
 
 const fullRelayRisk = "after a restart, other peers may take your producers' connections; set max-clients = 0"
 
-// reachedPeerLimit returns the max-clients of a relay that has no room for another peer, and otherwise 0.
+// reachedPeerLimit returns a relay's max-clients if it has reached that limit, and otherwise 0.
 func (s *Snapshot) reachedPeerLimit(id string) int {
 	if r := s.Peers[id].Report.Reach; s.State.Members[id].Relay && s.Peers[id].Alive && r != nil && r.Links != nil {
 		return r.Links.Full

@@ -65,7 +65,7 @@ func (s *Snapshot) ClusterVersion() wire.ClusterVersion {
 	return v
 }
 
-// Obstacles describes why an upgrade cannot be finalized yet; "" if nothing is in the way.
+// Obstacles describes why an upgrade cannot be finalized yet; "" if nothing prevents it.
 func Obstacles(v wire.ClusterVersion) string {
 	var list []string
 	for _, m := range v.Members {
