@@ -14,7 +14,7 @@ import (
 
 // checkWatchdogs reports nodes that receive no blocks or are running out of space.
 func (s *Snapshot) checkWatchdogs(alerts *Alerts) {
-	stalledSeconds := -1 // the minimum of all running nodes
+	stalledSeconds := -1 // the minimum across all running nodes
 	for _, id := range s.State.MemberIDs() {
 		p := s.Peers[id]
 		if !p.Alive || p.Report.Node == "none" {
@@ -76,7 +76,7 @@ func (s *Snapshot) checkStateDatabases(alerts *Alerts) {
 }
 
 // fullestState returns the fullest of the state databases that are running out of space. advise adds the remedy to an
-// alert, with a size that suits all affected members.
+// alert, suggesting a size that suits all affected members.
 func (s *Snapshot) fullestState() (member string, fullest health.Room, advise func(*Draft)) {
 	var limit uint64
 	var inArgs []string
@@ -107,7 +107,7 @@ func adviseStateSize(d *Draft, size, limit uint64, inArgs []string) {
 	case len(inArgs) > 0:
 		d.Detail("; raise --%s to %d in node.args of %s", statesize.Option, next, strings.Join(inArgs, ", "))
 	default:
-		// If the overlay cannot be read, it must not be replaced by this one line.
+		// The && keeps this one line from replacing the whole overlay if reading it fails.
 		d.Hint("old=$(roundtable config get overlay) && (echo \"$old\" | grep -v %s; echo %[1]s = %d) | "+
 			"roundtable config set --overlay - --wait", statesize.Option, next)
 	}
@@ -123,8 +123,8 @@ func fullnessText(r health.Room) string {
 	return "is nearly full"
 }
 
-// describeSpace completes an alert about a disk or a state database. It is critical only if space is tight on the
-// holder, which means that the watchdog found no standby to hand off to.
+// describeSpace completes an alert about a disk or a state database. The alert is critical only if space is tight on
+// the holder, which means that the watchdog found no standby to hand off to.
 func (s *Snapshot) describeSpace(d *Draft, id string, r health.Room) *Draft {
 	if r.Exhausted {
 		return d.Detail(": nodeos has stopped").Member(id).Severity(wire.Critical).Planned(s.Held())
@@ -147,7 +147,8 @@ func (s *Snapshot) checkDataSetAside(alerts *Alerts) {
 		if k.Folders > 1 {
 			where = fmt.Sprintf("%d folders, the oldest is %s", k.Folders, k.Dir)
 		}
-		// Every restore from a snapshot leaves a block log behind. Nobody reads old blocks from a producer.
+		// Every snapshot restore leaves a block log behind. On a producer that is routine, since nobody reads its old
+		// blocks.
 		routine := k.What == "blocks" && !s.State.Cluster.NoProducer && !s.State.Members[id].Reader &&
 			!s.Peers[id].Report.Watch.History.Kept()
 		alerts.Add(wire.AlertDataSetAside, "member %s has set aside %s that may exist nowhere else", id, k.What).

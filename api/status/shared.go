@@ -8,8 +8,8 @@ import (
 	"roundtable/cluster/health"
 )
 
-// Shared marks an alert about the local member that no other member can observe. Gossip carries it to the others, so
-// that it appears in their status and their notifications.
+// Shared marks an alert about the local member that no other member can observe. Gossip carries the alert into the
+// others' status and notifications.
 func (d *Draft) Shared() *Draft {
 	d.shared = true
 	return d
@@ -29,12 +29,12 @@ func forGossip(a wire.Alert, start int64) health.Alert {
 	}
 }
 
-// addSharedAlerts adds the other members' shared alerts. Gossip is not authenticated, so their hints, which are
-// commands, come from the local types.
+// addSharedAlerts adds the other members' shared alerts. Hints are commands and gossip is not authenticated, so hints
+// come from the local alert types.
 func (s *Snapshot) addSharedAlerts(alerts *Alerts) {
 	for _, id := range s.knownMembers() { // without a leader, a restarted member's state may have no members
 		for _, a := range s.Peers[id].Alerts {
-			if !s.Peers[id].Alive && a.Severity == wire.Info { // keep a dead member's problems, but not its activities
+			if !s.Peers[id].Alive && a.Severity == wire.Info { // keep a dead member's problems, but not its info alerts
 				continue
 			}
 			if codePattern.MatchString(a.Code) && slices.Contains(severities, a.Severity) {

@@ -47,7 +47,7 @@ func (s *Snapshot) signingReport(id string) health.Signing {
 	return health.Signing{}
 }
 
-// reportedKeys merges the members' keys, wanted ones first. A key is wanted if any member reports it as wanted.
+// reportedKeys merges the members' keys, with those the chain requires first. A key is required if any member says so.
 func (s *Snapshot) reportedKeys() (keys []health.SigningKey) {
 	for _, id := range s.signers() {
 		for _, k := range s.signingReport(id).Keys {
@@ -75,13 +75,13 @@ func indexOfKey(keys []health.SigningKey, id string) int {
 func (s *Snapshot) keyState(member, keyID string) (state health.KeyState, known bool) {
 	r := s.signingReport(member)
 	if i := indexOfKey(r.Keys, keyID); i >= 0 {
-		_, known = keyStateNames[r.Keys[i].State] // a newer member may report other states
+		_, known = keyStateNames[r.Keys[i].State] // a newer version may report other states
 		return r.Keys[i].State, known
 	}
 	return health.KeyMissing, len(r.Keys) > 0 && !r.More
 }
 
-// lastRefusal returns the latest recent refusal by any member's gate, or nil.
+// lastRefusal returns the latest refusal by any member's gate within recentPeriod, or nil.
 func (s *Snapshot) lastRefusal() (last *wire.GateRefusal) {
 	latest := s.Now.Add(-recentPeriod).UnixMilli()
 	for _, id := range s.signers() {

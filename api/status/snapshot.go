@@ -57,13 +57,12 @@ func (s *Snapshot) slot() chain.Slot { return chain.SlotAt(s.Now.UnixMilli()) }
 // a leader that gets the lease transfers the leadership [L14].
 func (s *Snapshot) Leaderless() bool { return s.Leader == "" && !s.Led }
 
-// age returns the time since ms, in Unix milliseconds.
+// age returns the time elapsed since the Unix millisecond timestamp ms.
 func (s *Snapshot) age(ms int64) time.Duration { return s.Now.Sub(time.UnixMilli(ms)) }
 
 // secondsAgo returns the time n seconds before Now, in Unix milliseconds.
 func (s *Snapshot) secondsAgo(n int) int64 { return s.Now.UnixMilli() - int64(n)*1000 }
 
-// nodeRunning reports whether a member's node is known to be running.
 func (s *Snapshot) nodeRunning(id string) bool {
 	return s.Peers[id].Alive && s.Peers[id].Report.Node == "running"
 }
@@ -80,7 +79,6 @@ func (s *Snapshot) server(id string) wire.RaftPeer {
 	return wire.RaftPeer{ID: id, Suffrage: "none"}
 }
 
-// voters returns the IDs of raft's voters.
 func (s *Snapshot) voters() (ids []string) {
 	for _, p := range s.Servers {
 		if p.Suffrage == "voter" {

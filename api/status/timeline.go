@@ -10,8 +10,8 @@ import (
 	"roundtable/fsm"
 )
 
-// Timeline lists the incidents together with the planned changes that affect production: handoffs, restarts,
-// maintenance and the like. The entry that began last comes first. now is in Unix milliseconds.
+// Timeline lists the incidents together with the planned changes that affect production, such as handoffs, restarts and
+// maintenance. Entries are sorted by start time, newest first. now is in Unix milliseconds.
 func Timeline(state *fsm.State, now int64) []wire.TimelineEntry {
 	t := timeline{state: state, inMaintenance: map[string]bool{}, entries: []wire.TimelineEntry{}}
 	for _, e := range state.History {
@@ -33,14 +33,13 @@ func Timeline(state *fsm.State, now int64) []wire.TimelineEntry {
 	return t.entries
 }
 
-// timeline collects the entries of Timeline.
 type timeline struct {
 	state         *fsm.State
-	inMaintenance map[string]bool // by scope, after the events that plannedChange has seen
+	inMaintenance map[string]bool // by scope, as of the last event that plannedChange saw
 	entries       []wire.TimelineEntry
 }
 
-// add completes an entry with the time and the actor of its event, and drops the names that are not members.
+// add fills in an entry's time and actor from its event, and drops names that are not members.
 func (t *timeline) add(e fsm.Event, entry wire.TimelineEntry) {
 	members := []string{}
 	for _, id := range t.state.MemberIDs() {
@@ -109,7 +108,7 @@ func (t *timeline) maintenanceChange(scope string, on bool) string {
 }
 
 // isPlannedChange reports whether an operation has finished, affects production, and is not an incident. Backups are
-// omitted, because hourly ones would crowd out everything else.
+// omitted, because hourly backups would crowd out everything else.
 func isPlannedChange(o fsm.Operation) bool {
 	switch {
 	case o.Outcome == fsm.Running:

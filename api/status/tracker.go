@@ -26,14 +26,14 @@ var (
 	codePattern = regexp.MustCompile(`^[a-z][a-z0-9_.]*$`)
 )
 
-// Tracker gives alerts their start times, severities and order. It is the part of an Evaluator that needs no cluster.
+// Tracker assigns alerts their start times, severities and order. It is the cluster-independent part of an Evaluator.
 // It is safe for concurrent use.
 type Tracker struct {
 	types map[string]AlertType
 
 	mu     sync.Mutex
 	active map[alertKey]alertSpan
-	shared []health.Alert // of the last evaluation
+	shared []health.Alert // from the last evaluation
 }
 
 // alertKey identifies an alert across evaluations. The text is excluded because the numbers in it change.
@@ -104,7 +104,7 @@ func (t *Tracker) Evaluate(now time.Time, check func(*Alerts)) []wire.Alert {
 	return list
 }
 
-// track records that d is raised at now, and returns its start.
+// track records that d was raised at now, and returns its start time.
 func (t *Tracker) track(d *Draft, now int64) int64 {
 	start := d.start
 	if start > now { // for example the end of a restarted holder's range
