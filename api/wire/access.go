@@ -3,8 +3,8 @@ package wire
 // Role is what a client may do, or what a route requires.
 type Role string
 
-// Each of the first four roles includes the ones before it. Worker is separate: it includes no other, and only Admin
-// includes it. Peer and Host are only route requirements: no token has them.
+// Each of the first four roles includes the ones before it. Worker is separate: it includes no other role, and only
+// Admin includes it. Peer and Host are only route requirements: no token has them.
 const (
 	None    Role = "none"
 	Read    Role = "read"

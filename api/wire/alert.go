@@ -9,7 +9,7 @@ type Alert struct {
 	Since    string `json:"since"`
 	Text     string `json:"text"`
 	Hint     string `json:"hint,omitempty"`    // a command to run
-	Link     string `json:"link"`              // to a section of the manual, relative to docs
+	Link     string `json:"link"`              // a section of the manual, relative to docs/
 	Summary  string `json:"summary,omitempty"` // the start of Text, without the details; omitted by older managers
 	Cause    string `json:"cause,omitempty"`   // the code of another current alert, which explains this one
 }
@@ -22,7 +22,7 @@ const (
 )
 
 // Values of Alert.Code, described in docs/reference/status.md. Programs depend on them, so they never change. An alarm
-// from the history has its event kind as its code, such as alarm.dirty.
+// from the history uses its event kind as the code, such as alarm.dirty.
 const (
 	AlertDoubleSigned        = "double_signed"
 	AlertGateSealed          = "gate_sealed"

@@ -29,7 +29,7 @@ type Backup struct {
 	Expires     string          `json:"expires,omitempty"` // if omitted, only the repository's retention applies
 	Pinned      bool            `json:"pinned,omitempty"`
 	Verified    string          `json:"verified,omitempty"` // time of the last successful verification
-	Trial       bool            `json:"trial,omitempty"`    // that verification started a node on it
+	Trial       bool            `json:"trial,omitempty"`    // that verification also ran a node on it
 	Suspect     bool            `json:"suspect,omitempty"`  // may share damaged data with another backup
 	Fault       string          `json:"fault,omitempty"`    // why it failed, or what is damaged
 	Why         string          `json:"why,omitempty"`      // why it expired
@@ -44,7 +44,7 @@ type BackupStanding struct {
 	AgeSeconds float64  `json:"age_seconds"`         // its age; -1 if there is none
 	Verified   string   `json:"verified,omitempty"`  // when a good backup was last verified
 	Good       int      `json:"good"`                // number of good backups
-	Stored     int64    `json:"stored"`              // bytes that this kind takes in the repository
+	Stored     int64    `json:"stored"`              // repository bytes used by this kind
 	Running    []string `json:"running,omitempty"`   // ids
 	Damaged    []string `json:"damaged,omitempty"`   // ids
 	Failed     string   `json:"failed,omitempty"`    // id of a backup that failed after Last
@@ -64,8 +64,7 @@ type BackupSet struct {
 	Backup Backup `json:"backup"`
 }
 
-// BackupRequest is the body of POST /cluster/backup. Fields of the same name in the following requests have the same
-// meaning.
+// BackupRequest is the body of POST /cluster/backup. Its fields mean the same in the request types below.
 type BackupRequest struct {
 	Kind       string `json:"kind"`                 // data, snapshot
 	Member     string `json:"member,omitempty"`     // default: the best standby
@@ -83,9 +82,9 @@ type RestoreRequest struct {
 	Limit  string `json:"limit,omitempty"`
 	Queue  string `json:"queue,omitempty"`
 
-	// ReplaceHistory sets the node's block log and state history aside even if the backup fits them.
+	// ReplaceHistory sets the node's block log and state history aside even if they are compatible with the backup.
 	ReplaceHistory bool `json:"replace_history,omitempty"`
-	// AcceptHistoryLoss allows a backup that does not fit the node's history (Member.History).
+	// AcceptHistoryLoss allows a backup that is incompatible with the node's history (Member.History).
 	AcceptHistoryLoss bool `json:"accept_history_loss,omitempty"`
 }
 
@@ -113,7 +112,7 @@ type VerifyRequest struct {
 type SweepRequest struct {
 	Repository string `json:"repository,omitempty"`
 	Member     string `json:"member,omitempty"`
-	Unknown    bool   `json:"unknown,omitempty"` // also remove what is not in the catalog; requires the admin role
+	Unknown    bool   `json:"unknown,omitempty"` // also remove uncataloged data; requires the admin role
 	Limit      string `json:"limit,omitempty"`
 	Queue      string `json:"queue,omitempty"`
 }

@@ -9,7 +9,7 @@ type Overview struct {
 	Until       string      `json:"maintenance_until,omitempty"` // when maintenance ends automatically
 	Member      string      `json:"member"`                      // the responding member, whose view this is
 	At          string      `json:"at"`
-	Index       uint64      `json:"index"`  // of the last entry that member applied
+	Index       uint64      `json:"index"`  // last log entry applied by that member
 	Alarms      []string    `json:"alarms"` // the alerts as lines of text
 	Alerts      []Alert     `json:"alerts"` // most severe first
 	Leader      string      `json:"leader"` // empty if unknown
@@ -19,7 +19,7 @@ type Overview struct {
 	Members     []Member    `json:"members"`
 	Operations  []Operation `json:"operations"` // running ones only
 
-	Handoffs []Plan `json:"planned_handoffs,omitempty"` // the next one first
+	Handoffs []Plan `json:"planned_handoffs,omitempty"` // soonest first
 
 	HostLosses []HostLoss `json:"host_losses,omitempty"` // by member; omitted if this member cannot tell
 
@@ -41,7 +41,7 @@ type Overview struct {
 type Signing struct {
 	Known       bool         `json:"known"` // a node has reported the required keys; if false, ignore WantedBy
 	Keys        []SigningKey `json:"keys"`
-	LastRefusal *GateRefusal `json:"last_refusal,omitempty"` // the newest of any member within the last hour
+	LastRefusal *GateRefusal `json:"last_refusal,omitempty"` // the latest by any member within the last hour
 }
 
 // SigningKey is a key that the chain requires or that a member has.
@@ -71,7 +71,7 @@ type ClusterConfig struct {
 	ChainID     string   `json:"chain_id"`
 	Producers   []string `json:"producers"`
 	Slots       uint64   `json:"slots"`       // the limit of the reserve, or the length of a fixed lease
-	FixedLease  bool     `json:"fixed_lease"` // the lease always reaches Slots ahead
+	FixedLease  bool     `json:"fixed_lease"` // the lease always extends Slots slots ahead
 	Maintenance bool     `json:"maintenance"`
 	Overlay     string   `json:"overlay"`   // config.ini lines for every node, with private keys masked
 	Pending     bool     `json:"pending"`   // the overlay has not reached all nodes yet
@@ -84,7 +84,7 @@ type ClusterConfig struct {
 // Rollout shows whether the nodes run their intended configurations.
 type Rollout struct {
 	State     string `json:"state"`               // applied, due, running, blocked or failed
-	Reason    string `json:"reason,omitempty"`    // unless applied or running
+	Reason    string `json:"reason,omitempty"`    // omitted if applied or running
 	Operation string `json:"operation,omitempty"` // the running or failed rollout
 	Revision  uint64 `json:"revision"`            // of the overlay; increases with each change
 
@@ -107,7 +107,7 @@ type ConfigPatch struct {
 type ConfigSet struct {
 	Index   uint64        `json:"index"`
 	Config  ClusterConfig `json:"config"`
-	Warning string        `json:"warning,omitempty"` // the list entries that a new overlay drops
+	Warning string        `json:"warning,omitempty"` // names the list entries that a new overlay drops
 }
 
 // MaintenanceRequest is the body of POST /cluster/maintenance.

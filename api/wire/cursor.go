@@ -11,7 +11,7 @@ import (
 // Cursor is a position in the history, and the id of a history event in the stream.
 type Cursor struct {
 	Index uint64 // of the log entry
-	Line  int    // among the events of that entry, from 1
+	Line  int    // 1-based position among that entry's events
 }
 
 // ParseCursor parses an event id such as 120.1. An index alone is the position after all events of that entry.

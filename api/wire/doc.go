@@ -2,9 +2,9 @@
 // named after their schemas in api/openapi.yaml. The package imports only chain and fsm, so a client
 // can use it without linking the server.
 //
-// Times are RFC 3339 in UTC with milliseconds, or "" if unset. Slots are numbers; a field that ends in _at has the
-// time of the slot next to it. Durations in requests are strings such as 90s, 1h30m or 30d. The zero value of a request
-// field is omitted and selects the default; a field is a pointer where its zero value can be set.
+// Times are RFC 3339 in UTC with milliseconds, or "" if unset. Slots are numbers; a matching field that ends in _at
+// holds the slot's time. Durations in requests are strings such as 90s, 1h30m or 30d. A request field with the zero
+// value is omitted and selects the default; fields that can be explicitly set to zero are pointers.
 //
 // Start with Overview, in cluster.go.
 package wire

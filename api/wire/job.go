@@ -34,7 +34,7 @@ type Job struct {
 	ID         string        `json:"id"`
 	Kind       fsm.JobKind   `json:"kind"`
 	Status     string        `json:"status"`
-	Disabled   bool          `json:"disabled"` // true even while its last run continues
+	Disabled   bool          `json:"disabled"` // true even if its last run is still in progress
 	Schedule   string        `json:"schedule"` // in words, such as "every 1m"
 	Definition JobDefinition `json:"definition"`
 	Actor      string        `json:"actor,omitempty"` // who added it through the API
@@ -52,7 +52,7 @@ type Job struct {
 
 	Firing *JobFiring      `json:"firing,omitempty"` // the run in progress
 	Cursor uint32          `json:"cursor,omitempty"` // every block of the range up to this one is done
-	State  json.RawMessage `json:"state,omitempty"`  // from the last report that had one
+	State  json.RawMessage `json:"state,omitempty"`  // the most recently reported state
 
 	Counts    JobCounts   `json:"counts"`
 	Failures  int         `json:"failures"`            // failed runs since the last success
@@ -64,8 +64,8 @@ type Job struct {
 	Dropped []DroppedFirings `json:"dropped,omitempty"` // newest first
 }
 
-// JobDefinition is what all members know of a job's definition, with the defaults filled in. A program and its
-// arguments are known only to the members that have the file.
+// JobDefinition is the part of a job's definition that all members know, with defaults filled in. Only members that
+// have the job file know its program and arguments.
 type JobDefinition struct {
 	Every       string `json:"every,omitempty"`
 	Cron        string `json:"cron,omitempty"`
@@ -134,7 +134,7 @@ type JobCounts struct {
 	Done    uint64 `json:"done"`
 	Failed  uint64 `json:"failed"`  // includes unknown outcomes
 	Skipped uint64 `json:"skipped"` // includes canceled and unneeded runs
-	Dropped uint64 `json:"dropped"` // events that found the queue full
+	Dropped uint64 `json:"dropped"` // events dropped because the queue was full
 }
 
 // JobFiring is a run in progress.
@@ -214,7 +214,7 @@ type JobPatch struct {
 type JobSet struct {
 	Index uint64 `json:"index"`
 	Job   Job    `json:"job"`
-	// Warning is set if the chain currently refuses the job's action, possibly only temporarily.
+	// Warning is set if the chain currently rejects the job's action, which may be temporary.
 	Warning string `json:"warning,omitempty"`
 }
 
@@ -254,7 +254,7 @@ type JobItem struct {
 type JobLog struct {
 	Member  string `json:"member"`
 	Firing  uint64 `json:"firing"`            // 0 for the removal of an item
-	Attempt uint64 `json:"attempt"`           // 0 with a Problem
+	Attempt uint64 `json:"attempt"`           // 0 if Problem is set
 	Text    string `json:"text"`              // as the program wrote it, so it may contain control characters
 	Problem string `json:"problem,omitempty"` // why this member's output is unknown
 }

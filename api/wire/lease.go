@@ -12,7 +12,7 @@ type Lease struct {
 	LastAt     string      `json:"last_at"`
 	Released   bool        `json:"released"`
 	Slot       chain.Slot  `json:"slot"`               // the current slot, by the responding member's clock
-	SlotsLeft  int64       `json:"slots_left"`         // after that slot; negative if it has ended and is not just late
+	SlotsLeft  int64       `json:"slots_left"`         // after Slot; negative if the lease has ended and is not just late
 	Reason     string      `json:"reason"`             // why this member holds the lease, or why none does
 	Reserve    *Reserve    `json:"reserve,omitempty"`  // omitted by older managers
 	Outdated   bool        `json:"outdated,omitempty"` // the responding member is cut off; another one may be signing
@@ -26,7 +26,7 @@ type Lease struct {
 // OtherNode is what the members' nodes have seen of a node outside the cluster that has our keys. An empty time means
 // unknown, not that there is no such node.
 type OtherNode struct {
-	// Seen is set if it signed in the last round or voted in the last few seconds, or a slot was signed twice.
+	// Seen is set if that node signed in the last round or voted in the last few seconds, or a slot was signed twice.
 	Seen     bool   `json:"seen"`
 	Blind    bool   `json:"blind,omitempty"`     // no member's node could have seen it: none is up and in sync
 	Block    uint32 `json:"block,omitempty"`     // our newest block of the last round that this cluster did not sign
@@ -52,7 +52,7 @@ const (
 	ReserveAlone       = "alone"        // no other member could take over
 	ReserveSwitch      = "switch"       // fixed, by ClusterConfig.FixedLease
 	ReserveOlderMember = "older_member" // fixed, until every member is upgraded and the upgrade is finalized
-	ReserveUnknown     = "unknown"      // there is no holder, or no recent report of it
+	ReserveUnknown     = "unknown"      // there is no holder, or no recent report from it
 )
 
 // Candidate is a member evaluated as a possible holder.
@@ -99,7 +99,7 @@ type YieldedTo struct {
 	NextAt string     `json:"next_at"` // our first slot from then on; empty if the schedule is unknown
 }
 
-// Yielded records that production was given to a node outside of the cluster.
+// Yielded records that production was handed to a node outside the cluster.
 type Yielded struct {
 	From   chain.Slot `json:"from"` // the first slot that the external node may sign
 	FromAt string     `json:"from_at"`

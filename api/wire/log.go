@@ -10,13 +10,13 @@ const (
 type LogPage struct {
 	Lines  []LogLine `json:"lines"`  // oldest first
 	Next   int64     `json:"next"`   // the parameter "after" for the next page
-	Newest int64     `json:"newest"` // there are more pages until Next reaches it
+	Newest int64     `json:"newest"` // more pages remain until Next reaches this
 	Gap    bool      `json:"gap"`    // lines after the given "after" were already discarded
 }
 
 // LogLine is one message of a manager or its nodeos, without secrets.
 type LogLine struct {
-	ID      int64  `json:"id"` // increases, also across restarts
+	ID      int64  `json:"id"` // increases monotonically, even across restarts
 	At      string `json:"at"`
 	Level   string `json:"level"`
 	Source  string `json:"source"`

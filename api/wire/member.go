@@ -23,15 +23,15 @@ type Member struct {
 	Reason        string  `json:"reason"`              // why it is not fit
 	Node          string  `json:"node"`                // running, starting, stopping, stopped, backoff, failed, none
 	Head          Block   `json:"head"`
-	Lag           uint64  `json:"lag"` // slots behind the best head among live members; 0 until it has a head
+	Lag           uint64  `json:"lag"` // slots behind the highest head of a live member; 0 until it has a head
 	LIB           uint32  `json:"lib"`
 	Peers         int     `json:"peers"`
 	Paused        bool    `json:"paused"`
 	ClockOffsetMs int64   `json:"clock_offset_ms"`
 	RTTMs         float64 `json:"rtt_ms"`
-	Sealed        string  `json:"sealed,omitempty"` // why its gate is permanently closed
+	Sealed        string  `json:"sealed,omitempty"` // why its gate is closed until the manager restarts
 	Stalled       bool    `json:"stalled,omitempty"`
-	Stalls        int     `json:"stalls,omitempty"` // its delays of 0.7 s or more in the last day
+	Stalls        int     `json:"stalls,omitempty"` // delays of 0.7 s or more in the last day
 	Doubled       uint64  `json:"doubled"`
 	Priority      int     `json:"priority"`
 	NoFailover    bool    `json:"nofailover"`
@@ -56,7 +56,7 @@ type Member struct {
 	Firehose string         `json:"firehose,omitempty"` // host:port of a reader's gRPC service
 
 	// Finalizer says whether its node votes for us: active, standby, none or unknown. Older managers omit it. "active"
-	// is about the key, not the node: a member that is down stays active until another key is activated.
+	// describes the key, not the node: a member that is down stays active until another key is activated.
 	Finalizer  string `json:"finalizer,omitempty"`
 	LastVoteAt string `json:"last_vote_at,omitempty"` // of an active finalizer: see Finality.LastVoteAt
 }
@@ -65,7 +65,7 @@ type Member struct {
 // FitsTo replaces only the node's state. Any other restore shortens the history.
 type NodeHistory struct {
 	Keeps    []string `json:"keeps"`     // full block log, state history, traces
-	FitsFrom uint32   `json:"fits_from"` // both are 0 if no snapshot fits
+	FitsFrom uint32   `json:"fits_from"` // both are 0 if no snapshot is compatible
 	FitsTo   uint32   `json:"fits_to"`
 	Loss     string   `json:"loss"` // describes what any other restore would lose
 }
@@ -79,7 +79,7 @@ type Block struct {
 
 // Home compares what a member's node should run with what it runs. Configurations are identified by their hashes.
 type Home struct {
-	Tag        string `json:"tag"` // the intended version; empty for whichever is installed
+	Tag        string `json:"tag"` // the intended version; empty means whichever is installed
 	RunsTag    string `json:"runs_tag"`
 	Config     string `json:"config"` // the intended configuration
 	RunsConfig string `json:"runs_config"`
