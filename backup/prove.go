@@ -14,8 +14,8 @@ import (
 )
 
 // Prove validates backups of unknown origin without reading them in full: their objects must exist, and a chain
-// snapshot must have a header that nodeos accepts and belong to the manifest's chain. It calls visit for each backup,
-// one at a time, with nil, ErrChain, a *Damage or ErrNoBackup. Any other error stops it.
+// snapshot must have a header that nodeos accepts and belong to the manifest's chain. It calls visit serially for each
+// backup, with nil, ErrChain, a *Damage or ErrNoBackup. Any other error aborts Prove.
 func (r *Repository) Prove(ctx context.Context, ids []string, visit func(id string, i Info, err error)) error {
 	sizes, err := r.sizes(ctx, []string{packsPrefix, tablesPrefix, manifestsPrefix})
 	if err != nil {
@@ -34,8 +34,7 @@ func (r *Repository) Prove(ctx context.Context, ids []string, visit func(id stri
 	})
 }
 
-// largeManifest is the count of files and packs (about 10 MiB) at or above which only one manifest is held in memory at
-// a time.
+// largeManifest is the number of files and packs (about 10 MiB) from which manifests are loaded one at a time.
 const largeManifest = 1 << 17
 
 // prove checks one backup. sizes lists all packs, tables and manifests.
@@ -92,11 +91,11 @@ type fileReader struct {
 	entryReader
 	checker
 	file *file
-	pack int // one more than the index of body in the manifest's packs
+	pack int // 1-based index of the pack cached in body; 0 if none
 	body []byte
 }
 
-// at returns n bytes starting at off.
+// readAt returns n bytes starting at off.
 func (f *fileReader) at(ctx context.Context, off, n int64) ([]byte, error) {
 	if off < 0 || n < 0 || off > f.file.Size-n {
 		return nil, fmt.Errorf("%w: the file is truncated", errSnapshot)
@@ -144,7 +143,7 @@ func (f *fileReader) segmentAt(ctx context.Context, i, size int64) ([]byte, erro
 }
 
 // A nodeos chain snapshot consists of snapshotMagic, snapshotVersion and sections; numbers are little endian. A section
-// has the length of the rest (8 bytes), its row count (8 bytes), its NUL-terminated name, and the rows. The first
+// holds its remaining length (8 bytes), its row count (8 bytes), its NUL-terminated name, and the rows. The first
 // section holds the content version. The chain ID is at a variable offset in the single row of the global properties
 // section.
 const (

@@ -18,7 +18,7 @@ type buffers struct {
 	packed  []byte
 }
 
-// read runs jobs until the channel is closed. Once any reader has failed, it discards them.
+// read runs jobs until the channel is closed, discarding them once any reader has failed.
 func (w *writer) read(ctx context.Context) {
 	h := &buffers{encoder: newEncoder()}
 	defer func() { _ = h.encoder.Close() }()
@@ -41,7 +41,7 @@ func (w *writer) do(ctx context.Context, h *buffers, j job) error {
 		if err != nil {
 			return err
 		}
-		j.open = f // it is the only job; release closes it
+		j.open = f // this is the file's only job; release closes the file
 		if err := j.checkUnchanged(w.src.Ahead); err != nil {
 			return err
 		}
@@ -109,7 +109,6 @@ func readFull(f *os.File, b []byte, off int64) error {
 
 var zeroPage [4096]byte
 
-// allZero reports whether b contains only zeros.
 func allZero(b []byte) bool {
 	for len(b) > len(zeroPage) {
 		if !bytes.Equal(b[:len(zeroPage)], zeroPage[:]) {

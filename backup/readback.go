@@ -16,11 +16,11 @@ import (
 	"lukechampine.com/blake3"
 )
 
-// verifiedSuffix follows a backup's ID in the name of the journal of packs that were read back. IDs never contain '+'.
+// verifiedSuffix is appended to a backup's ID to name its journal of verified packs. IDs never contain '+'.
 const verifiedSuffix = "+verified"
 
-// readbackGrace is how long reading may continue after the last upload. Readback does the rest, and reports its
-// progress.
+// readbackGrace is how long early verification may continue after the last upload. Readback verifies the rest, with
+// progress reports.
 const readbackGrace = time.Minute
 
 // streamer is a Store that can read an object without holding it in memory.
@@ -34,8 +34,8 @@ type storedPack struct {
 	directory []entry
 }
 
-// readBackEarly verifies the packs that are passed to add, and records the intact ones in a journal. A pack that fails
-// for any reason, or would have to wait, is left to Readback, so uploads are never delayed. Calling wait stops the
+// readBackEarly verifies the packs passed to add, and records the intact ones in a journal. A pack that fails for any
+// reason, or finds the queue full, is left to Readback, so uploads are never delayed. Calling wait stops the
 // verification.
 func (w *writer) readBackEarly(ctx context.Context) (add func(storedPack), wait func()) {
 	if !w.src.ReadBack || w.r.streamer == nil || w.r.cache == "" {
@@ -76,7 +76,7 @@ func (w *writer) readBackEarly(ctx context.Context) (add func(storedPack), wait 
 	}
 }
 
-// verifyStream downloads a pack, and verifies its checksum and that of each segment. It holds one segment at a time.
+// verifyStream downloads a pack and verifies the pack and segment checksums, buffering one segment at a time.
 func (r *Repository) verifyStream(ctx context.Context, checkers chan *checker, p storedPack) error {
 	object, err := r.streamer.Stream(ctx, numberedName(packsPrefix, p.ref.Of, p.ref.Number))
 	if err != nil {
@@ -120,8 +120,8 @@ func (r *Repository) verifyStream(ctx context.Context, checkers chan *checker, p
 	return nil
 }
 
-// verifiedPacks is the journal of the packs that were read back during a backup's upload. For a large state it would
-// take hundreds of megabytes, so only the positions of its records are in memory. The zero value is empty.
+// verifiedPacks is the journal of packs read back during a backup's upload. For a large state it would take hundreds of
+// megabytes, so only the record offsets are kept in memory. The zero value is empty.
 type verifiedPacks struct {
 	file    *os.File
 	records map[uint32]fileRange // by the pack's number
@@ -129,7 +129,7 @@ type verifiedPacks struct {
 
 type fileRange struct{ offset, length int64 }
 
-// openVerified returns a backup's verified packs. Without their journal there are none, and all packs are read.
+// openVerified returns a backup's verified packs. If the journal is missing, there are none, and all packs are read.
 func (r *Repository) openVerified(id string) verifiedPacks {
 	if r.cache == "" {
 		return verifiedPacks{}
@@ -169,7 +169,7 @@ func (v verifiedPacks) close() {
 	}
 }
 
-// alreadyVerified reports whether a pack was read back, and had every segment that the tables expect in it.
+// alreadyVerified reports whether a pack was read back, and contained every segment that the tables expect.
 func (c *check) alreadyVerified(ref packRef, segmentRefs []segmentRef) bool {
 	rec, ok := c.verified.get(ref.Number)
 	if !ok || rec.sum != ref.Sum {

@@ -36,8 +36,8 @@ type Repository struct {
 	manifests map[string]string // see Options
 }
 
-// defaultTransfers is enough for 1 Gbit/s at a round trip of 100 ms, with Linux's default TCP buffers. Transfers wait
-// for the network, so their number is independent of the CPUs.
+// defaultTransfers is enough for 1 Gbit/s at a round trip of 100 ms, with Linux's default TCP buffers. Transfers are
+// network-bound, so this is independent of the CPU count.
 const defaultTransfers = 8
 
 // passEntries bounds the memory of a check, at about 52 bytes per entry.
@@ -59,7 +59,7 @@ func Init(ctx context.Context, s Store, o Options) (*Repository, error) {
 		if strings.HasPrefix(object.Name, CheckAt) {
 			continue
 		}
-		if object.Name == formatName { // another process was faster
+		if object.Name == formatName { // another process won the race
 			return nil, fmt.Errorf("create the repository: %w", ErrExists)
 		}
 		return nil, hint.Withf(fmt.Errorf("create the repository: %w: it contains %.200q", ErrNotEmpty, object.Name),
@@ -91,7 +91,7 @@ func Open(ctx context.Context, s Store, o Options) (*Repository, error) {
 		if !errors.Is(err, ErrExists) {
 			return r, err
 		}
-		f, err = readFormat(ctx, s) // another process was faster
+		f, err = readFormat(ctx, s) // another process won the race
 		if err != nil {
 			return nil, fmt.Errorf("open the repository: %w", err)
 		}
@@ -129,14 +129,14 @@ func newRepository(s Store, o Options) *Repository {
 	return r
 }
 
-// ID returns the 32 hex digits that were assigned to the repository when it was created.
+// ID returns the repository's ID: 32 hex digits, assigned at creation.
 func (r *Repository) ID() string { return r.format.id }
 
 // Encrypted reports whether the repository is encrypted.
 func (r *Repository) Encrypted() bool { return r.keys.encrypted() }
 
-// Ready checks that a backup could be stored, before the backup interrupts a node: the store must accept an object, and
-// must hold no backup of another chain (ErrChain).
+// Ready checks, before a node is interrupted, that a backup can be stored: the store must accept an object, and must
+// hold no backup of another chain (ErrChain).
 func (r *Repository) Ready(ctx context.Context, chainID string) error {
 	name := CheckAt + rand.Text()
 	if err := r.store.Put(ctx, name, []byte("a backup begins\n")); err != nil {

@@ -32,8 +32,8 @@ type mark struct {
 
 // Restore writes a committed backup into a folder, which must be missing, empty, or left by an earlier Restore of the
 // same backup. In the last case it checks the existing data and fetches what is missing. Every segment is verified
-// before it is written, and the first damage is an error. Holes are preserved, and runs of zeros may become holes.
-// Everything is synced when it returns. The Marker stays in the folder.
+// before it is written, and Restore fails at the first damage. Holes are preserved, and runs of zeros may become holes.
+// Everything is synced before it returns. The Marker stays in the folder.
 //
 // It returns ErrNoBackup, a *Damage or ErrFolder. Other errors can be retried.
 func (r *Repository) Restore(ctx context.Context, id, dir string, report func(Progress)) (Info, error) {
@@ -139,7 +139,7 @@ func (r *Repository) restore(ctx context.Context, m *manifest, dir string, repor
 	return nil
 }
 
-// prepareFolder creates the folder, or checks that the restore in an existing one can be resumed.
+// prepareFolder creates the folder, or checks that an existing one holds a resumable restore.
 func prepareFolder(dir string, want mark) (again bool, err error) {
 	if err := durable.MkdirAll(dir); err != nil { // fails for root inside another user's folder
 		return false, err
@@ -174,7 +174,7 @@ func prepareFolder(dir string, want mark) (again bool, err error) {
 	return true, nil
 }
 
-// createAll creates all folders, and all files as holes of their final size.
+// createAll creates all folders, and all files as sparse files of their final size.
 func (s *restorer) createAll(ctx context.Context) error {
 	for i := range s.m.Files {
 		if ctx.Err() != nil {
@@ -224,7 +224,7 @@ func (s *restorer) create(f *file) error {
 }
 
 // concurrentSyncs is how many files are synced at a time. A sync mostly waits for the disk to flush its cache, and
-// syncs that wait together share one flush, so the number does not depend on the cores.
+// concurrent syncs share one flush, so this is independent of the CPU count.
 const concurrentSyncs = 32
 
 // finish sets the modes and times of all files and folders, and syncs them.

@@ -71,7 +71,8 @@ func (k keys) open(object []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("decrypt: %w", err)
 	}
-	// The plaintext overwrites the longer ciphertext that was already consumed, which saves a second pack-sized buffer.
+	// The plaintext overwrites ciphertext that was already consumed, which is longer. That saves a second pack-sized
+	// buffer.
 	for n := 0; ; {
 		more, err := r.Read(object[n : len(object)-source.Len()])
 		n += more
@@ -93,7 +94,7 @@ func newEncoder() *zstd.Encoder {
 	return e
 }
 
-// newDecoder returns a decoder for one DecodeAll call at a time, of at most limit bytes.
+// newDecoder returns a decoder for one DecodeAll call at a time, with output capped at limit bytes.
 func newDecoder(limit uint64) *zstd.Decoder {
 	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(limit), zstd.WithDecoderLowmem(true))
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Errors of a Store. They are wrapped, so use errors.Is. Other errors concern the connection and can be retried.
+// Errors of a Store. They are wrapped, so use errors.Is. Other errors are connection problems and can be retried.
 var (
 	ErrExists     = errors.New("the object already exists")
 	ErrNotFound   = errors.New("the object does not exist")

@@ -19,7 +19,7 @@ type summary struct {
 	Version    int    `json:"version"`
 	Repository string `json:"repository"`
 	Size       int64  `json:"manifest_size"` // of the manifest's object
-	Info       Info   `json:"info"`          // stored without its bases, which are derived from the runs
+	Info       Info   `json:"info"`          // Bases is not stored; it is derived from the runs
 	Packs      []run  `json:"packs"`
 	Tables     []run  `json:"tables"`
 
@@ -27,7 +27,7 @@ type summary struct {
 }
 
 // run is a range of consecutively numbered packs or tables of one backup. Incremental backups share most of their
-// packs, so a few runs describe tens of thousands.
+// packs, so a few runs cover tens of thousands of packs.
 type run struct {
 	Of    string `json:"of"`
 	First uint32 `json:"first"`
@@ -36,16 +36,16 @@ type run struct {
 
 const (
 	summaryMagic = "RTSUMM1\n"
-	maxSummary   = 1 << 18 // limit of both the JSON and the object; beyond it, the manifest is read
+	maxSummary   = 1 << 18 // for both the JSON and the object; if exceeded, the manifest is read
 
 	// maxRequests is how many small requests run concurrently. A remote store takes tens of milliseconds for each.
 	maxRequests = 32
-	// manifestBytes limits the stored size of the manifests that are read concurrently. At most two are parsed,
-	// because a small manifest can be large in memory.
+	// manifestBytes limits the stored size of manifests read concurrently. At most two are parsed at a time, because a
+	// small manifest can be large in memory.
 	manifestBytes = 8 << 20
 )
 
-// forEach calls do for every element of list with limited concurrency, and stops at the first error.
+// forEach calls do for each element with limited concurrency, and stops at the first error.
 func forEach[T any](ctx context.Context, concurrency int, list []T, do func(context.Context, T) error) error {
 	all, ctx := errgroup.WithContext(ctx)
 	all.SetLimit(concurrency)
@@ -149,8 +149,8 @@ func encodeJSON(magic string, v any) ([]byte, error) {
 	return slices.Concat([]byte(magic), s[:], compressed), nil
 }
 
-// verifiedPayload returns the compressed part of encodeJSON's output, if its checksum matches. "what" names the object
-// in errors.
+// verifiedPayload returns the compressed part of encodeJSON's output, if its checksum matches. kind names the object in
+// errors.
 func verifiedPayload(what, magic string, body []byte) ([]byte, error) {
 	rest, ok := bytes.CutPrefix(body, []byte(magic))
 	if !ok || len(rest) < len(sum{}) {
@@ -162,7 +162,7 @@ func verifiedPayload(what, magic string, body []byte) ([]byte, error) {
 	return rest[len(sum{}):], nil
 }
 
-// decodeJSON reads a summary as encodeJSON wrote it, at most limit bytes of JSON.
+// decodeJSON decodes a summary written by encodeJSON, allowing at most limit bytes of JSON.
 func decodeJSON(magic string, body []byte, limit uint64, v any) error {
 	compressed, err := verifiedPayload("summary", magic, body)
 	if err != nil {
@@ -177,7 +177,7 @@ func decodeJSON(magic string, body []byte, limit uint64, v any) error {
 	return json.Unmarshal(plain, v)
 }
 
-// writeSummary stores the summary of a committed backup. Everything works without one, only more slowly.
+// writeSummary stores the summary of a committed backup. Summaries are only an optimization.
 func (r *Repository) writeSummary(ctx context.Context, s *summary) {
 	var sealed bytes.Buffer
 	object, err := s.encode()

@@ -51,10 +51,10 @@ func (p item) compare(o item) int {
 	return cmp.Or(cmp.Compare(p.at, o.at), cmp.Compare(p.of, o.of), cmp.Compare(p.number, o.number))
 }
 
-// Sweep deletes the backups in Keep.Drop, then the packs and tables that no manifest refers to. It keeps the objects
-// of a backup in Keep.Keep that has no manifest yet, of an unknown backup that has a manifest, and of an unknown backup
-// that is younger than Keep.Grace. If a manifest that must be kept is unreadable, its references are unknown, so Sweep
-// fails after deleting only Keep.Drop. If it is killed, another call resumes the work.
+// Sweep deletes the backups in Keep.Drop, then the packs and tables that no manifest refers to. It keeps the objects of
+// a backup in Keep.Keep that has no manifest yet, and of an unknown backup that has a manifest or is younger than
+// Keep.Grace. If a manifest that must be kept is unreadable, its references are unknown, so Sweep fails after deleting
+// only Keep.Drop. If Sweep is killed, the next call resumes the work.
 //
 // Keep.Keep must list every finished or running backup, and the bases of the running ones.
 func (r *Repository) Sweep(ctx context.Context, keep Keep, report func(Progress)) (Swept, error) {
@@ -171,8 +171,8 @@ func (s *sweep) list(ctx context.Context) error {
 		return err
 	}
 	slices.SortFunc(s.items, item.compare)
-	// A manifest moves through these prefixes in this order, so none is missed. A summary is written after its
-	// manifest, so one that is listed without a manifest is a leftover.
+	// Manifests move through these prefixes in this order, so none is missed. A summary is written after its manifest,
+	// so a summary listed without a manifest is a leftover.
 	for _, at := range []string{summariesPrefix, aheadPrefix, pendingPrefix, manifestsPrefix} {
 		for o, err := range s.r.store.List(ctx, at) {
 			if err != nil {
@@ -276,7 +276,7 @@ func (s *sweep) mark(ctx context.Context) error {
 		}
 		var damage *Damage
 		switch {
-		case errors.Is(err, ErrNotFound): // nothing refers to its packs
+		case errors.Is(err, ErrNotFound): // no manifest, so nothing to mark
 		case errors.As(err, &damage) && m.at == aheadPrefix: // it is abandoned
 		case err != nil:
 			err = fmt.Errorf("cannot determine which packs are still in use: %w", err)
@@ -297,7 +297,7 @@ func (s *sweep) markRoot(ctx context.Context, m root) error {
 		return err
 	}
 	if of.computed && m.at == manifestsPrefix {
-		if s.summaries[m.id] { // it is unusable, but harmless if it cannot be deleted
+		if s.summaries[m.id] { // the stored summary is unusable, but harmless if deletion fails
 			_ = s.r.store.Delete(ctx, summariesPrefix+m.id)
 		}
 		s.r.writeSummary(ctx, of)

@@ -91,7 +91,7 @@ func (r *Repository) object(ctx context.Context, m *manifest, at string, ref pac
 	return body, nil
 }
 
-// table reads the entries of table i of a manifest, and checks what can be checked without the files.
+// table reads a manifest's table i, and runs the checks that do not need the file list.
 func (r *Repository) table(ctx context.Context, m *manifest, i int) ([]entry, error) {
 	body, err := r.object(ctx, m, tablesPrefix, m.Tables[i])
 	if err != nil {
@@ -124,15 +124,15 @@ func parseTable(body []byte, n int64) ([]entry, error) {
 	return entries, nil
 }
 
-// entryReader reads the entries of a manifest, caching the two latest tables. It is not safe for concurrent use.
+// entryReader reads a manifest's entries, caching the two most recently used tables. It is not safe for concurrent use.
 type entryReader struct {
 	r      *Repository
 	m      *manifest
-	number [2]int // one more than the index of each cached table
+	number [2]int // 1-based index of each cached table
 	table  [2][]entry
 }
 
-// entries appends n entries to the given slice, starting at index "from", which counts across all files.
+// entries appends n entries to the given slice, starting at the manifest-wide index "from".
 func (t *entryReader) entries(ctx context.Context, to []entry, from, n int64) ([]entry, error) {
 	for n > 0 {
 		i := int(from / tableEntries)

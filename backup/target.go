@@ -41,10 +41,10 @@ func (t *target) close() {
 	}
 }
 
-// page is the unit in which zeros become holes, in bytes. Segments begin at multiples of it.
+// page is the granularity, in bytes, at which zeros become holes. Segments are aligned to it.
 const page = 4096
 
-// spaceGuard watches the free space of the disk that a restore writes to, which nodeos and raft also use.
+// spaceGuard monitors free space on a restore's destination disk, which nodeos and raft also use.
 type spaceGuard struct {
 	dir     string
 	reserve int64 // bytes that must stay free; 0: no check
@@ -54,7 +54,7 @@ type spaceGuard struct {
 // spaceCheckBytes is the number of bytes written between two checks.
 const spaceCheckBytes = 16 << 20
 
-// take returns ENOSPC if writing n more bytes would leave too little free.
+// take returns ENOSPC if writing n more bytes would leave too little free space.
 func (r *spaceGuard) take(n int64) error {
 	if r.reserve <= 0 {
 		return nil
@@ -106,7 +106,7 @@ func (s *restorer) write(h *checker, p segmentRef, segment []byte) error {
 	return nil
 }
 
-// punchIfHole turns a segment that must be zeros into a hole, discarding any existing data.
+// punchIfHole turns an all-zero segment into a hole, discarding any existing data.
 func (s *restorer) punchIfHole(ctx context.Context, t *target, p segmentRef) error {
 	if !p.hole() {
 		return nil

@@ -174,7 +174,6 @@ func (w *walker) add(p, diskPath string, info fs.FileInfo) error {
 	return nil
 }
 
-// fromFileInfo converts a file's metadata.
 func fromFileInfo(info fs.FileInfo) (*sourceFile, error) {
 	s, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
