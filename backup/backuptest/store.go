@@ -18,7 +18,7 @@ import (
 	"roundtable/backup"
 )
 
-// ErrKilled is the error of a Memory once its KillAfter limit is reached.
+// ErrKilled is returned by a Memory once its KillAfter limit is reached.
 var ErrKilled = errors.New("the store is gone")
 
 // Memory is an in-memory store. The zero value is empty and ready to use. It is safe for concurrent use.
@@ -38,16 +38,16 @@ type object struct {
 	modified time.Time
 }
 
-// KillAfter allows n more operations; later ones fail with ErrKilled. If lost is true, the first of those still takes
-// effect, as if its response had been lost. A negative n removes the limit.
+// KillAfter allows n more operations; later ones fail with ErrKilled. If lost is true, the first failing operation
+// still takes effect, as if its response had been lost. A negative n removes the limit.
 func (m *Memory) KillAfter(n int, lost bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.left, m.killing, m.lost = n, n >= 0, lost
 }
 
-// Hook sets a function to call before each operation: put, get, list or delete. Its error fails the operation. It may
-// block.
+// Hook sets a function to call before each operation: put, get, list or delete. The hook may block, or return an error
+// to fail the operation.
 func (m *Memory) Hook(hook func(operation, name string) error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -111,7 +111,7 @@ func (m *Memory) set(name string, body []byte) {
 	m.objects[name] = object{slices.Clone(body), at}
 }
 
-// begin counts an operation. The result done reports whether it takes effect.
+// begin counts an operation; done reports whether it should take effect.
 func (m *Memory) begin(ctx context.Context, operation, name string) (done bool, err error) {
 	m.mu.Lock()
 	hook := m.hook
