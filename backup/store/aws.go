@@ -19,8 +19,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 )
 
-// awsConfig determines region and credentials: from the URL, then the variables, then the default locations of Amazon's
-// tools.
+// awsConfig takes the region and credentials from the URL, then environment variables, then the AWS tools' default
+// locations.
 func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint bool, client *http.Client) (cfg aws.Config, err error) {
 	on := func(parameter, variable string) bool {
 		v, _ := strconv.ParseBool(cmp.Or(q.Get(parameter), env.own(variable)))
@@ -130,8 +130,8 @@ type awsCredentials struct {
 	credentialsFiles, configFiles []string
 }
 
-// awsIdentity looks for credentials in the same order as Amazon's tools. It uses the process's environment only if the
-// repository's own variables specify no credentials, because a mix of the two would not be a valid identity.
+// awsIdentity looks for credentials in the same order as the AWS tools. It uses the process's environment only if the
+// repository's own variables specify no credentials, because mixing the two would give an invalid identity.
 func awsIdentity(env *environment, anonymous bool) (creds awsCredentials, err error) {
 	if anonymous {
 		return awsCredentials{static: aws.AnonymousCredentials{}}, nil

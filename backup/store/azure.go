@@ -97,7 +97,7 @@ func (b azureBucket) erase(ctx context.Context, name string) error {
 	return withPermission("blobs/delete", err)
 }
 
-// value dereferences a pointer; nil gives the zero value.
+// value returns *p, or the zero value if p is nil.
 func value[T any](p *T) (v T) {
 	if p != nil {
 		v = *p

@@ -27,8 +27,8 @@ type azureAccount struct {
 	emulator               bool
 }
 
-// url puts the account's name in the path instead of the host if there is no DNS name, as on localhost or with an
-// emulator.
+// url returns the account's URL. On localhost or an emulator, which have no DNS name for the account, its name goes in
+// the path.
 func (a azureAccount) url() (string, error) {
 	domain, protocol := cmp.Or(a.domain, "blob.core.windows.net"), cmp.Or(a.protocol, "https")
 	if protocol != "http" && protocol != "https" {
@@ -40,8 +40,8 @@ func (a azureAccount) url() (string, error) {
 	return protocol + "://" + a.name + "." + domain, nil
 }
 
-// azureSecrets are the variables that each grant access on their own. If the repository's variables include one, the
-// ones in the process's environment are ignored.
+// azureSecrets are the variables that each grant access on their own. If the repository sets one, all are ignored in
+// the process's environment.
 var azureSecrets = []string{
 	"AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN", "AZURE_STORAGE_CONNECTION_STRING", "AZURE_STORAGEBLOB_CONNECTIONSTRING", "AZURE_CLIENT_ID",
 }
@@ -91,7 +91,7 @@ func azureContainer(u *url.URL, env *environment, o policy.ClientOptions) (*cont
 		}
 		return container.NewClientWithSharedKeyCredential(where, shared, options)
 	case sas != "":
-		if own.name != "" && own != account { // never send a URL's signature to another account
+		if own.name != "" && own != account { // the URL must not redirect the token to another account
 			return nil, problem(BadURL, errors.New("AZURE_STORAGE_SAS_TOKEN is for a different account or host"), "")
 		}
 		return container.NewClientWithNoCredential(where+"?"+strings.TrimPrefix(sas, "?"), options)
@@ -110,7 +110,7 @@ func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCrede
 	if client == "" {
 		return azidentity.NewDefaultAzureCredential(nil)
 	}
-	private := false // a cloud that is not in Microsoft's list of known clouds
+	private := false // true if the cloud is not in Microsoft's known list
 	if authority := env.own("AZURE_AUTHORITY_HOST"); authority != "" {
 		o.Cloud = azclouds.Configuration{ActiveDirectoryAuthorityHost: authority}
 		private = !slices.ContainsFunc([]azclouds.Configuration{azclouds.AzurePublic, azclouds.AzureChina, azclouds.AzureGovernment}, func(c azclouds.Configuration) bool {
@@ -149,7 +149,6 @@ func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCrede
 // azureOffline matches network errors that the library has flattened into text.
 var azureOffline = regexp.MustCompile(`dial tcp|connection re|EOF|no data transferred for too long|[Tt]imeout`)
 
-// classifyAzureSignIn interprets a sign-in error.
 func classifyAzureSignIn(err error) (diagnosis, bool) {
 	failed, ok := errors.AsType[*azidentity.AuthenticationFailedError](err)
 	switch {

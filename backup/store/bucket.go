@@ -32,7 +32,7 @@ type Bucket struct {
 
 var _ backup.Store = (*Bucket)(nil)
 
-// String is the store's URL without secrets.
+// String returns the store's URL without secrets.
 func (b *Bucket) String() string { return b.url }
 
 // Unused returns the names in Options.Env that have no effect on this store.
@@ -49,8 +49,8 @@ func (b *Bucket) withUnused(code Code, hint string) string {
 // Close closes the connections.
 func (b *Bucket) Close() error { return b.driver.close() }
 
-// Put writes a complete object, which is durable once Put returns. It returns backup.ErrExists instead of replacing
-// one. If a response was lost, it compares the stored object with the body.
+// Put writes a complete object, which is durable once Put returns. It returns backup.ErrExists if the object exists.
+// After a lost response, it compares the stored object with body to see whether the write succeeded.
 func (b *Bucket) Put(ctx context.Context, name string, body []byte) error {
 	if err := checkName(name); err != nil {
 		return err
@@ -134,8 +134,8 @@ const (
 	maxRetryAfter   = time.Minute // caps the delay that a store can request
 )
 
-// try repeats an operation until it succeeds, fails permanently, or runs out of time. The delays double, with jitter,
-// so that many clients do not retry together.
+// try retries an operation until it succeeds, fails permanently, or times out. It backs off exponentially, with jitter
+// so that clients do not retry in lockstep.
 func (b *Bucket) try(ctx context.Context, what string, do func() error) error {
 	var since time.Time // time of the first failure
 	delays := backoff.Backoff{First: firstRetryDelay, Max: maxRetryDelay}
@@ -170,7 +170,7 @@ func (b *Bucket) try(ctx context.Context, what string, do func() error) error {
 	}
 }
 
-// problem interprets an error of the driver.
+// problem converts a driver error into a Problem.
 func (b *Bucket) problem(what string, err error) (*Problem, diagnosis) {
 	v := b.driver.diagnose(err)
 	text := v.text

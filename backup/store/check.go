@@ -11,12 +11,12 @@ import (
 	"roundtable/backup"
 )
 
-// leftoverAge is the age at which an object written by a check counts as a leftover: no check takes that long.
+// leftoverAge is the age at which a check's object counts as a leftover: no check takes that long.
 const leftoverAge = time.Hour
 
-// Check tests everything a repository needs: it writes an object, writes it again, which the store must refuse, then
-// reads, lists and deletes it. It retries only briefly. It also deletes leftovers of earlier checks, such as ones that
-// lacked permission to delete.
+// Check tests everything a repository needs: it writes an object, checks that overwriting it is refused, then reads,
+// lists and deletes it. It retries only briefly. It also deletes objects left by earlier checks, for example for lack
+// of delete permission.
 func (b *Bucket) Check(ctx context.Context) error {
 	quick := b.withShortRetries()
 	name, body := backup.CheckAt+rand.Text(), []byte("roundtable was here: "+rand.Text())
@@ -55,7 +55,7 @@ func (b *Bucket) withShortRetries() *Bucket {
 	return quick
 }
 
-// checkObject performs the tests on an object and finds leftovers of earlier checks.
+// checkObject tests overwriting, reading and listing an object, and returns leftovers of earlier checks.
 func (b *Bucket) checkObject(ctx context.Context, name string, body []byte) (left []string, err error) {
 	other := append(bytes.Clone(body), '.')
 	if err := b.Put(ctx, name, other); err == nil {

@@ -11,7 +11,6 @@ import (
 	"roundtable/backup"
 )
 
-// errTooBig reports an object above the size limit.
 var errTooBig = errors.New("larger than allowed")
 
 // pageSize is the number of objects per request.
@@ -22,7 +21,7 @@ type remote interface {
 	lifecycle
 	create(ctx context.Context, name string, body []byte) error // only if it does not exist
 	read(ctx context.Context, name string) (body io.ReadCloser, size int64, err error)
-	// list returns some objects, starting at from; next is "" at the end.
+	// list returns one page of objects, starting at from; next is "" on the last page.
 	list(ctx context.Context, prefix, from string) (objects []backup.Object, next string, err error)
 	erase(ctx context.Context, name string) error
 	classify(err error) (v diagnosis, ok bool) // interprets the API's errors
@@ -39,7 +38,7 @@ func (c *cloud) put(ctx context.Context, name string, body []byte) error {
 	return c.noBucket(c.create(ctx, c.prefix+name, body))
 }
 
-// errNoBucket replaces "not found" if the request was not for an object.
+// errNoBucket replaces "not found" for requests that need no existing object.
 var errNoBucket = errors.New("the bucket does not exist")
 
 func (c *cloud) noBucket(err error) error {

@@ -21,12 +21,12 @@ import (
 // maxEnv is the maximum size of a credentials file, in bytes.
 const maxEnv = 64 << 10
 
-// envNames are the variables that a credentials file may contain: the ones that the cloud SDKs use.
+// envNames matches the variables allowed in a credentials file: those used by the cloud SDKs.
 var envNames = regexp.MustCompile(`^(AWS|AZURE|GOOGLE|GCE|STORAGE_EMULATOR|SSL_CERT)_[A-Z0-9_]+$`)
 
-// ReadEnv reads a credentials file for Options.Env: assignments as a shell reads them, with comments, quotes and
-// export. The file must belong to the process's user or root and pass fileaccess.CheckPrivate. Errors never contain a
-// value, or a nonexistent path.
+// ReadEnv reads a credentials file for Options.Env: shell-style assignments, with comments, quotes and export. The file
+// must belong to the process's user or root and pass fileaccess.CheckPrivate. Errors never quote a value or a
+// nonexistent path.
 func ReadEnv(path string) ([]string, error) {
 	if err := redact.CheckPath(path); errors.Is(err, fs.ErrNotExist) {
 		return nil, &Problem{Code: BadEnv, Hint: "create the file, or correct its path", Err: err}
@@ -76,7 +76,7 @@ type environment struct {
 
 func newEnvironment(list []string) *environment { return &environment{list, map[string]bool{}} }
 
-// get returns the value of a variable that has several names.
+// get returns a variable's value, trying each of its alternative names.
 func (e *environment) get(names ...string) string {
 	if v := e.own(names...); v != "" {
 		return v
@@ -89,7 +89,7 @@ func (e *environment) get(names ...string) string {
 	return ""
 }
 
-// own looks only in the list, where the last assignment wins.
+// own is like get, but ignores the process's environment. The last assignment wins.
 func (e *environment) own(names ...string) (value string) {
 	for _, name := range names {
 		e.used[name] = true

@@ -23,7 +23,7 @@ var (
 	variable  = regexp.MustCompile(`^\$(?:([A-Za-z_]\w*)|\{([A-Za-z_]\w*)\})`)
 )
 
-// The errors of a credentials file. None quotes the file's contents.
+// Credentials file errors. None quotes the file's contents.
 var (
 	errNoAssignment = errors.New("expected NAME=value")
 	errEnvName      = errors.New("the name is not a known variable of a cloud provider: " +
@@ -41,7 +41,7 @@ type envParser struct {
 	env  []string
 }
 
-// parseEnv parses the text for ReadEnv. For an error it returns the line number.
+// parseEnv parses the text for ReadEnv. On error it also returns the line number.
 func parseEnv(data []byte) (env []string, line int, err error) {
 	if len(data) > maxEnv {
 		return nil, 1, errors.New("the file is larger than 64 KiB")
@@ -57,7 +57,7 @@ func parseEnv(data []byte) (env []string, line int, err error) {
 	return p.env, 0, nil
 }
 
-// take consumes a prefix if it is there.
+// take consumes prefix if present.
 func (p *envParser) take(prefix string) (found bool) {
 	p.rest, found = strings.CutPrefix(p.rest, prefix)
 	return found

@@ -24,8 +24,8 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// unfinishedDir is the folder, within the store, of files being written. They are renamed once they are complete and
-// synced. Each writer locks its file: an unlocked one was left by a dead process, and the next Open removes it.
+// unfinishedDir is the store's subfolder for files being written. They are renamed once complete and synced. Each
+// writer locks its file, so an unlocked file was left by a dead process, and the next Open removes it.
 const unfinishedDir = ".unfinished"
 
 // folder is a store in a local or mounted file system. Only the owner has access to its files and folders, unless
@@ -33,7 +33,7 @@ const unfinishedDir = ".unfinished"
 type folder struct {
 	root   string
 	limits *Limits
-	shared fs.FileMode // read permissions for others, whatever the umask
+	shared fs.FileMode // read permissions for others, regardless of umask
 }
 
 // readerModes maps the values of readable_by to permission bits.
@@ -118,7 +118,7 @@ func (f *folder) write(ctx context.Context, final string, body []byte) (err erro
 			_ = os.Remove(file.Name())
 		}
 	}()
-	_ = fsutil.TryLock(file, fsutil.Exclusive) // if locks are unsupported, sweep uses its age
+	_ = fsutil.TryLock(file, fsutil.Exclusive) // if locks are unsupported, sweep goes by the file's age
 	limiter := f.limits.upload()
 	for rest := body; len(rest) > 0; {
 		n := chunkSize(limiter, len(rest))
@@ -167,7 +167,7 @@ func link(from, to string) error {
 	return os.Remove(from)
 }
 
-// mkdir creates missing folders below the root and syncs their names.
+// mkdir creates missing folders below the root and syncs their parents.
 func (f *folder) mkdir(dir string) error {
 	if _, err := os.Lstat(dir); err == nil {
 		return nil
@@ -191,8 +191,8 @@ func (f *folder) mkdir(dir string) error {
 	return durable.Sync(parent)
 }
 
-// errNoRoot means that the store's folder is missing. It is not created automatically, because it may be an unmounted
-// disk.
+// errNoRoot means that the store's folder is missing. It is not created automatically, because its disk may be
+// unmounted.
 var errNoRoot = errors.New("the folder does not exist")
 
 func (f *folder) checkRoot() error {
@@ -246,8 +246,8 @@ func (f *folder) get(ctx context.Context, name string, limit int64) ([]byte, err
 	return body, nil
 }
 
-// page lists a folder in two parts, so that a caller who needs only a few names does not wait for millions. Folder
-// listings are unordered, so next holds the names in the first part.
+// page lists a folder in two pages, so that a caller who needs only a few names does not wait for millions. Folder
+// listings are unordered, so next holds the first page's names, for the second to skip.
 func (f *folder) page(ctx context.Context, prefix, from string) (objects []backup.Object, next string, err error) {
 	if err := f.checkRoot(); err != nil {
 		return nil, "", err
@@ -285,7 +285,7 @@ func (f *folder) page(ctx context.Context, prefix, from string) (objects []backu
 	return objects, names.String(), nil
 }
 
-// walk visits the objects with a prefix in dir and below it, until visit fails. dir is empty or ends with a slash.
+// walk recursively visits the objects in dir that match prefix, until visit fails. dir is empty or ends with a slash.
 func (f *folder) walk(ctx context.Context, dir, prefix string, visit func(string, fs.DirEntry) error) error {
 	file, err := os.Open(f.path(dir))
 	if err == nil {
@@ -342,7 +342,7 @@ func (f *folder) remove(_ context.Context, name string) error {
 // abandonedAge is the age at which an unfinished file is removed on a file system without locks.
 const abandonedAge = 24 * time.Hour
 
-// sweep removes leftovers of dead processes. What cannot be removed is left to the next sweep.
+// sweep removes files left by dead processes. Failures are retried by the next sweep.
 func (f *folder) sweep() {
 	dir := filepath.Join(f.root, unfinishedDir)
 	entries, err := os.ReadDir(dir)

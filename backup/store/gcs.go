@@ -47,7 +47,7 @@ func openGCS(ctx context.Context, u *url.URL, prefix string, env *environment, o
 		prefix: prefix, transport: rt}, nil
 }
 
-// gcsBucket is a bucket on Google Storage, accessed by the JSON API:
+// gcsBucket is a Google Cloud Storage bucket, accessed through the JSON API:
 // https://cloud.google.com/storage/docs/json_api/v1/objects.
 type gcsBucket struct {
 	client   *http.Client
@@ -55,7 +55,7 @@ type gcsBucket struct {
 	name     string
 }
 
-// request sends a request about the bucket's objects or the named one. An unsuccessful response is a *gcsError.
+// request sends a request for the named object, or for the object collection. A failed response becomes a *gcsError.
 func (b *gcsBucket) request(
 	ctx context.Context, method, api, object string, q url.Values, body []byte,
 ) (*http.Response, error) {
@@ -66,7 +66,7 @@ func (b *gcsBucket) request(
 	return b.send(ctx, method, at, q, body)
 }
 
-// resource is the bucket's URL in an API.
+// resource returns the bucket's URL under an API path.
 func (b *gcsBucket) resource(api string) string {
 	return b.endpoint + api + "/b/" + url.PathEscape(b.name)
 }

@@ -36,7 +36,7 @@ func googleAuthTransport(ctx context.Context, rt *transport, env *environment) (
 func googleCredentials(ctx context.Context, env *environment) (*google.Credentials, error) {
 	path := env.own(googleKeyFile)
 	if path == "" {
-		path = os.Getenv(googleKeyFile) // the library's error would quote it
+		path = os.Getenv(googleKeyFile) // read it here; the library's error would quote the value
 	}
 	if path == "" {
 		return google.FindDefaultCredentials(ctx, googleScope)
@@ -54,7 +54,7 @@ func googleCredentials(ctx context.Context, env *environment) (*google.Credentia
 	return google.CredentialsFromJSONWithType(ctx, data, kind.Type, googleScope)
 }
 
-// taggedTokenSource marks the errors of a token source, to distinguish them from those of the bucket.
+// taggedTokenSource wraps a token source's errors, to distinguish them from bucket errors.
 type taggedTokenSource struct{ oauth2.TokenSource }
 
 // Token implements oauth2.TokenSource.
@@ -70,8 +70,8 @@ type tokenError struct{ error }
 
 func (e *tokenError) Unwrap() error { return e.error }
 
-// tokenStatus extracts the HTTP status from the library's errors that have it only in their text. The library also
-// flattens network errors.
+// tokenStatus extracts the HTTP status from library errors that include it only as text. The library also flattens
+// network errors into text.
 var tokenStatus = regexp.MustCompile(`status code (\d{3})|cannot fetch token: `)
 
 func (e *tokenError) classify() diagnosis {
@@ -82,7 +82,7 @@ func (e *tokenError) classify() diagnosis {
 			Description string `json:"error_description"`
 		}{answer.ErrorCode, answer.ErrorDescription}
 		if details.Code == "" {
-			_ = json.Unmarshal(answer.Body, &details) // the status is enough
+			_ = json.Unmarshal(answer.Body, &details) // on failure, the status is enough
 		}
 		if s := diagnoseStatus(answer.Response.StatusCode); s.temporary {
 			v = s

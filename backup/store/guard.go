@@ -119,9 +119,9 @@ func (b *s3Bucket) chooseGuard(ctx context.Context) (guard, error) {
 	return byVersion, nil
 }
 
-// createVersion writes an object, and looks for other versions before and after doing so. It succeeds only if its own
-// version is the only one, which at most one of several concurrent writers can observe. The oldest version stays until
-// the other writers have withdrawn theirs; until then, a reader may get one of those.
+// createVersion writes an object, and checks for other versions before and after. It succeeds only if its version is
+// the only one, which at most one of several concurrent writers can observe. The oldest version wins and the other
+// writers withdraw theirs; until they do, a reader may get a losing version.
 func (b *s3Bucket) createVersion(ctx context.Context, name string, body []byte) error {
 	existing, err := b.versions(ctx, name)
 	switch {
@@ -129,7 +129,7 @@ func (b *s3Bucket) createVersion(ctx context.Context, name string, body []byte) 
 		return err
 	case len(existing) == 1:
 		return errVersionExists
-	case len(existing) > 1: // other writers are about to withdraw their versions, or were interrupted first
+	case len(existing) > 1: // other writers will withdraw their versions, or were interrupted before they could
 		for _, newer := range existing[:len(existing)-1] {
 			if err := b.withdraw(ctx, name, newer); err != nil {
 				return err

@@ -20,18 +20,18 @@ var errRulesHidden = errors.New("the store's API does not show lifecycle rules")
 
 // lifecycle queries a provider's API about deleted objects. Names and prefixes are relative to the bucket's root.
 type lifecycle interface {
-	// versioned reports whether deleted objects stay as versions. deleted is an object that was just deleted, or "".
-	// Looking at that object needs no permission to read the bucket's settings.
+	// versioned reports whether deleted objects are kept as versions. deleted names a just-deleted object, or is "".
+	// Inspecting it works without permission to read the bucket's settings.
 	versioned(ctx context.Context, prefix, deleted string) (bool, error)
 	expiries(ctx context.Context) ([]expiry, error)
 	suggestRule(prefix string) string
 }
 
-// expiry is an enabled lifecycle rule that removes every deleted object under a prefix.
+// expiry is an enabled lifecycle rule that purges every deleted object under a prefix.
 type expiry struct {
 	prefix string
 	days   int
-	// danger describes a rule that may instead delete or archive some current objects under the prefix.
+	// danger is set if the rule may instead delete or archive current objects under the prefix.
 	danger string
 }
 
@@ -51,9 +51,9 @@ func dangerousRules(rules []expiry, root string, names []string) (found []string
 
 func (e expiry) covers(prefix string) bool { return strings.HasPrefix(prefix, e.prefix) }
 
-// Deletion determines whether deleting the objects under a prefix frees their space, and whether a rule endangers
-// any of the store's objects. The prefix "" stands for a repository of backups. It only reads, and needs fewer
-// permissions after a successful Check.
+// Deletion determines whether deleting the objects under a prefix frees their space, and whether a lifecycle rule
+// endangers any of the store's objects. An empty prefix means a backup repository. Deletion is read-only, and needs
+// fewer permissions after a successful Check.
 func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 	frees := deletion.Finding{Effect: deletion.Frees, Detail: "deleting frees space"}
 	c, ok := b.driver.(*cloud)
@@ -138,7 +138,7 @@ func expiresAfter(rules []expiry, prefix string) (days int, ok bool) {
 	return slices.Min(delays), true
 }
 
-// optionalRequest sends a request that a working store may refuse. Its error is only the reason, without secrets.
+// optionalRequest sends a request that a working store may refuse. The error gives only the reason, without secrets.
 func (b *Bucket) optionalRequest(ctx context.Context, what string, do func() error) error {
 	var last error
 	err := b.withShortRetries().try(ctx, what, func() error {

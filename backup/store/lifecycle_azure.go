@@ -10,7 +10,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 )
 
-// versioned looks for versions in a listing, because the Blob API does not show the account's setting.
+// versioned looks for versions in a listing, because the Blob API does not expose the account's setting.
 func (b azureBucket) versioned(ctx context.Context, prefix, deleted string) (bool, error) {
 	prefix, size := cmp.Or(deleted, prefix), int32(pageSize)
 	out, err := b.container.NewListBlobsFlatPager(&container.ListBlobsFlatOptions{
