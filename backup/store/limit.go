@@ -15,7 +15,7 @@ type Limits struct {
 // maxChunk is the maximum number of bytes moved at a time, between checks of the limit.
 const maxChunk = 256 << 10
 
-// NewLimits takes bytes per second, 0 for no limit.
+// NewLimits returns the given limits, in bytes per second; 0 means no limit.
 func NewLimits(up, down int64) *Limits {
 	limiter := func(bytes int64) *rate.Limiter {
 		if bytes <= 0 {
@@ -40,7 +40,6 @@ func (l *Limits) download() *rate.Limiter {
 	return l.down
 }
 
-// chunkSize returns the number of bytes to transfer next.
 func chunkSize(l *rate.Limiter, left int) int {
 	if l == nil {
 		return min(left, maxChunk)
@@ -69,7 +68,7 @@ type pacedReader struct {
 	limiter       *rate.Limiter
 	pauseWatchdog func() // called before waiting for quota, which is not a stall
 	onProgress    func()
-	closed        func() // may be nil
+	closed        func() // called by Close; may be nil
 }
 
 func (p *pacedReader) Read(b []byte) (int, error) {

@@ -28,7 +28,7 @@ func Mask(raw string) string {
 		}
 		return scheme + "://" + hidden
 	}
-	if parameters[u.Scheme] != nil && strings.Contains(u.Host, ":") { // not a bucket, but a login containing a /
+	if parameters[u.Scheme] != nil && strings.Contains(u.Host, ":") { // a login containing a /, not a bucket
 		return u.Scheme + "://" + hidden
 	}
 	shown := *u
@@ -57,13 +57,13 @@ func Mask(raw string) string {
 // signaturePattern matches the reusable parts of signed URLs and headers.
 var signaturePattern = regexp.MustCompile(`(?i)((?:sig|signature|x-amz-[a-z-]+|x-goog-[a-z-]+|token|accountkey|sharedaccesssignature|authorization|password)["']?[=:]\s*)[^&\s"']+|(://)[^/@\s]+@`)
 
-// maxDetail is the number of bytes of a store's message that are kept.
+// maxDetail limits the length of a store's error message, in bytes.
 const maxDetail = 400
 
 // secrets are strings that must not appear in errors.
 type secrets []string
 
-// secretNames are suffixes of variables with secret values.
+// secretNames are the name suffixes of environment variables that hold secrets.
 var secretNames = []string{"KEY", "SECRET", "TOKEN", "PASSWORD", "STRING", "KEY_ID"}
 
 // newSecrets collects the secrets in a store's credentials and in the process's environment.
@@ -79,7 +79,7 @@ func newSecrets(env []string) secrets {
 	return all
 }
 
-// mask converts a message of a store or library into one short line without secrets.
+// mask reduces a store's or library's message to one short line without secrets.
 func (s secrets) mask(text string) string {
 	for _, secret := range s {
 		text = strings.ReplaceAll(text, secret, hidden)
@@ -93,7 +93,6 @@ func (s secrets) mask(text string) string {
 	return text
 }
 
-// maskedError is an error with a masked message.
 type maskedError struct {
 	text string
 	err  error

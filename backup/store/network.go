@@ -22,7 +22,7 @@ const maxSkew = 4 * time.Minute
 // connection.
 var interruptedPattern = regexp.MustCompile(`stream error: |connection error: |http2: |server closed idle connection`)
 
-// diagnoseNetwork interprets errors below HTTP; ok is false for any other error.
+// diagnoseNetwork interprets errors below the HTTP layer; ok is false for any other error.
 func diagnoseNetwork(err error) (v diagnosis, ok bool) {
 	var dns *net.DNSError
 	var operation *net.OpError

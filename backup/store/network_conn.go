@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// ackPollInterval is how often a writer checks a full window. The kernel has no event for that.
+	// ackPollInterval is how often a writer polls a full window, since the kernel does not signal when it has room.
 	ackPollInterval = 4 * time.Millisecond
 	// smallWrite is the size up to which a write never waits for the window, so that TLS can close a dead connection.
 	smallWrite = 512
 )
 
-// yieldingConn is a TCP connection that keeps the link's queue short, with a window for each direction. It allows one
-// reader and one writer at a time. If the kernel does not report round trips, it is plain TCP.
+// yieldingConn is a TCP connection that keeps the link's queue short by using a window in each direction. It allows one
+// reader and one writer at a time. If the kernel does not report round-trip times, it behaves like plain TCP.
 type yieldingConn struct {
 	net.Conn
 	raw      syscall.RawConn

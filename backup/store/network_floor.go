@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// floorPeriod is how long the floor keeps a size. It evens out the bursts that follow a lost packet.
+	// floorPeriod is the interval between floor adjustments. It smooths out the bursts that follow a lost packet.
 	floorPeriod = 2 * time.Second
 	// probeGain and drainGain set the floor relative to the last period's rate.
 	probeGain = 1.35
@@ -25,16 +25,16 @@ type floor struct {
 	overriddenBy *floor
 
 	mu      sync.Mutex
-	gain    float64               // in the current period; 0: no floor
-	rate    float64               // bytes per second, to which gain applies
-	rtt     time.Duration         // at the start of the period. A later one would include the floor's own queue
+	gain    float64               // multiplier for the current period; 0: no floor
+	rate    float64               // bytes per second, before gain is applied
+	rtt     time.Duration         // at the start of the period; later samples include our own queue
 	active  map[*window]time.Time // when each window last delivered data
 	began   time.Time             // start of the current period
 	bytes   uint64                // bytes delivered in that period
 	yielded time.Time             // when a persistent delay last throttled a window
 }
 
-// minSize records a window's round, and returns its part of the floor.
+// minSize records the bytes that w delivered in one round, and returns w's share of the floor.
 func (f *floor) minSize(w *window, delivered uint64) int {
 	now := w.last.at
 	needed := f.yielding(now) && (f.overriddenBy == nil || !f.overriddenBy.yielding(now))
@@ -60,7 +60,8 @@ func (f *floor) minSize(w *window, delivered uint64) int {
 	return int(f.gain*f.rate*rtt.Seconds()) / len(f.active)
 }
 
-// step ends a period that had the given rate. smallest is the rate of the smallest windows, which cannot fall.
+// step ends a period that achieved the given rate. smallest is the lowest possible rate, with every window at its
+// minimum size.
 func (f *floor) step(needed bool, rate, smallest float64) {
 	switch {
 	case !needed: // remember the rate for the few periods that it takes to notice a delay

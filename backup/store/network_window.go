@@ -9,9 +9,10 @@ const (
 	// maxSlack bounds the extra delay that is attributed to jitter or to other traffic.
 	maxSlack = 3 * queueTarget
 	// persistentRounds is how many rounds a delay must last to count as persistent. By then our other connections have
-	// drained their share.
+	// drained their share of the queue.
 	persistentRounds = 20
-	// baseAge is the minimum time that the shortest round trip is trusted. A route may get longer.
+	// baseAge is the minimum time for which the shortest round trip is remembered. It expires because routes can
+	// change.
 	baseAge = time.Minute
 
 	// Window sizes, in TCP segments.
@@ -28,11 +29,11 @@ type flow struct {
 	segment int           // bytes
 }
 
-// window limits the bytes in flight in one direction of a connection. TCP alone speeds up until the link's buffer
-// overflows, which can take a second to drain. A window shrinks as soon as the round trip grows instead.
+// window limits the bytes in flight in one direction of a connection. Plain TCP speeds up until it overflows the link's
+// buffer, which can take a second to drain. A window instead shrinks as soon as the round-trip time grows.
 type window struct {
 	floor   *floor // nil: the window is off
-	lowest  bool   // it cannot shrink further
+	lowest  bool   // the window is at its minimum size
 	size    int    // bytes; 0: no limit
 	last    flow   // at the start of this round
 	settled bool   // a queue was seen, so the rate is near the link's capacity
@@ -42,7 +43,7 @@ type window struct {
 	// ambientRTT is a round trip that the smallest window did not shorten. Yielding to it would only starve the
 	// transfer.
 	ambientRTT time.Duration
-	delayed    int // rounds in a row with a queue
+	delayed    int // consecutive rounds with queuing delay
 
 	shortest [2]time.Duration // round trips in the current and the previous period of baseAge
 	period   time.Time        // when the current period began
@@ -51,7 +52,6 @@ type window struct {
 // round returns the interval between updates.
 func (w *window) round() time.Duration { return max(w.last.rtt, queueTarget) }
 
-// due reports whether the round is over.
 func (w *window) due() bool { return time.Since(w.last.at) >= w.round() }
 
 // update ends a round, and sizes the window from the rate that it delivered.
@@ -74,7 +74,7 @@ func (w *window) update(f flow) {
 	bytesIn := func(d time.Duration) int { return int(w.rate * d.Seconds()) }
 	queue := f.rtt - base
 	least := minWindow * f.segment
-	if delivered > uint64(f.segment) { // more than a request or its answer
+	if delivered > uint64(f.segment) { // bulk data, not just a request or response
 		least = max(least, w.floor.minSize(w, delivered))
 	}
 	if w.delayed++; queue <= queueTarget {
@@ -86,7 +86,7 @@ func (w *window) update(f flow) {
 	case queue > queueTarget && w.rate < previous/4: // the store has paused, as it does before an object's first byte
 	case w.delayed > persistentRounds && w.lowest:
 		w.delayed, w.ambientRTT = 0, base+queueTarget
-	case queue > queueTarget: // drain the queue completely, or it would become part of the base
+	case queue > queueTarget: // drain the queue completely, or its delay would become part of the base
 		w.shrunk, w.settled = true, true
 		w.size = min(w.size, bytesIn(base))
 		w.lowest = w.size <= least
@@ -96,8 +96,8 @@ func (w *window) update(f flow) {
 		w.size = max(w.size, 4*bytesIn(base+queueTarget))
 	}
 	w.size = max(w.size, least)
-	// A short round trip needs no floor, since w.ambientRTT absorbs its delay. The queue alone is not a reliable sign:
-	// a connection that began behind other traffic has never seen the link idle.
+	// A short round trip needs no floor, since w.ambientRTT absorbs its delay. The measured queue alone is unreliable:
+	// a connection opened while the link was busy has never seen it idle.
 	if w.lowest && w.delayed > persistentRounds/2 && f.rtt > maxSlack+queueTarget {
 		w.floor.recordYielding(f.at)
 	}

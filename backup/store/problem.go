@@ -7,7 +7,7 @@ import (
 	"roundtable/backup"
 )
 
-// Code is the kind of a problem. It is an error, for use as in errors.Is(err, NoBucket).
+// Code classifies a problem. It implements error, so errors.Is(err, NoBucket) works.
 type Code string
 
 // Kinds of problems with a store.
@@ -16,7 +16,7 @@ const (
 	BadEnv      Code = "environment" // the credentials file cannot be used
 	Credentials Code = "credentials" // missing, wrong or expired
 	Permission  Code = "permission"  // valid credentials without the required permission
-	NoBucket    Code = "no_bucket"   // the bucket, container or folder is not there
+	NoBucket    Code = "no_bucket"   // the bucket, container or folder does not exist
 	Region      Code = "region"      // the bucket is in another region
 	Clock       Code = "clock"       // this machine's clock differs from the store's
 	Unreachable Code = "unreachable" // no response from the endpoint
@@ -36,7 +36,6 @@ const (
 	Refused     Code = "refused"     // the request was rejected for any other reason
 )
 
-// codeDescriptions describe the codes, with a hint for each.
 var codeDescriptions = map[Code]struct{ text, hint string }{
 	BadURL: {"the store's URL is not valid",
 		"use file:///folder, s3://bucket/prefix?region=...&endpoint=..., gs://bucket/prefix or azblob://container/prefix"},
@@ -83,8 +82,8 @@ const archivedHint = "a lifecycle rule has moved the object to an archive tier: 
 // Error returns the description.
 func (c Code) Error() string { return codeDescriptions[c].text }
 
-// Problem is an error with a hint for the operator. Every error of this package is one, except for context errors and
-// invalid names. It never contains a secret.
+// Problem is an error with a hint for the operator. This package returns only Problems, except for context errors and
+// invalid names. A Problem never contains a secret.
 type Problem struct {
 	Code    Code
 	Message string // the operation and its object

@@ -5,7 +5,7 @@ import (
 	"regexp"
 )
 
-// requestError is the error of a request, with the permission that the request needs.
+// requestError annotates an error with the permission that the request needs.
 type requestError struct {
 	error
 	permission string
@@ -21,7 +21,7 @@ func withPermission(permission string, err error) error {
 }
 
 // refusedAction matches the permission that a store names in its error. It may differ from the one we expect, for
-// example if the bucket's encryption key needs one.
+// example if access to the bucket's encryption key was denied.
 var refusedAction = regexp.MustCompile(`(?:authorized to perform:? |not have )([a-z0-9]+[.:][A-Za-z.]*[A-Za-z])`)
 
 // permissionHint returns the hint for a denied request, or "" if the required permission is unknown.

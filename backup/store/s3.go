@@ -52,7 +52,7 @@ func openS3(ctx context.Context, u *url.URL, prefix string, env *environment, o 
 		if s.RequestChecksumCalculation == aws.RequestChecksumCalculationWhenRequired {
 			s.APIOptions = append(s.APIOptions, addContentMD5)
 		}
-		// readers have their own checksums, and the library must not write to stderr
+		// callers verify their own checksums, and the library must not write to stderr
 		s.DisableLogOutputChecksumValidationSkipped = true
 		// send Expect: 100-continue, because a server that rejects a body may just close the connection
 		s.ContinueHeaderThresholdBytes = 64 << 10
@@ -75,11 +75,11 @@ type s3Bucket struct {
 	encryption types.ServerSideEncryption
 	kms        *string
 
-	guard       atomic.Int32  // a guard
+	guard       atomic.Int32  // a value of type guard
 	choosing    chan struct{} // serializes the probe in chooseGuard
-	probePrefix string        // name prefix of the test objects that guards are probed with
+	probePrefix string        // name prefix of the objects that the probe writes
 
-	leftMarker atomic.Bool // the last deletion only hid its object
+	leftMarker atomic.Bool // the last deletion left a delete marker
 }
 
 func (b *s3Bucket) read(ctx context.Context, name string) (io.ReadCloser, int64, error) {
@@ -115,7 +115,7 @@ func (b *s3Bucket) erase(ctx context.Context, name string) error {
 	return nil
 }
 
-// checkEndpoint refuses invalid addresses and those with a password.
+// checkEndpoint rejects invalid URLs and URLs that contain credentials.
 func checkEndpoint(endpoint string) error {
 	if endpoint == "" {
 		return nil
@@ -173,7 +173,6 @@ var s3Codes = map[string]diagnosis{
 		"support: ssetype, kmskeyid or request_checksum_calculation"},
 }
 
-// expectedRegion matches the region that a message names.
 var expectedRegion = regexp.MustCompile(`expecting '([a-z0-9-]+)'`)
 
 func (*s3Bucket) classify(err error) (diagnosis, bool) {

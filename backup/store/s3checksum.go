@@ -11,8 +11,8 @@ import (
 	"github.com/aws/smithy-go/middleware"
 )
 
-// addContentMD5 gives uploads the one checksum that all S3 stores support. A bucket with a default retention refuses an
-// upload without a checksum. The library's own middleware would skip empty objects.
+// addContentMD5 adds Content-MD5, the only checksum that all S3 stores support, to uploads. A bucket with a default
+// retention period rejects uploads without a checksum. The library's own middleware would skip empty objects.
 func addContentMD5(stack *middleware.Stack) error {
 	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("ContentMD5", func(
 		ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler,

@@ -1,10 +1,10 @@
 // Package store stores the objects of a repository: in a folder, on S3 or a compatible store, on Google Storage, or on
 // Azure.
 //
-// It handles transfers: conditional writes, so that no object is ever replaced; bandwidth limits; detection of stalled
-// transfers; retries of temporary errors only; and errors with hints. It does not interpret objects, and keeps only the
-// current one in memory. It deletes nothing on its own except unfinished files of dead processes. Errors never contain
-// secrets. Read bucket.go first, then one driver: file.go.
+// It provides conditional writes, so that no object is ever replaced; bandwidth limits; stall detection; retries of
+// temporary errors only; and errors with hints. It does not interpret objects, and keeps only the current one in
+// memory. It deletes nothing on its own except unfinished files left by dead processes. Errors never contain secrets.
+// Read bucket.go first, then one driver: file.go.
 package store
 
 import (
@@ -22,7 +22,7 @@ import (
 // Options configure a store. The zero value is suitable for most uses.
 type Options struct {
 	Env      []string      // NAME=value variables for this store only; they take precedence over the process's environment
-	Limits   *Limits       // shared by all stores with the same value; nil: none
+	Limits   *Limits       // may be shared by several stores; nil: none
 	Stall    time.Duration // time without data after which a transfer is aborted and retried; 0: 1 min
 	Patience time.Duration // how long temporary errors are retried; 0: 2 min, negative: not at all
 	// Outage replaces Patience once the store has responded: its URL is then known to be right, and the transfer so far is
@@ -39,7 +39,7 @@ type Retry struct {
 	Pause time.Duration // the delay before the retry
 }
 
-// driver is a kind of store. It returns its library's errors, which diagnose interprets.
+// driver implements one kind of store. It returns its library's errors, which diagnose interprets.
 type driver interface {
 	put(ctx context.Context, name string, body []byte) error
 	get(ctx context.Context, name string, limit int64) ([]byte, error)
@@ -50,7 +50,6 @@ type driver interface {
 	close() error
 }
 
-// diagnosis is the interpretation of an error.
 type diagnosis struct {
 	code      Code
 	temporary bool
@@ -59,7 +58,7 @@ type diagnosis struct {
 	after     time.Duration // the delay that the store asks for; 0: none
 }
 
-// Open opens the store in a URL:
+// Open opens the store at a URL:
 //
 //	file:///folder               create_dir=true makes the folder;
 //	                             readable_by=group or all lets other users read new files
@@ -108,7 +107,6 @@ func Open(ctx context.Context, raw string, o Options) (*Bucket, error) {
 	return b, nil
 }
 
-// openDriver opens the driver for a URL.
 func openDriver(ctx context.Context, u *url.URL, prefix string, env *environment, o Options) (driver, error) {
 	switch u.Scheme {
 	case "s3":
@@ -121,7 +119,7 @@ func openDriver(ctx context.Context, u *url.URL, prefix string, env *environment
 	return openFile(u, o)
 }
 
-// prefixOf is the common prefix of all objects' names, "" or ending with a slash.
+// prefixOf returns the prefix of all object names, which is empty or ends with a slash.
 func prefixOf(u *url.URL) (string, error) {
 	p := strings.Trim(u.Path, "/")
 	if p == "" {

@@ -13,11 +13,11 @@ import (
 	"roundtable/internal/lib/textlimit"
 )
 
-// errStalled aborts a transfer without progress.
+// errStalled aborts a transfer that makes no progress.
 var errStalled = errors.New("no data transferred for too long")
 
-// transport sends all requests: with bandwidth limits, and aborted if no data moves. That includes the wait for the
-// response.
+// transport sends all requests. It applies the bandwidth limits and aborts a request if no data moves, including while
+// waiting for the response.
 type transport struct {
 	base *http.Transport
 	// uploads holds the connections for large bodies. TCP re-enters slow start in a direction that was idle, so a
@@ -113,7 +113,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// stallReader is a body that returns errStalled if it was aborted for lack of progress.
+// stallReader wraps a response body, and returns errStalled if the transfer was aborted as stalled.
 type stallReader struct {
 	body interface {
 		Read([]byte) (int, error)

@@ -20,7 +20,6 @@ var parameters = map[string][]string{
 	"azblob": {"storage_account", "domain", "protocol", "localemu"},
 }
 
-// boolParameters are the boolean parameters.
 var boolParameters = []string{"create_dir", "s3ForcePathStyle", "use_path_style", "anonymous", "dualstack", "fips",
 	"hostname_immutable", "localemu", "conditional_writes"}
 
@@ -70,7 +69,7 @@ func parse(raw string) (u *url.URL, prefix string, err error) {
 	}
 	for name, values := range q {
 		if !slices.Contains(known, name) {
-			if strings.Trim(values[0], "=") == "" { // a token, not a name
+			if strings.Trim(values[0], "=") == "" { // probably a secret token, so do not quote it
 				return wrong("the part after ? is not NAME=VALUE&NAME=VALUE")
 			}
 			return wrong("%s:// has no parameter %.40q; it accepts %s", u.Scheme, name, strings.Join(known, ", "))
