@@ -1,5 +1,4 @@
-// Package storetest contains the test suite for all implementations of backup.Store. open must return a new, empty
-// store in each call.
+// Package storetest contains the test suite for all implementations of backup.Store.
 package storetest
 
 import (
@@ -17,7 +16,7 @@ import (
 	"roundtable/backup"
 )
 
-// Suite runs all tests.
+// Suite runs all tests. open must return a new, empty store on each call.
 func Suite(t *testing.T, open func(t *testing.T) backup.Store) {
 	for name, test := range map[string]func(*testing.T, backup.Store){
 		"objects round-trip":       wholeObjects,
@@ -36,7 +35,7 @@ func Suite(t *testing.T, open func(t *testing.T) backup.Store) {
 	}
 }
 
-// noise returns incompressible data, the same for the same seed.
+// noise returns deterministic, incompressible data.
 func noise(seed uint64, size int) []byte {
 	r := rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8)})
 	b := make([]byte, size)
