@@ -1,6 +1,6 @@
-// Package worker implements the child process `roundtable worker`. It runs one job on a repository, or builds an image
-// of the data to be stored. It reads the job from stdin as JSON, and writes progress and the result to stdout as JSON
-// lines.
+// Package worker implements the child process `roundtable worker`. It runs one job on a repository, or builds a local
+// image of the data to back up. It reads the job from stdin as JSON, and writes progress and the result to stdout as
+// JSON lines.
 //
 // It keeps the heavy work out of the manager, which hosts the signing gate and must never be starved of CPU by
 // compression. It depends on package backup and the stores, and knows nothing about nodes, clusters or configurations.

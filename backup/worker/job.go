@@ -40,7 +40,7 @@ type Job struct {
 	IDs        []string       `json:"ids,omitempty"`
 	Source     *backup.Source `json:"source,omitempty"`
 	Folder     string         `json:"folder,omitempty"`
-	Names      bool           `json:"names,omitempty"` // DoList: only the IDs, which is fast for backups of any size
+	Names      bool           `json:"names,omitempty"` // DoList: only IDs; fast regardless of backup size
 	Keep       *backup.Keep   `json:"keep,omitempty"`
 	Create     bool           `json:"create,omitempty"` // create the repository if the store is empty
 	Parallel   int            `json:"parallel,omitempty"`
@@ -57,8 +57,8 @@ type Job struct {
 type Repository struct {
 	URL        string   `json:"url"`
 	Env        []string `json:"env,omitempty"`        // NAME=value, the credentials
-	Key        string   `json:"key,omitempty"`        // content of an age identity file
-	Recipients []string `json:"recipients,omitempty"` // in addition to those of Key
+	Key        string   `json:"key,omitempty"`        // contents of an age identity file
+	Recipients []string `json:"recipients,omitempty"` // in addition to those derived from Key
 	Upload     int64    `json:"upload,omitempty"`     // bytes per second; 0: no limit
 	Download   int64    `json:"download,omitempty"`
 }
@@ -76,8 +76,8 @@ type Line struct {
 	Deletion *deletion.Finding `json:"deletion,omitempty"`
 }
 
-// Failure is an error of package backup or a store, as sent through the pipe. errors.Is still matches the original's
-// sentinel errors of package backup, and errors.As still finds a *backup.Damage.
+// Failure is a backup or store error, serialized for the pipe. errors.Is still matches package backup's sentinel
+// errors, and errors.As still finds a *backup.Damage.
 type Failure struct {
 	Code    string   `json:"code"` // one of codes, or a store.Code
 	Text    string   `json:"text"`
@@ -93,7 +93,6 @@ const (
 	CodeExchanged = "exchanged"
 )
 
-// codes maps the errors of package backup to codes and hints.
 var codes = []struct {
 	err        error
 	code, hint string

@@ -38,8 +38,8 @@ func (w *worker) sendProgress() {
 	w.put(Line{Progress: &p})
 }
 
-// watchYielding repeats the last report when transfers start or stop yielding to other traffic, until stop is called.
-// The next report comes only with a whole pack, which can take minutes on a congested link.
+// watchYielding resends the last report whenever transfers start or stop yielding to other traffic, until stop is
+// called. Regular reports come only after each complete pack, which can take minutes on a congested link.
 func (w *worker) watchYielding(ctx context.Context, yielding func() bool) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watcher sync.WaitGroup
