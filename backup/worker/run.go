@@ -45,7 +45,6 @@ func Run(ctx context.Context, in io.Reader, out io.Writer) error {
 	return w.failed
 }
 
-// worker runs a job and writes its output lines.
 type worker struct {
 	mu     sync.Mutex
 	out    *json.Encoder
@@ -114,8 +113,8 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 	return w.do(ctx, r, j)
 }
 
-// memoryLimit returns the Go runtime's soft limit in bytes. It grows with the transfers, since a limit below their
-// memory use would keep the garbage collector running.
+// memoryLimit returns the Go runtime's soft memory limit in bytes. It grows with the number of parallel transfers,
+// since too low a limit would make the garbage collector run constantly.
 func (j Job) memoryLimit() int64 {
 	const (
 		minimum     = 200 << 20
@@ -126,8 +125,8 @@ func (j Job) memoryLimit() int64 {
 	return max(j.Memory, minimum, fixed+perTransfer*int64(cmp.Or(j.Parallel, transfers)))
 }
 
-// storeURL lets the first backup create its repository's folder, unless the parent folder is empty or missing, which is
-// what an unmounted disk looks like.
+// storeURL adds create_dir to the URL so that the first backup can create the repository's folder, unless the parent
+// folder is empty or missing, which suggests an unmounted disk.
 func (j Job) storeURL() string {
 	u, err := url.Parse(j.Repository.URL)
 	if err != nil || !j.Create || u.Scheme != "file" || u.Query().Has("create_dir") {
