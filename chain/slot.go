@@ -18,8 +18,8 @@ const (
 	WindowSlots = 12
 )
 
-// Slot numbers half-seconds of chain time since 2000-01-01T00:00:00Z. It is part of every block header and thus independent of any clock. The
-// zero Slot means "none".
+// Slot counts half-seconds of chain time since 2000-01-01T00:00:00Z. It is part of every block header and thus
+// independent of any clock. The zero Slot means "none".
 type Slot uint64
 
 // SlotAt returns the last slot whose timestamp is at or before the given Unix time in milliseconds. Times before slot 0 give 0.
