@@ -59,10 +59,10 @@ func (a *ABI) lookup(types map[string]*node, name string) (Type, bool) {
 	return Type{n, a.firehose}, ok
 }
 
-// Encode returns the binary form of one JSON value. As in cleos, a struct may be a list of its values, an integer may
-// be written as 7312.0, and a string as a whole number. Unlike cleos, Encode refuses unknown, repeated and missing
-// fields, numbers out of range, and times that the type would have to round. An error begins with the path of the
-// field, such as quotes[2].pair, and never quotes a value.
+// Encode returns the binary form of one JSON value. As in cleos, a struct may be given as a list of its values, an
+// integer as 7312.0, and a string as a whole number. Unlike cleos, Encode rejects unknown, repeated and missing fields,
+// out-of-range numbers, and times that would need rounding. An error begins with the field's path, such as
+// quotes[2].pair, and never quotes a value.
 func (t Type) Encode(text []byte) ([]byte, error) {
 	if t.root == nil {
 		return nil, errNoType
@@ -88,9 +88,9 @@ func (t Type) AppendJSON(dst, data []byte) ([]byte, error) {
 	return out, err
 }
 
-// AppendJSONWithin is AppendJSON for a caller that shares one work budget across many conversions. It fails if it needs
-// more than budget, and returns what it spent, even after an error. The unit is a byte of JSON or a step without
-// output. The last value may exceed the budget.
+// AppendJSONWithin is like AppendJSON, for callers that share one work budget across many conversions. It fails if it
+// needs more than budget, and returns what it spent, even on error. Each byte of JSON, and each step without output,
+// costs one unit. The last value may overshoot the budget.
 func (t Type) AppendJSONWithin(dst, data []byte, budget int) (out []byte, spent int, err error) {
 	if t.root == nil {
 		return dst, 0, errNoType

@@ -21,7 +21,7 @@ var (
 	assetPattern  = regexp.MustCompile(`^(-?\d+)(?:\.(\d{1,18}))? ([A-Z]{1,7})$`)
 )
 
-// appendSymbolCode appends the characters of a code, which are escaped because a contract can store any bytes.
+// appendSymbolCode escapes the code's characters, because a contract can store arbitrary bytes.
 func appendSymbolCode(dst []byte, code uint64) []byte {
 	var b [8]byte
 	binary.LittleEndian.PutUint64(b[:], code)

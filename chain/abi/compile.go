@@ -81,7 +81,7 @@ func index(names []typedName, resolve func(string) *node) map[string]*node {
 	return types
 }
 
-// resolve returns the node of a type's name with any suffixes, such as asset[]?.
+// resolve returns the node for a type name, which may have suffixes, as in asset[]?.
 func (c compiler) resolve(typ string) *node {
 	var outermost *node
 	link := &outermost
@@ -97,7 +97,7 @@ func (c compiler) resolve(typ string) *node {
 	return &node{err: errDepth}
 }
 
-// cutSuffix returns a node without an element for the type's last suffix, or nil if there is no suffix.
+// cutSuffix removes the type's last suffix and returns its wrapper node, with elem unset, or nil if there is no suffix.
 func cutSuffix(typ string) (inner string, wrapper *node) {
 	if inner, ok := strings.CutSuffix(typ, "?"); ok {
 		return inner, &node{kind: kindOptional}
@@ -124,7 +124,6 @@ func (c compiler) named(name string) *node {
 	return &node{err: fmt.Errorf("the ABI does not define the type %.64q", name)}
 }
 
-// resolveAlias resolves an alias to its underlying type.
 func resolveAlias(n *node, name string) *node {
 	for range maxDepth {
 		if n.kind != kindAlias {

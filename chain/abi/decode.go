@@ -11,8 +11,8 @@ var (
 	errAlternative = errors.New("the data selects an alternative that the variant does not have")
 )
 
-// decoder turns binary data into JSON. Every step consumes data, writes output or lowers the limit, so the limit on the
-// output also limits the time.
+// decoder turns binary data into JSON. Every step consumes data, writes output or lowers the limit, so the output limit
+// also bounds the running time.
 type decoder struct {
 	reader
 	out   []byte
@@ -135,7 +135,6 @@ func (d *decoder) elements(elem *node, count uint64, depth int) {
 	d.out = append(d.out, ']')
 }
 
-// scalar writes a built-in type.
 func (d *decoder) scalar(n *node) {
 	switch n.kind {
 	case kindBool:

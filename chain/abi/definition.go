@@ -117,7 +117,7 @@ func readDefinition(r *reader) (definition, error) {
 	return def, r.err
 }
 
-// list reads a count and that many elements. It does not trust the count: read must consume data or fail.
+// list reads a count and that many elements. The count is untrusted, so read must consume data or fail.
 func list[T any](r *reader, read func() T) (all []T) {
 	for n := r.varuint(); n > 0 && r.err == nil; n-- {
 		all = append(all, read())

@@ -7,7 +7,7 @@
 //
 // # JSON
 //
-// AppendJSON writes the first form, which Firehose also uses. Encode accepts both.
+// AppendJSON writes the first form below, which Firehose also uses. Encode accepts both.
 //
 //	bool                   0 or 1                              true, false
 //	integers to 32 bits    a number                            a decimal string
@@ -48,8 +48,8 @@
 //
 // # Limits
 //
-// Anyone can publish an ABI, so neither it nor the data is trusted. Parsing takes time and memory in proportion to the
-// ABI's size, and a conversion in proportion to the size of its input. Values nest at most 64 deep. JSON is at most
-// 16 KiB plus 128 times the size of its data, and never more than 32 MiB. A WebAuthn key or signature has at most
-// 4 KiB. Anything beyond that is an error.
+// Anyone can publish an ABI, so neither ABIs nor data are trusted. Parsing takes time and memory proportional to the
+// ABI's size; a conversion, proportional to its input. Values nest at most 64 levels deep. JSON output is limited to 16
+// KiB plus 128 times the size of the data, and never exceeds 32 MiB. A WebAuthn key or signature is limited to 4 KiB.
+// Exceeding a limit is an error.
 package abi

@@ -11,7 +11,6 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// encoder turns JSON into binary data.
 type encoder struct {
 	out    []byte
 	budget int // work left; if an ABI repeats a field name, the same JSON is encoded many times
@@ -110,7 +109,7 @@ func (e *encoder) structure(n *node, v *value, depth int, last bool) error {
 	return nil
 }
 
-// byPosition returns the object for a list of a struct's values, such as ["alice", "bob"].
+// byPosition converts a list of a struct's values, such as ["alice", "bob"], to an object.
 func byPosition(fields []field, list *value) (*value, error) {
 	if len(list.elements) > len(fields) {
 		return nil, hint.New(fmt.Sprintf("has %d values for %d fields", len(list.elements), len(fields)),
@@ -126,7 +125,7 @@ func byPosition(fields []field, list *value) (*value, error) {
 	return object, nil
 }
 
-// checkKeys refuses the first key of an object that is not a field.
+// checkKeys rejects an object's first unknown field.
 func (e *encoder) checkKeys(fields []field, v *value) error {
 	known := make(map[string]bool, len(fields))
 	for _, f := range fields {
@@ -189,7 +188,8 @@ func packScalar(dst []byte, n *node, v *value) ([]byte, error) {
 	case kindFloat:
 		return packFloat(dst, n.size, v.text)
 	}
-	// cleos also converts booleans and whole numbers to strings. It would reformat a fraction.
+	// cleos also accepts booleans and whole numbers as strings. Fractions are rejected, since cleos would reformat
+	// them.
 	isWord := v.form == formBoolean || v.form == formNumber && !strings.ContainsAny(v.text, ".eE")
 	if err := v.expect(formString); err != nil && (!isWord || n.kind != kindString && n.kind != kindName) {
 		return nil, err

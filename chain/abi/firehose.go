@@ -24,8 +24,8 @@ var firehoseTypes = map[string]*node{
 	"null":   {kind: kindNull},
 }
 
-// ParseFirehose is Parse for the dialect of Firehose's Antelope reader, on which the consumers of its blocks rely. The
-// package comment lists the differences. The resulting types cannot encode.
+// ParseFirehose is like Parse, but uses the dialect of Firehose's Antelope reader, which Firehose consumers rely on.
+// The package comment lists the differences. The resulting types cannot encode.
 func ParseFirehose(binary []byte) (*ABI, error) {
 	def, err := readDefinition(&reader{data: binary, wide: true})
 	if err != nil {
@@ -39,7 +39,7 @@ type firehoseCompiler struct {
 	aliases, structs, variants compiler
 	// objects holds a copy of each variant, restricted to its structs: only those can be an action, a row or a base.
 	objects compiler
-	// steps caches each alias resolved by one step. Looking up its target for each use would take quadratic time.
+	// steps caches each alias's immediate target. Looking it up on every use would take quadratic time.
 	steps map[string]resolvedName
 }
 
@@ -80,7 +80,7 @@ func compileFirehose(def definition) *ABI {
 	}
 }
 
-// firstSupported returns the first node that is not nil.
+// firstSupported returns the first non-nil node, or unsupported.
 func firstSupported(candidates ...*node) *node {
 	for _, n := range candidates {
 		if n != nil {
@@ -169,7 +169,8 @@ func (c firehoseCompiler) resolve(typ string) *node {
 	return &node{err: errDepth}
 }
 
-// firehoseText writes the built-in types whose text differs for unusual values, and reports whether n is one.
+// firehoseText handles the built-in types whose unusual values Firehose formats differently. It returns false for other
+// types.
 func (d *decoder) firehoseText(n *node) bool {
 	switch {
 	case n.kind == kindFloat && n.size == 4:

@@ -136,7 +136,6 @@ func readObject(dec *json.Decoder, depth int) (*value, error) {
 	return v, err
 }
 
-// appendString appends text as a JSON string.
 func appendString(dst, text []byte) []byte {
 	return append(appendEscaped(append(dst, '"'), text), '"')
 }

@@ -24,13 +24,13 @@ var (
 	errKeySize = fmt.Errorf("a key or signature has more than %d bytes", maxKeySize)
 )
 
-// keyFormat describes public keys or signatures. Their string form is the prefix, the scheme, and the content with a
-// checksum in base58.
+// keyFormat describes public keys or signatures. Their string form is the prefix, the scheme, and the base58-encoded
+// content and checksum.
 type keyFormat struct {
 	prefix string
 	legacy string // if set, replaces prefix and scheme for K1; the checksum then omits the scheme
 	size   uint64 // bytes, for K1 and R1
-	// WebAuthn adds some bytes, and then some blobs.
+	// WebAuthn appends these bytes, followed by these blobs.
 	extraBytes uint64
 	extraBlobs int
 	expected   string
@@ -118,7 +118,7 @@ func (f *keyFormat) pack(dst []byte, text string) ([]byte, error) {
 	return append(append(dst, byte(scheme)), content...), nil
 }
 
-// split returns the number of the text's scheme or -1, the suffix of its checksum, and its base58 digits.
+// split returns the scheme's number (-1 if unknown), the checksum suffix, and the base58 digits.
 func (f *keyFormat) split(text string) (scheme int, suffix, digits string) {
 	if rest, ok := strings.CutPrefix(text, f.prefix); ok {
 		suffix, digits, _ = strings.Cut(rest, "_")

@@ -21,7 +21,7 @@ var (
 	errTooLarge = errors.New("the result would be too large")
 )
 
-// limitFor returns how much a conversion may produce from size bytes. Work without output counts as well.
+// limitFor returns the output limit for size bytes of input. Steps without output also count toward it.
 func limitFor(size int) int {
 	return min(baseOutput+outputPerByte*min(size, maxOutput/outputPerByte), maxOutput)
 }

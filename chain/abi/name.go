@@ -9,7 +9,8 @@ import (
 
 var errName = errors.New("must be a name: up to 12 of a-z, 1-5 and dots, optionally a 13th up to j, no dot at the end")
 
-// AppendName appends a name as a string: 5 bits for each of 12 characters, starting at the top, and 4 for the 13th.
+// AppendName appends a name as a string. From the most significant bit, 12 characters take 5 bits each, and the 13th
+// takes 4.
 func AppendName(dst []byte, v uint64) []byte { return chainname.Append(dst, v) }
 
 // ParseName returns the value of a name, and whether text is a valid name.

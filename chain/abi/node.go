@@ -49,7 +49,7 @@ type node struct {
 
 type field struct {
 	name      string
-	label     string // the JSON before the value: "name": in a struct, ["name", or nothing in a variant
+	label     string // JSON prefix of the value: `"name":` in a struct; `["name",` or nothing in a variant
 	typ       *node
 	extension bool // it may be absent at the end of the data
 	canEnd    bool // it and all later fields are extensions

@@ -19,7 +19,6 @@ func inField(name string, err error) error { return prependStep("."+printable(na
 
 func inElement(i int, err error) error { return prependStep(fmt.Sprintf("[%d]", i), err) }
 
-// prependStep prepends a step to the error's path.
 func prependStep(step string, err error) error {
 	if inner, ok := errors.AsType[*pathError](err); ok {
 		return &pathError{step + inner.path, inner.err}
@@ -29,7 +28,7 @@ func prependStep(step string, err error) error {
 
 var plainName = regexp.MustCompile(`^[\w\[\]?-]{1,40}$`)
 
-// printable returns a name from an ABI or from JSON in a form that is safe in a message.
+// printable makes a name from an ABI or JSON safe to include in a message.
 func printable(name string) string {
 	if plainName.MatchString(name) {
 		return name

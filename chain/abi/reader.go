@@ -63,5 +63,5 @@ func (r *reader) varuint() uint64 {
 	return 0
 }
 
-// blob reads bytes that are preceded by their length.
+// blob reads length-prefixed bytes.
 func (r *reader) blob() []byte { return r.take(r.varuint()) }
