@@ -16,7 +16,7 @@ import (
 const (
 	wordVersion = iota // odd while the others are being written
 	wordOffset         // ns
-	wordRate           // parts per billion by which the clock runs fast since base
+	wordRate           // how fast the clock has gained since base, in parts per billion
 	wordBase           // the machine's clock in Unix ns
 	wordCount
 )
@@ -39,8 +39,8 @@ func Open(path string) (*Clock, error) {
 	return &Clock{p}, nil
 }
 
-// Now returns the shifted time. Its monotonic part is unchanged, as after a real clock step, so the difference between
-// two results is the elapsed time.
+// Now returns the shifted time. Its monotonic reading is unchanged, as after a real clock step, so subtracting two
+// results gives the true elapsed time.
 func (c *Clock) Now() time.Time {
 	now := time.Now()
 	if c == nil {
@@ -73,7 +73,7 @@ func (c *Clock) read() (offset, rate, base int64) {
 	}
 }
 
-// drift is the time gained by a clock with this rate in parts per billion; computed in two parts to avoid an overflow.
+// drift returns the time gained at a rate given in parts per billion. It is computed in two parts to avoid overflow.
 func drift(elapsed, rate int64) int64 {
 	const second = int64(time.Second)
 	return elapsed/second*rate + elapsed%second*rate/second

@@ -7,13 +7,14 @@ import (
 )
 
 // MaxJump is how far the wall clock may shift relative to the boot clock between two checks. Slewing moves it by at
-// most half a millisecond per second; a step by ntpd or by an operator, or a machine restored from a memory snapshot,
-// moves it at once.
+// most half a millisecond per second, whereas a step by ntpd or an operator, or a restore from a memory snapshot, moves
+// it instantly.
 const MaxJump = 250 * time.Millisecond
 
-// Jumps compares the wall clock with the boot clock, which includes suspended time [S9]. A machine restored from a live snapshot resumes
-// processes with stale state: slots they would sign or grant may have been signed and granted already by the original
-// machine. Only the clocks reveal this to a process. Jumps is not safe for concurrent use.
+// Jumps detects wall clock jumps by comparison with the boot clock, which includes suspended time [S9]. A machine
+// restored from a live snapshot resumes processes with stale state: the original machine may already have signed or
+// granted the slots they are about to. A process can detect this only from the clocks. Jumps is not safe for concurrent
+// use.
 type Jumps struct {
 	read        func() (wall, boot time.Duration)
 	wall, boot  time.Duration
@@ -48,7 +49,8 @@ func (w *Jumps) Look() time.Duration {
 
 func readClocks() (wall, boot time.Duration) { return readTogether(readClock) }
 
-// maxReadTime is how long reading both clocks may take. Otherwise, preemption between the reads would look like a jump.
+// maxReadTime limits how long reading both clocks may take, so that preemption between the reads does not look like a
+// jump.
 const maxReadTime = 10 * time.Millisecond
 
 // readTogether reads both clocks at the same moment.
