@@ -19,7 +19,6 @@ var cronMacros = map[string]string{
 	"@monthly": "0 0 1 * *", "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *",
 }
 
-// cronField is one of the five fields of an expression.
 type cronField struct {
 	low, high int
 	names     []string // value names, starting at low
@@ -119,7 +118,7 @@ func (f cronField) value(text string) int {
 	return -1
 }
 
-// next returns the first whole minute that matches, at or after a time.
+// next returns the first matching whole minute at or after from.
 func (c crontab) next(from time.Time) (time.Time, bool) {
 	const day = 24 * time.Hour
 	end := from.AddDate(maxSearchYears, 0, 0)

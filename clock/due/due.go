@@ -30,8 +30,8 @@ func Jitter(name string, due, most int64) int64 {
 // Cron returns the first due time of a cron expression after the given time, in UTC. The expression is interpreted in
 // zone.
 //
-// Times skipped by a clock change are due once, at the change. Repeated times are due only the first time. Neither rule
-// applies if the hour is "*": such an expression keeps its interval.
+// Times skipped by a clock change are due once, at the change. Repeated times are due only on their first occurrence.
+// Neither rule applies if the hour is "*": such an expression keeps its regular interval.
 func Cron(expr string, zone *time.Location, after time.Time) (time.Time, error) {
 	table, err := parseCron(expr)
 	if err != nil {
