@@ -38,14 +38,14 @@ type Config struct {
 	Heartbeat, Election, LeaderLease time.Duration // 300 ms, 300 ms, 0.8 of the heartbeat
 	SnapshotThreshold, TrailingLogs  uint64        // 8192, 1024: they bound the size of Dir
 	DeadAfter                        time.Duration // a voter unseen for this long is removed if that is safe; 24 h
-	LeftAfter                        time.Duration // the same for one that announced its departure; 1 h
+	LeftAfter                        time.Duration // the same, for a voter that announced its departure; 1 h
 	StallAfter                       time.Duration // a write that takes longer counts as a disk stall; 1 s
 
 	// Admit checks each command on the leader just before it is appended, and may change or refuse it. It is called
 	// concurrently. If nil, all commands are admitted.
 	Admit func(fsm.Command) (fsm.Command, error)
-	// OnFatal is called at most once, when this process must leave the group: the caller must exit with an error. The
-	// default panics.
+	// OnFatal is called at most once, when this process must leave the group and exit with an error. The default
+	// panics.
 	OnFatal func(error)
 
 	Network Network // nil: real TCP and UDP
@@ -64,8 +64,8 @@ type Config struct {
 	names *dnsCache // cached addresses of the members' hosts; nil: stored in Dir, if the network is real
 }
 
-// Isolated returns the configuration for a member whose raft folder cannot be used. It leaves that folder alone,
-// reaches no other member and never has a state, so it can neither vote nor found a second group.
+// Isolated returns the configuration for a member whose raft folder is unusable. Such a member leaves the folder alone,
+// contacts no other member and never has replicated state, so it can neither vote nor found a second group.
 func (c Config) Isolated() Config {
 	const anyLocalPort = "127.0.0.1:0"
 	c.Dir, c.Stores, c.Found, c.Join = "", MemoryStores(), false, nil
@@ -77,7 +77,7 @@ func (c Config) Isolated() Config {
 // Credentials authenticate the members to each other; security.CertManager implements them. Both methods are called for
 // each new stream, so a new certificate or CA applies from then on, and existing streams continue.
 type Credentials interface {
-	// Server requires a certificate of the cluster's CA whose common name is the member's id.
+	// Server requires a client certificate, signed by the cluster's CA, with the member's id as its common name.
 	Server() *tls.Config
 	// Client presents our certificate and accepts only that member as the server, or any member of this cluster if
 	// member is "".
@@ -154,7 +154,7 @@ func (c Config) withDefaults() (Config, error) {
 	return c, nil
 }
 
-// checkPlain refuses unencrypted traffic beyond this machine.
+// checkPlain rejects unencrypted traffic on non-loopback addresses.
 func (c Config) checkPlain() error {
 	for _, addr := range []string{c.RaftBind, c.RaftAdvertise} {
 		if c.TLS == nil && addr != "" && !loopback(addr) {

@@ -28,7 +28,7 @@ var (
 // errNotAppended marks an attempt that certainly added nothing to the log, so it can be retried.
 var errNotAppended = errors.New("not appended")
 
-// NoLeaderError is an ErrNoLeader with the members that were asked.
+// NoLeaderError is an ErrNoLeader that lists the members that were asked.
 type NoLeaderError struct {
 	Asked []string // "id (reason)"; empty: no leader was known
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// logRepeatInterval limits repeated log lines: libraries and rejected members repeat theirs several times a second.
+// logRepeatInterval rate-limits log lines: libraries and rejected members cause the same line several times a second.
 const logRepeatInterval = time.Minute
 
 // logLimiter counts log messages by kind, so that one of each is logged per logRepeatInterval.

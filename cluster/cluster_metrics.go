@@ -33,12 +33,12 @@ type Metrics struct {
 	Stalled      bool
 	CanaryErrors uint64
 	Elections    uint64
-	Recent       int           // elections of the whole group within the last minute, won or not
-	Led          bool          // a leader is known here, or was within the last second
+	Recent       int           // group-wide elections in the last minute, successful or not
+	Led          bool          // this member knows a leader, or did within the last second
 	Heartbeat    time.Duration // raft's timeout
-	Voters       []string      // ids, as this member knows the configuration
+	Voters       []string      // ids, from this member's view of the configuration
 	Proposals    uint64
-	Refused      map[string]uint64  // proposals refused by the state, by rule
+	Refused      map[string]uint64  // proposals refused by the state machine, by rule
 	ForwardedOut uint64             // requests sent to a leader
 	ForwardedIn  uint64             // entries appended for other members
 	Apply        meter.Distribution // from appending an entry here until it is applied
@@ -75,7 +75,7 @@ func (c *Cluster) Raft() RaftStatus {
 	for _, p := range c.servers() {
 		id := string(p.ID)
 		n := nodes[id]
-		// An isolated member takes a long time to declare the others dead, but notices their silence at once.
+		// An isolated member takes a long time to declare the others dead, but notices their silence immediately.
 		alive := n.Alive && now.Sub(n.Seen) < maxReportAge
 		peer := RaftPeer{ID: id, Address: string(p.Address), Suffrage: strings.ToLower(p.Suffrage.String()), Alive: alive, AppliedIndex: n.Applied}
 		if id == c.cfg.ID {
@@ -134,7 +134,7 @@ func (c *Cluster) Stalled() bool {
 }
 
 // Publish sends a report about this member to all others, at most four times a second. It sets Member, Incarnation, At,
-// DeafAt and the fields about the log. A report is fresh for 2.5 s, so publish one about once a second.
+// DeafAt and the raft log fields. A report stays fresh for 2.5 s, so publish about once a second.
 func (c *Cluster) Publish(r health.Report) {
 	r.LogProblem, r.DisagreesWith = c.logProblem(), c.unresolvedRival()
 	r.Committed = c.check.commitIndex()

@@ -18,10 +18,10 @@ import (
 	"roundtable/logkey"
 )
 
-// Raft assumes that disks never forget. If hosts are restored from VM snapshots, they can commit a second history, and
-// raft would splice it onto the first. So each request from a leader is compared with this member's log before raft
-// sees it (divergence_check.go). A leader with a different history is a rival: it gets no acknowledgement and no vote,
-// so only a history that has a majority continues [S14]. The other members then rebuild their state
+// Raft assumes that disks never lose data. If hosts are restored from VM snapshots, they can commit a second history,
+// and raft would splice it onto the first. So each request from a leader is compared with this member's log before raft
+// sees it (divergence_check.go). A leader with a different history is a rival: it gets no acknowledgment and no vote,
+// so only a history with a majority continues [S14]. Members with the losing history then rebuild their state
 // (divergence_resolve.go).
 
 var errDifferentHistory = errors.New("this member has a different history: were hosts restored from VM snapshots?")
@@ -30,7 +30,7 @@ var errDifferentHistory = errors.New("this member has a different history: were 
 // compared again.
 const rivalTTL = 10 * time.Second
 
-// sender identifies a leadership, even if its term is used twice.
+// sender identifies a leader's tenure, even if a term number is reused.
 type sender struct {
 	id      string
 	term    uint64
@@ -46,7 +46,7 @@ type rival struct {
 	sender
 	address     string
 	reason      string
-	incarnation string // in our state at detection; a new one means that it has adopted our history
+	incarnation string // as recorded at detection; a new one means that the rival has adopted our history
 	heard       time.Time
 }
 
@@ -55,7 +55,7 @@ type rivals struct {
 	log   *slog.Logger
 	state func() *fsm.State
 	found chan struct{} // capacity 1: signals a new rival
-	// conceding is set while this member abandons its history, and so must not help commit to it.
+	// conceding is set while this member abandons its history, and so must not help commit more entries.
 	conceding atomic.Bool
 
 	mu   sync.Mutex
@@ -89,8 +89,8 @@ func (r *rivals) has(id string) bool {
 	return slices.ContainsFunc(r.list(), func(v rival) bool { return v.id == id })
 }
 
-// refuses reports whether a member's request must be refused. leading is set if the request comes from a leader. A
-// rival's later leadership is compared again.
+// refuses reports whether a member's request must be refused. leading is set if the request comes from a leader. If a
+// rival becomes leader again, its history is compared afresh.
 func (r *rivals) refuses(id string, leading *sender) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -107,7 +107,7 @@ func (r *rivals) refuses(id string, leading *sender) bool {
 	return known || r.conceding.Load()
 }
 
-// screen filters out requests from other histories. It belongs to the goroutine that feeds raft's main loop.
+// screen filters out requests from other histories. Only the goroutine that feeds raft's main loop uses it.
 type screen struct {
 	*transport
 	last      sender   // sender of the last request that was compared
@@ -139,7 +139,7 @@ func (s *screen) refuse(rpc *raft.RPC) bool {
 	return err != nil
 }
 
-// compare returns errDifferentHistory if a leader is a rival, or if conflict shows it to be one.
+// compare returns errDifferentHistory if the leader is a known rival, or if conflict finds a contradiction.
 func (s *screen) compare(from sender, address []byte, conflict func() string) error {
 	if s.rivals.refuses(from.id, &from) {
 		return errDifferentHistory
@@ -158,7 +158,7 @@ func (s *screen) compare(from sender, address []byte, conflict func() string) er
 	return nil
 }
 
-// drain waits until raft has finished the previous request, by sending it a request with term 0, which it rejects.
+// drain waits until raft has finished the previous request. It does so by sending a term 0 request, which raft rejects.
 func (s *screen) drain() {
 	if s.last.term == 0 { // no previous request, and raft may still be in term 0
 		return

@@ -12,8 +12,8 @@ import (
 	"roundtable/fsm"
 )
 
-// historyCheck compares what a leader sends with this member's log. It only detects conflicts that raft rules out
-// unless a disk is rolled back. Anything that it cannot read or compare counts as a match. Safe for concurrent use.
+// historyCheck compares what a leader sends with this member's log. It detects only conflicts that cannot occur in raft
+// unless a disk was rolled back. Anything unreadable or incomparable counts as a match. Safe for concurrent use.
 type historyCheck struct {
 	stores           Stores
 	node             atomic.Pointer[raft.Raft] // nil until raft is created
@@ -46,8 +46,8 @@ func (h *historyCheck) commitIndex() uint64 {
 	return h.committedAtStart
 }
 
-// committed returns the newest entry that this member knows to be committed. Entries up to the snapshot's index prove
-// nothing: raft leaves uncommitted ones there when it installs a snapshot.
+// committed returns the newest entry that this member knows to be committed. It ignores log entries up to the
+// snapshot's index, because raft leaves uncommitted entries there when it installs a snapshot.
 func (h *historyCheck) committed() (p position) {
 	snapshots, err := h.stores.Snapshots.List()
 	if err != nil {
@@ -99,8 +99,8 @@ func missingEntryReason(committed position) string {
 	return fmt.Sprintf("the other log is missing committed entry %d of term %d", committed.Index, committed.Term)
 }
 
-// snapshotConflict is like conflict, for a raft snapshot. A snapshot has no entries to compare, but restored hosts
-// restart, and the state's history records each restart.
+// snapshotConflict is like conflict, for a raft snapshot. A snapshot has no entries, so it compares the member restarts
+// recorded in the state's history: a restored host always restarts.
 func (h *historyCheck) snapshotConflict(data []byte, at, committed position) string {
 	if committed.excludes(at) {
 		return missingEntryReason(committed)
@@ -135,8 +135,8 @@ func startTimes(s *fsm.State, from, to uint64) (times []int64) {
 	return times
 }
 
-// committedState replays the committed entries, as far as they can be read. After a restart the applied state is no
-// substitute: raft applies nothing beyond the snapshot until a leader tells it to.
+// committedState replays the committed entries, as far as they can be read. The applied state may lag: after a restart,
+// raft applies nothing beyond the snapshot until a leader tells it to.
 func (h *historyCheck) committedState() *fsm.State {
 	m := newMachine(math.MaxUint64, func(error) {})
 	snapshot, err := restoreNewest(m, h.stores.Snapshots)

@@ -59,8 +59,8 @@ func (c *Cluster) hasWon(r rival) bool {
 	return err == nil && (index > c.check.commitIndex() || c.Barrier(ctx) != nil && c.ctx.Err() == nil)
 }
 
-// concede records the loss of this member's history in the rival's log, and marks ours to be set aside. Meanwhile this
-// member acknowledges no entries, so two histories cannot both concede.
+// concede records in the rival's log that this member's history has lost, and marks our log to be set aside. Meanwhile
+// this member acknowledges no entries, so two histories cannot both concede.
 func (c *Cluster) concede(r rival) (err error) {
 	c.rivals.conceding.Store(true)
 	defer func() { c.rivals.conceding.Store(err == nil) }()
@@ -81,7 +81,7 @@ func (c *Cluster) concede(r rival) (err error) {
 	switch err := c.proposeTo(ctx, r, fence); {
 	case errors.Is(err, errNotAppended), errors.Is(err, ErrUnknownOutcome):
 		return err
-	case err != nil: // such as a cluster that is held at an older entry version
+	case err != nil: // for example, the cluster is held at an older entry version
 		c.log.Warn("the lost history is not fenced", logkey.Err, err)
 		text += ", and its jobs may run again"
 	}
@@ -91,7 +91,7 @@ func (c *Cluster) concede(r rival) (err error) {
 	return c.stores.Stable.Set(divergedKey, []byte(".diverged-"+c.cfg.Now().UTC().Format(copyTimeFormat)))
 }
 
-// proposeTo has a rival commit a command, at most once per process.
+// proposeTo asks a rival to commit a command, at most once per process.
 func (c *Cluster) proposeTo(ctx context.Context, r rival, cmd fsm.Command) error {
 	key := fmt.Sprintf("diverged-%x-%s", c.check.process, cmd.Kind())
 	body, err := fsm.Encode(fsm.Entry{At: c.cfg.Now().UnixMilli(), By: c.cfg.ID, Key: key, Command: cmd})
@@ -111,7 +111,8 @@ func (c *Cluster) unresolvedRival() string {
 }
 
 // setAsideLostHistory copies the raft folder and empties the log, if the previous process conceded. The member keeps
-// its group and the others' addresses, and catches up like one that lost its log. It can be interrupted at any point.
+// its group id and the others' addresses, and catches up as if it had lost its log. It is safe to interrupt at any
+// point.
 func (c *Cluster) setAsideLostHistory() error {
 	suffix, err := storedString(c.stores.Stable, divergedKey)
 	if err != nil || suffix == "" {

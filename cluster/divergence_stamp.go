@@ -13,9 +13,9 @@ import (
 
 // A stamp is a number written by a leader, together with the id of its process. The zero stamp means unknown.
 //
-// In an entry's Extensions, the number is an index that was committed when the entry was appended, because raft itself
-// forgets its commit index on restart. In a request's Leader field, which Addr has replaced, it is the hash of the
-// entry that precedes the request's entries.
+// In an entry's Extensions, the number is the commit index when the entry was appended, which raft itself forgets on
+// restart. In a request's Leader field (unused since Addr replaced it), it is the hash of the entry that precedes the
+// request's entries.
 type stamp struct {
 	process uint64 // a random id
 	number  uint64
@@ -66,7 +66,6 @@ func (s stampedLog) StoreLogs(logs []*raft.Log) error {
 	return s.LogStore.StoreLogs(logs)
 }
 
-// stamped returns a copy of this leader's request with its stamp.
 func (h *historyCheck) stamped(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	s := stamp{process: h.process}
 	if previous, ok := h.entry(req.PrevLogEntry); ok && previous.Term == req.PrevLogTerm {

@@ -2,8 +2,8 @@
 // the leader), publishes the applied state, runs callbacks while this member leads, finds the other managers by gossip,
 // carries their health reports, and keeps raft's configuration in line with the live members.
 //
-// It makes no decisions about the lease, production or operations (package control does) and starts no process. It is the
-// only package that imports hashicorp/raft. Package fsm has all rules of the state.
+// It makes no decisions about the lease, production or operations (package control does) and starts no process. It is
+// the only package that imports hashicorp/raft. All state machine rules are in package fsm.
 //
 // Files are grouped by prefix:
 //

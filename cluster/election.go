@@ -13,10 +13,10 @@ import (
 )
 
 // Raft's own election begins one to three heartbeat timeouts after the leader's last message, is repeated if two
-// members campaign at once, and never begins while a leader with a hung disk keeps sending heartbeats. The holder
-// cannot wait that long for an extension. So it polls the voters, and once a majority agrees it nominates one
-// candidate, which starts an election as in a leadership transfer [L15]. Raft is safe no matter when a voter campaigns,
-// and its timers remain the fallback.
+// members campaign simultaneously, and never begins while a leader with a hung disk keeps sending heartbeats. The
+// holder cannot wait that long for a lease extension. So it polls the voters, and once a majority agrees it nominates
+// one candidate, which starts an election as in a leadership transfer [L15]. Raft is safe no matter when a voter
+// campaigns, and its timers remain the fallback.
 
 // voterPollInterval is the pause between polls, which are repeated because the members notice a silent leader at
 // slightly different times.
@@ -57,9 +57,8 @@ func (c *Cluster) watchLeader() {
 	}
 }
 
-// pollVoters polls the voters until a candidate starts an election, the motion no longer holds, or responseTimeout has
-// passed. It only acts in a term that has a leader, because otherwise an election is under way, and a second candidate
-// would disrupt it.
+// pollVoters polls until a candidate starts an election, the motion no longer applies, or responseTimeout expires. It
+// acts only in a term that has a leader; otherwise an election is under way, and a second candidate would disrupt it.
 func (c *Cluster) pollVoters(m motion) {
 	leader := c.leadership.newest.Load()
 	if leader == nil || leader.term != m.Term {
@@ -139,8 +138,8 @@ func (c *Cluster) electorate(leader string) (asked []string, voters int) {
 	return asked, voters
 }
 
-// supportsMotions reports whether a member understands the requests of [L15]; an older version would close the stream.
-// The member's record only describes one process, and the next one may run an older version.
+// supportsMotions reports whether a member understands motions [L15]; an older version would close the stream. The
+// incarnations must match, because a member may have restarted with an older version since it was recorded.
 func (c *Cluster) supportsMotions(s *fsm.State, id string) bool {
 	n, heard := c.gossip.node(id)
 	m, recorded := s.Members[id]

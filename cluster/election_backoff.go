@@ -8,7 +8,7 @@ import (
 	"roundtable/logkey"
 )
 
-// maxElectionFactor bounds the election timeout: 2.4 s by default.
+// maxElectionFactor caps the election timeout, at 2.4 s by default.
 const maxElectionFactor = 8
 
 // planElectionTimeout doubles the timeout with each term since the last one that had a leader.
@@ -16,9 +16,9 @@ func planElectionTimeout(base time.Duration, term, lastTermWithLeader uint64) ti
 	return backoff.Delay(base, maxElectionFactor*base, int(term-lastTermWithLeader))
 }
 
-// backOffElections lengthens elections that keep failing. A vote takes three synced writes on each side, and if those
-// outlast a constant timeout, no election ever ends. Terms rise only while a majority answers, so a partition does not
-// lengthen the timeout.
+// backOffElections increases the election timeout while elections keep failing. A vote takes three synced writes on
+// each side, and if those outlast a fixed timeout, no election ever succeeds. Terms rise only while a majority
+// responds, so a partition does not increase the timeout.
 func (c *Cluster) backOffElections() {
 	lastTermWithLeader := c.raft.CurrentTerm()
 	for clock.Sleep(c.ctx, clock.NextTick(tick)) == nil {
