@@ -25,8 +25,8 @@ type leaderState struct {
 	address string
 }
 
-// leadership follows raft's state. It is level-triggered: raft may drop its notifications (LeaderCh), so they only wake
-// it up, and a timer makes up for any that are lost.
+// leadership tracks raft's state. It is level-triggered: raft may drop notifications (LeaderCh), so they only serve as
+// wake-ups, and a timer covers any that are lost.
 type leadership struct {
 	log         *slog.Logger
 	node        *raft.Raft // set before run
@@ -49,7 +49,7 @@ func newLeadership(log *slog.Logger) *leadership {
 	return &leadership{log: log}
 }
 
-// run follows raft until ctx ends, then publishes that there is no leader.
+// run tracks raft until ctx ends, then publishes that there is no leader.
 func (l *leadership) run(ctx context.Context) {
 	events := make(chan raft.Observation, 16)
 	observer := raft.NewObserver(events, false, func(o *raft.Observation) bool {
@@ -110,7 +110,7 @@ func (l *leadership) set(s leaderState) {
 	l.now.Store(s)
 }
 
-// recentLeaderWindow is how long a lost leader still counts as recent. It is longer than a transfer takes.
+// recentLeaderWindow is how long a lost leader still counts as recent. It outlasts a leadership transfer.
 const recentLeaderWindow = time.Second
 
 // hadLeaderRecently reports whether a leader is known, or was within recentLeaderWindow.
@@ -167,10 +167,10 @@ func (l *leadership) watch(s leaderState, lost func()) (stop func()) {
 	return func() { close(done) }
 }
 
-// Lead calls fn each time this member becomes the leader, after a barrier, so that everything committed before is
-// applied. since is when that barrier completed. fn's context ends with the leadership; Lead waits for fn to return
-// before it calls it again. If fn returns early, it is not called again in the same term. Lead returns when ctx ends or
-// the cluster is closed.
+// Lead calls fn each time this member becomes the leader, after a barrier, so that all earlier committed entries are
+// applied. since is when that barrier completed. fn's context is canceled when the leadership ends, and Lead waits for
+// fn to return before calling it again. If fn returns early, it is not called again in the same term. Lead returns when
+// ctx ends or the cluster is closed.
 func (c *Cluster) Lead(ctx context.Context, fn func(ctx context.Context, since time.Time)) error {
 	done := uint64(0) // term of the last leadership served
 	for {
@@ -228,8 +228,8 @@ func (c *Cluster) lead(ctx context.Context, term uint64, fn func(context.Context
 	return nil
 }
 
-// wait sends raft a request and waits for the answer or for ctx. Even sending may block if raft's main loop is stuck on
-// the disk. Then one goroutine remains until raft continues or the process exits.
+// wait sends raft a request and waits until it completes or ctx ends. Even sending may block if raft's main loop is
+// stuck on the disk; a goroutine then lingers until raft resumes or the process exits.
 func (c *Cluster) wait(ctx context.Context, ask func() raft.Future) error {
 	answer := make(chan error, 1)
 	c.pendingRequests.Add(1)
@@ -274,9 +274,9 @@ func (c *Cluster) IsLeader() bool {
 	return c.raft.State() == raft.Leader && !c.leadership.steppedDown.Load()
 }
 
-// TransferLeadership transfers raft's leadership to another member; if to is "", to any that is up to date. Success
-// means that the new leader has committed an entry, since raft returns nil on any loss of leadership. On a follower the
-// request is forwarded to the leader. If another transfer is in progress, it waits for that one.
+// TransferLeadership transfers raft's leadership to another member; if to is "", to any that is up to date. It succeeds
+// only once the new leader has committed an entry, because raft itself reports success on any loss of leadership. A
+// follower forwards the request to the leader. If another transfer is in progress, it waits for that to finish.
 func (c *Cluster) TransferLeadership(ctx context.Context, to string) error {
 	ctx, cancel := c.withDefaultDeadline(ctx)
 	defer cancel()

@@ -13,8 +13,8 @@ const (
 	noLeaderRetryDelay = 10 * time.Second
 )
 
-// diagnoseNoLeader asks the other members why this one has known no leader for some time. They may reject it: a member
-// that was removed while it was down, or belongs to another group, would otherwise wait forever without an explanation.
+// diagnoseNoLeader checks whether the others reject this member once it has been without a leader for some time. A
+// member that was removed while down, or belongs to another group, would otherwise wait forever without an explanation.
 func (c *Cluster) diagnoseNoLeader() {
 	since, logged := time.Now(), ""
 	for {
@@ -49,8 +49,8 @@ func (c *Cluster) diagnoseNoLeader() {
 	}
 }
 
-// Removed reports whether an operator removed this member, as far as it knows: from its own state, or from a member that
-// rejects it. Such a member no longer learns of changes.
+// Removed reports whether an operator removed this member, according to its own state or to a peer that rejects it. A
+// removed member no longer receives updates.
 func (c *Cluster) Removed() bool { return c.removed.Load() || c.banned(c.cfg.ID) }
 
 // refusal returns the error from a member that rejects this one, or nil if none does.

@@ -45,8 +45,8 @@ type voterState struct {
 	unheard bool // it has not heard from a leader within the leader lease
 }
 
-// supports reports whether a motion is true as far as this member can tell. An entry beyond HungAt shows that the leader's
-// disk works again.
+// supports reports whether this member's own observations confirm the motion. An entry beyond HungAt shows that the
+// leader's disk works again.
 func (e voterState) supports(m motion) bool {
 	return e.term == m.Term && (e.unheard || m.HungAt > 0 && e.log.Index <= m.HungAt)
 }
@@ -65,9 +65,9 @@ func (s motionReply) isNominatedBy(m motion) bool {
 	return s.Agrees && m.Stand != nil && s.Log.compare(*m.Stand) >= 0
 }
 
-// isAheadOfNominee reports whether the holder should campaign because it is ahead of its nominee. A leader that
-// recovers at just that moment may replicate one more entry to the holder alone. With three voters, two then reject the
-// nominee, who would vote for the holder. With more voters, the nominee may still win.
+// isAheadOfNominee reports whether the holder should campaign because its log is ahead of its nominee's. A leader that
+// recovers just after the nomination may replicate one more entry to the holder alone. With three voters, both then
+// reject the nominee, but the nominee would vote for the holder. With more voters, the nominee may still win.
 func (e voterState) isAheadOfNominee(candidate motionReply, term uint64, voters int) bool {
 	return voters == 3 && e.votes && !e.hangs && e.state == raft.Follower && e.term == term+1 &&
 		candidate.Stood && e.log.Term == term && e.log.compare(candidate.Log) > 0
@@ -102,7 +102,7 @@ func canNominateAtOnce(holder motionReply, asked, voters int) bool {
 	return holder.Agrees && asked == 1 && voters/2 < 2
 }
 
-// hangThreshold is the age at which a pending write counts as hanging.
+// hangThreshold is how long a write may be pending before it counts as hung.
 func hangThreshold(leaderLease time.Duration) time.Duration { return leaderLease / 2 }
 
 // minCommitTimeout is the minimum time that a leader gets to commit an extension: 360 ms by default.

@@ -9,8 +9,8 @@ import (
 )
 
 // A follower that is catching up may reach an old state in which the current leader was removed or had no vote. It then
-// rejects that leader, and never gets the entry that admitted it. It cannot trust a removed member to supply that
-// entry, so another voter has to lead.
+// rejects that leader, and so never gets the later entry that admitted the leader. It cannot trust a removed member to
+// supply that entry, so another voter has to lead.
 
 // minStepAsideInterval limits how often followers can make one member give up the leadership.
 const minStepAsideInterval = 10 * time.Minute

@@ -22,7 +22,7 @@ type termChange struct {
 	n  uint64 // new terms since the previous observation
 }
 
-// observe records the current term. The first call cannot tell when its term started.
+// observe records the current term. The first term observed is not counted, since its start is unknown.
 func (t *terms) observe(term uint64, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

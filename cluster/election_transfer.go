@@ -11,11 +11,11 @@ import (
 	"roundtable/clock"
 )
 
-// Raft accepts no entry while it transfers the leadership, so a transfer that hangs stops production. It can hang in
-// two places: waiting for stuck replication, and in the final message to the target. So a transfer starts only if the
-// target responds and has caught up, and the final message has a timeout.
+// Raft accepts no entries during a leadership transfer, so a hung transfer stops production. A transfer can hang in two
+// places: while waiting for stuck replication, and while sending the final message to the target. So it starts only if
+// the target responds and has caught up, and the final message has a timeout.
 
-// catchUpPollInterval is the interval at which a transfer checks whether its target has caught up.
+// catchUpPollInterval is how often a transfer checks whether its target has caught up.
 const catchUpPollInterval = 5 * time.Millisecond
 
 // transferHere runs on the leader and transfers the leadership to a member; if to is "", to the first voter that is
@@ -45,12 +45,11 @@ func (c *Cluster) transferHere(ctx context.Context, to string) error {
 	return nil
 }
 
-// transferTo has raft transfer the leadership to a voter that is ready.
 func (c *Cluster) transferTo(ctx context.Context, s raft.Server) error {
 	return c.wait(ctx, func() raft.Future { return c.raft.LeadershipTransferToServer(s.ID, s.Address) })
 }
 
-// firstReady returns whichever voter is first ready to lead, within responseTimeout.
+// firstReady returns the first voter that becomes ready to lead within responseTimeout.
 func (c *Cluster) firstReady(ctx context.Context, voters []raft.Server) (raft.Server, error) {
 	if len(voters) == 0 {
 		return raft.Server{}, errors.New("no other member has a vote")
@@ -97,7 +96,6 @@ func (c *Cluster) readyToLead(ctx context.Context, s raft.Server) error {
 	return nil
 }
 
-// position is a place in the log.
 type position struct {
 	Term  uint64 `json:"term"`
 	Index uint64 `json:"index"`
@@ -123,8 +121,8 @@ func (t *transport) hasStored(id raft.ServerID, term, index uint64) bool {
 // TimeoutNow implements raft.Transport. Raft abandons a transfer after an election timeout, but refuses entries until
 // this call returns.
 //
-// After the target restarts, every pooled stream is stale, so there is one attempt for each, and one on a new stream.
-// If the message arrives twice, the target at worst campaigns twice.
+// After the target restarts, every pooled stream is stale, so it tries each of them and then a new stream. If the
+// message arrives twice, the target at worst campaigns twice.
 func (t *transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	timer := time.NewTimer(t.election)
 	defer timer.Stop()

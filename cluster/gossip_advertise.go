@@ -41,10 +41,10 @@ func systemHosts(ctx context.Context, n *dnsCache) hosts {
 	}
 }
 
-// advertised returns the IP address and port at which the other managers reach this one's gossip; memberlist cannot
-// advertise names. A name is resolved here, which has two pitfalls: Debian and Ubuntu map the machine's own name to
-// 127.0.1.1 in /etc/hosts, and the resolver may be down. It then falls back to the last known address, the bind
-// address, or this machine's only reachable one, in that order; note says why.
+// advertised returns the IP address and port at which the other managers reach this one's gossip. memberlist cannot
+// advertise names, so a name is resolved here. That has two pitfalls: Debian and Ubuntu map the machine's own name to
+// 127.0.1.1 in /etc/hosts, and the resolver may be down. In either case it falls back to the last known address, the
+// bind address, or this machine's only reachable address, in that order; note says why.
 func (h hosts) advertised(bind, advertise string) (ip string, port int, note string, err error) {
 	host, p, err := net.SplitHostPort(advertise)
 	if err != nil {

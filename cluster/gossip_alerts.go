@@ -12,12 +12,12 @@ import (
 
 const (
 	maxSharedAlerts = 64 // per member
-	// alertLifetime is how long an alert remains after its member last reported it, long enough to survive a reload.
-	// The alerts of a silent member stay, because nothing is known to be fixed.
+	// alertLifetime is how long an alert remains after its member last reported it, long enough to survive a reload. A
+	// silent member's alerts do not expire, because their causes may persist.
 	alertLifetime = 5 * maxBeatInterval
 )
 
-// receivedAlert is another member's alert with the time at which it was last reported.
+// receivedAlert is another member's alert and when it was last reported.
 type receivedAlert struct {
 	health.Alert
 	at time.Time

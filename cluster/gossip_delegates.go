@@ -59,7 +59,7 @@ func (e events) NotifyUpdate(n *memberlist.Node) { e.nodeChanged(n, true) }
 func (pings) AckPayload() []byte { return nil }
 
 // NotifyPingComplete implements memberlist.PingDelegate. It ignores round trips above the probe timeout: they mean that
-// a process was paused, and would make the peer's clock look ahead by half that time (health.Peer.Offset).
+// a process was paused, and would make the peer's clock appear ahead by half that time (health.Peer.Offset).
 func (p pings) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, _ []byte) {
 	if rtt > probeTimeout {
 		return
@@ -67,7 +67,7 @@ func (p pings) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, _ []byt
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	peer := p.peers[n.Name]
-	// One slow probe would make the other clock look ahead for ten reports.
+	// Use the minimum of several probes, or one slow probe would distort the peer's clock offset for ten reports.
 	earlier := p.trips[n.Name]
 	p.trips[n.Name] = append(earlier[max(0, len(earlier)+1-rttSamples):], rtt)
 	peer.RTT = slices.Min(p.trips[n.Name])

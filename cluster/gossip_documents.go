@@ -28,10 +28,9 @@ const (
 	maxDocumentSize = 255 * chunkDataSize
 )
 
-// checksums has the checksum of each kind of document. An empty document's is 0, so it is not sent initially.
+// checksums holds one checksum per kind of document. An empty document has checksum 0, so it is not sent initially.
 type checksums [numDocuments]uint32
 
-// document is the content of a document with its checksum.
 type document struct {
 	data []byte
 	sum  uint32
@@ -39,7 +38,7 @@ type document struct {
 
 func newDocument(data []byte) document { return document{data, crc32.ChecksumIEEE(data)} }
 
-// packets returns the chunks of a document of at most maxDocumentSize bytes.
+// packets splits a document, which must not exceed maxDocumentSize, into chunks.
 func (d document) packets(sender string, kind int) [][]byte {
 	packets := make([][]byte, max(1, (len(d.data)+chunkDataSize-1)/chunkDataSize))
 	for i := range packets {
@@ -59,7 +58,7 @@ type chunk struct {
 	data               []byte
 }
 
-// parseChunk accepts any bytes. The result does not alias packet.
+// parseChunk is safe on arbitrary input. The result does not alias packet.
 func parseChunk(packet []byte) (c chunk, ok bool) {
 	if len(packet) < chunkHeaderSize || packet[0] != chunkMarker {
 		return c, false

@@ -59,7 +59,8 @@ func (g *gossip) exchangeWith(id string) *exchange {
 	return g.exchanges[id]
 }
 
-// sendHeartbeats sends a heartbeat for each new report, at intervals from minBeatInterval to about maxBeatInterval.
+// sendHeartbeats sends a heartbeat for each new report, at most every minBeatInterval and at least about every
+// maxBeatInterval.
 func (g *gossip) sendHeartbeats(ctx context.Context) {
 	ticker := time.NewTicker(maxBeatInterval)
 	defer ticker.Stop()
@@ -152,7 +153,6 @@ func (g *gossip) sendJSON(to *memberlist.Node, b beat) {
 	_ = g.list.Load().SendBestEffort(to, g.document(b).data) // repeated within a second
 }
 
-// receive processes a packet from another manager.
 func (g *gossip) receive(packet []byte) {
 	if c, ok := parseChunk(packet); ok {
 		g.receiveChunk(c)
@@ -226,7 +226,7 @@ func (x *exchange) decode(kind int, data []byte) error {
 }
 
 // assembleReport publishes a manager's report. A process has no report until its first details have arrived, because
-// their zero values would look healthy. From then on, its heartbeats alone keep it alive. The caller holds mu.
+// zero-valued details would look healthy. After that, heartbeats alone keep the report fresh. The caller holds mu.
 func (g *gossip) assembleReport(id string, x *exchange) {
 	if x.liveness != nil && x.details != nil && x.liveness.Incarnation == x.details.Incarnation {
 		report := joinReport(*x.liveness, *x.details)

@@ -14,8 +14,8 @@ import (
 )
 
 // join keeps looking for other managers: at configured addresses without a known manager, and at the addresses of known
-// managers that are silent. Known addresses are saved in a file, so that the first manager, which has no addresses to
-// join, finds the others after a restart.
+// managers that are silent. Known addresses are saved in a file, so that the founder, which has no join addresses,
+// finds the others after a restart.
 func (g *gossip) join(ctx context.Context) {
 	wait := rejoinInterval / 4
 	logged := false
@@ -51,7 +51,6 @@ func (g *gossip) join(ctx context.Context) {
 	}
 }
 
-// noteJoin records the result of an attempt to reach an address.
 func (g *gossip) noteJoin(address string, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -80,7 +79,6 @@ func (g *gossip) joinError(id string) string {
 // may advertise a different name.
 const answeredSkipPeriod = time.Minute
 
-// addressesToTry lists the addresses worth trying now.
 func (g *gossip) addressesToTry(answered map[string]time.Time) []string {
 	var targets []string
 	alone := g.alone()

@@ -10,7 +10,7 @@ import (
 	"roundtable/cluster/health"
 )
 
-// An older manager expects the whole report in the heartbeat, and each alert in a packet of its own. Their messages are
+// An older manager expects the whole report in the heartbeat, and each alert in a packet of its own. Message texts are
 // truncated to fit. This format is used only during an upgrade, with managers whose metadata lacks meta.Split.
 
 const maxAlertBytes = 1000
@@ -20,7 +20,7 @@ func (g *gossip) sendLegacy(
 	to *memberlist.Node, b beat, withReport bool, report health.Report, withAlerts bool, alerts []health.Alert,
 ) {
 	own := b
-	if report.Told = nil; withReport { // it cannot read the notification log
+	if report.Told = nil; withReport { // older managers cannot read the notification log
 		own.Report = new(report.Shortened())
 	}
 	g.sendJSON(to, own)

@@ -2,13 +2,13 @@ package cluster
 
 import "roundtable/cluster/health"
 
-// A report travels in two parts. The heartbeat has the fields that the lease needs, all of bounded size, so that it
+// A report travels in two parts. The heartbeat carries the fields that the lease needs, all of bounded size, so that it
 // always fits into one packet. Everything else is in the details, a document of any size (gossip_documents.go).
 
 // textPending is the placeholder for a message that the heartbeat flags as set, until the details arrive.
 const textPending = "no details yet"
 
-// copyLiveness copies the heartbeat's fields. Add one only if a lease decision must not use an older value.
+// copyLiveness copies the heartbeat's fields. Add a field only if lease decisions need its latest value.
 func copyLiveness(to, from *health.Report) {
 	to.At, to.OffsetMs, to.Stalled, to.Leaving = from.At, from.OffsetMs, from.Stalled, from.Leaving
 	to.Node, to.Fit, to.Paused, to.Forked = from.Node, from.Fit, from.Paused, from.Forked

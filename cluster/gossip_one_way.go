@@ -6,8 +6,8 @@ import (
 	"roundtable/clock"
 )
 
-// Raft dials names, but gossip announces one IP address. If that is wrong, a member is deaf: it works in raft and sends
-// its reports, but receives none.
+// Raft dials names, but gossip announces one IP address. If that address is wrong, the member is deaf: it takes part in
+// raft and sends its reports, but receives none.
 
 const (
 	hearingCheckInterval = time.Second

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 )
 
-// SavedAPIs returns each member's API URL, as last saved by the manager with this raft folder. The manager need not be
-// running. An unreadable file counts as empty.
+// SavedAPIs returns each member's API URL, as last saved in this raft folder. The manager need not be running. An
+// unreadable file counts as empty.
 func SavedAPIs(dir string) map[string]string {
 	return readAddresses(filepath.Join(dir, "apis.json"), quiet)
 }

@@ -26,8 +26,8 @@ import (
 //	no          yes         some   founds once the managers of all these addresses have been heard and no known manager is in a
 //	                               group; if one is, it waits to be added to that group
 //
-// So a founder that lost its disk and was set up again with its permission does not found a second group while any
-// other member still has its log, or is silent. If several members have permission by mistake, the one with the lowest
+// So a founder that lost its disk and was set up again with this permission does not found a second group while any
+// other member still has its log or is silent. If several members have permission by mistake, the one with the lowest
 // id founds the group.
 
 // storedState is what the stores contain about a group.
@@ -136,7 +136,7 @@ func (c *Cluster) openGroup() (founds bool, err error) {
 	return founds, nil
 }
 
-// currentTerm is raft's key for its term in the stable store.
+// currentTerm is raft's stable store key for the term.
 var currentTerm = []byte("CurrentTerm")
 
 // soloConfiguration returns the initial configuration of a new group.
@@ -212,7 +212,7 @@ func (c *Cluster) foundWhileRunning() error {
 	return c.enableVoting()
 }
 
-// founding is the decision of a member that has both permission to found and join addresses.
+// founding is the decision of a member that has join addresses and also permission to found a group.
 type founding int
 
 const (
@@ -224,8 +224,8 @@ const (
 // String returns the text for the log.
 func (f founding) String() string { return [...]string{"wait", "found", "join the others"}[f] }
 
-// planFound decides from gossip. unheard are the join addresses without a known manager, and nodes are all other
-// managers.
+// planFound decides from gossip whether to found the group. unheard lists the join addresses without a known manager;
+// nodes holds all other managers.
 func planFound(self string, unheard []string, nodes map[string]Node, now time.Time) (do founding, why string) {
 	ids := keys(nodes)
 	slices.Sort(ids)
@@ -261,7 +261,6 @@ func (g *gossip) silentJoinAddresses(ctx context.Context) []string {
 	return list
 }
 
-// resolveHostPort resolves the name in a host:port.
 func resolveHostPort(ctx context.Context, address string) []string {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || net.ParseIP(host) != nil {
