@@ -12,9 +12,9 @@ import (
 )
 
 // A raft group gets a random id when it is founded: "HEX/FOUNDER". A recovery (group_recover.go) generates a new one,
-// so that the old and the new group refuse each other: "HEX.N.HEX/SURVIVOR" is the N-th recovery of the group that was
-// founded with the second HEX. The founder's id at the end distinguishes an interrupted founding, which must be
-// resumed, from a member that was added and has no entry yet.
+// so that the old and new groups reject each other: "HEX.N.HEX/SURVIVOR" is the Nth recovery of the group whose
+// original id is the second HEX. The FOUNDER suffix distinguishes a founder that was interrupted, and must resume, from
+// a member that was added and has no entries yet.
 
 // groupKey is the id's key in the stable store.
 var groupKey = []byte("roundtable/group")
@@ -22,7 +22,6 @@ var groupKey = []byte("roundtable/group")
 // recoveringKey is set in the stable store during a recovery.
 var recoveringKey = []byte("roundtable/recovering")
 
-// newGroupID generates the id of a new group.
 func newGroupID(founder string) string { return randomHex() + "/" + founder }
 
 // recoveredGroup generates the id for a group that is recovered from a survivor.
@@ -49,8 +48,8 @@ func lineage(group string) (origin string, recoveries int, ok bool) {
 	return parts[2], n, ok && err == nil && n > 0 && parts[2] != ""
 }
 
-// supersedes reports whether a group replaces ours: it has the same origin and more recoveries. A tie means that two
-// survivors were recovered by mistake; one of them must go, and it does not matter which.
+// supersedes reports whether their group replaces ours: it has the same origin and more recoveries. A tie means that
+// two survivors were recovered by mistake, and is broken arbitrarily, since only one may continue.
 func supersedes(theirs, ours string) bool {
 	origin, n, ok := lineage(theirs)
 	ourOrigin, m, ourOK := lineage(ours)

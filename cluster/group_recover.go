@@ -20,12 +20,12 @@ import (
 
 var quiet = slog.New(slog.DiscardHandler)
 
-// Recovery opens a member's raft folder while no manager uses it, to continue with this member alone after the group
-// lost its majority permanently. Not safe for concurrent use.
+// Recovery opens a stopped member's raft folder, so that the member can continue alone after the group has permanently
+// lost its majority. Not safe for concurrent use.
 //
 // Raft has no safe way to do this: all entries in the log count as committed, whether they were or not, and the
 // configuration is reduced to this member. Two things prevent double signing: the fence in fsm.State.Recovered, and the
-// lost members' nodes being off, which only the operator can know.
+// lost members' nodes being shut down, which only the operator can confirm.
 type Recovery struct {
 	dir, id string
 	stores  Stores
@@ -38,7 +38,7 @@ type Recovery struct {
 // Found describes the contents of a raft folder.
 type Found struct {
 	Group      string
-	State      *fsm.State    // after all entries of the log
+	State      *fsm.State    // after applying the whole log
 	Servers    []raft.Server // raft's newest configuration
 	Snapshot   Snapshot      // the snapshot that State is built on, known to be committed; zero: none
 	LastIndex  uint64
@@ -107,7 +107,6 @@ func (r *Recovery) Close() error { return r.stores.Close() }
 // Found returns the folder's contents.
 func (r *Recovery) Found() Found { return r.found }
 
-// read loads the folder's raft snapshot and log.
 func (r *Recovery) read() error {
 	var broken error
 	m := newMachine(1<<62, func(err error) { broken = err })
@@ -167,14 +166,14 @@ func (r *Recovery) read() error {
 	return nil
 }
 
-// Done reports whether a recovery without these members is already finished, even if the group has been running since.
+// Done reports whether a recovery that excluded these members has already finished, even if the group has run since.
 func (r *Recovery) Done(lost []string) bool {
 	_, n, _ := lineage(r.found.Group)
 	known := r.found.Members()
 	return n > 0 && !r.found.Unfinished && !slices.ContainsFunc(lost, func(id string) bool { return slices.Contains(known, id) })
 }
 
-// The steps in order. After an interruption before any of them, the recovery can be repeated from the beginning.
+// The steps, in order. An interrupted recovery can be repeated from the beginning.
 const (
 	stepCopy     = "copy"     // copy the original folder
 	stepGroup    = "group"    // set a new id, which locks out the old members and keeps managers from starting
@@ -182,8 +181,8 @@ const (
 	stepFinish   = "finish"   // allow managers to start
 )
 
-// Run makes this member the only one in the group, at the given raft address. saved is the copy of the original folder;
-// it is set as soon as the copy exists.
+// Run makes this member the only one in the group, at the given raft address. saved is the path of a copy of the
+// original folder; it is set as soon as the copy exists.
 func (r *Recovery) Run(how fsm.Recovery, address string, now time.Time) (saved string, err error) {
 	if err := r.step(stepCopy); err != nil {
 		return "", err

@@ -21,8 +21,8 @@ type claim struct {
 const (
 	claimCheckInterval = time.Second      // minimum interval between checks of one member's claim
 	claimAlarmInterval = 10 * time.Minute // minimum interval between alarms about a claim
-	// claimConfirmPeriod is how long a claim must keep being confirmed if this process has seen the member in our
-	// group, because a copy of its home may be running somewhere while the member itself is just restarting.
+	// claimConfirmPeriod is how long a claim must stay confirmed if this process has seen the member in our group. The
+	// claim may come from a copy of its home while the member itself is merely restarting.
 	claimConfirmPeriod = 30 * time.Second
 )
 
@@ -33,9 +33,9 @@ type claimState struct {
 }
 
 // stopIfSuperseded terminates this process when a recovery has replaced our group. Otherwise a majority that was
-// declared dead and comes back would continue granting leases. One of our members must prove that it is in the new
+// declared dead could come back and continue granting leases. One of our members must prove that it is in the new
 // group. This is not a fence, since the message may never arrive: the fence is the operator's confirmation that the
-// lost members' nodes are off.
+// lost members' nodes are shut down.
 func (c *Cluster) stopIfSuperseded() {
 	claims := map[string]*claimState{} // claims by our members; others are ignored
 	for {
@@ -102,9 +102,9 @@ func (c *Cluster) checkClaim(cl claim, found *claimState) bool {
 	return false
 }
 
-// verify checks a claim. It returns nil if one of our members proved over its own authenticated stream that it is in a
-// group that superseded ours, and it is not in ours at the same time. Otherwise a copy of a member's home was recovered
-// somewhere, or the sender is not a member.
+// verify returns nil if the claimant is one of our members, proves over an authenticated stream that its group
+// supersedes ours, and is not also running in ours. Otherwise a copy of a member's home was recovered somewhere, or the
+// sender is not a member.
 func (c *Cluster) verify(ctx context.Context, cl claim) (group string, err error) {
 	if !c.isMember(cl.id) || c.banned(cl.id) {
 		return "", errors.New("not a member")
@@ -153,7 +153,7 @@ func (c *Cluster) groupOf(ctx context.Context, id, address string) (string, erro
 	return readName(conn)
 }
 
-// raiseAlarm writes an alarm to the history. Its key keeps the other members from repeating it.
+// raiseAlarm writes an alarm to the history. The idempotency key keeps other members from repeating it.
 func (c *Cluster) raiseAlarm(subject, text string, now time.Time) {
 	ctx, cancel := context.WithTimeout(c.ctx, proposeTimeout)
 	defer cancel()

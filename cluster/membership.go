@@ -35,12 +35,11 @@ const (
 	addNonvoter changeKind = "add as nonvoter"
 	promote     changeKind = "promote to voter"
 	demote      changeKind = "demote to nonvoter"
-	resign      changeKind = "give the leadership away" // before losing its vote, which the next leader revokes
+	resign      changeKind = "give the leadership away" // so that the next leader can revoke its vote
 	readdress   changeKind = "change the address"
 	remove      changeKind = "remove"
 )
 
-// membershipInput is the input of planMembership.
 type membershipInput struct {
 	self     string
 	address  string // this member's raft address
@@ -49,15 +48,15 @@ type membershipInput struct {
 	nodes    map[string]Node      // known to gossip, without this member
 	since    map[string]time.Time // when this leader last saw each one's liveness change
 	removed  map[string]bool      // removed by an operator
-	nonvoter map[string]bool      // an operator removed their votes
+	nonvoter map[string]bool      // an operator revoked their votes
 	applied  uint64
 	now      time.Time
 	dead     time.Duration
 	left     time.Duration
 }
 
-// planMembership returns the next change. There is one at a time, since each is a committed entry. No change may leave the
-// live voters without a quorum, and no voter is removed automatically if fewer than three would remain.
+// planMembership returns the next change. Changes are made one at a time, since each must be committed. No change may
+// leave the live voters without a quorum, and no voter is removed automatically if fewer than three would remain.
 func planMembership(in membershipInput) (change, bool) {
 	servers := slices.Clone(in.servers)
 	slices.SortFunc(servers, func(a, b raft.Server) int { return compare(a.ID, b.ID) })
@@ -88,7 +87,6 @@ func planMembership(in membershipInput) (change, bool) {
 	return change{}, false
 }
 
-// planServer returns the change for one configured server.
 func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (change, bool) {
 	id := string(s.ID)
 	n, known := in.nodes[id]
@@ -117,7 +115,7 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 		}
 	case known && n.Alive && s.Suffrage != raft.Voter && !in.nonvoter[id]:
 		// A member that is refilling its log would count toward the quorum without voting, so no new leader could be
-		// elected if this one were lost.
+		// elected if the current leader failed.
 		if elapsed >= promotionDelay && in.live(id) && n.Applied+maxPromotionLag >= in.applied && n.Group == in.group &&
 			!n.Filling {
 			return change{promote, id, string(s.Address), "caught up"}, true
@@ -130,8 +128,8 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 	return change{}, false
 }
 
-// live reports whether a member was heard from very recently, and its log advances. Gossip's own detector needs ten
-// seconds to notice a loss, long enough to remove one voter too many.
+// live reports whether a member was heard from very recently and its log is advancing. Gossip's own detector needs ten
+// seconds to notice a failure, during which one voter too many could be removed.
 func (in membershipInput) live(id string) bool {
 	n := in.nodes[id]
 	return id == in.self || n.Alive && in.now.Sub(n.Seen) < maxReportAge && !n.stuck && !n.Stalled
@@ -183,9 +181,9 @@ func serverAt(servers []raft.Server, address string) (raft.Server, bool) {
 	return raft.Server{}, false
 }
 
-// removedMembers returns the members that gossip must not bring back: the banned ones, and those without a record whose
-// last history line is their removal. A member can return by using an invite or getting a new record. One that is not
-// banned can also return once that line drops out of the history (512 lines).
+// removedMembers returns the members that gossip must not bring back: those that are banned, and those that have no
+// record and whose last history line is their removal. A member can return by using an invite or getting a new record.
+// If it is not banned, it can also return once that line drops out of the history (512 lines).
 func removedMembers(s *fsm.State) map[string]bool {
 	removed := map[string]bool{}
 	for _, e := range s.History {
@@ -214,12 +212,11 @@ type authResult struct {
 // authCache caches the results for one term as the leader. Not safe for concurrent use.
 type authCache struct{ of map[string]authResult }
 
-// authRetryDelay is the pause after a failed attempt.
 const authRetryDelay = 5 * time.Second
 
-// verifyAddresses authenticates every manager whose address from gossip is not in raft's configuration. Without a
-// certificate, anyone with the gossip key could redirect raft to its own address. A manager that fails to authenticate
-// has its address ignored.
+// verifyAddresses authenticates every manager whose gossiped address is not in raft's configuration, and ignores the
+// address if that fails. Otherwise anyone with the gossip key, but no certificate, could redirect raft to their own
+// address.
 func (c *Cluster) verifyAddresses(
 	ctx context.Context, p *authCache, state *fsm.State, servers []raft.Server, nodes map[string]Node,
 ) {
@@ -275,7 +272,7 @@ func (c *Cluster) verifyAddresses(
 // maxAuthResults bounds the memory that unauthenticated managers can use.
 const maxAuthResults = 256
 
-// nonvoters returns the members whose votes an operator removed.
+// nonvoters returns the members whose votes an operator revoked.
 func nonvoters(s *fsm.State) map[string]bool {
 	list := map[string]bool{}
 	for id, m := range s.Members {
@@ -312,7 +309,7 @@ func (c *Cluster) manageMembership(ctx context.Context, _ time.Time) {
 				c.log.Warn("membership not changed", "change", ch.do, logkey.Peer, ch.id, logkey.Err, err)
 			} else if err == nil {
 				c.log.Info("membership changed", "change", ch.do, logkey.Peer, ch.id, "address", ch.address, "reason", ch.reason)
-				continue // plan the next change at once
+				continue // plan the next change immediately
 			}
 		}
 		c.stepAside(ctx, nodes)

@@ -12,9 +12,9 @@ import (
 )
 
 // A voter that lost its raft folder has forgotten the entries that it acknowledged and the votes that it cast; raft
-// assumes that neither can happen. If it voted at once, it could form a majority with members that lack a committed
-// entry, and that entry, perhaps a lease, would be lost. So a member that starts without a raft state is "filling"
-// (refilling its log) until it has recovered all of it:
+// assumes that neither can happen. If it voted immediately, it could form a majority with members that lack a committed
+// entry, and that entry, perhaps a lease, would be lost. So a member that starts without raft state is "filling"
+// (refilling its log) until it has recovered the whole log:
 //
 //  1. It accepts entries only from a leader that has committed an entry without this member. That leader's majority overlaps
 //     every majority that included this member. So no later leader was elected with its forgotten vote, and whatever was
@@ -23,8 +23,7 @@ import (
 //  2. It neither votes nor stands for election until its own record with this process's incarnation is applied here.
 //     Such a leader appended that entry after the loss, so everything committed before the loss precedes it in the log.
 //
-// docs/design/cluster.md has the proof. A new member is filling too, which costs it a few
-// milliseconds.
+// docs/design/cluster.md has the proof. A new member also starts out filling, which takes a few milliseconds.
 
 // fillingKey is set in the stable store while the member is filling. It survives restarts.
 var fillingKey = []byte("roundtable/filling")
@@ -77,8 +76,8 @@ func (c *Cluster) enableVoting() error {
 	return nil
 }
 
-// requireProvenLeader refuses raft streams from a member that has not proven that it leads without this one's help. Once
-// raft has a term, it is the term of a proven leader, and raft itself refuses older ones.
+// requireProvenLeader refuses raft streams from a member that has not proven that it leads without this one's help.
+// Once raft has a term the check is skipped: the term came from a proven leader, and raft itself refuses older terms.
 func (c *Cluster) requireProvenLeader(leader string) error {
 	if !c.filling.Load() || c.raft.CurrentTerm() > 0 {
 		return nil

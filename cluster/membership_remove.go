@@ -12,9 +12,9 @@ import (
 	"roundtable/fsm"
 )
 
-// Remove removes a member from the group for an operator: first its record, then its entry in raft's configuration.
-// Gossip does not bring it back. It fails if the remaining live voters would not form a quorum, or if the state machine
-// rejects the removal, as it does for the holder. On a follower the request is forwarded to the leader. A leader that
+// Remove removes a member at an operator's request: first its record, then its entry in raft's configuration. Gossip
+// does not bring the member back. Remove fails if the remaining live voters would not form a quorum, or if the state
+// machine rejects the removal, as it does for the holder. A follower forwards the request to the leader. A leader that
 // removes itself transfers the leadership first.
 func (c *Cluster) Remove(ctx context.Context, id string) error {
 	ctx, cancel := c.withDefaultDeadline(ctx)
@@ -39,9 +39,9 @@ func (c *Cluster) Remove(ctx context.Context, id string) error {
 // responseTimeout is how long a member may take to answer a ping.
 const responseTimeout = time.Second
 
-// checkQuorumWithout returns an error if the group would have no quorum of live voters without a member's vote. A voter
-// counts if it answers a ping and has stored the log, since gossip takes seconds to notice a loss. It runs on the
-// leader.
+// checkQuorumWithout runs on the leader, and returns an error if the live voters would have no quorum without the given
+// member. Since gossip takes seconds to notice a failure, a voter counts only if it answers a ping and has stored the
+// log.
 func (c *Cluster) checkQuorumWithout(ctx context.Context, id string) error {
 	s, ok := c.server(id)
 	if !ok || s.Suffrage != raft.Voter {
@@ -71,9 +71,9 @@ func (c *Cluster) checkQuorumWithout(ctx context.Context, id string) error {
 // handoffFinishTimeout is how long a removal waits for the last steps of a handoff. They usually take a second.
 const handoffFinishTimeout = 5 * time.Second
 
-// awaitHandoffEnd returns the state once a handoff that has moved the lease away from a member has ended, or after
-// handoffFinishTimeout. A stopping holder exits right after the transfer, so its removal may arrive before the target's
-// first block is verified.
+// awaitHandoffEnd waits up to handoffFinishTimeout for the end of a handoff that has moved the lease away from the
+// member, and returns the state. A stopping holder exits right after the transfer, so its removal may arrive before the
+// target's first block is verified.
 func (c *Cluster) awaitHandoffEnd(ctx context.Context, id string) *fsm.State {
 	ctx, cancel := context.WithTimeout(ctx, handoffFinishTimeout)
 	defer cancel()

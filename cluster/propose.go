@@ -19,12 +19,13 @@ const (
 	leaderWaitFactor = 10
 )
 
-// Propose proposes a command to the group. It sets the entry's time and proposer and, if this member does not lead,
-// forwards the command once. It returns when the entry is applied on this member, with the index under which it took
-// effect (an earlier one if the key was seen before). A lease extension returns as soon as AnsweredLease shows it.
+// Propose proposes a command to the group. It sets the entry's time and proposer and, on a follower, forwards the
+// command to the leader (one hop). Once the entry is applied on this member, it returns the index at which the command
+// took effect (an earlier index if the key was seen before). A lease extension returns as soon as AnsweredLease shows
+// it.
 //
-// key is an idempotency key, "" for none. The state applies a key at most once, so after a lost response the proposal
-// can be repeated, until ctx ends. The state remembers the newest 256 keys.
+// key is an idempotency key, "" for none. The state machine applies a key at most once, so after a lost response the
+// proposal can be retried until ctx ends. The newest 256 keys are remembered.
 //
 // The error is a *fsm.Refusal if the state refused the command; ErrNoLeader or ErrClosed if it certainly did not take
 // effect; ErrUnknownOutcome if that is unknown; ErrLagging (with the index) if it took effect and is not applied here yet.
@@ -66,7 +67,6 @@ func (c *Cluster) propose(
 	return index, err
 }
 
-// submit appends an entry here or forwards it to the leader.
 func (c *Cluster) submit(ctx context.Context, s leaderState, e fsm.Entry) (uint64, error) {
 	if s.leading {
 		return c.appendEntry(ctx, e)
@@ -134,7 +134,7 @@ func appendAsked(list []string, s string) []string {
 	return append(list, s)
 }
 
-// notAppended wraps an error to say that nothing was added to the log.
+// notAppended marks an error as having added nothing to the log.
 func notAppended(err error) error { return &outcomeError{errNotAppended, err} }
 
 // unknownOutcome wraps an error to say that the command may have taken effect.
@@ -173,7 +173,7 @@ func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) 
 			return 0, err
 		}
 	}
-	if _, ok := e.Command.(fsm.FenceHistory); ok { // its time bounds the fence, and its proposer's clock is unverified
+	if _, ok := e.Command.(fsm.FenceHistory); ok { // At bounds the fence, so do not trust the proposer's clock
 		e.At = c.cfg.Now().UnixMilli()
 	}
 	data, err := fsm.Encode(e)
@@ -202,8 +202,8 @@ func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) 
 	return a.Index, a.Err
 }
 
-// Barrier returns once everything committed before the call is applied here, so that View no longer returns an outdated
-// state. An error means that this cannot be guaranteed now.
+// Barrier returns once everything committed before the call is applied here, so that View is up to date. An error means
+// that this cannot currently be guaranteed.
 func (c *Cluster) Barrier(ctx context.Context) error {
 	ctx, cancel := c.withDefaultDeadline(ctx)
 	defer cancel()
@@ -247,7 +247,6 @@ func (c *Cluster) View() (*fsm.State, <-chan struct{}) {
 	return c.machine.view.Watch()
 }
 
-// withDefaultDeadline adds a deadline to a context without one.
 func (c *Cluster) withDefaultDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return context.WithCancel(ctx)

@@ -9,8 +9,8 @@ import (
 // channel that is closed when it changes. That lease is committed, but may not be applied here yet [S16].
 func (c *Cluster) AnsweredLease() (fsm.Lease, <-chan struct{}) { return c.answered.Watch() }
 
-// leaseToAnswer returns the lease that goes with the answer to a request, or nil. It comes from the applied state, so
-// it is committed regardless of what happened to the request, and even if this member no longer leads.
+// leaseToAnswer returns the lease to include in the response, or nil. It comes from the applied state, so it is
+// committed regardless of the request's outcome, and even if this member no longer leads.
 func (c *Cluster) leaseToAnswer(from string, req request) *fsm.Lease {
 	s, _ := c.View()
 	l := s.Lease
@@ -36,7 +36,7 @@ func (c *Cluster) noteAnswer(from string, l *fsm.Lease) {
 	}
 }
 
-// isAnswered reports whether a command is an extension that an answer shows to be committed.
+// isAnswered reports whether cmd is an extension that AnsweredLease already covers.
 func (c *Cluster) isAnswered(cmd fsm.Command) bool {
 	e, ok := cmd.(fsm.Extend)
 	l := c.answered.Load()

@@ -12,8 +12,8 @@ import (
 // as a new leader is known, so a refusal may mean that an earlier attempt took effect.
 //
 // If the command is still unanswered after timeout, and the leader's disk hangs, the holder starts an election. timeout
-// may be zero or negative, since each leader gets at least 1.5 times Config.LeaderLease. No election is started while
-// the lease is fixed.
+// may be zero or negative, since each leader gets at least 1.5 times Config.LeaderLease to respond. No election is
+// started while the lease is fixed.
 func (c *Cluster) Insist(ctx context.Context, cmd fsm.Command, timeout time.Duration) error {
 	start := time.Now()
 	_, err := c.propose(ctx, cmd, "", true, func(ctx context.Context, s leaderState, e fsm.Entry) (uint64, error) {
@@ -46,9 +46,9 @@ func (l *leadership) awaitOther(ctx context.Context, leader string) bool {
 	}
 }
 
-// watchDisk tries to replace a leader whose disk hangs, from the time due until ctx ends. It asks the leader itself,
-// because a command that was lost on its way to a healthy leader looks the same. It asks early, to have the answer by
-// then.
+// watchDisk tries to replace a leader whose disk hangs, from due until ctx ends. It asks the leader about its disk,
+// because a command lost on its way to a healthy leader also goes unanswered. It asks early, so that the answer arrives
+// by due.
 func (c *Cluster) watchDisk(ctx context.Context, leader string, due time.Time) {
 	wait := time.Until(due) - hangThreshold(c.cfg.LeaderLease)
 	for ; clock.Sleep(ctx, wait) == nil; wait = voterPollInterval {

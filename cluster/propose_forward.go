@@ -66,7 +66,7 @@ type response struct {
 	Lease   *fsm.Lease    `json:"lease,omitempty"` // see propose_answer.go
 }
 
-// codes maps the errors that are sent by name, so that errors.Is works on the other side.
+// codes lists the errors that are sent by name, so that errors.Is works on the other side.
 var codes = map[string]error{
 	"not_appended":   errNotAppended,
 	"unknown":        ErrUnknownOutcome,
@@ -222,7 +222,6 @@ func (c *Cluster) checkProposer(from string, cmd fsm.Command) error {
 	return state.MayPropose(from, cmd)
 }
 
-// ask sends a request to the current leader.
 func (c *Cluster) ask(ctx context.Context, req request) (uint64, error) {
 	s := c.leadership.now.Load()
 	if s.leader == "" || s.leader == c.cfg.ID {
@@ -275,8 +274,8 @@ func (c *Cluster) Reaches(ctx context.Context, member string) bool {
 	return ok && c.isResponsive(ctx, s)
 }
 
-// isResponsive reports whether a member answers before ctx ends; even "not the leader" counts. If the open stream
-// breaks, a new one is tried, since the old one may have led to the member's previous process.
+// isResponsive reports whether a member answers before ctx ends; even "not the leader" counts. If an existing stream
+// breaks, it tries a new one, since the member may have restarted.
 func (c *Cluster) isResponsive(ctx context.Context, s raft.Server) bool {
 	reused := c.streamTo(string(s.ID)) != nil
 	_, err := c.call(ctx, string(s.ID), request{Op: opPing})
@@ -349,8 +348,8 @@ func (f *forwarding) to(ctx context.Context, id, addr string) (*forwardPeer, err
 	return p, nil
 }
 
-// forwardPeer is a stream to one member. Its reader notices when an idle stream closes, so that requests are rarely
-// written into a dead one.
+// forwardPeer is a stream to one member. Its reader notices when an idle stream closes, so requests are rarely written
+// to a dead stream.
 type forwardPeer struct {
 	conn net.Conn
 
@@ -421,7 +420,7 @@ func (p *forwardPeer) do(ctx context.Context, req request) (response, error) {
 		silent := p.heard == heard
 		p.mu.Unlock()
 		if silent && !errors.Is(context.Cause(ctx), errNoLongerNeeded) {
-			p.end(errSilent) // it may be dead, so the next request opens a new one
+			p.end(errSilent) // the stream may be dead, so the next request opens a new one
 		}
 		return response{}, unknownOutcome(ctx.Err())
 	}

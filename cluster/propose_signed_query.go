@@ -13,8 +13,8 @@ import (
 // Signs sets the function that answers other members' queries about signed blocks. Without it the answer is empty.
 func (c *Cluster) Signs(blocks func(chain.Slot) []chain.Block) { c.forwarding.signs.Store(&blocks) }
 
-// Signed asks a member which blocks it reported as signed for a slot; it remembers its last 64. An error means that it
-// was not reached, or that its version is too old to answer.
+// Signed asks a member which blocks it reported as signed for a slot; a member remembers its last 64 blocks. An error
+// means that the member is unreachable, or runs a version that does not support the query.
 func (c *Cluster) Signed(ctx context.Context, member string, slot chain.Slot) ([]chain.Block, error) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
@@ -28,7 +28,6 @@ func (c *Cluster) Signed(ctx context.Context, member string, slot chain.Slot) ([
 	return resp.Blocks, err
 }
 
-// signed answers a call of Signed.
 func (f *forwarding) signed(slot chain.Slot) []chain.Block {
 	if blocks := f.signs.Load(); blocks != nil {
 		return (*blocks)(slot)

@@ -6,9 +6,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Members are identified by id and may change their addresses. The leader keeps the addresses in raft's configuration up
-// to date (membership.go), which fails if so many moved at once that there is no leader. So raft dials the address known
-// from gossip first, then the one in the configuration. The dialed member proves its id.
+// Members are identified by id and may change their addresses. The leader keeps the addresses in raft's configuration
+// up to date (membership.go), but there is no leader if too many members move together. So raft dials the gossiped
+// address first, then the configured one. The dialed member proves its id.
 
 // addressProvider gives raft's transport a member's current address.
 type addressProvider struct{ *Cluster }
@@ -39,8 +39,8 @@ func (c *Cluster) gossipedAddress(id string) string {
 	return ""
 }
 
-// idOf returns the member behind a raft address, whose certificate the dialer requires; "" if unknown. If gossip and
-// the configuration name different members, gossip is right, because the other member has moved.
+// idOf returns the member at a raft address, whose certificate the dialer must check; "" if unknown. If gossip and the
+// configuration disagree, gossip wins, because the configured member has moved.
 func (c *Cluster) idOf(address string) string {
 	node := c.transport.node.Load()
 	if node == nil {
@@ -79,8 +79,8 @@ func (c *Cluster) isMember(id string) bool {
 	return ok
 }
 
-// evict closes the streams of removed members, and those opened before their member was readmitted, which belong to the
-// machine that had the id before.
+// evict closes the streams of removed members. It also closes streams opened before a member was readmitted, which
+// belong to the id's previous owner.
 func (c *Cluster) evict() {
 	for {
 		s, changed := c.View()
