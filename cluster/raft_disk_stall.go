@@ -15,7 +15,7 @@ import (
 
 const (
 	canaryInterval = 500 * time.Millisecond
-	// deposedDiskTimeout is how long a leader that was replaced waits for its disk before it exits.
+	// deposedDiskTimeout is how long a deposed leader waits for its disk before exiting.
 	deposedDiskTimeout = 5 * time.Second
 )
 
@@ -32,15 +32,15 @@ type diskMonitor struct {
 	failed  atomic.Uint64 // canary writes that failed
 
 	limit   time.Duration // a write that takes this long counts as hung
-	wanted  chan struct{} // capacity 1: write the canary at once
+	wanted  chan struct{} // capacity 1: write the canary now
 	written notify.Value[canaryWrites]
 }
 
 // canaryWrites holds the end times of the last fast canary write, and of the last one that hung or failed.
 type canaryWrites struct{ quick, bad time.Time }
 
-// prove reports whether the disk works: it has just completed a fast write, and did not just recover from a stall,
-// which may have hit the other disks too. A write that takes limit or longer counts as hanging.
+// prove reports whether the disk is known to work: it has just completed a fast write, and has not just recovered from
+// a stall, which may have hit the other disks too. A write that takes limit or longer counts as hung.
 func (w canaryWrites) prove(now time.Time, limit time.Duration) bool {
 	return now.Sub(w.quick) < limit && now.Sub(w.bad) >= 2*limit
 }
@@ -74,16 +74,16 @@ func (d *diskMonitor) pendingFor() time.Duration {
 	return min(busy, d.now().Sub(time.Unix(0, d.resumed.Load())))
 }
 
-// noteFreeze restarts the timing of pending writes if a late timer shows that this process was frozen: the disk may
-// have finished them long ago.
+// noteFreeze resets the age of pending writes if a late timer shows that this process was frozen: the disk may have
+// finished them long ago.
 func (d *diskMonitor) noteFreeze(late time.Duration) {
 	if late > tick {
 		d.resumed.Store(d.now().UnixNano())
 	}
 }
 
-// writeCanary writes the canary until ctx ends, and skips it when raft has just written and synced. It blocks while the
-// disk hangs.
+// writeCanary writes the canary periodically until ctx ends, except when raft has just written and synced. It blocks
+// while the disk hangs.
 func (d *diskMonitor) writeCanary(ctx context.Context) {
 	written := d.watch.done.Load()
 	for {
@@ -113,8 +113,9 @@ func (d *diskMonitor) writeCanary(ctx context.Context) {
 	}
 }
 
-// guardDisk detects stalls and transfers the leadership of a stalled leader. If raft's main loop hangs too, the process
-// must exit, because its heartbeats prevent an election. It remains the leader if there is no majority without it.
+// guardDisk detects stalls and makes a stalled leader transfer its leadership. If raft's main loop hangs too, the
+// process must exit, because its heartbeats prevent an election. A leader stays in place if the others have no majority
+// without it.
 func (c *Cluster) guardDisk(ctx context.Context) {
 	every := clock.TickPeriod(tick, c.cfg.StallAfter/2)
 	timer := time.NewTimer(every)
@@ -179,8 +180,8 @@ func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 	mainLoop := make(chan error, 1) // a transfer may also run out of time because no other voter is ready
 	go func() { mainLoop <- c.wait(tctx, c.raft.VerifyLeader) }()
 	s, err := c.firstReady(tctx, c.otherVoters())
-	// A transfer that waits for the main loop, or for a voter whose disk is stalled too, would start just as the disk
-	// recovers.
+	// Do not queue a transfer behind a hung main loop, or for a voter whose disk is also stalled: it would start just
+	// as the disk recovers.
 	hangs := errors.Is(<-mainLoop, context.DeadlineExceeded)
 	if err == nil && !hangs && c.Stalled() {
 		err = c.transferTo(tctx, s)
@@ -203,7 +204,6 @@ func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 		ErrStalled, busy.Round(time.Millisecond)))
 }
 
-// otherVoters returns the voters other than this member.
 func (c *Cluster) otherVoters() []raft.Server {
 	var out []raft.Server
 	for _, s := range c.servers() {
@@ -214,7 +214,7 @@ func (c *Cluster) otherVoters() []raft.Server {
 	return out
 }
 
-// fatal ends this member's leadership as far as this package can, and makes the process exit.
+// fatal stops this member from acting as the leader, as far as possible, and makes the process exit.
 func (c *Cluster) fatal(err error) {
 	c.fatalOnce.Do(func() {
 		c.log.Error("fatal: this process must exit", "err", err)

@@ -20,7 +20,7 @@ type machine struct {
 	fatal  func(error)
 
 	threshold uint64        // entries between snapshots
-	since     uint64        // entries applied since the last request for a snapshot; only for Apply
+	since     uint64        // entries applied since the last snapshot request; used only by Apply
 	wanted    chan struct{} // capacity 1: a snapshot is due
 }
 

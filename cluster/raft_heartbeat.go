@@ -3,10 +3,9 @@ package cluster
 import "github.com/hashicorp/raft"
 
 // SetHeartbeatHandler implements raft.Transport. Raft handles heartbeats outside its main loop, so that a slow disk
-// does not delay them. But a heartbeat that changes the term or the role must not take that path, because the main loop
-// of a deposed leader would not notice, and would append its next entry under the new term. Two members would then have
-// different entries with the same index and term, which raft never repairs (hashicorp/raft, issue 695). Such a
-// heartbeat goes to the main loop.
+// does not delay them. But a heartbeat that changes the term or the role must go through the main loop. Otherwise a
+// deposed leader's main loop would not notice, and would append its next entry under the new term. Two members would
+// then have different entries with the same index and term, which raft never repairs (hashicorp/raft, issue 695).
 func (t *transport) SetHeartbeatHandler(fastPath func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		req, ok := rpc.Command.(*raft.AppendEntriesRequest)

@@ -8,8 +8,8 @@ import (
 	"roundtable/logkey"
 )
 
-// Gossip shows that a manager runs, not that it takes part in raft. So each member checks that its own log advances, and
-// tells the others if it does not.
+// Gossip shows only that a manager is running, not that it takes part in raft. So each member checks that its own log
+// advances, and tells the others if it does not.
 
 // catchUpTimeout is how long a member may be missing an entry that another one has applied.
 const catchUpTimeout = 5 * time.Second

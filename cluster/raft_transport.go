@@ -14,24 +14,25 @@ import (
 // rpcTimeout bounds one raft RPC. Heartbeats have streams of their own, so that a slow disk does not delay them.
 const rpcTimeout = 2 * time.Second
 
-// transport is raft's network transport with four changes for which raft has no other hook. membership_lost_log.go adds a fifth
-// while this member is filling, election_transfer.go a sixth, raft_heartbeat.go a seventh, and divergence.go an eighth.
+// transport is raft's network transport with four changes for which raft has no other hook. There are more in
+// membership_lost_log.go (while this member is filling), election_transfer.go, raft_heartbeat.go and divergence.go.
 //
-// 1. Raft backs off for up to 10 s after repeated failures of one follower (failureWait), so a restarted member would lag
-// for that long. Here a failed replication is retried at once, as long as the leadership lasts and the follower belongs to
-// the group.
+// 1. Raft backs off for up to 10 s after repeated failures to reach a follower (failureWait), so a restarted member
+// would lag that long. Here failed replication is retried promptly, as long as this member leads and the follower
+// belongs to the group.
 //
-// 2. A follower learns of a commit with the next entry or after CommitTimeout. The commit method notifies it at once
-// with an append request without entries, as the leader itself would send it. For a committed entry of the leader's own
-// term such a request stays valid forever, and raft tolerates its loss, delay and repetition.
+// 2. A follower normally learns of a commit with the next entry or after CommitTimeout. The commit method notifies it
+// immediately with an empty append request, like one that raft itself would send. For a committed entry of the leader's
+// own term, such a request stays valid forever, and raft tolerates its loss, delay and duplication.
 //
 //  3. Raft sends heartbeats every tenth to fifth of the timeout, which costs most of an idle manager's CPU. Here the
 //     interval is up to a third of the timeout, on ticks that all followers share: one wake-up sends them all. The
 //     first heartbeat of a leadership, and a late one (to a distant follower), are sent at once.
 //
-// 4. A follower recognizes its snapshot's last index only while no entry follows it. If the response to the first entries after
-// a snapshot is lost, it rejects the repeat, and raft sends the same snapshot forever. Here a rejected request is sent again
-// with its first entry as the previous one. If the follower has that entry, the logs match up to it.
+// 4. A follower recognizes its snapshot's last index only while no entry follows it. If the response to the first
+// entries after a snapshot is lost, the follower rejects the retry, and raft sends the same snapshot forever. Here a
+// rejected request is resent with its first entry as the previous entry. If the follower has that entry, the logs match
+// up to it.
 type transport struct {
 	*raft.NetworkTransport
 	self raft.RPCHeader
@@ -173,8 +174,8 @@ func (t *transport) sendCommits(s raft.Server) {
 	}
 }
 
-// sendCommit is best effort, with CommitTimeout as the fallback. A follower outside the quorum may learn of the commit
-// before it has the entry. Then it refuses, and is notified again shortly after.
+// sendCommit is best effort, with CommitTimeout as the fallback. A follower outside the quorum may be notified before
+// it has the entry; it then rejects the request, which is retried shortly.
 func (t *transport) sendCommit(s raft.Server, req *raft.AppendEntriesRequest) {
 	for attempt := range 6 {
 		var resp raft.AppendEntriesResponse

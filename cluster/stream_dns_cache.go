@@ -24,8 +24,8 @@ const (
 	selfLookupTimeout   = 5 * time.Second // the timeout for this machine's own name, at startup
 )
 
-// dnsCache stores the last address of each member's host name, across restarts, so that members find each other while
-// DNS is down. The addresses come from gossip; TLS verifies who is behind them. A nil cache stores nothing.
+// dnsCache stores the last known address of each member's host name, across restarts, so that members find each other
+// while DNS is down. The addresses come from gossip; TLS verifies the peer's identity. A nil cache stores nothing.
 type dnsCache struct {
 	file   string // "": memory only
 	lookup func(ctx context.Context, host string) (net.IP, error)

@@ -9,10 +9,11 @@ import (
 	"time"
 )
 
-// A stream begins with the dialer's hello: one byte for its kind, then three names, each with its length in one byte:
-// the dialer, the member it wants to reach ("" if unknown), and the group's id ("" if it has none yet). The answer is
-// one byte. 0 accepts the stream; any other byte is the length of the reason that follows, and the stream is closed. A
-// stream that only asks for the group is answered with 0 and the group's id, and is then closed.
+// A stream begins with the dialer's hello: one byte for the stream's kind, then three names, each with a one-byte
+// length prefix: the dialer, the member it wants to reach ("" if unknown), and the group's id ("" if it has none yet).
+// The answer is one byte: 0 accepts the stream; any other value is the length of the rejection reason that follows,
+// after which the stream is closed. A stream that only asks for the group is answered with 0 and the group's id, and is
+// then closed.
 //
 // The group's id is generated when the group is founded, and adopted by each added member. It separates clusters that
 // reach each other by mistake: a manager that lost its disk and founded a new group must never replicate to the old
@@ -43,7 +44,7 @@ func writeHello(w io.Writer, h hello) error {
 	return err
 }
 
-// readName reads a length and a name.
+// readName reads a length-prefixed name.
 func readName(r io.Reader) (string, error) {
 	var b [maxName]byte
 	if _, err := io.ReadFull(r, b[:1]); err != nil {

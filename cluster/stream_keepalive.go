@@ -12,18 +12,18 @@ import (
 	"roundtable/fsm"
 )
 
-// A new stream takes three round trips, which is too slow for an election or a leadership transfer. And a vote request
+// Opening a stream takes three round trips, too slow for an election or a leadership transfer. Also, a vote request
 // would be lost on a pooled stream to a member that has restarted. So the streams that the next leader and the holder
 // will need are opened in advance [L15]. They are probed only after a change, and once per keepaliveInterval.
 
 const (
 	// poolSize is the number of raft's streams to one member: for heartbeats, entries and commits.
 	poolSize = 3
-	// keepaliveInterval is below forwardIdleTimeout, and below the time after which firewalls forget a connection.
+	// keepaliveInterval is shorter than forwardIdleTimeout and the idle timeouts of firewalls.
 	keepaliveInterval = time.Minute
 )
 
-// link is what the streams to a member depend on. If any field changes, the streams may be broken.
+// link holds the conditions that a member's streams depend on. If any field changes, the streams may be broken.
 type link struct {
 	incarnation string
 	mayCampaign bool         // this member is a non-leading voter, so raft's streams are idle but needed
@@ -120,7 +120,7 @@ func (c *Cluster) streamTo(id string) *forwardPeer {
 	return c.forwarding.open(id, string(address))
 }
 
-// fillPool sends poolSize probes at once, so that each takes a stream of its own, and reports whether all were answered.
+// fillPool sends poolSize concurrent probes, so that each takes its own stream, and reports whether all were answered.
 func (t *transport) fillPool(s raft.Server) bool {
 	var wg sync.WaitGroup
 	var failed atomic.Bool

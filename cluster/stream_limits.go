@@ -14,8 +14,7 @@ const (
 
 var errTooManyStreams = errors.New("too many unauthenticated streams")
 
-// pendingStreams limits unauthenticated streams, so that a stranger who opens many idle ones cannot exhaust what members
-// need.
+// pendingStreams limits unauthenticated streams, so that idle connections from an outsider cannot starve the members.
 type pendingStreams struct {
 	mu   sync.Mutex
 	all  int

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// Network connects the members. Tests replace it with an in-memory network (package clustertest). This package adds TLS
-// to its streams. All methods are safe for concurrent use.
+// Network connects the members. Tests replace it with an in-memory network (package clustertest). Package cluster adds
+// TLS on top. All methods are safe for concurrent use.
 type Network interface {
 	// Listen accepts streams at a host:port.
 	Listen(addr string) (net.Listener, error)
