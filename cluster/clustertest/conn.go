@@ -205,7 +205,7 @@ func (w *halfPipe) read(b []byte) (int, error) {
 	}
 }
 
-// await waits until next, if it is not zero, for a change, or for the network to heal. w.mu is held on entry and released.
+// await waits for a change, for the network to heal, or until next (unless zero). It releases w.mu, which must be held.
 func (w *halfPipe) await(next, now time.Time, healed <-chan struct{}) {
 	w.waiting, w.next = true, next
 	if next.IsZero() {
