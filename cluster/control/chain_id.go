@@ -17,8 +17,8 @@ import (
 // defaultChain is the id of the chain that nodeos creates when it has neither data nor a genesis.
 const defaultChain = "8a34ec7df1b8cd06ff4a8abbaa7cc50300823350cadc59ab296cb00d104d2b8f"
 
-// chainController binds the cluster to the chain of this member's node. It runs on every member with a node, since a report
-// has only the first digits of the id.
+// chainController binds the cluster to the chain of this member's node. It runs on every member with a node, because
+// reports carry only a prefix of the chain id.
 type chainController struct{ *Manager }
 
 func (*chainController) Name() string { return "chain" }
@@ -26,7 +26,7 @@ func (*chainController) Name() string { return "chain" }
 // Reconcile proposes planBinding's command.
 func (c *chainController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	own := c.node.View().ChainID
-	if own == s.Cluster.ChainID || s.Members[c.id].Incarnation != c.incarnation { // or is replaying its log
+	if own == s.Cluster.ChainID || s.Members[c.id].Incarnation != c.incarnation { // or log replay is in progress
 		return 0, nil
 	}
 	if change := planBinding(s, c.cluster.Peers(), own, c.Holds(s.Lease)); change != nil {
@@ -81,7 +81,7 @@ func wrongChainReason(s *fsm.State, reported string) string {
 		reported, note(reported), bound[:min(len(bound), chainDigits)], note(bound))
 }
 
-// checkChainID refuses an operator's chain id that would stop production, or leave no member fit.
+// checkChainID refuses an operator's chain id if it would stop production or leave no member fit.
 func checkChainID(s *fsm.State, peers map[string]health.Peer, id string, now chain.Slot) error {
 	if id == s.Cluster.ChainID {
 		return nil

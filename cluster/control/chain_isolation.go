@@ -6,14 +6,14 @@ import (
 	"roundtable/fsm"
 )
 
-// Members that are cut off together agree with each other, and our own blocks keep their heads moving. Only the blocks
-// of the other producers show that a node is connected to the chain.
+// Members that are cut off together still agree with each other, and our own blocks keep their heads advancing. Only
+// other producers' blocks show that a node is connected to the chain.
 
-// emptyWindowSlots is how many slots of a window must have passed for it to count as empty.
+// emptyWindowSlots is how many slots of a window must have passed before it can count as empty.
 const emptyWindowSlots = 8
 
-// planIsolation examines the last round of a node's chain. The node is isolated if more than a third of the producers
-// are missing from it, which stops finality, or if all other producers are. before is the result of the previous call.
+// planIsolation examines the last round of a node's chain. The node is isolated if that round lacks blocks from more
+// than a third of the producers, which stops finality, or from all other producers. before is the previous result.
 func planIsolation(
 	s *fsm.State, n NodeView, blocks func(first, last chain.Slot) (int, bool), now chain.Slot, before health.Isolation,
 ) health.Isolation {

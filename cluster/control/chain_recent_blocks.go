@@ -14,8 +14,8 @@ const (
 	keptSchedules = 8
 )
 
-// recentBlocks holds the newest blocks of the local node's chain with their producers, and the node's schedules. It
-// uses them to find the producer of a past slot, even after a schedule change, and any of our blocks that this cluster
+// recentBlocks holds the newest blocks of the local node's chain with their producers, and the node's schedules. They
+// identify the producer of a past slot, even after a schedule change, and any blocks by our producers that this cluster
 // cannot have signed. Safe for concurrent use.
 type recentBlocks struct {
 	mu        sync.Mutex
@@ -48,7 +48,6 @@ func (k *recentBlocks) saw(b seenBlock) {
 	}
 }
 
-// noteSchedule records the node's current schedule.
 func (k *recentBlocks) noteSchedule(n NodeView) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -93,7 +92,7 @@ func (k *recentBlocks) owner(slot chain.Slot) (string, bool) {
 	return "", false
 }
 
-// near returns the closest blocks before and after a slot, or the one in it; k.mu is held.
+// near returns the closest blocks at or before, and at or after, a slot. k.mu is held.
 func (k *recentBlocks) near(slot chain.Slot) (before, after seenBlock) {
 	for s := slot; s+keptSlots > slot && s > 0 && before.producer == ""; s-- {
 		before = k.blocks[s]
@@ -104,8 +103,8 @@ func (k *recentBlocks) near(slot chain.Slot) (before, after seenBlock) {
 	return before, after
 }
 
-// foreign returns the newest block of our producers after the last slot granted to this cluster, and the slot of the first
-// one in this series; false if there is none. Block 1 has no signer.
+// foreign returns the newest block by our producers beyond the last slot leased by this cluster, and the slot where
+// this series of blocks began; false if there is none. It skips block 1, which has no signer.
 func (k *recentBlocks) foreign(s *fsm.State) (b seenBlock, since chain.Slot, ok bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

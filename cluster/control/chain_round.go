@@ -12,7 +12,7 @@ import (
 	"roundtable/fsm"
 )
 
-// roundController commits the production round at each transition. It is active on the holder, or on the leader while
+// roundController commits the production round whenever it changes. It is active on the holder, or on the leader while
 // there is no holder.
 type roundController struct {
 	*Manager
@@ -25,8 +25,8 @@ func (*roundController) Name() string { return "round" }
 // are resolved.
 const countDelaySlots = 4
 
-// olderScheduleDelay is how long a node must have an older schedule than the state before that schedule is used. A
-// lagging node has it only for a moment; a chain that lost the newer schedule in a fork keeps it.
+// olderScheduleDelay is how long a node's schedule must stay older than the state's before it is used. A lagging node
+// catches up quickly, but a chain that lost the newer schedule in a fork keeps the older one.
 const olderScheduleDelay = 30 * time.Second
 
 // current returns the node's view, with the state's schedule if the node's is older.
@@ -104,8 +104,8 @@ func Standing(name string, schedule []string, now chain.Slot) fsm.ProducerRound 
 const maxLateWindows = 32
 
 // planWindow returns the result of our oldest finished window that is missing from the state. Each slot is attributed
-// using the schedule in effect then. Slots that the node no longer remembers, or whose producer is unknown, are not
-// counted. After an outage, these are the windows more than a round before the outage ended.
+// using the schedule in effect at the time. Slots that the node no longer remembers, or whose producer is unknown, are
+// not counted. After an outage, that excludes the windows more than a round before its end.
 func planWindow(s *fsm.State, now chain.Slot, owner func(chain.Slot) (string, bool), signed func(first, last chain.Slot) (int, bool)) (fsm.Window, bool) {
 	if now < countDelaySlots+chain.WindowSlots {
 		return fsm.Window{}, false
@@ -203,14 +203,14 @@ func countOurSlots(s *fsm.State, first chain.Slot, owner func(chain.Slot) (strin
 }
 
 // Owner returns the producer of a slot, from a block in its window or else from the node's schedule; false if unknown.
-// It learns of a new schedule before the state does.
+// It reflects a new schedule before the replicated state does.
 func (m *Manager) Owner(slot chain.Slot) (producer string, known bool) {
 	return m.seenBlocks.owner(slot)
 }
 
-// Marks returns one character per slot of one of our windows, according to the local node's chain: s signed, m missed,
-// . unknown or still to come. A slot is missed once the clock is countDelaySlots past it and the node has a later
-// block, since a node that is cut off is missing the signed blocks too. Slots before the first lease are not marked.
+// Marks returns one character per slot of one of our windows, according to the local node's chain: 's' signed, 'm'
+// missed, '.' unknown or still to come. A slot is missed once the clock is countDelaySlots past it and the node has a
+// later block; without one, the node may simply be cut off. Slots before the first lease are not marked.
 func (m *Manager) Marks(first chain.Slot) string {
 	marks := []byte(strings.Repeat(".", chain.WindowSlots))
 	if m.node == nil {

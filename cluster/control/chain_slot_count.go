@@ -12,20 +12,20 @@ import (
 )
 
 const (
-	// countIntervalSlots is the interval of the controller's runs, in slots.
+	// countIntervalSlots is how often the controller runs.
 	countIntervalSlots = 2
-	// proposalStagger staggers the members' proposals, so that usually only one of them proposes an entry.
+	// proposalStagger spaces out the members' proposals, so that usually only one member proposes an entry.
 	proposalStagger = time.Second
 )
 
-// countController keeps this member's own count, and corrects the replicated count. It recounts windows once they are
-// irreversible, and fills in what the holder could not count. It runs on every member with a node, since the holder may
-// be dead or on a fork that loses.
+// countController keeps a local tally of signed and missed slots, and corrects the replicated tally. It recounts
+// windows once they are irreversible, and fills in what the holder could not count. It runs on every member with a
+// node, since the holder may be dead or on a losing fork.
 type countController struct {
 	*Manager
 	slot      chain.Slot          // slot of the last run that had nothing to propose
 	waiting   time.Time           // when an entry became ready to propose; zero: there is none
-	corrected map[chain.Slot]bool // windows corrected by this process, if the state cannot mark them final
+	corrected map[chain.Slot]bool // windows corrected here while older members prevent marking them final
 }
 
 func (*countController) Name() string { return "count" }
@@ -69,7 +69,7 @@ func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	if put, ok := entry.(fsm.PutWindow); ok && put.Window.First.WindowLast() <= local.final {
 		c.noteCorrected(s, put.Window.First)
 	}
-	c.slot = 0 // run again at once, since there may be more to propose
+	c.slot = 0 // rerun immediately, since there may be more to propose
 	return again, nil
 }
 
@@ -80,7 +80,6 @@ func (c *countController) awaitsFinality(s *fsm.State) bool {
 		slices.ContainsFunc(s.Round.Windows, func(w fsm.Window) bool { return !s.Round.IsFinal(w.First) })
 }
 
-// proposalDelay returns how long this member waits before it proposes an entry.
 func (c *countController) proposalDelay(s *fsm.State) time.Duration {
 	if c.Holds(s.Lease) {
 		return 0
@@ -88,8 +87,8 @@ func (c *countController) proposalDelay(s *fsm.State) time.Duration {
 	return time.Duration(slices.Index(s.MemberIDs(), c.id)+2) * proposalStagger
 }
 
-// finalSlot returns the slot of the node's last irreversible block; 0 if it is unknown, or if the blocks that the node has
-// reported so far may still be those of another fork.
+// finalSlot returns the slot of the node's last irreversible block. It returns 0 if that is unknown, or if the blocks
+// reported so far may still belong to another fork.
 func (c *countController) finalSlot(ctx context.Context, node NodeView) chain.Slot {
 	if node.LIB == 0 {
 		return 0
@@ -154,10 +153,10 @@ func (c *countController) noteCorrected(s *fsm.State, first chain.Slot) {
 	c.corrected[first] = true
 }
 
-// planRecount returns the entry for the oldest stored window that is irreversible here and not final in the state; nil
-// for none. Only the holder overrules a final count, because a chain with a single producer can have two irreversible
-// forks, and the holder's fork is the one that continues. While any member is too old for final counts, each member
-// corrects a window at most once.
+// planRecount returns the entry for the oldest stored window that is irreversible on this node but not yet marked final
+// in the state; nil for none. Only the holder overrules a final count, because a chain with a single producer can have
+// two irreversible forks, and the holder's fork is the one that continues. While any member's version does not support
+// SettleWindow, each member corrects a window at most once.
 func planRecount(s *fsm.State, c localChain, holds bool, corrected map[chain.Slot]bool) fsm.Command {
 	canSettle := s.EntryVersion() >= fsm.Needs(fsm.SettleWindow{})
 	for _, w := range s.Round.Windows {
@@ -190,7 +189,7 @@ func planOrphaned(s *fsm.State, c localChain) (fsm.Window, bool) {
 	return fsm.Window{}, false
 }
 
-// recount counts the same slots of a window again; false if the node does not know them all.
+// recount recounts our slots in a window; false if the node does not know them all.
 func recount(w fsm.Window, signed func(first, last chain.Slot) (int, bool)) (fsm.Window, bool) {
 	n, known := signed(w.First, w.First.WindowLast())
 	whole := w.Due == chain.WindowSlots

@@ -15,25 +15,24 @@ const (
 	// tallyDelaySlots is how many slots a member waits before it counts a finished window that is missing from the
 	// state, so that the holder goes first.
 	tallyDelaySlots = countDelaySlots + 2
-	// tallyBatchSize limits how many windows are counted at once, since a manager has one processor and must also sign.
+	// tallyBatchSize limits how many windows are counted per run, since a manager has one CPU and must also sign.
 	tallyBatchSize = 32
-	// tallyRetention is how long a window is kept after the state has it, so that the next scrape of the metrics sees
-	// it.
+	// tallyRetention is how long a window is kept after it reaches the state, so that the next metrics scrape sees it.
 	tallyRetention = 15 * time.Minute
 )
 
-// OwnCount is a member's local count of our windows that were missing from the state, for example while there was no
-// quorum.
+// OwnCount is a member's local tally of signed and missed slots, for windows that were missing from the state, for
+// example while there was no quorum.
 type OwnCount struct {
 	Windows []fsm.Window // oldest first; the state may have some of them by now
-	// No window is missing from slot From up to, but not including, slot Next.
+	// The tally covers every window from slot From up to, but not including, slot Next.
 	From, Next chain.Slot
 }
 
-// OwnCount returns this member's own count. It does not wait for the node or the cluster.
+// OwnCount returns this member's local tally. It does not wait for the node or the cluster.
 func (m *Manager) OwnCount() OwnCount { return m.tally.read() }
 
-// tally is this member's own count. One goroutine updates it; any may read it.
+// tally maintains the OwnCount. One goroutine updates it; any may read it.
 type tally struct {
 	mu        sync.Mutex
 	published OwnCount // immutable
@@ -119,7 +118,7 @@ func (t *tally) recount(c localChain) {
 	}
 }
 
-// prune drops all windows once the state has had them for a while, and otherwise keeps a day's worth.
+// prune drops all windows once they have been in the state for tallyRetention, and otherwise keeps a day's worth.
 func (t *tally) prune(s *fsm.State, now time.Time) {
 	list := t.count.Windows
 	if slices.ContainsFunc(list, func(w fsm.Window) bool { return s.Round.Lacks(w.First) }) {
@@ -133,7 +132,7 @@ func (t *tally) prune(s *fsm.State, now time.Time) {
 	}
 }
 
-// planFill returns this member's count of the oldest gap that it covers, once that range is irreversible.
+// planFill returns the counts for the oldest gap that the tally covers, once that range is irreversible.
 func (t *tally) planFill(s *fsm.State) (fsm.FillGap, bool) {
 	for _, g := range s.Round.Gaps {
 		g.First = max(g.First, t.count.From)

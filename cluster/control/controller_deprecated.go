@@ -7,7 +7,8 @@ import (
 	"roundtable/fsm"
 )
 
-// These match the refusals of package operations, which imports this one, because errors.Is compares refusals by rule.
+// These duplicate the refusals of package operations, which imports this package. They match because errors.Is compares
+// refusals by rule.
 //
 // Deprecated: use the variables of package operations, where ErrOperationLate is named ErrLate.
 var (

@@ -13,8 +13,8 @@ import (
 type Cluster interface {
 	// View returns the applied state and a channel that is closed at the next change.
 	View() (*fsm.State, <-chan struct{})
-	// Propose returns once the command is applied here, with the index under which it took effect. The error is a
-	// *fsm.Refusal, or one after which the outcome may be unknown. key is the idempotency key, "" for none.
+	// Propose returns once the command is applied here, with the index at which it took effect. After any error other
+	// than a *fsm.Refusal, the outcome may be unknown. key is the idempotency key, "" for none.
 	Propose(ctx context.Context, c fsm.Command, key string) (uint64, error)
 	// Barrier returns once everything committed before the call is applied here.
 	Barrier(ctx context.Context) error
@@ -70,11 +70,11 @@ type NodeView struct {
 	// Unseen is the newest slot whose block may be on the node's chain but was not passed to Manager.Saw; 0: none.
 	Unseen    chain.Slot
 	Connected []string // connected peers, configured or not; nil: unknown
-	Behind    uint32   // blocks that its p2p peers have and it does not
+	Behind    uint32   // how many blocks it lags behind its p2p peers
 
 	Signing health.Signing // its keys and its gate's last refusal, for reports
 
-	// Voters has the keys in the chain's finalizer policies, each with the newest block that it voted for; nil: unknown.
+	// Voters maps each key in the chain's finalizer policies to the newest block that it voted for; nil: unknown.
 	Voters map[string]chain.Slot
 	// FinalSlot is the slot of block LIB; 0: unknown.
 	FinalSlot chain.Slot
@@ -83,8 +83,8 @@ type NodeView struct {
 	Admission []byte    // see health.Report
 
 	Started time.Time // process start, which may predate this manager
-	// WorkedAt is when the node last made progress starting, stopping, writing a chain snapshot or catching up. Work
-	// describes the progress, once that has taken a while.
+	// WorkedAt is when the node last made progress in starting, stopping, writing a chain snapshot or catching up. Work
+	// describes that activity once it has taken a while.
 	WorkedAt time.Time
 	Work     string
 }
@@ -105,7 +105,8 @@ type Refusal struct {
 
 // Gate is the controllers' interface to the signing gate. No method blocks for longer than one request check.
 type Gate interface {
-	// Permit sets the applied lease if it belongs to this incarnation and is not released; epoch 0 permits nothing.
+	// Permit gives the gate the applied lease, if it belongs to this incarnation and is not released; epoch 0 permits
+	// nothing.
 	Permit(epoch uint64, first, last chain.Slot)
 	// Close closes the gate permanently for this and all earlier epochs, and returns what was or may have been signed
 	// in this epoch [S1].

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// heartbeats records when each running controller last began to reconcile. A healthy one does so at least once per
-// resync, so a long silence means that it hangs.
+// heartbeats records when each running controller last began to reconcile. A healthy controller does so at least once
+// per resync, so a long silence means that it is hung.
 type heartbeats struct {
 	mu sync.Mutex
 	at map[Controller]time.Time

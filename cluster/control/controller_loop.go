@@ -14,9 +14,9 @@ import (
 // Controller reconciles one concern.
 type Controller interface {
 	Name() string
-	// Reconcile moves the actual state toward the desired one. again is the time until the next run if nothing changes;
-	// 0 is the default. An error is logged and retried at the next run. So is a refusal by the state, which means that
-	// the decision was based on an outdated state.
+	// Reconcile moves the actual state toward the desired state. It returns the time until the next run if nothing
+	// changes; 0 selects the default. An error is logged and retried at the next run. So is a refusal by the state
+	// machine, which means that the decision was based on outdated state.
 	Reconcile(ctx context.Context, s *fsm.State) (again time.Duration, err error)
 }
 
@@ -26,7 +26,7 @@ const (
 	// RetryWait is the delay after an error or a refusal, so that a failing controller does not spin while the state
 	// changes.
 	RetryWait = 100 * time.Millisecond
-	// maxQuietRefusals is how many refusals in a row are normal while the state changes; the next one is logged.
+	// maxQuietRefusals is how many consecutive refusals are normal while the state changes; the next is logged.
 	maxQuietRefusals = 3
 	// proposeTimeout bounds a controller's proposal, so that a hanging one does not delay the next decision.
 	proposeTimeout = 2 * time.Second
@@ -34,8 +34,8 @@ const (
 
 // Loop runs a controller until ctx ends: on every state change, whenever a wake channel fires, and on a timer.
 //
-// A refused entry also changes the state's index, which would wake its proposer at once. So the controller pauses after
-// each refusal, longer each time, up to resync, and cannot flood the log.
+// A refused entry also changes the state's index, which would wake its proposer immediately. So the controller backs
+// off after each refusal, up to resync, and cannot flood the log.
 func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan struct{}) {
 	cl, log := m.cluster, m.log.With("controller", c.Name())
 	defer m.heartbeats.end(c)
@@ -81,7 +81,6 @@ func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan
 	}
 }
 
-// maxWakeChannels is the maximum number of wake channels per controller.
 const maxWakeChannels = 2
 
 // wait returns when ctx ends, the timer fires or a channel is closed; nil channels are ignored.
@@ -107,7 +106,7 @@ func Propose(ctx context.Context, cl Cluster, c fsm.Command, key string) error {
 	return err
 }
 
-// Refused reports whether all errors in err are refusals by the state.
+// Refused reports whether all errors in err are refusals by the state machine.
 func Refused(err error) bool {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok { // errors.As would find only the first one
 		return !slices.ContainsFunc(joined.Unwrap(), func(e error) bool { return !Refused(e) })

@@ -46,7 +46,7 @@ type Config struct {
 	Service func() (health.Service, string)
 	// Offer returns health.Report.Offer. It may be nil, and must not block.
 	Offer func() *offer.Offer
-	// AwaitTakeover makes a cluster that this member founds start with production yielded.
+	// AwaitTakeover applies if this member founds the cluster: it then starts with production yielded.
 	AwaitTakeover bool
 	// Outside returns what external chain APIs report. It may be nil, and must not block.
 	Outside func() health.Outside
@@ -62,8 +62,8 @@ type Config struct {
 	// Jumped reports whether this machine's wall clock has jumped since the process started. After a jump, no lease is
 	// granted or extended. It may be nil.
 	Jumped func() bool
-	// Last holds the settings that the previous process was configured with, or nil if unknown. Keep saves the current
-	// settings for the next process (member.go), and may be nil.
+	// Last holds the previous process's settings, or nil if unknown. Keep saves the current settings for the next
+	// process (member.go), and may be nil.
 	Last *Settings
 	Keep func(Settings) error
 	// MinSlots is the shortest lease that this manager's raft timing allows; 0: any.
@@ -105,7 +105,7 @@ type Manager struct {
 
 	clocks           clocks
 	busy             atomic.Bool   // an operation has stopped the node or is starting it
-	resumes          atomic.Uint64 // resumes sent to the node; each cancels a scheduled pause
+	resumes          atomic.Uint64 // resume calls to the node; each cancels a scheduled pause
 	transferEpoch    atomic.Uint64 // epoch whose gate a handoff closed and whose transfer is in progress
 	stopping         atomic.Bool   // the manager is stopping and must not get the lease
 	doubled          atomic.Uint64 // blocks by our producers that this cluster did not sign, or signed differently
@@ -167,13 +167,14 @@ func NewManager(c Config) *Manager {
 	return m
 }
 
-// SetCluster sets the manager's cluster. It must be called before Run. A wrapper around a *cluster.Cluster should pass
-// on its methods Insist [L15] and AnsweredLease [S16], too.
+// SetCluster sets the manager's cluster. It must be called before Run. A wrapper around a *cluster.Cluster should also
+// forward the methods Insist [L15] and AnsweredLease [S16].
 func (m *Manager) SetCluster(c Cluster) { m.cluster = c }
 
 func (m *Manager) slotNow() chain.Slot { return chain.SlotAt(m.now().UnixMilli()) }
 
-// Saw receives each block of the local node's chain from the node's API. It never blocks and is safe for concurrent use.
+// Saw records a block of the local node's chain, as read from the node's API. It never blocks and is safe for
+// concurrent use.
 func (m *Manager) Saw(b chain.Block, producer string) {
 	m.seenBlocks.saw(seenBlock{block: b, producer: producer})
 	m.best.add(seenBlock{block: b, producer: producer})
@@ -205,10 +206,10 @@ func (m *Manager) Resumes() uint64 { return m.resumes.Load() }
 // differently, as seen by this member.
 func (m *Manager) Doubled() uint64 { return m.doubled.Load() }
 
-// Extensions has statistics of the lease extensions that this member proposed.
+// Extensions holds statistics on the lease extensions that this member proposed.
 type Extensions struct {
 	Failed  uint64             // not committed within a slot
-	Seconds meter.Distribution // from the proposal until it is known here to be committed
+	Seconds meter.Distribution // from proposal until this member learns of the commit
 }
 
 // Extensions returns the statistics since startup.
@@ -236,7 +237,7 @@ func (m *Manager) Candidates() []Candidate {
 	return Rank(s, m.cluster.Peers(), m.now(), false)
 }
 
-// Run runs the controllers that all members have until ctx ends, and waits for them.
+// Run runs the controllers common to all members until ctx ends, and waits for them.
 func (m *Manager) Run(ctx context.Context) {
 	if !capability.Has[capability.Insister](m.cluster) {
 		m.log.Warn("the cluster has no Insist method: a change of the leader or its hanging disk will cost more slots")
@@ -301,9 +302,9 @@ func (m *Manager) Lead(ctx context.Context, since time.Time) {
 }
 
 // StepAside gives up production before this manager stops. It hands off to the best standby. If there is none or the
-// handoff fails, it releases the lease, so that the others need not wait for the range to end. While the cluster is in
-// maintenance it always releases, and production waits for this member's return or an operator. It returns when this
-// member no longer holds the lease, or with ctx's error. After that the node may be stopped.
+// handoff fails, it releases the lease, so that the others need not wait for it to expire. While the cluster is in
+// maintenance it always releases, and production waits until this member returns or an operator intervenes. It returns
+// when this member no longer holds the lease, or with ctx's error. The node may then be stopped.
 func (m *Manager) StepAside(ctx context.Context) error {
 	asked := false
 	m.stopping.Store(true)
@@ -355,8 +356,8 @@ func handoffInProgress(s *fsm.State) (handoff bool, parent uint64) {
 	return handoff, parent
 }
 
-// reportPropagationDelay is the time that a report takes to reach the others, with a margin: gossip sends at most four
-// per second.
+// reportPropagationDelay is how long a report takes to reach the others, plus a margin: gossip sends at most four
+// reports per second.
 const reportPropagationDelay = 400 * time.Millisecond
 
 // releaseOnStop releases the lease of a stopping member after the others have received its report. Otherwise the leader

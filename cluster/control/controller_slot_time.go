@@ -13,5 +13,4 @@ func timeOf(s chain.Slot) time.Time { return time.UnixMilli(s.UnixMilli()) }
 
 func slotAt(t time.Time) chain.Slot { return chain.SlotAt(t.UnixMilli()) }
 
-// untilNextSlot returns the time from t to the next slot, however short.
 func untilNextSlot(t time.Time) time.Duration { return timeOf(slotAt(t) + 1).Sub(t) }

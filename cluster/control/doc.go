@@ -17,6 +17,6 @@
 // from a missed wake-up, a restart or a new leader. Pure plan* functions make the decisions. Applying an entry has no
 // side effects.
 //
-// The package does not import raft, the node or the gate: controller_interfaces.go has its interfaces to them. Restarts, upgrades and
-// backups are in package operations.
+// The package does not import raft, the node or the gate; it uses the interfaces in controller_interfaces.go. Restarts,
+// upgrades and backups are in package operations.
 package control
