@@ -13,7 +13,7 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// Scenarios in which a member is alive but useless, or all members share one fault.
+// Scenarios in which a member is alive but impaired, or all members have the same fault.
 var degradedScenarios = []scenario{
 	{name: "disk-slow", help: "each write of the holder takes 250 ms, and the raft leader is killed",
 		act: (*drill).slowElection, limits: oneWindow, fresh: true, skipBaselines: reasonRaftLog},
@@ -31,7 +31,7 @@ var degradedScenarios = []scenario{
 
 const (
 	slowWriteDelay   = 250 * time.Millisecond
-	slowElectionTime = 10 * time.Second // outlasts the limit, so a cluster that never elects fails
+	slowElectionTime = 10 * time.Second // longer than the limit, so a cluster that elects no leader fails
 	blockDelay       = 3 * time.Second
 	alertTimeout     = 10 * time.Second // for an alert to appear, on top of one round of the schedule
 )
@@ -39,7 +39,7 @@ const (
 // needOtherProducers adds other producers behind the network proxies.
 func needOtherProducers(o *Options) { o.Wire, o.Producers = true, max(o.Producers, 3) }
 
-// degrade switches a fault on, waits for its effect, and switches it off.
+// degrade injects a fault, waits for its effect, and removes the fault.
 func (d *drill) degrade(ctx context.Context, what string, set func(on bool) error, wait func() error) (Event, error) {
 	e, err := d.beginEvent(ctx, what)
 	if err == nil {
@@ -76,8 +76,8 @@ func (d *drill) lateBlocks(ctx context.Context) (Event, error) {
 	})
 }
 
-// withholdBlocks keeps a fault on the holder for two of our windows. The holder must give up the lease before the
-// second one.
+// withholdBlocks applies a fault to the holder for two of our windows. The holder must give up the lease before the
+// second window.
 func (d *drill) withholdBlocks(ctx context.Context, what string, set func(m *Member, on bool) error) (Event, error) {
 	m, err := d.holder(ctx)
 	if err != nil {
@@ -153,7 +153,7 @@ func (d *drill) awaitAlert(ctx context.Context, code string, want bool, limit ti
 	})
 }
 
-// slowElection leaves two voters, one of which takes longer to vote than the first election timeout.
+// slowElection leaves two voters running, one of which takes longer to vote than the initial election timeout.
 func (d *drill) slowElection(ctx context.Context) (Event, error) {
 	leader, noLeader := d.leader(ctx)
 	holder, noHolder := d.holder(ctx)

@@ -15,8 +15,8 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// managerOf returns a keeper's manager, or pid itself if it has none: earlier releases and the baselines are a single
-// process.
+// managerOf returns the PID of a keeper's manager, or pid itself if there is none: earlier releases and the baselines
+// run as a single process.
 func managerOf(pid int) int {
 	list, _ := children(pid)
 	for _, child := range list {
@@ -38,7 +38,6 @@ func childProcessesOf(m *Member) ([]int, error) {
 	return append(slices.DeleteFunc(list, func(pid int) bool { return pid == manager }), more...), err
 }
 
-// crashManager kills a member's manager, but not its keeper.
 func (m *Member) crashManager(ctx context.Context) error {
 	pid := m.PID()
 	if pid == m.process.child.PID() {
@@ -55,7 +54,7 @@ func (m *Member) recordRestarts() {
 		return
 	}
 	status, err := keeper.Inspect(m.Home)
-	if err != nil { // there is no keeper, or it has replaced none yet
+	if err != nil { // there is no keeper, or it has not replaced a manager yet
 		return
 	}
 	for _, e := range status.Exits[max(0, len(status.Exits)-(status.Restarts-p.restarts)):] {
@@ -110,7 +109,7 @@ func (d *drill) reload(ctx context.Context) (Event, error) {
 	})
 }
 
-// runKeepingNodes performs an event after which every node must still be the same process.
+// runKeepingNodes performs an event, and fails if any node was restarted.
 func (d *drill) runKeepingNodes(ctx context.Context, what string, do func(context.Context) error) (Event, error) {
 	before, err := d.pids()
 	if err != nil {
@@ -134,7 +133,7 @@ func (d *drill) runKeepingNodes(ctx context.Context, what string, do func(contex
 	return e, err
 }
 
-// writeRecoveryTimes prints how soon crashed members were fit again.
+// writeRecoveryTimes prints how long crashed members took to become fit again.
 func (r Report) writeRecoveryTimes(w io.Writer) {
 	var took []int
 	for _, e := range r.Events {

@@ -12,8 +12,8 @@ import (
 	"roundtable/fsm"
 )
 
-// perMemberTimeout limits how long a rolling operation may take per member, excluding the handoff and the wait for a
-// gap.
+// perMemberTimeout limits a rolling operation's time per member, excluding the handoff and the wait for a gap between
+// our windows.
 const perMemberTimeout = 60 * time.Second
 
 // errNoOperations is returned for a baseline.
@@ -37,8 +37,8 @@ func (s *Sandbox) Operation(ctx context.Context, via *Member, id string) (apiwir
 // starter requests an operation.
 type starter func(context.Context, *client.Client) (apiwire.Started, error)
 
-// operate starts an operation on a member and polls that member until it is done. It does not use Client.Wait because
-// the member may be down for a while, and the duration is reported more precisely than Wait polls.
+// operate starts an operation on a member and polls that member until the operation is done. It avoids Client.Wait
+// because the member may be down for a while, and Wait polls too slowly to measure the duration.
 func operate(ctx context.Context, m *Member, start starter) (o apiwire.Operation, err error) {
 	c := m.APIClient()
 	started, err := start(ctx, c)
@@ -60,7 +60,7 @@ func operate(ctx context.Context, m *Member, start starter) (o apiwire.Operation
 	return o, err
 }
 
-// anyMember picks a random member, since each of them accepts requests.
+// anyMember picks a random member, since any member accepts requests.
 func (d *drill) anyMember() *Member { return d.Members[d.rand.IntN(len(d.Members))] }
 
 // rollingOperation runs an operation on one node after another, and checks that each node was restarted.
@@ -121,7 +121,6 @@ func (d *drill) operation(
 	return e, nil
 }
 
-// pids are the IDs of a member's processes.
 type pids struct{ manager, node int }
 
 func (s *Sandbox) pids() ([]pids, error) {
@@ -143,7 +142,7 @@ func (d *drill) restart(ctx context.Context) (Event, error) {
 	})
 }
 
-// upgrade switches every node to the other of the two versions, in one operation.
+// upgrade switches every node to the alternate version, in one operation.
 func (d *drill) upgrade(ctx context.Context) (Event, error) {
 	next, err := d.nextVersion(d.Members[0])
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 type SoakPlan struct {
 	Length   time.Duration
 	Every    time.Duration // between progress lines; default a minute
-	Sandbox  Options       // of both clusters; Dir is needed, and FixedLease is ignored
+	Sandbox  Options       // for both clusters; Dir is required, and FixedLease is ignored
 	Progress io.Writer     // nil for none
 }
 
@@ -93,12 +93,11 @@ func (c SoakCounts) String() string {
 		c.Failovers, c.Elections, c.JobsDone, c.CPUPercent)
 }
 
-// soakCluster is one of a soak's two clusters.
 type soakCluster struct {
 	drill
 	lease  string
 	began  time.Time
-	before SoakCounts // the counts at that time
+	before SoakCounts // the counts when the soak began
 	report Report
 	closed bool
 }
@@ -186,7 +185,7 @@ func (c *soakCluster) finish(ctx context.Context, last uint64, cpu float64) erro
 		r.Failures = append(r.Failures, err.Error())
 		return err
 	}
-	r.FirstBlockMs, r.Events[0].FirstBlockMs = Spread{}, 0 // there is no fault to count from
+	r.FirstBlockMs, r.Events[0].FirstBlockMs = Spread{}, 0 // there is no fault to measure from
 	if c.opts.FullBlocks {
 		r.requireAhead()
 	}

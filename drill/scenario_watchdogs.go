@@ -53,8 +53,8 @@ const nextBlockTimeout = 2 * time.Minute
 func (d *drill) silentPeers(ctx context.Context) (Event, error) { return d.silence(ctx, false) }
 func (d *drill) stalledHead(ctx context.Context) (Event, error) { return d.silence(ctx, true) }
 
-// mute stops a node from receiving from its current peers; if all is true, from any peer until it restarts. The caller
-// must call poll regularly.
+// mute blocks a node's traffic from its current peers or, if all is true, from every peer until the node restarts. The
+// caller must call poll regularly.
 func (d *drill) mute(ctx context.Context, m *Member, all bool) (poll func(), err error) {
 	if d.simulated() {
 		which := ""
@@ -113,7 +113,7 @@ func (d *drill) silence(ctx context.Context, all bool) (Event, error) {
 	return e, err
 }
 
-// beginEvent returns the event of a fault that starts now.
+// beginEvent creates the event for a fault that starts now.
 func (d *drill) beginEvent(ctx context.Context, what string) (Event, error) {
 	e := Event{What: what}
 	v, err := d.currentView(ctx)
@@ -145,7 +145,7 @@ func (d *drill) standbyWithOutboundPeer(ctx context.Context) (*Member, error) {
 	return nil, errors.New("drill: no standby's node has dialed a peer")
 }
 
-// spaceFile holds the free space that a member's node pretends to have.
+// spaceFile returns the file that sets a node's simulated free space.
 func (m *Member) spaceFile() string { return filepath.Join(m.Home, "space") }
 
 func (d *drill) diskFull(ctx context.Context) (Event, error) {

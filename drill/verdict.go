@@ -17,7 +17,7 @@ const (
 // noLimit is the limit of an event that may miss any number of slots.
 const noLimit = -1
 
-// stallRecord records what the machine's stalls covered during a drill.
+// stallRecord records what coincided with machine stalls during a drill.
 type stallRecord struct {
 	SlotsDue        int      `json:"slots_due"`
 	MissedSlots     []uint64 `json:"missed_slots,omitempty"`
@@ -48,7 +48,7 @@ func (s stallRecord) covered(missed []uint64) (n int) {
 	return n
 }
 
-// recordStalls compares the stalls with what was counted in one sandbox.
+// recordStalls matches the stalls against one sandbox's missed slots and failovers.
 func (r *Report) recordStalls(stalls []excuse.Stall) {
 	result := excuse.Slots(r.MissedSlots, 0, r.due, stalls)
 	r.stalls = stallRecord{SlotsDue: int(result.Coverage.Covered)}
@@ -90,7 +90,8 @@ type overrun struct {
 	verdict excuse.Verdict
 }
 
-// overruns checks every limit on missed slots. Safety is not judged here, so no stall can excuse a violation.
+// overruns checks every limit on missed slots. It does not cover safety, so a stall can never excuse a safety
+// violation.
 func (r Report) overruns() (list []overrun) {
 	check := func(count, covered, limit int, unsteady bool, format string, args ...any) {
 		o := overrun{fmt.Sprintf(format, args...), excuse.Decide(count, covered, limit, r.coverage())}
@@ -157,8 +158,8 @@ func (r Report) Broken() []string { return r.overrunsWith(excuse.Failed) }
 // drill.
 func (r Report) Excuses() []string { return r.overrunsWith(excuse.Excused) }
 
-// Passed reports whether the drill is OK and every limit was met or excused. If it is OK and nothing is Broken but it
-// did not pass, the machine was too overloaded to judge.
+// Passed reports whether the drill is OK and every limit was met or excused. If a drill is OK and has nothing Broken,
+// yet did not pass, the machine was too overloaded to judge it.
 func (r Report) Passed() bool { return r.verdict() == verdictPassed }
 
 func (r Report) verdict() string {
@@ -171,7 +172,6 @@ func (r Report) verdict() string {
 	return verdictPassed
 }
 
-// verdictText is the verdict with the number of excuses, if there are any.
 func (r Report) verdictText() string {
 	if n := len(r.Excuses()); n > 0 {
 		return fmt.Sprintf("%s, %d excused", r.verdict(), n)
@@ -179,7 +179,7 @@ func (r Report) verdictText() string {
 	return r.verdict()
 }
 
-// stallNotes describes how the machine's stalls affected the verdict, one line at a time.
+// stallNotes describes how machine stalls affected the verdict.
 func (r Report) stallNotes() (lines []string) {
 	const shownCauses = 3
 	for _, text := range r.Excuses() {

@@ -10,7 +10,7 @@ import (
 // totals. r.Events must be in chronological order, and r.Doubles must be set. missed and lost are the results of Missed
 // and Lost.
 //
-// A slot belongs to the latest event that had started by then. An event without a last slot lasts until the next one.
+// A slot belongs to the last event that started at or before it. An event with no LastSlot lasts until the next event.
 func (r *Report) tally(missed []uint64, lost, ledger []Signature) {
 	r.Missed.Total, r.Elsewhere, r.Lost, r.Doubled = len(missed), 0, len(lost), len(r.Doubles)
 	r.MissedSlots = missed
@@ -118,7 +118,6 @@ func (r *Report) addBaseline(b Report) {
 // clean reports whether the drill found nothing worth investigating.
 func (r Report) clean() bool { return r.Passed() && r.Elsewhere == 0 && r.FalseFailovers == 0 }
 
-// signing is a signature with its parsed time.
 type signing struct {
 	at   time.Time
 	node string

@@ -86,7 +86,7 @@ func duringStall(n int) string {
 	return fmt.Sprintf(" (%d while this machine stalled)", n)
 }
 
-// annotateOverload annotates an error if the machine has been overloaded since the given time.
+// annotateOverload adds a note to err if the machine was overloaded since began.
 func annotateOverload(err error, machine *stall.Monitor, began time.Time) error {
 	c := excuse.TimeCoverage(excuse.Period{From: began, To: time.Now()}, excuse.Stalls(machine.Since(time.Time{})))
 	if err == nil || errors.Is(err, excuse.ErrNotJudged) || errors.Is(err, context.Canceled) || !c.Overloaded() {

@@ -22,11 +22,11 @@ var (
 	producedInLog    = regexp.MustCompile(`^time=(\S+) level=DEBUG msg="(Produced block [^"]*)`)
 )
 
-// ReadProduced returns the "Produced block" lines of nodeos' stderr, or of a manager's log at level debug. Digest stays
-// empty, and ID has 16 digits. A truncated last line is ignored; any other broken one is an error, because it could
+// ReadProduced returns the "Produced block" lines from nodeos' stderr or from a manager's debug log. Digest stays
+// empty, and ID has 16 digits. A truncated last line is ignored; any other malformed line is an error, because it could
 // hide a slot that was signed twice.
 //
-// Deprecated: nodeos logs a block after signing it, so the line can be lost if it is killed. Use ReadLedgers.
+// Deprecated: nodeos logs a block after signing it, so killing nodeos can lose the line. Use ReadLedgers.
 func ReadProduced(node string, files ...string) ([]Signature, error) {
 	var all []Signature
 	for _, name := range files {

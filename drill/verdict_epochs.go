@@ -38,7 +38,6 @@ func FalseFailovers(epochs []replay.Epoch, since time.Time, busy []Interval) []r
 	return list
 }
 
-// costlyFailovers returns the failovers that cost a slot.
 func costlyFailovers(failovers []replay.Epoch, missed []uint64) []replay.Epoch {
 	return slices.DeleteFunc(slices.Clone(failovers), func(e replay.Epoch) bool {
 		return !checker.CostASlot(checkerEpoch(e), missed)

@@ -17,14 +17,14 @@ import (
 // evidence is the checker's input, apart from the ledgers and the raft logs.
 type evidence struct {
 	first, last uint64         // the slots to count
-	chain       []ChainBlock   // of the node with the best head, without the genesis block
-	chains      [][]ChainBlock // of every node; some may be only the last blocks
-	closing     time.Time      // start of the shutdown, in which each holder hands off
+	chain       []ChainBlock   // from the node with the highest head, without the genesis block
+	chains      [][]ChainBlock // one per node; some may hold only the last blocks
+	closing     time.Time      // start of the shutdown, during which each holder hands off
 	hasRaftLogs bool           // every manager has exited, so the raft logs can be read
 }
 
 // check runs the checker on the slots from first to last. finish closes the sandbox before the ledgers and the raft
-// logs are read. If it is nil, the sandbox keeps running and the raft logs are not checked.
+// logs are read. If finish is nil, the sandbox keeps running and the raft logs are not checked.
 func (d *drill) check(ctx context.Context, r *Report, first, last uint64, finish func() error) error {
 	// The last slots' blocks must have reached the node whose chain is read.
 	if err := clock.Sleep(ctx, time.Second+2*d.opts.Latency); err != nil {
@@ -43,7 +43,7 @@ func (d *drill) check(ctx context.Context, r *Report, first, last uint64, finish
 	return d.count(r, e, chainErr)
 }
 
-// count fills in the report. If chainErr says that the chain could not be read, it counts only double signatures.
+// count fills in the report. If the chain could not be read (chainErr), it counts only double signatures.
 func (d *drill) count(r *Report, e evidence, chainErr error) error {
 	// Double signatures are counted first, so that no later error can hide them.
 	all, err := d.signatures()

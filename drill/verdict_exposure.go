@@ -19,14 +19,14 @@ import (
 type exposure struct {
 	// NoStandbyMs is the time during which no member reported a fit standby besides the holder.
 	NoStandbyMs int64 `json:"no_standby_ms"`
-	// VotesMissed counts the blocks that other finalizers voted past without our vote; nil if not measured.
+	// VotesMissed counts the blocks whose vote we missed while other finalizers moved on; nil if not measured.
 	VotesMissed   *int `json:"votes_missed"`
 	StatesRebuilt int  `json:"states_rebuilt"`
 }
 
 const exposurePollInterval = 250 * time.Millisecond
 
-// watchExposure measures until the returned function is called, which returns nil for a baseline.
+// watchExposure measures exposure until the returned function is called. That function returns nil for a baseline.
 func (s *Sandbox) watchExposure(ctx context.Context) func() *exposure {
 	if s.system != (roundtableSystem{}) {
 		return func() *exposure { return nil }
@@ -54,7 +54,7 @@ func (s *Sandbox) watchExposure(ctx context.Context) func() *exposure {
 	}
 }
 
-// stateFile identifies the file of a node's state. An inode number alone could be reused.
+// stateFile identifies a node's state file. An inode number alone could be reused.
 type stateFile struct {
 	inode   uint64
 	created unix.StatxTimestamp
@@ -63,7 +63,7 @@ type stateFile struct {
 func stateFileOf(m *Member) stateFile {
 	var st unix.Statx_t
 	path := filepath.Join(m.Home, "node", "data", "state", "shared_memory.bin")
-	_ = unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO|unix.STATX_BTIME, &st) // a missing file differs, too
+	_ = unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO|unix.STATX_BTIME, &st) // a missing file counts as changed
 	return stateFile{st.Ino, st.Btime}
 }
 
@@ -80,7 +80,7 @@ func (s *Sandbox) timeWithoutStandby(ctx context.Context, members []*Member) (to
 	}
 	for last := time.Now(); clock.Sleep(ctx, 2*exposurePollInterval) == nil; last = time.Now() {
 		if i := slices.IndexFunc(members, seesStandby); i >= 0 {
-			members[0], members[i] = members[i], members[0] // it is asked first from now on
+			members[0], members[i] = members[i], members[0] // query this member first next time
 		} else if ctx.Err() == nil {
 			total += time.Since(last)
 		}
@@ -113,7 +113,6 @@ func (s *Sandbox) countMissedVotes(ctx context.Context) (count *int) {
 	return count
 }
 
-// writeExposure prints the sums of all events.
 func (r Report) writeExposure(w io.Writer) {
 	var sum exposure
 	measured, voted, missed := 0, 0, 0

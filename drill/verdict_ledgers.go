@@ -21,12 +21,12 @@ type Fork = checker.Fork
 func ReadLedgers(pattern string) ([]Signature, error) { return checker.ReadLedgers(pattern) }
 
 // Doubles finds the slots that were signed twice. If one node signs the same digest again, that counts once, because
-// nodeos may repeat a request. Signatures of two nodes always count twice: on an idle chain both build the same block,
-// but one more transaction would have made them differ. The block's ID is used if the digest is unknown.
+// nodeos may repeat a request. Signatures from two nodes always count twice: on an idle chain both build the same
+// block, but a single transaction could have made them differ. The block's ID is used if the digest is unknown.
 func Doubles(ledger []Signature) []Double { return checker.Doubles(ledger) }
 
-// Missed counts the slots from first to last that the schedule gives to our producers, and lists those without a block
-// in the chain. A slot whose block was orphaned counts as missed.
+// Missed counts our producers' scheduled slots from first to last, and lists those without a block in the chain. A slot
+// whose block was orphaned counts as missed.
 func Missed(chain []ChainBlock, schedule, ours []string, first, last uint64) (due int, missed []uint64) {
 	return checker.Missed(chain, schedule, ours, first, last)
 }

@@ -23,7 +23,6 @@ var (
 // limits apply.
 const maxAdaptiveLatency = 20 * time.Millisecond
 
-// limitFor returns the limit for a sandbox.
 func (l *limits) limitFor(o Options) int {
 	switch fixed := o.FixedLease || o.Latency > maxAdaptiveLatency; {
 	case fixed && o.FullBlocks:
@@ -45,8 +44,8 @@ func (l *limits) assumesSteadyState(o Options) bool {
 		o.Latency <= maxAdaptiveLatency && !o.tooFewForFastFailover()
 }
 
-// tooFewForFastFailover reports whether the topology rules out a quick failover. A holder without a standby takes the
-// longest reserve [L12], and with fewer than three voters it stays the leader [L14].
+// tooFewForFastFailover reports whether the topology rules out a quick failover. A holder without a standby uses the
+// longest reserve [L12], and with fewer than three voters it remains the leader [L14].
 func (o Options) tooFewForFastFailover() bool {
 	return o.Managers == 1 || o.Managers == 2 && o.Witnesses == 0
 }
