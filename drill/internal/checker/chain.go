@@ -21,8 +21,8 @@ type ChainBlock struct {
 	Signature string `json:"producer_signature"`
 }
 
-// Missed counts the slots from first to last that the schedule gives to our producers, and lists those without a block
-// in the chain. A slot whose block was orphaned counts as missed.
+// Missed counts our producers' scheduled slots from first to last, and lists those without a block in the chain. A slot
+// whose block was orphaned counts as missed.
 func Missed(chain []ChainBlock, schedule, ours []string, first, last uint64) (due int, missed []uint64) {
 	have := map[uint64]bool{}
 	for _, b := range chain {
@@ -37,7 +37,7 @@ func Missed(chain []ChainBlock, schedule, ours []string, first, last uint64) (du
 	return len(slots), missed
 }
 
-// Due lists the slots from first to last that the schedule gives to our producers.
+// Due lists our producers' scheduled slots from first to last.
 func Due(schedule, ours []string, first, last uint64) (slots []uint64) {
 	for s := first; s <= last && len(schedule) > 0; s++ {
 		if slices.Contains(ours, schedule[s/windowSlots%uint64(len(schedule))]) {
