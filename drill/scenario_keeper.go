@@ -41,7 +41,7 @@ func childProcessesOf(m *Member) ([]int, error) {
 func (m *Member) crashManager(ctx context.Context) error {
 	pid := m.PID()
 	if pid == m.process.child.PID() {
-		return fmt.Errorf("drill: %w: %s has no manager below a keeper", ErrNoTarget, m.ID)
+		return fmt.Errorf("drill: %w: %s has no manager running under a keeper", ErrNoTarget, m.ID)
 	}
 	m.process.managerKills++
 	return killPid(ctx, pid)

@@ -84,7 +84,7 @@ func producedMessage(line string) (at, message string, ok bool) {
 func parseProduced(message string) (Signature, error) {
 	m := producedBlock.FindStringSubmatch(message)
 	if m == nil {
-		return Signature{}, fmt.Errorf("%q names no block", message)
+		return Signature{}, fmt.Errorf("%q does not identify a block", message)
 	}
 	num, err := strconv.ParseUint(m[2], 10, 32)
 	if err != nil {
