@@ -62,7 +62,7 @@ func FalseFailovers(epochs []Epoch, since time.Time, busy []Interval) (indexes [
 }
 
 // CostASlot reports whether the failover to an epoch cost a slot: one of the previous holder's last slots was missed,
-// or one of the epoch's first two. With full blocks, the previous holder may have had a whole window.
+// or one of the epoch's first two. With full blocks, the previous holder may have leased a whole window.
 func CostASlot(e Epoch, missed []uint64) bool {
 	return slices.ContainsFunc(missed, func(slot uint64) bool { return e.First <= slot+windowSlots && slot <= e.First+1 })
 }

@@ -91,8 +91,8 @@ type Double struct {
 }
 
 // Doubles finds the slots that were signed twice. If one node signs the same digest again, that counts once, because
-// nodeos may repeat a request. Signatures of two nodes always count twice: on an idle chain both build the same block,
-// but one more transaction would have made them differ. The block's ID is used if the digest is unknown.
+// nodeos may repeat a request. Signatures from two nodes always count twice: on an idle chain both build the same
+// block, but a single transaction could have made them differ. The block's ID is used if the digest is unknown.
 func Doubles(ledger []Signature) []Double {
 	type key struct{ node, digest string }
 	bySlot := map[uint64]map[key]Signature{}
