@@ -29,11 +29,11 @@ type raftLog struct {
 	snapshots []baseState // oldest first
 }
 
-// baseState is a state to replay from: a snapshot's, or the empty one at index 0.
+// baseState is a starting point for replay: a snapshot, or the empty state at index 0.
 type baseState struct {
 	index uint64
 	state *fsm.State
-	bytes []byte // as stored on disk; nil for the empty one
+	bytes []byte // as stored on disk; nil for the empty state
 }
 
 // readRaftLog reads a raft folder. It opens a copy of the database, because a running manager locks the original, and
@@ -144,7 +144,7 @@ func checkLogMatching(a, b raftLog) error {
 
 // committed returns the entries that more than half of the logs hold, which include every entry that any member
 // applied. A log that has compacted an entry into its snapshot counts as holding it. If that gives two terms a
-// majority, the higher one wins: had the lower entry been committed, the later leader would have had it.
+// majority, the higher term wins: had the older entry been committed, the later leader would have held it.
 func committed(logs []raftLog) (entries map[uint64]raft.Log, last uint64) {
 	entries = map[uint64]raft.Log{}
 	var highest uint64

@@ -1,5 +1,5 @@
-// Package replay replays the raft logs of a stopped cluster, to find who could sign for which slots, and whether all
-// members reached the same state. It imports fsm and, for the log's format, raft. Read Logs first.
+// Package replay replays the raft logs of a stopped cluster, to find who could sign which slots, and whether all
+// members reached the same state. It imports fsm and, for the log format, raft. Start with Logs.
 package replay
 
 import (
@@ -42,14 +42,14 @@ type Result struct {
 	Refused map[string]int
 }
 
-// Logs replays and compares the raft folders of a cluster's members. The logs must match as raft promises. Each log
-// must replay to the same state as the others, both at its own last index and at the last index that all have. Every
-// snapshot must equal the result of the entries before it. Any difference is an error, except in the wording of a
-// refusal.
+// Logs replays and compares the raft folders of a cluster's members. The logs must satisfy raft's log matching
+// property. Each log must replay to the same state as the others, both at its own last index and at the last common
+// index. Every snapshot must equal the result of the entries before it. Any difference is an error, except in the
+// wording of a refusal.
 //
-// Entries that no majority of the folders holds are not replayed, since no member can have applied them. All managers
-// must have stopped. Logs deliberately shares the rules (fsm) with the product: it shows that the members agree, not
-// that the rules are right. The drill's checker judges the outcome of the rules without using them.
+// Entries missing from a majority of the folders are skipped, since no member can have applied them. All managers must
+// have stopped. Logs deliberately shares the rules (fsm) with the product: it shows that the members agree, not that
+// the rules are right. The drill's checker verifies the outcome independently.
 func Logs(dirs []string) (Result, error) {
 	if len(dirs) == 0 {
 		return Result{}, errors.New("replay: no raft folder to replay")
@@ -134,7 +134,7 @@ type span struct {
 	last uint64
 }
 
-// span finds the newest base of a log and its last entry that is committed.
+// span finds a log's newest base and its last committed entry.
 func (l raftLog) span(committed map[uint64]raft.Log, last uint64) (span, error) {
 	s := span{base: baseState{0, fsm.New(), nil}}
 	if n := len(l.snapshots); l.first != 1 && n > 0 {
@@ -225,7 +225,6 @@ func run(base baseState, entries map[uint64]raft.Log, last uint64, keep map[uint
 	}
 }
 
-// trackEpochs updates the list of epochs after an entry.
 func trackEpochs(list []Epoch, before, after *fsm.State, e fsm.Entry) []Epoch {
 	if after.Lease == before.Lease {
 		return list
@@ -260,7 +259,6 @@ func epochOf(l fsm.Lease) Epoch {
 	}
 }
 
-// snapshotEpochs lists the epochs that a snapshot records.
 func snapshotEpochs(s *fsm.State) []Epoch {
 	var list []Epoch
 	for _, l := range s.Past {
