@@ -21,13 +21,13 @@ import (
 )
 
 const (
-	// maxDelay is half the slack of a handoff within a window: a probe does almost no work, so a busy machine delays it
-	// less than it delays a manager.
+	// maxDelay is half the slack of a handoff within a window. It is halved because a probe does almost no work, so a
+	// busy machine delays it less than a manager.
 	maxDelay = 50 * time.Millisecond
 
 	probeRoundTime = 250 * time.Millisecond    // one round on an idle machine
 	minStall       = probeRoundTime + maxDelay // a round this long was stalled
-	maxCPUs        = 4                         // the maximum number of CPUs to probe
+	maxCPUs        = 4                         // CPUs to probe
 )
 
 // Stall is a period in which a probe was delayed. It uses the wall clock, like slots: the monotonic clock may stop
@@ -40,9 +40,9 @@ type Stall struct {
 // String describes the stall in one line.
 func (s Stall) String() string { return excuse.Stall(s).String() }
 
-// Covers reports whether the stall could have cost a slot. A block is built during the slot before its time and is
-// useless a slot after it. After a stall, nodeos first finishes the block that it had started, which takes up to one
-// more slot. A stall that outlasts the lease also costs a failover.
+// Covers reports whether the stall could have cost a slot. A block is built during the slot before its timestamp, and
+// is useless if more than one slot late. After a stall, nodeos first finishes the block in progress, which takes up to
+// one more slot. A stall that outlasts the lease also causes a failover.
 func (s Stall) Covers(slot uint64) bool { return excuse.Stall(s).Covers(slot) }
 
 // Monitor runs the probes. It is safe for concurrent use.
@@ -82,17 +82,17 @@ func Watch(dir string) (*Monitor, error) {
 	return m, nil
 }
 
-// Close stops the probes. Since still returns what they found.
+// Close stops the probes. Their results remain available through [Monitor.Since].
 func (m *Monitor) Close() {
 	m.cancel()
 	m.probes.Wait()
 }
 
-// probeCPU sleeps in many short steps, so that it detects a long run queue as well as one long pause. It is pinned
+// probeCPU sleeps in many short steps, to detect a long run queue as well as one long pause. Its thread is pinned
 // because a hypervisor can preempt a single virtual CPU.
 func (m *Monitor) probeCPU(ctx context.Context, cpu int, allowed *unix.CPUSet) {
 	const steps = 25
-	// The thread must survive this goroutine: a child process that it started earlier may have a parent-death signal.
+	// The thread must outlive this goroutine: it may have started a child process with a parent-death signal.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	var only unix.CPUSet
@@ -108,8 +108,8 @@ func (m *Monitor) probeCPU(ctx context.Context, cpu int, allowed *unix.CPUSet) {
 	})
 }
 
-// probeDisk syncs several times a round, as a handoff does: the delays add up, and a stall cannot hide in one long
-// sleep. The disk's fastest sync counts as normal.
+// probeDisk syncs several times a round, as a handoff does, so that the delays add up and one long sleep cannot mask a
+// stall. The fastest sync is the baseline.
 func (m *Monitor) probeDisk(ctx context.Context, file *os.File) {
 	const steps = 5
 	fastest := probeRoundTime / steps
