@@ -58,7 +58,7 @@ func write(path string, data []byte, place func(temporary, path string) error) (
 	return Sync(dir)
 }
 
-// MkdirAll durably creates a folder and its missing parents, accessible only to the owner. For root, it returns
+// MkdirAll durably creates a folder and its missing parents, accessible only to the owner. When run as root, it returns
 // ErrForeign inside another user's folder.
 func MkdirAll(dir string) error {
 	missing := dir
@@ -80,7 +80,6 @@ func MkdirAll(dir string) error {
 	return nil
 }
 
-// makeAll creates a folder and its parents, accessible only to the owner.
 func makeAll(dir string) error {
 	if err := checkOwnership(dir); err != nil {
 		return err

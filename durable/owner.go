@@ -20,8 +20,8 @@ var ErrForeign = errors.New("root does not write into another user's folder")
 // maxLinks is the kernel's limit on symlinks in one path.
 const maxLinks = 40
 
-// checkOwnership, when running as root, refuses a folder if another user owns or may change any part of its path.
-// Sticky folders such as /tmp are allowed. Only root can then change the path before it is used. For a missing folder,
+// checkOwnership, when running as root, refuses a folder if another user owns or may change any part of its path, so
+// only root can change the path before it is used. Sticky folders such as /tmp are allowed. If the folder is missing,
 // its nearest existing ancestor is checked.
 func checkOwnership(dir string) error {
 	if os.Geteuid() != 0 {
