@@ -50,14 +50,14 @@ type RemoveToken struct {
 	ID string `json:"id"`
 }
 
-// PutInvite invites a new member. It admits nobody yet, so a ban stays until the invite is used. At the limit the
-// oldest invites are removed, unused ones first, because used ones record admission times (see Admitted).
+// PutInvite invites a new member. Any ban remains until the invite is used. At the limit, the oldest invites are
+// removed, unused ones first, because used ones record admission times (see Admitted).
 type PutInvite struct {
 	Invite Invite `json:"invite"`
 }
 
-// UseInvite uses an invite, lifts the member's ban, and removes its other invites. Refused if the invite is unknown, used,
-// expired by the entry's time, for another member or for an existing one, or if the secret is wrong.
+// UseInvite redeems an invite, lifts the member's ban, and removes its other invites. It is refused if the secret is
+// wrong, or if the invite is unknown, used, expired (by the entry's time), or for a different or existing member.
 type UseInvite struct {
 	ID     string `json:"id"`
 	Hash   string `json:"hash"`
@@ -185,8 +185,8 @@ func unusedInviteOf(member string) func(Invite) bool {
 	return func(n Invite) bool { return n.Member == member && n.Used == 0 }
 }
 
-// Admitted returns when the member's newest invite was used, in Unix ms; 0 if it joined without one or long ago. An older
-// certificate belongs to a previous machine with this id.
+// Admitted returns when the member's newest invite was used, in Unix ms; 0 if it joined without one or long ago. A
+// certificate issued earlier belongs to a previous machine with this id.
 func (s *State) Admitted(member string) (at int64) {
 	for _, n := range s.Invites {
 		if n.Member == member {

@@ -28,7 +28,7 @@ type Backup struct {
 	Expires    int64       `json:"expires,omitempty"`  // Unix ms; 0: left to the retention policy
 	Pinned     bool        `json:"pinned,omitempty"`   // never expires
 	Verified   int64       `json:"verified,omitempty"` // Unix ms of the last successful verification
-	Trial      bool        `json:"trial,omitempty"`    // the last verification also started a node on it
+	Trial      bool        `json:"trial,omitempty"`    // the last verification included a test restore
 	Suspect    bool        `json:"suspect,omitempty"`  // may share damaged packs with another backup; cleared by a successful verification
 	Fault      string      `json:"fault,omitempty"`    // why it failed, or what is damaged
 	Why        string      `json:"why,omitempty"`      // why it expired
@@ -80,16 +80,16 @@ func (c Stored) check(chain string) error {
 	return nil
 }
 
-// Dropped is a backup that has been removed from the catalogue and its repository. A process that was frozen at the
-// time may still write parts of it. The next sweep deletes those, and scans ignore them. Version 4.
+// Dropped is a backup that was removed from the catalogue and its repository. A process that was frozen at the time may
+// still write parts of it. The next sweep deletes those parts, and scans ignore them. Version 4.
 type Dropped struct {
 	ID         string `json:"id"`
 	Repository string `json:"repository"`
 }
 
 // Condemned reports whether a sweep should delete a backup's objects from a repository: the backup failed, expired or
-// was dropped. known reports whether the catalogue has or had it in any repository; an unknown one may belong to
-// another cluster.
+// was dropped. known reports whether the catalogue lists or once listed it in any repository; an unknown backup may
+// belong to another cluster.
 //
 // A sweep must use the state from the start of its step, or an earlier one, because a backup that references this one's
 // packs may have started since.
@@ -119,7 +119,6 @@ func (s *State) Newest(b Backup) bool {
 	return true
 }
 
-// oldestRemovableBackup returns the oldest backup that has failed or expired.
 func (s *State) oldestRemovableBackup() (string, bool) {
 	ids := slices.Collect(maps.Keys(s.Backups))
 	ids = slices.DeleteFunc(ids, func(id string) bool { return !s.Backups[id].failedOrExpired() })
@@ -142,8 +141,8 @@ func (s *State) BackupRoom() int {
 	return room
 }
 
-// makeRoom drops the oldest failed or expired backup from a full catalogue. Its repository may be gone permanently and
-// must not block the others. If the repository still exists, the next sweep finds the backup among the dropped ones.
+// makeRoom drops the oldest failed or expired backup from a full catalogue, so that a permanently lost repository
+// cannot block the others. If the repository still exists, the next sweep finds the backup in Dropped.
 func (s *State) makeRoom(e Entry) {
 	if id, ok := s.oldestRemovableBackup(); ok && len(s.Backups) >= MaxBackups {
 		s.dropBackup(e, id)

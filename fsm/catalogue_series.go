@@ -15,7 +15,7 @@ type BackupSeries struct {
 	Since      int64  `json:"since"`              // Unix ms; verifications are tracked from this time on
 	Verified   int64  `json:"verified,omitempty"` // Unix ms of the last verification of a backup that has expired
 
-	TestRestored int64 `json:"test_restored,omitempty"` // like Verified, if it started a node. Version 11
+	TestRestored int64 `json:"test_restored,omitempty"` // like Verified, for test restores. Version 11
 	// Retained is the repository's size after the last sweep, minus what the cataloged backups added, in bytes. Most of
 	// it is packs of removed backups that newer ones share. Version 11.
 	Retained int64 `json:"retained,omitempty"`
@@ -25,7 +25,7 @@ func (r BackupSeries) includes(b Backup) bool {
 	return r.Repository == b.Repository && r.Copies == b.Copies
 }
 
-// noteSeries records a good backup in its series, when it is stored and when it expires.
+// noteSeries records an undamaged backup in its series, both when it is stored and when it expires.
 func (s *State) noteSeries(b Backup, at int64) {
 	if b.State != BackupDone || !s.useVersion(seriesSince) {
 		return
@@ -42,7 +42,7 @@ func (s *State) noteSeries(b Backup, at int64) {
 	}
 }
 
-// noteRepositorySize records the size that a sweep has measured. The surplus goes to the data backups if there are any,
+// noteRepositorySize records the size that a sweep measured. The surplus is attributed to the data backups, if any,
 // since snapshots rarely share packs.
 func (s *State) noteRepositorySize(repository string, size int64) {
 	for _, b := range s.Backups { // order does not matter for a sum

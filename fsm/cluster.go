@@ -12,7 +12,7 @@ type Cluster struct {
 	Name      string   `json:"name"`
 	ChainID   string   `json:"chain_id,omitempty"` // 64 hex digits; taken from the first node, required of all others
 	Producers []string `json:"producers"`          // our producer accounts
-	Slots     uint64   `json:"slots"`              // L, the maximum slots that the holder extends ahead; 1..MaxLease-2
+	Slots     uint64   `json:"slots"`              // L: the most slots that the lease extends ahead; 1..MaxLease-2
 	// Maintenance stops all automatic lease moves. Planned handoffs are allowed, and the holder keeps extending.
 	Maintenance bool `json:"maintenance,omitempty"`
 
@@ -33,7 +33,7 @@ type Cluster struct {
 	NoProducer bool `json:"no_producer,omitempty"`
 }
 
-// Version1 returns the fields that SetCluster may change.
+// Version1 returns a copy with only the fields that SetCluster may change.
 func (c Cluster) Version1() Cluster {
 	c.Overlay, c.Overlaid, c.Proven, c.TakeOver, c.MaintenanceUntil, c.FixedLease = "", 0, nil, false, 0, false
 	return c
@@ -55,19 +55,19 @@ func (s *State) FixedLeaseMembers() []string {
 // MaxOverlay bounds the overlay, in bytes.
 const MaxOverlay = 8 << 10
 
-// DefaultSlots is the default for L. L x 500 ms must exceed the worst election plus two slots (measured: 300 ms
-// timeouts elect within 820 ms).
+// DefaultSlots is the default for L (Cluster.Slots). L x 500 ms must exceed the slowest election plus two slots
+// (measured: with 300 ms timeouts, elections take up to 820 ms).
 const DefaultSlots = 4
 
-// MaxSlots is the largest L. It is below MaxLease because MaxLease bounds the distance from slot(now), and the slot
-// being built may be ahead of it.
+// MaxSlots is the largest L. It is below MaxLease because MaxLease is measured from slot(now), and the slot being built
+// may be later.
 const MaxSlots = MaxLease - 2
 
 // Ours reports whether the producer is one of the cluster's.
 func (c Cluster) Ours(producer string) bool { return slices.Contains(c.Producers, producer) }
 
-// SetCluster replaces the configuration, except for the fields that only PatchCluster may change, because a proposer
-// with a stale state would revert them. It cannot change a known chain id.
+// SetCluster replaces the configuration. It skips the fields reserved for PatchCluster, which a proposer with stale
+// state would otherwise revert. It cannot change a known chain id.
 type SetCluster struct {
 	Cluster Cluster `json:"cluster"`
 }
@@ -84,7 +84,7 @@ type PatchCluster struct {
 	Until       int64     `json:"maintenance_until,omitempty"` // Unix ms: end of maintenance; 0: indefinite. Version 5
 	// ChainID binds the cluster to another chain, and discards the state of the previous chain. Version 6.
 	ChainID *string `json:"chain_id,omitempty"`
-	// FixedLease requires version 6 whatever its value, so leave it nil to keep it false.
+	// Any non-nil FixedLease, even false, requires version 6.
 	FixedLease *bool `json:"fixed_lease,omitempty"`
 }
 
@@ -106,7 +106,7 @@ func (c PatchCluster) minVersion() uint32 {
 
 func (PatchCluster) Kind() string { return "cluster.patch" }
 
-// On returns a configuration with the changes applied.
+// On returns n with the patch applied.
 func (c PatchCluster) On(n Cluster) Cluster {
 	if c.Producers != nil {
 		n.Producers = *c.Producers
@@ -157,8 +157,8 @@ func (c PatchCluster) apply(s *State, e Entry) error {
 	return s.setCluster(e, n)
 }
 
-// changeChain binds the cluster to a chain, where the previous chain's schedule, windows and block numbers are
-// meaningless. The lease stays, because slots are points in time and must never be granted twice.
+// changeChain binds the cluster to a chain, and discards the previous chain's schedule, windows and block numbers. The
+// lease stays, because slots are points in time and must never be granted twice.
 func (s *State) changeChain(e Entry, id string) error {
 	if !isSHA256(id) {
 		return ErrConfig.with("a chain ID must have 64 lowercase hex digits")
@@ -241,7 +241,7 @@ func (c NoteLeader) apply(s *State, e Entry) error {
 	return nil
 }
 
-// RaiseAlarm adds an alarm to the history, such as a double-signed slot or an unknown block of ours.
+// RaiseAlarm adds an alarm to the history, such as for a double-signed slot or an unknown block from our producer.
 type RaiseAlarm struct {
 	Name    string `json:"name"` // such as "doubled"
 	Subject string `json:"subject"`

@@ -12,8 +12,9 @@ import (
 // that can encode it (docs/design/cluster.md).
 const EntryVersion = 11
 
-// MinEntryVersion is the lowest entry version that a member must understand. The leader refuses to register an older
-// one. Entries of a higher version may be proposed only once State.EntryVersion shows that all members understand them.
+// MinEntryVersion is the lowest entry version that a member must understand. The leader refuses to register older
+// members. Entries of a higher version may be proposed only once State.EntryVersion shows that all members understand
+// them.
 const MinEntryVersion = 4
 
 // Limits on a proposed entry, which keep the state small.
@@ -40,8 +41,8 @@ type Entry struct {
 	Command Command
 }
 
-// Result is the result of applying an entry: the index under which it took effect (an earlier one if the idempotency key
-// was seen before) and the refusal, if any.
+// Result is the outcome of an entry: the index at which it took effect (earlier, if its idempotency key is a repeat)
+// and any refusal.
 type Result struct {
 	Index uint64
 	Err   error // nil or a *Refusal
@@ -146,7 +147,6 @@ func decodeStrict(b []byte, v any) error {
 // Since returns the entry version that introduced a kind of command; 0 for an unknown kind.
 func Since(kind string) uint32 { return kinds[kind].since }
 
-// minVersion returns the lowest version that can encode an entry.
 func (e Entry) minVersion() uint32 {
 	v := Since(e.Command.Kind())
 	if versioned, ok := e.Command.(interface{ minVersion() uint32 }); ok { // fields were added to this kind later
