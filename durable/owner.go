@@ -76,7 +76,7 @@ func requireRootOnly(path string, info fs.FileInfo) error {
 	switch {
 	case ok && s.Uid != 0:
 		name := strconv.FormatUint(uint64(s.Uid), 10)
-		fix := "run it as the user with that number"
+		fix := "run it as the user with that UID"
 		if u, err := user.LookupId(name); err == nil {
 			name, fix = u.Username, "run it as that user: runuser -u "+u.Username+" -- roundtable ..."
 		}
