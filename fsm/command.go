@@ -230,7 +230,7 @@ func (s *State) Apply(e Entry) (*State, Result) {
 	var refusal *Refusal
 	if err := e.Command.apply(&next, e); err != nil {
 		if !errors.As(err, &refusal) {
-			panic(fmt.Sprintf("fsm: %s refused with an error that is no refusal: %v", e.Command.Kind(), err))
+			panic(fmt.Sprintf("fsm: %s refused with an error that is not a *Refusal: %v", e.Command.Kind(), err))
 		}
 		level := next.Level
 		next = *s
