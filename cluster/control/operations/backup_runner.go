@@ -8,13 +8,13 @@ import (
 	"roundtable/fsm"
 )
 
-// BackupRunner is the interface to this member's repositories and its node's data. Methods with a context may take
-// hours and return when it is done. They are called from one goroutine at a time per operation and are idempotent:
-// after a crash another process calls them again, and they continue where they stopped. say reports progress as a
+// BackupRunner is the interface to this member's repositories and its node's data. Methods that take a context may
+// block for hours, and return early if it is canceled. They are called from one goroutine at a time per operation and
+// are idempotent: after a crash, the next process calls them again and they resume. The progress callback receives a
 // percentage and a short message, and never blocks.
 //
-// If context.Cause of a done context is context.Canceled, the manager and its node are about to stop. Any other cause
-// (ErrOver, a deadline, a cancellation by an operator) ends only the operation, and the node must run.
+// If context.Cause is context.Canceled, the manager and its node are about to stop. Any other cause (ErrOver, a
+// deadline, an operator's cancellation) ends only the operation, and the node must be left running.
 type BackupRunner interface {
 	// Repositories returns the names of the configured repositories, the default one first. It never blocks.
 	Repositories() []string
@@ -37,22 +37,22 @@ type BackupRunner interface {
 	// Settle commits or rolls back a Replace. If back is true, the node has failed its health check, so the previous
 	// data is restored and the node is started on it.
 	Settle(ctx context.Context, t BackupTask, back bool) error
-	// Check reads all of a backup; with t.Trial it also starts a node on it in a scratch folder. what is a summary for
-	// the operator. It may return ErrDamaged.
+	// Check reads an entire backup and returns a summary for the operator. With t.Trial it also starts a node from the
+	// backup in a scratch folder. It may return ErrDamaged.
 	Check(ctx context.Context, t BackupTask, say func(percent int, text string)) (what string, err error)
 	// Sweep deletes the backups for which fate returns FateDrop, and unreferenced data. dropped is called for each deleted
 	// backup.
 	Sweep(ctx context.Context, t BackupTask, fate func(id string) Fate, dropped func(ctx context.Context, id string) error, say func(percent int, text string)) (what string, err error)
-	// Scan calls found for each backup in the repository: for the newest of each kind, then for the others, newest first.
+	// Scan calls found for each backup in the repository: first the newest of each kind, then the rest, newest first.
 	Scan(ctx context.Context, t BackupTask, found func(context.Context, fsm.Backup) error, say func(percent int, text string)) (what string, err error)
-	// Prove validates backups that Scan found in one repository, before they are cataloged, and updates each from its
-	// manifest. For each it returns ErrUnproved if it is unusable, or nil.
+	// Prove validates the backups that Scan found in one repository before they are cataloged, and updates each from
+	// its manifest. Each result is ErrUnproved for an unusable backup, or nil.
 	Prove(ctx context.Context, list []fsm.Backup, say func(percent int, text string)) (refused []error, err error)
 	// Forget deletes leftovers of finished operations on this member; needed reports whether a running operation uses a
 	// backup.
 	Forget(ctx context.Context, needed func(backup string) bool) error
 	// Expired returns the ids of a repository's completed backups that this member's retention policy does not keep. It
-	// is pure.
+	// has no side effects.
 	Expired(repository string, list []fsm.Backup, at time.Time) []string
 	// Dirty returns nodeos' message if the node cannot start because its database is dirty, and whether the
 	// configuration enables an automatic restore. It never blocks.
@@ -65,10 +65,10 @@ type BackupTask struct {
 	Operation uint64
 	Kind      string     // of the operation
 	Record    fsm.Backup // the catalogue's record of the backup, if any
-	// Bases are the completed, non-suspect backups that a new one may reference, best first. For a sweep, they are all
-	// completed ones.
+	// Bases are the completed, non-suspect backups that a new one may reference, best first. For a sweep, suspect
+	// backups are included.
 	Bases []string
-	Known bool // the repository had completed backups, so it cannot be empty
+	Known bool // the repository is known to hold backups, so it must not be empty
 	// Drops are the failed and expired backups, for a sweep. A repository does not list incomplete ones.
 	Drops []string
 	// Dropped are the backups removed from the catalogue, for a sweep. Their data may have become unreferenced since.
@@ -89,7 +89,7 @@ const (
 	FateDrop
 )
 
-// ErrOver is the cancellation cause when a step is over or must pause.
+// ErrOver is the cancellation cause when a step has ended or must pause.
 var ErrOver = errors.New("the step is over")
 
 // ErrUnproved means that a backup does not match its description.

@@ -17,13 +17,13 @@ var ErrLate = &fsm.Refusal{
 	Rule: "operation.late", Message: "the operation has gone too far to be canceled", Hint: "wait until it ends or times out, then undo it with another operation",
 }
 
-// cancelGrace is how long a canceled operation waits for a member to bring its node back. After that, the member does
-// that on its own.
+// cancelGrace is how long a canceled operation waits for a member to bring its node back. After that, the member
+// continues without the operation.
 const cancelGrace = 30 * time.Second
 
-// Cancel ends an operation: at once if it has not stopped a node, and otherwise within cancelGrace. It returns ErrLate
-// for a handoff that is moving production and for a hard fork at its block, because finishing those is safer. Cancel is
-// idempotent.
+// Cancel ends an operation: immediately if it has not stopped a node, otherwise within cancelGrace. It returns ErrLate
+// for a handoff that is moving production and for a hard fork that has reached its block, because finishing is safer.
+// Cancel is idempotent.
 func (m *Coordinator) Cancel(ctx context.Context, id uint64, _ string) (uint64, error) {
 	for {
 		s, _ := m.cluster.View()

@@ -14,7 +14,7 @@ type cleanupRun struct {
 	done   chan struct{}
 }
 
-// cleanupInterval is the interval of the cleanup, which also runs after each step and operation.
+// cleanupInterval is the time between cleanups. One also runs after each step and operation.
 const cleanupInterval = time.Minute
 
 // cleanUpIfDue starts the cleanup if it is due, and returns the time until the next one. It is called only when this member has no

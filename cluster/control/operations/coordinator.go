@@ -16,19 +16,19 @@ import (
 
 // Lease is the operations' interface to the lease controllers; *control.Manager implements it.
 type Lease interface {
-	// Loop runs a controller until ctx ends, with the usual pauses and heartbeats.
+	// Loop runs a controller until ctx is canceled, with the usual delays and heartbeats.
 	Loop(ctx context.Context, c control.Controller, wakes ...func() <-chan struct{})
 	// Holds reports whether this process has the lease.
 	Holds(l fsm.Lease) bool
 	// Release closes the gate for the lease's epoch and releases the lease.
 	Release(ctx context.Context, l fsm.Lease, reason string) error
-	// SetNodeBusy records whether an operation has stopped the node or is starting it. Meanwhile this member cannot get
-	// the lease.
+	// SetNodeBusy records whether an operation has stopped the node or is starting it. A busy member cannot get the
+	// lease.
 	SetNodeBusy(busy bool)
 	// Resumes counts how often the node was resumed. Each resume cancels a scheduled pause at a block.
 	Resumes() uint64
-	// Clock reports whether this member's clock is too far off to start or expire anything, and how far two clocks differ
-	// if there is no third one to compare with.
+	// Clock reports whether this member's clock is too far off to act on schedules or deadlines. If there are only two
+	// clocks, apart is their difference.
 	Clock() (off bool, apart time.Duration)
 }
 
@@ -49,8 +49,8 @@ type Config struct {
 	CurrentStepLimit func() time.Duration
 	Now              func() time.Time
 	Log              *slog.Logger
-	// Hold lets tests stop a process at an exact moment of an operation, as in control.Config. step_runner.go and
-	// leader.go list the moments.
+	// Hold lets tests pause a process at an exact point in an operation, as in control.Config. step_runner.go and
+	// leader.go list the points.
 	Hold func(step string) bool
 }
 
@@ -73,8 +73,8 @@ type Coordinator struct {
 	backupIDs atomic.Uint64 // number of backup ids created
 	stops     sync.Mutex    // held while an operation has the node stopped
 	turns     sync.Mutex    // held during this member's turn for a chain snapshot
-	waiting   waits[uint64] // why operations wait
-	plans     waits[string] // why due plans do not fire
+	waiting   waits[uint64] // why operations are waiting
+	plans     waits[string] // why due plans have not fired
 
 	snapshotWait notify.Value[string] // see SnapshotReason
 	given        *snapshotRestores
@@ -102,7 +102,7 @@ func New(c Config) *Coordinator {
 	return m
 }
 
-// Run performs this member's part of operations until ctx ends, and waits for running work.
+// Run performs this member's part of operations until ctx is canceled, then waits for running work.
 func (m *Coordinator) Run(ctx context.Context) {
 	if m.node == nil {
 		return
@@ -132,8 +132,8 @@ func (m *Coordinator) Run(ctx context.Context) {
 	wg.Wait()
 }
 
-// Lead plans the cluster's operations until ctx ends; it runs only while this member leads. since is when the leadership's
-// barrier completed.
+// Lead plans the cluster's operations until ctx is canceled; it runs only while this member leads. since is when the
+// leader's barrier completed.
 func (m *Coordinator) Lead(ctx context.Context, since time.Time) {
 	var wg sync.WaitGroup
 	for _, c := range []control.Controller{
@@ -151,7 +151,6 @@ func (m *Coordinator) Lead(ctx context.Context, since time.Time) {
 // maxClockDifference is how far two clocks may differ if there is no third one to compare with.
 const maxClockDifference = time.Minute
 
-// clockOff reports whether this member's clock is too far off to start or expire anything.
 func (m *Coordinator) clockOff() bool {
 	off, _ := m.lease.Clock()
 	return off

@@ -19,7 +19,7 @@ import (
 )
 
 // dirtyController restores this member's node automatically if nodeos reports a dirty database and the configuration
-// allows it. The restore is a normal operation; the state allows one an hour.
+// allows it. The restore is a normal operation, which the state limits to one per hour.
 type dirtyController struct {
 	*Coordinator
 	next  time.Time // earliest time of the next attempt
@@ -104,7 +104,7 @@ type nodeLogs struct {
 // noBackup is the only reason from planDirty that waiting cannot resolve.
 const noBackup = "there is no backup of this chain to restore from"
 
-// raiseOnce raises one alarm with the reason and a hint if the node is not restored.
+// raiseOnce raises an alarm that the node will not be restored, unless it has already raised the same one.
 func (c *dirtyController) raiseOnce(ctx context.Context, reason, why, hint string) error {
 	text := fmt.Sprintf("the node's database is dirty (%s), and %s: %s", reason, why, hint)
 	if c.alarm == text {
@@ -118,11 +118,11 @@ func (c *dirtyController) raiseOnce(ctx context.Context, reason, why, hint strin
 	return nil
 }
 
-// planDirty returns the backup for an automatic restore of a member's node, or the reason to wait. Candidates are
-// completed backups of the cluster's chain, in the member's repositories, that preserve its node's history. A backup
-// comes last if restoring it has failed on this member, if it is beyond newest (the highest reported block), or if the
-// member's nodeos may be unable to read it. There is no restore while the member holds the lease or another operation
-// is working on its node.
+// planDirty returns the backup for an automatic restore of a member's node, or the reason to wait. It considers
+// completed backups of the cluster's chain that are in the member's repositories and preserve the node's history. A
+// backup ranks last if restoring it has failed on this member, if it is beyond newest (the highest reported block), or
+// if the member's nodeos may be unable to read it. Nothing is restored while the member holds the lease or another
+// operation is working on its node.
 func planDirty(s *fsm.State, member string, repositories []string, newest uint32, history nodeLogs) (fsm.Backup, string) {
 	if l := s.Lease; l.Open() && l.Holder == member && l.Incarnation == s.Members[member].Incarnation {
 		return fsm.Backup{}, "it holds the lease"
@@ -159,7 +159,7 @@ func planDirty(s *fsm.State, member string, repositories []string, newest uint32
 		best, ok = BestBackup(s, wanted, avoid)
 	}
 	switch {
-	case !ok && history.Kept(): // the status lists the snapshots that would fit
+	case !ok && history.Kept(): // the status lists the compatible snapshots
 		return best, "no backup fits its history"
 	case !ok:
 		return best, noBackup
@@ -177,8 +177,8 @@ func newestBlock(s *fsm.State, peers map[string]health.Peer) (num uint32) {
 	return num
 }
 
-// BestBackup returns the best completed backup to start a node from, among the wanted ones. Suspect ones come last,
-// then those to avoid, then those found by a scan. Otherwise the highest head wins.
+// BestBackup returns the best completed backup that satisfies wanted. Suspect backups rank lowest, then those matching
+// avoid, then those found by a scan. Otherwise the highest head wins.
 func BestBackup(s *fsm.State, wanted, avoid func(fsm.Backup) bool) (best fsm.Backup, ok bool) {
 	for id, b := range s.Backups {
 		if b.State != fsm.BackupDone || !wanted(b) {

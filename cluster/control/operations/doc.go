@@ -1,5 +1,5 @@
-// Package operations holds all operations except handoffs: restarts, upgrades and rollouts, which handle one member at
-// a time (rolling); backup operations (tasks); and plans for recurring backups.
+// Package operations implements all operations except handoffs: restarts, upgrades and rollouts, which handle one
+// member at a time (rolling); backup operations (tasks); and plans for recurring backups.
 //
 // The leader plans each operation (leader.go): planRolling and planTask decide the next step from the state and the
 // members' reports. The members assigned to a step perform it (step_runner.go) and report their progress. Each step is

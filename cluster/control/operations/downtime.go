@@ -14,8 +14,8 @@ import (
 )
 
 // In a cluster with one node, nothing can stand in for that node. An operator may accept the downtime for an operation,
-// which is then planned as if there were no holder. The same consent allows stopping a relay that offers more than any
-// other (serving.go).
+// which is then planned as if there were no holder. The same consent allows stopping a relay that offers something no
+// other relay does (serving.go).
 
 // snapshotConsentHint explains how to enable local chain snapshots on an irreplaceable member, and what they cost.
 func snapshotConsentHint(m fsm.Member) string {
@@ -31,8 +31,8 @@ func (m *Coordinator) isIrreplaceable(s *fsm.State) bool {
 	return s.OnlyNode() == m.id || serving.Unique(s, m.cluster.Peers(), m.id) != ""
 }
 
-// askForDowntime returns a refusal that states the cost of stopping the members, unless the request has accepted it. No
-// members means all of them.
+// askForDowntime returns a refusal that states the cost of stopping the members, unless the request accepts the
+// downtime. An empty list means all members.
 func (m *Coordinator) askForDowntime(ctx context.Context, s *fsm.State, members ...string) error {
 	if downtime.Accepted(ctx) {
 		return nil
@@ -98,8 +98,8 @@ func (m *Coordinator) needsDowntime(s *fsm.State, t fsm.Task) bool {
 		m.taskBlocker(s, fsm.KindBackup, accepted) == ""
 }
 
-// giveUpLease releases the lease so that the only node can stop, early in a gap between our windows. The member stays
-// unfit until the caller clears the busy flag, or it would get the lease back at once.
+// giveUpLease releases the lease early in a gap between our windows, so that the only node can stop. The member stays
+// unfit until the caller clears the busy flag; otherwise it would get the lease right back.
 func (c *stepRunner) giveUpLease(ctx context.Context, j *stepRun) {
 	s, _ := c.cluster.View()
 	o, _ := s.Operation(j.op)

@@ -23,10 +23,9 @@ type operationLeader struct {
 }
 
 const (
-	// planInterval is how often an operation is checked while the state does not change: members' reports are not in
-	// the state.
-	planInterval = 250 * time.Millisecond
-	// leaderClockOff is the reason for waiting while the leader's clock is off.
+	// planInterval is how often an operation is rechecked without a state change, since members' reports are not part
+	// of the state.
+	planInterval   = 250 * time.Millisecond
 	leaderClockOff = "the leader's clock is off"
 )
 
@@ -83,7 +82,6 @@ func (c *operationLeader) recordWaits(s *fsm.State, reasons map[uint64]string) {
 	})
 }
 
-// do proposes a decision.
 func (c *operationLeader) do(ctx context.Context, s *fsm.State, o fsm.Operation, d decision) error {
 	var command fsm.Command
 	key := ""
@@ -120,8 +118,7 @@ func (c *operationLeader) do(ctx context.Context, s *fsm.State, o fsm.Operation,
 }
 
 // proposeFor proposes a command for an operation and reports whether the state refused it. A refusal means that the
-// decision was outdated, and the next run decides again. If the step's deadline has passed, it expires the operation
-// instead.
+// decision was outdated, so the next run decides again, or the operation is expired if its step is past the deadline.
 func (c *operationLeader) proposeFor(ctx context.Context, o fsm.Operation, command fsm.Command, key string) (refusal bool, err error) {
 	err = control.Propose(ctx, c.cluster, command, key)
 	if !control.Refused(err) {

@@ -62,7 +62,6 @@ func urgency(step string) int {
 	return 2
 }
 
-// work performs a step and returns its result.
 func (c *rollingMember) work(ctx context.Context, j *stepRun) (what string, err error) {
 	if c.updater == nil {
 		return "", errors.New("this manager cannot restart or upgrade its node")
@@ -86,8 +85,8 @@ func (c *rollingMember) work(ctx context.Context, j *stepRun) (what string, err 
 	return "", fmt.Errorf("this version of Roundtable does not know the step %q", j.step)
 }
 
-// target returns the version and configuration to run after a step, "" for the current one, and whether the node has to be
-// stopped. After a crash during the step the node may already run them.
+// target returns the version and configuration to run after a step ("" if unchanged), and whether the node must be
+// stopped. After a crash during the step, the node may already be running them.
 func (c *rollingMember) target(j *stepRun) (tag, config string, stop bool) {
 	s, _ := c.cluster.View()
 	want, view := s.Homes[c.id], c.updater.View()
@@ -95,7 +94,7 @@ func (c *rollingMember) target(j *stepRun) (tag, config string, stop bool) {
 	switch {
 	case j.step == fsm.StepSwitch:
 		tag = j.roll.Upgrade.Tag
-		if mustRevert(want, view.Config) && !revertFailed(s, c.id) { // its crashes would count against the new version
+		if mustRevert(want, view.Config) && !revertFailed(s, c.id) { // the bad configuration could fail the upgrade
 			config = want.Config
 		}
 	case j.kind == fsm.KindRollout && j.step == fsm.StepRestart:
@@ -123,7 +122,7 @@ func (c *rollingMember) target(j *stepRun) (tag, config string, stop bool) {
 func (c *rollingMember) replace(ctx context.Context, j *stepRun) (string, error) {
 	tag, config, stop := c.target(j)
 	j.mayDamage = c.node.View().State == "running" || j.part.Incarnation != c.incarnation
-	if stop && j.step == fsm.StepRestart && tag != "" { // missing if the home folder was lost
+	if stop && j.step == fsm.StepRestart && tag != "" { // the version is missing if the home was lost
 		if _, err := c.updater.Stage(ctx, fsm.Upgrade{Tag: tag}, func(percent int, text string) { j.say(percent/4, text) }); err != nil {
 			return "", fmt.Errorf("%s cannot be installed: %w", tag, err)
 		}
@@ -163,7 +162,7 @@ func (c *rollingMember) gotNewProgram(j *stepRun) bool {
 // clockSlack is how far the clocks of the leader and a fit member may differ.
 const clockSlack = time.Second
 
-// restart stops and starts the node if stop is set, and checks that it is healthy and runs the version.
+// restart stops and starts the node if stop is set, then checks its health and version.
 func (c *rollingMember) restart(ctx context.Context, j *stepRun, tag, config string, stop bool) (string, error) {
 	if stop && j.step == fsm.StepSwitch {
 		if err := c.updater.Ready(ctx, *j.roll.Upgrade); err != nil {
@@ -259,8 +258,8 @@ const (
 	propagationTimeout = 15 * time.Second
 )
 
-// fork switches the node at the block of the hard fork. The usual check is impossible, since production waits for all
-// members.
+// fork switches the node at the block of the hard fork. The usual health check is impossible, since production waits
+// for all members.
 func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 	u := *j.roll.Upgrade
 	if view := c.updater.View(); view.Runs == u.Tag && view.Tag == u.Tag && c.node.View().State == "running" {
@@ -297,8 +296,8 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 // armPollInterval is how often the scheduled pause is checked; it must be much shorter than the time between blocks.
 const armPollInterval = 50 * time.Millisecond
 
-// awaitForkBlock returns when the node has reached the block of the hard fork. A restart or a resume cancels the pause
-// scheduled there, so it is set again.
+// awaitForkBlock returns when the node has reached the block of the hard fork. It schedules the pause at that block
+// again after every restart or resume, since both cancel it.
 func (c *rollingMember) awaitForkBlock(ctx context.Context, j *stepRun) error {
 	at := j.roll.Upgrade.AtBlock
 	armedFor, failed := struct{ run, resumes uint64 }{}, ""

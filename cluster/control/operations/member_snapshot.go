@@ -23,8 +23,8 @@ type UpgradeSnapshot struct {
 }
 
 // needsSnapshot prefixes a member's staging result if its switch will take a chain snapshot, so that the planner allows
-// time for it. It stands in for fsm.CauseNeedsSnapshot while a member is older than entry version 6, so its wording is
-// fixed.
+// time for it. It stands in for fsm.CauseNeedsSnapshot while any member is older than entry version 6, so its wording
+// must not change.
 const needsSnapshot = "needs a chain snapshot"
 
 // errLimit is the cancellation cause when a member takes longer than the operation's limit.
@@ -84,10 +84,10 @@ func (c *rollingMember) snapshot(ctx context.Context, j *stepRun, tag string) (s
 	return what, nil
 }
 
-// snapshotBeforeSwitch makes a chain snapshot if the switch to a version needs one; what is "" otherwise. The member
-// does not report itself busy meanwhile, because it must produce if all others fail, or the snapshot's block never
-// becomes irreversible. A rollback takes no snapshot. It has the snapshot from before the switch, and must not depend
-// on the version that failed.
+// snapshotBeforeSwitch takes a chain snapshot if the switch to a version needs one; otherwise it returns "". The member
+// does not report itself busy meanwhile: if all others fail, it must produce, or the snapshot's block would never
+// become irreversible. A rollback reuses the snapshot from before the switch, since it must not depend on the version
+// that failed.
 func (c *rollingMember) snapshotBeforeSwitch(ctx context.Context, j *stepRun, tag string) (what string, err error) {
 	if j.step == fsm.StepUndo || c.snapshotReason(ctx, j, tag) == "" {
 		return "", nil
@@ -106,12 +106,12 @@ func (c *rollingMember) snapshotBeforeSwitch(ctx context.Context, j *stepRun, ta
 	}
 }
 
-// snapshotAttempts is how many attempts are made once another member has switched, when a failure would leave the
-// versions mixed.
+// snapshotAttempts is the number of attempts once another member has switched, since failing then would leave mixed
+// versions.
 const snapshotAttempts = 5
 
-// withinLimit runs work for at most the operation's limit for one member. The step itself may be longer, by the time that
-// the planner allowed for a snapshot.
+// withinLimit runs work under the operation's per-member time limit. The step's own deadline also includes any time
+// that the planner allowed for a snapshot.
 func withinLimit(ctx context.Context, j *stepRun, work func(context.Context) (string, error)) (string, error) {
 	limit := time.Duration(j.roll.Limit) * time.Millisecond
 	limited, cancel := j.withLimit(ctx, limit, errLimit)
@@ -164,8 +164,8 @@ func snapshotDelayReason(s *fsm.State, o fsm.Operation, id string) string {
 // refreshBlocks is the spacing of the members' last snapshots before a hard fork: 10 minutes.
 const refreshBlocks = 1200
 
-// refreshAt returns the block at which a member renews its snapshot while it waits for a hard fork, 0 for never.
-// Production stops while the nodes replay the blocks after their snapshots, so there should be few of them.
+// refreshAt returns the block at which a member renews its snapshot while it waits for a hard fork, 0 for never. A
+// recent snapshot shortens the replay, during which production is stopped.
 func refreshAt(r *fsm.Roll, id string, head uint32) uint32 {
 	ahead := uint32(armBlocks + refreshBlocks*(slices.Index(r.Members, id)+1))
 	if !r.Upgrade.HardFork || r.Upgrade.AtBlock < head+ahead+refreshBlocks {
@@ -174,7 +174,7 @@ func refreshAt(r *fsm.Roll, id string, head uint32) uint32 {
 	return r.Upgrade.AtBlock - ahead
 }
 
-// refreshSnapshot renews a standby's snapshot for a hard fork. If that fails, it still has the one from staging.
+// refreshSnapshot renews a standby's snapshot for a hard fork. On failure, the snapshot from staging remains.
 func (c *rollingMember) refreshSnapshot(ctx context.Context, j *stepRun) {
 	tag := j.roll.Upgrade.Tag
 	s, _ := c.cluster.View()

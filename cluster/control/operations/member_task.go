@@ -25,7 +25,7 @@ import (
 // on soon; otherwise the leader fails them (unavailable.go).
 type taskMember struct {
 	*stepRunner
-	cleanup        *cleanupRun // the running cleanup, or nil; only for Reconcile
+	cleanup        *cleanupRun // the running cleanup, or nil; used only by Reconcile
 	kept           time.Time   // start of the last cleanup
 	inUseAtCleanup []string    // the backups that were in use at the last cleanup
 }
@@ -86,7 +86,7 @@ func (c *taskMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 	return 0, nil
 }
 
-// end waits for this member's work to finish after its context is done.
+// end waits for this member's work to finish after its context is canceled.
 func (c *taskMember) end() {
 	c.stepRunner.end()
 	if c.cleanup != nil {
@@ -94,7 +94,6 @@ func (c *taskMember) end() {
 	}
 }
 
-// work performs a step and returns its result.
 func (c *taskMember) work(ctx context.Context, j *stepRun) (what string, err error) {
 	switch {
 	case c.backups == nil:
@@ -169,7 +168,7 @@ func (c *taskMember) backupTask(ctx context.Context, j *stepRun) (BackupTask, *f
 			t.Drops = append(t.Drops, id)
 		}
 	}
-	// The backup engine examines only the first few.
+	// Order matters: the backup engine examines only the first few bases.
 	basechoice.Sort(t.Bases, func(id string) basechoice.Candidate {
 		b := s.Backups[id]
 		return basechoice.Candidate{SameKind: b.Copies == t.Copies, Own: b.Member == c.id, Created: b.Created}
@@ -209,8 +208,8 @@ func (c *taskMember) snapshot(ctx context.Context, j *stepRun, t BackupTask) err
 	}
 }
 
-// stoppedContext returns the context for the work while the node is stopped. It leaves time for the steps after it, and ends when
-// an operator cancels the operation.
+// stoppedContext returns the context for work done while the node is stopped. Its deadline leaves time for what
+// follows, and an operator's cancellation ends it.
 func (c *taskMember) stoppedContext(ctx context.Context, j *stepRun) (context.Context, context.CancelFunc) {
 	left := j.until.Sub(c.now())
 	return j.withLimit(j.cancelable(ctx), left-min(left/4, c.limit(0)), errTooSlow)
@@ -274,7 +273,7 @@ const rollbackTimeout = 5 * time.Minute
 // replace installs a backup's data in the node and checks the node. If the check fails, the previous data is restored.
 func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
 	own := c.cluster.Peers()[c.id].Report
-	t.ReplaceHistory = !t.Auto && (t.ReplaceHistory || own.Forked) // its logs would lead it back to the fork
+	t.ReplaceHistory = !t.Auto && (t.ReplaceHistory || own.Forked) // a forked node's logs would return it to the fork
 	limited, cancel := c.stoppedContext(ctx, j)
 	defer cancel()
 	workStarted, err := c.runWithNodeStopped(limited, j,
@@ -308,8 +307,8 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 	return "restored from backup " + t.Backup, nil
 }
 
-// restorePreviousData restores the previous data. If no other member could produce, this one may have the lease by now,
-// with an unchecked node, so it releases the lease first.
+// restorePreviousData rolls back a restore. It first releases the lease, which this member may have been granted before
+// its health check if no other member could produce.
 func (c *taskMember) restorePreviousData(ctx context.Context, t BackupTask) error {
 	c.stops.Lock()
 	defer c.stops.Unlock()
@@ -325,8 +324,7 @@ func (c *taskMember) restorePreviousData(ctx context.Context, t BackupTask) erro
 }
 
 // sweep deletes failed and expired backups according to the state at the start of the step; nothing is added to the
-// repository meanwhile. Unknown backups are added to the catalogue before they are deleted, if the operator asked for
-// that.
+// repository meanwhile. If the operator asked to delete unknown backups too, they are cataloged first.
 func (c *taskMember) sweep(ctx context.Context, j *stepRun, t BackupTask, s *fsm.State) (string, error) {
 	kept := map[string]bool{}
 	fate := func(id string) Fate {
@@ -372,8 +370,8 @@ func (c *taskMember) sweep(ctx context.Context, j *stepRun, t BackupTask, s *fsm
 	return what, err
 }
 
-// CatalogueReserve is the room that a scan leaves in the catalogue, because the backups that it adds are pinned, and
-// new ones must still fit. With less room, the catalogue counts as nearly full.
+// CatalogueReserve is the room that a scan leaves in the catalogue for new backups, since those that it adds are
+// pinned. With less room, the catalogue counts as nearly full.
 const CatalogueReserve = 64
 
 // scan adds the repository's unknown backups to the catalogue, newest first, while there is room and the state accepts
@@ -449,8 +447,8 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 	}
 }
 
-// inspectFound checks that found backups are plausible and match their manifests, and updates list from the manifests.
-// For each it returns why it is unusable, or nil.
+// inspectFound checks that scanned backups are plausible and match their manifests, and updates list from the
+// manifests. It returns an error for each unusable backup, and nil for the others.
 func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.Backup, say func(percent int, text string)) ([]error, error) {
 	newest := newestBlock(s, c.cluster.Peers())
 	possible := func(b fsm.Backup) error {

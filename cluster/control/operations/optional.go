@@ -44,8 +44,8 @@ func (p *planView) voteLossReason(id string) string {
 	return ""
 }
 
-// lastStandbyReason returns a reason if halting a member's node would leave no fit standby because another one is out
-// of service, or "". A two-node cluster is expected to have no standby at times.
+// lastStandbyReason returns a reason if halting a member's node would leave no fit standby because another member is
+// out of service, or "". A two-node cluster is expected to have no standby at times.
 func (p *planView) lastStandbyReason(id string) string {
 	if !p.expectsStandby(id, func(string) bool { return true }) {
 		return ""
@@ -77,5 +77,5 @@ func (m *Coordinator) transferKey(ctx context.Context, optional bool) error {
 	return nil
 }
 
-// scheduled reports whether a plan started the step's operation, and has not accepted downtime.
+// scheduled reports whether the step's operation was started by a plan that does not accept downtime.
 func (j *stepRun) scheduled() bool { return j.task != nil && j.task.Plan != "" && !j.task.Downtime }

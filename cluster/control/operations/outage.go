@@ -35,9 +35,9 @@ func (p *planView) noneIsFit() bool {
 	return heard && p.at.Sub(p.since) > newLeaderGrace
 }
 
-// nothingToProtect reports whether an operator's request needs no holder, because no member can sign: none is fit, or
-// none gets the lease. An operation started before the outage waits as usual, because the outage may pass, and must not
-// cost a rebuild or the last good node.
+// nothingToProtect reports whether an operator's request may proceed without a holder, because no member is fit or none
+// gets the lease. An operation started before the outage waits as usual: the outage may be temporary, and is not worth
+// a rebuild or the loss of the last good node.
 func (p *planView) nothingToProtect() bool {
 	l := p.state.Lease
 	askedSince := p.requested || p.op.Actor != "" && chain.SlotAt(p.op.Started) > l.Last
@@ -47,10 +47,10 @@ func (p *planView) nothingToProtect() bool {
 	return p.leaseLongVacant() || (!l.Open() || p.slot() > l.Last+1) && p.noneIsFit()
 }
 
-// firstToRestart returns the member whose node is restarted first in an outage; "" if there is no outage. It is never
-// the holder of an open lease. Unless an operator has asked, its node must be down, because nothing automatic may
-// interrupt a startup or a rebuild. Once the node responds, it gets the lease as the only usable member, and its own
-// blocks prove it healthy. The others follow as usual.
+// firstToRestart returns the member whose node is restarted first in an outage; "" if there is no outage. It never
+// picks the holder of an open lease. Unless an operator asked for the restart, the node must be down, because nothing
+// automatic may interrupt a startup or a rebuild. Once the node responds, it gets the lease as the only usable member,
+// and its own blocks prove it healthy. The others follow as usual.
 func (p *planView) firstToRestart(ids []string) string {
 	asked := p.nothingToProtect() && p.noneIsFit()
 	if !asked && !p.outage() {
@@ -69,7 +69,7 @@ func (p *planView) firstToRestart(ids []string) string {
 	return ids[len(ids)-1]
 }
 
-// down reports whether a member's node is down or of no use until it is restarted, according to its report.
+// down reports whether a member's node is down or unusable until restarted, according to its report.
 func (p *planView) down(id string) bool {
 	r := p.peers[id].Report
 	return slices.Contains([]string{"backoff", "failed", "stopped"}, r.Node) || r.Problems&health.NodeOutdated != 0 ||
