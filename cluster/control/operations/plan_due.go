@@ -10,8 +10,9 @@ import (
 	"roundtable/fsm"
 )
 
-// NextDue returns a time-based plan's next due time after the given time. An interval plan keeps its phase, and a new
-// one is first due one interval later; cron expressions are in UTC. The jitter is added later (FiresAt). It is pure.
+// NextDue returns a time-based plan's next due time after the given time, without jitter (see FiresAt). An interval
+// plan keeps its phase, and a new plan is first due one interval later. Cron expressions are in UTC. NextDue has no
+// side effects.
 func NextDue(p fsm.Plan, after time.Time) (time.Time, error) {
 	switch {
 	case p.Every > 0 && p.Due == 0:
@@ -60,7 +61,6 @@ func FiresAt(p fsm.Plan) time.Time {
 	return time.UnixMilli(p.Due).Add(time.Duration(due.Jitter(p.ID, p.Due, p.Jitter)) * time.Millisecond)
 }
 
-// planStatus is the state of a plan at a point in time.
 type planStatus struct {
 	due    bool
 	again  bool // the next due time has passed, too
@@ -70,7 +70,7 @@ type planStatus struct {
 	block  uint32
 }
 
-// statusOfPlan returns the state of a plan. head is for plans scheduled by blocks; 0 if unknown.
+// statusOfPlan returns a plan's status. head is needed for plans scheduled by blocks; 0 if unknown.
 func statusOfPlan(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 	if p.Blocks != 0 {
 		fires := uint64(p.DueBlock) + uint64(due.Jitter(p.ID, int64(p.DueBlock), p.Jitter/chain.SlotMillis))
@@ -104,7 +104,7 @@ func statusOfPlan(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 	return d, nil
 }
 
-// late reports whether a plan is too late. The delay is by * unit ms.
+// late reports whether it is too late to fire a plan. The delay is given in multiples of unit ms.
 func late(d planStatus, p fsm.Plan, by, unit int64) bool {
 	if p.Late > 0 {
 		return by > p.Late/unit

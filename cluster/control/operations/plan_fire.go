@@ -13,7 +13,6 @@ import (
 	"roundtable/internal/feature/verifyrest"
 )
 
-// fireInput is the input of planFire.
 type fireInput struct {
 	planView
 	plan fsm.Plan
@@ -84,7 +83,7 @@ func (in fireInput) startWithRoom() (*fsm.StartOperation, string) {
 
 const nothingToVerify = "there is no backup to verify"
 
-// start returns the operation that the plan starts, and why it cannot start now.
+// start returns the plan's operation, and any reason why it cannot start now.
 func (in fireInput) start() (*fsm.StartOperation, string) {
 	p, t := in.plan, in.plan.Task
 	t.Plan, t.Avoid = p.ID, in.failed()
@@ -98,11 +97,11 @@ func (in fireInput) start() (*fsm.StartOperation, string) {
 		}
 	}
 	start := &fsm.StartOperation{Name: p.Name, Task: &t, Deadline: in.at.Add(taskPlanTimeout).UnixMilli()}
-	// The state would refuse it, and refusals increase the pause between attempts.
+	// Do not propose what the state would refuse, since refusals increase the backoff.
 	if other, waits := in.state.WaitsFor(fsm.Operation{Kind: p.Name, Task: &t}); waits {
 		return nil, fmt.Sprintf("%s %d must finish first", other.Kind, other.ID)
 	}
-	// A member that has failed may be the only one available. Only a retry prefers the holder to it.
+	// Fall back to a member that has failed if no other standby is available. Only a retry prefers the holder.
 	member, _, reason := in.choose(p.Name, t)
 	if len(t.Avoid) > 0 && (reason != "" || member == in.holder && in.retry == nil) {
 		t.Avoid = nil
@@ -117,9 +116,9 @@ func (in fireInput) start() (*fsm.StartOperation, string) {
 	return start, reason
 }
 
-// backupToVerify returns the backup for a run of a verify plan, or "". The backup kinds alternate by the plan's run
-// count, which is unaffected by expired backups, failures or other plans. A retry keeps its run's kind. A kind that is
-// not due for verification yet is skipped.
+// backupToVerify returns the backup for a run of a verify plan, or "". Backup kinds alternate by the plan's run count,
+// which is unaffected by expired backups, failures or other plans. A retry uses the same kind as the failed run. A kind
+// that is not yet due for verification is skipped.
 func (in fireInput) backupToVerify() string {
 	turn := in.plan.Count
 	if in.retry != nil {

@@ -14,8 +14,8 @@ import (
 	"roundtable/logkey"
 )
 
-// planLeader fires the plans; it runs only while this member leads. It fires nothing while its clock is off, or before all
-// members had time to report.
+// planLeader fires the plans; it runs only while this member leads. It waits while its clock is off, and until all
+// members have had time to report.
 type planLeader struct {
 	*Coordinator
 	since        time.Time
@@ -50,7 +50,7 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 	for _, id := range firingOrder(s.Plans) {
 		plan, ok := s.Plans[id]
 		if !ok {
-			continue // removed while another one fired
+			continue // removed while another plan was firing
 		}
 		fire, reason := planFire(c.firing(s, plan, c.since))
 		if refused := c.refusedPlans[id]; fire != nil && globalReason != "" {
@@ -85,7 +85,7 @@ func (m *Coordinator) firing(s *fsm.State, p fsm.Plan, since time.Time) fireInpu
 	return fireInput{planView: newPlanView(in), plan: p, id: m.backupID(), limit: m.taskLimit(p.Name, 0)}
 }
 
-// fire proposes the entry; after a refusal it tries again later.
+// fire proposes the entry, and backs off after a refusal.
 func (c *planLeader) fire(ctx context.Context, f fsm.FirePlan, now time.Time) error {
 	err := control.Propose(ctx, c.cluster, f, "")
 	if !control.Refused(err) {

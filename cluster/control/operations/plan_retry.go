@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	// firstRetryDelay is the pause before the first retry; it doubles with each further one.
+	// firstRetryDelay is the delay before the first retry; it doubles with each retry.
 	firstRetryDelay = time.Minute
-	// defaultRetryWindow is how long after a failure the default retry may start. Much later, it would stop a node at
-	// a time of day that the operator did not choose.
+	// defaultRetryWindow is how long after a failure the default retry may start. A later retry could stop a node at a
+	// time of day that the operator did not choose.
 	defaultRetryWindow = time.Hour
 	// avoidPeriod is how long a plan avoids a member that has failed.
 	avoidPeriod = 7 * 24 * time.Hour

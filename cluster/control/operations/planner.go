@@ -12,7 +12,6 @@ import (
 	"roundtable/fsm"
 )
 
-// planInput is the input of the planners.
 type planInput struct {
 	state *fsm.State
 	op    fsm.Operation // running
@@ -27,14 +26,14 @@ type planInput struct {
 type decision struct {
 	turn      *fsm.TurnOperation
 	handoff   string               // the member to hand production to
-	giveUp    *fsm.ReportOperation // the failure of a part, which the leader reports for its member
+	giveUp    *fsm.ReportOperation // a failure that the leader reports on a member's behalf
 	crash     *fsm.NoteCrash
 	verdict   *fsm.FailTrial
 	cancel    *fsm.CancelOperation
 	finish    *fsm.FinishOperation
 	wait      string
 	isProblem bool // wait describes a problem, not just work in progress
-	proof     bool // wait is for a changed node to prove stable
+	proof     bool // waiting for a changed node to prove stable
 }
 
 // planView is the planners' view of an operation and the members.
@@ -85,7 +84,6 @@ func (p *planView) fault() string {
 	return strings.Join(faults, "; ")
 }
 
-// stepLimit returns the time limit of the step.
 func (p *planView) stepLimit() time.Duration {
 	return (time.Duration(p.op.Deadline-p.step.Since) * time.Millisecond).Round(time.Second)
 }

@@ -11,9 +11,9 @@ import (
 	"roundtable/fsm"
 )
 
-// notReady waits out the problem that prevents stopping the next node. If the cause is a finished member that has
-// become unfit, that member is rolled back after the deadline. A node that needs a restore fails at once, since that
-// restore waits for this operation.
+// notReady waits for the problem that prevents stopping the next node to clear. If the cause is a finished member that
+// has become unfit, that member is rolled back after the deadline. If its node needs a restore, the operation fails
+// immediately, since the restore would have to wait for it.
 func (p *rollPlan) notReady(reason, culprit string) decision {
 	d := p.waitUntil(p.planDeadline(), reason)
 	if slices.Contains(p.roll.Done, culprit) && p.alive(culprit) && p.peers[culprit].Report.Problems&health.NodeDamaged != 0 {
@@ -111,8 +111,8 @@ func isReaderWithStoppedNode(p health.Peer) bool {
 // alive reports whether a member's manager is alive, whatever its node's state.
 func (p *planView) alive(id string) bool { return p.absenceReason(id) == "" }
 
-// absenceReason returns why a member's manager does not count as alive; "" if it does. Reports from before this
-// leadership do not count, because a member that died together with the previous leader looks alive for another second.
+// absenceReason returns why a member's manager does not count as alive; "" if it does. Reports from before this leader
+// took over are ignored, because a member that died along with the previous leader looks alive for another second.
 func (p *planView) absenceReason(id string) string {
 	peer := p.peers[id]
 	switch {
@@ -126,8 +126,8 @@ func (p *planView) absenceReason(id string) string {
 	return ""
 }
 
-// lostSince reports whether a member has let its lease run out since it was last seen. A failover completes while a
-// dead holder's last report is still fresh.
+// lostSince reports whether a member has let its lease run out since it was last seen. This is needed because a
+// failover completes while a dead holder's last report is still fresh.
 func (p *planView) lostSince(id string, seen time.Time) bool {
 	if len(p.state.Past) == 0 {
 		return false
@@ -136,15 +136,15 @@ func (p *planView) lostSince(id string, seen time.Time) bool {
 	return l.Holder == id && !l.Released && l.Incarnation == p.state.Members[id].Incarnation && seen.UnixMilli() < l.Last.UnixMilli()
 }
 
-// heardRecently reports whether a member has been heard from since the last handoff attempt. There is no hurry, so
-// production never goes to a member that may have died since its last report.
+// heardRecently reports whether a member has reported since the last handoff attempt. A planned handoff can afford to
+// wait, rather than pick a member that may have died since its last report.
 func (p *rollPlan) heardRecently(id string) bool {
 	_, last := p.failedHandoffTargets()
 	return p.alive(id) && p.peers[id].Seen.UnixMilli() > max(p.step.Since, last.Ended)
 }
 
 // weakestFirst sorts members by rank, with the best candidate for production last. A member that is the others' only
-// link to the chain comes even later, since the change may give them links of their own.
+// link to the chain goes at the very end, since the change may give them links of their own.
 func (p *planView) weakestFirst(ids []string) []string {
 	var list []string
 	for _, c := range slices.Backward(control.Rank(p.state, p.peers, p.at, false)) {

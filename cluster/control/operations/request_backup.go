@@ -36,15 +36,15 @@ type RestoreRequest struct {
 	Queue  time.Duration
 	// ReplaceHistory replaces the node's logs even if the backup matches them. A node on a wrong fork needs this.
 	ReplaceHistory bool
-	// AcceptHistoryLoss allows a backup that does not fit the node's history. ReplaceHistory implies it.
+	// AcceptHistoryLoss allows a backup that is incompatible with the node's history. ReplaceHistory implies it.
 	AcceptHistoryLoss bool
 }
 
 // VerifyRequest asks to check a backup.
 type VerifyRequest struct {
 	Backup string
-	Member string // who reads it; defaults to the standby least needed for production
-	Trial  bool   // also start a node on it in a scratch folder
+	Member string // defaults to the standby least needed for production
+	Trial  bool   // also start a node from it in a scratch folder
 	Limit  time.Duration
 	Queue  time.Duration
 }
@@ -53,7 +53,7 @@ type VerifyRequest struct {
 type SweepRequest struct {
 	Repository string
 	Member     string
-	Unknown    bool // also delete backups that the catalogue does not know
+	Unknown    bool // also delete backups that are not in the catalogue
 	Limit      time.Duration
 	Queue      time.Duration
 }
@@ -114,7 +114,7 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 		t.Repository = b.Repository
 	}
 	if kind == fsm.KindRestore || kind == fsm.KindVerify {
-		if _, ok := s.Backups[t.Backup]; !ok { // the state refuses it too, but the check of the repository below would come first
+		if _, ok := s.Backups[t.Backup]; !ok { // checked here, or a misleading repository error would come first
 			return 0, &fsm.Refusal{Rule: fsm.ErrNoBackup.Rule, Message: fmt.Sprintf("%s: %q", fsm.ErrNoBackup.Message, t.Backup), Hint: fsm.ErrNoBackup.Hint}
 		}
 	}
@@ -171,7 +171,6 @@ func repositoryHint(known []string) string {
 	return "use --repository with one of: " + strings.Join(known, ", ")
 }
 
-// taskHint returns the hint for a refusal.
 func (m *Coordinator) taskHint(s *fsm.State, kind string, t fsm.Task) string {
 	switch known := m.repositories(); {
 	case t.Given:
@@ -224,7 +223,6 @@ const (
 	listTimeout      = time.Hour // for steps that list a repository
 )
 
-// taskLimit returns the time limit of a step.
 func (m *Coordinator) taskLimit(kind string, asked time.Duration) time.Duration {
 	switch {
 	case asked > 0:
@@ -237,8 +235,7 @@ func (m *Coordinator) taskLimit(kind string, asked time.Duration) time.Duration 
 	return defaultStepLimit
 }
 
-// backupID returns a new backup id. Ids sort by time, and are made unique by the time, this process's incarnation and a
-// counter.
+// backupID returns a new backup id. Ids sort by time; this process's incarnation and a counter make them unique.
 func (m *Coordinator) backupID() string {
 	now := m.now().UTC()
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %d", m.incarnation, m.backupIDs.Add(1), now.UnixNano()))

@@ -22,7 +22,7 @@ func (m *Coordinator) PutPlan(ctx context.Context, p fsm.Plan) (fsm.Plan, error)
 		return p, control.Refuse(fsm.ErrPlan, fmt.Sprintf("no member has a repository %q", p.Task.Repository), repositoryHint(known))
 	}
 	if s.Understood(fsm.PutPlan{Plan: fsm.Plan{NoRetry: true}}) != nil {
-		p.NoRetry = false // such a cluster has no default retry either
+		p.NoRetry = false // older members have no default retry to disable
 	}
 	asked := known && old.Name == p.Name && old.Task.Member == p.Task.Member &&
 		old.Task.Repository == p.Task.Repository && old.Task.Downtime == p.Task.Downtime
@@ -53,7 +53,7 @@ func (m *Coordinator) PutPlan(ctx context.Context, p fsm.Plan) (fsm.Plan, error)
 	return s.Plans[p.ID], nil
 }
 
-// firstDue returns the next due time of a plan from now: in ms, or as a block.
+// firstDue returns when a plan is next due, counting from now: as a time in Unix ms, or as a block number.
 func (m *Coordinator) firstDue(s *fsm.State, p fsm.Plan) (int64, uint32, error) {
 	switch {
 	case p.Blocks != 0:
@@ -72,7 +72,7 @@ func (m *Coordinator) firstDue(s *fsm.State, p fsm.Plan) (int64, uint32, error) 
 	return due.UnixMilli(), 0, nil
 }
 
-// SetPlan disables or enables a plan. When it is enabled, its next due time counts from now.
+// SetPlan disables or enables a plan. Enabling it restarts its schedule from now.
 func (m *Coordinator) SetPlan(ctx context.Context, id string, disabled bool) error {
 	s, _ := m.cluster.View()
 	p, ok := s.Plans[id]

@@ -90,8 +90,8 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 // cannotPauseRE matches the versions that lack pause_at_block: Leap 5.0 and Spring 1.0.
 var cannotPauseRE = regexp.MustCompile(`^v?[15]\.0\.\d`)
 
-// restartableMembers returns the members for an operation on all nodes: nil, which lets the state choose them, unless a
-// reader keeps its node stopped.
+// restartableMembers returns the members for an operation on all nodes, omitting readers that keep their node stopped.
+// If there are no such readers it returns nil, which lets the state choose.
 func restartableMembers(s *fsm.State, peers map[string]health.Peer) []string {
 	ids := s.MemberIDs()
 	if !slices.ContainsFunc(ids, func(id string) bool { return isReaderWithStoppedNode(peers[id]) }) {
@@ -102,8 +102,7 @@ func restartableMembers(s *fsm.State, peers map[string]health.Peer) []string {
 	})
 }
 
-// resolveTimeout bounds the request for a checksum from the source; it must fit within the time limit of an API
-// request.
+// resolveTimeout bounds fetching a checksum from the source; it must be shorter than the API request timeout.
 const resolveTimeout = 5 * time.Second
 
 // resolve returns the checksum that all members must use, or "" if the source has none. In that case each member relies
@@ -155,8 +154,8 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 const editDetectionDelay = 3 * time.Second
 
 // awaitOverlayReports returns the state once the members have reported on a newly set overlay, or after resolveTimeout.
-// A rollout that started earlier would skip the members that are still reading it. If no change is pending, it also
-// waits in case a file has just been saved.
+// Starting a rollout any sooner would skip the members that are still reading the overlay. If no change is pending, it
+// also waits in case a file has just been saved.
 func (m *Coordinator) awaitOverlayReports(ctx context.Context) *fsm.State {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
@@ -171,7 +170,6 @@ func (m *Coordinator) awaitOverlayReports(ctx context.Context) *fsm.State {
 	}
 }
 
-// startRolling proposes a rolling operation.
 func (m *Coordinator) startRolling(
 	ctx context.Context, c fsm.StartOperation, limit, queue time.Duration, key string,
 ) (uint64, error) {
@@ -236,7 +234,7 @@ func (p *planView) rollBlocker(members []string) string {
 		return "the reader of " + members[i] + " keeps its node stopped"
 	}
 	if id := p.firstUnique(members); id != "" && !p.acceptsLoss(id) {
-		return p.serviceLossReason(id) + "; to accept that, run: roundtable rollout --yes" // requests: see admitRoll
+		return p.serviceLossReason(id) + "; to accept that, run: roundtable rollout --yes" // for requests, see admitRoll
 	}
 	if !slices.ContainsFunc(members, func(id string) bool { return p.state.Members[id].Relay && !p.peers[id].Serves() }) {
 		for _, id := range members { // otherwise the broken node goes first, and may then cover for the others

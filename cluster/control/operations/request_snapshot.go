@@ -53,7 +53,7 @@ func (c *snapshotRestores) saveSource(t fsm.Task, r capability.SnapshotRestore) 
 	return nil
 }
 
-// uses reports whether a restore that is not in the state needs the files with this id.
+// uses reports whether a restore that is not recorded in the state needs the files with this id.
 func (c *snapshotRestores) uses(id string) bool {
 	_, proposing := c.proposing.Load(id)
 	o := c.Local()

@@ -19,7 +19,7 @@ import (
 
 // Without a majority nothing can be committed, so a member restores an operator-supplied snapshot on its own. Such a
 // local restore has the same steps as a committed one. It is saved as an operation in the member's home, so that the
-// next process can resume it. Its id is its start time in Unix ms, which no log index reaches.
+// next process can resume it. Its id is its start time in Unix ms, which cannot collide with a log index.
 
 // snapshotRestores implements capability.SnapshotRestores.
 type snapshotRestores struct {
@@ -104,7 +104,7 @@ func (c *snapshotRestores) publish(o fsm.Operation) {
 	c.local = o
 }
 
-// editPart returns the member's part in the last step, after copying it: readers share the operation's slices.
+// editPart copies the last step and returns the member's part in it, since readers share the operation's slices.
 func editPart(o *fsm.Operation) *fsm.Part {
 	o.Steps = slices.Clone(o.Steps)
 	step := &o.Steps[len(o.Steps)-1]
@@ -129,7 +129,8 @@ func (c *snapshotRestores) say(percent int, text string) {
 	part.Percent, part.Text = percent, text
 }
 
-// run performs local restores until ctx ends, and removes their leftovers, since the usual cleanup needs a majority.
+// run performs local restores until ctx is canceled. It also removes their leftovers, since the usual cleanup needs a
+// majority.
 func (c *snapshotRestores) run(ctx context.Context) {
 	for {
 		if o := c.Local(); o.Outcome == fsm.Running {
@@ -217,7 +218,7 @@ func (c *snapshotRestores) limited(ctx context.Context) (_ context.Context, end 
 	return ctx, func() { cancel(ErrOver); checks.Wait() }
 }
 
-// awaitFreeNode takes c.stops once the node may be stopped. If the majority is back by then, its rules apply.
+// awaitFreeNode locks c.stops once the node may be stopped. If the majority is back by then, the normal rules apply.
 func (c *snapshotRestores) awaitFreeNode(ctx context.Context) error {
 	for ctx.Err() == nil {
 		majority := c.upToDate(ctx)
@@ -249,8 +250,8 @@ func (c *snapshotRestores) beginReplace() error {
 	return c.store.SaveLocal(c.local)
 }
 
-// replace swaps the node's data. It is enough that the node responds on the right chain, because without the other
-// members it may get no blocks. It becomes fit for the lease by the usual rules.
+// replace swaps the node's data. The node only has to respond on the right chain, because without the other members it
+// may receive no blocks. The usual rules decide when it is fit for the lease.
 func (c *snapshotRestores) replace(ctx, limited context.Context, t BackupTask) error {
 	if s, _ := c.cluster.View(); c.lease.Holds(s.Lease) {
 		_ = c.lease.Release(ctx, s.Lease, "its node is being restored") // closes the gate, even without a majority
@@ -279,7 +280,6 @@ func (c *snapshotRestores) replace(ctx, limited context.Context, t BackupTask) e
 	return nil
 }
 
-// finish records the outcome.
 func (c *snapshotRestores) finish(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
