@@ -25,8 +25,8 @@ const (
 const (
 	maxHandOverTries = 3
 	newHolderGrace   = 5 * time.Second  // a member that became the holder this recently keeps production
-	newLeaderGrace   = 10 * time.Second // a new leader fails nothing until all members have had time to report
-	// armBlocks is how many blocks before a hard fork the nodes are told to pause at its block. From then on no other
+	newLeaderGrace   = 10 * time.Second // a new leader fails no operation until all members could report
+	// armBlocks is how many blocks in advance the nodes are told to pause at a hard fork. From then on no other
 	// operation starts.
 	armBlocks = 600
 	// minForkLeadBlocks is how many blocks before a hard fork it becomes too late to schedule that pause.
@@ -173,7 +173,7 @@ func (p *rollPlan) planValidation() decision {
 	return p.advanceTo(fsm.StepStage, stageTimeout, "", left...)
 }
 
-// begin chooses the step after staging: a trigger, a snapshot, arming, or the first member.
+// begin chooses the step after staging: await a trigger, take a snapshot, arm the nodes, or start the first member.
 func (p *rollPlan) begin() decision {
 	u := p.roll.Upgrade
 	waited := p.step.Name != fsm.StepStage

@@ -38,7 +38,6 @@ func (p *rollPlan) planFork(fault string) decision {
 	return p.advanceTo(fsm.StepFork, until+p.limit(), "", p.state.Left(p.op)...)
 }
 
-// planAfterFork continues after the hard fork.
 func (p *rollPlan) planAfterFork(fault string) decision {
 	switch {
 	case fault == "":

@@ -20,17 +20,16 @@ func (p *planView) child() (fsm.Operation, bool) {
 	return fsm.Operation{}, false
 }
 
-// isOwnHandoff reports whether the planner started a handoff (leader.go). Handoffs by an operator or by a stopping manager have
-// "now" or an actor.
+// isOwnHandoff reports whether the planner started a handoff (leader.go). Handoffs by an operator or a stopping manager
+// have an actor or the timing "now".
 func (p *rollPlan) isOwnHandoff(o fsm.Operation) bool {
 	return o.Parent == p.op.ID && o.Handoff != nil && o.Handoff.When == plannerHandoffTiming && o.Actor == ""
 }
 
-// plannerHandoffTiming is the timing of the planner's handoffs.
 const plannerHandoffTiming = "safe"
 
-// failedHandoffTargets returns the targets of the planner's failed handoffs since its last successful one, oldest first, and the last
-// handoff.
+// failedHandoffTargets returns the targets of the planner's failed handoffs since its last successful one, oldest
+// first. It also returns the last handoff.
 func (p *rollPlan) failedHandoffTargets() (failed []string, last fsm.Operation) {
 	for _, o := range p.state.Operations {
 		if !p.isOwnHandoff(o) || o.Outcome == fsm.Running {
@@ -131,12 +130,11 @@ func (p *rollPlan) finishOnLastMember() decision {
 	return decision{handoff: last}
 }
 
-// handBackTimeout is how long a finished operation waits for the preferred member, and fits within the time for
-// planning a step.
+// handBackTimeout is how long a finished operation waits for the preferred member. It is shorter than planTimeout.
 const handBackTimeout = 20 * time.Second
 
-// handBack ends a finished operation. If the operation took production from a higher-priority member, it first gives it
-// back. One attempt is enough, since production is fine where it is.
+// handBack ends a finished operation, after returning production to any higher-priority member that it displaced. One
+// attempt is enough, since production is fine where it is.
 func (p *rollPlan) handBack() decision {
 	to := p.displacedHolder()
 	if to == "" || p.state.Members[to].Priority <= p.state.Members[p.holder].Priority || !mayFailOver(p.state.Members[to]) {

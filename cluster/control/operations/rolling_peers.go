@@ -12,8 +12,9 @@ import (
 // peerReportTimeout is how long a member gets to report the p2p peers of its restarted node.
 const peerReportTimeout = 10 * time.Second
 
-// peersBlocker returns why a finished member's p2p peers block stopping the next node, or "". Its health proves nothing
-// about them, because it also gets blocks from the other members. blamed is set if its new configuration is the cause.
+// peersBlocker returns why a finished member's p2p peers block stopping the next node, or "". Passing the health check
+// does not show that its peers work, because it also gets blocks from the other members. blamed is set if its new
+// configuration is the cause.
 func (p *rollPlan) peersBlocker(id string) (reason string, blamed bool) {
 	switch r := p.peers[id].Report.Reach; {
 	case r == nil || p.roll.Fault != "":
@@ -31,9 +32,9 @@ const haltedHeadAge = 20 * time.Second
 
 var errBlocksStopped = errors.New("no member has had a block since its node stopped: check the new p2p-peer-address")
 
-// blocksStoppedDuring reports whether the last block arrived while a rollout was restarting this node. That looks like
-// a halted chain, but more likely the node was our last link to it, and its remaining peers get their blocks only from
-// us.
+// blocksStoppedDuring reports whether the last block arrived while a rollout was restarting this node. This looks like
+// a halted chain, but more likely the node was our last link to the chain, and its remaining peers get their blocks
+// only from us.
 func blocksStoppedDuring(o fsm.Operation, n control.NodeView, now time.Time) bool {
 	head := time.UnixMilli(n.Head.Slot.UnixMilli())
 	duringRestart := head.UnixMilli() > o.Current().Since && head.Before(n.Started.Add(time.Second))

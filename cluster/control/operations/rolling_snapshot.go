@@ -9,7 +9,7 @@ import (
 	"roundtable/fsm"
 )
 
-// firstSnapshot chooses the standby for the chain snapshot that an operator requested before any node stops.
+// firstSnapshot chooses the standby that takes the operator's requested chain snapshot before any node stops.
 func (p *rollPlan) firstSnapshot() decision {
 	for _, id := range p.weakestFirst(p.state.Left(p.op)) {
 		// nodeos blocks while it writes a snapshot, so it must not be needed for production.
@@ -55,7 +55,8 @@ func (p *rollPlan) takesSnapshot(id string) bool {
 	})
 }
 
-// stepLimit returns the time for a member's restart or switch. Its own limit starts only when its node stops.
+// stepLimit returns the time allowed for a member's restart or switch, including any snapshot taken before its node
+// stops.
 func (p *rollPlan) stepLimit(id string) time.Duration {
 	if p.takesSnapshot(id) {
 		return p.limit() + snapshotTimeout

@@ -37,9 +37,9 @@ func (p *rollPlan) crashOf(id string) string {
 	return ""
 }
 
-// earlierFailureReason returns why a rollout stops because an earlier one failed, or "". Either its overlay has been
-// discarded since it began, or it is automatic and another member's file was refused, so its own files may have the
-// same mistake.
+// earlierFailureReason returns why a rollout must stop because an earlier one failed, or "". Either its overlay has
+// since been discarded, or the rollout is automatic and another member's configuration was refused, so its own files
+// may contain the same mistake.
 func (p *rollPlan) earlierFailureReason() string {
 	if p.op.Kind != fsm.KindRollout {
 		return ""
@@ -54,7 +54,7 @@ func (p *rollPlan) earlierFailureReason() string {
 }
 
 // awaitedRevert returns a standby that should revert a refused configuration before a staged upgrade continues; "" if
-// there is none. Once the upgrade stops nodes, no restart can begin until it has ended.
+// there is none. Once the upgrade starts stopping nodes, it blocks all other restarts.
 func (p *rollPlan) awaitedRevert() string {
 	idleSince := max(p.lastReport(), p.since.UnixMilli())
 	for _, o := range p.state.Operations {
@@ -74,8 +74,8 @@ func (p *rollPlan) awaitedRevert() string {
 	return ""
 }
 
-// revertFailed reports whether a member's last restart since its last rollout did not succeed. Its previous configuration
-// may be lost, and that must not make every upgrade fail.
+// revertFailed reports whether a member's last restart since its last rollout failed. Its previous configuration may be
+// lost, which must not make every upgrade fail.
 func revertFailed(s *fsm.State, id string) bool {
 	for _, o := range slices.Backward(s.Operations) {
 		if o.Rolling() && o.Kind != fsm.KindUpgrade && o.Outcome != fsm.Running && slices.Contains(o.Roll.Members, id) {
@@ -86,7 +86,7 @@ func revertFailed(s *fsm.State, id string) bool {
 }
 
 // noteCrash records a reported crash in the log, so that it is known even if the member dies. Before entry version 9,
-// only the report has it.
+// crashes are only in the reports.
 func (p *rollPlan) noteCrash() (d decision, ok bool) {
 	for _, id := range p.roll.Done {
 		if p.op.Kind == fsm.KindRestart { // a restart has nothing to roll back, so a verdict is enough
@@ -130,8 +130,8 @@ func (p *planView) changes(id string) bool {
 	return p.peers[id].Report.Stability.Replaced
 }
 
-// binaryMismatchReason returns a reason if a restart would move the target off the binary that it has just started on
-// another member. That can happen if the operator reinstalls the old package on all hosts but one.
+// binaryMismatchReason returns a reason if restarting the target would replace the very binary that this operation has
+// just started on another member. That can happen if the operator reinstalls the old package on all hosts but one.
 func (p *rollPlan) binaryMismatchReason(target string) string {
 	reported := p.peers[target].Report.Stability
 	for _, id := range p.roll.Done {
@@ -147,14 +147,14 @@ func (p *rollPlan) binaryMismatchReason(target string) string {
 func (p *rollPlan) halted() bool { return p.best+haltedSlots <= p.slot() }
 
 // mayFixHalt reports whether the change may be the fix for a halted chain. A halt during the trial (rolling_trial.go)
-// counts only after a round and a minute, since it is more likely that a few producers have missed their turn.
+// counts only after a round plus a minute, since a shorter gap probably means that a few producers missed their turn.
 func (p *rollPlan) mayFixHalt() bool {
 	duringTrial := len(p.roll.Done) > 0 && p.step.Name == fsm.StepHandOver
 	haltTolerance := chain.Slot(len(p.state.Round.Schedule))*chain.WindowSlots + 3*haltedSlots
 	return p.halted() && (!duringTrial || p.best.UnixMilli() < p.op.Started || p.best+haltTolerance <= p.slot())
 }
 
-// worthProtecting reports whether the operation would change a good node, which should wait for another to prove
+// worthProtecting reports whether the operation would change a good node, and so should wait for another node to prove
 // stable. Waiting gains nothing if the target is itself broken, or if the chain has halted.
 func (p *rollPlan) worthProtecting(target string) bool {
 	reported := p.peers[target].Report // any running node is good, so that a brief overload does not end the wait
@@ -228,7 +228,7 @@ func ProofWait(s *fsm.State, o fsm.Operation, peers map[string]health.Peer, now 
 	return ""
 }
 
-// stabilityDeadline returns the earliest deadline for an operation that may have waited for a node to prove stable.
+// stabilityDeadline returns the earliest time at which an operation may expire, allowing for nodes to prove stable.
 func (p *planView) stabilityDeadline() (deadline int64) {
 	if !p.op.Rolling() || p.op.Kind == fsm.KindRestart && !slices.ContainsFunc(p.state.Left(p.op), p.changes) {
 		return 0

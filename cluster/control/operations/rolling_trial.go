@@ -14,7 +14,7 @@ import (
 // node signs a window while the last unchanged one stands by. It happens in the step "hand over".
 
 const (
-	// trialRounds is how many rounds of the schedule a signed window may take, including the handoff.
+	// trialRounds is how many rounds of the schedule a node gets to sign a window, including the handoff.
 	trialRounds = 4
 	// leaseLossReportTimeout is how long a member gets to report why it lost the lease.
 	leaseLossReportTimeout = 5 * time.Second
@@ -95,7 +95,7 @@ func (p *rollPlan) spared() string {
 	return ""
 }
 
-// isOnTrial reports whether a member's node is one that the spared (unchanged) node is waiting for.
+// isOnTrial reports whether a member's node must prove itself before the spared node is changed.
 func (p *rollPlan) isOnTrial(id string) bool {
 	return trial.Pending(p.peers[id].Report.Stability) && !slices.Contains(p.state.Left(p.op), id)
 }
@@ -136,9 +136,9 @@ func (p *rollPlan) checkTrial() (d decision, ok bool) {
 	return d, false
 }
 
-// unchangedFailsToo reports whether the spared node would produce no better than a changed one, so that lost slots say
-// nothing about the change. That is so if it missed its own windows earlier, or if the other producers have stopped
-// signing or voting.
+// unchangedFailsToo reports whether the spared node would produce no better than a changed one, in which case lost
+// slots say nothing about the change. This holds if it missed its own windows earlier, or if the other producers have
+// stopped signing or voting.
 func (p *rollPlan) unchangedFailsToo(spared string) bool {
 	schedule := p.state.Round.Schedule
 	haltedByOthers := p.halted() && !p.state.Cluster.Ours(schedule[(p.best+1).Owner(len(schedule))])
@@ -161,13 +161,13 @@ func (p *rollPlan) windowFault() (id, fault string) {
 	return "", ""
 }
 
-// blame fails the trial because of a member, which is then rolled back.
+// blame fails the trial and rolls back the member at fault.
 func (p *rollPlan) blame(id, fault string) decision {
 	d, ok := p.noteVerdict(id, id+": "+fault)
 	if ok {
 		return d
 	}
-	p.roll.Verdict = &d.verdict.Verdict // below entry version 10, each run must derive it again
+	p.roll.Verdict = &d.verdict.Verdict // before entry version 10, each run derives it again
 	return p.undo(p.roll.Verdict.Reason)
 }
 

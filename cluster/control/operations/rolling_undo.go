@@ -9,8 +9,8 @@ import (
 	"roundtable/internal/feature/opstep"
 )
 
-// undo rolls members back: first the failed ones, then, if requested, the finished ones, the holder last. fault is the
-// reason if no rollback has started yet.
+// undo rolls members back: first the failed ones, then, if requested, the finished ones, with the holder last. fault is
+// the reason for the rollback, or "" if it is already under way.
 func (p *rollPlan) undo(fault string) decision {
 	if p.op.Kind == fsm.KindRestart { // only the operator can restore a replaced binary
 		if p.roll.Verdict != nil || p.crashFault() != "" {
@@ -91,7 +91,6 @@ func (p *rollPlan) failing() []string {
 	return list
 }
 
-// planAfterRollback continues after a rollback, or ends the operation if that failed.
 func (p *rollPlan) planAfterRollback(fault string) decision {
 	switch {
 	case fault == "" && p.op.Kind == fsm.KindRollout: // the state reverts other crashed members at the end

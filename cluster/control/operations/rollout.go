@@ -19,16 +19,15 @@ const (
 	// becomes one operation.
 	offerDebounce = 3 * time.Second
 	// wrongVersionDelay is how long a member must run the wrong version or configuration before its node is restarted.
-	// wrongVersionRetryDelay is the pause after a first failed restart; it doubles with each further one.
+	// wrongVersionRetryDelay is the initial backoff after a failed restart.
 	wrongVersionDelay         = 3 * time.Second
 	wrongVersionRetryDelay    = time.Minute
 	maxWrongVersionRetryDelay = time.Hour
-	// rolloutRetryDelay is the pause after a rollout that failed for a reason other than the configuration. It doubles
-	// with each further one.
+	// rolloutRetryDelay is the initial backoff after a rollout that failed for a reason other than the configuration.
 	rolloutRetryDelay    = 10 * time.Second
 	maxRolloutRetryDelay = 10 * time.Minute
-	// maxHourlyRollouts is the number of automatic rollouts to one member within an hour that suggests a generator that
-	// writes a timestamp into the configuration. After that, only one is allowed per rolloutCooldown.
+	// maxHourlyRollouts limits automatic rollouts to one member within an hour. Reaching it suggests that a generator
+	// writes a timestamp into the configuration, so only one more is allowed per rolloutCooldown.
 	maxHourlyRollouts = 4
 	rolloutCooldown   = 10 * time.Minute
 )
@@ -77,10 +76,10 @@ func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 }
 
 // planRollout returns the configurations to roll out automatically, by member: the pending ones ("offers") that live
-// members report and that have not failed there. It returns none during another operation or the cluster's maintenance.
-// It skips a configuration whose rollout an operator canceled, and for a while one whose rollout failed without
-// affecting a node. While a failed configuration is still on a member's disk it returns none at all, because the other
-// members' files may contain the same mistake, distributed a minute later by a ConfigMap, for example.
+// members report and that have not failed there. It returns none during another operation or cluster maintenance. It
+// skips a configuration whose rollout an operator canceled, and postpones one whose rollout failed without affecting a
+// node. It also returns none while a failed configuration is still on any member's disk, because the same mistake may
+// reach the other members a minute later, for example through a ConfigMap.
 func planRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) map[string]string {
 	offers := map[string]string{}
 	if s.Cluster.Maintenance || disrupted(s) || failedOffer(s) != "" {
@@ -127,8 +126,8 @@ func rolloutsOfOverlay(s *fsm.State) (list []fsm.Operation) {
 	return list
 }
 
-// failedOffer returns a member whose failed configuration is still on disk, or running with no other one to
-// replace it; "" for none.
+// failedOffer returns a member whose failed configuration is still on disk, or still running with no replacement; ""
+// for none.
 func failedOffer(s *fsm.State) string {
 	for _, id := range s.MemberIDs() {
 		if h := s.Homes[id]; h.Refused != "" && (h.Runs.Offers == h.Refused || h.Runs.Config == h.Refused && h.Runs.Offers == "") {
@@ -142,22 +141,22 @@ func failedOffer(s *fsm.State) string {
 	return ""
 }
 
-// failedTrial reports whether a rollout's configuration has failed in production. A cluster that cannot store a verdict
-// assumes one after any failure in the handover step, since another attempt may cost slots.
+// failedTrial reports whether a rollout's configuration has failed in production. If the cluster is too old to store
+// verdicts, any failure in the handover step counts, since another attempt may cost slots.
 func failedTrial(s *fsm.State, o fsm.Operation) bool {
 	atHandOver := o.Outcome == fsm.Failed && len(o.Steps) > 0 && o.Steps[len(o.Steps)-1].Name == fsm.StepHandOver
 	return o.Roll.Verdict != nil && o.Outcome != fsm.Running || atHandOver && s.Understood(fsm.FailTrial{}) != nil
 }
 
-// outcomeApplies reports whether the outcome of a rollout applies to what a member offers now. Setting a new overlay
-// resets it, as a request to try again. Discarding an overlay does not, although that brings earlier configurations
-// back.
+// outcomeApplies reports whether a rollout's outcome applies to a member's pending configuration. Setting a new overlay
+// is a request to try again, so it clears earlier outcomes. Discarding an overlay does not, although it restores
+// earlier configurations.
 func outcomeApplies(s *fsm.State, o fsm.Operation, member string) bool {
 	return o.ID >= s.Cluster.Overlaid || s.Homes[member].Runs.Overlaid == s.Cluster.Overlaid && discardedBy(s) != 0
 }
 
 // harmedNode reports whether a failed rollout has crashed or damaged a node, or kept it from starting, whether or not
-// its rollback succeeded. Only an operator repeats such a rollout.
+// its rollback succeeded. Such a rollout is never retried automatically.
 func harmedNode(o fsm.Operation) bool {
 	passedOnce := func(id string) bool {
 		return slices.ContainsFunc(o.Steps, func(step fsm.Step) bool {
@@ -165,7 +164,7 @@ func harmedNode(o fsm.Operation) bool {
 			return step.Name == fsm.StepRestart && part.Ended != 0 && part.Fault == ""
 		})
 	}
-	// That may have been a hang or, before entry version 9, a crash.
+	// A later failure may have been a hang or, before entry version 9, a crash.
 	failedLater := func(id string) bool { return passedOnce(id) && !slices.Contains(o.Roll.Done, id) }
 	return o.Outcome != fsm.Running &&
 		(o.Crashed() || o.ChangeFailedBy(fsm.CauseDamaged) || o.ChangeFailedBy(fsm.CauseRejected) ||

@@ -150,7 +150,7 @@ func overlayEvent(s *fsm.State, kinds ...string) (fsm.Event, bool) {
 	return fsm.Event{}, false
 }
 
-// discardedBy returns the rollout whose failure was the last change of the overlay; 0 if an operator changed it last.
+// discardedBy returns the rollout whose failure discarded the overlay; 0 if an operator changed the overlay last.
 func discardedBy(s *fsm.State) uint64 {
 	_, inHistory := overlayEvent(s, "cluster.overlay") // the only record before entry version 9
 	for _, o := range slices.Backward(s.Remembered()) {

@@ -73,7 +73,7 @@ func (p *planView) acceptsLoss(id string) bool {
 }
 
 // costOfPlan describes what a plan's backups would interrupt, if only irreplaceable relays can make them; otherwise "".
-// It ignores who is in service now, since the plan runs later.
+// It ignores which relays are in service now, since the plan runs later.
 func (p *planView) costOfPlan(t fsm.Task) (cost string) {
 	for _, id := range p.state.MemberIDs() {
 		if t.Member != "" && t.Member != id || !p.state.Members[id].HasNode() || p.lacksRepository(id, t.Repository) {
@@ -97,8 +97,8 @@ func (p *planView) firstUnique(members []string) string {
 	return ""
 }
 
-// withoutUnique removes the relays that need an operator's consent from an automatic rollout, so that they do not hold
-// up the others. If only such relays are left, they stay, and the rollout's refusal says why.
+// withoutUnique drops from an automatic rollout the relays that need an operator's consent, so that they do not hold up
+// the others. If only such relays are left, they stay, and the rollout's refusal says why.
 func withoutUnique(s *fsm.State, peers map[string]health.Peer, offers map[string]string) map[string]string {
 	covered := maps.Clone(offers)
 	maps.DeleteFunc(covered, func(id, _ string) bool { return peers[id].Serves() && serving.Unique(s, peers, id) != "" })
