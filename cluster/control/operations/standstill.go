@@ -14,7 +14,7 @@ import (
 	"roundtable/internal/feature/opstep"
 )
 
-// Only one node at a time may be halted, whether for a stop, a backup or a local chain snapshot. This file has the
+// Only one node at a time may be halted, whether for a stop, a backup or a local chain snapshot. This file makes the
 // decisions; standstill_member.go carries them out.
 
 // serializeHalts delays a decision that would halt a second node, or move production while one is halted.
@@ -38,7 +38,7 @@ func serializeHalts(in planInput, d decision) decision {
 			return p.waitBecause("%s %d must finish first", o.Kind, o.ID)
 		}
 	}
-	advances := p.op.Roll != nil && p.op.Roll.Fault == "" && d.turn.Fault == "" // so a handoff precedes a stop
+	advances := p.op.Roll != nil && p.op.Roll.Fault == "" && d.turn.Fault == "" // if so, a stop will follow the handoff
 	if reason := p.indispensableReason(id); reason != "" && (d.turn.Step != fsm.StepHandOver || advances) {
 		return p.waitUntil(min(p.op.Deadline, max(p.step.Since, p.lastReport())+silenceLimit.Milliseconds()), reason)
 	}
@@ -89,7 +89,7 @@ func (p *planView) snapshotWaitReason() string {
 	return ""
 }
 
-// snapshotWaitDeadline returns the earliest deadline for an operation that had to wait for other chain snapshots.
+// snapshotWaitDeadline returns the earliest time at which an operation may expire, allowing for other chain snapshots.
 func (p *planView) snapshotWaitDeadline() int64 {
 	var ended int64
 	if t := p.state.Standstill; t.Until <= p.millis()+time.Second.Milliseconds() { // a clock may be slightly ahead
@@ -105,8 +105,8 @@ func (p *planView) snapshotWaitDeadline() int64 {
 	return ended + fsm.PlanTime
 }
 
-// starting reports whether a member's node is starting, or catching up afterward. Planned work waits for an unplanned
-// rebuild.
+// starting reports whether a member's node is starting, or catching up afterward. It lets planned work wait for an
+// unplanned rebuild.
 func (p *planView) starting(id string) bool {
 	r := p.peers[id].Report
 	return p.alive(id) && (r.Node == "starting" || r.Working)
@@ -122,8 +122,8 @@ func (p *planView) standbys(except string) (ids []string) {
 	return ids
 }
 
-// expectsStandby reports whether halting a member's node would remove the last fit standby, while there is another
-// member that is expected to become one.
+// expectsStandby reports whether halting a member's node would remove the last fit standby while another member is
+// expected to become fit.
 func (p *planView) expectsStandby(id string, expected func(id string) bool) bool {
 	fit := p.standbys("")
 	if len(fit) != 1 || id != p.holder && id != fit[0] {
@@ -142,13 +142,13 @@ const (
 	// briefSnapshotLimit is the duration below which a snapshot needs no finalizer key switch, and leaves the member
 	// fit.
 	briefSnapshotLimit = time.Second
-	// turnGap is the head start that each member has over the next one when a turn has ended.
+	// turnGap staggers the members' attempts to take the next turn.
 	turnGap = 2 * time.Second
 	// clockTurnLength is the length of clock-based turns, used when the log cannot record turns.
 	clockTurnLength = 20 * time.Second
 	// maxHeadAgeSlots is the maximum head age of a node that is following a live chain.
 	maxHeadAgeSlots = 10
-	// syncingSlots is the head age, ten minutes, beyond which a syncing node is of no use to the cluster.
+	// syncingSlots is the head age (ten minutes) beyond which a syncing node is of no use to the cluster.
 	syncingSlots = 1200
 	daySlots     = 172_800
 )
@@ -168,8 +168,8 @@ func snapshotDue(own capability.Snapshots, now time.Time) bool {
 	return own.Every > 0 && settled && !own.Pending && own.Problem == "" && now.Sub(own.Newest) >= own.Every
 }
 
-// acceptsStandstill reports whether a member takes local chain snapshots even if no other can cover for it. Setting an
-// interval is not consent to missed slots, so it suffices only for a relay.
+// acceptsStandstill reports whether a member takes local chain snapshots even if no other member can cover for it.
+// Configuring an interval counts as consent only for a relay, which has no slots to miss.
 func acceptsStandstill(m fsm.Member, own capability.Snapshots) bool {
 	return own.AcceptDowntime || own.Chosen && m.Relay
 }
@@ -178,7 +178,7 @@ func acceptsStandstill(m fsm.Member, own capability.Snapshots) bool {
 func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPlan {
 	brief := own.Takes < briefSnapshotLimit
 	p.snapshotConsent = acceptsStandstill(p.state.Members[id], own)
-	// A lone node counts as producing even after a release, since it gets the lease back at once.
+	// A lone node counts as producing even after a release, since it gets the lease right back.
 	produces := id == p.holder || p.state.OnlyNode() == id && p.state.Lease.Holder == id && p.state.Yielded == nil
 	switch {
 	case !snapshotDue(own, p.at):
@@ -213,7 +213,8 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 }
 
 // isFarBehind reports whether a member's node is catching up from far behind, and nobody is waiting for it. After an
-// outage the cluster is waiting for it, unless the node needs so long that a crash would cost more than a snapshot.
+// outage the cluster is waiting, so the node qualifies only if it is so far behind that a crash would cost more time
+// than a snapshot.
 func (p *planView) isFarBehind(id string) bool {
 	r := p.peers[id].Report
 	_, writesSnapshot := p.state.Halted(id) // such a node also reports Working, and falls behind
@@ -225,7 +226,7 @@ func (p *planView) isFarBehind(id string) bool {
 	return r.Head.Slot+daySlots < p.slot() || r.Head.Slot+syncingSlots < p.slot() && covered
 }
 
-// mayTakeTurn reports whether a member's node is following the chain, and nothing else in the cluster comes first.
+// mayTakeTurn reports whether a member's node is following the chain, and nothing else in the cluster has priority.
 func (p *planView) mayTakeTurn(id string, own capability.Snapshots) bool {
 	r := p.peers[id].Report
 	return r.Fit && r.Head.Slot+maxHeadAgeSlots >= p.slot() && p.awaitedRelay(id) == "" &&
@@ -237,7 +238,7 @@ func canLogTurns(s *fsm.State, id string) bool {
 	return s.Understood(fsm.SetStandstill{}) == nil && !s.Unconfirmed(id)
 }
 
-// isNext reports whether the members before this one have had their chance. Turns rotate, so that no member starves
+// isNext reports whether the members ahead of this one have had their chance. Turns rotate, so that no member starves
 // when snapshots take longer than their interval.
 func (p *planView) isNext(id string, every time.Duration) bool {
 	ids := p.state.MemberIDs()
@@ -258,7 +259,7 @@ func (p *planView) untilOurSlot() time.Duration {
 	return time.UnixMilli(next.UnixMilli()).Sub(p.at)
 }
 
-// nearHardFork reports whether a snapshot could get in the way of a hard fork, which takes its own (refreshAt).
+// nearHardFork reports whether a snapshot could interfere with a hard fork, which takes its own snapshots (refreshAt).
 func (p *planView) nearHardFork(takes time.Duration) bool {
 	reach := newestBlock(p.state, p.peers) + uint32(3*takes.Milliseconds()/chain.SlotMillis)
 	return slices.ContainsFunc(p.state.RunningOperations(), func(o fsm.Operation) bool {

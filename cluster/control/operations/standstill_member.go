@@ -33,12 +33,11 @@ func (m *Coordinator) requestView(s *fsm.State, o fsm.Operation) *planView {
 	return p
 }
 
-// planView returns this member's own view for a decision.
 func (m *Coordinator) planView(s *fsm.State, o fsm.Operation) *planView {
 	return new(newPlanView(planInput{state: s, op: o, peers: m.cluster.Peers(), at: m.now()}))
 }
 
-// takeSnapshots takes this member's local chain snapshots until ctx ends.
+// takeSnapshots takes this member's local chain snapshots until ctx is canceled.
 func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalSnapshotter) {
 	delays := backoff.Backoff{First: 5 * time.Second, Max: 10 * time.Minute}
 	for control.Sleep(ctx, clock.NextTick(time.Second)) {
@@ -88,7 +87,7 @@ type turn struct {
 	halted    bool
 }
 
-// inTurn takes a turn, and renews it until work returns. If ctx ends, the turn is left for the next manager.
+// inTurn takes a turn and renews it until work returns. If ctx is canceled, the next manager process finishes the turn.
 func (m *Coordinator) inTurn(ctx context.Context, halted bool, work func(*turn) error) error {
 	m.turns.Lock()
 	defer m.turns.Unlock()
@@ -144,7 +143,7 @@ func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, 
 		}
 	}
 	s, _ := t.cluster.View()
-	if slow && !t.lease.Holds(s.Lease) { // refused if it has received the lease in the meantime
+	if slow && !t.lease.Holds(s.Lease) { // refused if this member has been granted the lease meanwhile
 		if err := t.setHalted(ctx, true); err != nil {
 			return err
 		}
@@ -159,8 +158,8 @@ func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, 
 	return err
 }
 
-// takeBack returns production to this member, which an operator may have chosen. It does nothing if the lease has moved
-// since epoch, or a backup needs this member as a standby.
+// takeBack returns production to this member, since an operator may have chosen it as the holder. It does nothing if
+// the lease has moved since epoch, or a backup needs this member as a standby.
 func (t *turn) takeBack(ctx context.Context, epoch uint64) error {
 	if err := t.setHalted(ctx, false); err != nil {
 		return err
@@ -212,8 +211,8 @@ func (m *Coordinator) withNodeStallTimeout(
 	return hang.WithTimeout(ctx, limit, context.DeadlineExceeded, idle)
 }
 
-// awaitCaughtUp returns when the node has kept up with the others for a while after a chain snapshot, or is not going
-// to catch up.
+// awaitCaughtUp waits after a chain snapshot until the node has kept up with the others for the steady period, or
+// clearly will not catch up.
 func (m *Coordinator) awaitCaughtUp(ctx context.Context, steady time.Duration) {
 	ctx, cancel := m.withNodeStallTimeout(ctx, m.limit(0))
 	defer cancel()

@@ -9,8 +9,8 @@ import (
 	"roundtable/internal/lib/hang"
 )
 
-// A configured limit bounds the time without progress, because a mainnet node needs up to an hour for what takes
-// seconds elsewhere. The member extends the step's deadline as long as its work or its node advances. A limit given in
+// A configured limit bounds only the time without progress, because work that takes seconds on a small chain can take
+// an hour on mainnet. The member extends the step's deadline as long as its work or its node advances. A limit given in
 // a request is never extended.
 
 // extendable reports whether all members support extending a deadline.
@@ -38,8 +38,8 @@ func waitsForNode(step string) bool {
 	return traits.Halts || traits.Stops || step == fsm.StepStage
 }
 
-// observe notes whether the run has advanced since the last call. It returns its progress, with a later deadline if one
-// is needed.
+// observe records whether the run has advanced since the last call. It returns the run's progress, with a later
+// deadline if needed.
 func (c *stepRunner) observe(j *stepRun) progress {
 	p, n := j.progress(), c.node.View()
 	advanced := p.percent > j.maxPercent

@@ -24,13 +24,13 @@ type stepRun struct {
 	until  time.Time     // its initial deadline
 
 	began      time.Time
-	canceled   bool      // by the controller; only for Reconcile
+	canceled   bool      // by the controller; used only by Reconcile
 	extends    bool      // progress extends its limits
-	maxPercent int       // only for observe
-	workedAt   time.Time // only for observe
+	maxPercent int       // used only by observe
+	workedAt   time.Time // used only by observe
 
-	resultCause fsm.Cause // reported on success; only for the work's goroutine
-	// mayDamage means that this step is blamed if the data is damaged when it ends. Only for the work's goroutine.
+	resultCause fsm.Cause // reported on success; used only by the worker goroutine
+	// mayDamage means that this step is blamed if the data is damaged when it ends. Used only by the worker goroutine.
 	mayDamage bool
 
 	mu   sync.Mutex
@@ -38,7 +38,7 @@ type stepRun struct {
 	stop context.CancelCauseFunc // cancels the cancelable part of the work; nil until there is one
 	beat func()
 
-	advanced time.Time // when it last made progress that extends its limits
+	advanced time.Time // when the run last made progress that extends its limits
 }
 
 // progress is the state of a run as it is reported.
@@ -48,7 +48,7 @@ type progress struct {
 	cause   fsm.Cause
 	ended   bool
 	fault   string
-	summary string      // the fault without its hint and the node's output, if it has them
+	summary string      // the fault without any hint or node output
 	stored  *fsm.Stored // content of the backup, at the end of its last step
 	damaged bool        // the fault is that the backup is damaged
 
@@ -98,7 +98,6 @@ func (j *stepRun) interrupt(cause error) {
 	}
 }
 
-// ended stores the result of the work.
 func (j *stepRun) ended(ctx context.Context, text string, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -18,21 +18,20 @@ import (
 // (step_run.go). The controller that embeds the runner starts that work, reports its progress, and cancels it when its
 // step is over.
 //
-// Config.Hold is called in this order, with the step's name appended: "" before the step starts, "snapshot " before the
-// chain snapshot of an upgrade, "stop " right before the node is stopped, "prove " when it responds again, and "after "
-// when the work is finished but not reported.
+// Config.Hold is called with the step's name and these prefixes, in order: "" before the step starts, "snapshot "
+// before the chain snapshot of an upgrade, "stop " right before the node is stopped, "prove " when it responds again,
+// and "after " when the work is finished but not reported.
 type stepRunner struct {
 	*Coordinator
 	mine func(*fsm.State) (fsm.Operation, fsm.Part, bool) // this member's part of the current step
 
-	run        *stepRun // the current run, or nil; only for Reconcile
+	run        *stepRun // the current run, or nil; used only by Reconcile
 	reported   progress // the run's last report
 	reportedAt time.Time
 
 	progressed notify.Value[struct{}] // set when the run has new progress
 }
 
-// reportInterval is the interval of progress reports.
 const reportInterval = 2 * time.Second
 
 // numbersReportInterval is the report interval when only the numbers in a node's progress text have changed.
@@ -53,7 +52,6 @@ func (c *stepRunner) changed() <-chan struct{} {
 
 func (c *stepRunner) beat() { c.progressed.Store(struct{}{}) }
 
-// end cancels the run and waits for it.
 func (c *stepRunner) end() {
 	if c.run != nil {
 		c.run.cancel()
@@ -61,8 +59,8 @@ func (c *stepRunner) end() {
 	}
 }
 
-// obsolete reports whether there is a run that must be stopped, because it is not for this member's step, or it has
-// been canceled. A canceled run reports nothing, even if the reason is gone by the time it ends.
+// obsolete reports whether the current run must be stopped, because it was canceled or is no longer for this member's
+// step. A canceled run reports nothing, even if the reason for canceling has passed by the time it ends.
 func (c *stepRunner) obsolete(o fsm.Operation, mine bool) bool {
 	return c.run != nil && (!mine || !c.run.at(o) || c.run.canceled)
 }
@@ -184,7 +182,7 @@ const stopPollInterval = 200 * time.Millisecond
 
 // runExclusive runs work that stops the node, as soon as that is allowed. Meanwhile this member reports itself unfit
 // and no other work may touch the node. It first waits for any earlier operation that is still starting the node. The
-// each callback runs before every wait.
+// callback runs before every wait.
 func (c *stepRunner) runExclusive(ctx context.Context, j *stepRun, each func(), work func() error) error {
 	for !c.stops.TryLock() {
 		j.say(0, "waits: an earlier operation is still starting the node")
@@ -224,8 +222,8 @@ func (c *stepRunner) awaitStopAllowed(ctx context.Context, j *stepRun, each func
 	}
 }
 
-// holdsReason is the reported text while the lease delays a step. It stands in for fsm.CauseHoldsLease while a member
-// is older than entry version 6, so its wording is fixed.
+// holdsReason is the reported text while the lease delays a step. It stands in for fsm.CauseHoldsLease while any member
+// is older than entry version 6, so its wording must not change.
 const holdsReason = "waits: it holds the lease"
 
 func (c *stepRunner) stopBlockedReason(ctx context.Context, j *stepRun) string {

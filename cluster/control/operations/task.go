@@ -139,8 +139,8 @@ func (p *taskPlan) startWaitHalfElapsed() bool {
 	return p.millis() > max(p.step.Since+taskPlanTimeout.Milliseconds()/2, p.snapshotWaitDeadline()-fsm.PlanTime/2)
 }
 
-// startBlocker returns why a backup operation should not start yet even though the member is fit, namely that a later
-// step could not run now. It returns "" if the operation may start.
+// startBlocker returns why a backup should not start although the member is fit, or "". It checks whether the later
+// steps could run now.
 func (p *planView) startBlocker(kind string, t fsm.Task, id string) string {
 	if kind != fsm.KindBackup {
 		return ""
@@ -161,11 +161,11 @@ func (p *planView) startBlocker(kind string, t fsm.Task, id string) string {
 
 func (p *planView) slot() chain.Slot { return chain.SlotAt(p.millis()) }
 
-// choose returns the member for a task: the requested one or, among those able to do it, the weakest candidate for
-// production, so that the best standby stays ready to take over. The following are used only if necessary, from most to
-// least preferred: members whose repositories are unknown, members busy with another backup operation, the active
-// finalizer, the holder, and members that failed at this task. rationale explains the choice. blocker says why the task
-// cannot start now, or is ""; if no member is able, it lists the reason for each.
+// choose returns the member for a task. Unless one was requested, it picks the eligible member that is the weakest
+// candidate for production, so that the best standby stays ready to take over. The following are used only if
+// necessary, from most to least preferred: members whose repositories are unknown, members busy with another backup
+// operation, the active finalizer, the holder, and members that failed at this task. rationale explains the choice.
+// blocker says why the task cannot start now, or is ""; if no member is eligible, it lists each one's reason.
 func (p *planView) choose(kind string, t fsm.Task) (id, rationale, blocker string) {
 	if p.op.Task == nil { // a request or a plan, not yet an operation
 		in := p.planInput
@@ -337,7 +337,7 @@ func (p *planView) noStandbyLeftReason(id string) string {
 }
 
 // farFromOurWindows reports whether a slot is more than a margin away from all of our windows. If no gap between them
-// is long enough, or none of ours is scheduled, any slot will do. If early is true, the slot must be in the first half
+// is long enough, or we are not in the schedule, any slot will do. If early is true, the slot must be in the first half
 // of the gap, to leave time for the work.
 func farFromOurWindows(s *fsm.State, now chain.Slot, margin chain.Slot, early bool) bool {
 	sched := s.Round.Schedule

@@ -16,7 +16,8 @@ import (
 const (
 	// silenceLimit is how long a member may be silent. A restarted manager is back by then.
 	silenceLimit = time.Minute
-	// forkSilenceLimit replaces silenceLimit once others have passed a hard fork, because production is waiting.
+	// forkSilenceLimit replaces silenceLimit once others have passed a hard fork, because production is stopped
+	// meanwhile.
 	forkSilenceLimit = 15 * time.Second
 	// holderLimit is how long work may wait for production to move off its member.
 	holderLimit = 30 * time.Second
@@ -45,7 +46,8 @@ func (p *planView) unavailableReason(id string, standbySince int64) string {
 	return ""
 }
 
-// awaitsRepair reports whether a step waits for a node that only a restore can start, which in turn waits for the step.
+// awaitsRepair detects a deadlock: the step needs a node that only a restore can start, and the restore waits for the
+// step.
 func (p *planView) awaitsRepair(id string) bool {
 	return opstep.Of(p.step.Name).NeedsNode && p.peers[id].Report.Problems&health.NodeDamaged != 0
 }

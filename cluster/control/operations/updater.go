@@ -9,31 +9,31 @@ import (
 	"roundtable/fsm"
 )
 
-// NodeUpdater is the interface to the local node's versions and configurations. Methods with a context may take a long
-// time and return when it is done. Except for Resolve and Prove they are called from one goroutine at a time. All are
-// idempotent, because they are called again after a crash. say reports progress as a percentage and a short message,
-// and never blocks.
+// NodeUpdater is the interface to the local node's versions and configurations. Methods that take a context may block,
+// and return early if it is canceled. Except for Resolve and Prove they are called from one goroutine at a time. All
+// are idempotent, because they are called again after a crash. The progress callback receives a percentage and a short
+// message, and never blocks.
 type NodeUpdater interface {
 	// View never blocks.
 	View() UpdaterView
 	// Changed is closed at the next change of the view.
 	Changed() <-chan struct{}
-	// Resolve returns the SHA-256 of a version's asset according to its source, 64 hex digits, so that all members install
-	// the same bytes. It returns "" if there is no such source, because versions are installed by hand, or if the request
-	// already has the checksum.
+	// Resolve returns the SHA-256 (64 hex digits) that a version's source gives for its asset, so that all members
+	// install the same bytes. It returns "" if versions are installed by hand, or if the request already has the
+	// checksum.
 	Resolve(ctx context.Context, u fsm.Upgrade) (sha256 string, err error)
-	// Stage installs a version without switching to it. what is a summary for the operator, with its checksum, its
-	// origin and the version that it reports.
+	// Stage installs a version without switching to it. It returns a summary for the operator: the checksum, the origin
+	// and the version that the binary reports.
 	Stage(ctx context.Context, u fsm.Upgrade, say func(percent int, text string)) (what string, err error)
-	// Ready runs the operator's hook before this node is stopped for an upgrade. If it fails, the node has not been
-	// stopped.
+	// Ready runs the operator's hook before this node is stopped for an upgrade. If it fails, the node stays up.
 	Ready(ctx context.Context, u fsm.Upgrade) error
-	// Become stops the node, switches to a version (tag) and configuration (hash), "" for the current one, and starts
-	// the node. It returns once nodeos' HTTP API responds, or returns an error if it does not. The node is restarted
-	// even if nothing changes. An unknown version or configuration is an error before the node is stopped.
+	// Become stops the node, switches to a version (tag) and configuration (hash), and starts the node; "" keeps the
+	// current one. It returns once nodeos' HTTP API responds, and fails if it never does. The node is restarted even if
+	// nothing changes. An unknown version or configuration is rejected before the node is stopped.
 	Become(ctx context.Context, tag, config string, say func(percent int, text string)) error
-	// Prove returns once the node has passed its health check: it is running, its head is within 2 slots of best, it
-	// has p2p peers if any outside the cluster are configured, and 5 consecutive blocks arrived about 500 ms apart.
+	// Prove waits for the node to pass its health check: it is running, its head is within 2 slots of the others' best
+	// head, it has p2p peers if any outside the cluster are configured, and 5 consecutive blocks arrived about 500 ms
+	// apart.
 	Prove(ctx context.Context, best func() chain.Slot, peers func() bool, say func(percent int, text string)) error
 	// Snapshot makes nodeos write a chain snapshot.
 	Snapshot(ctx context.Context) (what string, err error)
@@ -41,20 +41,20 @@ type NodeUpdater interface {
 	// without a lease.
 	Arm(ctx context.Context, block uint32) error
 	Disarm(ctx context.Context) error
-	// Triggered reports whether the node sees the protocol feature or table row of an upgrade. The what result
-	// describes the evidence.
+	// Triggered reports whether the node sees the protocol feature or table row of an upgrade, and describes the
+	// evidence.
 	Triggered(ctx context.Context, u fsm.Upgrade) (yes bool, what string, err error)
 }
 
 // UpdaterView is a snapshot of the local node's version and configuration. It is immutable.
 type UpdaterView struct {
 	Tag      string        // the version that `current` points to; "" if there are no versions
-	Runs     string        // the version last started; "" if none could be, as when `current` is a dangling link
+	Runs     string        // the version last started; "" if none could start, as when `current` dangles
 	Config   string        // hash of the configuration last started
-	Offers   string        // hash of a different configuration on disk, including one that failed; "" for none
-	Overlaid uint64        // Cluster.Overlaid of the overlay included in Offers
-	Auto     bool          // offers are rolled out automatically
-	Limit    time.Duration // configured time from stopping to the health check; a request may override it
+	Offers   string        // hash of a pending configuration on disk, even a failed one; "" for none
+	Overlaid uint64        // the revision of the overlay in Offers; see Cluster.Overlaid
+	Auto     bool          // pending configurations are rolled out automatically
+	Limit    time.Duration // timeout to restart and pass the health check; a request may override it
 }
 
 // updaterReporter reports the version and configuration of this member's node, and a new configuration on disk.
@@ -71,7 +71,6 @@ func (c *updaterReporter) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	return 0, control.Propose(ctx, c.cluster, fsm.PutHome{Member: c.id, Runs: runs}, "")
 }
 
-// runsOf converts a view into this member's report.
 func runsOf(v UpdaterView) fsm.Runs {
 	return fsm.Runs{Tag: v.Runs, Config: v.Config, Offers: v.Offers, Auto: v.Auto && v.Offers != "", Overlaid: v.Overlaid}
 }
