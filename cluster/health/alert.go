@@ -1,6 +1,7 @@
 package health
 
-// Alert is a problem that only its own member can observe. It omits the fields of wire.Alert that follow from Code.
+// Alert is a problem that only the affected member can observe. It omits the fields of wire.Alert that follow from
+// Code.
 type Alert struct {
 	Code     string `json:"c"`
 	Severity string `json:"v"`

@@ -5,7 +5,7 @@ import "roundtable/internal/feature/sharedconf"
 // Reach describes a member's connectivity, and what it could provide if another host fails.
 type Reach struct {
 	Unreached []string `json:"u,omitempty"` // the members that it cannot reach by raft or does not hear by gossip
-	// CAKey says whether it can sign certificates; nil if it does not get its own from the cluster.
+	// CAKey says whether the member can sign certificates; nil if its own certificate does not come from the cluster.
 	CAKey *bool `json:"k,omitempty"`
 
 	// Node identifies its node's advertised p2p address, so that other members can recognize it among their peers.
@@ -17,8 +17,9 @@ type Reach struct {
 	Settings *sharedconf.Summary `json:"s,omitempty"`
 }
 
-// Links are the p2p connections over which a member's node exchanges blocks. If it has an outgoing outside peer, Hosts
-// and Outside omit incoming peers, which may get their blocks only from us. Older releases list all.
+// Links are the p2p connections over which a member's node exchanges blocks. If it has an outgoing connection to an
+// outside peer, Hosts and Outside omit incoming peers, which may get their blocks only from us. Older releases list all
+// peers.
 type Links struct {
 	Members []string `json:"m,omitempty"` // the members whose nodes it is connected to
 	Hosts   []string `json:"h,omitempty"` // the other members on whose hosts it has an outside peer
@@ -27,8 +28,8 @@ type Links struct {
 	Incoming bool `json:"i,omitempty"` // all of its outside peers have dialed in
 	// Unanswered is set along with Incoming if the node dials outside peers, or used to.
 	Unanswered bool `json:"u,omitempty"`
-	// Misdialed is an address that replaced a working peer in its configuration. It is set while no new address
-	// answers.
+	// Misdialed is a peer address that replaced a working one in the node's configuration. It is set until a new
+	// address answers.
 	Misdialed string `json:"d,omitempty"`
 
 	Full int `json:"f,omitempty"` // its max-clients, if it has recently had that many incoming peers
