@@ -7,9 +7,9 @@ import "slices"
 // crashSince is the entry version that introduced the rules for crashes.
 const crashSince = 9
 
-// NoteCrash records that a member's node has crashed after an upgrade or a rollout finished changing it. A running
-// operation can then only fail, whatever happens to that member. A finished one keeps its outcome, but a rollout's
-// configuration is still refused. Version 9.
+// NoteCrash records that a member's node crashed after an upgrade or rollout finished changing it. If the operation is
+// still running, it must then fail, whatever happens to that member. A finished operation keeps its outcome, but a
+// rollout's configuration is still marked as refused. Version 9.
 type NoteCrash struct {
 	ID     uint64 `json:"id"`
 	Member string `json:"member"`
@@ -88,8 +88,8 @@ func (s *State) LastUpgrade(member, tag string) (last Operation, previous string
 	return last, previous, ok
 }
 
-// LeavesCrashedVersion reports whether an upgrade has reverted a member from a version that crashed. If the member
-// fails, it is not rolled back to that version, because its node is most likely just too damaged to start.
+// LeavesCrashedVersion reports whether an upgrade has reverted a member from a version that crashed. If this upgrade
+// then fails, the member is not rolled back to that version, because its node is probably just too damaged to start.
 func (s *State) LeavesCrashedVersion(r Roll, member string) bool {
 	before := r.Before[member]
 	last, previous, ok := s.LastUpgrade(member, firstNonEmpty(before.Tag, before.Runs.Tag))

@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// State.Operations is a human-readable record, and keeps only the last 64 finished operations. But some operations
+// State.Operations is a human-readable record that keeps only the last 64 finished operations. But some operations
 // affect what the cluster may do later: a canceled rollout, a version that crashed, a restore that counts toward a
-// budget. Those move to State.Decisions, and stay there until newer operations on the same subject have replaced them.
+// budget. Those move to State.Decisions until newer operations on the same subject replace them.
 //
 // These rules are part of entry version 9, since replicas would diverge if they changed without a new version.
 const decisionsSince = 9
 
-// A subject is something that later rules look up. Its newest operations are kept.
+// A subject is something that later rules look up. Its newest keep operations are retained.
 type subject struct {
 	what, of string
 	keep     int
@@ -57,7 +57,6 @@ func (s *State) subjectsOf(o Operation) (list []subject) {
 	return list
 }
 
-// usesRepository reports whether a backup or a plan names a repository.
 func (s *State) usesRepository(name string) bool {
 	for _, b := range s.Backups {
 		if b.Repository == name {
@@ -99,8 +98,8 @@ func (s *State) keepDecisions(before []Operation) {
 	s.Decisions = kept
 }
 
-// Remembered returns Operations together with Decisions, oldest first. A rule that depends on a finished operation
-// reads these, and subjectsOf keeps what it needs. The caller must not modify the result.
+// Remembered returns Operations and Decisions, oldest first. A rule that depends on a finished operation must read this
+// list, and have a subject in subjectsOf. The caller must not modify the result.
 func (s *State) Remembered() []Operation {
 	if len(s.Decisions) == 0 {
 		return s.Operations

@@ -6,10 +6,10 @@ import (
 	"roundtable/chain"
 )
 
-// detailsVersion is the entry version that introduced Details, causes and the retention of old lines.
+// detailsVersion is the entry version that introduced Details, causes and the retention of old history lines.
 const detailsVersion = 6
 
-// Cause is the reason for a grant, an alarm or a report, in a form that programs can compare. The values are stored.
+// Cause is the machine-readable reason for a grant, an alarm or a report. The values are stored.
 type Cause string
 
 // The causes of a grant. Other grants have none.
@@ -28,7 +28,7 @@ const (
 
 // The causes in a member's part of a step.
 const (
-	CauseHoldsLease    Cause = "holds_lease"    // it waits until production has moved away
+	CauseHoldsLease    Cause = "holds_lease"    // the member waits for production to move away
 	CauseNeedsSnapshot Cause = "needs_snapshot" // staging found that the switch will take a chain snapshot
 	CauseNewProgram    Cause = "new_program"    // the node was restarted on a new nodeos binary
 	CauseRejected      Cause = "rejected"       // nodeos refused to start with the configuration
@@ -45,11 +45,12 @@ type Details struct {
 	Epoch uint64 `json:"epoch,omitempty"` // lease.granted, lease.released
 	// Lost is the holder that a failover replaced. For cluster.recovered it lists the removed members: "b, c".
 	Lost string `json:"lost,omitempty"`
-	// Reason is the bare human-readable explanation: lease.granted (for a failover, why the holder was lost),
-	// lease.released, and production.withheld while it lasts.
+	// Reason is just the human-readable explanation. Set by lease.granted (for a failover, why the holder was lost),
+	// lease.released, and an ongoing production.withheld.
 	Reason string `json:"reason,omitempty"`
 
-	// round.missed, round.corrected, round.filled: Due slots from First to Last were ours, and Missed have no block.
+	// round.missed, round.corrected, round.filled: from First to Last, Due counts our slots and Missed those without a
+	// block.
 	First  chain.Slot `json:"first,omitempty"`
 	Last   chain.Slot `json:"last,omitempty"`
 	Due    int        `json:"due,omitempty"`
@@ -70,7 +71,7 @@ func (d Details) clipped() Details {
 // minVersion returns the entry version of a command that carries d.
 func (d Details) minVersion() uint32 { return versionIf(detailsVersion, d != Details{}) }
 
-// Compatible returns c without its details and causes if some member cannot read them. Its text fields carry the same
+// Compatible strips the details and causes from c if some member cannot read them. The text fields carry the same
 // information, so a failover or an alarm never has to wait for an upgrade.
 func (s *State) Compatible(c Command) Command {
 	if max(s.Level, s.EntryVersion()) >= detailsVersion && len(s.Members) > 0 {
@@ -99,7 +100,7 @@ func (s *State) Compatible(c Command) Command {
 	return c
 }
 
-// Has reports whether the member's last report, of any version, gave that cause.
+// Has reports whether the member's last report gave that cause. It also handles legacy reports.
 func (p Part) Has(cause Cause) bool { return cmp.Or(p.Cause, parseLegacyPart(p.Text)) == cause }
 
 // Summary returns an operation's reason without hints or node output.

@@ -6,12 +6,12 @@ import (
 	"roundtable/chain"
 )
 
-// FenceHistory records a divergent history that is missing from the log, because hosts were restored to an earlier
-// state. As after a recovery, nobody signs until that history's lease has run out [S15], and jobs may have fired in it
-// [J6]. Version 9.
+// FenceHistory records a divergent history that is missing from the log because hosts were restored to an earlier
+// state. As after a recovery, nobody signs until that history's lease expires [S15], and jobs are marked as possible
+// repeats [J6]. Version 9.
 type FenceHistory struct {
 	LeaseEnd chain.Slot `json:"lease_end"` // the last slot that the proposer knows to be leased in the lost history
-	Lines    []int64    `json:"lines"`     // times of its recent history lines, to find where the two diverged
+	Lines    []int64    `json:"lines"`     // times of its recent events, to find where the histories diverged
 	// Ended is the time of the proposer's last entry from that history, in Unix ms; 0: unknown.
 	Ended int64 `json:"ended,omitempty"`
 }
@@ -40,11 +40,11 @@ func (c FenceHistory) apply(s *State, e Entry) error {
 
 // lostSpan returns the period in which the lost history may have fired jobs, and whether an outage already covers it.
 func (c FenceHistory) lostSpan(s *State, now int64) (lost Unrecorded, marked bool) {
-	// maxUnnoticed is how long that history may have continued without the proposer before ours would show an outage,
-	// in ms.
+	// maxUnnoticed is how long, in ms, the lost history could continue without the proposer before our log would show
+	// an outage.
 	const maxUnnoticed = 90_000
 	lost.Until = now
-	firstOwn := now // the time of our first line after the common ones
+	firstOwn := now // the time of our first line after the divergence
 	for _, line := range slices.Backward(s.History) {
 		if slices.Contains(c.Lines, line.At) {
 			lost.Since = line.At
@@ -56,8 +56,8 @@ func (c FenceHistory) lostSpan(s *State, now int64) (lost Unrecorded, marked boo
 		return lost, false
 	}
 	lost.Until = min(now, c.Ended+maxUnnoticed)
-	// An outage begins at one of our entries. That entry is common to both histories if the other one continued past
-	// it, and ours had no line of its own yet, such as a restored host starting.
+	// An outage begins at one of our entries. Both histories share that entry if the lost history continued past it,
+	// and ours did not yet have a line of its own, such as a restored host starting.
 	if outage := s.Unrecorded; outage.Until != 0 && outage.Since < min(firstOwn, c.Ended) {
 		lost.Since, marked = max(lost.Since, outage.Since), c.Ended <= outage.Until
 	}

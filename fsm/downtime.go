@@ -11,8 +11,8 @@ func (s *State) OnlyNode() string {
 	return ids[0]
 }
 
-// MayInterrupt reports whether an operation may take the cluster's only node out of service. The operator's consent
-// lapses when a second node joins.
+// MayInterrupt reports whether an operation may take the cluster's only node out of service. The operator's consent to
+// downtime lapses when a second node joins.
 func (s *State) MayInterrupt(o Operation) bool {
 	return acceptsDowntime(o.Roll, o.Task) && s.OnlyNode() != ""
 }

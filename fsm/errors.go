@@ -29,7 +29,6 @@ func (r *Refusal) with(format string, args ...any) *Refusal {
 	return &Refusal{Rule: r.Rule, Message: clip(r.Message + ": " + fmt.Sprintf(format, args...)), Hint: r.Hint}
 }
 
-// withHint returns a copy with a more specific hint.
 func (r *Refusal) withHint(hint string) *Refusal {
 	return &Refusal{Rule: r.Rule, Message: r.Message, Hint: hint}
 }

@@ -2,15 +2,15 @@ package fsm
 
 import "slices"
 
-// A rollout can fail for many reasons that have nothing to do with its configuration. Marking that configuration as
-// refused stops all automatic rollouts and discards the overlay, so it requires evidence (Roll.OnEvidence).
+// A rollout can fail for many reasons unrelated to its configuration. Marking a configuration as refused stops all
+// automatic rollouts and discards the overlay, so it requires evidence (Roll.OnEvidence).
 
 // evidenceSince is the entry version that introduced this rule.
 const evidenceSince = 8
 
-// evaluateConfig records and returns whether a rollout's configuration is refused on a member where the rollout failed.
-// It is refused if nodeos rejects it or crashes with it but not with the previous one, or if it has failed twice where
-// the previous one works.
+// evaluateConfig decides and records whether a member refuses the configuration of a rollout that failed on it. It does
+// if nodeos rejects or crashes with only the new configuration, or if the new one has failed twice while the previous
+// one works.
 func (s *State) evaluateConfig(o Operation, member string) (refused bool) {
 	config := o.Roll.Configs[member]
 	failedBefore := slices.ContainsFunc(s.Remembered(), func(earlier Operation) bool {
@@ -49,8 +49,8 @@ func (o Operation) partAt(name, member string) Part {
 	return Part{}
 }
 
-// confirmOverlay forgets the previous overlay once all nodes have the current one, even if no single rollout completed.
-// Otherwise the next mistake in any file would discard it.
+// confirmOverlay forgets the previous overlay once all nodes run the current one, even if no single rollout completed.
+// Otherwise the next mistake in any file would discard the current overlay.
 func (s *State) confirmOverlay() {
 	missingOverlay := func(id string) bool {
 		runs := s.Homes[id].Runs

@@ -3,9 +3,9 @@ package fsm
 // finalizeSince is the entry version that introduced FinalizeUpgrade.
 const finalizeSince = 6
 
-// FinalizeUpgrade completes a Roundtable upgrade. The cluster uses Version from now on. The entry itself has that
-// version, so no older binary can read the log anymore. Applying it never fails, because a refused entry would still be
-// in the log. Instead, State.Understood checks it before it is appended.
+// FinalizeUpgrade completes a Roundtable upgrade: the cluster uses Version from now on. The entry itself has that
+// version, so older binaries can no longer read the log. Applying it never fails, because a refused entry would still
+// be in the log. Instead, State.Understood validates it beforehand.
 type FinalizeUpgrade struct {
 	Version uint32 `json:"version"`
 	// Members maps each member's id to the incarnation that was seen to support Version.

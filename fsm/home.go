@@ -20,10 +20,10 @@ type Home struct {
 type Runs struct {
 	Tag    string `json:"tag,omitempty"`
 	Config string `json:"config,omitempty"` // hash
-	Offers string `json:"offers,omitempty"` // hash of a new configuration on disk that is waiting for a rollout
+	Offers string `json:"offers,omitempty"` // hash of a new configuration on disk, awaiting rollout
 	Auto   bool   `json:"auto,omitempty"`   // roll Offers out automatically
 
-	Overlaid uint64 `json:"overlaid,omitempty"` // Cluster.Overlaid of the overlay that this report is based on
+	Overlaid uint64 `json:"overlaid,omitempty"` // the overlay revision (Cluster.Overlaid) behind this report
 }
 
 // PutHome reports the version and configuration of a member's node. Version 3.
@@ -50,7 +50,7 @@ func (c PutHome) apply(s *State, _ Entry) error {
 	return nil
 }
 
-// setDesired sets what the members of a step should run from now on, and records the previous values in r.
+// setDesired sets the desired version or configuration of a step's members, and records the previous values in r.
 func (s *State) setDesired(kind string, id uint64, step Step, r *Roll) {
 	if !stepStopsNodes(step.Name) || kind == KindRestart {
 		return
@@ -101,9 +101,9 @@ func (s *State) revertDesired(member, kind string, id uint64, r Roll) {
 	s.Homes = withKey(s.Homes, member, h)
 }
 
-// cleanUpHomes cleans up after an operation: unfinished members return to their previous version and configuration, and
-// an overlay that failed on a node is reverted. Once one member has passed a hard fork, all stay on the new version. A
-// finished member is reverted too if it crashed later; in a rollout, one crash reverts them all.
+// cleanUpHomes runs after an operation: unfinished members return to their previous version and configuration, and an
+// overlay that failed on a node is reverted. Once one member has passed a hard fork, all stay on the new version. A
+// finished member is also reverted if it crashed later; in a rollout, one crash reverts all members.
 func (s *State) cleanUpHomes(e Entry, o Operation) {
 	r, failed := o.Roll, false
 	if o.Kind == KindRestart {

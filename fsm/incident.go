@@ -11,7 +11,7 @@ const (
 )
 
 // NoteIncident adds an incident to the history. A duplicate is refused, whichever member reports it. If Joins is set,
-// it replaces the newest related line, so that recurring incidents do not fill the history. Version 5.
+// the incident replaces the newest related line, so that recurring incidents do not fill the history. Version 5.
 type NoteIncident struct {
 	Name    string `json:"name"`
 	Subject string `json:"subject,omitempty"` // the member; "" for the quorum
@@ -86,7 +86,7 @@ func (c NoteIncident) apply(s *State, e Entry) error {
 // Failover returns the reason for a grant that replaces a lost holder.
 func Failover(lost, why string) string { return "failover from " + lost + reasonSuffix(why) }
 
-// Failover returns the lost holder that a line's grant replaced; false for other lines.
+// Failover returns the lost holder if the event is a failover grant.
 func (e Event) Failover() (lost string, ok bool) {
 	if d := e.Details(); e.Kind == "lease.granted" && d.Cause == CauseFailover {
 		return d.Lost, true

@@ -27,8 +27,8 @@ type Job struct {
 
 	Lost      LostLog `json:"lost,omitzero"`        // version 7
 	LostSince int64   `json:"lost_since,omitempty"` // Unix ms: start of the lost period; 0: unknown. Version 8
-	// Unproven is set if the job continues although no blocks prove that it did not run in the lost period. Its success
-	// then marks its followers as possible repeats [J6]. Version 10.
+	// Unproven is set if the job continues without proof from the chain that it did not run in the lost period. Its
+	// success then marks its followers as possible repeats [J6]. Version 10.
 	Unproven bool `json:"unproven,omitempty"`
 
 	Firing *Firing `json:"firing,omitempty"` // the run in progress
@@ -40,8 +40,8 @@ type Job struct {
 	Results   []JobResult `json:"results,omitempty"`   // oldest first
 	Succeeded int64       `json:"succeeded,omitempty"` // Unix ms: the last firing that was done or not needed
 	Failures  int         `json:"failures,omitempty"`  // failed firings since then, or since the last "later"
-	Announced bool        `json:"announced,omitempty"` // the history has reported it as failing
-	Alarmed   int64       `json:"alarmed,omitempty"`   // Unix ms: when the history last reported that
+	Announced bool        `json:"announced,omitempty"` // the history shows the job as failing
+	Alarmed   int64       `json:"alarmed,omitempty"`   // Unix ms of the last job.failing event
 
 	Items []Item `json:"items,omitempty"` // oldest first
 	Swept int64  `json:"swept,omitempty"` // Unix ms: when the last item removal ended
@@ -98,7 +98,7 @@ type SetJob struct {
 	Due      int64  `json:"due,omitempty"` // when enabling: the next due time or block
 }
 
-// RemoveJob removes a job and its record. Unless Force is set, it refuses to forget items or an unknown outcome.
+// RemoveJob removes a job and its record. Without Force, it is refused while the job has items or an unknown outcome.
 type RemoveJob struct {
 	ID    string `json:"id"`
 	Force bool   `json:"force,omitempty"`
@@ -150,7 +150,7 @@ func (c PutJob) apply(s *State, e Entry) error {
 		return err
 	}
 	work := c.Spec
-	if s.VersionInUse() >= 7 { // pieces are created as a firing goes, so their size may change
+	if s.VersionInUse() >= 7 { // pieces are created on demand, so their size may change mid-firing
 		work.Range.Piece = j.Spec.Range.Piece
 	}
 	if j.Firing != nil && !j.Spec.sameWork(work) {
@@ -232,7 +232,7 @@ func (s *State) checkJobLimits(spec JobSpec) error {
 	return nil
 }
 
-// encodedSize returns how many bytes v takes in a raft snapshot.
+// encodedSize returns v's size in a raft snapshot.
 func encodedSize(v any) int {
 	b, _ := json.Marshal(v) //nolint:errchkjson // the state's types always encode
 	return len(b)
@@ -280,7 +280,7 @@ func (c RemoveJob) apply(s *State, e Entry) error {
 	switch {
 	case err != nil:
 		return err
-	case len(j.Files) > 0: // the members that have the file would add it again at once
+	case len(j.Files) > 0: // members with the file would immediately add it again
 		return ErrJobFile.with("%q", c.ID)
 	case c.Force:
 	case j.Firing != nil && j.Firing.Tx != nil:

@@ -16,9 +16,9 @@ type Runner struct {
 // Name returns the member's or the worker's name.
 func (r Runner) Name() string { return cmp.Or(r.Worker, r.Member) }
 
-// Attempt is one execution of a piece of work (see Piece). Only the running attempt's reports are accepted [J3].
+// Attempt is one execution of a Piece. Only the running attempt's reports are accepted [J3].
 type Attempt struct {
-	ID      uint64 `json:"id"` // index of the entry that started it, and so never reused
+	ID      uint64 `json:"id"` // index of the entry that started it; never reused
 	On      Runner `json:"on"`
 	Started int64  `json:"started"`
 
@@ -64,10 +64,10 @@ type ReportAttempt struct {
 	End      Ending `json:"end,omitempty"`
 
 	Block uint32 `json:"block,omitempty"` // with an action's EndFinal: the irreversible block with its transaction
-	// BlockTime is that block's time in Unix ms. JobSchedule.After counts from it, not from when it became irreversible.
+	// BlockTime is that block's timestamp in Unix ms. JobSchedule.After counts from this time, not from finality.
 	BlockTime int64 `json:"block_time,omitempty"`
-	// Works is set with EndLater if the chain or the program itself answered "later". That clears earlier failures.
-	// Version 7.
+	// Works is set with EndLater if the chain or the program itself answered "later". That shows the job works, and
+	// clears earlier failures. Version 7.
 	Works bool `json:"works,omitempty"`
 }
 
@@ -132,7 +132,7 @@ func (s *State) attempt(id string, attempt uint64) (Job, *Piece, error) {
 	return j, p, nil
 }
 
-// RunningAttempts returns the number of attempts running in the whole cluster.
+// RunningAttempts counts the running attempts in the cluster.
 func (s *State) RunningAttempts() int {
 	n := 0
 	for _, j := range s.Jobs {
@@ -289,7 +289,7 @@ func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 			s.recordJobHealth(j, e, "")
 		}
 	case EndError:
-		if interrupted { // uses no retry, so that another attempt can search the chain for proof
+		if interrupted { // not counted as a retry, so another attempt can search the chain for proof
 			break
 		}
 		p.Failures, p.Laters, p.FailedOn = p.Failures+1, 0, j.Runner

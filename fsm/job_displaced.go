@@ -2,8 +2,8 @@ package fsm
 
 import "slices"
 
-// Displaced is a firing that never ran, or several in a row, because the queue was full, or the job waited past its due
-// time.
+// Displaced records one or more consecutive firings that never ran, because the queue was full or the job waited past
+// its due time.
 type Displaced struct {
 	At    int64  `json:"at"`              // Unix ms: when the first was due
 	Block uint32 `json:"block,omitempty"` // Trigger.Block of the first

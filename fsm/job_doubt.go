@@ -21,17 +21,17 @@ const (
 // InDoubt reports whether the job's action may have taken effect through a transaction that was never recorded.
 func (j Job) InDoubt() bool { return j.Firing != nil && j.Firing.Doubt != "" }
 
-// Unsettled reports whether it is unknown if the job's firing has taken effect. Such a firing does not fail.
+// Unsettled reports whether the outcome of the job's firing is unknown. Such a firing does not fail.
 func (j Job) Unsettled() bool { return j.InDoubt() || j.Firing != nil && j.Firing.Tx != nil }
 
-// DoubtExpires reports whether the job's firing is in doubt, but may be skipped once it is late, because it has no
-// transaction, and the schedule will fire again.
+// DoubtExpires reports whether the job's firing is in doubt but may be skipped once it is late. That is the case if it
+// has no transaction and the schedule will fire again.
 func (j Job) DoubtExpires() bool {
 	return j.InDoubt() && j.Firing.Tx == nil && j.Firing.Trigger.Kind == TriggerSchedule &&
 		j.Spec.When.Periodic() && !j.Spec.CatchUp
 }
 
-// MayHaveFired reports whether the lost part of the log may contain a firing that the job has no record of.
+// MayHaveFired reports whether the job may have fired in the lost part of the log.
 func (j Job) MayHaveFired() bool {
 	mayRepeat := func(t Trigger) bool { return t.MayRepeat }
 	return j.Firing != nil && mayRepeat(j.Firing.Trigger) || slices.ContainsFunc(j.Queue, mayRepeat) ||
@@ -65,8 +65,8 @@ func (s *State) markInDoubt(j *Job, e Entry, reason string) {
 	s.addHistory(e, "job.in_doubt", j.Spec.ID, "firing %d: %s", j.NextFiring(), reason)
 }
 
-// markPossibleRepeats marks as a possible repeat whatever the lost members may have fired. Command and worker jobs are
-// marked too. They run again, but an action that follows them must not. Attempts may be running. An earlier, unresolved
+// markPossibleRepeats marks every firing that the lost members may have run. That includes command and worker jobs:
+// they simply run again, but an action that follows them must not. Attempts may still be running. An earlier unresolved
 // mark is widened.
 //
 // A cluster that is held at version 6 cannot store the marks, so it disables the affected actions instead.
@@ -93,7 +93,7 @@ func (s *State) markPossibleRepeats(e Entry, lost Unrecorded) {
 			j.Firing.Trigger.MayRepeat = true
 		}
 		if live && j.NeedsProof() {
-			// Start searching the chain at once, while the log still has the other jobs' transactions from that time.
+			// Search the chain immediately, while the log still holds the other jobs' transactions from that period.
 			j.Firing.Marked, j.Firing.Pieces[0].Laters = e.Index, 0
 		}
 		switch isAction := j.Spec.Kind == JobAction; {
