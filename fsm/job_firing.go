@@ -21,7 +21,7 @@ type Trigger struct {
 	At      int64       `json:"at"`                // Unix ms: when it was due or queued
 	Block   uint32      `json:"block,omitempty"`   // the due block, or the block of the followed job's result
 	Subject string      `json:"subject,omitempty"` // the event's subject, or the name of the item or followed job
-	First   uint32      `json:"first,omitempty"`   // the blocks to work through
+	First   uint32      `json:"first,omitempty"`   // the blocks to process
 	Last    uint32      `json:"last,omitempty"`
 	// MayRepeat is set if it may have fired in a part of the log that was lost [J6]. Version 7.
 	MayRepeat bool `json:"may_repeat,omitempty"`
@@ -35,7 +35,7 @@ type Firing struct {
 	Pieces   []Piece      `json:"pieces"`
 	Attempts int          `json:"attempts,omitempty"` // started so far
 	Text     string       `json:"text,omitempty"`     // the last message or error
-	Failed   bool         `json:"failed,omitempty"`   // a piece is out of retries; ends once no attempt is running
+	Failed   bool         `json:"failed,omitempty"`   // a piece is out of retries; the firing ends once no attempt runs
 	Tx       *Transaction `json:"tx,omitempty"`       // signed, and neither irreversible nor expired yet
 
 	// Version 7.
@@ -134,7 +134,7 @@ type FireJob struct {
 
 	LIB  uint32  `json:"lib,omitempty"`  // the last irreversible block, where a range ends
 	Skip string  `json:"skip,omitempty"` // why nothing is started
-	On   *Runner `json:"on,omitempty"`   // starts the first attempt at once
+	On   *Runner `json:"on,omitempty"`   // starts the first attempt immediately
 
 	// Displaced counts the due times, starting at Due, that were skipped because the job had to wait. Version 8.
 	Displaced uint64 `json:"displaced,omitempty"`
@@ -147,7 +147,7 @@ type CancelFiring struct {
 	Item    string     `json:"item,omitempty"` // identifies a removal, which has no firing number
 	Outcome JobOutcome `json:"outcome"`        // anything but done; unknown if and only if a transaction is unresolved
 	Reason  string     `json:"reason"`
-	// InDoubt skips a firing for which Job.DoubtExpires holds. An operator's answer takes precedence. Version 10.
+	// InDoubt skips a firing for which Job.DoubtExpires is true. An operator's decision takes precedence. Version 10.
 	InDoubt bool `json:"in_doubt,omitempty"`
 }
 
@@ -194,8 +194,8 @@ func (c QueueJob) apply(s *State, e Entry) error {
 	return nil
 }
 
-// queueEvent queues a firing of every job that is triggered by this history line. Doing so in the same entry means that
-// no leader change can lose or repeat it.
+// queueEvent queues a firing of every job that this history line triggers. This happens in the same entry, so a leader
+// change cannot lose or repeat it.
 func (s *State) queueEvent(line Event) {
 	t := Trigger{Kind: TriggerEvent, Index: line.Index, At: line.At, Subject: jobText(line.Subject, maxOlderText)}
 	s.queueAll(t, func(when JobSchedule) bool { return when.On == line.Kind })
@@ -373,7 +373,7 @@ func (c CancelFiring) apply(s *State, e Entry) error {
 // endFiring fills in r from the firing and records it. An action that may have taken effect waits instead of failing.
 func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 	f := j.Firing
-	// "Failed" would invite the operator to run it again.
+	// A "failed" outcome would tempt the operator to run it again.
 	if r.Outcome == JobFailed && j.NeedsProof() {
 		f.Failed, f.Pieces = false, []Piece{{Ended: e.At}}
 		s.markInDoubt(j, e, "the log has no record of that time, and its attempts have failed")
@@ -394,7 +394,7 @@ func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 		j.Results[n-2].Text = jobText(j.Results[n-2].Text, maxOlderText)
 	}
 	mayRepeat := f.Trigger.MayRepeat || j.Unproven
-	// With an After schedule, the next firing stands in for one that has not succeeded.
+	// With an After schedule, the next firing retries an unsuccessful one.
 	retried := j.Spec.When.After != 0 && r.Outcome != JobDone && r.Outcome != JobUnneeded
 	j.Unproven = mayRepeat && retried && s.useVersion(unprovenSince)
 	switch r.Outcome {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// followedJobs returns a job, the job that it follows, and so on. In a cycle, the last one is a repeat.
+// followedJobs lists a job, the job that it follows, and so on. In a cycle, the last ID is a duplicate.
 func followedJobs(jobs map[string]Job, id string) []string {
 	line := []string{id}
 	for next := jobs[id].Spec.When.Follows; next != ""; next = jobs[next].Spec.When.Follows {
@@ -17,7 +17,7 @@ func followedJobs(jobs map[string]Job, id string) []string {
 	return line
 }
 
-// checkFollows refuses a job that would fire itself. The job that it follows may be missing, since files arrive in any
+// checkFollows refuses a job that would trigger itself. The followed job may be missing, since files arrive in any
 // order.
 func (s *State) checkFollows(spec JobSpec) error {
 	line := followedJobs(withKey(s.Jobs, spec.ID, Job{Spec: spec}), spec.ID)

@@ -11,7 +11,7 @@ type Item struct {
 	Last   uint32 `json:"last,omitempty"`
 
 	Created int64 `json:"created,omitempty"` // Unix ms, from the entry
-	Expires int64 `json:"expires,omitempty"` // if 0, a report uses the job's Keep; in the state, 0 means never
+	Expires int64 `json:"expires,omitempty"` // 0 in a report: use the job's Keep; 0 in the state: never
 
 	Failures int    `json:"failures,omitempty"` // failed removals
 	Tried    int64  `json:"tried,omitempty"`    // Unix ms: the last failed removal
@@ -26,10 +26,10 @@ func (i Item) Name() string {
 	return i.Member + ":" + i.Place
 }
 
-// Expired reports whether the item should be gone at a time in Unix ms.
+// Expired reports whether the item has expired by at (Unix ms).
 func (i Item) Expired(at int64) bool { return i.Expires != 0 && i.Expires <= at }
 
-// liveKeepSince is the entry version that made a change to a job's Keep apply to existing items.
+// liveKeepSince is the first entry version in which changing a job's Keep affects existing items.
 const liveKeepSince = 11
 
 // expiryAfter returns when the item expires under a job's Keep.
@@ -40,7 +40,7 @@ func (i Item) expiryAfter(keep int64) int64 {
 	return i.Created + keep
 }
 
-// changeKeep gives a new lifetime to the items that have no expiry of their own.
+// changeKeep applies a new Keep to the items without an explicit expiry.
 func (j *Job) changeKeep(keep int64) {
 	j.Items = slices.Clone(j.Items)
 	for i, item := range j.Items {
@@ -62,8 +62,7 @@ func (j Job) itemIndex(name string) int {
 	return slices.IndexFunc(j.Items, func(i Item) bool { return i.Name() == name })
 }
 
-// addItems records new items. An item that is reported again replaces its entry, so a repeated attempt is recorded
-// once.
+// addItems records new items. An item that is reported again replaces its entry, so retries create no duplicates.
 func (s *State) addItems(j *Job, items []Item, e Entry) error {
 	if len(items) == 0 {
 		return nil
@@ -96,7 +95,7 @@ func (s *State) addItems(j *Job, items []Item, e Entry) error {
 	return nil
 }
 
-// endRemoval drops a removed item, or notes the failure for the next attempt. Only the newest failure keeps its
+// endRemoval drops a removed item, or records the failure for the next attempt. Only the newest failure keeps its
 // message.
 func (j *Job) endRemoval(f *Firing, outcome JobOutcome, at int64) {
 	j.Swept = at

@@ -1,6 +1,6 @@
 package fsm
 
-// Job limits. They keep a raft snapshot small and the log's rate low. Sizes are bytes of JSON.
+// Job limits. They keep raft snapshots small and the log's write rate low. Sizes are bytes of JSON.
 const (
 	MaxJobs          = 64
 	MaxJobID         = 40

@@ -8,7 +8,8 @@ import (
 // outageSince is the entry version that introduced State.Continuity.
 const outageSince = 9
 
-// Continuity is a leader's last confirmation that the jobs are marked for every gap in the log [J7].
+// Continuity is a leader's last confirmation that the jobs were marked as possible repeats for every gap in the log
+// [J7].
 type Continuity struct {
 	At     int64             `json:"at"`     // Unix ms; 0 if never confirmed
 	Voters map[string]string `json:"voters"` // by member: the incarnation that had this log
@@ -18,8 +19,8 @@ type Continuity struct {
 type ConfirmLog struct {
 	Previous int64             `json:"previous,omitempty"` // the Continuity.At that it replaces
 	Voters   map[string]string `json:"voters"`
-	// Outage is set if the cluster has been down since then. Its hosts may have been restored from VM snapshots, so the
-	// jobs are marked.
+	// Outage is set if the cluster was down at some point after Previous. Its hosts may have been restored from VM
+	// snapshots, so the jobs are marked.
 	Outage bool `json:"outage,omitempty"`
 }
 
@@ -42,8 +43,8 @@ func (c ConfirmLog) apply(s *State, e Entry) error {
 	return nil
 }
 
-// completeUntil returns the time of the last confirmation, or of a later firing or executed action, since those wait
-// for a confirmation. Other entries prove nothing, because they may follow an outage that is not marked yet.
+// completeUntil returns the time up to which the log is complete: the last confirmation, or a later firing or executed
+// action, since those wait for a confirmation. Other entries prove nothing, because they may follow an unmarked outage.
 func (s *State) completeUntil() int64 {
 	at := s.Continuity.At
 	for _, j := range s.Jobs {
@@ -62,7 +63,6 @@ func (s *State) completeUntil() int64 {
 	return at
 }
 
-// capLostPeriods shortens the lost periods that extend past a given time.
 func (s *State) capLostPeriods(at int64) {
 	s.Unrecorded.Until = min(s.Unrecorded.Until, at)
 	for _, j := range s.Jobs {
@@ -86,8 +86,8 @@ func (s *State) MajorityStarted() int64 {
 	return starts[(len(starts)-1)/2]
 }
 
-// markOverdueActions marks the actions that were due before a majority of the managers started. A log that was never
-// confirmed cannot tell whether their startup ended an outage.
+// markOverdueActions marks the actions that were due before a majority of the managers started. If the log was never
+// confirmed, that startup may have ended an outage.
 func (s *State) markOverdueActions(e Entry) {
 	restarted, before := min(s.MajorityStarted(), e.At), s.Jobs
 	for id := range before {

@@ -4,16 +4,16 @@ import (
 	"slices"
 )
 
-// proofSince is the entry version that gave an action marked as a possible repeat an attempt to prove that it is not
-// one. In earlier versions it is in doubt at once.
+// proofSince is the first entry version in which an action marked as a possible repeat may try to prove that it never
+// ran. Before that, it is immediately in doubt.
 const proofSince = 8
 
-// unprovenSince is the entry version that made a job's followers need their own proof, unless blocks have cleared the
-// job.
+// unprovenSince is the first entry version in which a job's followers need their own proof, unless the chain shows that
+// the job never ran.
 const unprovenSince = 10
 
-// foundingSince is the entry version that introduced the assumption that an earlier cluster may have signed until this
-// one was founded.
+// foundingSince is the first entry version to assume that an earlier cluster may have signed until this one was
+// founded.
 const foundingSince = 11
 
 // Unrecorded is a period that the log has no record of, in Unix ms. Since is 0 if its start is unknown.
@@ -54,7 +54,7 @@ func (s *State) earliestJoin() (at int64) {
 	return at
 }
 
-// lastRecorded returns a time up to which the log is known to be complete, before any recovery that ends it.
+// lastRecorded returns a time up to which the log is known to be complete, ignoring the recovery in progress.
 func (s *State) lastRecorded() int64 {
 	if s.Continuity.At != 0 {
 		return s.completeUntil()
@@ -67,10 +67,10 @@ func (s *State) lastRecorded() int64 {
 	return s.Unrecorded.Since
 }
 
-// earliestOpenLoss returns the earliest time at which a job may have fired unrecorded, given a new gap that starts at
-// since.
+// earliestOpenLoss returns the earliest time at which a job may have fired without a record, given a new gap starting
+// at since.
 func earliestOpenLoss(jobs map[string]Job, id string, since int64) int64 {
-	inherited := false // a job in the chain has a marked firing, but no span of its own
+	inherited := false // a followed job has a marked firing, but no lost period of its own
 	for _, name := range followedJobs(jobs, id) {
 		j := jobs[name]
 		open := inherited || j.MayHaveFired() || j.dueInLostLog()
@@ -98,8 +98,8 @@ func (s *State) lostSince(j Job) int64 {
 	return since
 }
 
-// markPreexistingJob marks a new job whose file predates the log's record, since an earlier cluster, or members lost in
-// a recovery, may have fired it [J6]. Only After and AtBlock schedules can be due immediately.
+// markPreexistingJob marks a new job whose file is older than what the log covers. An earlier cluster, or members lost
+// in a recovery, may have fired it [J6]. Only After and AtBlock schedules can be due immediately.
 func (s *State) markPreexistingJob(j *Job, e Entry) {
 	when := j.Spec.When
 	if when.After == 0 && when.AtBlock == 0 {
@@ -122,9 +122,9 @@ func (s *State) markPreexistingJob(j *Job, e Entry) {
 	}
 }
 
-// SpanOfDoubt returns the period in which the job's current firing may have taken effect unrecorded.
+// SpanOfDoubt returns the period in which the job's current firing may have taken effect without being recorded.
 func (s *State) SpanOfDoubt(j Job) Unrecorded {
-	// clockMargin is how much earlier than its due time a firing's block may be timestamped, in ms.
+	// clockMargin is how far a block's timestamp may precede the firing's due time, in ms.
 	const clockMargin = 2000
 	f, when := j.Firing, j.Spec.When
 	span := Unrecorded{Since: f.Started - clockMargin}
@@ -166,11 +166,11 @@ func (s *State) afterLastTransaction(j Job) int64 {
 	return 0
 }
 
-// ClearFiring is an attempt's report that the chain shows its firing is not a repeat, so it may sign. Version 8.
+// ClearFiring lets a firing sign, after an attempt has proved from the chain that it is not a repeat. Version 8.
 type ClearFiring struct {
 	ID      string `json:"id"`
 	Attempt uint64 `json:"attempt"`
-	// Unproven is set if the contract shows only that a repeat is harmless, not that there is none. Version 10.
+	// Unproven is set if the contract shows only that a repeat is harmless, not that the action never ran. Version 10.
 	Unproven bool `json:"unproven,omitempty"`
 }
 

@@ -12,7 +12,7 @@ type Worker struct {
 	Actor  string   `json:"actor,omitempty"`  // its token, from the entry
 	Via    string   `json:"via"`              // the member that it contacted
 	Seen   int64    `json:"seen"`             // Unix ms; renewed about once a minute
-	Served uint64   `json:"served,omitempty"` // index of its last attempt; the lowest goes next
+	Served uint64   `json:"served,omitempty"` // index of its last attempt; the lowest is served next
 	// Ended is the report that ended its last attempt. It lets the worker resend a report whose response was lost.
 	Ended LastReport `json:"ended,omitzero"`
 }
@@ -45,7 +45,7 @@ func (s *State) workerBusy(name string) bool {
 }
 
 // PutWorker registers or renews a worker. At the limit, it replaces a worker that has been silent for ten minutes.
-// While a worker has an attempt, its name belongs to its token.
+// While a worker has an attempt, no other token may use its name.
 type PutWorker struct {
 	Name string   `json:"name"`
 	Can  []string `json:"can"`
@@ -54,11 +54,11 @@ type PutWorker struct {
 // JobHost is a member's report on its ability to run jobs.
 type JobHost struct {
 	Faults []FileFault `json:"faults,omitempty"` // its rejected job files
-	// Unconfined is the reason why its kernel cannot isolate commands from the manager's keys; "" if it can.
+	// Unconfined explains why its kernel cannot isolate commands from the manager's keys; "" if it can.
 	Unconfined string `json:"unconfined,omitempty"`
 }
 
-// FileFault is the reason why a file in jobs.d was rejected.
+// FileFault says why a file in jobs.d was rejected.
 type FileFault struct {
 	File    string `json:"file"`
 	Problem string `json:"problem"`

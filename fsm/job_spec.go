@@ -60,7 +60,7 @@ type JobSchedule struct {
 	Blocks  uint32 `json:"blocks,omitempty"`
 	AtBlock uint32 `json:"at_block,omitempty"`
 	On      string `json:"on,omitempty"`      // a kind of Event
-	Follows string `json:"follows,omitempty"` // fires after each success of this job. Version 7
+	Follows string `json:"follows,omitempty"` // the job whose successes trigger this one. Version 7
 }
 
 // Periodic reports whether each firing has a next due time or block.
@@ -102,7 +102,7 @@ func (j JobSpec) Actions() []ActionSpec {
 	return append([]ActionSpec{j.Action}, j.MoreActions...)
 }
 
-// RangeSpec makes a job work through irreversible blocks. The zero value is no range.
+// RangeSpec makes a job process irreversible blocks. The zero value means no range.
 type RangeSpec struct {
 	From     uint32 `json:"from,omitempty"` // 0 means the last irreversible block at the first firing
 	To       uint32 `json:"to,omitempty"`   // 0 means follow the chain
@@ -110,12 +110,12 @@ type RangeSpec struct {
 	Parallel int    `json:"parallel"`       // concurrent pieces; 1 processes blocks in order
 }
 
-// HasRange reports whether the job works through blocks.
+// HasRange reports whether the job processes a block range.
 func (j JobSpec) HasRange() bool { return j.Range != RangeSpec{} }
 
 func (j JobSpec) sameWork(other JobSpec) bool { return j.Kind == other.Kind && j.Range == other.Range }
 
-// hourlyFirings returns the maximum number of times that the schedule can fire in an hour.
+// hourlyFirings returns the schedule's maximum firings per hour.
 func (j JobSpec) hourlyFirings() int64 {
 	const second, minute, hour = 1000, 60_000, 3_600_000
 	period := max(j.When.Every, j.When.After, int64(j.When.Blocks)*chain.SlotMillis)

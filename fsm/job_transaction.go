@@ -14,7 +14,7 @@ type Transaction struct {
 	Cosignatures []string `json:"cosignatures,omitempty"` // signatures of additional keys. Version 7
 }
 
-// CommitTransaction stores an attempt's transaction. It is refused while the firing has one.
+// CommitTransaction stores an attempt's transaction. It is refused if the firing already has one.
 type CommitTransaction struct {
 	ID      string      `json:"id"`
 	Attempt uint64      `json:"attempt"`
@@ -22,8 +22,8 @@ type CommitTransaction struct {
 }
 
 // ExpireTransaction drops a transaction that can never take effect, so that the action may be signed again. If the job
-// is disabled or has no retry left, it ends the attempt and the firing instead, since only the transaction kept them
-// alive.
+// is disabled or out of retries, the attempt and the firing end instead, since they were only waiting for the
+// transaction.
 type ExpireTransaction struct {
 	ID      string `json:"id"`
 	Attempt uint64 `json:"attempt"`

@@ -6,12 +6,12 @@ import (
 	"roundtable/chain"
 )
 
-// MaxLease bounds a lease in slots: the size of one grant, the size of one extension, and (by the leader's clamp) the
-// distance of the last slot from slot(now) [L6].
+// MaxLease bounds, in slots, the size of a grant or an extension. The leader also clamps a lease's last slot to this
+// distance from slot(now) [L6].
 const MaxLease = 16
 
-// maxSlot (17,000 years of chain time) keeps every sum of slots far from wrapping around. A transfer at the last uint64
-// would otherwise grant slots from 0 again, which an earlier epoch may have signed.
+// maxSlot (17,000 years of chain time) keeps slot arithmetic from overflowing. Otherwise a transfer at the largest
+// uint64 would grant slots from 0 again, which an earlier epoch may have signed.
 const maxSlot = chain.Slot(1) << 40
 
 // Lease names the member and incarnation that may sign, and for which slots. The epoch is the fencing token and only
@@ -68,9 +68,9 @@ type Release struct {
 	Final       chain.Block `json:"final,omitzero"` // advances State.Final. Version 7
 }
 
-// Transfer is a release and the next grant in one entry: the single commit of a handoff. Accepted as Release, then as
-// Grant with First = Signed+1. If it names an operation, that operation must be at its stop step, for this epoch and
-// target.
+// Transfer is a release and the next grant in one entry: the single commit of a handoff. It is validated as a Release,
+// then as a Grant with First = Signed+1. If it names an operation, that operation must be at its stop step, for this
+// epoch and target.
 type Transfer struct {
 	Epoch         uint64      `json:"epoch"`
 	Incarnation   string      `json:"incarnation"`
@@ -79,7 +79,7 @@ type Transfer struct {
 	To            string      `json:"to"`
 	ToIncarnation string      `json:"to_incarnation"`
 	Last          chain.Slot  `json:"last"`
-	Operation     uint64      `json:"operation,omitempty"` // its handoff, which the same commit moves to the next step
+	Operation     uint64      `json:"operation,omitempty"` // the handoff, which the same commit advances
 	Deadline      int64       `json:"deadline,omitempty"`  // of the operation's next step, Unix ms
 }
 
@@ -193,7 +193,7 @@ func (s *State) checkGrantRange(first, last chain.Slot) error {
 	return s.checkNotYielded(last)
 }
 
-// checkHolder returns the reason why this member and incarnation cannot get the lease, or nil.
+// checkHolder refuses a member or incarnation that cannot hold the lease.
 func (s *State) checkHolder(id, incarnation string) error {
 	m, ok := s.Members[id]
 	switch {
@@ -207,7 +207,7 @@ func (s *State) checkHolder(id, incarnation string) error {
 	return nil
 }
 
-// checkLeaseOwner returns the reason why this incarnation cannot change the lease, or nil.
+// checkLeaseOwner refuses an incarnation that cannot change the lease.
 func (s *State) checkLeaseOwner(epoch uint64, incarnation string) error {
 	switch {
 	case epoch == 0 || epoch != s.Lease.Epoch:
@@ -220,7 +220,7 @@ func (s *State) checkLeaseOwner(epoch uint64, incarnation string) error {
 	return nil
 }
 
-// release is the shared half of Release and Transfer.
+// release is the part that Release and Transfer share.
 func (s *State) release(epoch uint64, incarnation string, signed chain.Slot, block chain.Block) error {
 	if err := s.checkLeaseOwner(epoch, incarnation); err != nil {
 		return err

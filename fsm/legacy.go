@@ -44,7 +44,6 @@ func parseLegacyEvent(e Event) (d Details) {
 	return d
 }
 
-// parseLegacyGrant parses a grant's reason.
 func parseLegacyGrant(reason string) Details {
 	if rest, ok := strings.CutPrefix(reason, "failover from "); ok {
 		lost, why, _ := strings.Cut(rest, ": ")

@@ -34,7 +34,7 @@ func (c EndMaintenance) apply(s *State, e Entry) error {
 	return nil
 }
 
-// checkMaintenanceEnd refuses an end time that is in the past, or that comes without turning maintenance on.
+// checkMaintenanceEnd refuses an end time that is in the past, or set without turning maintenance on.
 func checkMaintenanceEnd(e Entry, on *bool, until int64) error {
 	switch {
 	case until == 0:
