@@ -9,13 +9,13 @@ type Member struct {
 	Incarnation string `json:"incarnation"`                 // 32 random hex digits per process, never saved by it [S2]
 	Raft        string `json:"raft"`                        // host:port of its raft transport
 	API         string `json:"api"`                         // URL of its API
-	P2P         string `json:"p2p,omitempty"`               // node's host:port, to recognize members' peers [L7]
+	P2P         string `json:"p2p,omitempty"`               // node's host:port, to tell members from other peers [L7]
 	Priority    int    `json:"priority,omitempty"`          // higher is preferred as holder
 	NoFailover  bool   `json:"nofailover,omitempty"`        // never chosen automatically; a planned handoff may name it
 	Witness     bool   `json:"witness,omitempty"`           // only votes; prefer HasNode and MaySign
 	Maintenance bool   `json:"maintenance,omitempty"`       // not a candidate while set
 	Until       int64  `json:"maintenance_until,omitempty"` // Unix ms: automatic end; 0: none. Version 5
-	// Paused means that an operator moved production away. It is not a candidate until it is resumed. Version 5.
+	// Paused means an operator moved production away; the member is not a candidate until resumed. Version 5.
 	Paused       bool     `json:"paused,omitempty"`
 	EntryVersion uint32   `json:"entry_version"`            // highest supported, capped at State.VersionInUse
 	Version      string   `json:"version,omitempty"`        // of the roundtable binary
@@ -40,7 +40,7 @@ func (m Member) HasNode() bool { return !m.Witness }
 // MaySign reports whether the member's role allows it to hold the lease.
 func (m Member) MaySign() bool { return !m.Witness && !m.Reader && !m.Relay }
 
-// cannotSignError returns the error for offering the lease to a member that may not sign.
+// cannotSignError explains why the member cannot be given the lease.
 func (m Member) cannotSignError() error {
 	if m.Relay {
 		return errNoProducer()
@@ -55,13 +55,14 @@ func errNoProducer() error {
 	return ErrHolder.with("this cluster has no producer").withHint("name the producers' cluster: roundtable clusters")
 }
 
-// TakesTransactions reports whether the member has a node that accepts transactions. With deep mind, nodeos does not.
+// TakesTransactions reports whether the member has a node that accepts transactions. A reader's deep-mind nodeos does
+// not.
 func (m Member) TakesTransactions() bool { return m.HasNode() && !m.Reader }
 
-// PutMember adds a member or renews its record whenever its process starts: addresses, versions and the new
-// incarnation. The operator's settings (maintenance, paused, nonvoter) are kept. It refuses another member's finalizer
-// key, a removed member that has not been invited again, and a binary older than the log's entries. (Version 1 binaries
-// never apply that last rule, since they cannot read such a log.)
+// PutMember adds a member, or renews its addresses, versions and incarnation whenever its process starts. The
+// operator's settings (maintenance, paused, nonvoter) are kept. It refuses another member's finalizer key, a removed
+// member that has not been invited again, and a binary too old for the log. (Version 1 binaries never apply that last
+// rule, since they cannot read such a log.)
 type PutMember struct {
 	Member Member `json:"member"`
 }
@@ -77,8 +78,8 @@ type SetMember struct {
 	Paused      *bool  `json:"paused,omitempty"`            // version 5
 }
 
-// RemoveMember removes a member. Refused for the holder of an open lease. Ban (version 2) keeps the id out until an invite
-// for it is used; a banned id need not have a record, and must not be the source or target of a running handoff.
+// RemoveMember removes a member. Refused for the holder of an open lease. Ban (version 2) blocks the id until an invite
+// for it is used. The id to ban need not have a record, but must not be the source or target of a running handoff.
 type RemoveMember struct {
 	ID  string `json:"id"`
 	Ban bool   `json:"ban,omitempty"`
@@ -103,7 +104,7 @@ func (c SetMember) minVersion() uint32 {
 
 func (c RemoveMember) minVersion() uint32 { return versionIf(2, c.Ban) }
 
-// versionIf returns the given entry version if a field that needs it is used.
+// versionIf returns version if a field that requires it is used, otherwise 1.
 func versionIf(version uint32, used bool) uint32 {
 	if used {
 		return version
@@ -224,7 +225,7 @@ func (c RemoveMember) apply(s *State, e Entry) error {
 	if known && !s.hasOtherVoter(c.ID) {
 		return ErrLastVoter.with("%q", c.ID)
 	}
-	// Version 1 lacked this check and can read entries without a ban, so their result must not change.
+	// Only bans are checked: version 1 lacked this check, and must reach the same result for entries without a ban.
 	if o, ok := s.HandoffOf(c.ID); ok && c.Ban {
 		return ErrBusy.with("%s %d from %q to %q involves this member", o.Kind, o.ID, o.Handoff.From, o.Handoff.To)
 	}

@@ -8,8 +8,8 @@ import (
 )
 
 // Operation is long-running work that must survive any crash: a handoff, a rolling operation (rolling.go) or a backup
-// operation (task.go). Its current step has an assignee and a deadline. The assignee proposes the outcome; the leader
-// expires a late step. So an unfinished operation never blocks the next one.
+// operation (task.go). Its current step has an assignee, which proposes the outcome, and a deadline. The leader expires
+// an overdue step, so a stuck operation never blocks the next one.
 type Operation struct {
 	ID       uint64   `json:"id"` // index of the entry that started it
 	Kind     string   `json:"kind"`
@@ -90,7 +90,7 @@ func (o Operation) Disruptive() bool {
 	return o.Kind == KindHandoff || o.Rolling() && disruptive(o.Kind, o.Current().Name) || o.Task != nil && stepStopsNodes(o.Current().Name)
 }
 
-// Operation returns the operation with an id.
+// Operation looks up an operation by id.
 func (s *State) Operation(id uint64) (Operation, bool) {
 	for _, list := range [][]Operation{s.Operations, s.Decisions} {
 		if i := indexOf(list, id); i >= 0 {
@@ -130,8 +130,8 @@ type StartOperation struct {
 	Task     *Task    `json:"task,omitempty"`   // version 4
 	Queue    bool     `json:"queue,omitempty"`  // wait for the blocking operation until Deadline instead of being refused; version 3
 	Deadline int64    `json:"deadline"`         // of the first step, Unix ms
-	// Vacant marks a handoff that starts while no member can sign. The lease may be released then, and the leader moves it
-	// (GrantHandoff). Version 6.
+	// Vacant marks a handoff that starts while no member can sign. In that case the lease may already be released, and
+	// the leader moves it (GrantHandoff). Version 6.
 	Vacant bool `json:"vacant,omitempty"`
 	// Strict means that an operator chose the time limit, so progress does not extend it. Version 7.
 	Strict bool `json:"strict,omitempty"`
@@ -146,8 +146,8 @@ type AdvanceOperation struct {
 	Deadline int64  `json:"deadline"`
 }
 
-// FinishOperation ends an operation as done (at the last step only), failed or canceled. Step must be the current one; ""
-// for a cancellation, which is accepted at any step.
+// FinishOperation ends an operation as done (at the last step only), failed or canceled. Step must be the current step,
+// or "" for a cancellation, which is accepted at any step.
 type FinishOperation struct {
 	ID      uint64  `json:"id"`
 	Step    string  `json:"step,omitempty"`
@@ -156,7 +156,7 @@ type FinishOperation struct {
 	Number  int     `json:"number,omitempty"` // current step number, for a rolling operation; version 3
 }
 
-// ExpireOperation ends an operation whose current step's deadline has passed by the proposer's clock.
+// ExpireOperation ends an operation whose current step is overdue by the proposer's clock.
 type ExpireOperation struct {
 	ID     uint64 `json:"id"`
 	Step   string `json:"step"`
@@ -246,7 +246,7 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 	if _, stopped := s.Working(h.To); stopped {
 		return ErrHandoff.with("the node of %q is being restarted", h.To)
 	}
-	if other, ok := s.Halted(h.To); ok && other.Task != nil { // version 3 did not refuse it for other operations
+	if other, ok := s.Halted(h.To); ok && other.Task != nil { // backups only: version 3 allowed it for other operations
 		return ErrHandoff.with("the node of %q is halted while it writes a chain snapshot: %s %d", h.To, other.Kind, other.ID)
 	}
 	if t := s.Standstill; t.Member == h.To && t.Halted && t.Active(e.At) {
@@ -338,7 +338,6 @@ func (c ExpireOperation) apply(s *State, e Entry) error {
 	return s.endOperation(e, c.ID, c.Step, Expired, "step "+c.Step+" was not done in time")
 }
 
-// checkDeadline refuses a deadline that is too far away.
 func checkDeadline(e Entry, deadline int64) error {
 	if deadline-MaxStep > e.At {
 		return ErrDeadline.with("a step can last at most %d ms", MaxStep)

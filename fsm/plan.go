@@ -25,7 +25,7 @@ type Plan struct {
 	NoRetry  bool  `json:"no_retry,omitempty"` // Tries was explicitly set to 0. Version 10
 	Disabled bool  `json:"disabled,omitempty"`
 
-	// The state sets the following fields.
+	// The remaining fields are set by the state machine.
 
 	Due       int64  `json:"due,omitempty"`       // Unix ms
 	DueBlock  uint32 `json:"due_block,omitempty"` // head block
@@ -41,8 +41,8 @@ type Plan struct {
 
 const defaultRetrySince = 10
 
-// PlanRetries returns how many times a failed run of a plan may be retried. A plan that specifies neither retries nor a
-// member gets one retry, intended for another member.
+// PlanRetries returns how many times a plan's failed run may be retried. A plan that specifies neither retries nor a
+// member gets one retry, so that another member can try.
 func (s *State) PlanRetries(p Plan) int {
 	if p.Tries == 0 && !p.NoRetry && p.Task.Member == "" && s.VersionInUse() >= defaultRetrySince {
 		return 1
@@ -70,8 +70,8 @@ type RemovePlan struct {
 }
 
 // FirePlan starts or skips a due operation. Due, DueBlock and Try must match the plan's current values, so that only
-// the first of several proposals takes effect. A retry, or a run that an operator requests (Now), keeps the next due
-// time. Version 4.
+// the first of several proposals takes effect. A retry (Again) or a manual run (Now) leaves the next due time
+// unchanged. Version 4.
 type FirePlan struct {
 	ID        string          `json:"id"`
 	Due       int64           `json:"due,omitempty"`
@@ -128,7 +128,7 @@ func (p Plan) check(s *State) error {
 		t.Limit = MaxTask
 	}
 	if p.verifiesOneKind() {
-		t.Copies = "" // it only selects the backups
+		t.Copies = "" // here it only filters the backups to verify
 	}
 	return s.validateTaskFields(p.Name, t)
 }
@@ -184,8 +184,7 @@ func (c SetPlan) apply(s *State, e Entry) error {
 	return nil
 }
 
-// checkNotFired refuses a due time that is not after the last firing's, so that a plan never fires twice for one due
-// time.
+// checkNotFired refuses a due time at or before the last firing's, so that a plan never fires twice for one due time.
 func (p Plan) checkNotFired(id string, due int64, block uint32) error {
 	if max(due, int64(block)) <= p.FiredAt {
 		return ErrPlan.with("%q has already fired at %d, so it cannot be due at %d", id, p.FiredAt, max(due, int64(block)))

@@ -7,10 +7,9 @@ import (
 	"roundtable/chain"
 )
 
-// maxHandoffs bounds the planned handoffs.
 const maxHandoffs = 16
 
-// PlannedHandoff is a handoff scheduled for a given time. It blocks nothing before that, and fires once. Version 5.
+// PlannedHandoff is a handoff scheduled for a given time. It blocks nothing until then, and fires once. Version 5.
 type PlannedHandoff struct {
 	To    string `json:"to,omitempty"` // "" means the best standby at that time
 	When  string `json:"when"`         // as in Handoff
@@ -25,8 +24,8 @@ type PlanHandoff struct {
 	Handoff PlannedHandoff `json:"handoff"`
 }
 
-// FireHandoff starts a planned handoff or skips it, and removes the plan, so only the first of several proposals takes
-// effect. If the state refuses to start the operation, the plan stays. Version 5.
+// FireHandoff starts or skips a planned handoff and removes the plan, so only the first of several proposals takes
+// effect. If the operation is refused, the plan remains. Version 5.
 type FireHandoff struct {
 	ID    string          `json:"id"`
 	Skip  string          `json:"skip,omitempty"` // why nothing is started

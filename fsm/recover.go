@@ -9,22 +9,24 @@ import (
 	"roundtable/chain"
 )
 
-// Recovery holds the input for continuing a cluster with one survivor of a lost majority (docs/design/cluster.md).
+// Recovery describes how a cluster that lost its majority continues with one survivor (docs/design/cluster.md).
 type Recovery struct {
 	By   string   // the survivor
 	Lost []string // the other members; their nodes are off
 	At   int64    // Unix ms, the survivor's clock
-	// Beyond is the last slot that the lost members may have signed. What they committed among themselves is not in the
-	// survivor's log.
+	// Beyond is the last slot that the lost members may have signed. The survivor's log lacks whatever they committed
+	// without it.
 	Beyond chain.Slot
 }
 
-// Recovered returns the state from which the survivor continues. The survivor may vote. The lost members are removed
-// but not banned, so that they can rejoin with an empty log; only unconfirmed members are banned. The lease is fenced
-// by a new released epoch without a holder, whose range covers every slot that the lost members may have signed. So no
-// older lease can be extended or transferred, and the next grant starts beyond it. Actions that they may have sent are
-// marked [J6]. A log entry cannot do this, since it would need a quorum. Repeating a recovery only extends the ranges,
-// if Beyond is later.
+// Recovered returns the state from which the survivor continues. A log entry cannot do this, since it would need a
+// quorum. The survivor becomes a voter. The lost members are removed, and can rejoin with an empty log; only
+// unconfirmed members are banned.
+//
+// The lease is fenced by a new released epoch without a holder, covering every slot that the lost members may have
+// signed. So no older lease can be extended or transferred, and the next grant starts after those slots. Actions that
+// the lost members may have sent are marked as possible repeats [J6]. Repeating a recovery only extends the ranges, if
+// Beyond is later.
 func (s *State) Recovered(r Recovery) *State {
 	next := *s
 	members, lost := map[string]Member{}, maps.Clone(s.Lost)
@@ -60,7 +62,7 @@ func (s *State) Recovered(r Recovery) *State {
 	}
 	first := max(s.Lease.Last, s.LastBlock.Slot) + 1
 	next.grant(Lease{Epoch: s.Lease.Epoch + 1, First: first, Last: max(r.Beyond, first), Released: true}, chain.Block{})
-	next.LastBlock = chain.Block{} // the last block of the lost members is unknown, so the next holder does not wait for an older one
+	next.LastBlock = chain.Block{} // the lost members' last block is unknown, so the next holder waits for none
 	gone := strings.Join(slices.Sorted(slices.Values(r.Lost)), ", ")
 	text := fmt.Sprintf("without %s; epoch %d signs nothing, the next one from slot %d",
 		gone, next.Lease.Epoch, next.Lease.Last+1)

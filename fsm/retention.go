@@ -26,11 +26,11 @@ const (
 	maxRetained = maxCritical + maxWarnings + maxMissed + (maxFailovers+maxOutages)*(1+maxPresenceLines+maxMissedLines)
 )
 
-// Times around a failover, in ms.
+// Time windows around a failover, in ms.
 const (
-	missedBefore = 15_000  // slots missed from this long before it
-	missedAfter  = 2_000   // to this long after it are attributed to it
-	lostWithin   = 600_000 // the holder is noted as lost within this time, if at all
+	missedBefore = 15_000  // missed slots are attributed to a failover from this long before it
+	missedAfter  = 2_000   // until this long after it
+	lostWithin   = 600_000 // the holder is recorded as lost within this time, if at all
 )
 
 // Recent returns the newest part of the history, which has no gaps. complete is false if earlier lines may have been
@@ -73,7 +73,7 @@ func classOf(e Event) retentionClass {
 	return classWarning
 }
 
-// appendRetaining appends to a copy of the history, and keeps or drops the line that leaves the recent part.
+// appendRetaining appends to a copy of the history, and retains or drops the line that is no longer recent.
 func appendRetaining(history []Event, line Event) []Event {
 	n := len(history) + 1 - maxHistory // lines before the recent ones
 	switch {
@@ -85,7 +85,7 @@ func appendRetaining(history []Event, line Event) []Event {
 	return slices.Concat(retain(history[:n]), history[n:], []Event{line})
 }
 
-// retention selects among old lines, which it addresses by position.
+// retention selects which old lines to keep, by index.
 type retention struct {
 	lines   []Event
 	details []Details
@@ -93,7 +93,7 @@ type retention struct {
 	keep    []bool
 }
 
-// retain returns the old lines that stay, at most maxRetained.
+// retain returns the old lines to keep, at most maxRetained.
 func retain(old []Event) []Event {
 	r := retention{old, make([]Details, len(old)), map[retentionClass][]int{}, make([]bool, len(old))}
 	for i, e := range old {
@@ -124,7 +124,7 @@ func retain(old []Event) []Event {
 	return kept
 }
 
-// keepNewest keeps and returns the newest lines of a class that are not kept already as part of another incident.
+// keepNewest keeps and returns the newest lines of a class, skipping those already kept for another incident.
 func (r *retention) keepNewest(class retentionClass, limit int) []int {
 	lines := slices.DeleteFunc(slices.Clone(r.classes[class]), func(i int) bool { return r.keep[i] })
 	lines = lines[max(0, len(lines)-limit):]
@@ -134,7 +134,7 @@ func (r *retention) keepNewest(class retentionClass, limit int) []int {
 	return lines
 }
 
-// dropRecounted leaves only the newest count of each range, so that no count outlives its correction.
+// dropRecounted keeps only the newest missed-slot count of each range, so that no count outlives its correction.
 func (r *retention) dropRecounted() {
 	newest := map[chain.Slot]int{}
 	for _, i := range r.classes[classMissed] {
@@ -171,8 +171,8 @@ func (r *retention) keepAlarms(lines []int, limit int) {
 	}
 }
 
-// keepPresence keeps the lines about a member from an incident's position up to its return, unless they are about a
-// later loss.
+// keepPresence keeps a member's lost and back lines from an incident until its return, unless they concern a later
+// loss.
 func (r *retention) keepPresence(incident int, member string) {
 	kept := 0
 	for i := incident; i < len(r.lines) && kept < maxPresenceLines; i++ {

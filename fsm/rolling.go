@@ -15,15 +15,15 @@ const (
 	KindRollout = "rollout" // with a different config.ini
 )
 
-// The steps of rolling operations; the first one is StepValidate. A step is performed by the leader, or by the members
-// named in its parts, all at once.
+// The steps of rolling operations, after the initial StepValidate. A step is performed by the leader, or concurrently
+// by the members named in its parts.
 const (
 	StepQueued   = "queued"         // leader: waits for another operation
 	StepStage    = "stage"          // members: version is installed and verified
-	StepTrigger  = "await trigger"  // members: a block, protocol feature or table row; any one may see it
+	StepTrigger  = "await trigger"  // members: any of them sees a block, protocol feature or table row
 	StepSnapshot = "chain snapshot" // member: before the first node is stopped
 	StepRestart  = "restart"        // member: stop, start, health check
-	StepSwitch   = "switch"         // member: the same with another version
+	StepSwitch   = "switch"         // member: like restart, with another version
 	StepHandOver = "hand over"      // leader: handoff to a finished member
 	StepUndo     = "roll back"      // member: back to its previous version and configuration
 	StepTakeOver = "take over"      // leader: handoff to the member restarted last
@@ -32,8 +32,8 @@ const (
 	StepResume   = "resume"         // leader: production resumes after the fork
 )
 
-// Bounds of a step's duration, in ms after the entry that starts it: MaxStep, or MaxWait for StepQueued and StepTrigger,
-// which block no other operation.
+// A step may last MaxStep ms from the entry that starts it. StepQueued and StepTrigger block no other operation, so
+// they may last MaxWait.
 const (
 	MaxWait  = 30 * 24 * MaxStep
 	PlanTime = 60_000 // for the leader to start the next step
@@ -57,7 +57,7 @@ type Roll struct {
 	// Downtime lets the operation stop the cluster's only node, even if it holds the lease. Version 8.
 	Downtime bool `json:"downtime,omitempty"`
 
-	// The state sets the following fields.
+	// The remaining fields are set by the state machine.
 
 	// Before holds each member's desired and actual state. It is recorded at the start, and again before that member's
 	// step.
@@ -69,7 +69,7 @@ type Roll struct {
 	// Overlaid is Cluster.Overlaid at the start of a rollout, if the rollout applies that overlay.
 	Overlaid  uint64            `json:"overlaid,omitempty"`
 	Crashed   map[string]string `json:"crashed,omitempty"`   // finished members whose nodes crashed later, and how. Version 9
-	Discarded uint64            `json:"discarded,omitempty"` // index at which its failure undid the overlay. Version 9
+	Discarded uint64            `json:"discarded,omitempty"` // index at which a failure reverted the overlay. Version 9
 	Verdict   *Verdict          `json:"verdict,omitempty"`   // why its change failed the trial. Version 10
 }
 
@@ -77,9 +77,9 @@ type Roll struct {
 type Upgrade struct {
 	Tag      string    `json:"tag"`
 	SHA256   string    `json:"sha256,omitempty"`    // checksum of the asset to download
-	AtBlock  uint32    `json:"at_block,omitempty"`  // head block that starts it, or the block of the hard fork
-	Feature  string    `json:"feature,omitempty"`   // digest or name of a protocol feature whose activation starts it
-	Row      *TableRow `json:"row,omitempty"`       // a row of a contract's table that starts it
+	AtBlock  uint32    `json:"at_block,omitempty"`  // head block that triggers it, or the hard fork's block
+	Feature  string    `json:"feature,omitempty"`   // digest or name of a protocol feature whose activation triggers it
+	Row      *TableRow `json:"row,omitempty"`       // a contract table row that triggers it
 	HardFork bool      `json:"hard_fork,omitempty"` // all members at once, at AtBlock
 	UndoAll  bool      `json:"undo_all,omitempty"`  // a failure also rolls back the finished members
 	Snapshot bool      `json:"snapshot,omitempty"`  // take a chain snapshot before the first node stops
@@ -145,7 +145,7 @@ func (s Step) Faults() string {
 		}
 		faults, who = append(faults, p.Fault), append(who, p.Member)
 	}
-	if s.Name == StepTrigger && failed < len(s.Parts) { // one member that sees it is enough
+	if s.Name == StepTrigger && failed < len(s.Parts) { // only one member has to see the trigger
 		return ""
 	}
 	for i, of := range who {

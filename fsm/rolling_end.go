@@ -26,8 +26,8 @@ type ReportOperation struct {
 	Remaining int64 `json:"remaining,omitempty"` // repository size in bytes when StepSweep ends; version 11
 }
 
-// CancelOperation ends a rolling operation at once if no node is stopped, otherwise after the current member. Without EndBy
-// it is refused during a rollback and once a hard fork is armed. Version 3.
+// CancelOperation ends a rolling operation immediately if no node is stopped, otherwise after the current member.
+// Without EndBy it is refused during a rollback and once a hard fork is armed. Version 3.
 type CancelOperation struct {
 	ID     uint64 `json:"id"`
 	Reason string `json:"reason,omitempty"`
@@ -103,8 +103,8 @@ func (c ReportOperation) apply(s *State, e Entry) error {
 	return nil
 }
 
-// report records a part of the current step. When the step is over, the leader gets a little time to start the next
-// one. Even if the member's clock is wrong, the deadline never moves earlier, or much later.
+// report records a part of the current step. When the step is over, the deadline is extended so that the leader can
+// start the next one. Even if the member's clock is wrong, the deadline never moves earlier, or much later.
 func (o *Operation) report(part Part, at int64) {
 	step := o.Current()
 	wasOver := step.Over()
@@ -128,7 +128,6 @@ func (o *Operation) report(part Part, at int64) {
 	}
 }
 
-// markDone records a member that finished its part of a step.
 func (r *Roll) markDone(step, member string) {
 	switch traits := opstep.Of(step); {
 	case traits.Applies():
@@ -149,9 +148,9 @@ func (s *State) Needless(o Operation) bool {
 	})
 }
 
-// checkFinish returns the reason why a rolling operation cannot end with this outcome, or nil. Done requires that all
-// members are finished, and for a hard fork the resume step; an upgrade with nothing to do also counts as done.
-// Canceled requires that an operator canceled it and, without EndBy, that no node is stopped.
+// checkFinish refuses an invalid outcome for a rolling operation. Done requires that all members are finished and that
+// a hard fork is at its resume step; an upgrade with nothing to do is also done. Canceled requires that an operator
+// canceled it and, without EndBy, that no node is stopped.
 func (s *State) checkFinish(o Operation, c FinishOperation) error {
 	step := o.Current()
 	switch {
