@@ -6,9 +6,9 @@ import (
 	"roundtable/internal/feature/opstep"
 )
 
-// nextSteps lists the steps that may follow each step, by the operation's kind. Every operation terminates: each
-// member's node is stopped at most once for its own step and once for its rollback, and there is such a step between
-// any two handovers.
+// nextSteps lists the steps that may follow each step, by operation kind. Every operation terminates: each member's
+// node is stopped at most once for its own step and once for its rollback, and one of those steps lies between any two
+// handovers.
 var nextSteps = func() map[string]map[string][]string {
 	restart := map[string][]string{
 		StepQueued:   {StepValidate},
@@ -50,10 +50,10 @@ func disruptive(kind, step string) bool {
 	return true
 }
 
-// TurnOperation ends a step of a rolling operation and starts the next one. Accepted iff Number is the current step's
-// number, the next step may follow it, and the current one is over or past its deadline. A failed or late step can only
-// be followed by the rollback. A step that stops a node is refused for the holder of the open lease and during a
-// handoff. The first disruptive step is refused while another disruptive operation runs. Version 3.
+// TurnOperation advances a rolling operation to its next step. Accepted iff Number is the current step's number, Step
+// may follow it, and the current step is over or past its deadline. A failed or late step can only be followed by the
+// rollback. A step that stops a node is refused for the holder of the open lease and during a handoff. The first
+// disruptive step is refused while another disruptive operation runs. Version 3.
 type TurnOperation struct {
 	ID       uint64   `json:"id"`
 	Number   int      `json:"number"`
@@ -61,7 +61,7 @@ type TurnOperation struct {
 	Members  []string `json:"members,omitempty"` // members that perform the step; empty means the leader
 	Deadline int64    `json:"deadline"`          // Unix ms
 	Fault    string   `json:"fault,omitempty"`   // reason for the rollback; with StepUndo, and with StepHandOver before it
-	Why      string   `json:"why,omitempty"`     // with a task's first member step: why it was chosen. Version 4
+	Why      string   `json:"why,omitempty"`     // why a task's member was chosen; set on its first step. Version 4
 }
 
 func (TurnOperation) Kind() string { return "operation.turn" }
@@ -135,7 +135,6 @@ func (c TurnOperation) apply(s *State, e Entry) error {
 	return nil
 }
 
-// validateNextStep returns the reason to refuse the next step, or nil.
 func (s *State) validateNextStep(o Operation, c TurnOperation, e Entry) error {
 	now, r := o.Current(), *o.Roll
 	fault := r.Fault + c.Fault
@@ -174,7 +173,7 @@ func (s *State) validateNextStep(o Operation, c TurnOperation, e Entry) error {
 	return s.checkStepMembers(o, c)
 }
 
-// checkStepOrder refuses a step that the upgrade's request does not include, and one that skips a requested step.
+// checkStepOrder refuses an upgrade step that was not requested, or that skips a requested step.
 func (r Roll) checkStepOrder(now, step, fault string) error {
 	u := r.Upgrade
 	if u == nil || fault != "" {
@@ -195,7 +194,6 @@ func (r Roll) checkStepOrder(now, step, fault string) error {
 	return nil
 }
 
-// checkStepDeadline refuses a deadline that is too far away.
 func (s *State) checkStepDeadline(e Entry, step string, deadline int64) error {
 	if !opstep.Of(step).Waits {
 		return checkDeadline(e, deadline)
@@ -249,7 +247,7 @@ func (s *State) checkStepMembers(o Operation, c TurnOperation) error {
 	return nil
 }
 
-// checkUndo returns the reason why a member cannot be rolled back, or nil.
+// checkUndo refuses a member that cannot be rolled back.
 func (o Operation) checkUndo(id string) error {
 	switch {
 	case !slices.Contains(o.touchedMembers(), id):
@@ -264,7 +262,7 @@ func (o Operation) checkUndo(id string) error {
 	return nil
 }
 
-// touchedMembers returns the members whose nodes the steps so far may have stopped, each once.
+// touchedMembers lists the distinct members whose nodes may have been stopped so far.
 func (o Operation) touchedMembers() []string {
 	var list []string
 	for _, step := range o.Steps {

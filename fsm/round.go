@@ -22,8 +22,8 @@ const (
 	NotProducing  Producing = "not producing"
 )
 
-// Round is the production round. The holder commits it at each transition, or the leader while there is no holder. It is
-// derived from the on-chain schedule and slot arithmetic; log lines only confirm it.
+// Round is the production round. The holder commits it at each transition; the leader does so while there is no holder.
+// It is derived from the on-chain schedule and slot arithmetic; log lines only confirm it.
 type Round struct {
 	Version   uint32                   `json:"version"`         // version of the on-chain schedule
 	Schedule  []string                 `json:"schedule"`        // producers in the chain's order; empty: unknown
@@ -33,7 +33,7 @@ type Round struct {
 	Hours     []Hour                   `json:"hours,omitempty"` // hourly totals, oldest first, bounded. Version 5
 
 	// Version 6:
-	Final   []chain.Slot `json:"final,omitempty"`   // first slots of the Windows that were counted when irreversible
+	Final   []chain.Slot `json:"final,omitempty"`   // first slots of the Windows whose counts are final
 	Gaps    []Gap        `json:"gaps,omitempty"`    // ranges missing from Hours, oldest first, bounded
 	Skipped chain.Slot   `json:"skipped,omitempty"` // end of the newest gap, even if that has been filled
 }
@@ -44,7 +44,7 @@ type ProducerRound struct {
 	InSchedule bool      `json:"in_schedule"`
 }
 
-// Window is the result of one of our finished windows, counted on the chain. A slot without a block there is missed.
+// Window is the result of one of our finished windows. A slot without a block on the chain is missed.
 type Window struct {
 	Producer string     `json:"producer"`
 	First    chain.Slot `json:"first"`
@@ -70,8 +70,8 @@ type PutRound struct {
 	Window    uint64                   `json:"window"`
 }
 
-// PutWindow adds the result of a finished window. It replaces an existing one that is not final, since a later count
-// has seen more forks.
+// PutWindow adds the result of a finished window. It replaces an earlier result unless that is final, since a later
+// count reflects more forks.
 type PutWindow struct {
 	Window Window `json:"window"`
 }
@@ -82,8 +82,8 @@ func (PutWindow) Kind() string { return "round.window" }
 
 func (c PutWindow) minVersion() uint32 { return versionIf(5, c.Window.Slots != "") }
 
-// staleRoundWindows is how far back (a minute) a round is refused as delayed. An even older one is accepted, because it
-// means that the previous proposer's clock was ahead, and the round must not freeze until that time.
+// A round up to staleRoundWindows (a minute) old is refused as a delayed proposal. An older one is accepted: it means
+// that the previous proposer's clock was ahead, and the round must not freeze until real time catches up.
 const staleRoundWindows = 10
 
 func (c PutRound) apply(s *State, e Entry) error {
@@ -159,7 +159,7 @@ func (w Window) slotsMatchCounts() bool {
 const hour = 3_600_000
 
 // addWindowToHour adds a window to its hourly total, replacing any earlier count. Windows without Slots predate version
-// 5 and are omitted. None is added twice, since the state refuses a window older than those it stores.
+// 5 and are omitted. No window is added twice, since the state refuses any older than those it stores.
 func (s *State) addWindowToHour(w, before Window) {
 	if w.Slots == "" {
 		return

@@ -7,7 +7,6 @@ import (
 	"roundtable/chain"
 )
 
-// maxGaps bounds Round.Gaps.
 const maxGaps = 16
 
 // Gap is a range of whole windows in which nobody counted our slots.
@@ -24,7 +23,7 @@ func (g Gap) isValid() bool {
 }
 
 // SettleWindow stores a window's final result from the irreversible chain. It replaces the first count, which may have
-// been taken on a fork that lost. Version 6.
+// come from an abandoned fork. Version 6.
 type SettleWindow struct {
 	Window Window `json:"window"`
 }
@@ -34,7 +33,7 @@ type NoteGap struct {
 	Gap Gap `json:"gap"`
 }
 
-// FillGap adds a member's own count of a gap, or of a part of one, to the totals. Version 6.
+// FillGap adds a member's local slot counts for all or part of a gap to the totals. Version 6.
 type FillGap struct {
 	Gap   Gap    `json:"gap"`
 	Hours []Hour `json:"hours"`
@@ -125,8 +124,7 @@ func (r Round) Counted(first chain.Slot) (Window, bool) {
 // IsFinal reports whether the window that starts at a slot was counted on an irreversible chain.
 func (r Round) IsFinal(first chain.Slot) bool { return slices.Contains(r.Final, first) }
 
-// Lacks reports whether the totals omit the window that starts at a slot, because it is in a gap, or still to be
-// counted.
+// Lacks reports whether the window starting at first is missing from the totals: it is in a gap, or not counted yet.
 func (r Round) Lacks(first chain.Slot) bool {
 	if _, ok := r.Counted(first); ok {
 		return false

@@ -1,16 +1,15 @@
 package fsm
 
-// standstillTTL is how long a turn lasts unless it is renewed, in ms, so that a member that dies blocks nothing for
-// long.
+// standstillTTL is how long a turn lasts unless renewed, in ms, so that a dead member cannot block the others for long.
 const standstillTTL = 15_000
 
-// Standstill is a member's turn to write a local chain snapshot, during which its node processes no blocks. There is
-// one turn at a time, and none begins while an operation needs the nodes. Version 7.
+// Standstill is a member's turn to write a local chain snapshot, during which its node processes no blocks. Only one
+// member has a turn at a time, and no turn begins while an operation needs the nodes. Version 7.
 type Standstill struct {
 	Member string `json:"member"`
 	Since  int64  `json:"since"`            // Unix ms
 	Until  int64  `json:"until"`            // when it expires, or when it ended
-	Halted bool   `json:"halted,omitempty"` // the node is halted for too long to be given the lease
+	Halted bool   `json:"halted,omitempty"` // the halt is too long for the member to get the lease
 	Ended  bool   `json:"ended,omitempty"`
 }
 
@@ -59,7 +58,7 @@ func (s *State) StandsStill(member string, at int64) bool {
 	return stopped || halted || s.Standstill.Member == member && s.Standstill.Active(at)
 }
 
-// MayStandStill returns the reason why a member's turn cannot begin, or nil.
+// MayStandStill returns an error if a member's turn cannot begin.
 func (s *State) MayStandStill(member string, at int64) error {
 	if m, ok := s.Members[member]; !ok || !m.HasNode() {
 		return ErrMember.with("%q", member)
@@ -82,8 +81,8 @@ func (s *State) waitsForHandoff(o Operation) bool {
 		!s.MayInterrupt(o)
 }
 
-// needsNodes reports whether an operation stops or halts a node, or may do so with its next entry. So once a planner
-// has seen no active turn, none can begin.
+// needsNodes reports whether an operation stops or halts a node, or may do so with its next entry. Including the latter
+// ensures that no turn begins after a planner has found none active.
 func (o Operation) needsNodes() bool {
 	if o.Task != nil && !o.usesNodeData() {
 		return false

@@ -95,7 +95,7 @@ type Request struct {
 // New returns the empty state that every log starts from.
 func New() *State { return &State{Members: map[string]Member{}} }
 
-// clip truncates text to maxText bytes at a rune boundary, because half a rune would not survive a raft snapshot.
+// clip truncates text to maxText bytes at a rune boundary, because a partial rune would not survive a raft snapshot.
 func clip(text string) string { return truncate(text, maxText) }
 
 func truncate(text string, maxBytes int) string {
@@ -129,7 +129,6 @@ func (s *State) MemberIDs() []string {
 	return ids
 }
 
-// snapshotVersion is the format version of Marshal's output.
 const snapshotVersion = 1
 
 type snapshot struct {

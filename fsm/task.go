@@ -9,8 +9,8 @@ const (
 	KindScan    = "scan"    // add a repository's unknown backups to the catalogue
 )
 
-// The steps of backup operations. StepQueued and StepValidate come first; a chain snapshot has StepSnapshot. The leader
-// performs StepValidate, and the member performs the rest.
+// The steps of backup operations. StepQueued and StepValidate come first; a snapshot backup also uses StepSnapshot. The
+// leader performs StepValidate, and the member performs the rest.
 const (
 	StepPrepare = "prepare" // while the node runs: store append-only files to shorten its downtime
 	StepCopy    = "copy"    // node is stopped, copied, started and checked
@@ -22,13 +22,12 @@ const (
 	StepScan    = "scan"
 )
 
-// Bounds of a backup operation's step, in ms after the entry that starts it.
+// Time limits for a backup operation's step, in ms from the entry that starts it.
 const (
 	MaxStopped = 24 * MaxStep   // for a step that stops a node
 	MaxTask    = 7 * MaxStopped // a first backup of terabytes takes days
 )
 
-// maxTasks bounds the running and waiting backup operations.
 const maxTasks = 16
 
 // maxKeep bounds the requested lifetime of a backup, in ms: a hundred years.
@@ -59,11 +58,11 @@ type Task struct {
 	ReplaceHistory bool `json:"replace_history,omitempty"`
 	// KeepHistory makes a restore fail if the node's logs no longer cover the backup once it is fetched. Version 9.
 	KeepHistory bool `json:"keep_history,omitempty"`
-	// Given makes a restore use an operator-supplied chain snapshot whose file or URL only Member knows, under the id
-	// in Backup. It has no repository. Version 10.
+	// Given makes a restore use an operator-supplied chain snapshot instead of a repository. Backup holds its id; only
+	// Member knows its file or URL. Version 10.
 	Given bool `json:"given,omitempty"`
 
-	// The state sets the following fields.
+	// The remaining fields are set by the state machine.
 
 	Why    string `json:"why,omitempty"`    // why Member was chosen
 	Cancel bool   `json:"cancel,omitempty"` // an operator asked to stop; the member restarts its node first
@@ -72,7 +71,6 @@ type Task struct {
 // hasHistoryOptions reports whether t, which may be nil, uses a field added in entry version 9.
 func (t *Task) hasHistoryOptions() bool { return t != nil && (t.ReplaceHistory || t.KeepHistory) }
 
-// isGiven is a nil-safe accessor for Given.
 func (t *Task) isGiven() bool { return t != nil && t.Given }
 
 // The kinds of backup content.
@@ -109,8 +107,8 @@ func (o Operation) NextStep() string {
 	return next[0]
 }
 
-// usesNodeData reports whether an operation reads or replaces the data of a member's node. Only one runs per node,
-// because otherwise the part stored in advance and the part copied later would belong to different data.
+// usesNodeData reports whether an operation reads or replaces a node's data. Only one such operation runs per node;
+// otherwise the part stored in advance and the part copied later could be inconsistent.
 func (o Operation) usesNodeData() bool {
 	return o.Task != nil && (o.Kind == KindBackup || o.Kind == KindRestore)
 }
@@ -141,7 +139,7 @@ func (s *State) taskBlocker(o Operation) (Operation, bool) {
 	return Operation{}, false
 }
 
-// busyError returns the refusal for an operation that is blocked by this one.
+// busyError returns the refusal for an operation that o blocks.
 func (o Operation) busyError() error {
 	return busyError("%s %d, at step %q", o.Kind, o.ID, o.Current().Name)
 }
@@ -150,7 +148,6 @@ func busyError(format string, args ...any) error {
 	return (&Refusal{ErrBusy.Rule, "another operation is under way", ErrBusy.Hint}).with(format, args...)
 }
 
-// checkTaskDeadline refuses a deadline that is too far away.
 func checkTaskDeadline(e Entry, step string, deadline int64) error {
 	maxDuration := int64(MaxTask)
 	switch {

@@ -55,15 +55,15 @@ func (s *State) markSuspect(damaged Backup) {
 	}
 }
 
-// clampReportTime returns the time of a member's report, limited to the step's bounds by the leader's clock. Otherwise
-// a clock that is a year behind would make a new backup expire at once.
+// clampReportTime clamps the time of a member's report to the step's bounds, which come from the leader's clock.
+// Otherwise a clock that is a year behind would make a new backup expire immediately.
 func (o Operation) clampReportTime(at int64) int64 {
 	since := o.Current().Since
 	return max(1, min(max(at, since), max(o.Deadline, since)))
 }
 
-// checkFinishTask returns the reason why a backup operation cannot end with this outcome, or nil. The leader may report
-// a failure at any time, because it may have lost the member, and others should not wait until the deadline.
+// checkFinishTask refuses an invalid outcome for a backup operation. The leader may report a failure at any time,
+// because it may have lost contact with the member, and other operations should not wait until the deadline.
 func (s *State) checkFinishTask(o Operation, c FinishOperation) error {
 	step := o.Current()
 	switch {
@@ -77,7 +77,7 @@ func (s *State) checkFinishTask(o Operation, c FinishOperation) error {
 	return nil
 }
 
-// cancelTask cancels a backup operation, at once if it has not stopped a node.
+// cancelTask cancels a backup operation, immediately if it has not stopped a node.
 func (s *State) cancelTask(o Operation, c CancelOperation, e Entry) error {
 	step := o.Current()
 	switch {

@@ -42,7 +42,6 @@ func (s *State) startTask(c StartOperation, e Entry, o *Operation) error {
 	return nil
 }
 
-// checkStartTask returns the reason to refuse a backup operation, or nil.
 func (s *State) checkStartTask(kind string, t Task, e Entry) error {
 	if err := s.validateTaskFields(kind, t); err != nil {
 		return err
@@ -62,7 +61,6 @@ func (s *State) checkStartTask(kind string, t Task, e Entry) error {
 	return nil
 }
 
-// checkCreateBackup returns the reason to refuse a new backup, or nil.
 func (s *State) checkCreateBackup(t Task) error {
 	_, known := s.Backups[t.Backup]
 	switch {
@@ -76,7 +74,7 @@ func (s *State) checkCreateBackup(t Task) error {
 	return nil
 }
 
-// checkReadBackup returns the reason to refuse a restore or verification, or nil.
+// checkReadBackup validates a restore or verification.
 func (s *State) checkReadBackup(kind string, t Task) error {
 	b, known := s.Backups[t.Backup]
 	switch {
@@ -99,7 +97,6 @@ func (s *State) checkReadBackup(kind string, t Task) error {
 	return nil
 }
 
-// checkAutoRestore returns the reason to refuse an automatic restore, or nil.
 func (s *State) checkAutoRestore(t Task, e Entry, budget int) error {
 	switch {
 	case t.Auto && e.By != t.Member:
@@ -110,8 +107,8 @@ func (s *State) checkAutoRestore(t Task, e Entry, budget int) error {
 	return nil
 }
 
-// maxPromptRestores is the number of automatic restores in a day that need not wait. A second crash soon after a
-// restore is bad luck, but a series suggests that restoring does not help.
+// maxPromptRestores is how many automatic restores per day are exempt from the hourly limit. A second crash soon after
+// a restore may be bad luck, but repeated crashes suggest that restoring does not help.
 const maxPromptRestores = 3
 
 // restoresInLastDay counts a member's automatic restores in the 24 hours before a time.
@@ -143,7 +140,7 @@ func (s *State) restoredRecently(member string, at int64) bool {
 	})
 }
 
-// validateTaskFields refuses a task whose fields do not fit its kind of operation.
+// validateTaskFields refuses fields that are invalid for the kind of operation.
 func (s *State) validateTaskFields(kind string, t Task) error {
 	m, member := s.Members[t.Member]
 	for _, text := range []string{t.Repository, t.Plan} {

@@ -2,9 +2,9 @@ package fsm
 
 import "slices"
 
-// advanceTask starts the next step of a backup operation (see TurnOperation). It requires that the previous step
-// succeeded; one member performs all steps. There is no rollback. A failed operation ends, and a plan retries it as a
-// new one.
+// advanceTask starts the next step of a backup operation (see TurnOperation). The previous step must have succeeded;
+// one member performs all steps. There is no rollback: a failed operation ends, and a plan retries it as a new
+// operation.
 func (s *State) advanceTask(o Operation, c TurnOperation, e Entry) error {
 	t, now := *o.Task, o.Current()
 	other, waits := s.taskBlocker(o)
@@ -81,7 +81,7 @@ func (s *State) begin(o Operation, t Task, e Entry) error {
 	return nil
 }
 
-// checkTaskMember returns the reason why a member cannot perform a step of a backup operation, or nil.
+// checkTaskMember refuses a member that cannot perform a backup operation's step.
 func (s *State) checkTaskMember(o Operation, step, id string) error {
 	m, ok := s.Members[id]
 	switch {
@@ -89,8 +89,8 @@ func (s *State) checkTaskMember(o Operation, step, id string) error {
 		return ErrMember.with("%q", id)
 	case o.Task.Member != "" && o.Task.Member != id:
 		return ErrStep.with("this operation must run on %q", o.Task.Member)
-	// A restore ignores a dead process's lease, which is unusable, since there may be no other node. A member that has
-	// become the holder may store copied data; that step waits until it has lost the lease (package operations).
+	// A restore ignores the unusable lease of a dead process, since there may be no other node. StepStore is allowed on
+	// a member that has become the holder; that step waits until the lease has moved (package operations).
 	case (o.usesNodeData() || o.Task.Trial) && step != StepStore && s.Lease.Open() && s.Lease.Holder == id && (o.Kind != KindRestore || s.Lease.Incarnation == m.Incarnation) &&
 		!s.MayInterrupt(o):
 		return ErrHolds.with("%q", id)

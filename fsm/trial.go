@@ -11,11 +11,11 @@ type Trial struct {
 	Operation uint64 `json:"operation"` // the operation that made the change; 0 if nothing is on trial
 	Since     int64  `json:"since"`     // Unix ms at which the member's step began
 
-	// Tag and Config are what the node ran afterward. A crash with anything else does not count against the change.
+	// Tag and Config are what the node ran afterward. A crash with other values does not count against the change.
 	Tag    string `json:"tag,omitempty"`
 	Config string `json:"config,omitempty"`
 
-	Failed bool `json:"failed,omitempty"` // on this or another node; this one now produces only as a last resort
+	Failed bool `json:"failed,omitempty"` // on this or another node; this member is now only a last resort
 }
 
 // EndTrial records that a member's trial is over. Version 10.
@@ -41,8 +41,9 @@ type Verdict struct {
 	Reason string `json:"reason"`
 }
 
-// FailTrial records a verdict in the running operation that waited for the trial. It fails the trials of all members
-// except those not yet handled, because the change may have been spread over several operations. Version 10.
+// FailTrial records a verdict in the running operation that waited for the trial. It fails every member's trial,
+// because the change may span several operations, but skips the members that this operation has yet to handle. Version
+// 10.
 type FailTrial struct {
 	ID      uint64  `json:"id"`
 	Verdict Verdict `json:"verdict"`
@@ -77,8 +78,8 @@ func (s *State) setTrial(member string, t Trial) {
 	s.Homes = withKey(s.Homes, member, h)
 }
 
-// ChangedAt returns the start of the step in which a finished member's node got a different version, configuration or
-// binary, in Unix ms. It is 0 for any other member.
+// ChangedAt returns the start (Unix ms) of the step that changed a finished member's version, configuration or binary.
+// It is 0 for any other member.
 func (o Operation) ChangedAt(member string) int64 {
 	if !o.Rolling() || !slices.Contains(o.Roll.Done, member) {
 		return 0
@@ -105,8 +106,8 @@ func (s *State) trialFrom(o Operation, member string) (t Trial, ok bool) {
 	return t, t.Since != 0
 }
 
-// TrialOf returns the change on trial on a member. A cluster below entry version 10 cannot store it, so it uses the
-// last change that the member has finished.
+// TrialOf returns a member's current trial. A cluster below entry version 10 cannot store trials, so it uses the last
+// change that the member finished.
 func (s *State) TrialOf(member string) Trial {
 	if s.VersionInUse() >= trialSince {
 		return s.Homes[member].Trial

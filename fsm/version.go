@@ -17,7 +17,7 @@ func (s *State) EntryVersion() uint32 {
 var ErrNotYet = &Refusal{"cluster.entry_version", "not all members support this change yet",
 	"upgrade Roundtable on every member, then run: roundtable cluster-version finalize"}
 
-// Understood returns nil if every member can read a command, or else the reason to refuse it before it is appended.
+// Understood returns an error unless every member can read a command. It is called before the command is appended.
 func (s *State) Understood(c Command) error {
 	if finalize, ok := c.(FinalizeUpgrade); ok { // member records keep the old version until this is applied
 		return finalize.checkIncarnations(s)
