@@ -1,4 +1,4 @@
-// Package model holds an explicit-state model of the slot lease and its signing gates, as tests only.
+// Package model holds an explicit-state model of the slot lease and its signing gates. It contains only tests.
 //
 // The lease part is the real fsm.State.Apply; the gate is a small abstraction of node/gate: what it checks, records,
 // closes and forgets. The environment is hostile: proposals are lost, duplicated, delayed and reordered; any member
@@ -7,8 +7,8 @@
 // request waits for an extension across all of this, and nodeos may abandon it; a leader's answers arrive early, late
 // or unsolicited. There is no clock.
 //
-// The invariant: no slot is signed twice. Each of the rules S1 to S4, S6, S11, S12 and S16 of docs/design/lease.md is a
-// switch, and the tests show that the invariant fails without any one of them. Read world_test.go first, then
+// The invariant: no slot is signed twice. Each of the rules S1 to S4, S6, S11, S12 and S16 of docs/design/lease.md can
+// be switched off, and the tests show that the invariant fails without any one of them. Read world_test.go first, then
 // explore_test.go.
 //
 // fence_test.go is a second model, of the two raft groups that can exist after a recovery. adopt_test.go is a third, of
