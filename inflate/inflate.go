@@ -16,11 +16,11 @@ import (
 	"github.com/therootcompany/xz"
 )
 
-// Memory is a memory limit that is enough for the usual tools at `zstd --ultra -22` and `xz -9`, unless they are told
-// to use more.
+// Memory is a memory limit sufficient for files from `zstd --ultra -22` and `xz -9`, unless those tools were told to
+// use more.
 const Memory = 128 << 20
 
-// ErrMemory reports a file whose decompression takes more memory than allowed.
+// ErrMemory means that decompressing a file would exceed the memory limit.
 var ErrMemory = errors.New("unpacking it takes too much memory")
 
 // File formats.
@@ -32,7 +32,7 @@ const (
 	Tar   = "tar"
 )
 
-// Head is how many of a file's first bytes Format needs; for a .tar of the v7 format it needs 512.
+// Head is the number of leading bytes that Format needs. A v7 tar file needs 512.
 const Head = 262
 
 // Format detects a file's format from its first bytes. It returns "" if unknown.
@@ -54,7 +54,7 @@ func Format(head []byte) string {
 	return ""
 }
 
-// Reader returns the decompressed content.
+// Reader reads the decompressed content.
 type Reader struct {
 	*bufio.Reader
 	Packed bool // whether the file is compressed
@@ -64,8 +64,8 @@ type Reader struct {
 // Close releases the memory. It does not close the compressed file.
 func (r *Reader) Close() { r.close() }
 
-// Open reads the first bytes of a file to find its format. memory limits the window or dictionary, in bytes; a file
-// that needs more is rejected without allocating it.
+// Open detects a file's format and returns a decompressing reader. memory limits the window or dictionary, in bytes; a
+// file that needs more is rejected before allocation.
 func Open(packed io.Reader, memory uint32) (*Reader, error) {
 	in := bufio.NewReaderSize(packed, 64<<10)
 	head, err := in.Peek(Head)
@@ -118,7 +118,7 @@ func (m *gzipMembers) Read(p []byte) (int, error) {
 		}
 		next, err := m.in.Peek(1)
 		for ; err == nil && next[0] == 0; next, err = m.in.Peek(1) {
-			_, _ = m.in.Discard(1) // it was peeked
+			_, _ = m.in.Discard(1) // cannot fail after Peek
 		}
 		if err == nil {
 			err = m.z.Reset(m.in)
