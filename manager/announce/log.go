@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	keepResolved = 72 * time.Hour // so that a member that was away does not resolve the alert again
+	keepResolved = 72 * time.Hour // so that a member that was offline does not resolve the alert again
 	maxEntries   = 512            // accepted from peers
 
 	// An alert's key is its code, member and subject. The other keys begin with a dot.
@@ -16,37 +16,37 @@ const (
 	historyPrefix = ".history/" // followed by the code of an event
 )
 
-// entry is the last thing that a receiver was told about one subject.
+// entry is the last notification that a receiver was sent about one subject.
 type entry struct {
-	// At orders the entries for a key, in Unix ms. It exceeds that of the entry it replaced, whatever the clocks say.
+	// At orders the entries for a key, in Unix ms. It is always greater than the replaced entry's At, despite clock
+	// skew.
 	At   int64     `json:"at"`
 	Time time.Time `json:"time"` // of the message; never in this member's future
 
-	// Tried is the time of this member's last attempt to replace the entry. A failed one may still have arrived.
+	// Tried is when this member last tried to send an update. A send that failed may still have arrived.
 	Tried time.Time `json:"tried,omitzero"`
 
 	Alert *wire.Alert `json:"alert,omitempty"` // nil once it is resolved
-	Cause string      `json:"cause,omitempty"` // the code of the alert under which it was listed
-	// Unsure is set if the alert may or may not be open at the receiver. It then needs a start, an end, or both.
+	Cause string      `json:"cause,omitempty"` // the code of the alert reported as its cause
+	// Unsure is set if the receiver may or may not consider the alert open. Its start, end or both must then be sent.
 	Unsure bool `json:"unsure,omitempty"`
 
-	Line       cursor     `json:"line,omitzero"`        // the last line of the history with this code
+	Line       cursor     `json:"line,omitzero"`        // the last history event sent with this code
 	Production production `json:"production,omitempty"` // what the last message said
 }
 
-// isOpen reports whether the receiver is known to have the start of an alert, and not its end.
+// isOpen reports whether the receiver is known to have received the alert's start, but not its end.
 func (e entry) isOpen() bool { return e.Alert != nil && !e.Unsure }
 
-// sentLog is what one receiver was told, by any member. Logs converge because the later entry for a key always wins.
+// sentLog records what all members have sent to one receiver. Logs converge because the later entry for a key wins.
 type sentLog map[string]entry
 
-// put replaces the entry for a key.
 func (l sentLog) put(key string, e entry, now time.Time) {
 	e.At, e.Time, e.Tried = max(now.UnixMilli(), l[key].At+1), now, time.Time{}
 	l[key] = e
 }
 
-// merge takes the later entries from another log. If this member's attempt may have arrived after one of them, the
+// merge copies the newer entries from another log. If this member's last send may have arrived after such an entry, the
 // receiver's state is unknown.
 func (l sentLog) merge(other sentLog, now time.Time) {
 	for key, e := range other {
@@ -63,7 +63,7 @@ func (l sentLog) merge(other sentLog, now time.Time) {
 	}
 }
 
-// tidy forgets old resolved alerts, and corrects times from a clock that was ahead.
+// tidy deletes old resolved alerts, and corrects timestamps that are in the future.
 func (l sentLog) tidy(now time.Time) {
 	for key, e := range l {
 		if e.Time.After(now) {
@@ -83,7 +83,7 @@ type notification struct {
 	since time.Time // when it became due
 }
 
-// noteAttempt records what a message may change even if it seems to fail, or if the manager dies while sending it.
+// noteAttempt records a message's possible effects before it is sent, since it may arrive despite an error or a crash.
 func (l sentLog) noteAttempt(list []notification, says production, now time.Time) {
 	for _, n := range list {
 		if n.entry.Alert != nil && l[n.key].Alert == nil {

@@ -8,8 +8,8 @@ import (
 	"roundtable/internal/feature/alert"
 )
 
-// holds reports whether a message that was sent, or is about to be, explains an alert for now. An alert that lasts
-// longer is sent after all, except during an outage: that is one message, and one more when it is over.
+// holds reports whether to delay an alert because a sent or pending message explains it. An alert that persists is
+// eventually sent, except during an outage, which gets one message at its start and one at its end.
 func (t *tracker) holds(a *trackedAlert, among []*trackedAlert, now time.Time) bool {
 	cause := causeOf(a, among, now)
 	switch {
@@ -25,8 +25,8 @@ func (t *tracker) holds(a *trackedAlert, among []*trackedAlert, now time.Time) b
 	return now.Sub(since) < failoverWindow
 }
 
-// followsFailover reports whether a warning began near the last failover, and is about the member that failed or
-// follows from the moment without a holder.
+// followsFailover reports whether a warning began around the last failover, and concerns the failed member or results
+// from briefly having no holder.
 func (t *tracker) followsFailover(a *trackedAlert) bool {
 	follows := a.Alert.Member == "" && a.Alert.Subject == "" &&
 		slices.Contains(alert.Of(a.Alert.Code).Follows, wire.AlertNoHolder)
@@ -34,7 +34,7 @@ func (t *tracker) followsFailover(a *trackedAlert) bool {
 		a.Began.Sub(t.failoverAt).Abs() < failoverWindow && (a.Alert.Member == t.failedMember || follows)
 }
 
-// mayGoOn reports whether an alert that was sent, and has disappeared, is not known to be over.
+// mayGoOn reports whether a sent alert may still be active although it has disappeared.
 func mayGoOn(sent wire.Alert, in input) bool {
 	return in.startingUp && in.others.count == 0 || in.noLeader && !alert.Of(sent.Code).Outage || masked(sent, in.alerts)
 }
@@ -44,8 +44,8 @@ func (t *tracker) mayBeOpen(a *trackedAlert) bool {
 	return t.log[a.key].Alert != nil || a.WasDue && !a.Closed
 }
 
-// isLowered reports whether an alert that was sent goes on with a severity below the filter's. A reload starts its grace
-// period again, and planned work lowers it too. One that stays lower for longer than both is over.
+// isLowered reports whether a sent alert is still active, at a severity below the filter's. That happens during planned
+// work, or when a reload restarts its grace period. If it stays low for longer than both combined, it is over.
 func (t *tracker) isLowered(current wire.Alert, in input) bool {
 	a, declared := t.alerts[keyOf(current)], alert.Of(current.Code)
 	return a != nil && t.mayBeOpen(a) && declared.Severity != wire.Info && !declared.Routine &&
@@ -62,8 +62,8 @@ func masked(gone wire.Alert, present []wire.Alert) bool {
 	})
 }
 
-// open reports whether the operator has yet to learn that an alert is over. One that flaps waits long for its
-// all-clear, and must not hold others back for all that time.
+// open reports whether the operator still considers an alert active. A flapping alert's all-clear is delayed for a long
+// time, and it must not suppress other alerts throughout.
 func (a *trackedAlert) open(now time.Time) bool {
 	return !a.Closed && !a.endListed && (a.Gone.IsZero() || now.Sub(a.Gone) < failoverWindow)
 }
@@ -71,9 +71,9 @@ func (a *trackedAlert) open(now time.Time) bool {
 // isLocal reports whether this member has recently observed the alert itself.
 func (a *trackedAlert) isLocal(now time.Time) bool { return now.Sub(a.seenAt) < failoverWindow }
 
-// causeOf returns the open alert at the start of the chain that explains another one, or nil.
+// causeOf returns the open alert that is the root cause of effect, or nil.
 func causeOf(effect *trackedAlert, among []*trackedAlert, now time.Time) (cause *trackedAlert) {
-	for range among { // no chain is longer
+	for range among { // bounds the chain of causes
 		i := slices.IndexFunc(among, func(a *trackedAlert) bool { return a.open(now) && alert.Covers(a.Alert, effect.Alert) })
 		if i < 0 {
 			break

@@ -16,7 +16,7 @@ const (
 	productionUnknown = "Production unknown."
 )
 
-// production is what a message's first line says, without the details.
+// production is the production state that a message's first line reports.
 type production string
 
 const (
@@ -35,7 +35,7 @@ func productionOf(headline string) production {
 	return producing
 }
 
-// headline says whether we produce, and where, in the words of the web page. troubled means that the message
+// headline says whether and where we are producing, in the same words as the web page. troubled means that the message
 // reports a new problem.
 func headline(s *status.Snapshot, alerts []wire.Alert, troubled bool) string {
 	has := func(codes ...string) bool {
@@ -66,7 +66,7 @@ func headline(s *status.Snapshot, alerts []wire.Alert, troubled bool) string {
 	case !s.Held() && s.State.Yielded != nil:
 		return "Not producing here."
 	case !s.Held() && (s.Leaderless() || s.Peers[s.Self].Report.LogProblem != "") && !missedAfterLease:
-		return productionUnknown // the other members may have gone on without this one
+		return productionUnknown // the other members may have continued without this one
 	case !s.Held(), len(schedule) > 0 && !slices.ContainsFunc(schedule, s.State.Cluster.Ours):
 		return notProducing
 	case !p.Alive || has(wire.AlertHolderSilent):

@@ -13,14 +13,14 @@ import (
 const (
 	firstRetry     = 5 * time.Second // doubled with each failure
 	maxRetry       = 10 * time.Minute
-	maxOutageRetry = time.Minute // while an outage is to be reported
+	maxOutageRetry = time.Minute // while an outage is waiting to be reported
 )
 
 // sendFunc delivers a message and returns the receiver's response in one line.
 type sendFunc func(context.Context, Message) (string, error)
 
-// receiver is one destination. Each has its own tracker and log, so a delivery to one says nothing about another.
-// Only the announcer's goroutine uses it; send runs in a separate one.
+// receiver is one notification destination. Each has its own tracker and log, so deliveries are independent. Only the
+// announcer's goroutine uses it; send runs in a separate goroutine.
 type receiver struct {
 	name       string
 	send       sendFunc
@@ -28,15 +28,15 @@ type receiver struct {
 	failures   int
 	problem    error // of the last attempt
 	failedAt   time.Time
-	retryAfter time.Duration // as the destination demanded at failedAt
+	retryAfter time.Duration // requested by the destination at failedAt
 	busy       bool
 
-	checkedAt time.Time // of its file, which is the program or contains the URL
+	checkedAt time.Time // last check of its file: the program or the URL file
 	modified  time.Time
 	unusable  error
 }
 
-// checkFile looks at the receiver's file now and then. A changed one is tried without waiting for the backoff.
+// checkFile periodically validates the receiver's file. A change to the file resets the backoff.
 func (r *receiver) checkFile(c *config.Config, now time.Time) {
 	if now.Sub(r.checkedAt) < checkInterval {
 		return
@@ -58,12 +58,11 @@ func (r *receiver) report() receiverReport {
 	return receiverReport{r.problem != nil || r.unusable != nil, r.tracker.log, r.tracker.active}
 }
 
-// wait returns the pause after a failure. Only the destination itself can ask for more than longest.
+// wait returns the retry delay, which exceeds longest only if the destination requested that.
 func (r *receiver) wait(longest time.Duration) time.Duration {
 	return max(min(backoff.Delay(firstRetry, maxRetry, r.failures-1), longest), r.retryAfter)
 }
 
-// result is the outcome of one send.
 type result struct {
 	to      *receiver
 	sent    []notification

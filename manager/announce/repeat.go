@@ -8,12 +8,12 @@ import (
 	"roundtable/internal/feature/alert"
 )
 
-// outageConfirmation is how long an outage may last without a message of its own. The log cannot rule out that another
-// member has said "producing" since: that member may be cut off, or have died before its peers heard of it.
+// outageConfirmation is how long an outage may last without a message of its own. Another member may have sent
+// "producing" since the last log entry, and then been cut off or died before telling its peers.
 const outageConfirmation = 45 * time.Second
 
-// addRepeats lists the open critical alerts again when the interval has passed for one of them, or when the receiver's
-// last message may be wrong about production. In that case, an outage is no longer held back for its cause.
+// addRepeats resends the open critical alerts when a repeat interval has passed, or when the last message may be wrong
+// about production. In the latter case, an outage is no longer suppressed by its cause.
 func (p *plan) addRepeats() {
 	now := p.in.now
 	open := slices.DeleteFunc(slices.Clone(p.sorted), func(a *trackedAlert) bool {
@@ -37,7 +37,8 @@ func (p *plan) addRepeats() {
 	}
 }
 
-// correctionDue reports whether an open critical alert must be sent again to say that production is out, and since when.
+// correctionDue reports whether an open critical alert must be resent to say that production is down, and when that
+// became due.
 func (p *plan) correctionDue(a *trackedAlert) (since time.Time, needed bool) {
 	last, outage := p.log[productionKey], alert.Of(a.Alert.Code).Outage
 	if p.production == producing || !outage && (p.production == unknown || p.in.yielded) {
@@ -48,7 +49,7 @@ func (p *plan) correctionDue(a *trackedAlert) (since time.Time, needed bool) {
 		since = latest(began, last.Time).Add(minAlertAge)
 		return since, !p.in.now.Before(since)
 	}
-	if p.production == unknown { // losing sight of an outage is no news
+	if p.production == unknown { // an outage whose state became unknown is not a new event
 		began = a.activeSince
 	}
 	return began.Add(minAlertAge), outage && last.Time.Before(began) && p.in.now.Sub(began) >= outageConfirmation

@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// maxAbsence is how long notifications may have been off before the history of that time is skipped.
+// maxAbsence is how long notifications may be off before the events of that period are skipped.
 const maxAbsence = time.Hour
 
 var errFailedEarlier = errors.New("the last attempt before the manager's restart failed")
 
 // savedFile is the announcer's state on disk. It keeps a restarted manager from repeating or losing notifications.
 type savedFile struct {
-	savedState // the oldest versions have only this one, for all receivers
+	savedState // the oldest versions store a single state for all receivers
 
 	Receivers map[string]savedState `json:"receivers,omitempty"`
 }
@@ -43,7 +43,7 @@ func load(file, name string, now time.Time) *receiver {
 	return restore(name, f.savedState, now)
 }
 
-// restore returns a receiver with a saved state. The peers' logs will show what they have sent since.
+// restore builds a receiver from its saved state. The peers' logs supply what was sent since.
 func restore(name string, s savedState, now time.Time) *receiver {
 	t := newTracker()
 	maps.Copy(t.log, s.Log)
@@ -77,7 +77,7 @@ func (r *receiver) saved(now time.Time) savedState {
 	return s
 }
 
-// save does not sync: the file need not survive a power loss, and a sync would delay the raft log on the same disk.
+// save does not fsync: the file need not survive a power loss, and an fsync would delay the raft log on the same disk.
 func save(file string, receivers map[string]*receiver, now time.Time) error {
 	f := savedFile{Receivers: map[string]savedState{}}
 	for name, r := range receivers {

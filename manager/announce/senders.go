@@ -11,10 +11,10 @@ import (
 const (
 	backupDelay     = time.Minute      // how long the second member waits for the first one to send
 	backupDelayStep = 10 * time.Second // added for the third member, and again for all others
-	noLeaderDelay   = 15 * time.Second // added without a leader: the other members may have one, and send
-	retryTurn       = 5 * time.Second  // of the members that retry the same receiver
-	endTurn         = 3 * time.Second  // for all-clears, whose waits differ since each member counts its own recurrences
-	promotionDelay  = 5 * time.Second  // a silent member keeps its rank this long, since gossip can miss it briefly
+	noLeaderDelay   = 15 * time.Second // added without a leader, since others may have one and send first
+	retryTurn       = 5 * time.Second  // each member's turn when several retry the same receiver
+	endTurn         = 3 * time.Second  // turn for all-clears, whose delays vary with each member's recurrence count
+	promotionDelay  = 5 * time.Second  // a silent member keeps its rank this long, to tolerate gaps in gossip
 )
 
 // The names of the receivers.
@@ -32,8 +32,8 @@ type receiverReport struct {
 	Active  []string `json:"active,omitempty"` // see tracker.active
 }
 
-// decodeReport reads a member's last report. It accepts any bytes. An older member does not share a log that this one
-// can read, so both may send the same event.
+// decodeReport parses a member's last report, and tolerates invalid input. Older members share no readable log, so they
+// and this member may both send the same event.
 func decodeReport(p health.Peer) (report senderReport) {
 	if !p.Report.Tells || json.Unmarshal(p.Report.Told, &report) == nil {
 		return report
@@ -42,13 +42,13 @@ func decodeReport(p health.Peer) (report senderReport) {
 	return senderReport{webhook: {Failing: failing}, onEvent: {Failing: failing}}
 }
 
-// senders describes the other members that have a certain receiver.
+// senders describes the other members that send to a given receiver.
 type senders struct {
 	logs    []sentLog
-	active  []string // the keys of the open alerts that a live one observes
-	count   int      // of the live ones
+	active  []string // keys of the open alerts that live members observe
+	count   int      // number of live members
 	before  int      // how many of them rank before this member
-	failing bool     // some of them cannot deliver to it
+	failing bool     // at least one cannot deliver to the receiver
 }
 
 // findSenders reads the peers' reports about one receiver.
@@ -78,8 +78,8 @@ func (s *senders) add(r receiverReport, p health.Peer, ranksBefore bool, now tim
 	}
 }
 
-// senderDelay returns how long a member leaves something that is due to the others. It is short enough for the last
-// member to report an outage within two minutes.
+// senderDelay returns how long a member waits for the others to send a due notification. Even the last member reports
+// an outage within two minutes.
 func senderDelay(rank int, noLeader bool) (delay time.Duration) {
 	if rank > 0 {
 		delay = backupDelay + time.Duration(min(rank-1, 2))*backupDelayStep
@@ -90,15 +90,15 @@ func senderDelay(rank int, noLeader bool) (delay time.Duration) {
 	return delay
 }
 
-// isTurn makes members take turns of a given length. Each may begin only at the start of its turn, which leaves time
-// for the next one to hear of a success.
+// isTurn reports whether it is this member's turn. Sending may begin only early in a turn, so that the next member has
+// time to learn of a success.
 func (s senders) isTurn(now time.Time, length time.Duration) bool {
 	into := now.Sub(now.Truncate(time.Duration(s.count+1)*length)) - time.Duration(s.before)*length
 	return s.count == 0 || into >= 0 && into < length/2
 }
 
-// nobodyDelivers reports whether some member has a receiver, but no live member has one that works. A receiver counts
-// as working until an attempt fails or its file is unusable.
+// nobodyDelivers reports whether receivers are configured, but none works on any live member. A receiver counts as
+// working until an attempt fails or its file is unusable.
 func nobodyDelivers(members []string, peers map[string]health.Peer) bool {
 	configured := false
 	for _, id := range members {

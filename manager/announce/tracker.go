@@ -15,9 +15,9 @@ const (
 	minAlertAge     = 6 * time.Second  // before an alert is sent; some become critical after 5 s
 	resolveDelay    = 30 * time.Second // an alert must be gone this long to be resolved; doubles with each recurrence
 	maxResolveDelay = time.Hour
-	failoverWindow  = 2 * time.Minute // how long a consequence is held back; also how close to a failover it begins
+	failoverWindow  = 2 * time.Minute // limits suppression by a cause; also the window around a failover
 
-	// maxCriticalResolveDelay is short, because the return of an alert that is still open is not reported.
+	// maxCriticalResolveDelay is short, because a recurrence is not reported while the alert is still open.
 	maxCriticalResolveDelay = 2 * time.Minute
 
 	maxAlerts = 128 // tracked at a time, not counting outages
@@ -31,15 +31,15 @@ type trackedAlert struct {
 	BeginSent   bool       `json:"told"`          // according to the log
 	Closed      bool       `json:"closed"`        // nothing more is to be sent; the alert is kept to detect flapping
 	Recurrences int        `json:"returns"`
-	WasDue      bool       `json:"ours"` // its start has been due, so it must survive a restart
+	WasDue      bool       `json:"ours"` // its start was due to be sent, so it must survive a restart
 
 	key                    string
 	order                  int       // position in the list of alerts, worst first
 	beginListed, endListed bool      // in the message that is being planned
-	activeSince            time.Time // without a gap, as far as this process knows
+	activeSince            time.Time // continuously, as far as this process knows
 	heldAt                 time.Time // when a cause last explained it
 	seenAt                 time.Time // when it last passed the filter
-	loweredAt              time.Time // since when it is present below the filter
+	loweredAt              time.Time // when its severity fell below the filter's
 }
 
 // input is the tracker's view of the cluster at one moment.
@@ -50,9 +50,9 @@ type input struct {
 	production     production // unknown unless an alert is critical
 	others         senders
 	noLeader       bool
-	heartbeatWaits bool // for a delivery by any member
+	heartbeatWaits bool // the heartbeat is withheld until some member delivers a message
 	someAbsent     bool // a member is not alive
-	yielded        bool // a node outside the cluster produces
+	yielded        bool // a node outside the cluster is producing
 	startingUp     bool // too early to send: the peers' reports may not have arrived
 }
 
@@ -94,10 +94,10 @@ func (t *tracker) update(in input) []notification {
 
 func keyOf(a wire.Alert) string { return a.Code + "\x00" + alert.KeyMember(a) + "\x00" + a.Subject }
 
-// readAlerts updates the tracked alerts from this member's own, those that its peers observe, and the log.
+// readAlerts updates the tracked alerts from the local alerts, the peers' alerts and the log.
 func (t *tracker) readAlerts(in input) {
 	for key, e := range t.log {
-		if e.Alert != nil && t.alerts[key] == nil { // another member sent it, and may not be there to resolve it
+		if e.Alert != nil && t.alerts[key] == nil { // another member sent it, and may die before resolving it
 			t.alerts[key] = &trackedAlert{Alert: *e.Alert, Began: in.now, key: key}
 		}
 	}
@@ -126,7 +126,7 @@ func (t *tracker) readAlerts(in input) {
 	}
 }
 
-// observe records one of this member's alerts. It returns nil if the alert does not count.
+// observe records a local alert. It returns nil if the alert is ignored.
 func (t *tracker) observe(current wire.Alert, in input) *trackedAlert {
 	lowered := !atLeast(current.Severity, t.filter.severity)
 	if lowered && !t.isLowered(current, in) {
@@ -142,25 +142,25 @@ func (t *tracker) observe(current wire.Alert, in input) *trackedAlert {
 		t.alerts[key] = a
 	}
 	t.noteActive(a, in.now)
-	if lowered { // its end must reach those who got its start
+	if lowered { // keep the severity, so that the end reaches the same recipients
 		a.loweredAt, current.Severity = cmp.Or(a.loweredAt, in.now), a.Alert.Severity
 	} else {
 		a.loweredAt, a.seenAt = time.Time{}, in.now
 	}
-	if current.Severity == wire.Critical && a.Alert.Severity != wire.Critical { // an escalation must last, too
+	if current.Severity == wire.Critical && a.Alert.Severity != wire.Critical { // escalating restarts the minimum age
 		a.Began, a.heldAt = in.now, time.Time{}
 	}
 	if sent := t.log[key].Alert; sent != nil {
 		current.Since = sent.Since
-	} else if a.Alert.Since != "" { // the status forgets the start when its manager restarts
+	} else if a.Alert.Since != "" { // a manager restart resets Since in the status
 		current.Since = min(current.Since, a.Alert.Since)
 	}
 	a.Alert = current
 	return a
 }
 
-// noteActive handles the return of an alert. If its end was due, that may have been delivered without this member
-// knowing, so the alert begins again.
+// noteActive handles a recurring alert. If its end was due, another member may have sent it unnoticed, so the alert
+// becomes a new incident.
 func (t *tracker) noteActive(a *trackedAlert, now time.Time) {
 	if a.Gone.IsZero() {
 		a.activeSince = cmp.Or(a.activeSince, now)
@@ -181,11 +181,11 @@ func (t *tracker) noteActive(a *trackedAlert, now time.Time) {
 // readLog sets BeginSent and Closed from the alert's entry.
 func (a *trackedAlert) readLog(e entry, observed bool, now time.Time) {
 	switch resolved := e.Alert == nil && (a.BeginSent && !a.Closed || e.Time.After(a.Began)); {
-	case observed && (resolved || a.BeginSent && e.Unsure): // this member has missed a gap, or another one is sending
+	case observed && (resolved || a.BeginSent && e.Unsure): // we missed a gap, or another member is sending
 		a.restart(now)
 	case resolved:
 		a.Closed = true
-	case e.Alert != nil && a.Closed: // this member has missed its return
+	case e.Alert != nil && a.Closed: // this member missed its recurrence
 		a.restart(now)
 		a.Alert, a.Gone = *e.Alert, time.Time{}
 	}
@@ -193,13 +193,13 @@ func (a *trackedAlert) readLog(e entry, observed bool, now time.Time) {
 	a.BeginSent, a.beginListed, a.endListed = e.isOpen() && !escalated, false, false
 }
 
-// mayForget reports whether an alert that is gone, and not open at the receiver, is of no further interest.
+// mayForget reports whether an alert that is gone, and not open at the receiver, can be dropped.
 func (a *trackedAlert) mayForget(in input) bool {
 	goneFor := in.now.Sub(a.Gone)
 	switch {
 	case a.Closed:
 		return goneFor > maxResolveDelay
-	case a.minAge(in) == alert.ChoreTime && goneFor < resolveDelay: // a short gap does not finish a chore
+	case a.minAge(in) == alert.ChoreTime && goneFor < resolveDelay: // planned work may resume after a short gap
 		return false
 	}
 	return a.isTooBrief(in)
@@ -234,7 +234,7 @@ func (a *trackedAlert) restart(now time.Time) {
 	a.BeginSent, a.Closed, a.WasDue = false, false, false
 }
 
-// expires reports whether the alert is about a past event and disappears with time, so that its end is not sent.
+// expires reports whether the alert describes a past event. Such an alert times out, and its end is not sent.
 func (a *trackedAlert) expires() bool {
 	lasting := a.Alert.Member != "" && a.Alert.Subject != "" // a problem that the member reports until it is fixed
 	return alert.Of(a.Alert.Code).Past && !lasting

@@ -15,8 +15,7 @@ type Outcome struct {
 	Err      error  `json:"-"`        // contains no secret
 }
 
-// Try sends a test message to every receiver that a configuration names, and calls its heartbeat URL whatever
-// the state of the cluster.
+// Try sends a test message to every configured receiver, and calls the heartbeat URL regardless of the cluster's state.
 func Try(ctx context.Context, c *config.Config, now time.Time) []Outcome {
 	m := compose(c.Cluster.Name, c.Manager.ID, now, []Event{{
 		State: Trial, Code: "trial", Severity: wire.Info, Member: c.Manager.ID,

@@ -32,7 +32,7 @@ type postError struct {
 
 func (r *postError) Error() string { return r.text }
 
-// poster posts messages to webhooks. It follows no redirect: the URL and the text are for one receiver only.
+// poster posts messages to webhooks. It never follows redirects, because the URL and text are meant for one receiver.
 type poster struct{ client *http.Client }
 
 func newPoster() *poster {
@@ -52,7 +52,7 @@ func newPoster() *poster {
 	}}
 }
 
-// post sends a message and returns the receiver's answer in one line.
+// post sends a message and returns the receiver's response as one line.
 func (p *poster) post(ctx context.Context, n config.Notify, m Message) (string, error) {
 	to, err := n.Webhook()
 	if err != nil {
@@ -67,7 +67,8 @@ func (p *poster) post(ctx context.Context, n config.Notify, m Message) (string, 
 	return p.do(r, to, "notify.webhook_file")
 }
 
-// do sends a request and returns the answer in one line. to is the secret URL, and key the setting that names its file.
+// do sends a request and returns the response as one line. to is the secret URL; key is the setting that names its
+// file.
 func (p *poster) do(r *http.Request, to *url.URL, key string) (string, error) {
 	r.Header.Set("User-Agent", "roundtable")
 	resp, err := p.client.Do(r)
@@ -100,7 +101,7 @@ func (p *poster) do(r *http.Request, to *url.URL, key string) (string, error) {
 // minSecret is the shortest part of a URL that may be a secret.
 const minSecret = 6
 
-// redact masks every part of a URL except its host in a text.
+// redact masks all parts of u that occur in text, except the host.
 func redact(u *url.URL, text string) string {
 	parts := []string{u.RequestURI(), u.Path, u.RawQuery}
 	for _, part := range strings.Split(u.Path, "/") {
