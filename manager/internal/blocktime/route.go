@@ -166,7 +166,6 @@ func (q lookupQuery) find(ctx context.Context, blocks Blocks, info node.Info) (f
 	return found, err
 }
 
-// explain turns the error of a lookup into a response.
 func (s *service) explain(q lookupQuery, info node.Info, err error) error {
 	asked := fmt.Sprintf("block %d", q.num)
 	if q.num == 0 {
@@ -213,7 +212,6 @@ func view(b node.BlockInfo, info node.Info) wire.ChainBlock {
 	}
 }
 
-// countingBlocks counts the requests of one lookup.
 type countingBlocks struct {
 	Blocks
 	calls int

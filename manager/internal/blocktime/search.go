@@ -1,6 +1,6 @@
-// Package blocktime finds the block at a time, and the time of a block, through a node's API.
+// Package blocktime finds the block at a given time, and the time of a given block, through a node's API.
 //
-// A slot has at most one block. So a block that is k slots from the target is at most k block numbers from it, and
+// A slot has at most one block, so a block that is k slots from the target is at most k block numbers from it, and
 // exactly k if no slot between them was missed. That narrows the search much faster than bisection.
 package blocktime
 
@@ -62,7 +62,7 @@ func Search(ctx context.Context, blocks Blocks, info node.Info, slot chain.Slot)
 
 func slotOf(b node.BlockInfo) chain.Slot { return b.Block().Slot }
 
-// lowerBound returns the slot's block if no slot was missed since, and otherwise an earlier block.
+// lowerBound returns the slot's block if no later slot was missed, and otherwise an earlier block.
 func lowerBound(ctx context.Context, blocks Blocks, info node.Info, slot chain.Slot) (node.BlockInfo, error) {
 	if num := int64(info.HeadNum) - int64(info.Head().Slot-slot); num > int64(info.Earliest) {
 		return fetch(ctx, blocks, uint32(num))
@@ -92,8 +92,8 @@ func fetch(ctx context.Context, blocks Blocks, num uint32) (node.BlockInfo, erro
 	return b, err
 }
 
-// narrow searches between a block at or before the slot and one after it. It assumes that missed slots are spread
-// evenly, and bisects whenever that has not halved the candidates, so it needs at most twice the calls of bisection.
+// narrow searches between low, at or before the slot, and high, after it. It interpolates, and bisects whenever a guess
+// has not halved the candidates, so it needs at most twice as many calls as bisection.
 func narrow(ctx context.Context, blocks Blocks, low, high node.BlockInfo, slot chain.Slot) (Found, error) {
 	var before int64 // the number of candidates before the last guess; 0 after a bisection
 	for {
