@@ -100,7 +100,6 @@ func CheckCommand(c *config.Config, job spec.Job, all []fsm.JobSpec) (program st
 	return commands.Check(*job.Command, filepath.Join(workDir(c), job.Spec.ID))
 }
 
-// actionData gets the data of an action from its program.
 func actionData(commands *command.Executor) func(context.Context, runner.Attempt) ([]byte, error) {
 	return func(ctx context.Context, a runner.Attempt) ([]byte, error) {
 		data, err := commands.Data(ctx, a)

@@ -32,8 +32,8 @@ var credentialFileVars = strings.Fields(`AWS_CONFIG_FILE AWS_CONTAINER_AUTHORIZA
 	AWS_SHARED_CREDENTIALS_FILE AWS_WEB_IDENTITY_TOKEN_FILE AZURE_CLIENT_CERTIFICATE_PATH AZURE_FEDERATED_TOKEN_FILE
 	GOOGLE_APPLICATION_CREDENTIALS`)
 
-// SecretFiles lists the secret files that a configuration names. Commands cannot access them, and their contents are
-// redacted.
+// SecretFiles lists the secret files that a configuration refers to. Commands cannot access them, and their contents
+// are redacted.
 func SecretFiles(c *config.Config) []string {
 	files := append(credentials(os.Environ()), secrets.Tagged(c, "file")...)
 	for _, r := range stores(c) {
