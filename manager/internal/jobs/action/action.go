@@ -90,7 +90,7 @@ type laterError struct{ error }
 
 func (laterError) Is(target error) bool { return target == ErrLater }
 
-// ending is a response from the chain or the job's program that ends an attempt without failing it.
+// ending is a result from the chain or the job's program that ends an attempt without failing it.
 type ending struct {
 	end  fsm.Ending
 	text string

@@ -50,8 +50,8 @@ func (s *Sender) Execute(ctx context.Context, a runner.Attempt) runner.Result {
 	return runner.Failed(err)
 }
 
-// deliver returns the irreversible block that contains the run's transaction. It commits at most one transaction, so
-// one that keeps expiring uses up retries and moves to other members.
+// deliver returns the irreversible block that contains the run's transaction. It commits at most one transaction, so a
+// run whose transactions keep expiring uses up retries and moves to other members.
 func (r *run) deliver(ctx context.Context) (inclusion, error) {
 	job, err := r.job()
 	if err != nil {
@@ -96,7 +96,6 @@ func (r *run) job() (fsm.Job, error) {
 	return job, nil
 }
 
-// signAndCommit signs a new transaction and commits it to the log.
 func (r *run) signAndCommit(ctx context.Context) (fsm.Transaction, error) {
 	job := r.attempt.Job
 	keys, err := r.keys(ctx, job.Spec)
@@ -134,7 +133,6 @@ func (r *run) signAndCommit(ctx context.Context) (fsm.Transaction, error) {
 	}
 }
 
-// sign returns the transaction with a signature by each key.
 func sign(info node.Info, keys []*k1.PrivateKey, actions []tx.Action) (signed node.Transaction, err error) {
 	var signatures []string
 	for _, key := range keys {
@@ -205,9 +203,9 @@ func (r *run) commit(ctx context.Context, signed node.Transaction, lib uint32) (
 	return *committed, nil
 }
 
-// propose retries a command until the run in the local state satisfies the wanted predicate, and returns its
-// transaction. Only the state counts, because a proposal's outcome may be unknown. repeated is the error returned for a
-// duplicate proposal.
+// propose retries a command until the run in the local state satisfies wanted, and returns the run's transaction. It
+// relies on the state alone, because a proposal's outcome may be unknown. repeated is the error that a duplicate
+// proposal gets.
 func (r *run) propose(
 	ctx context.Context, cmd fsm.Command, repeated error, wanted func(*fsm.Firing) bool,
 ) (*fsm.Transaction, error) {
@@ -229,7 +227,7 @@ func (r *run) propose(
 	}
 }
 
-// hold pauses at a step while a test requests it.
+// hold pauses at a step for as long as a test requests.
 func (r *run) hold(ctx context.Context, step string) error {
 	const pollInterval = 20 * time.Millisecond
 	for r.cfg.Hold != nil && r.cfg.Hold(step) {
@@ -246,7 +244,6 @@ func (r *run) progress(format string, args ...any) {
 	_ = r.attempt.Report(wire.WorkReport{Progress: r.steps, Message: fmt.Sprintf(format, args...)})
 }
 
-// log adds a line to the attempt's output.
 func (r *run) log(format string, args ...any) {
 	_, _ = fmt.Fprintf(r.attempt.Log, format+"\n", args...)
 }

@@ -17,7 +17,7 @@ import (
 const ownKeyHint = "create a permission with a key of its own, and link it to the action"
 
 // Authorize reads spec.KeyFile and returns the key that satisfies the permission on its own. The permission must be
-// linked to the action. It rejects a file that contains an owner or active key, or a key from the chain's schedule or
+// linked to the action. The file must not contain an owner or active key, or a key from the chain's schedule or
 // blockKeys. The error is a *Problem or matches ErrUnchecked.
 func Authorize(ctx context.Context, api Caller, spec fsm.ActionSpec, blockKeys []string) (*k1.PrivateKey, error) {
 	if err := checkNames(spec); err != nil {
