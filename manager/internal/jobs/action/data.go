@@ -31,7 +31,7 @@ type draft struct {
 	missingData []int // indexes of the actions whose data the job's program supplies
 }
 
-// draft reads the contracts' ABIs.
+// draft looks up the actions' data types in the contracts' ABIs.
 func (s *Sender) draft(ctx context.Context, job fsm.JobSpec) (draft, error) {
 	d := draft{specs: job.Actions()}
 	for i, spec := range d.specs {

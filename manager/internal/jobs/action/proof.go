@@ -20,7 +20,7 @@ import (
 	"roundtable/node/tx"
 )
 
-// maxProofBlocks is the longest span that is searched for an action: an hour.
+// maxProofBlocks limits the search for an action to an hour of blocks.
 const maxProofBlocks = 7200
 
 // Span is the block range in which a run may have taken effect. It is wider than necessary where the node is missing
@@ -30,7 +30,7 @@ type Span struct {
 	First, Last uint32 // empty if First > Last
 }
 
-// SpanOfDoubt extends the time range from fsm.State.SpanOfDoubt with block numbers.
+// SpanOfDoubt returns the period in which a run may have taken effect unrecorded, with its block numbers.
 func (s *Sender) SpanOfDoubt(ctx context.Context, job fsm.Job) (Span, error) {
 	info, err := s.cfg.Node.Info(ctx)
 	if err != nil {
@@ -60,7 +60,8 @@ func (s *Sender) span(ctx context.Context, job fsm.Job, info node.Info) (Span, e
 	return span, err
 }
 
-// blockAt bounds the number of the last block at or before a time. The bounds are equal if the node has that block.
+// blockAt returns bounds on the number of the last block at or before a time. They are equal if the node has that
+// block.
 func (s *Sender) blockAt(ctx context.Context, info node.Info, at int64) (low, high uint32, err error) {
 	slot := chain.SlotAt(at)
 	withoutMisses := uint32(max(int64(info.HeadNum)+int64(slot)-int64(info.Head().Slot), 1))
@@ -136,8 +137,8 @@ func lastPossibleBlock(info node.Info, at int64) uint32 {
 	return info.LIBNum + uint32(max(at-info.LIBTime.UnixMilli(), 0)/chain.SlotMillis)
 }
 
-// mayHaveAction reports whether a raw block contains a transaction, unknown to the log, with this contract, action and
-// signer. That does not show who sent it. The data is not compared, since the job's file may have changed.
+// mayHaveAction reports whether a raw block contains a transaction with this contract, action and signer that the raft
+// log does not know. Anyone may have sent it. The data is not compared, since the job's file may have changed.
 func (r *run) mayHaveAction(b block, a fsm.ActionSpec) bool {
 	const maxTransaction = 4 * fsm.MaxTransaction // a job's action is near the start of the transaction
 	action, signer := packNames(a.Account, a.Name), packNames(a.Actor, a.Permission)
@@ -168,8 +169,8 @@ var (
 	insufficientFunds = regexp.MustCompile(`(?i)overdrawn|insufficient|balance|funds`)
 )
 
-// rejectsDuplicates reports whether a contract that accepts these actions once rejects them when they are sent twice,
-// as with a reward claim. Payments never qualify, because they are rejected only while funds are low.
+// rejectsDuplicates reports whether the contract rejects a repeat of these actions, as with a reward claim. Payments
+// never qualify, because they are rejected only while funds are low.
 func (r *run) rejectsDuplicates(ctx context.Context, info node.Info, d draft, actions []tx.Action) (bool, error) {
 	if slices.ContainsFunc(d.specs, func(a fsm.ActionSpec) bool { return amountPattern.MatchString(a.Data) }) {
 		return false, nil
@@ -181,8 +182,8 @@ func (r *run) rejectsDuplicates(ctx context.Context, info node.Info, d draft, ac
 	return false, err
 }
 
-// ruleOutDuplicate allows a run marked MayRepeat to sign if the chain shows that it is not a duplicate. Otherwise it
-// returns the attempt's ending.
+// ruleOutDuplicate allows a run marked MayRepeat to sign if the chain shows that it is not a duplicate. Otherwise its
+// error ends the attempt.
 func (r *run) ruleOutDuplicate(ctx context.Context, job fsm.Job) error {
 	doubtReason, err := r.searchSpan(ctx, job)
 	if err == nil && doubtReason != "" {
@@ -233,7 +234,6 @@ func (r *run) probeContract(ctx context.Context, job fsm.Job, doubtReason string
 	return r.inDoubtEnding(job, doubtReason)
 }
 
-// inDoubtEnding returns the ending for an attempt that could not rule out a duplicate.
 func (r *run) inDoubtEnding(job fsm.Job, doubtReason string) error {
 	cause := "the job's file is older than this cluster's log"
 	if state, _ := r.cfg.Cluster.View(); state.Unrecorded.Until != 0 || !state.Jobs[job.Spec.ID].NeedsProof() {

@@ -20,14 +20,14 @@ const (
 	// shortLogBlocks is the block log length below which a transaction's block may be pruned before another member
 	// searches for it.
 	shortLogBlocks = 2400
-	// retainedBlocks is how many irreversible blocks are kept for a transaction that is signed, but not in the log yet.
+	// retainedBlocks is how many irreversible blocks are kept for a signed but uncommitted transaction.
 	retainedBlocks = 60
 	// maxReversible limits the blocks kept while finality is stalled.
 	maxReversible = 1200
 )
 
-// recent caches the blocks of a node with a short or no block log. It reads them by id while they are reversible, and
-// counts one as irreversible once the ids link it to the node's last irreversible block.
+// recent caches blocks for a node whose block log is short or absent. It reads them by id while they are reversible,
+// and treats a block as irreversible once it is the node's last irreversible block or an ancestor of it.
 type recent struct {
 	node Node
 
@@ -41,8 +41,7 @@ type numberedBlock struct {
 	num uint32
 }
 
-// prunesQuickly reports whether a node prunes its blocks quickly. The block log of a chain's first node starts at block
-// 1 or 2.
+// prunesQuickly reports whether a node keeps few blocks. An unpruned block log starts at block 1 or 2.
 func prunesQuickly(info node.Info) bool {
 	return info.Earliest > 2 && info.Earliest+shortLogBlocks > info.LIBNum
 }
@@ -97,7 +96,7 @@ func (r *recent) firstAfter(num uint32) uint32 {
 	return first
 }
 
-// evictUnneeded evicts the irreversible blocks that are not needed to search for these transactions.
+// evictUnneeded drops the irreversible blocks that no search for these transactions needs.
 func (r *recent) evictUnneeded(unresolved []fsm.Transaction, lib uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

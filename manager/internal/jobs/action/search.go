@@ -20,7 +20,7 @@ import (
 const (
 	// headerSize covers the fixed-size fields at the start of a packed transaction: expiry and reference block.
 	headerSize = 10
-	// searchBatch is how many blocks are read in a row, so that a long search still reports progress and resends.
+	// searchBatch limits the blocks read at a time, so that a long search still reports progress and resends.
 	searchBatch = 128
 
 	executed     = "executed"
@@ -36,7 +36,7 @@ type search struct {
 	searched     uint32 // the last block read or skipped
 	time         int64  // timestamp of the last block read, in Unix ms
 	found        bool   // that block contains the transaction
-	firstMissing uint32 // the first block missing on the node; from there on, the search can only prove success
+	firstMissing uint32 // the first block that the node lacks; after it, only success can be proven
 }
 
 // expired reports whether the transaction is in none of the blocks read, and cannot be in a later one.
@@ -126,7 +126,6 @@ func (s *search) fetch(ctx context.Context, path string, num uint32) (block, err
 	return b, nil
 }
 
-// getBlock requests a block by its number or its id.
 func getBlock[T uint32 | string](ctx context.Context, api Caller, path string, which T) (b block, err error) {
 	if err := api.Call(ctx, path, map[string]T{"block_num_or_id": which}, &b); err != nil {
 		return b, fmt.Errorf("block %v: %w", which, err)
@@ -134,8 +133,9 @@ func getBlock[T uint32 | string](ctx context.Context, api Caller, path string, w
 	return b, nil
 }
 
-// inRawBlock looks for the transaction in a block without ids. Any node that forwards a transaction can compress it or
-// re-encode its lengths without changing its id, so different bytes with the same header make the result uncertain.
+// inRawBlock looks for the transaction in a raw block, which lacks transaction ids. A forwarding node can compress a
+// transaction or re-encode its lengths without changing its id, so different bytes with the same header are
+// inconclusive.
 func (s *search) inRawBlock(b block) (found, certain bool) {
 	packed := hex.EncodeToString(s.tx.Packed)
 	certain = true
@@ -162,7 +162,7 @@ func (s *search) inRawBlock(b block) (found, certain bool) {
 	return found, found || certain
 }
 
-// packedPrefix returns up to size bytes of a transaction, uncompressed, and at least its header.
+// packedPrefix returns up to size bytes of an uncompressed transaction. It fails if the header is incomplete.
 func packedPrefix(t node.Transaction, size int64) (beginning []byte, ok bool) {
 	packed, err := hex.DecodeString(t.Packed)
 	if err != nil || !slices.Contains([]string{"none", "zlib"}, t.Compression) {

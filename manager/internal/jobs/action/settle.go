@@ -30,11 +30,11 @@ func (e *expiredError) Unwrap() error { return e.cause }
 // delivery is what an attempt knows about a committed transaction.
 type delivery struct {
 	search
-	sent    time.Time // time of the last send
-	refusal error     // error from the last send
+	sent    time.Time
+	refusal error // error from the last send
 }
 
-// sendUntilFinal sends a committed transaction until it is in an irreversible block, which it returns, or has expired.
+// sendUntilFinal resends a committed transaction until it expires or is irreversible, and returns its block.
 func (r *run) sendUntilFinal(ctx context.Context, t fsm.Transaction) (inclusion, error) {
 	d := &delivery{search: search{node: r.cfg.Node, recent: &r.recent, tx: t, searched: t.LIB}}
 	r.log("transaction %s is committed, and expires at %s", t.ID, time.UnixMilli(t.Expires).UTC().Format(time.RFC3339))
@@ -100,7 +100,7 @@ func (r *run) send(ctx context.Context, d *delivery) {
 	}
 }
 
-// expire removes a transaction that the search has ruled out from the raft log, then returns an *expiredError.
+// expire removes an expired, unexecuted transaction from the raft log, then returns an *expiredError.
 func (r *run) expire(ctx context.Context, d *delivery) error {
 	r.log("it has expired: it is not in blocks %d to %d", d.tx.LIB+1, d.searched)
 	cmd := fsm.ExpireTransaction{ID: r.attempt.Work.Job, Attempt: r.attempt.Work.Attempt, Tx: d.tx.ID, Searched: d.time}
