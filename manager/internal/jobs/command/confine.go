@@ -31,10 +31,10 @@ var Unconfined = sync.OnceValue(func() string {
 
 // start runs the program in a confined child and returns its pid, which is also its process group. The calling
 // goroutine must stay on its thread, because the child dies with that thread. Protections that the host does not
-// support are skipped (see Unconfined); the others must work.
+// support are skipped (see Unconfined); the others must succeed.
 //
-// The child waits until this process has set its limits and completed its rules, which need its pid. Then it confines
-// itself and execs the program.
+// The child waits for this process to set the limits and rules that require its pid. Then it confines itself and execs
+// the program.
 func start(p plan) (pid int, err error) {
 	if err := os.Chdir(p.Dir); err != nil {
 		return 0, fmt.Errorf("cannot enter the job's folder: %w", err)
@@ -97,7 +97,7 @@ func applyLimits(pid int, memory uint64, files ruleset) error {
 	return nil
 }
 
-// childCalls returns the child's system calls, from the wait on the release pipe through to exec.
+// childCalls returns the child's system calls, from waiting on the release pipe to exec.
 func childCalls(p plan, files ruleset, release [2]int, pins *runtime.Pinner) ([]call, error) {
 	program, programErr := syscall.BytePtrFromString(p.Program)
 	args, argsErr := syscall.SlicePtrFromStrings(p.Args)
@@ -121,8 +121,8 @@ func childCalls(p plan, files ruleset, release [2]int, pins *runtime.Pinner) ([]
 		add("confine the command with seccomp", unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER,
 			pinnedAddr(pins, socketFilter()))
 	}
-	// A manager running as root has capabilities. With no_new_privs, exec does not restore them. Other managers must
-	// not try: the systemd unit forbids capset.
+	// Drop the capabilities of a manager running as root; with no_new_privs, exec does not restore them. Other managers
+	// skip this, because the systemd unit forbids capset.
 	header, held := &unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, [2]unix.CapUserData{}
 	if unix.Capget(header, &held[0]) != nil || held[0].Permitted|held[1].Permitted != 0 {
 		add("drop the command's capabilities", unix.SYS_CAPSET,

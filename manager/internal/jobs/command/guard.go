@@ -34,8 +34,8 @@ var systemFiles = strings.Fields(`/usr /bin /sbin /lib /lib32 /lib64 /nix/store
 	/etc/ssl/openssl.cnf /etc/terminfo /etc/timezone /etc/wgetrc /run/systemd/resolve
 	/dev/random /dev/urandom /sys/devices/system/cpu /sys/fs/cgroup /sys/kernel/mm/transparent_hugepage`)
 
-// procFiles are readable by every command, as is its first process' /proc folder. The rest of /proc is secret: nodeos'
-// arguments may contain keys.
+// procFiles are readable by every command, as is the /proc folder of its first process. The rest of /proc is hidden,
+// because nodeos' arguments may contain keys.
 var procFiles = strings.Fields(`/proc/cpuinfo /proc/filesystems /proc/loadavg /proc/meminfo /proc/stat /proc/uptime
 	/proc/version /proc/sys/kernel /proc/sys/net/core /proc/sys/vm`)
 
@@ -123,7 +123,7 @@ func (r *ruleList) isSecret(path string) bool {
 }
 
 // grantRead grants read access to a path, minus any secrets in it. Landlock has no deny rules, so a folder that
-// contains a secret is granted entry by entry. So is the jobs folder, which may gain a key while the command runs.
+// contains a secret is granted entry by entry. So is the jobs folder, since a key may be added while the command runs.
 func (r *ruleList) grantRead(path string) {
 	if r.isSecret(path) {
 		return
@@ -140,7 +140,7 @@ func (r *ruleList) grantRead(path string) {
 		return
 	}
 	entries, err := os.ReadDir(path)
-	if err == nil && listable { // this right is inherited, but shows only names
+	if err == nil && listable { // subfolders inherit this right, but it reveals only names
 		r.rules = append(r.rules, rule{path, accessList})
 	}
 	for _, e := range entries {

@@ -30,7 +30,6 @@ type rule struct {
 	Access access `json:"access"`
 }
 
-// landlockVersion returns the version of the kernel's Landlock interface.
 func landlockVersion() (int, error) {
 	version, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION)
 	switch errno {
@@ -63,7 +62,7 @@ func handledAccess(version int) unix.LandlockRulesetAttr {
 	return attr
 }
 
-// ruleset denies the enforcing process all file access that its rules do not grant. The zero value is for a kernel
+// ruleset is a Landlock ruleset: it denies all file access that its rules do not grant. The zero value is for a kernel
 // without Landlock.
 type ruleset struct {
 	fd      uintptr

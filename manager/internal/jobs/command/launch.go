@@ -27,8 +27,7 @@ const (
 	pipeDrainTimeout = 5 * time.Second
 )
 
-// notice is a status message from the launcher. It sends one when the program has started, and one when all its
-// processes have exited.
+// notice is a status message that the launcher sends when the program starts, and when all its processes have exited.
 type notice struct {
 	Group   int    `json:"group,omitempty"`
 	Ended   bool   `json:"ended,omitempty"`
@@ -136,7 +135,6 @@ func await(cmd *exec.Cmd, launcher *child.Process, notices io.Reader) notice {
 	return n
 }
 
-// exitResult returns why a command has failed, or nil.
 func exitResult(n notice, out *output) error {
 	if err := out.finish(); err != nil || n.Problem == "" {
 		return err

@@ -17,7 +17,8 @@ const (
 	maxTailLines = 3        // stderr lines quoted in a failure reason
 	maxTailBytes = 240      // their total size; the cluster state stores 300 bytes of a reason
 
-	// Beyond floodSize, output is read at floodRate bytes per second, so that it cannot hog the manager's CPU.
+	// After floodSize bytes, output is throttled to floodRate bytes per second, so that it cannot hog the manager's
+	// CPU.
 	floodSize, floodRate = 16 << 20, 1 << 20
 )
 
@@ -32,7 +33,7 @@ type output struct {
 	size   uint64
 	last   []string // latest stderr lines
 	crash  string   // a Go program's crash message, which precedes its stack traces
-	denial string   // the last line that may be caused by the confinement
+	denial string   // the last error line that the confinement may have caused
 	err    error    // why the command must be stopped
 }
 
@@ -109,7 +110,7 @@ func (w *lineWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// split passes on the complete lines, and returns the size of all output so far.
+// split processes the complete lines, and returns the total output size so far.
 func (w *lineWriter) split(p []byte) uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -33,8 +33,7 @@ type plan struct {
 	Rules   []rule   `json:"rules"`
 }
 
-// Check validates a command the way an attempt with working folder dir would, and returns the file that it would run.
-// It does not start anything.
+// Check validates a command as an attempt in working folder dir would, and returns the program's path. It runs nothing.
 func (e *Executor) Check(c spec.Command, dir string) (program string, err error) {
 	if len(c.Remove) > 0 {
 		if _, err := e.plan(c, c.Remove, dir, e.cfg.Temp); err != nil {

@@ -52,7 +52,6 @@ func (r *reports) line(text []byte, truncated bool) error {
 	return nil
 }
 
-// parse parses a line as a report.
 func (r *reports) parse(text []byte, truncated bool) (w wire.WorkReport, err error) {
 	switch {
 	case truncated:
