@@ -9,8 +9,8 @@ import (
 	"roundtable/node/k1"
 )
 
-// FinalizerKeyControlsAccount is reported when the [finalizer] key works but has too much authority. Unlike the other
-// problems that the check reports, it does not keep the member from switching the finalizer key.
+// FinalizerKeyControlsAccount is reported when the [finalizer] key works but has too much authority. Unlike the key
+// check's other problems, it does not prevent switching the finalizer key.
 const FinalizerKeyControlsAccount = "finalizer.key_file has a key of the account's owner or active permission"
 
 // Caller is the chain API of a nodeos.
@@ -66,7 +66,6 @@ func Get(ctx context.Context, api Caller, name string) (Account, error) {
 	return account, err
 }
 
-// controllingPermissions lists the permissions that may do anything with an account.
 var controllingPermissions = []string{"owner", "active"}
 
 // ControlsAccount reports whether a permission is owner or active.
@@ -111,8 +110,8 @@ func (a Account) hasWeight(name string, key k1.PublicKey, seen map[string]bool) 
 	return false
 }
 
-// MaySend applies the chain's rule: a link to the action overrides a link to its whole contract, and the linked
-// permission or one of its ancestors may send it. It returns false for an action without a link.
+// MaySend reports whether a permission may send an action. As on the chain, a link to the action overrides a link to
+// its whole contract, and the linked permission or any ancestor qualifies. It returns false for an unlinked action.
 func (a Account) MaySend(permission string, action Link) bool {
 	for _, want := range []Link{action, {Account: action.Account}} {
 		if slices.Contains(a.AnyLinks, want) {
@@ -163,8 +162,8 @@ func (a Authority) SatisfiedBy(ctx context.Context, api Caller, key k1.PublicKey
 	return a.satisfiedBy(ctx, api, key, maxDepth, map[level]bool{})
 }
 
-// level is a permission at a depth. On a mainnet, owner and active may each list dozens of accounts that list each
-// other, so each level is looked up only once.
+// level is the cache key for a permission at a depth. On a mainnet, owner and active may each list dozens of accounts
+// that list each other, so each level is looked up only once.
 type level struct {
 	actor, permission string
 	depth             int
