@@ -77,7 +77,7 @@ func Decode(text string) ([]byte, bool) {
 // ChecksumSize is the length of the checksum that follows a key or a signature.
 const ChecksumSize = 4
 
-// Checksum returns the start of RIPEMD-160 over the content and the name of its scheme, which is "" for a legacy key.
+// Checksum returns the first bytes of the RIPEMD-160 of content and its scheme name, which is "" for a legacy key.
 func Checksum(content []byte, scheme string) [ChecksumSize]byte {
 	var sum [ripemd160.Size]byte
 	h := ripemd160.New()
