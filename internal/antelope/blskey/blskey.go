@@ -11,7 +11,7 @@ import (
 	"golang.org/x/crypto/ripemd160" //nolint:staticcheck // the chain's key checksums are RIPEMD-160
 )
 
-// Key is a BLS12-381 key with which a node votes for blocks, in the forms that nodeos reads.
+// Key is a node's BLS12-381 voting key, in the formats that nodeos reads.
 type Key struct {
 	secret string // PVT_BLS_...
 	Public string // PUB_BLS_...
@@ -63,7 +63,7 @@ func withChecksum(data []byte) string {
 	return base64.RawURLEncoding.EncodeToString(h.Sum(slices.Clone(data))[:len(data)+4])
 }
 
-// Provider is the line of config.ini that gives a node the key.
+// Provider returns the config.ini line that gives a node the key.
 func (k Key) Provider() string {
 	return "signature-provider = " + k.Public + "=KEY:" + k.secret
 }
