@@ -11,7 +11,8 @@ func Valid(text string) bool {
 	return ok && text != ""
 }
 
-// Append appends a name's text: 5 bits for each of 12 characters, starting at the top, and 4 for the 13th.
+// Append appends a name's text. From the most significant bit, the first 12 characters take 5 bits each, and the 13th
+// takes 4.
 func Append(dst []byte, v uint64) []byte {
 	for i := 0; v != 0; i++ {
 		if i == 12 {
