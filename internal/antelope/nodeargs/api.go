@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// HasPlugin reports whether the settings turn a plugin on. name is like "chain_api_plugin".
+// HasPlugin reports whether the settings enable a plugin, such as "chain_api_plugin".
 func HasPlugin(settings []Setting, name string) bool {
 	return slices.ContainsFunc(settings, func(s Setting) bool {
 		names := strings.FieldsFunc(s.Value, func(r rune) bool { return strings.ContainsRune(" \t,", r) })

@@ -44,7 +44,7 @@ func ParseINI(text string) ([]Setting, error) {
 	return all, nil
 }
 
-// lineHint describes the likely mistake in a line that is not a setting.
+// lineHint describes the likely mistake in an invalid line.
 func lineHint(line string) string {
 	if line[0] == ';' || strings.HasPrefix(line, "//") {
 		return "; a comment begins with #"

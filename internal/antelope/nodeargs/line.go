@@ -31,8 +31,8 @@ func Managed(configDir, dataDir string) []string {
 	return []string{"--config-dir", configDir, "--data-dir", dataDir, "-e", "--pause-on-startup"}
 }
 
-// Parse splits arguments into options. Every word ends up in exactly one of them, except that joined short options
-// such as -ex are separated.
+// Parse splits arguments into options. Every word belongs to exactly one option, except that joined short options such
+// as -ex are separated.
 func Parse(args []string) Line {
 	var line Line
 	for _, word := range args {
@@ -45,7 +45,7 @@ func Parse(args []string) Line {
 	return line
 }
 
-// takes reports whether the next word is a value of the option.
+// takes reports whether the option consumes word as a value.
 func (o Option) takes(word string) bool {
 	switch k := kinds[o.Name]; {
 	case o.Name == "" || k == switchKind:

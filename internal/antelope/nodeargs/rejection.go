@@ -8,7 +8,7 @@ import (
 // Rejection is the error that nodeos prints when it rejects its configuration.
 type Rejection struct {
 	Text    string // nodeos' message
-	Option  string // without dashes; "" if a plugin raised the error, whose cause may then be the host, not the config
+	Option  string // without dashes; "" for a plugin's error, which may be due to the host, not the config
 	Value   string // set only for the "plugin" option
 	Unknown bool   // nodeos has no such option, whatever its value
 }
@@ -23,7 +23,8 @@ var (
 	pluginConfigError = regexp.MustCompile(`plugin_config_exception: .*\n(.+)`)
 )
 
-// FindRejection searches the output of a nodeos that failed to start. It returns nil for any other failure.
+// FindRejection looks for a configuration error in the output of a nodeos that failed to start. It returns nil for any
+// other failure.
 func FindRejection(output string) *Rejection {
 	if m := unknownOption.FindStringSubmatch(output); m != nil {
 		return &Rejection{Text: "unknown option " + m[1], Option: m[1], Unknown: true}

@@ -69,7 +69,6 @@ var kinds = index(map[kind]string{
 	`,
 })
 
-// shortOptions maps the letter of a short option to its name.
 var shortOptions = map[byte]string{
 	'c': "config", 'd': "data-dir", 'e': "enable-stale-production", 'h': "help",
 	'l': "logconf", 'p': "producer-name", 'v': "version", 'x': "pause-on-startup",
@@ -85,7 +84,7 @@ func index(names map[kind]string) map[string]kind {
 	return all
 }
 
-// MayBeSecret reports whether an option's value can hold a private key, or belongs to a plugin that we do not know.
+// MayBeSecret reports whether an option can hold a private key, or belongs to an unknown plugin.
 func MayBeSecret(name string) bool {
 	_, known := kinds[name]
 	return !known || name == "signature-provider" || name == "peer-private-key"
