@@ -37,7 +37,7 @@ type Dirs struct {
 type Folder struct {
 	Option string // such as "blocks-dir"
 	Value  string // the option's value without quotes, or its default
-	Base   string // what a relative Value is relative to: "data-dir", "config-dir" or an earlier one
+	Base   string // the base of a relative Value: "data-dir", "config-dir" or an earlier Option
 	Path   string
 }
 
@@ -119,7 +119,7 @@ func readINI(path string) ([]nodeargs.Setting, error) {
 	return settings, nil
 }
 
-// Folders lists the folders set by options, each after its base. Data and Config are not among them.
+// Folders lists the folders set by options, each after its base. It omits Data and Config.
 func (d Dirs) Folders() []Folder { return slices.Clone(d.optionFolders) }
 
 // Monitored lists the folders that nodeos writes to. nodeos shuts down when any of their disks is nearly full.
@@ -158,7 +158,7 @@ func (d Dirs) Real() []string {
 type Startup struct {
 	Args    nodeargs.Line
 	WorkDir string
-	Home    string // of its user
+	Home    string // its user's home folder
 }
 
 // ConfigDir returns the config directory.

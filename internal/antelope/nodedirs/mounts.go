@@ -66,7 +66,7 @@ func ReadMounts(file string) (Mounts, error) {
 	return all, nil
 }
 
-// Of returns the mount that holds an absolute path without links: see [Resolve].
+// Of returns the mount that contains a path, which must be absolute and resolved: see [Resolve].
 func (all Mounts) Of(path string) (mount Mount, found bool) {
 	for _, m := range all {
 		if Within(path, m.Point) && len(m.Point) >= len(mount.Point) { // a later mount hides an earlier one

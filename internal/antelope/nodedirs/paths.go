@@ -21,7 +21,7 @@ func Within(path, dir string) bool {
 	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
 }
 
-// Resolve follows the symbolic links in a path, as far as it exists.
+// Resolve follows the symbolic links in the existing part of a path.
 func Resolve(path string) string {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		return target
