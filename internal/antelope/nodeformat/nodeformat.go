@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Reads reports whether a version of nodeos is known to read this kind of backup made by version madeBy. The state in a
-// data backup needs the same version, while later versions also read a chain snapshot.
+// Reads reports whether a version of nodeos is known to read this kind of backup made by version madeBy. A data
+// backup's state needs the same version; a chain snapshot also works with later versions.
 func Reads(version, kind, madeBy string) bool {
 	if version != "" && version == madeBy {
 		return true
