@@ -1,7 +1,7 @@
-// Package nodehistory defines the history that a node keeps, and the chain snapshots that fit it. History is the data
-// that is not in a snapshot and can only be rebuilt by a replay from genesis: state history, traces, and a relay's full
-// block log. A snapshot fits if nodeos can resume from it without losing a block of these logs or leaving a gap in
-// them.
+// Package nodehistory determines which history a node keeps, and which chain snapshots are compatible with it. History
+// is the data that is not in a snapshot and can only be rebuilt by a replay from genesis: state history, traces, and a
+// relay's full block log. A snapshot is compatible ("fits") if nodeos can resume from it without losing blocks from
+// these logs or leaving a gap.
 //
 // The package only reads. Start with history.go; read.go inspects a node's files.
 package nodehistory
@@ -47,10 +47,9 @@ type Range struct {
 	To   uint32 `json:"t,omitempty"`
 }
 
-// unboundedRange is the Range of a log that allows any snapshot.
 var unboundedRange = Range{To: math.MaxUint32}
 
-// resumableRange returns the snapshots from which a log of blocks first to last can resume without a gap.
+// resumableRange returns the snapshot blocks from which a log of blocks first to last can resume without a gap.
 func resumableRange(first, last uint32) Range { return Range{max(first, 1) - 1, last} }
 
 // Empty reports whether the range has no block.
@@ -70,13 +69,13 @@ func (r Range) String() string { return fmt.Sprintf("a block from %d to %d", max
 // sent in the members' reports.
 type History struct {
 	Kinds Kinds `json:"k,omitempty"`
-	Fit   Range `json:"r,omitzero"` // the blocks whose snapshots fit; empty if one of the logs cannot be read
+	Fit   Range `json:"r,omitzero"` // blocks whose snapshots are compatible; empty if a log is unreadable
 }
 
 // Kept reports whether the node keeps any history.
 func (h History) Kept() bool { return h.Kinds != 0 }
 
-// Allows reports whether the node loses no history if its state is rebuilt from the snapshot of a block.
+// Allows reports whether the node's state can be rebuilt from a snapshot of block num without losing history.
 func (h History) Allows(num uint32) bool { return !h.Kept() || h.Fit.Has(num) }
 
 // AllowsReplay is Allows for a replay from genesis.
@@ -88,13 +87,13 @@ func (h History) AllowsBackup(snapshot bool, head uint32) bool {
 }
 
 // Survives reports whether the history stays complete after restoring a backup of blocks first to head. A data backup
-// may have a full block log, to which peers add the rest, but it has no state history or traces. Automatic restores use
-// AllowsBackup, because they leave the logs in place.
+// may contain a full block log, which peers then extend, but no state history or traces. Automatic restores use
+// AllowsBackup instead, because they leave the logs in place.
 func (h History) Survives(snapshot bool, first, head uint32) bool {
 	return h.AllowsBackup(snapshot, head) || !snapshot && h.Kinds == BlockLog && first == 1
 }
 
-// Needs describes which snapshots fit, for the operator.
+// Needs tells the operator which snapshots are compatible.
 func (h History) Needs() string {
 	if h.Fit.Empty() {
 		return "no chain snapshot fits, because a log cannot be read or the logs have no block in common"
@@ -117,11 +116,11 @@ func (h History) Loss() string {
 // Report is what a member gossips about its node's history.
 type Report struct {
 	History
-	// Folder is where to put a snapshot that fits. It is set while the node is down waiting for one.
+	// Folder is where to put a compatible snapshot. It is set while the node is down waiting for one.
 	Folder string `json:"d,omitempty"`
-	// Rejected means that nodeos has refused the block log as it is now.
+	// Rejected means that nodeos has refused the current block log.
 	Rejected bool `json:"x,omitempty"`
-	// Bootstrap means that the node is down because the source in [bootstrap] does not fit.
+	// Bootstrap means that the node is down because the [bootstrap] source is incompatible with its history.
 	Bootstrap bool `json:"b,omitempty"`
 }
 

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 )
 
-// DropBadIndexes deletes each index of the state history whose last entry does not match its (intact) log, and returns
-// their paths. nodeos fails on such an index, but rebuilds a missing one (fact 77). The node must be stopped.
+// DropBadIndexes deletes each state history index whose last entry does not match its (intact) log, and returns their
+// paths. nodeos fails on such an index, but rebuilds a missing one (fact 77). The node must be stopped.
 func DropBadIndexes(dir string) (dropped []string, err error) {
 	for _, log := range stateHistoryLogs {
 		stem := filepath.Join(dir, log.name)

@@ -21,8 +21,8 @@ type Node struct {
 	Relay  bool
 }
 
-// Load returns the Node of a nodeos with these arguments and the config.ini in configDir. Before its first start there
-// is no config.ini; template, the file it is generated from, is then the best guess. It may be "".
+// Load returns the Node for a nodeos with these arguments and the config.ini in configDir. Before the first start there
+// is no config.ini, so Load falls back on template, the file it is generated from. template may be "".
 func Load(configDir, dataDir, template string, args []string) Node {
 	file, err := readINI(filepath.Join(configDir, "config.ini"))
 	if err != nil {
@@ -47,7 +47,7 @@ type Blocks struct {
 	Unknown     bool // it may hold blocks that First and Last do not include
 }
 
-// Read returns the node's history. A log that cannot be read counts as one that no snapshot fits.
+// Read returns the node's history. An unreadable log is treated as incompatible with every snapshot.
 func (n Node) Read(blocks Blocks) History {
 	h := History{Fit: unboundedRange}
 	add := func(kind Kinds, fit Range, err error) {
@@ -86,8 +86,7 @@ func (n Node) Read(blocks Blocks) History {
 	return h
 }
 
-// FirstBlock returns the block from which the node has all of its state history and traces; 0 if it has none that can
-// be read.
+// FirstBlock returns the block from which the node's state history and traces are complete; 0 if none are readable.
 func (n Node) FirstBlock() (first uint32) {
 	for _, log := range stateHistoryLogs {
 		if !nodeargs.HasPlugin(n.Settings, "state_history_plugin") || !n.isOn(log.option) {
@@ -106,9 +105,8 @@ func (n Node) FirstBlock() (first uint32) {
 // errNoBlocks is returned for a log that is missing or empty.
 var errNoBlocks = errors.New("the log has no blocks")
 
-// mayBeFull reports whether a block log reaches back to block 1 (counting its archive), or cannot be distinguished
-// from one that does. A log that started from a snapshot is not history: any snapshot gives the node another one like
-// it.
+// mayBeFull reports whether a block log reaches back to block 1 (counting its archive), or might. A log that started
+// from a snapshot is not history, since any other snapshot would give the node an equivalent log.
 func (n Node) mayBeFull(b Blocks) bool {
 	switch {
 	case b.Pruned:

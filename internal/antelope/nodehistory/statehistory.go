@@ -15,7 +15,7 @@ import (
 	"roundtable/internal/antelope/nodedirs"
 )
 
-// stateHistoryLogs are the logs of the state history plugin, and the options that turn them on.
+// stateHistoryLogs lists the state history plugin's logs and the options that enable them.
 var stateHistoryLogs = []struct {
 	option, name string
 	recreated    bool // nodeos recreates it if a replay begins before Savanna, so it need not reach back that far
@@ -25,7 +25,7 @@ var stateHistoryLogs = []struct {
 	{"finality-data-history", "finality_data_history", true},
 }
 
-// readStateHistory returns the snapshots that fit one of these logs with its retained strides.
+// readStateHistory returns the snapshot blocks compatible with the named log, including its retained strides.
 func readStateHistory(dirs nodedirs.Dirs, name string) (Range, error) {
 	names, err := list(dirs.RetainedHistory)
 	if err != nil {
@@ -57,7 +57,6 @@ const (
 	maxScannedEntries = 100_000
 )
 
-// logFile is an open log of the state history.
 type logFile struct {
 	*os.File
 	size int64
@@ -82,7 +81,7 @@ func openLog(path string) (logFile, error) {
 	return logFile{f, info.Size()}, nil
 }
 
-// blocksOfLog returns the blocks that a log has once nodeos has truncated a partially written last entry.
+// blocksOfLog returns a log's block range, ignoring a partial last entry, which nodeos would truncate.
 func blocksOfLog(path string) (Range, error) {
 	log, err := openLog(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -150,7 +149,6 @@ func (l logFile) lastIndexed() int64 {
 	return position(torn - 1)
 }
 
-// headerAt reads the header of an entry.
 func (l logFile) headerAt(at int64) (entry, bool) {
 	var b [entryHeader]byte
 	if _, err := l.ReadAt(b[:], at); err != nil {

@@ -17,8 +17,8 @@ const (
 	libEntry, libEntrySize     = 1, 1 + 4
 )
 
-// lastTrace returns the highest block that the trace API has stored. Traces put no lower limit on a snapshot, because
-// nodeos stores a block again if it executes it again.
+// lastTrace returns the highest block that the trace API has stored. Traces put no lower limit on a snapshot's block,
+// because nodeos stores a block again when it replays it.
 func lastTrace(dir string) (uint32, error) {
 	names, err := list(dir)
 	if err != nil {
@@ -35,8 +35,8 @@ func lastTrace(dir string) (uint32, error) {
 	return 0, errNoBlocks // nodeos serves only what an index lists
 }
 
-// firstTrace returns the first block of the oldest slice, whose traces may begin later. It returns 0 if there is none,
-// or if the folder cannot be read.
+// firstTrace returns the first block of the oldest slice, although its traces may begin later. It returns 0 if there is
+// no slice, or the folder is unreadable.
 func firstTrace(dir string) uint32 {
 	names, _ := list(dir)
 	for _, name := range names {
