@@ -45,15 +45,15 @@ func isNodeos(pid int) bool {
 	})
 }
 
-// Bypass sends signals past a wrapper during one run of nodeos. The zero value is ready to use, and safe for concurrent
-// use.
+// Bypass sends signals directly to a wrapped nodeos, for one run. The zero value is ready to use, and safe for
+// concurrent use.
 type Bypass struct {
 	mu       sync.Mutex
 	stopping *os.Process // remembered, since nodeos still writes files after closing its state
 }
 
-// Signal sends a signal to a nodeos below the child, and reports whether it did. If not, signal the child, which is
-// either nodeos itself, or a wrapper that has not started it yet or has outlived it.
+// Signal signals a nodeos that is a descendant of the child, and reports whether it did. If not, the caller should
+// signal the child, which is either nodeos itself, or a wrapper that has not started nodeos yet or has outlived it.
 func (b *Bypass) Signal(childPID int, sig syscall.Signal) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
