@@ -11,14 +11,14 @@ import (
 type Profile struct {
 	State    int64  // bytes
 	Snapshot int64  // bytes
-	Retain   uint32 // blocks in the pruned log: far fewer than are produced between snapshots
+	Retain   uint32 // blocks in the pruned log; far less than a snapshot interval
 
 	Write time.Duration // to write a snapshot, with the main thread blocked
 	Load  time.Duration // to load a snapshot
 	Stop  time.Duration
 	Block time.Duration // to replay a block
 
-	Failing int    // transactions per block, each with a debug line
+	Failing int    // failing transactions per block, each logging a debug line
 	Head    uint32 // the block at which the chain begins
 }
 
@@ -34,8 +34,8 @@ var (
 	}
 )
 
-// ScaledSnapshotEvery is the scaled equivalent of the one-day snapshot interval. A scaled block log covers the same
-// fraction of it.
+// ScaledSnapshotEvery is the scaled equivalent of the one-day snapshot interval. Profile.Retain is scaled by the same
+// factor.
 const ScaledSnapshotEvery = 2 * time.Minute
 
 // Scaled returns the named profile, scaled for real-time runs: a minute becomes a second, and a gigabyte a megabyte.
