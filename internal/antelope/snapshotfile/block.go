@@ -14,7 +14,7 @@ const (
 	blockSection  = "eosio::chain::block_state\x00"
 
 	firstSpringVersion = 7
-	maxSectionBytes    = 1 << 20 // bytes of a section that are searched; the block's id comes early
+	maxSectionBytes    = 1 << 20 // how much of a section is searched; the block id comes early
 	previousAfterID    = 32 + 14 // the id is followed by the block's header, which names its predecessor
 )
 

@@ -9,7 +9,7 @@ import (
 
 const (
 	globalSection  = "eosio::chain::global_property_object\x00"
-	chainIDVersion = 3 // the first with the chain id in that section; its offset varies by version
+	chainIDVersion = 3 // first version with the chain id in that section, at a varying offset
 )
 
 // OfOtherChain reports whether a chain snapshot is known to belong to a different chain. It returns false if that
