@@ -38,7 +38,7 @@ func seccompAvailable() error {
 }
 
 // socketFilter prevents a process from creating unix sockets, except socket pairs. Landlock does not restrict
-// connecting to them, and the manager's API, the gate and keosd trust every process of the manager's user.
+// connecting to them, and the manager's API, the gate and keosd trust every process running as the manager's user.
 func socketFilter() *unix.SockFprog {
 	const (
 		load    = unix.BPF_LD | unix.BPF_W | unix.BPF_ABS
@@ -56,7 +56,7 @@ func socketFilter() *unix.SockFprog {
 		{Code: equal, K: auditArch, Jf: 8}, // other ABIs use different numbers
 		{Code: load, K: number},
 		{Code: atLeast, K: x32SyscallBit, Jt: 6},
-		{Code: equal, K: unix.SYS_IO_URING_SETUP, Jt: 5}, // a ring can create sockets, too
+		{Code: equal, K: unix.SYS_IO_URING_SETUP, Jt: 5}, // io_uring can create sockets, too
 		{Code: equal, K: unix.SYS_SOCKET, Jf: 2},
 		{Code: load, K: firstArgument},
 		{Code: equal, K: unix.AF_UNIX, Jt: 1},

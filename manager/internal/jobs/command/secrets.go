@@ -21,11 +21,11 @@ import (
 // maxReasonBytes is the maximum length of a result's message, in bytes. Truncation happens after redaction.
 const maxReasonBytes = 400
 
-// nameListPattern matches a list of names such as wax-producer-1, which may have ports.
+// nameListPattern matches a list of names such as wax-producer-1, with optional ports.
 var nameListPattern = regexp.MustCompile(`^([a-z]+\d*([_-]([a-z]+\d*|\d+))+(:\d{1,5})?([, ]+|$))+$`)
 
-// Secrets returns a command's secrets, which the member redacts everywhere. Plain names in its environment are redacted
-// only in the command's own output: see Redacting.
+// Secrets returns a command's secrets, which the member redacts everywhere. Environment values that look like plain
+// names are redacted only in the command's own output: see Redacting.
 func Secrets(c spec.Command) []string {
 	values := secrets.Sift(strings.Join(slices.Concat(c.Run, c.Remove), " "), secretsInArguments(c))
 	for name, value := range c.Env {
@@ -100,7 +100,7 @@ func (r redacting) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 	return result
 }
 
-// redactedLines hides secrets in whole lines.
+// redactedLines redacts writes, which must be whole lines.
 type redactedLines struct {
 	io.Writer
 	hide func(string) string
@@ -148,7 +148,7 @@ func (p placeholders) replace(w wire.WorkReport) wire.WorkReport {
 	return w
 }
 
-// fill swaps a request's placeholders for their values.
+// fill restores the values of a request's placeholders.
 func (p placeholders) fill(w wire.Work) wire.Work {
 	w.State = []byte(redact.JSON(string(w.State), p.show.Replace))
 	if w.Remove != nil {

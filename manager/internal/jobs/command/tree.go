@@ -41,7 +41,6 @@ func (t *tree) signal(signal unix.Signal) {
 	}
 }
 
-// kill kills all processes and waits for them.
 func (t *tree) kill() {
 	if !t.exited { // once it has exited, the pid may have been reused
 		_ = unix.Kill(-t.rootPID, unix.SIGKILL)
@@ -53,13 +52,13 @@ func (t *tree) kill() {
 	}
 }
 
-// descendants returns the processes below this one.
 func descendants() []int {
 	all, _ := proc.Default.All() // /proc is available, since this binary was started through it
 	return all.Descendants(os.Getpid())
 }
 
-// checkUsage fails if there are too many processes, or their total memory is too high. The kernel only limits each one.
+// checkUsage fails if there are too many processes or their total memory is too high. The kernel's limit is per
+// process.
 func checkUsage(pids []int, memory uint64) error {
 	if len(pids) > maxProcesses {
 		return fmt.Errorf("the command was killed, because it had more than %d processes", maxProcesses)
@@ -75,7 +74,7 @@ func checkUsage(pids []int, memory uint64) error {
 	return nil
 }
 
-// sumMemory adds up lines such as "RssAnon: 12 kB" in a file of each process, and returns bytes.
+// sumMemory sums fields such as "RssAnon: 12 kB" from each process's /proc file, in bytes.
 func sumMemory(pids []int, file string, names ...string) (sum uint64) {
 	for _, pid := range pids {
 		fields, _ := proc.Default.Fields(pid, file) // empty if it has exited
