@@ -128,7 +128,6 @@ func (s *server) firstDue(job fsm.JobSpec) (int64, error) {
 	return due, nil
 }
 
-// changeResponse builds the response to a job change.
 func (s *server) changeResponse(index uint64, id, warning string) (api.Response, error) {
 	state := s.state()
 	j, err := findJob(state, id)
@@ -222,7 +221,7 @@ func (s *server) redo(r *api.Request) (api.Response, error) {
 	return s.queue(r, body)
 }
 
-// queue requests a run. It responds with the result if this member sees one within ?wait=, and otherwise with 202.
+// queue requests a run. It responds with the result if the run finishes within ?wait=, and otherwise with 202.
 func (s *server) queue(r *api.Request, blocks wire.RedoRequest) (api.Response, error) {
 	wait, err := r.Wait()
 	if err != nil {

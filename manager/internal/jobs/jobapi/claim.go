@@ -23,11 +23,11 @@ const (
 	maxPolls        = 4 * fsm.MaxWorkers     // per member; a reconnected worker may leave stale polls
 	renewInterval   = time.Minute            // how often a waiting worker's record is renewed
 	recheckInterval = time.Second            // rechecks the leader and token without a state change
-	leaderTimeout   = 2 * time.Second        // time without a leader before a worker is sent elsewhere
+	leaderTimeout   = 2 * time.Second        // time without a leader before the worker must try another member
 	electionGrace   = 500 * time.Millisecond // extra wait for a leader; leader transfers are routine
 	raceRetryDelay  = 20 * time.Millisecond  // after a rejected proposal, so that a claim can never flood the log
 	// turnTimeout is how long a claim without ?wait= waits for its turn when work is ready. Otherwise polling workers
-	// would be passed over in favor of workers that are not even asking.
+	// would lose out to workers that are not requesting work.
 	turnTimeout = time.Second
 )
 
@@ -112,7 +112,7 @@ func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Wor
 		var retryAfter time.Duration
 		switch _, _, busy := state.WorkOf(c.Name); {
 		case leader == "" && (time.Since(leaderSeen) >= leaderTimeout || time.Since(began) >= wait+electionGrace):
-			return nil, &cluster.NoLeaderError{} // "no work" would be a guess
+			return nil, &cluster.NoLeaderError{} // without a leader, we cannot tell whether there is work
 		case leader == "":
 			_ = clock.Sleep(ctx, electionGrace/10) // the loop checks ctx
 			continue
@@ -162,7 +162,7 @@ func (s *server) start(ctx context.Context, c claimant, start fsm.StartAttempt) 
 		if state.Index < index {
 			return nil, cluster.ErrLagging
 		}
-		if index != 0 { // the log rejected it, for a reason that the state now shows
+		if index != 0 { // it was rejected when applied; the state now shows why
 			err = nil
 		}
 	}
@@ -182,7 +182,7 @@ func (c claimant) stale(state *fsm.State, now time.Time) bool {
 	return !c.registered(state) || now.Sub(time.UnixMilli(state.Workers[c.Name].Seen)).Abs() >= renewInterval
 }
 
-// alreadyClaimed returns the work claimed by an earlier request with the same key, unless that work has started.
+// alreadyClaimed returns the work claimed by an earlier request with the same key, unless that work has begun.
 func (c claimant) alreadyClaimed(state *fsm.State) *wire.Work {
 	j, p, busy := state.WorkOf(c.Name)
 	if !busy || c.key == "" || p.Attempt.On.Incarnation != c.key || p.Attempt.Order != 0 || !c.registered(state) {

@@ -22,11 +22,10 @@ type Config struct {
 	// Check checks an action's key, permission and data against the chain, like action.Sender.Check. It is nil on a
 	// member without a node.
 	Check func(context.Context, fsm.JobSpec) error
-	// SpanOfDoubt is action.Sender.SpanOfDoubt, or nil on a member without a node.
+	// SpanOfDoubt returns the blocks in which a run may have taken effect. It is nil on a member without a node.
 	SpanOfDoubt func(context.Context, fsm.Job) (action.Span, error)
 }
 
-// server implements the handlers.
 type server struct {
 	Config
 	self    string
@@ -53,7 +52,7 @@ func Routes(c api.Config, cfg Config) []api.Route {
 		{Method: get, Path: "/cluster/jobs", Role: wire.Read, Handle: s.list},
 		{Method: get, Path: job, Role: wire.Read, Handle: s.show},
 		{Method: get, Path: job + "/items", Role: wire.Read, Handle: s.items},
-		// A program may print anything, so the read role, which dashboards have, is not enough.
+		// Output may contain anything, so the read role, which dashboards use, is not enough.
 		{
 			Method: get, Path: job + "/logs", Role: wire.Operate, Peers: true,
 			Query: []string{"member", "firing", "attempt"}, Handle: s.logs,

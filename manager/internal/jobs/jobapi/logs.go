@@ -21,7 +21,7 @@ const (
 	maxLogJSON  = 768 << 10       // bytes; a member reads at most 1 MiB from another
 )
 
-// logs collects the newest matching output from each member, since output never leaves the member that ran the job.
+// logs collects the newest matching output from each member, since output is stored only where the job ran.
 func (s *server) logs(r *api.Request) (api.Response, error) {
 	firing, err := queryNumber(r, "firing")
 	if err != nil {

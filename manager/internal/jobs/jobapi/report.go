@@ -86,7 +86,7 @@ func (s *server) commit(ctx context.Context, c fsm.ReportAttempt) error {
 		return nil
 	}
 	if errors.Is(refusal, fsm.ErrGap) {
-		// If this is lost, the attempt times out instead. Its cursor does not move either way.
+		// If this proposal is lost, the attempt times out instead. Its cursor does not move either way.
 		_, _ = s.control.Change(ctx, fsm.AbandonAttempt{
 			ID: c.ID, Attempt: c.Attempt, Order: c.Order - 1, Reason: refusal.Message,
 		}, "")
@@ -103,7 +103,7 @@ func (s *server) laggingError(c fsm.ReportAttempt) error {
 }
 
 // checkReport reports whether c is already in the log, or rejects it. state must include the attempt's start but may be
-// stale, so it rejects only what no later entry could make valid.
+// stale, so c is rejected only if no later entry could make it valid.
 func checkReport(state *fsm.State, c fsm.ReportAttempt, actor string) (repeated bool, err error) {
 	p, running := state.Jobs[c.ID].PieceOf(c.Attempt)
 	if !running {
@@ -129,13 +129,13 @@ func checkReport(state *fsm.State, c fsm.ReportAttempt, actor string) (repeated 
 	}
 }
 
-// pacer spaces out the reports of each attempt. The zero value is ready for use.
+// pacer rate-limits each attempt's reports. The zero value is ready for use.
 type pacer struct {
 	mu   sync.Mutex
 	last map[uint64]time.Time // by attempt; expires after reportInterval
 }
 
-// wait returns when reportInterval has passed since it last returned for the attempt.
+// wait blocks until reportInterval has passed since the attempt's previous report.
 func (p *pacer) wait(ctx context.Context, attempt uint64) error {
 	for {
 		pause := p.take(attempt)
