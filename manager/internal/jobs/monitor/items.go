@@ -23,7 +23,7 @@ func (j job) checkRemovals() {
 	var first fsm.Item
 	stuck, problem := 0, ""
 	for _, item := range j.Items {
-		// Removals are delayed by a long run, or when a slow job has many to do.
+		// Removals wait during a long run, or when a slow job has many to do.
 		late := item.Expires != 0 && age(j.snapshot, item.Expires) > maxRemovalDelay && j.Firing.Running() == 0
 		if item.Failures >= maxRemovalFailures || late && !j.snapshot.Leaderless() {
 			first, stuck = cmp.Or(first, item), stuck+1

@@ -16,8 +16,8 @@ import (
 const (
 	// maxStartDelay is how long due work may wait for a runner. It outlasts a failover and most node restarts.
 	maxStartDelay = 5 * time.Minute
-	// maxPostponement is how far beyond its period a job may keep answering "later". A daily claim that was last made
-	// manually legitimately does so for a day.
+	// maxPostponement is how far beyond its period a job may keep answering "later". After a manual reward claim, a
+	// daily claim job legitimately does so for a day.
 	maxPostponement = time.Hour
 	// maxPostponedRuns is how many consecutive periodic runs may be postponed until the next one is due.
 	maxPostponedRuns = 8
@@ -27,9 +27,8 @@ const (
 	// maxFailedSearches is how many attempts may fail to find an expired transaction: enough for one on each member of
 	// a typical cluster.
 	maxFailedSearches = 5
-	// A range is behind if it lags by more than its period plus maxExtraLag.
-	maxExtraLag = 10 * time.Minute
-	// droppedAlertDuration is how long the alert for a dropped run lasts.
+	// A range job is behind if it lags by more than its period plus maxExtraLag.
+	maxExtraLag          = 10 * time.Minute
 	droppedAlertDuration = time.Hour
 )
 
@@ -108,7 +107,7 @@ func (j job) checkTransaction() {
 }
 
 // checkProgress raises at most one alert, for the most direct cause. If the state does not record when the problem
-// began, the alert is raised at once, and its grace period supplies the delay.
+// began, the alert is raised immediately, and its grace period provides the delay.
 func (j job) checkProgress() {
 	// Without a leader, this member's state may be out of date.
 	if j.snapshot.Leaderless() || j.isUnresolved() || j.InDoubt() {
@@ -140,7 +139,7 @@ func (j job) checkProgress() {
 	}
 }
 
-// trailingSkips returns the trailing streak of skipped results that match, oldest first.
+// trailingSkips returns the latest streak of skipped results that match, oldest first.
 func (j job) trailingSkips(match func(fsm.JobResult) bool) []fsm.JobResult {
 	i := len(j.Results)
 	for i > 0 && j.Results[i-1].Outcome == fsm.JobSkipped && match(j.Results[i-1]) {
@@ -197,7 +196,7 @@ func blocksTime(n uint32) time.Duration {
 	return time.Duration(n) * chain.SlotMillis * time.Millisecond
 }
 
-// lagOf returns how many irreversible blocks of its range a job has not processed yet.
+// lagOf returns how many irreversible blocks in a job's range are still unprocessed.
 func lagOf(j fsm.Job, lib uint32) (blocks uint32, known bool) {
 	r := j.Spec.Range
 	if !j.Spec.HasRange() || lib == 0 || r.From == 0 && j.Cursor == 0 { // the first run decides where the range starts

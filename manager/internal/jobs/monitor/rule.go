@@ -11,7 +11,7 @@ import (
 	"roundtable/meter"
 )
 
-// Rule returns the alert rule for jobs. No alert is critical, because no job affects production.
+// Rule returns the alert rule for jobs. No alert is critical, because jobs do not affect production.
 func Rule() status.Rule { return status.Rule{Check: check} }
 
 func check(s *status.Snapshot, alerts *status.Alerts) {
