@@ -82,7 +82,7 @@ func (d *document) fail(key string, repeat int, hint, cause string) {
 }
 
 // line returns the line number of a key or its innermost enclosing table, or 0. For repeated sections, it searches only
-// the section at index repeat.
+// the one at the 1-based index repeat.
 func (d *document) line(key string, repeat int) int {
 	var p unstable.Parser
 	p.Reset(d.text)

@@ -13,7 +13,7 @@ import (
 
 const (
 	scanInterval = time.Second
-	// A changed file is accepted after this many identical scans in a row, because a half-written file may be valid.
+	// A changed file is accepted after this many identical scans in a row, because a half-written file may still parse.
 	scansToAccept = 2
 	// A bad or missing file is acted on only after more scans. Meanwhile its last good version stays in use.
 	scansToReject = 5
@@ -29,17 +29,17 @@ type Cluster interface {
 type Config struct {
 	Dir    string // the jobs folder
 	Member string
-	// Incarnation appears in the member's record once the local state has caught up.
+	// Incarnation identifies this process. It appears in the member's record once the local state has caught up.
 	Incarnation string
 	Cluster     Cluster
 	// FirstDue returns fsm.PutJob.Due for a job whose schedule starts now.
 	FirstDue func(fsm.JobSpec) (int64, error)
-	// Unconfined returns fsm.JobHost.Unconfined.
+	// Unconfined returns why this host cannot confine commands, or "".
 	Unconfined func() string
 	Log        *slog.Logger
 }
 
-// Files offers the jobs in a member's folder to the cluster, and reports the files that are rejected.
+// Files proposes the jobs in a member's folder to the cluster, and reports rejected files.
 type Files struct {
 	cfg Config
 
@@ -57,7 +57,6 @@ type Files struct {
 	failures    int                    // consecutive rounds with a failed proposal
 }
 
-// version is a valid version of a job file.
 type version struct {
 	job      Job
 	modified time.Time
