@@ -23,7 +23,6 @@ import (
 // maxFiles limits the work of one folder scan.
 const maxFiles = 4 * fsm.MaxJobs
 
-// fileContent is the result of reading one file.
 type fileContent struct {
 	text     []byte
 	modified time.Time
@@ -89,8 +88,8 @@ func readFolder(dir string) listing {
 	return found
 }
 
-// isJobFile excludes keys, scripts, hidden files, and leftovers of editors and package managers. It includes near
-// misses, which are rejected so that they do not go unnoticed.
+// isJobFile excludes keys, scripts, hidden files, and leftovers of editors and package managers. It includes slightly
+// misnamed files, so that they are reported instead of ignored.
 func isJobFile(name string) bool {
 	lower := strings.ToLower(name)
 	return !strings.ContainsAny(name[:1], ".#~") &&
@@ -149,7 +148,7 @@ func checkWriters(path, name string, info fs.FileInfo) *Error {
 	return &Error{File: name, Cause: cause, Hint: fix}
 }
 
-// privateGroup reports whether a group is the user's own. Such users commonly have the umask 002.
+// privateGroup reports whether gid is the user's private group. Such users commonly have umask 002.
 func privateGroup(uid, gid uint32) bool {
 	owner, err := user.LookupId(strconv.FormatUint(uint64(uid), 10))
 	if err != nil || uid == 0 || owner.Gid != strconv.FormatUint(uint64(gid), 10) {

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// An action's attempt lasts until its block is irreversible, which takes three minutes before Savanna.
+	// An action's attempt lasts until its block is irreversible, which takes three minutes without Savanna.
 	defaultTimeout = 10 * time.Minute
 	// A chunk of a block range may take longer, as long as it makes progress.
 	rangeTimeout = time.Hour

@@ -90,8 +90,8 @@ func (r *syncRound) withdrawFiles(ctx context.Context) {
 }
 
 // putJob offers a file that the state does not list, or that should replace the current version. An older version is
-// offered only once, so members with different files do not flip-flop. It stays unused even if the newer one
-// disappears.
+// offered only once, so members with different files do not flip-flop. The older version stays unused even if the newer
+// one disappears.
 func (r *syncRound) putJob(ctx context.Context, v version) {
 	id, state := v.job.Spec.ID, r.state()
 	job := state.Jobs[id]
@@ -119,8 +119,8 @@ func (r *syncRound) putJob(ctx context.Context, v version) {
 		}
 		return
 	}
-	if s := r.seen[id+extension]; s.scans >= scansToReject { // a short run or a starting node is not a fault
-		if s.refusal == nil || !errors.Is(problem, s.refusal.rule) { // the numbers in it may change with every scan
+	if s := r.seen[id+extension]; s.scans >= scansToReject { // ignore refusals due to a short run or a starting node
+		if s.refusal == nil || !errors.Is(problem, s.refusal.rule) { // its text may change with every scan
 			s.refusal = problem
 		}
 		r.faults = append(r.faults, s.refusal.fault())
@@ -142,8 +142,8 @@ func (r *syncRound) reinstatesOld(job fsm.Job, v version) bool {
 	return older && (job.Orphaned() || job.HasFile(r.cfg.Member))
 }
 
-// wasTouched reports whether a file was modified after its job was orphaned. It then counts as the newest, even if a
-// wrong clock dated the lost version in the future.
+// wasTouched reports whether a file was modified after its job was orphaned. It then counts as the newest, even if the
+// lost version has a future timestamp from a wrong clock.
 func (r *syncRound) wasTouched(job fsm.Job, v version) bool {
 	before, seen := r.mtimes[v.job.Spec.ID]
 	if !seen || !job.Orphaned() {
@@ -190,7 +190,7 @@ func (r *syncRound) putHost(ctx context.Context) {
 	}
 }
 
-// logFaults logs each fault once for as long as it lasts.
+// logFaults logs each fault once, when it appears.
 func (f *Files) logFaults(faults []fsm.FileFault) {
 	current := make(map[fsm.FileFault]bool, len(faults))
 	for _, fault := range faults {

@@ -30,7 +30,7 @@ type Job struct {
 	Digest string
 }
 
-// Command is the program of a job. A program is an absolute path, or a bare name to look up in PATH.
+// Command is a job's program, given as an absolute path or as a bare name to look up in PATH.
 type Command struct {
 	Run    []string // the program and its arguments
 	Remove []string // likewise, for removing an expired item; may be empty
@@ -69,7 +69,7 @@ func parse(id string, text []byte, dir string) (Job, *Error) {
 	return job, nil
 }
 
-// ParseRequest reads a definition that came through the API. It cannot name a program, or a key outside the jobs
+// ParseRequest parses a definition sent through the API, which must not specify a program or a key outside the jobs
 // folder. The error is an *Error; for a program it wraps fsm.ErrJobProgram.
 func ParseRequest(id string, text []byte) (fsm.JobSpec, error) {
 	doc, err := decode(id, text)
