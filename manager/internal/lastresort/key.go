@@ -22,7 +22,6 @@ const (
 	keyCheckInterval = 10 * time.Minute
 )
 
-// keyCheck is the result of the last check of the key.
 type keyCheck struct {
 	err  error
 	next time.Time

@@ -23,7 +23,7 @@ const (
 
 // report is a Switch's published state.
 type report struct {
-	problem      string // why it could not act now; "" if it could
+	problem      string // why the switch is not ready, or ""
 	problemSince time.Time
 	missed       int // the highest count among the usable APIs; -1 if none is usable
 
