@@ -14,7 +14,7 @@ import (
 var (
 	metricSet metrics.Set
 
-	// A gauge, because latencies are often negative, which the sum of a histogram must not be.
+	// A gauge, because latencies are often negative, and a histogram's sum must not be.
 	metricLatency = metricSet.Gauge("block_latency_seconds",
 		"How long after its slot's time the first and the last block of a producer's latest window reached this node. "+
 			"Below 0 is normal. If the last block of the producer before you is above 0, your first slots are at risk.",
