@@ -24,7 +24,6 @@ type verdict struct {
 	problem       error // one API's error, if none is usable
 }
 
-// next returns the verdict after one more poll.
 func (v verdict) next(answers []answer, sample chain.Block) verdict {
 	some := func(is func(answer) bool) bool { return slices.ContainsFunc(answers, is) }
 	usable := some(func(a answer) bool { return a.err == nil })
