@@ -97,7 +97,7 @@ func (r *Reading) runChild(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// sendJobs sends the job, and resends it whenever its cluster-derived part changes.
+// sendJobs sends the child its job, and resends it whenever the cluster-derived part changes.
 func (r *Reading) sendJobs(ctx context.Context, w io.Writer, job reader.Job) {
 	for {
 		a, changed := r.access.Watch()
@@ -125,7 +125,6 @@ func (r *Reading) watchChild(ctx context.Context, end func(error), job reader.Jo
 	})
 }
 
-// handleStatus handles a status line from the child.
 func (r *Reading) handleStatus(line []byte) {
 	var s wire.Reader
 	if err := json.Unmarshal(line, &s); err != nil {
@@ -133,7 +132,7 @@ func (r *Reading) handleStatus(line []byte) {
 		return
 	}
 	if s.State == wire.ReaderStarting {
-		return // it knows nothing yet, so its predecessor's status still governs the node
+		return // it has no data yet, so keep using the previous process's status
 	}
 	r.child.Store(childState{last: s, lastReport: time.Now(), restarts: r.child.Load().restarts})
 }

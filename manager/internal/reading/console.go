@@ -20,7 +20,7 @@ type consoleWatch struct {
 	stuck bool
 }
 
-// observe reports whether the node is stuck. The result holds until the reader's head moves.
+// observe reports whether the node is stuck. Once true, it stays true until the reader's head moves.
 func (w *consoleWatch) observe(head uint32, now time.Time, log func() []string) bool {
 	if head != w.head || w.since.IsZero() {
 		*w = consoleWatch{head: head, since: now}

@@ -21,7 +21,6 @@ var (
 		"the files waiting for upload to the reader's store have exceeded reader.max_backlog"}
 )
 
-// holdInput is the input of planHold.
 type holdInput struct {
 	now     hold
 	last    wire.Reader // the child's latest status, however old, since exiting clears neither a failure nor the spool
@@ -39,7 +38,7 @@ func planHold(in holdInput) hold {
 	case in.last.State == wire.ReaderFinished:
 		return holdStopBlock
 	case in.last.State == wire.ReaderStopping && (in.now == holdFailure || in.now == holdStopBlock):
-		return in.now // the next process decides
+		return in.now // wait for the next process's status
 	case exceeds(in.backlog, holdBacklog):
 		return holdBacklog
 	case exceeds(in.last.Spool.Bytes, holdSpool):
@@ -49,15 +48,15 @@ func planHold(in holdInput) hold {
 }
 
 const (
-	// resyncDelay gives the child time to reach the output of a node restart that has already happened, such as after a
-	// power loss.
+	// resyncDelay gives the child time to read up to a node restart that has already happened, such as after a power
+	// loss.
 	resyncDelay         = 5 * time.Second
 	resyncRetryInterval = 10 * time.Minute
 	// caughtUpBacklog is the backlog below which the child counts as caught up.
 	caughtUpBacklog = 1 << 20
 )
 
-// resync decides when to restart a node whose output the child cannot use until the node restarts.
+// resync decides when to restart the node if the child cannot use its output without a restart.
 type resync struct {
 	next time.Time // earliest time to restart; zero if no restart is needed
 }

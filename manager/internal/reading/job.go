@@ -37,8 +37,8 @@ func accessOf(s *fsm.State, self string, current bool) access {
 	return a
 }
 
-// Follow forwards the applied state's tokens and other readers to the child until ctx ends. Without a quorum the child
-// still serves the clients whose tokens this member knows.
+// Follow forwards the tokens and other readers' addresses from the applied state to the child until ctx ends. Without a
+// quorum, the child still accepts the tokens that this member knows.
 func (r *Reading) Follow(ctx context.Context, view func() (*fsm.State, <-chan struct{})) {
 	every(ctx, manageInterval, func() {
 		_, current := r.cfg.State() // read first, so that s is at least as new as this flag
