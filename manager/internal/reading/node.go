@@ -45,7 +45,8 @@ func (r *Reading) Admit(ctx context.Context) error {
 	return nil
 }
 
-// Adopt replaces Admit for a running node. The previous manager may have rotated the file without notifying nodeos.
+// Adopt is called instead of Admit for a running node. The previous manager may have rotated the file without notifying
+// nodeos.
 func (r *Reading) Adopt() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,7 +78,7 @@ func (r *Reading) awaitHoldChange(ctx context.Context) {
 	}
 }
 
-// manageNode stops the node if it must be held, and otherwise rotates its file.
+// manageNode stops the node if it must be held, and otherwise rotates its deep-mind file.
 func (r *Reading) manageNode(n Node) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -33,7 +33,7 @@ type Config struct {
 	Identity security.Files        // zero in a cluster without TLS
 	// State returns the cluster's state once it is known to be current.
 	State func() (*fsm.State, bool)
-	// Rewind is nodebackup.Runner.Rewind.
+	// Rewind makes the node replay blocks: see nodebackup.Runner.Rewind.
 	Rewind func(ctx context.Context, first, limit uint32) (from uint32, err error)
 	// NodeLog returns the last lines of nodeos' log.
 	NodeLog func() []string

@@ -18,7 +18,7 @@ import (
 	"roundtable/node"
 )
 
-// A replay interrupts the live stream, so it is the last resort for filling a gap, and each gap is replayed only once.
+// A replay interrupts the live stream, so it is used only when nothing else fills a gap, and once per gap.
 const (
 	// storeFillDelay and peerFillDelay are how long the gaps must stay unchanged before a replay, since the store or
 	// another reader may fill them.
@@ -32,7 +32,6 @@ const (
 // replayedFile, in the reader's folder, lists the open gaps that were already replayed.
 const replayedFile = "replayed.json"
 
-// replayInput is the input of replayPlanner.plan.
 type replayInput struct {
 	child childState
 	node  node.State
@@ -43,7 +42,6 @@ type replayInput struct {
 	now   time.Time
 }
 
-// replayPlanner decides when to replay.
 type replayPlanner struct {
 	gaps      []wire.BlockRange // at the last check
 	since     time.Time         // when they last changed
@@ -104,7 +102,7 @@ func (r *Reading) replayGaps(ctx context.Context, n Node) {
 	})
 }
 
-// replay starts a replay for the oldest gap that allows one. It covers the later gaps, too.
+// replay starts at the oldest gap that can be replayed. It covers the later gaps, too.
 func (r *Reading) replay(ctx context.Context, p *replayPlanner, gaps []wire.BlockRange) {
 	var obstacle *string
 	for _, gap := range gaps {
