@@ -12,11 +12,11 @@ import (
 const (
 	// maxLag is how many blocks a reader may be behind its node: ten seconds' worth.
 	maxLag = 20
-	// maxUploadDelay is how long a file may wait for the store. It outlasts a few retries.
+	// maxUploadDelay is how long a file may wait for upload. It allows for a few retries.
 	maxUploadDelay = 5 * time.Minute
 )
 
-// rule returns the alert rule for readers. No alert is critical, because no reader affects production.
+// rule returns the alert rule for readers. No alert is critical, because readers do not affect production.
 func rule() status.Rule { return status.Rule{Check: check} }
 
 func check(s *status.Snapshot, alerts *status.Alerts) {
@@ -65,7 +65,7 @@ func (r reader) checkProcess() {
 	default: // includes states added by newer versions
 		d = r.add(wire.AlertReaderDown, "reader %s does not report its state")
 	}
-	// A crash-looping process is never down for a whole grace period.
+	// Skip the grace period, which a crash-looping process would never exceed.
 	if r.Error != "" {
 		d.Detail(": %s", r.Error).Severity(wire.Warning)
 	}
