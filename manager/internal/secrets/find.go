@@ -26,7 +26,7 @@ var secretName = regexp.MustCompile(`(?i)(KEY|KEY_ID|SECRET|TOKEN|PASS|PASSWD|PA
 
 var variableName = regexp.MustCompile(`^[A-Z]+(_[A-Z][A-Z0-9]*)+$`)
 
-// IsSecretName reports whether the name of a variable or an option says that its value is a secret.
+// IsSecretName reports whether a variable or option name indicates a secret value.
 func IsSecretName(name string) bool {
 	return secretName.MatchString(name) && name != "PWD" && name != "OLDPWD"
 }

@@ -17,13 +17,13 @@ var (
 		`region|server|type|tz|user|username|zone)s?$|^project_id$|(chain|member)_id$`)
 	// credentialName matches more secret names. IsSecretName cannot be extended, since InText depends on it.
 	credentialName = regexp.MustCompile(`(?i)(^|[_.-])(auth|credentials?|(web)?hook(_url)?|passphrase|pin|secret_id)$`)
-	// lookalikeName matches names that merely end like a secret's. A key ID may be a user name.
+	// lookalikeName matches names that only look secret. A key ID may be a user name.
 	lookalikeName = regexp.MustCompile(`(?i)(bypass|key_id|(sort|primary|public)[_-]key)$`)
-	// simpleName matches the value of a publicName variable, if it has a form that cannot contain a password.
+	// simpleName matches values that are too simple to contain a password. It applies to publicName variables.
 	simpleName   = regexp.MustCompile(`^[\w.-]+(:\d+)?$`)
 	numberOrHost = regexp.MustCompile(`^(\d{1,10}|(([a-z0-9-]+\.)+[a-z]+|\d+(\.\d+){3})(:\d+)?)$`)
 	publicKey    = regexp.MustCompile(`^(EOS|PUB_)[\w-]{50,}$`)
-	// bareURL matches a URL without login or query. Its groups are the scheme and the path.
+	// bareURL matches a URL without credentials or query. It captures the scheme and path.
 	bareURL = regexp.MustCompile(`^(\w+)://[\w.-]*(?::\d+)?(/[\w./-]*)?$`)
 )
 
@@ -57,7 +57,7 @@ func HoldsSecret(name string) bool {
 	return IsSecretName(name) && !lookalikeName.MatchString(name) || credentialName.MatchString(name)
 }
 
-// wordsOf splits a line of a shell script, an INI file or JSON, so that each value follows its name.
+// wordsOf splits a line of shell, INI or JSON into words, so that each value follows its name.
 func wordsOf(line string) (words []string) {
 	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\r\n\"',;&=?", r) }
 	for word := range strings.FieldsFuncSeq(line, isSeparator) {
