@@ -1,10 +1,11 @@
-// Package support keeps a member's recent log and serves it, with the other files of a bug report, without secrets.
+// Package support keeps a member's recent log and serves it, along with the other files for a bug report, with secrets
+// redacted.
 //
 // Logging only appends to a bounded buffer. Readers, including the one that saves the log to disk, fetch pages from it
-// and keep their own position, so a slow one loses lines and never delays the manager or nodeos.
+// and keep their own position, so a slow reader loses lines but never delays the manager or nodeos.
 //
 // Configurations are filtered through allow-lists. All other text is searched for the exact values of the member's
-// secrets (secrets.go), and then for anything that looks like one. Start with log.go.
+// secrets (secrets.go), and then for anything that looks like a secret. Start with log.go.
 package support
 
 import (
@@ -25,7 +26,7 @@ import (
 
 // Sizes in bytes.
 const (
-	maxShareBytes = 1 << 20  // per share
+	maxShareBytes = 1 << 20  // per class of lines
 	maxTextBytes  = 24 << 10 // for a message, and for its fields
 	maxPageBytes  = 64 << 10 // stays below the members' response limit, even with one more line and JSON escapes
 	lineOverhead  = 128
@@ -68,7 +69,7 @@ func NewLog(settings func() *config.Config) *Log {
 
 func sizeOf(l wire.LogLine) int { return len(l.Message) + len(l.Fields) + lineOverhead }
 
-// add appends a line, and raises its ID if that is needed to keep the order.
+// add appends a line, raising its ID if necessary to keep IDs increasing.
 func (l *Log) add(line wire.LogLine) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -154,7 +155,7 @@ func (l *Log) rawPage(q Query) wire.LogPage {
 	return page
 }
 
-// await returns when there is a line after the given one, or ctx is done.
+// await blocks until there is a line after the given ID, or ctx is done.
 func (l *Log) await(ctx context.Context, after int64) {
 	l.mu.Lock()
 	if l.newest > after {

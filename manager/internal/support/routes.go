@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	memberTimeout = 3 * time.Second // below the client's timeout, so that it learns who did not respond
+	memberTimeout = 3 * time.Second // below the client's timeout, so that it learns which member is silent
 )
 
 // documents are the responses that go into a bug report, by file name. Job definitions are omitted, since they may
@@ -33,7 +33,7 @@ type server struct {
 	log *Log
 }
 
-// Extension returns the routes. They need no leader.
+// Extension returns the log and support routes, which work without a leader.
 func (l *Log) Extension(c api.Config) api.Extension {
 	s := server{c, l}
 	return api.Extension{Name: "support", Routes: []api.Route{

@@ -20,7 +20,7 @@ import (
 
 const (
 	saveInterval = time.Second
-	maxFileBytes = 1 << 20 // file size at which it is rotated
+	maxFileBytes = 1 << 20 // rotation threshold
 )
 
 func savedFile(home string) string { return filepath.Join(home, "log", "recent.jsonl") }
@@ -60,8 +60,8 @@ func (l *Log) Load(home string) (saved int64, err error) {
 	return saved, err
 }
 
-// Save appends the lines after the given one to files in the home, redacted, until ctx ends. Lines that cannot be
-// written are retried as long as they are in memory.
+// Save appends the lines after the given ID to files in the home, redacted, until ctx ends. Failed writes are retried
+// while the lines are still in memory.
 func (l *Log) Save(ctx context.Context, home string, after int64) {
 	for last := false; !last; _ = clock.Sleep(ctx, clock.NextTick(saveInterval)) {
 		l.await(ctx, after)
@@ -75,8 +75,8 @@ func (l *Log) Save(ctx context.Context, home string, after int64) {
 	}
 }
 
-// saveLines redacts lines and appends each to its file. learn rereads the secrets, which is not worth doing every
-// second for lines about blocks.
+// saveLines redacts lines and appends each to its file. learn rereads the secrets; it is skipped if all lines are about
+// blocks, since those arrive every second.
 func (l *Log) saveLines(home string, lines []wire.LogLine, learn func()) error {
 	var blocks, others []wire.LogLine
 	for _, line := range lines {

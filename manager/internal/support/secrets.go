@@ -16,7 +16,7 @@ import (
 	"roundtable/manager/internal/secrets"
 )
 
-// HideSecrets makes the process' redactor track a member's secrets. settings returns the member's current
+// HideSecrets keeps the process-wide redactor updated with a member's secrets. settings returns the current
 // configuration.
 func HideSecrets(settings func() *config.Config) {
 	redact.Follow(func() []string { return secretsOf(settings()) })
@@ -68,7 +68,7 @@ func publishedNames(c *config.Config) []string {
 	return names
 }
 
-// secretSettings returns the secrets in the keys that are tagged as such.
+// secretSettings returns the secrets in the settings tagged as secret.
 func secretSettings(c *config.Config) (values []string) {
 	for name, value := range c.Node.Env {
 		values = append(values, secrets.InVariable(name, value)...)
