@@ -25,9 +25,9 @@ type chainKeys struct {
 	known        bool
 	authorities  []stagedKeys // the active ones first
 	unregistered []string     // the producers that the system contract has deactivated
-	// lingering maps each key that was seen in a registration to the time until which it may still be needed. Under
-	// Savanna, nodeos shows a proposed schedule only when it becomes pending, up to a round later, and the registration
-	// may have changed by then.
+	// keepUntil maps each key seen in a registration to the last time that it may be needed. Under Savanna, nodeos
+	// shows a proposed schedule only when it becomes pending, up to a round later, and the registration may have
+	// changed by then.
 	keepUntil map[string]time.Time
 }
 

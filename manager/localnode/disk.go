@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/lib/fsutil"
 )
 
-// EnvDisk is an environment variable for sandboxes only: the path of a file. A line "disk SIZE FREE" in it, in MiB,
+// EnvDisk is a sandbox-only environment variable that names a file. A line "disk SIZE FREE" in that file, in MiB,
 // overrides the node's real disk space.
 const EnvDisk = "ROUNDTABLE_SANDBOX_DISK"
 
