@@ -122,7 +122,7 @@ func parseQuery(r *api.Request) (q Query, err error) {
 		}
 	}
 	if q.After, err = strconv.ParseInt(cmp.Or(values.Get("after"), "0"), 10, 60); err != nil || q.After < 0 {
-		return invalid("after", `the "next" of a page`)
+		return invalid("after", `a page's "next" value`)
 	}
 	if q.Last, err = strconv.Atoi(cmp.Or(values.Get("last"), "0")); err != nil || q.Last < 0 {
 		return invalid("last", "a number of lines")
