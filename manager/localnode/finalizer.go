@@ -17,7 +17,7 @@ import (
 	"roundtable/node/tx"
 )
 
-// finalizer sends actfinkey with the permission in [finalizer]. Its key stays in this process.
+// finalizer sends actfinkey with the permission in [finalizer]. The key never leaves this process.
 type finalizer struct {
 	client *node.Client
 	cfg    config.Finalizer
@@ -26,7 +26,7 @@ type finalizer struct {
 
 var _ control.FinalizerChecker = (*finalizer)(nil)
 
-// OpenFinalizer reads the key; it returns nil if none is configured.
+// OpenFinalizer reads the key file. It returns nil if none is configured.
 func OpenFinalizer(c config.Finalizer, client *node.Client) (control.Finalizer, error) {
 	if c.KeyFile == "" {
 		return nil, nil

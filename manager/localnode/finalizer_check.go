@@ -11,8 +11,8 @@ import (
 	"roundtable/node"
 )
 
-// Check verifies everything that Activate needs, without changing the chain. The only problem that does not prevent
-// Activate from succeeding is authority.FinalizerKeyControlsAccount.
+// Check verifies everything that Activate needs, without changing the chain. Every problem makes Activate fail, except
+// authority.FinalizerKeyControlsAccount.
 func (f *finalizer) Check(ctx context.Context, keys []string) (unregistered []string, problem string, err error) {
 	registered, err := f.registeredKeys(ctx)
 	if err != nil {
@@ -50,7 +50,7 @@ func (f *finalizer) Check(ctx context.Context, keys []string) (unregistered []st
 	return unregistered, problem, err
 }
 
-// registeredKeys reads the account's keys from the table finkeys; nil if the contract's ABI has no such table.
+// registeredKeys reads the account's keys from the finkeys table; nil if the contract's ABI has no such table.
 func (f *finalizer) registeredKeys(ctx context.Context) (map[string]bool, error) {
 	return finalizerkey.Registered(ctx, f.client, f.cfg.Account)
 }
@@ -68,7 +68,7 @@ func (f *finalizer) checkContract(ctx context.Context) error {
 	return err
 }
 
-// checkPermission verifies that the key file has the permission's key, which a dry run does not check.
+// checkPermission verifies that the key file contains the permission's key, which a dry run does not check.
 func (f *finalizer) checkPermission(ctx context.Context) error {
 	if err := f.readKey(); err != nil {
 		return setupError(err.Error())
@@ -91,7 +91,7 @@ func (f *finalizer) checkPermission(ctx context.Context) error {
 }
 
 // checkLeastPrivilege verifies that the key is not listed in owner or active, and cannot satisfy them through another
-// account. It runs last, because such a key works and must not hide a problem that makes Activate fail.
+// account. It runs last, because such a key still works, and reporting it must not hide a problem that breaks Activate.
 func (f *finalizer) checkLeastPrivilege(ctx context.Context) error {
 	account, err := authority.Get(ctx, f.client, f.cfg.Account)
 	if err != nil {

@@ -22,8 +22,8 @@ type halt struct {
 // BeforeHalt sets a hook that runs before the node stops for maintenance. Call it before FollowMaintenance.
 func (n *Node) BeforeHalt(f func(context.Context)) { n.halt.before = f }
 
-// Halt stops the node for the maintenance that began at a log index, as soon as production does not need it. It does
-// not wait. The node starts again when the maintenance ends or the manager restarts.
+// Halt stops the node as soon as production does not need it. index is the log entry that began the maintenance. Halt
+// does not block. The node starts again when maintenance ends or the manager restarts.
 func (n *Node) Halt(index uint64) {
 	n.halt.requestIndex.Store(index)
 	select {
@@ -38,7 +38,8 @@ type Duty struct {
 	Needed      bool // it is producing or about to, or an operation is using its node
 }
 
-// FollowMaintenance stops and starts the node for Halt until ctx ends. view returns a channel that is closed at the next change.
+// FollowMaintenance carries out Halt requests and restarts the node afterwards, until ctx ends. view's channel is
+// closed at the next change.
 func (n *Node) FollowMaintenance(ctx context.Context, view func() (Duty, <-chan struct{})) error {
 	for prepared := false; ; {
 		asked := n.halt.requestIndex.Load() // read first, so that the state includes that entry
@@ -56,7 +57,7 @@ func (n *Node) FollowMaintenance(ctx context.Context, view func() (Duty, <-chan 
 		case !prepared && n.halt.before != nil:
 			prepared = true
 			n.halt.before(ctx)
-			continue // that took a while, so the duty may have changed
+			continue // the hook may be slow, so the duty may have changed
 		default:
 			n.log.Info("stopping the node for maintenance")
 			n.halt.held.Store(true)

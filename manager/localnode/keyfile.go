@@ -106,7 +106,7 @@ func (f *keyFile) reload(needed func(public string) bool) {
 	}
 }
 
-// saveCopy writes the retained keys to the copy, or deletes it if there are none.
+// saveCopy writes the retained keys to disk, or deletes the copy if there are none.
 func (f *keyFile) saveCopy(r *keyRing) error {
 	if slices.Equal(r.retained, f.copied) {
 		return nil

@@ -10,11 +10,10 @@ import (
 	"roundtable/node/gate"
 )
 
-// EnvLedger is an environment variable: the path of a file to which every signature is appended before it leaves the gate, as one line of
-// JSON. Written lines survive a SIGKILL of manager and node. The drills evaluate the file; the manager never reads it.
+// EnvLedger is an environment variable that names a file. Every signature is appended to it as a JSON line before
+// leaving the gate, and survives a SIGKILL of the manager and node. Only drills read the file.
 const EnvLedger = "ROUNDTABLE_SANDBOX_LEDGER"
 
-// ledger is a signer that appends to the EnvLedger file.
 type ledger struct {
 	gate.Signer
 	file   *os.File

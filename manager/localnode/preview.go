@@ -12,8 +12,8 @@ func SettingsOf(c *config.Config) node.Settings {
 	return (&Node{cfg: c, keys: []string{UnknownKey}}).Settings()
 }
 
-// CheckFinalizerAt is the read-only part of control.FinalizerChecker's Check. The rest sends a signed actfinkey to the
-// API, which a third party could then broadcast.
+// CheckFinalizerAt runs only the read-only part of control.FinalizerChecker's Check. The dry run would send a signed
+// actfinkey to the API, and a third party could then broadcast it.
 func CheckFinalizerAt(ctx context.Context, api *node.Client, c config.Finalizer,
 	keys []string) (unregistered []string, problem string, err error) {
 	f := &finalizer{client: api, cfg: c}

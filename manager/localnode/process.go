@@ -15,8 +15,8 @@ import (
 	"roundtable/node"
 )
 
-// StartNode starts the node and returns once its HTTP API responds, or returns why it failed to. The request stays in
-// effect after ctx is done, because a caller that gives up must not leave the node down.
+// StartNode starts the node and waits until its HTTP API responds or the start fails. The request stays in effect after
+// ctx is done, because a caller that gives up must not leave the node down.
 func (n *Node) StartNode(ctx context.Context) error {
 	err := n.Supervisor.Start(ctx)
 	if err == nil {
@@ -83,13 +83,13 @@ func waitsForRestart(st node.Status) bool {
 	return st.State == node.StateBackoff || st.State == node.StateFailed
 }
 
-// waitsForData reports whether a node is down until its data is replaced. Such a node is stopped if a restore is the
-// faster repair.
+// waitsForData reports whether a node is down until its data is replaced. Its state is stopped, rather than failed, if
+// a restore is the faster repair.
 func waitsForData(st node.Status) bool {
 	return (st.State == node.StateFailed || st.State == node.StateStopped) && st.LastExit != nil && st.LastExit.Damaged()
 }
 
-// Outlast rides out a host fault. If err, from StartNode or Ended, was caused by the host (such as a killed process or
+// Outlast waits out a host fault. If err, from StartNode or Ended, was caused by the host (such as a killed process or
 // a full disk), it waits for the node to recover and returns nil. The timeout covers only time without a process, so a
 // rebuild does not count. It gives up at the next crash, since each may cost another rebuild.
 func (n *Node) Outlast(ctx context.Context, err error, timeout time.Duration) error {
@@ -141,11 +141,11 @@ func (n *Node) Problems() health.Problems {
 		health.NodeDamaged.If(waitsForData(n.Supervisor.Status()))
 }
 
-// flushTimeout is how long the gate may take to forward an exited nodeos' last lines. It is only reached if another
-// process keeps nodeos' stdout open.
+// flushTimeout is how long the gate may take to forward the last lines after nodeos exits. It is only reached if
+// another process keeps nodeos' stdout open.
 const flushTimeout = 2 * time.Second
 
-// onExit runs after each exit. It waits for that run's stdout, which would otherwise count as the next run's output.
+// onExit runs after each exit. It drains that run's stdout, which would otherwise count as the next run's output.
 func (n *Node) onExit() {
 	n.untrustedReason.Store("")
 	if n.start.Ended != nil {
@@ -167,7 +167,7 @@ const (
 	maxLineBytes = 160
 )
 
-// tailLines returns the last lines of a node if they are more specific than its exit status.
+// tailLines returns a node's last log lines, except those that repeat the exit's detail.
 func tailLines(exit *node.Exit) (lines []string) {
 	for _, line := range exit.Lines {
 		if exit.Detail == "" || !strings.Contains(line, exit.Detail) {
@@ -201,8 +201,8 @@ func (e *exitError) Error() string { return e.text }
 // Summary returns the message without the hint and the node's output.
 func (e *exitError) Summary() string { return e.summary }
 
-// Rejected reports whether nodeos itself refused to start, for no known reason other than its configuration. That
-// stops automatic rollouts, but discards a new overlay only if the previous one does not fail in the same way.
+// Rejected reports whether nodeos itself refused to start, with its configuration as the only known cause. A rejection
+// stops automatic rollouts, but discards a new overlay only if the previous one does not fail the same way.
 func (e *exitError) Rejected() bool {
 	causes := []node.Cause{
 		node.CauseConfig, node.CauseBadSigner, node.CauseStopBlock, node.CauseNoMemory, node.CauseGenesis, node.CauseUnknown,

@@ -27,7 +27,6 @@ type remoteSigner struct {
 	failed int        // unanswered requests since the last response
 }
 
-// signerState is what is known of a remote signer.
 type signerState struct {
 	answered bool
 	problem  string // why it cannot sign, or ""
@@ -53,8 +52,8 @@ func (n *Node) openSigner(ctx context.Context) (gate.Signer, error) {
 	return watchedSigner{s, n}, nil
 }
 
-// watchedSigner makes the member unfit as soon as a remote signer says that it cannot sign. The gate reports the failure to
-// the controllers right afterwards, so the holder releases the lease in the same slot.
+// watchedSigner marks the member unfit as soon as a remote signer reports that it cannot sign. The gate then notifies
+// the controllers, so the holder releases the lease in the same slot.
 type watchedSigner struct {
 	gate.Signer
 	node *Node
@@ -73,7 +72,7 @@ func (s watchedSigner) Sign(ctx context.Context, digest [32]byte, key string) (s
 func (n *Node) followSigner(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	if n.remote.keosd != nil { // separate goroutine, so that a hung nodeos does not let the wallet lock
+	if n.remote.keosd != nil { // separate goroutine, or a hung nodeos would let the wallet auto-lock
 		wg.Go(func() { everySecond(ctx, func() { n.refreshSigner(ctx) }) })
 	}
 	n.followKeys(ctx)
@@ -106,7 +105,6 @@ func (n *Node) refreshSigner(ctx context.Context) {
 	n.updateSignerState(err)
 }
 
-// updateSignerState updates the state of the remote signer with the result of a request.
 func (n *Node) updateSignerState(err error) {
 	r := &n.remote
 	r.mu.Lock()

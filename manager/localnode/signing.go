@@ -31,7 +31,7 @@ type signingKeys struct {
 	added []string // keys added to the signer since this process started, oldest first
 }
 
-// Provide records the keys for which the nodeos that is about to start has a signature-provider.
+// Provide records the keys that have a signature-provider in the next nodeos process.
 func (n *Node) Provide(keys []string) { n.signing.provided.Store(&keys) }
 
 // AddedKeys returns the public keys added to the signer since this process started, including any since removed.
@@ -204,7 +204,7 @@ func (n *Node) publishKeys(expected chainKeys) {
 	}
 	s.mu.Unlock()
 	r := keys.describe(expected, n.AddedKeys())
-	if v, _ := n.Monitor.View(); !v.Running { // a key is ready once nodeos has come up with it
+	if v, _ := n.Monitor.View(); !v.Running { // a key is ready only once nodeos has started with it
 		for i, k := range r.Keys {
 			if k.State == health.KeyReady {
 				r.Keys[i].State = health.KeyLoaded

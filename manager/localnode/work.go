@@ -31,7 +31,7 @@ type work struct {
 
 // workMeter measures progress by comparing samples taken in one node state.
 type workMeter struct {
-	since   time.Time // when that state began
+	since   time.Time // when the node entered that state
 	load    hang.Workload
 	base    int64         // load.Bytes at the first sample
 	written int64         // bytes of the chain snapshot
@@ -68,8 +68,8 @@ func (n *Node) followWork(ctx context.Context) {
 }
 
 // measureProcess measures the progress of a node that is starting or stopping. CPU time counts as progress, since the
-// supervisor kills a node that only spins. The message is nodeos' own progress report, if it has logged one in this
-// state.
+// supervisor kills a node that is stuck in a busy loop. The text is nodeos' own progress report, if it has logged one
+// in this state.
 func (m *workMeter) measureProcess(pid int, took time.Duration, logged work) (text string, advanced bool) {
 	before := m.load
 	m.load = hang.WorkloadOf(pid)
@@ -112,7 +112,6 @@ func (m *workMeter) measureSnapshot(dir string) (text string, advanced bool) {
 	return meter.FormatSize(m.written) + " of a chain snapshot written", m.written > before
 }
 
-// measureCatchUp measures a node that is catching up.
 func (m *workMeter) measureCatchUp(lag time.Duration) (text string, advanced bool) {
 	if advanced = lag+minLagReduction < m.lag; advanced || lag > m.lag {
 		m.lag = lag
