@@ -18,14 +18,13 @@ import (
 )
 
 const (
-	maxArchiveEntries = 1_000_000 // maximum number of entries in an archive
-	sparseBlockSize   = 64 << 10  // blocks of zeros become holes
-	entrySize         = 4 << 10   // disk space of an empty file
+	maxArchiveEntries = 1_000_000
+	sparseBlockSize   = 64 << 10 // blocks of zeros become holes
+	entrySize         = 4 << 10  // disk space of an empty file
 )
 
-// archive extracts an archive next to the node's data and returns the folder that holds a chain. Only regular files and
-// folders below that folder are written: links, devices and names that escape it are rejected, and finalizers/ is
-// skipped.
+// archive extracts an archive next to the node's data and returns the folder with the chain data. It writes only
+// regular files and folders inside staging: links, devices and escaping names are rejected, and finalizers/ is skipped.
 func (u *unpacker) archive(ctx context.Context, b config.Bootstrap, staging string) (string, error) {
 	return u.unpackOnce(ctx, b, "bootstrap.archive", b.Archive, b.SHA256, func(t *transfer) (string, error) {
 		if err := os.RemoveAll(staging); err != nil {
@@ -104,7 +103,6 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, reserveSpace func(by
 	}
 }
 
-// unpackFile writes one file.
 func unpackFile(
 	ctx context.Context, r io.Reader, root *os.Root, name string, reserveSpace func(bytes int64) error,
 ) error {
@@ -120,7 +118,7 @@ func unpackFile(
 	return errors.Join(fill(ctx, f, r, reserveSpace), f.Close())
 }
 
-// fill writes a new file and leaves holes for blocks of zeros.
+// fill copies r to a new file, leaving holes for blocks of zeros.
 func fill(ctx context.Context, f *os.File, r io.Reader, reserveSpace func(bytes int64) error) error {
 	buffer, zeros := make([]byte, sparseBlockSize), make([]byte, sparseBlockSize)
 	for at := int64(0); ; {

@@ -85,7 +85,7 @@ func (b *backups) prepare(ctx context.Context, t operations.BackupTask, report p
 	return err
 }
 
-// files lists the data files that belong in a backup, relative to the folder that it returns.
+// files lists the data files that belong in a backup, relative to the returned folder.
 func (b *backups) files(wanted func(node.DataFile) bool) (files []string, dir string, err error) {
 	layout := b.node.Supervisor.Layout()
 	all, err := layout.Files()
@@ -104,7 +104,7 @@ func (b *backups) files(wanted func(node.DataFile) bool) (files []string, dir st
 	return files, dir, err
 }
 
-// meta describes the backup from the node's current state. The backup's head is this one or later.
+// meta describes the backup from the node's current state. The actual backup may have a later head.
 func (b *backups) meta(ctx context.Context, t operations.BackupTask) (backup.Meta, error) {
 	if err := b.node.Answers(ctx); err != nil {
 		return backup.Meta{}, err
@@ -150,7 +150,7 @@ func (b *backups) copyData(ctx context.Context, t operations.BackupTask, report 
 	if err := b.preHook(ctx, j); err != nil {
 		return err
 	}
-	if err := b.dropImage(j); err != nil { // from an earlier attempt; the node has run since
+	if err := b.dropImage(j); err != nil { // left by an earlier attempt; the node has run since
 		return err
 	}
 	report(0, "stopping the node")
@@ -295,7 +295,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 			err = hint.With(fmt.Errorf("%w in %s", errSnapshotTimeout, b.cfg().Backup.SnapshotTimeout),
 				"nodeos waits until the block is irreversible; check that the chain advances, or raise backup.snapshot_timeout")
 		}
-		// If nodeos finishes it late, it becomes a local snapshot.
+		// If nodeos finishes the snapshot later, it is kept as a local one.
 		late := b.updateRequest(func(o *snapshotRequest) {
 			o.Head, o.Existing, o.Scheduled = j.Meta.Head, existing, scheduled
 		})
@@ -318,7 +318,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 // haltedAfter is how long finality must be stalled before a new chain snapshot is considered impossible (fact 26).
 const haltedAfter = 30 * time.Second
 
-// snapshotOfHaltedChain returns the newest local snapshot if no new one could be finished.
+// snapshotOfHaltedChain returns the newest local snapshot if stalled finality prevents a new one.
 func (b *backups) snapshotOfHaltedChain() (node.SnapshotFile, bool) {
 	view, _ := b.node.Monitor.View()
 	if list := b.paths.LocalSnapshots(); len(list) > 0 && view.Healthy && b.now().Sub(view.LIBAt) > haltedAfter {
@@ -407,7 +407,7 @@ func (b *backups) store(ctx context.Context, t operations.BackupTask, report pro
 			return fsm.Stored{}, err
 		}
 	}
-	b.release(ctx, j) // a local image costs the node disk space or speed
+	b.release(ctx, j) // a local copy uses disk space or slows the node
 	job, err := b.repos.job(t.Repository, worker.DoFinish, t.Backup)
 	if err != nil {
 		return fsm.Stored{}, err
