@@ -93,7 +93,7 @@ func sourceLabel(b config.Bootstrap) string {
 	return ""
 }
 
-// bootLabel is the label under which a source is recorded; "" if the configuration does not determine it.
+// bootLabel is the label under which a source is recorded; "" if it cannot be derived from the configuration.
 func bootLabel(source startplan.Source, b config.Bootstrap) string {
 	switch source {
 	case startplan.Named:
@@ -135,11 +135,11 @@ func (s *starter) wantsBootstrap() bool {
 	return false
 }
 
-// serveBootstraps performs the pending bootstrap, and later ones while the node is held because it has no chain data,
-// since [bootstrap] may be added in the meantime or the repository may get its first chain snapshot. It also starts
-// over when the operator withdraws a snapshot that nodeos cannot load.
+// serveBootstraps performs the pending bootstrap. While the node is held for lack of chain data, it keeps checking,
+// since [bootstrap] may be added or the repository may get its first chain snapshot. It also starts over when the
+// operator removes an unloadable snapshot from [bootstrap].
 func (s *starter) serveBootstraps(ctx context.Context) {
-	// An earlier manager's node may still use the data that a bootstrap replaces.
+	// A node adopted from an earlier manager may still be using the data to be replaced.
 	if s.startBlocked() && errors.Is(s.node.Supervisor.Stop(ctx), node.ErrClosed) || ctx.Err() != nil {
 		return
 	}
@@ -296,7 +296,7 @@ func (s *starter) bootFrom(ctx context.Context, v survey) error {
 }
 
 // betterThanFetched reconsiders a source that was fetched only because it might be newer than the node's own snapshots.
-// It returns one of those if the source turns out to be older, or could not be fetched.
+// It picks a local snapshot if the source turns out to be older, or could not be fetched.
 func (v survey) betterThanFetched(data initialData, failure error) (own startplan.Plan, better bool) {
 	f := v.bootFacts()
 	f.Initial.Made, f.Backup = time.Time{}, startplan.Backup{}

@@ -75,7 +75,7 @@ func (s *starter) chain() (string, error) {
 	return state.Cluster.ChainID, nil
 }
 
-// bootBackup fetches a backup from the default repository. It waits for the cluster's state, which has the manifest's
+// bootBackup fetches a backup from the default repository. It requires the cluster's state, which holds the manifest's
 // checksum; for a backup that is not in the catalog, the repository is trusted.
 func (s *starter) bootBackup(ctx context.Context, id string, snapshot bool) (staging, file string, err error) {
 	chain, err := s.chain()

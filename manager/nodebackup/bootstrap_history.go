@@ -11,32 +11,31 @@ import (
 	"roundtable/node"
 )
 
-// On a node that keeps a history, a [bootstrap] source replaces only the state. If the source does not fit the existing
-// logs, the node waits.
+// On a node that keeps a history, a [bootstrap] source replaces only the state. If the source is incompatible with the
+// existing logs, the node waits.
 
-// bootMismatch returns the error for a bootstrap source that does not fit the node's logs.
 func bootMismatch(l logs, label string) error {
 	return hint.With(&mismatchError{"the " + label, l.History},
 		"change or remove the source in [bootstrap]; to discard the history, move its folders elsewhere")
 }
 
-// checkBootBackup avoids downloading a backup that, according to the catalog, does not fit.
+// checkBootBackup avoids downloading a backup that the catalog shows to be incompatible.
 func (s *starter) checkBootBackup(id string) error {
 	state, known := s.clusterState()
 	if !known {
 		return nil
 	}
-	l, _ := readLogs(s.paths) // on error, no snapshot fits
+	l, _ := readLogs(s.paths) // on error, all snapshots are incompatible
 	if b := state.Backups[id]; b.Of.Head != 0 && !l.accepts(b) {
 		return bootMismatch(l, "backup "+id)
 	}
 	return nil
 }
 
-// install installs a source. If the node keeps a history or has lost its state, a snapshot that fits replaces only the
-// state. Otherwise all data is replaced, because a healthy node may be given a source to get off a wrong fork.
+// install installs a source. If the node keeps a history or has lost its state, a compatible snapshot replaces only the
+// state. Otherwise all data is replaced, because a source may be meant to move a healthy node off a wrong fork.
 func (s *starter) install(source startplan.Source, data initialData) error {
-	v, _ := s.survey() // on error, no snapshot fits
+	v, _ := s.survey() // on error, all snapshots are incompatible
 	l, file := v.logs, describeSnapshot(data.snapshot)
 	fits := data.snapshot != "" && !v.failed.has(v.now, data.snapshot) && l.fits(file)
 	if l.Kept() && !fits {

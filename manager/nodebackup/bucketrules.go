@@ -24,8 +24,8 @@ const (
 	rulesTimeout         = time.Minute
 )
 
-// bucketRules finds the lifecycle rules that destroy backups. It reads a bucket's rules alongside each backup and
-// verification, and never delays or fails them.
+// bucketRules detects bucket lifecycle rules that would destroy backups. It checks them in the background during each
+// backup and verification, and never delays or fails those.
 type bucketRules struct {
 	repos   *repositories
 	recheck time.Duration

@@ -125,7 +125,6 @@ func (b *backups) runTrial(
 		meter.FormatSize(info.Data), got.Version, got.HeadNum), nil
 }
 
-// trialFolder returns the scratch folder for a backup's test restore.
 func (b *backups) trialFolder(id string) string {
 	return filepath.Join(b.cfg().Backup.Scratch, "roundtable-trial-"+id)
 }
@@ -215,8 +214,8 @@ func (b *backups) scan(
 	return fmt.Sprintf("the repository holds %d backups", len(all)) + unreadableText(unreadable), nil
 }
 
-// byPriority orders backups for a catalog that may not have room for all: the newest of each kind, then the others,
-// newest first.
+// byPriority orders backups in case the catalog cannot hold them all: the newest of each kind, then the others, newest
+// first.
 func byPriority(all []backup.Info) []backup.Info {
 	slices.SortFunc(all, func(a, b backup.Info) int {
 		return cmp.Or(cmp.Compare(b.Meta.Created, a.Meta.Created), cmp.Compare(b.ID, a.ID))

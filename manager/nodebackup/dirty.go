@@ -24,7 +24,7 @@ func (s *starter) recoverPolicy() node.Recover {
 	return node.RecoverReplay
 }
 
-// dirtyState is the last known state of a dirty database.
+// dirtyState tracks the recovery of a dirty database.
 type dirtyState struct {
 	reason  string    // nodeos' message; "" unless the database is known to be dirty
 	since   time.Time // when it was detected, or when a replay was last attempted
@@ -72,7 +72,7 @@ func (s *starter) awaitsRestore() bool {
 }
 
 // untilReplay returns how long the node waits for a restore before replaying, or a negative value if it is not waiting.
-// If the catalog has nothing to restore, it replays immediately. It never replays during a restore.
+// If the catalog has nothing to restore, the node replays immediately. It never replays during a restore.
 func (s *starter) untilReplay() time.Duration {
 	if s.cfg().Backup.AutoRestore != config.RestoreFirst && !s.awaitsRestore() {
 		return -1
@@ -92,11 +92,9 @@ func (s *starter) untilReplay() time.Duration {
 	return max(0, backoff.Delay(restoreTimeout, maxReplayDelay, d.replays)-s.now().Sub(d.since))
 }
 
-// restoreCheckInterval is how often to check whether a restore of this node is still running. No replay starts until it
-// ends.
+// restoreCheckInterval is how often to poll a running restore of this node. No replay starts until it ends.
 const restoreCheckInterval = time.Minute
 
-// restoring reports whether a member's node is being restored.
 func restoring(s *fsm.State, member string) bool {
 	return slices.ContainsFunc(s.RunningOperations(), func(o fsm.Operation) bool {
 		return o.Kind == fsm.KindRestore && o.Task != nil && o.Task.Member == member
@@ -105,7 +103,7 @@ func restoring(s *fsm.State, member string) bool {
 
 // wouldRestore reports whether a backup is the chosen source for the node's damaged state.
 func (s *starter) wouldRestore() bool {
-	v, _ := s.survey() // after an error, no snapshot fits
+	v, _ := s.survey() // on error, all snapshots are incompatible
 	v.restoreTimedOut = false
 	return startplan.Choose(v.facts(startplan.Dirty)).Source == startplan.Restore
 }
@@ -113,7 +111,7 @@ func (s *starter) wouldRestore() bool {
 // catalogTimeout is how long a manager that has just started waits for the cluster's state.
 const catalogTimeout = 10 * time.Second
 
-// awaitCatalog waits for the list of backups, but only if the best possible backup would change the plan.
+// awaitCatalog waits for the backup catalog, but only if an ideal backup would change the plan.
 func (s *starter) awaitCatalog(state startplan.State) {
 	v, err := s.survey()
 	if _, unsettled := s.data.Unsettled(); err != nil || unsettled || v.cluster != nil || !v.mayRestore() {
@@ -137,7 +135,7 @@ func (s *starter) awaitCatalog(state startplan.State) {
 }
 
 // stopForRestore keeps the node stopped for a restore that was chosen over a local source. If the restore fails or
-// never comes, the local source is used instead. Without a local source it returns false, and the node fails and then
+// never starts, the local source is used instead. Without a local source it returns false; the node then fails and
 // requests the restore.
 func (s *starter) stopForRestore(f startplan.Facts) bool {
 	backup := f.Backup

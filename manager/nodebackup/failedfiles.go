@@ -7,14 +7,14 @@ import (
 	"roundtable/internal/lib/backoff"
 )
 
-// A chain snapshot that failed to load is retried, since the host may have been at fault. One attempt can take most of
-// an hour.
+// A chain snapshot that failed to load is retried, since the host may have been at fault. The delays are long because
+// one attempt can take nearly an hour.
 const (
 	minFileRetryDelay = time.Hour
 	maxFileRetryDelay = 24 * time.Hour
 )
 
-// failedFiles remembers failures by path, until the file is replaced or its delay has passed.
+// failedFiles tracks failures by path, until the file is replaced or its retry delay has passed.
 type failedFiles map[string]fileFailure
 
 type fileFailure struct {

@@ -37,7 +37,7 @@ type unpacker struct {
 type unpackResult struct {
 	from   config.Bootstrap
 	ready  string // path of the unpacked data
-	needed int64  // see transfer
+	needed int64  // see transfer.needed
 
 	defect   error // error in the last complete download
 	defects  int
@@ -49,8 +49,8 @@ type defectError struct{ error }
 
 func (e defectError) Unwrap() error { return e.error }
 
-// defectRetryDelays are the delays before a defective file is downloaded again, since its provider may have been
-// replacing it. After the last one, the download is abandoned.
+// defectRetryDelays are the delays before an invalid file is downloaded again, since its provider may have been
+// replacing it. After the last retry, the download is abandoned.
 var defectRetryDelays = []time.Duration{time.Minute, time.Hour}
 
 // downloadFolder holds a downloaded file, in nodedata.StagingFolder or in a restore's subfolder of it.
@@ -86,7 +86,6 @@ func (u *unpacker) unpackOnce(
 	return u.last.ready, nil
 }
 
-// attempt fetches a source once, and records the result.
 func (u *unpacker) attempt(ctx context.Context, name, sha256 string, unpack unpackFunc) error {
 	from, err := source.Parse(name, sha256)
 	if err != nil {

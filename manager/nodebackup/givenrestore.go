@@ -24,7 +24,7 @@ import (
 )
 
 // Restoring an operator-supplied ("given") snapshot (fsm.Task.Given) differs from restoring a backup in how the data is
-// fetched. Its errors and progress enter the raft log, so they never include the URL, even masked.
+// fetched. Errors and progress are stored in the raft log, so they never include the URL, even masked.
 
 // givenSource is the file or URL of a restore. It is stored beside the restore's journal, and removed with it.
 type givenSource struct {
@@ -106,7 +106,7 @@ func (b *backups) fetchGiven(
 	if f.Num == 0 {
 		f = describeSnapshot(source.Label(given.Name)) // try the file name
 	}
-	l, _ := readLogs(b.paths) // on error, no snapshot fits
+	l, _ := readLogs(b.paths) // on error, all snapshots are incompatible
 	if t.KeepHistory && !l.fits(f) && !l.Survives(true, 0, f.Num) {
 		return backup.Meta{}, hint.Withf(&mismatchError{fmt.Sprintf("the snapshot of block %d", f.Num), l.History},
 			"with --accept-history-loss, the restore %s", l.Loss())
@@ -114,7 +114,8 @@ func (b *backups) fetchGiven(
 	return backup.Meta{Kind: fsm.CopiesSnapshot, ChainID: chain, Head: f.Num, HeadID: f.ID}, nil
 }
 
-// unpackGiven writes a source's chain snapshot to a path. Even a plain file is copied, since its owner may change it.
+// unpackGiven writes a source's chain snapshot to a path. Even an uncompressed file is copied, since its owner may
+// change it.
 func (b *backups) unpackGiven(ctx context.Context, given givenSource, to string, report progressFunc) error {
 	from, err := source.Parse(given.Name, given.SHA256)
 	if err != nil {
@@ -134,7 +135,7 @@ func (b *backups) unpackGiven(ctx context.Context, given givenSource, to string,
 	return errors.Join(os.RemoveAll(t.options.Dir), b.data.SyncTree(staging))
 }
 
-// transferProgress shows the download and its check as the first half of a step, and the unpacking as the second.
+// transferProgress reports download and verification as the first half of a step, and unpacking as the second.
 func transferProgress(report progressFunc) func(done, size int64, text string) {
 	reached := 0
 	return func(done, size int64, text string) {

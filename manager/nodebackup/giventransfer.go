@@ -25,7 +25,7 @@ type transfer struct {
 	from    source.Source
 	options source.Options // Room is set by run
 	space   diskSpace
-	needed  int64 // minimum space required, once an attempt has run out
+	needed  int64 // minimum space required, known once an attempt has run out of it
 
 	in   *source.File // nil until the source is open
 	dir  string       // see writeInto

@@ -23,16 +23,16 @@ import (
 )
 
 // No automatic action shortens a node's history (package nodehistory). Every code path that rebuilds the state consults
-// startplan. If no snapshot fits, a node with a history waits, and its report says what it needs.
+// startplan. If no snapshot is compatible, a node with a history waits, and reports what it needs.
 
-// logs are the node's logs as they are on disk.
+// logs describes the node's logs on disk.
 type logs struct {
 	nodehistory.History
 	blocks node.Contents
 	layout node.Layout
 }
 
-// readLogs inspects the node's logs. Even on error it returns the history, which then fits no snapshot.
+// readLogs inspects the node's logs. On error it still returns the history, with which no snapshot is compatible.
 func readLogs(paths nodedata.Paths) (logs, error) {
 	c, err := paths.Contents()
 	return logs{paths.History(), c, paths.Layout()}, err
@@ -154,7 +154,7 @@ func isUnlinkable(e node.Exit) bool {
 }
 
 const (
-	historyInterval    = 10 * time.Second // between checks of the logs while the process is unchanged
+	historyInterval    = 10 * time.Second // polling interval for the logs while the process is unchanged
 	startAttemptWindow = 20 * time.Second // each start attempt of a waiting node fails within this time
 )
 
@@ -186,7 +186,7 @@ func (s *starter) unusedSnapshotsReason(folder string) string {
 	if folder == "" {
 		return ""
 	}
-	l, _ := readLogs(s.paths) // on error, no snapshot fits
+	l, _ := readLogs(s.paths) // on error, all snapshots are incompatible
 	var reasons []string
 	for _, path := range givenSnapshots(folder) {
 		var why string
@@ -207,7 +207,7 @@ func (s *starter) unusedSnapshotsReason(folder string) string {
 
 // historyReport describes the node's history, and whether the node is waiting because of it.
 func (s *starter) historyReport(st node.Status) *nodehistory.Report {
-	l, _ := readLogs(s.paths) // on error, no snapshot fits
+	l, _ := readLogs(s.paths) // on error, all snapshots are incompatible
 	r := &nodehistory.Report{History: l.History}
 	if !l.Kept() || st.State == node.StateRunning {
 		return r
@@ -228,7 +228,7 @@ func (s *starter) needsSnapshot(st node.Status, l logs) bool {
 	}
 	switch st.State {
 	case node.StateFailed, node.StateBackoff:
-		v, _ := s.surveyLocked() // on error, no snapshot fits
+		v, _ := s.surveyLocked() // on error, all snapshots are incompatible
 		source := v.localPlan(nil).Source
 		return !l.blocks.Memory && source == startplan.Nothing ||
 			st.State == node.StateFailed && st.LastExit.Damaged() && source != startplan.LocalSnapshot

@@ -15,7 +15,7 @@ const (
 	outcomeFailed = "failed"
 )
 
-// preHook runs the operator's hook once per operation; if it fails, the node is not stopped.
+// preHook runs backup.pre_hook once per operation. If it fails, the node is not stopped.
 func (b *backups) preHook(ctx context.Context, j *journal) error {
 	hook := b.cfg().Backup.PreHook
 	if hook == "" || j.Hooked {

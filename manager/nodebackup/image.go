@@ -53,8 +53,7 @@ func (b *backups) takeImage(ctx context.Context, dir string, j *journal, report 
 	return false, nil
 }
 
-// imageSizes returns the sizes of the files that nodeos only appends to or never changes, and the number of bytes to
-// copy.
+// imageSizes returns the sizes of the append-only and immutable files, and the number of bytes to copy.
 func (b *backups) imageSizes(dir string, files []string) (sizes map[string]int64, copied int64, err error) {
 	linked, _, err := b.files(func(f node.DataFile) bool { return f.Kind != node.FileChanged })
 	if err != nil {
