@@ -83,7 +83,7 @@ func (s *starter) bootBackup(ctx context.Context, id string, snapshot bool) (sta
 		return "", "", err
 	}
 	if state, _ := s.clusterState(); state.Backups[id].Of.Manifest == "" {
-		s.log.Warn("this backup is not in the cluster's catalogue: trusting the repository's copy", "backup", id)
+		s.log.Warn("this backup is not in the cluster's catalog: trusting the repository's copy", "backup", id)
 	}
 	staging = s.paths.Data(nodedata.StagingFolder, bootFolder+"-"+id) // prefixed, so that Forget leaves it alone
 	info, err := s.repos.fetch(ctx, s.repository(), id, chain, staging, func(percent int, text string) {
