@@ -28,7 +28,7 @@ const (
 	maxMemory = 1 << 31 // for one layer: enough for zstd --long=31
 	minMemory = 8 << 20 // enough for the default levels of zstd and xz
 	headSize  = 512     // enough to recognize every format
-	maxLayers = 4       // of compression and tar around a snapshot
+	maxLayers = 4       // nested layers of compression and tar
 )
 
 var errNoSnapshot = errors.New("it contains no .bin file or other chain snapshot")
@@ -38,7 +38,7 @@ type File struct {
 	*inflate.Reader
 	Head []byte // its first bytes
 
-	innerMemory int64 // the budget of the next layer, in bytes
+	innerMemory int64 // memory budget for the next layer, in bytes
 }
 
 // Decompress removes one layer of compression, if there is one. It refuses a file that would take most of the free
@@ -117,8 +117,8 @@ func (f File) unwrap(layers int, use func(io.Reader) error) error {
 	return inner.unwrap(layers-1, use)
 }
 
-// onlySnapshot finds the one chain snapshot in a .tar: an entry that starts with Magic or, failing that, has a
-// snapshot's name.
+// onlySnapshot finds the only chain snapshot in a .tar: an entry that starts with Magic or, failing that, is named like
+// a snapshot.
 func onlySnapshot(r File, use func(File) error) error {
 	var withMagic, named []string
 	failed := errNoSnapshot // the result for the best entry so far
@@ -174,7 +174,7 @@ func Regular(h *tar.Header) bool {
 	return h.Typeflag == tar.TypeReg || h.Typeflag == tar.TypeGNUSparse || h.Typeflag == tar.TypeCont
 }
 
-// Readable reports whether nodeos can read a chain snapshot as it is.
+// Readable reports whether nodeos can read a chain snapshot without unpacking.
 func Readable(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {
@@ -189,8 +189,8 @@ func Readable(path string) bool {
 // ErrIncomplete is returned by Verify for a truncated or damaged chain snapshot, such as an unfinished copy.
 var ErrIncomplete = errors.New("cut off or damaged")
 
-// Verify checks that a file is a complete chain snapshot: its sections, each preceded by its size, lead from
-// the header to the end mark. The format has no checksum.
+// Verify checks that a chain snapshot is complete by walking its size-prefixed sections from the header to the end
+// marker. The format has no checksum.
 func Verify(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
