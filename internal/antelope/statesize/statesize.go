@@ -1,6 +1,5 @@
 // Package statesize checks the size of nodeos' state database against the host's memory. nodeos enlarges the file
-// before it finds out that it cannot map it, and never shrinks it, so rolling back a wrong size does not undo it (fact
-// 80).
+// before trying to map it, and never shrinks it, so reverting an excessive setting leaves the file too large (fact 80).
 package statesize
 
 import (
@@ -34,8 +33,8 @@ func Of(settings []nodeargs.Setting) Setup {
 	return s
 }
 
-// Limit returns the largest size that the host allows in this mode, in MiB; 0 if there is no known limit. root is the
-// root of the file system.
+// Limit returns the largest size that the host allows in this mode, in MiB, or 0 if unknown. root is the file system's
+// root.
 func (s Setup) Limit(root fs.FS) uint64 {
 	switch host := proc.InstalledMemory(root); {
 	case s.Mode == "locked":
