@@ -29,8 +29,8 @@ func Places(home string) []string {
 	return append(places, "/var/tmp", own)
 }
 
-// Choose returns the first place that this process can write to and that allows execution. If none does, it returns the
-// first writable one, since a nodeos without EOS VM OC runs there.
+// Choose returns the first place that is writable and allows execution. Failing that, it returns the first writable
+// one, which suffices for a nodeos without EOS VM OC.
 func Choose(places ...string) string {
 	writable := slices.DeleteFunc(slices.Clone(places), func(dir string) bool {
 		return unix.Faccessat(unix.AT_FDCWD, dir, unix.W_OK|unix.X_OK, unix.AT_EACCESS) != nil
@@ -60,8 +60,7 @@ func Make(places ...string) (string, error) {
 	return filepath.Abs(dir)
 }
 
-// Note returns a clause for the error of a nodeos that failed to start in a folder, or "" if the folder is not to
-// blame.
+// Note returns text to append to nodeos' startup error if the folder may be the cause, or "".
 func Note(dir string) string {
 	if !noexec(dir) {
 		return ""
