@@ -20,10 +20,9 @@ const (
 	runtimePath  = "/v1/producer/get_runtime_options"
 )
 
-// option is one setting of nodeos.
 type option struct {
 	name        string
-	path, field string // where the API shows it; "" if it does not
+	path, field string // where the API reports the value; "" if it does not
 	fallback    string // nodeos' default, if the API does not show it
 }
 
@@ -57,7 +56,7 @@ const Unreadable = "?"
 // Answer holds the fields of one response of the producer API.
 type Answer map[string]json.RawMessage
 
-// Digest hashes the options of a node that was started with settings. ask returns nil for a route that nodeos does not
+// Digest hashes the options of a node started with the given settings. ask returns nil for a route that nodeos does not
 // serve.
 func Digest(settings []nodeargs.Setting, ask func(path string) (Answer, error)) (digest []byte, err error) {
 	answers := map[string]Answer{}
@@ -106,7 +105,7 @@ func elements(value json.RawMessage) (items []string) {
 	return items
 }
 
-// Differences names the options in which two digests differ, among those that both have.
+// Differences names the options in which two digests differ, ignoring any that either digest lacks.
 func Differences(a, b []byte) (names []string) {
 	for i, o := range options {
 		if from, to := i*hashBytes, (i+1)*hashBytes; to <= min(len(a), len(b)) && !bytes.Equal(a[from:to], b[from:to]) {
