@@ -14,26 +14,27 @@ import (
 	"roundtable/api/wire"
 )
 
-// SettingWaits is the code of a changed setting that needs a reload. Its subject is the section of config.toml.
+// SettingWaits is the alert code for a changed setting that needs a reload. Its subject is the config.toml section.
 const SettingWaits = "setting_waits"
 
-// NodeStranded is the code of a node that is probably behind its peers' block logs.
+// NodeStranded is the alert code for a node whose peers probably no longer have the blocks that it needs.
 const NodeStranded = "node_stranded"
 
 // ChoreTime is the time allowed for a reboot, or for the next step of other planned work.
 const ChoreTime = 10 * time.Minute
 
-// Type is what all alerts with one code have in common.
+// Type holds the properties shared by all alerts with one code.
 type Type struct {
 	Code     string // programs depend on it, so it never changes
 	Severity string
 	Meaning  string
 	Grace    Duration // an alert younger than this is one level less severe
-	// Follows lists the codes that explain this alert. The cause of an outage also explains its consequences.
+	// Follows lists the codes that can cause this alert. The cause of an outage also explains the outage's
+	// consequences.
 	Follows []string
 
 	Outage  bool // production has stopped, or is unsafe
-	Silence bool // it reports that its member has stopped reporting
+	Silence bool // the alert's member has stopped reporting
 	Routine bool // at info severity, it is part of normal operation
 	Past    bool // it reports an event, and expires instead of being resolved
 	// Chore is set if a step of planned work raises the warning, and a later step clears it. Its notification is
@@ -41,21 +42,21 @@ type Type struct {
 	Chore bool
 	// ChoreIfYielded is set if Chore applies, at any severity, while a node outside the cluster is producing.
 	ChoreIfYielded bool `toml:"chore_if_yielded"`
-	// FromChain is set if any member can read it from the chain, so it stays visible while the affected member is
-	// silent.
+	// FromChain is set if any member can detect the problem on the chain, so the alert stays visible while the affected
+	// member is silent.
 	FromChain bool `toml:"from_chain"`
 	// Lapses is set if the alert can clear while its member is silent, because it concerns a role that a silent member
-	// loses, or comes from the log. Any other alert stays until the member reports again.
+	// loses, or is derived from the log. Other alerts stay until the member reports again.
 	Lapses bool
-	// Roams is set if the alert is about the cluster, and names whichever member shows the problem at the moment.
+	// Roams is set for a cluster-wide alert that names whichever member currently shows the problem.
 	Roams bool
 
 	Hint     string    // a shell line, in which MEMBER stands for the affected member; a rule may give a better one
-	OnHost   bool      `toml:"on_host"` // Hint is for the host of the affected member
+	OnHost   bool      `toml:"on_host"` // Hint must be run on the affected member's host
 	Link     string    // to a section of the manual, relative to docs
-	Rule     string    // the Prometheus alert that forwards it; without one, StatusAlert does
+	Rule     string    // the Prometheus alert that forwards it; defaults to StatusAlert
 	Messages []Message `toml:"message"`
-	// RuleBySubject has the subjects for which a different Prometheus alert replaces Rule.
+	// RuleBySubject overrides Rule for specific subjects.
 	RuleBySubject map[string]string `toml:"rule_by_subject"`
 }
 
@@ -71,7 +72,7 @@ func KeyMember(a wire.Alert) string {
 	return a.Member
 }
 
-// Message is a row of the reference.
+// Message is a row in the alert reference.
 type Message struct {
 	Says   []string // parts of the text, with "..." for a gap
 	Advice string   // in Markdown
@@ -106,5 +107,5 @@ var byCode = sync.OnceValue(func() map[string]Type {
 	return types
 })
 
-// Of returns the declaration of a code. It is zero for a code of a newer version, or of another program.
+// Of returns a code's declaration, or the zero value for a code from a newer version or another program.
 func Of(code string) Type { return byCode()[code] }

@@ -33,7 +33,6 @@ func Covers(cause, effect wire.Alert) bool {
 	return asSevere && Explains(cause, effect) && (!NeedsAction(effect) || effect.Hint == cause.Hint)
 }
 
-// readOnlyCmd matches the commands that are read-only.
 var readOnlyCmd = regexp.MustCompile(`^roundtable (\w+ (show|list)|status|members|operations|history|logs|doctor)\b`)
 
 // NeedsAction reports whether an alert's rule has supplied a specific command that fixes it. The default hint in
@@ -49,7 +48,7 @@ func Roots(alerts []wire.Alert) []int {
 	roots := make([]int, len(alerts))
 	for i := range alerts {
 		roots[i] = i
-		if own := alerts[i]; Of(own.Code).Outage { // several members may report the same one
+		if own := alerts[i]; Of(own.Code).Outage { // several members may report the same outage
 			same := func(a wire.Alert) bool { return a.Code == own.Code && a.Severity == own.Severity }
 			roots[i] = slices.IndexFunc(alerts, same)
 		}
