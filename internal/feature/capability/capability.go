@@ -1,6 +1,6 @@
-// Package capability declares the methods that cannot be added to interfaces that are already released. The controllers
-// look for them at run time, and skip the rule that needs a missing one, so that older implementations keep working. A
-// manager must have them all: package wiring requires these same interfaces.
+// Package capability declares optional methods that cannot be added to interfaces already released. Controllers detect
+// them at run time, and skip any rule whose method is missing, so older implementations keep working. A manager must
+// implement them all, which package wiring enforces.
 package capability
 
 import (
@@ -20,12 +20,12 @@ type Insister interface {
 	Insist(ctx context.Context, c fsm.Command, timeout time.Duration) error
 }
 
-// AnswerKeeper is a control.Cluster that learns of committed extensions before it has applied them [S16].
+// AnswerKeeper is a control.Cluster that learns of committed lease extensions before applying them [S16].
 type AnswerKeeper interface {
 	AnsweredLease() (fsm.Lease, <-chan struct{})
 }
 
-// VoteReader is a control.Node that can read the votes on demand; those in its view may be some seconds old. V is
+// VoteReader is a control.Node that can read votes on demand; the votes in its view may be seconds old. V is
 // control.Votes, which this package cannot import.
 type VoteReader[V any] interface {
 	ReadVotes(context.Context) (V, error)
@@ -43,7 +43,7 @@ type Snapshotter interface {
 type LocalSnapshotter interface {
 	// LocalSnapshots never blocks.
 	LocalSnapshots() Snapshots
-	// WriteSnapshot returns once nodeos has written one. It is kept when its block becomes irreversible.
+	// WriteSnapshot returns once nodeos has written a snapshot, which is kept when its block becomes irreversible.
 	WriteSnapshot(context.Context) error
 }
 
@@ -53,9 +53,9 @@ type Snapshots struct {
 	Chosen  bool          // an operator has set Every
 	Newest  time.Time     // zero: there is none
 	Up      time.Time     // when the node started responding; zero if it is not responding
-	Takes   time.Duration // how long the next one is expected to halt the node
-	Pending bool          // nodeos has started one and not finished it
-	Problem string        // why none can be made
+	Takes   time.Duration // how long the next snapshot is expected to halt the node
+	Pending bool          // a snapshot is in progress
+	Problem string        // why no snapshot can be made
 
 	AcceptDowntime bool // an operator accepts halting the node although no other node can cover for it
 }

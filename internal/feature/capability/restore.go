@@ -17,13 +17,13 @@ type SnapshotRestore struct {
 	ReplaceHistory, AcceptHistoryLoss bool
 }
 
-// SnapshotRestores is the part of the operations that restores this member's node from a file or URL.
+// SnapshotRestores manages operations that restore this member's node from a file or URL.
 type SnapshotRestores interface {
 	// Start commits a restore and returns the operation's id. key is an idempotency key, "" for none.
 	Start(ctx context.Context, r SnapshotRestore, key string) (uint64, error)
 	// StartLocal is Start without a majority: only this member knows of the operation.
 	StartLocal(r SnapshotRestore, actor string) (uint64, error)
-	// Local returns the last operation of StartLocal, or the zero value.
+	// Local returns the last operation started by StartLocal, or the zero value.
 	Local() fsm.Operation
 	// CancelLocal cancels that operation, leaving the node with its previous data.
 	CancelLocal() error
@@ -34,7 +34,7 @@ type SnapshotRestorer interface {
 	RestoreStore() RestoreStore
 }
 
-// RestoreStore stores, in a member's home, data that the raft log must not or cannot hold.
+// RestoreStore persists, in a member's home, data that the raft log must not or cannot hold.
 type RestoreStore interface {
 	// KeepSource stores the source for the task whose Backup is id, until the runner forgets that id. It rejects a
 	// source that is known not to work.
