@@ -1,5 +1,5 @@
-// Package downtime passes an operator's consent from a request to its operation: the consent to stop a node that no
-// other node can cover for.
+// Package downtime carries an operator's consent to stop a node that no other node can cover for, from a request to its
+// operation.
 package downtime
 
 import (
