@@ -1,10 +1,10 @@
 // Package excuse decides which failures can be blamed on a machine stall. The rule is shared by the drills, the demo
 // and the tests of real processes, and does no I/O: drill/stall measures the stalls.
 //
-// A stall excuses only the missed slots and the events that it overlaps, or that follow shortly after it (its
-// aftermath). If a result needs an excuse although stalls covered more than half of the observed period, almost any
-// result would have been excused. It is then NotJudged, which is not a pass. A safety violation, such as a double
-// signature, is never excused and must not be passed to this package.
+// A stall excuses only the missed slots and events that occur during it or shortly afterward (its aftermath). If a run
+// passes only because failures were excused, and stalls covered more than half of it, almost any result would have
+// passed. The verdict is then NotJudged, which is not a pass. A safety violation, such as a double signature, is never
+// excused and must not be passed to this package.
 package excuse
 
 import (
@@ -22,13 +22,13 @@ const LogPrefix = "excused: "
 const (
 	slotTime = chain.SlotMillis * time.Millisecond
 
-	// A block is useless one slot after its time. After a stall, nodeos first finishes the block that it had started,
-	// which takes up to one more slot.
+	// A block that is one slot late is useless. After a stall, nodeos first finishes the block in progress, which takes
+	// up to one more slot.
 	recoverySlots = 2
 
-	// A stall includes the 250 ms that each round of the probe normally takes. A holder that is about 200 ms late is
-	// replaced, which may cost shortSlots. After a long stall its reserve may be as long as the fixed lease, and a
-	// failover may cost longSlots.
+	// A measured stall includes the probe's normal 250 ms cycle. A holder that is about 200 ms late is replaced, which
+	// may cost shortSlots. After a long stall, the holder's reserve may be as long as the fixed lease, and a failover
+	// may cost longSlots.
 	shortStall = 450 * time.Millisecond
 	shortSlots = 2
 	longStall  = time.Second

@@ -16,7 +16,7 @@ const (
 	Met       Verdict = iota + 1 // within the limit, without any excuse
 	Excused                      // within the limit once stalls are discounted
 	NotJudged                    // like Excused, but stalls covered more than half of the observed period
-	Failed                       // beyond the limit, whatever the stalls excuse
+	Failed                       // over the limit even after stalls are discounted
 )
 
 // Passed reports whether the verdict is Met or Excused.
@@ -46,7 +46,7 @@ func (c Coverage) Overloaded() bool { return 2*c.Covered > c.Watched }
 // Percent returns the covered share, rounded down.
 func (c Coverage) Percent() int64 { return 100 * c.Covered / max(1, c.Watched) }
 
-// Decide checks a count of missed slots or unwanted events against its limit. covered is how many of them stalls cover.
+// Decide checks a count of missed slots or unwanted events against its limit. covered is the number that stalls excuse.
 func Decide(count, covered, limit int, c Coverage) Verdict {
 	switch {
 	case count <= limit:
@@ -63,7 +63,7 @@ func Decide(count, covered, limit int, c Coverage) Verdict {
 type Result struct {
 	Verdict   Verdict
 	Coverage  Coverage // in slots or in milliseconds
-	Stalls    []Stall  // those that cover a missed slot or the event
+	Stalls    []Stall  // the stalls that cover a missed slot or the event
 	Unexcused []uint64 // the missed slots that no stall covers
 }
 
