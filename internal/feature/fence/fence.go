@@ -29,11 +29,10 @@ type Chain struct {
 	Empty func(first chain.Slot) bool
 }
 
-// MayBegin reports whether a side may grant its first lease now. It must have seen our latest window stay empty, and
-// that window must be its turn. The side that starts signing then fills the next window, so the other side never gets a
-// turn.
+// MayBegin reports whether a side may grant its first lease now. The side must have seen our latest window stay empty,
+// and that window must fall in one of its rounds. It then fills the next window, so the other side never gets a turn.
 //
-// The survivor gets no turn in windows that begin before the slot "from", so the old group may use them all.
+// Windows that begin before the slot "from" all belong to the old group.
 func MayBegin(side Side, c Chain, from, now chain.Slot) bool {
 	first, found := latestWindow(c, now+StartSlots)
 	switch {
@@ -45,7 +44,8 @@ func MayBegin(side Side, c Chain, from, now chain.Slot) bool {
 	return Side(first/c.Round%2) == side && first.WindowLast()+ArrivalSlots < now && c.Empty(first)
 }
 
-// latestWindow returns the first slot of our last window that ends before a slot, at most a round earlier.
+// latestWindow returns the first slot of our last window that ends before the given slot, looking back at most one
+// round.
 func latestWindow(c Chain, before chain.Slot) (first chain.Slot, found bool) {
 	for back := chain.Slot(chain.WindowSlots); back <= min(c.Round, before); back += chain.WindowSlots {
 		if first := before.WindowFirst() - back; c.Ours(first) {
