@@ -28,16 +28,16 @@ import (
 const File = "finalizer-key.ini"
 
 const (
-	publicFile = "finalizer.json" // a Public
+	publicFile = "finalizer.json" // holds a Public
 	header     = "# This host's own finalizer key. Never copy it to another host.\n"
 )
 
-// Public is the public part of a generated key, as regfinkey takes it.
+// Public is the public part of a generated key, as passed to regfinkey.
 type Public struct {
 	Key   string `json:"key"`
 	Proof string `json:"proof"`
 
-	Separate bool `json:"separate,omitempty"` // the key was put into the File; false: into the template
+	Separate bool `json:"separate,omitempty"` // the key is in File rather than in the template
 }
 
 func (p Public) save(home string) error {
@@ -45,14 +45,14 @@ func (p Public) save(home string) error {
 	return durable.Write(filepath.Join(home, publicFile), text)
 }
 
-// Exists reports whether a home has the File. If that cannot be determined, it returns true.
+// Exists reports whether a home contains File. If that cannot be determined, it returns true.
 func Exists(home string) bool {
 	_, err := os.Lstat(filepath.Join(home, File))
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// Generate creates a key for a home whose File is missing or has only comments, which are kept. The File is written
-// last, so an interrupted call can be repeated.
+// Generate creates a key if a home's File is missing or contains only comments, which are kept. File is written last,
+// so an interrupted call can be repeated.
 func Generate(home string) error {
 	path, start, write := filepath.Join(home, File), header, durable.Create
 	if Exists(home) {
@@ -92,7 +92,7 @@ func Dropped(home, previous, next string) string {
 	return Line(previous, generated.Key)
 }
 
-// Rescue puts a line that Dropped returned into the File, which earlier releases do not read.
+// Rescue saves a line returned by Dropped in File, which earlier releases do not read.
 func Rescue(home, line string) error {
 	if err := durable.Create(filepath.Join(home, File), []byte(header+line)); err != nil {
 		return err
@@ -123,7 +123,7 @@ func Line(ini, key string) string {
 	return ""
 }
 
-// AddTo returns a template followed by the lines of a home's File, except for keys that the template has.
+// AddTo returns a template followed by the lines of a home's File, omitting keys already in the template.
 func AddTo(template, home string) (string, error) {
 	if !Exists(home) {
 		return template, nil
@@ -155,7 +155,7 @@ func Keys(ini string) (keys []string) {
 	return keys
 }
 
-// Split returns lines of config.ini without their finalizer keys, and a File with those keys; "" if there are none.
+// Split separates config.ini text into its other lines and a File with its finalizer keys ("" if there are none).
 func Split(ini string) (rest, file string) {
 	keys := Keys(ini)
 	for _, key := range keys {
@@ -169,7 +169,7 @@ func ActivateCommand(account, key string) string {
 	return fmt.Sprintf(`cleos push action eosio actfinkey '["%[1]s", "%[2]s"]' -p %[1]s@active`, account, key)
 }
 
-// Without returns lines of config.ini without those that provide the given keys.
+// Without removes the lines that provide the given keys from config.ini text.
 func Without(ini string, keys []string) string {
 	var rest strings.Builder
 	for line := range strings.Lines(ini) {

@@ -11,14 +11,14 @@ import (
 	"roundtable/durable"
 )
 
-// Standing records whether a home's node may use a key.
+// Standing is a key's status: whether a home's node may use it.
 type Standing string
 
 // The standings. They are stored in the home.
 const (
 	Unknown Standing = ""      // the operator supplied it, and the chain has not shown whether it is in use
 	Taken   Standing = "taken" // another node has voted with it. Only an operator clears this: that node may return
-	Free    Standing = "free"  // no other node votes with it, and this one gets it the next time it starts
+	Free    Standing = "free"  // no other node votes with it; this node gets it at its next start
 	Own     Standing = "own"   // it was generated here, or this node has run with it
 )
 

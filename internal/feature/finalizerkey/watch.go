@@ -9,11 +9,11 @@ import (
 	"roundtable/node"
 )
 
-// recentSlots is the age beyond which a block or a vote says nothing about the present.
+// recentSlots is the age beyond which a block or vote is stale.
 const recentSlots = 20
 
-// unansweredSlots is how long blocks must have gone without a vote before a chain halt is blamed on the missing vote.
-// By default, nodeos pauses after twice that time.
+// unansweredSlots is how long blocks must go without a vote before a chain halt is blamed on the missing vote. By
+// default, nodeos pauses after twice that time.
 const unansweredSlots = 6
 
 // Sample is what a node knows of the chain's votes at one moment.
@@ -25,7 +25,7 @@ type Sample struct {
 	Syncing   bool
 }
 
-// ReadSample asks the node for its votes, since those in the view may be older than its head.
+// ReadSample queries the node's votes, since the view's votes may be older than its head.
 func ReadSample(ctx context.Context, c *node.Client, v *node.View, now chain.Slot) (Sample, error) {
 	if !v.Running || !v.ScheduleKnown {
 		return Sample{}, errors.New("the node has not answered yet")
@@ -44,13 +44,13 @@ func (s Sample) Current() bool { return s.isRecent(s.Head) }
 
 func (s Sample) isRecent(slot chain.Slot) bool { return slot != 0 && slot+recentSlots >= s.Now }
 
-// IsVoting reports whether the key has voted in the last seconds.
+// IsVoting reports whether the key has voted in the last few seconds.
 func (s Sample) IsVoting(key string) bool {
 	own, _ := s.lastVotes(key)
 	return s.isRecent(own)
 }
 
-// lastVotes returns the newest blocks for which the key, and any key, has voted.
+// lastVotes returns the slots of the key's latest vote and of the latest vote by any key.
 func (s Sample) lastVotes(key string) (own, all chain.Slot) {
 	for _, vote := range s.Votes {
 		slot := chain.SlotAt(vote.BlockTime.UnixMilli())
@@ -76,8 +76,7 @@ func (s Sample) CanConfirm(key string, standing Standing) bool {
 	return s.Current() || s.Now != 0 && !s.Syncing && (standing != Taken || s.needs(key))
 }
 
-// needs reports whether the chain needs the key: the other finalizers that voted for the last blocks have no quorum
-// without the key.
+// needs reports whether the other finalizers that voted for the latest blocks lack a quorum without the key.
 func (s Sample) needs(key string) bool {
 	if weight(s.Active, key) == 0 {
 		return false
@@ -103,19 +102,19 @@ func weight(p *node.FinalizerPolicy, key string) uint64 {
 	return 0
 }
 
-// Watch finds out whether another node votes with a key, from the samples of a node that runs without it.
+// Watch detects whether another node votes with a key, using samples from a node that runs without that key.
 type Watch struct {
-	began  chain.Slot // head of the first current sample; earlier votes may be those of a stopped node
-	silent chain.Slot // number of slots in which a vote of the key would have been seen
+	began  chain.Slot // head of the first current sample; earlier votes may come from a node that has since stopped
+	silent chain.Slot // number of slots in which a vote by the key would have been seen
 	counts bool       // the last sample could show such a vote
 	last   Sample
 }
 
 // Observe returns Taken, Free or Unknown.
 //
-// A vote is seen only in a block's quorum certificate, so the absence of votes counts only while there are
-// certificates, or while this key alone would make them. The absence must last longer than a round, because a distant
-// finalizer's votes reach some producers too late.
+// Votes are visible only in quorum certificates, so the absence of votes counts only while blocks carry certificates,
+// or while this key alone could form them. The absence must last longer than a round, because a distant finalizer's
+// votes reach some producers too late.
 func (w *Watch) Observe(key string, s Sample) Standing {
 	if w.counts = false; !s.Current() {
 		if w.silent >= unansweredSlots && s.Head == w.last.Head && s.hasQuorumAlone(key) {
