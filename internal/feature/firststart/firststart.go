@@ -26,7 +26,7 @@ const (
 	JoinedFile = "joined.json" // the cluster's response, because an invitation works only once
 )
 
-// The parts of a manager's log that init reads, because waiting rarely cures a source with unusable content.
+// The manager's log fields and message that let init detect a source with unusable content, which waiting rarely fixes.
 const (
 	DefectKey       = "defect"                           // the field that says what is wrong with the content
 	DefectHintKey   = "defect_hint"                      // the field that says what to do; may be empty
@@ -49,7 +49,7 @@ func Finish(home string) error {
 	return durable.Sync(home)
 }
 
-// Stage is what a new member waits for.
+// Stage is what a new member is waiting for.
 type Stage int
 
 // The stages, in order.
@@ -89,7 +89,7 @@ func IsBehind(o wire.Overview, m wire.Member) bool {
 	return err != nil || now.Sub(time.UnixMilli(m.Head.Slot.UnixMilli())) > time.Minute
 }
 
-// CheckAddress resolves a lone founder's advertised name, since no other member has tried it yet.
+// CheckAddress resolves a lone founder's advertised name, which no other member has tried yet.
 func CheckAddress(ctx context.Context, o wire.Overview) error {
 	if len(o.Members) != 1 {
 		return nil
