@@ -48,7 +48,7 @@ func (l *loss) checkChain() {
 }
 
 // outsidePeers counts the outside peers that a member's blocks reach, directly or through other members' nodes, if the
-// member named by "without" is lost. complete is false if one of those nodes may have more peers.
+// member "without" is lost. complete is false if any of those nodes may have more peers.
 func (l *loss) outsidePeers(from, without string) (count int, complete bool) {
 	outside, hosts, reached := map[uint32]bool{}, map[string]bool{}, []string{from}
 	complete = true
@@ -85,12 +85,12 @@ func (l *loss) links(id string) *health.Links {
 	return nil
 }
 
-// pathsWithout returns the outside peers of a node that still lead to the chain when another node is lost. known is
-// false if others might too.
+// pathsWithout returns a node's outside peers that still lead to the chain when another node is lost. known is false if
+// there may be more.
 //
-// A peer that a node dials was chosen as a path to the chain. Any other peer may get its blocks only from us, as our
-// own producers do, so it cannot replace the peers that the lost node dials. If the lost node dials none, nothing
-// better is lost.
+// An outbound peer was chosen as a path to the chain. An inbound peer may get its blocks only from us, as our own
+// producers do, so it cannot replace the lost node's outbound peers. If the lost node has no outbound peers, inbound
+// ones count.
 func pathsWithout(own health.Links, lost *health.Links) (paths health.Links, known bool) {
 	switch {
 	case dialsOut(own) || lost == nil || !dialsOut(*lost):

@@ -51,7 +51,7 @@ type loss struct {
 	risks     []wire.Risk
 }
 
-// Without returns what the cluster would lack without a member's host, the most important first.
+// Without returns the risks of losing a member's host, most important first.
 func (c Cluster) Without(member string) []wire.Risk {
 	l := &loss{Cluster: c, lost: member, risks: []wire.Risk{}}
 	gone := func(id string) bool { return id == member || !c.Peers[id].Alive }
@@ -147,7 +147,8 @@ func (l *loss) chooseProducers() {
 	}
 }
 
-// checkFinalizer checks whether our vote would move to another node. The next holder has to activate another key.
+// checkFinalizer checks whether our vote would move to another node, which requires the next holder to activate another
+// key.
 func (l *loss) checkFinalizer() {
 	votes, configured := false, false
 	for _, p := range l.Peers {
@@ -185,7 +186,7 @@ func (l *loss) checkFinalizer() {
 	}
 }
 
-// HasCAKey reports whether a member could sign certificates at its last report.
+// HasCAKey reports whether a member could sign certificates as of its last report.
 func HasCAKey(p health.Peer) bool {
 	r := p.Report.Reach
 	return r != nil && r.CAKey != nil && *r.CAKey

@@ -20,7 +20,7 @@ func (l *loss) checkService() {
 		}
 	}
 	switch unique := serving.Unique(l.State, l.Peers, l.lost); {
-	case l.State.OnlyNode() != "": // the operator's choice
+	case l.State.OnlyNode() != "": // the operator chose this setup
 		l.add(Standby, wire.Info, "there is no other node")
 	case !served:
 		l.add(Standby, wire.Warning, "no other node is serving")
