@@ -18,8 +18,8 @@ func (c Cluster) Differences() []sharedconf.Difference {
 	return sharedconf.Compare(members)
 }
 
-// checkSettings checks whether the lost member's work could move to a member without its settings. If two values
-// differ, either may be the one that works.
+// checkSettings checks whether the lost member's work could move to a member that lacks its settings. If two values
+// differ, either may be the correct one.
 func (l *loss) checkSettings() {
 	if !l.Peers[l.lost].Alive {
 		return
