@@ -15,8 +15,8 @@ var (
 	unescape     = strings.NewReplacer(`\"`, `"`, `\\`, `\`, "$$", "$")
 )
 
-// ConfiguredHome returns the home that the unit runs: Home, unless attach or systemctl edit has set a different one
-// under the directory etc. It reads the files, so it also sees what systemd has not loaded yet.
+// ConfiguredHome returns the home that the unit uses: Home, unless attach or systemctl edit has overridden it under the
+// directory etc. It reads the files, so it also sees changes that systemd has not loaded yet.
 func (n Name) ConfiguredHome(etc string) string {
 	dropIns, _ := filepath.Glob(filepath.Join(etc, n.DropInDir(), "*.conf")) // sorted, as systemd applies them
 	home := n.Home()

@@ -11,7 +11,7 @@ import (
 	"roundtable/textfile"
 )
 
-// EnvironmentFile returns the file from which systemd takes the service's variables.
+// EnvironmentFile returns the path of the service's systemd environment file.
 func (n Name) EnvironmentFile() string {
 	if n == Default {
 		return "/etc/roundtable/environment"
@@ -22,8 +22,8 @@ func (n Name) EnvironmentFile() string {
 // ErrExport means that an environment file has a shell-style export line. Its other lines are valid.
 var ErrExport = errors.New(`systemd ignores a line that begins with "export"`)
 
-// Environment returns the NAME=value pairs in the environment file of the service that runs a home, in the file system
-// at root. There are none if no service runs that home.
+// Environment returns the NAME=value pairs from the environment file of a home's service, or none if no service uses
+// that home. root is the file system's root.
 func Environment(root, home string) ([]string, error) {
 	name := Of(filepath.Join("/", strings.TrimPrefix(home, root)))
 	if filepath.Join(root, name.ConfiguredHome(filepath.Join(root, "etc"))) != home {

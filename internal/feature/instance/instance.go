@@ -92,7 +92,7 @@ func Flag(home string) string {
 	return ""
 }
 
-// InUse reports whether a folder is a manager's home. One that cannot be inspected counts as a home.
+// InUse reports whether a folder is a manager's home. If the folder cannot be inspected, it returns true.
 func InUse(home string) bool {
 	_, err := os.Stat(filepath.Join(home, "config.toml"))
 	return !errors.Is(err, fs.ErrNotExist)
