@@ -20,8 +20,8 @@ import (
 const (
 	reportInterval = time.Second            // minimum interval between reports while the work runs
 	retryDelay     = 250 * time.Millisecond // between attempts to propose a report
-	// maxFreshAge is the maximum age at which an attempt starts immediately. An older one may have been abandoned
-	// without this member knowing, so it must commit a report first.
+	// maxFreshAge is the maximum age at which an attempt starts immediately. An older attempt may have been abandoned
+	// without this member's knowledge, so it must commit a report first.
 	maxFreshAge = 2 * time.Second
 )
 
@@ -40,7 +40,7 @@ type attempt struct {
 	dir     string
 	pending *pending
 
-	order  uint32                    // of the last committed report
+	order  uint32                    // sequence number of the last committed report
 	until  atomic.Pointer[time.Time] // see Attempt.Until
 	cutOff *time.Timer               // stops the work at that time
 }
@@ -167,7 +167,7 @@ func (a *attempt) openLog() (w io.Writer, closeLog func()) {
 	}
 }
 
-// report checks an executor's report and adds it to the next one for the cluster.
+// report validates an executor's report and merges it into the next report to the cluster.
 func (a *attempt) report(w wire.WorkReport, advanced func()) error {
 	r, err := Report(w, a.cfg.Member)
 	if err != nil {
@@ -233,7 +233,7 @@ func (a *attempt) finish(ctx context.Context, result Result) {
 	}
 }
 
-// commit proposes the next report until its outcome is known. The error is errGone, or a *refusedError.
+// commit proposes the next report, retrying until its outcome is known. The error is errGone or a *refusedError.
 func (a *attempt) commit(ctx context.Context, r fsm.ReportAttempt) error {
 	r.ID, r.Attempt, r.Order = a.work.Job, a.work.Attempt, a.order+1
 	for first := time.Now(); ctx.Err() == nil; {

@@ -13,7 +13,7 @@ import (
 
 // Executor does the work of one kind of job. The runner sends the heartbeats and enforces the time limits.
 type Executor interface {
-	// Execute returns once all of the work has stopped, which must be soon after ctx is canceled. In that case the
+	// Execute returns once all work has stopped, which must be soon after ctx is canceled. After cancellation, the
 	// runner replaces any result but EndFinal with its own, and appends Text to the timeout's reason.
 	Execute(ctx context.Context, a Attempt) Result
 }
@@ -22,16 +22,16 @@ type Executor interface {
 type Attempt struct {
 	Job    fsm.Job   // as it was when the attempt began
 	Work   wire.Work // Work.Attempt is the attempt's id
-	Member string    // who runs it
+	Member string    // the member running it
 	Dir    string    // the job's folder on this member; it exists if the job has a program
 	Log    io.Writer // the attempt's output; safe for concurrent use, and never fails
 
-	// Report passes on progress, and never waits for the cluster. It ignores Final, Later and Error: the result ends
-	// the attempt. After an error, the executor must end the work with that error.
+	// Report forwards progress without waiting for the cluster. It ignores Final, Later and Error: only Execute's
+	// result ends the attempt. If Report fails, the executor must stop and return that error.
 	Report func(wire.WorkReport) error
-	// Until returns when the work must have stopped, because the leader may soon hand it to another member. Each
-	// committed report postpones it. ctx is also canceled at that time; Until is for work that keeps running while this
-	// process is frozen.
+	// Until returns the deadline for stopping the work, after which the leader may reassign it. Each committed report
+	// extends the deadline. ctx is also canceled then; Until is for work that keeps running while this process is
+	// frozen.
 	Until func() time.Time
 }
 
@@ -39,7 +39,7 @@ type Attempt struct {
 type Result struct {
 	End   fsm.Ending
 	Text  string // a message, or the reason for EndLater and EndError
-	Block uint32 // with EndFinal of an action: the irreversible block that has its transaction
+	Block uint32 // with an action's EndFinal: the irreversible block containing its transaction
 	// BlockTime is the time of Block in Unix ms.
 	BlockTime int64
 	Works     bool // with EndLater: the chain or the program itself asked to retry later

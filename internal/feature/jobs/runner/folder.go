@@ -70,7 +70,7 @@ func observeFile(dir string, item *fsm.Item) error {
 	return nil
 }
 
-// removeFile deletes the expired file. One that is already gone counts as removed.
+// removeFile deletes the expired file. A missing file counts as removed.
 func (a *attempt) removeFile() Result {
 	item := fsm.Item{Member: a.cfg.Member, Place: a.work.Remove.Path}
 	if name := a.job.Firing.Trigger.Subject; name != item.Name() {

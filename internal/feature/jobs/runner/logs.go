@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	maxKeptLogs      = 16        // per job; more than the attempts that can run at once
+	maxKeptLogs      = 16        // per job; exceeds the number of concurrent attempts
 	maxLogSize       = 256 << 10 // bytes per attempt
 	truncationNotice = "[earlier output was dropped]\n"
 )
 
-// ErrNoOutput means that this member has no output of such an attempt.
+// ErrNoOutput means that this member has no output for the requested attempt.
 var ErrNoOutput = errors.New("this member has no output of that attempt")
 
-// Logs is the folder with the output of this member's attempts. It has the last 256 KiB of each job's last 16 attempts
+// Logs is the folder for the output of this member's attempts. It keeps the last 256 KiB of each job's last 16 attempts
 // that printed anything.
 type Logs string
 
@@ -75,7 +75,7 @@ func (l Logs) list(job string) ([]Output, error) {
 	return all, nil
 }
 
-// create opens the file of an attempt, and removes the oldest ones of its job.
+// create opens an attempt's log file, and removes the job's oldest logs.
 func (l Logs) create(job string, o Output) (*os.File, error) {
 	if err := os.MkdirAll(filepath.Join(string(l), job), 0o700); err != nil {
 		return nil, err

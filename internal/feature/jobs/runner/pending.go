@@ -14,7 +14,7 @@ type pending struct {
 	last uint32 // the last block of the attempt's range; 0 if it has no blocks
 
 	mu     sync.Mutex
-	latest fsm.ReportAttempt // the newest value of each field; its Items are those not taken yet
+	latest fsm.ReportAttempt // the newest value of each field; Items holds only items not yet taken
 	dirty  bool
 	state  bool // latest.State has not been taken
 }
@@ -51,8 +51,8 @@ func (p *pending) empty() bool {
 	return !p.dirty
 }
 
-// take returns the next report, and whether it is the last. Items go first, so that the cursor never passes an item
-// that is not listed.
+// take returns the next report, and whether it is the last. Items go first, so the cursor never passes an unlisted
+// item.
 func (p *pending) take() (r fsm.ReportAttempt, all bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -77,7 +77,6 @@ func (p *pending) drop() {
 	p.dirty = false
 }
 
-// message returns the last message.
 func (p *pending) message() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -29,7 +29,7 @@ type Config struct {
 	Cluster     Cluster
 	Executors   map[fsm.JobKind]Executor
 
-	Dir  string // has a folder for each job that needs one
+	Dir  string // contains a folder for each job that needs one
 	Logs Logs   // "": output is dropped
 	Node string // the URL of this member's chain API
 
@@ -52,14 +52,13 @@ func New(cfg Config) *Runner {
 	return &Runner{cfg}
 }
 
-// running is an attempt that the runner has started.
 type running struct {
 	job    string
 	cancel context.CancelFunc
 	ended  bool
 }
 
-// Run runs attempts until ctx ends. It then ends them with "later", so that a planned stop raises no alarm.
+// Run runs attempts until ctx is canceled, then ends them with "later", so that a planned stop raises no alert.
 func (r *Runner) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	launched, ended := map[uint64]*running{}, make(chan uint64)
@@ -110,7 +109,7 @@ func (r *Runner) isMine(p fsm.Piece) bool {
 	return p.Attempt != nil && p.Attempt.On == fsm.Runner{Member: r.cfg.Member, Incarnation: r.cfg.Incarnation}
 }
 
-// cancelGone cancels the attempts that the state no longer has. It returns the jobs whose canceled work is still
+// cancelGone cancels attempts that are no longer in the state. It returns the jobs whose canceled work is still
 // running: their next attempts must wait.
 func cancelGone(launched map[uint64]*running, state *fsm.State) (leaving map[string]bool) {
 	for id, a := range launched {

@@ -11,7 +11,7 @@ import (
 	"roundtable/fsm"
 )
 
-// maxReportItems is how many items one report may have. With more, it might not fit into a log entry.
+// maxReportItems limits the items per report, so that it fits into a log entry.
 const maxReportItems = 20
 
 // maxPlace is the longest path or place of an item, in bytes of JSON. The rest of the item's 512 bytes is for numbers.
@@ -69,8 +69,8 @@ func rawJSON(text string) json.RawMessage {
 	return json.RawMessage(text)
 }
 
-// Report converts a report, or says what is wrong with it. The caller sets ID, Attempt and Order. member is the owner
-// of items that have a path; with "", as for a worker, such items are refused.
+// Report validates a report and converts it to a command. The caller sets ID, Attempt and Order. member owns the items
+// that have a path; if it is "", as for a worker, such items are refused.
 func Report(r wire.WorkReport, member string) (fsm.ReportAttempt, error) {
 	c := fsm.ReportAttempt{Cursor: r.Cursor, Progress: r.Progress, Text: r.Message}
 	switch failed := r.Error != ""; {
@@ -105,8 +105,7 @@ func Report(r wire.WorkReport, member string) (fsm.ReportAttempt, error) {
 	return c, nil
 }
 
-// Understandable returns a report, or the closest equivalent that all members understand while their upgrade is not
-// finalized.
+// Understandable returns r or, until an upgrade is finalized, the closest equivalent that all members support.
 func Understandable(state *fsm.State, r fsm.ReportAttempt) fsm.ReportAttempt {
 	if state.Understood(r) == nil {
 		return r
