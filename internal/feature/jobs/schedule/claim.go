@@ -16,11 +16,11 @@ const (
 	maxTurnWait   = 500     // cap on that wait, since those workers may be gone
 )
 
-// Claimable returns the attempt that a registered worker may start now. If there is none, again is when to ask next
-// even if the state has not changed; 0 means only after a change.
+// Claimable returns the attempt that a registered worker may start now. If there is none, again is the delay before the
+// next call; 0 means until the state changes.
 //
-// The leader starts runs, and workers claim them. Workers may be connected to different members, so they are ordered by
-// staggered delays: the least recently served may claim at once, and each of the others a little later.
+// The leader starts runs, and workers claim them. Workers may be connected to different members, so staggered delays
+// order them: the least recently served may claim immediately, and each of the others a little later.
 func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAttempt, again time.Duration) {
 	l := &planner{state: s, at: now, attempts: s.RunningAttempts()}
 	if l.isWorking(worker) {

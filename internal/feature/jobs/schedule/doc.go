@@ -15,6 +15,6 @@ const (
 	MemberPatience = 10 * time.Second
 	// Silence is how long the leader waits for a member's next report.
 	Silence = 15 * time.Second
-	// WorkerSilence is Silence for a remote worker.
+	// WorkerSilence is the equivalent of Silence for remote workers.
 	WorkerSilence = 30 * time.Second
 )

@@ -13,8 +13,9 @@ import (
 // ErrNoHead means that a block-based schedule cannot start yet.
 var ErrNoHead = errors.New("no synced node has reported its head block yet")
 
-// FirstDue returns the Due of fsm.PutJob and fsm.SetJob: a time in Unix ms, a block, or 0 if the schedule has none. An
-// interval starts now. head is from Head, and 0 if unknown. Any error but ErrNoHead means that the schedule is invalid.
+// FirstDue returns the Due field for fsm.PutJob and fsm.SetJob: a time in Unix ms, a block, or 0 if the schedule has
+// neither. Intervals start now. head comes from Head; 0 means unknown. Any error but ErrNoHead means an invalid
+// schedule.
 func FirstDue(spec fsm.JobSpec, now time.Time, head uint32) (int64, error) {
 	switch when := spec.When; {
 	case when.Every != 0:
@@ -60,7 +61,7 @@ func latestDue(when fsm.JobSchedule, first, at int64) (int64, error) {
 	}
 }
 
-// dueUnit returns the milliseconds in one step of Job.Due.
+// dueUnit returns the milliseconds per unit of Job.Due.
 func dueUnit(when fsm.JobSchedule) int64 {
 	if when.ByBlock() {
 		return chain.SlotMillis
@@ -93,9 +94,8 @@ func lateness(j fsm.Job, now int64) (skip bool, next int64, err error) {
 	return false, next, err
 }
 
-// countDisplaced counts an action's due times, from Job.Due up to but excluding next, that do not get a run. since is
-// the time of the first. Those during a firing that succeeded on its first attempt do not count: that is a job's normal
-// rate without Savanna.
+// countDisplaced counts an action's due times in [Job.Due, next) that get no run. since is the time of the first. Due
+// times that pass during a firing that succeeds on its first attempt do not count: that is normal without Savanna.
 func (l *planner) countDisplaced(j fsm.Job, since, next int64, skip bool) (count uint64) {
 	const maxCronTimes = 10_000
 	when, last := j.Spec.When, lastResult(j)
@@ -118,7 +118,6 @@ func (l *planner) countDisplaced(j fsm.Job, since, next int64, skip bool) (count
 	return count
 }
 
-// dueText formats a job's Due for display.
 func dueText(j fsm.Job) string {
 	if j.Spec.When.ByBlock() {
 		return fmt.Sprintf("block %d", j.Due)
@@ -134,7 +133,7 @@ const (
 	removalPause  = 10_000 // the unit of the back-off between removals of one item
 )
 
-// backoffHalves are the pauses after the first, second... failure, in halves of the back-off.
+// backoffHalves lists the pause after each consecutive failure, in units of half the back-off.
 var backoffHalves = [...]int64{1, 2, 2, 3, 4, 8, 8, 16, 16, 32, 32, 64}
 
 // backoff returns the pause after the nth failure in a row, with ±25% jitter. ended is the time of that failure.

@@ -7,18 +7,18 @@ import (
 	"roundtable/fsm"
 )
 
-// Outlook says what a job does next.
+// Outlook describes what a job will do next.
 type Outlook struct {
 	At    time.Time // of the next firing, with jitter; zero if not time-based; in the past while the job waits
 	Block uint32    // of the next firing, if the schedule is block-based
 	Retry time.Time // when the firing in progress gets its next attempt; zero unless it is backing off
 
-	Waits string    // why nothing starts now; "" if nothing is due, or nothing is in the way
+	Waits string    // why nothing starts now; "" if nothing is due or blocked
 	Stuck bool      // Waits is a problem, such as having no fit member
 	Since time.Time // when the stuck work was due; zero if unknown
 }
 
-// Explain returns a job's outlook as the leader would see it, apart from doubts about the leader's own clock.
+// Explain returns a job's outlook as the leader would see it, assuming that the leader's clock is right.
 func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Time) Outlook {
 	l := newPlanner(s, peers, now)
 	var d, next decision
@@ -37,7 +37,7 @@ func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Tim
 	}
 	if o.Block = next.block; next.at > 0 && next.block == 0 {
 		o.At = time.UnixMilli(next.at)
-	} else if next.command != nil && j.Spec.When.After != 0 { // its first firing is due at once
+	} else if next.command != nil && j.Spec.When.After != 0 { // its first firing is due immediately
 		o.At = now
 	}
 	if d.stuck && d.at > 0 {
@@ -46,7 +46,7 @@ func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Tim
 	return o
 }
 
-// stuckSince moves a due time back past the immediately preceding firings that were skipped without an attempt.
+// stuckSince backdates since to include the immediately preceding firings that were skipped without an attempt.
 func stuckSince(j fsm.Job, since int64) int64 {
 	if j.Firing != nil {
 		return since

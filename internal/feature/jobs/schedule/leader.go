@@ -38,13 +38,12 @@ const (
 	maxSleep       = time.Second            // the longest sleep, since the wall clock may jump
 	pollInterval   = 100 * time.Millisecond // while a job waits for the members' reports
 	proposeTimeout = 2 * time.Second
-	// After a failed proposal its job backs off, doubling the pause each time.
+	// After a failed proposal, the job backs off exponentially.
 	firstRetry, maxRetry = 50 * time.Millisecond, 5 * time.Second
 )
 
-// Lead fires the jobs and replaces lost attempts until ctx ends. It runs only while this member is the leader; "since"
-// is when it had applied all entries of earlier leaders. Without jobs it only confirms the log's continuity
-// (outage.go).
+// Lead fires jobs and replaces lost attempts until ctx is canceled. It runs only on the leader; "since" is when this
+// member finished applying earlier leaders' entries. Without jobs it only confirms the log's continuity (outage.go).
 func Lead(ctx context.Context, c Config, since time.Time) {
 	if c.Clock == nil {
 		c.Clock = func() (bool, time.Duration) { return false, 0 }
@@ -101,8 +100,8 @@ func (l *leader) clockIsOff() bool {
 	return off || apart > maxClockSkew
 }
 
-// retry is a job's backoff after failed proposals. A refusal changes the state's index too, so it wakes the loop at
-// once.
+// retry is a job's backoff after failed proposals. Even a refusal changes the state's index, which wakes the loop
+// immediately.
 type retry struct {
 	until time.Time
 	pause time.Duration
@@ -113,8 +112,8 @@ type answer struct {
 	err error
 }
 
-// reconcile proposes the next step of every job, and returns when to run again if the state does not change. Nothing
-// starts while the clock is off.
+// reconcile proposes every job's next step, and returns how long to sleep if the state does not change. Nothing starts
+// while the clock is wrong.
 func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, off bool) time.Duration {
 	l.watch.update(s, now)
 	maps.DeleteFunc(l.retries, func(id string, _ retry) bool { return s.Jobs[id].Revision == 0 })
@@ -175,8 +174,8 @@ func (l *leader) propose(ctx context.Context, job string, d decision) {
 	})
 }
 
-// handleAnswer handles the answer to a proposal. An unknown outcome needs no special handling: the job is replanned
-// from the state.
+// handleAnswer processes a proposal's result. An unknown outcome needs no special handling: the job is replanned from
+// the state.
 func (l *leader) handleAnswer(a answer) {
 	command := l.proposed[a.job].command
 	delete(l.proposed, a.job)

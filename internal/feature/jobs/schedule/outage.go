@@ -10,15 +10,15 @@ import (
 
 const (
 	confirmInterval = 30 * time.Second
-	// A log that was not confirmed for this long had an outage, even if no process has exited: a VM snapshot may
+	// If the log goes unconfirmed for this long, an outage is assumed even if no process has exited: a VM snapshot may
 	// include the host's memory.
 	maxUnconfirmed = confirmInterval + maxClockSkew
 	// voterReportTimeout is how long a new leader waits for the reports that would rule out an outage.
 	voterReportTimeout = 5 * time.Second
 )
 
-// confirm keeps fsm.State.Continuity current [J7]. It reports whether jobs may be planned from s, and when to check
-// again.
+// confirm keeps fsm.State.Continuity current [J7]. It reports whether jobs may be planned from s, and the delay until
+// the next check.
 func (l *leader) confirm(ctx context.Context, s *fsm.State, now time.Time, off bool) (ready bool, again time.Duration) {
 	if len(s.Members) == 0 || s.Understood(fsm.ConfirmLog{}) != nil {
 		return true, confirmInterval
@@ -30,7 +30,7 @@ func (l *leader) confirm(ctx context.Context, s *fsm.State, now time.Time, off b
 			return false, pollInterval / 5
 		}
 	}
-	if off { // a wrong clock would put a wrong time on the outage mark
+	if off { // the outage would be recorded with a wrong time
 		return l.continuous, maxSleep
 	}
 	age := now.Sub(time.UnixMilli(last.At)).Abs()
@@ -55,9 +55,9 @@ func (l *leader) confirm(ctx context.Context, s *fsm.State, now time.Time, off b
 	return false, 0
 }
 
-// votersKeptRunning reports whether at least half of the confirmed processes have outlived this leader's election.
-// Every majority includes one of them, so no committed entry was only on disks that may have been restored from VM
-// snapshots.
+// votersKeptRunning reports whether at least half of the last confirmed voter processes kept running through this
+// leader's election. Every majority includes one of them, so no committed entry existed only on disks that may have
+// been restored from VM snapshots.
 func (l *leader) votersKeptRunning(last fsm.Continuity, now time.Time) (kept, decided bool) {
 	peers, running, unheard := l.Cluster.Peers(), 0, 0
 	for id, incarnation := range last.Voters {

@@ -13,7 +13,6 @@ import (
 	"roundtable/fsm"
 )
 
-// planner holds the inputs for planning.
 type planner struct {
 	state *fsm.State
 	peers map[string]health.Peer
@@ -21,7 +20,7 @@ type planner struct {
 	since time.Time // when this member became the leader; zero on other members
 
 	unfitReason map[string]string // by member: why its node is unfit; "" if it is synced and healthy
-	head, lib   uint32            // the highest of the fit members; 0: unknown
+	head, lib   uint32            // the highest among the fit members; 0: unknown
 	headTime    int64             // the time of head, in Unix ms
 	attempts    int               // running or proposed
 	actions     int               // action jobs that have a transaction, or may soon
@@ -46,8 +45,7 @@ func newPlanner(s *fsm.State, peers map[string]health.Peer, at time.Time) *plann
 
 func (l *planner) millis() int64 { return l.at.UnixMilli() }
 
-// pauseEnd returns when a pause is over. One that starts in the future was stamped by a wrong clock, and is treated as
-// over.
+// pauseEnd returns when a pause ends. A start in the future comes from a wrong clock, so that pause counts as over.
 func (l *planner) pauseEnd(began, pause int64) int64 {
 	if began > l.millis()+maxClockSkew.Milliseconds() {
 		return l.millis()
@@ -76,12 +74,12 @@ const (
 	reasonNoBlocks = "no synced node has reported its blocks"
 )
 
-// plan decides a job's next step. Each command names the state that it was planned for, so a repeated or delayed one is
-// refused [J2].
+// plan decides a job's next step. Each command identifies the state it was planned for, so a repeated or delayed
+// command is refused [J2].
 func (l *planner) plan(j fsm.Job) decision {
 	switch {
 	case needsLostLogBound(j) && l.isPastMark(j):
-		// even during a firing, whose wait would otherwise put the next one in doubt
+		// even during a firing; waiting for it would put the next firing in doubt
 		return l.boundLostLog(j)
 	case j.Firing != nil:
 		return l.proceed(j)
@@ -134,7 +132,7 @@ func (l *planner) fire(j fsm.Job) decision {
 	return decision{}
 }
 
-// followedBlock returns the block with the result of the job that a firing follows; 0 if there is none.
+// followedBlock returns the block containing the result of the job that this one follows, or 0.
 func followedBlock(j fsm.Job, t fsm.Trigger) uint32 {
 	if j.Spec.When.Follows == "" {
 		return 0
@@ -147,13 +145,13 @@ func needsLostLogBound(j fsm.Job) bool {
 }
 
 // isPastMark reports whether the head is newer than any block that the lost members could have seen. Full blocks are
-// produced ahead of their time, by up to a window.
+// produced up to a window early.
 func (l *planner) isPastMark(j fsm.Job) bool {
 	return l.headTime > j.Lost.Until+chain.WindowSlots*chain.SlotMillis
 }
 
-// boundLostLog waits for a block that is newer than the outage mark. Only later blocks are certain not to have fired
-// [J6].
+// boundLostLog waits for a block newer than the recorded outage. Only later blocks are certain not to have triggered
+// the job [J6].
 func (l *planner) boundLostLog(j fsm.Job) decision {
 	if !l.isPastMark(j) {
 		return stuck(j.Lost.Until, "no synced node has reported a block since the cluster was down")
@@ -197,7 +195,7 @@ func upcoming(j fsm.Job) decision {
 	return decision{at: firesAt(j)}
 }
 
-// fireWhenDue plans a job with a due time or block. It waits for a runner until it is too late, and is then skipped.
+// fireWhenDue plans a job with a due time or block. The firing waits for a runner, and is skipped once it is too late.
 func (l *planner) fireWhenDue(j fsm.Job) decision {
 	now, fires := l.millis(), firesAt(j)
 	next, since := upcoming(j), fires

@@ -7,8 +7,8 @@ import (
 	"roundtable/fsm"
 )
 
-// proceed plans a firing in progress: it hands out the lowest piece (part of the firing) that is ready, or gives up on
-// the firing.
+// proceed plans a firing in progress: it assigns the lowest ready piece (part of the firing), or gives up on the
+// firing.
 func (l *planner) proceed(j fsm.Job) decision {
 	f := j.Firing
 	if outcome, reason := l.giveUpOutcome(j); outcome != "" {
@@ -44,7 +44,7 @@ func SkipsDoubt(s *fsm.State, j fsm.Job) bool {
 	return j.DoubtExpires() && !j.Disabled && !j.Orphaned() && s.Understood(fsm.CancelFiring{InDoubt: true}) == nil
 }
 
-// awaitAnswer plans a firing that is in doubt: it may already have been sent, and only the operator can say.
+// awaitAnswer plans an in-doubt firing: its transaction may already have been sent, and only the operator can tell.
 func (l *planner) awaitAnswer(j fsm.Job) decision {
 	skip := fsm.CancelFiring{
 		ID: j.Spec.ID, Firing: j.NextFiring(), Outcome: fsm.JobSkipped, InDoubt: true,
@@ -56,7 +56,7 @@ func (l *planner) awaitAnswer(j fsm.Job) decision {
 	return decision{wait: "the operator must confirm whether it took effect"}
 }
 
-// pastLate reports whether the job's Late has passed since its scheduled firing was due.
+// pastLate reports whether the scheduled firing is overdue by more than the job's Late.
 func (l *planner) pastLate(j fsm.Job) bool {
 	now := l.millis()
 	if j.Due = j.Firing.Trigger.At; j.Spec.When.ByBlock() {
@@ -69,7 +69,7 @@ func newStart(j fsm.Job, p fsm.Piece, on fsm.Runner) fsm.StartAttempt {
 	return fsm.StartAttempt{ID: j.Spec.ID, Firing: j.NextFiring(), Attempts: j.Firing.Attempts, Piece: p.First, On: on}
 }
 
-// nextPiece returns the lowest piece that may start now, or else the one that may start first, and that time.
+// nextPiece returns the lowest piece that may start now, or else the earliest to become ready, and its start time.
 func (l *planner) nextPiece(j fsm.Job) (next fsm.Piece, at int64, ok bool) {
 	f := j.Firing
 	if f == nil || f.Failed || j.Disabled && f.Tx == nil {
@@ -95,8 +95,8 @@ func (l *planner) readyAt(j fsm.Job, p fsm.Piece) int64 {
 	return l.pauseEnd(p.Ended, pause)
 }
 
-// giveUpOutcome returns how a firing without a running attempt ends, or "" if it continues. One whose outcome is
-// unknown is not given up here [J4].
+// giveUpOutcome returns how a firing without a running attempt ends, or "" if it continues. A firing with an unknown
+// outcome is never abandoned here [J4].
 func (l *planner) giveUpOutcome(j fsm.Job) (fsm.JobOutcome, string) {
 	f := j.Firing
 	if j.Unsettled() || f.Running() > 0 {
@@ -108,7 +108,7 @@ func (l *planner) giveUpOutcome(j fsm.Job) (fsm.JobOutcome, string) {
 		return fsm.JobCanceled, "the job was disabled"
 	case j.Orphaned():
 		return fsm.JobCanceled, reasonOrphaned
-	case f.Item() != "" && f.Attempts > 0: // it answered "later": other firings must not wait for that
+	case f.Item() != "" && f.Attempts > 0: // the removal answered "later", and must not block other firings
 		return fsm.JobFailed, cmp.Or(f.Text, "the removal was postponed")
 	case f.Item() != "" && l.millis()-f.Started > WorkerSilence.Milliseconds():
 		return fsm.JobFailed, "no worker claimed the removal"
