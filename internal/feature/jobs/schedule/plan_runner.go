@@ -13,7 +13,8 @@ import (
 )
 
 // choose returns the member for a job's next attempt, or why there is none. needs is a block that must be irreversible
-// on its node. Workers claim their attempts, so for their jobs it returns nil, and only checks that one is connected.
+// on that member's node. For a worker job it returns nil, since workers claim their attempts, and only checks that a
+// worker is connected.
 func (l *planner) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, string) {
 	if j.Spec.Kind == fsm.JobWorker {
 		if len(l.workers(j)) == 0 {
@@ -61,9 +62,8 @@ func (l *planner) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner,
 	return &fsm.Runner{Member: id, Incarnation: l.state.Members[id].Incarnation}, ""
 }
 
-// nextSearcher returns the member that looks for a job's unresolved transaction next, or "" if the usual choice
-// applies. Searching needs only the blocks, so once the usual members have failed, or if none is able, every node is
-// tried in turn.
+// nextSearcher returns the next member to search for a job's unresolved transaction, or "" if the usual choice applies.
+// Searching needs only blocks, so if the usual members have failed or are unavailable, every node is tried in turn.
 func (l *planner) nextSearcher(j fsm.Job, anyAble bool) string {
 	const usualTries = 2
 	if f := j.Firing; f == nil || f.Tx == nil || anyAble && f.Pieces[0].Failures < usualTries {
@@ -82,13 +82,14 @@ func isCandidate(s *fsm.State, j fsm.Job, id string) bool {
 	return j.Spec.Member == id || j.Spec.Member == "" && s.Members[id].TakesTransactions()
 }
 
-// MayRun reports whether a job's definition lets a member run it. Any other member only searches for its transaction.
+// MayRun reports whether a job's definition lets a member run it. Other members may only search for the job's
+// transaction.
 func MayRun(s *fsm.State, j fsm.Job, id string) bool {
 	return isCandidate(s, j, id) && whyBarred(s, j, id) == ""
 }
 
-// MayLackFiles reports whether a job that is not tied to a member may fail on this one, which reports a missing script
-// or key, or a key that does not work. The report does not say for which job.
+// MayLackFiles reports whether a job that is not tied to a member may fail on p, because p reports a missing script or
+// a missing or rejected key. The report does not identify the job.
 func MayLackFiles(j fsm.Job, p health.Peer) bool {
 	r := p.Report.Reach
 	return j.Spec.Member == "" && r != nil && (r.Settings.Of(sharedconf.JobFiles) == sharedconf.Missing ||
@@ -129,8 +130,8 @@ func (l *planner) whyUnable(j fsm.Job, id string, needs uint32) string {
 
 func holdsLease(s *fsm.State, id string) bool { return s.Lease.Open() && s.Lease.Holder == id }
 
-// notHeardFrom reports whether a member's last report is older than this leader's term: one that died together with the
-// previous leader looks alive for another second.
+// notHeardFrom reports whether a member's last report predates this leader's term. A member that died with the previous
+// leader looks alive for another second.
 func (l *planner) notHeardFrom(id string) bool { return l.peers[id].Seen.Before(l.since) }
 
 // whyUnavailable returns why a member's manager cannot take an attempt, regardless of its node's state; "" if it can.
@@ -154,7 +155,7 @@ func (l *planner) limitBlocker(j fsm.Job) string {
 	return ""
 }
 
-// runningOn returns how many attempts of a job a member or worker has.
+// runningOn counts a job's running attempts on a member or worker.
 func runningOn(j fsm.Job, name string) int {
 	n := 0
 	if j.Firing != nil {
@@ -185,7 +186,7 @@ func jobsInFairOrder(s *fsm.State) []fsm.Job {
 	return jobs
 }
 
-// lastServed returns when a job last had an attempt, according to its history. Skipped firings had none.
+// lastServed returns the time of a job's last recorded attempt. Skipped firings do not count.
 func lastServed(j fsm.Job) int64 {
 	last := max(j.Succeeded, j.Swept)
 	for _, r := range j.Results {

@@ -8,8 +8,8 @@ import (
 	"roundtable/fsm"
 )
 
-// watch times the running attempts, by id. It uses the leader's monotonic clock, from when this leader first saw each
-// change: the times in the state come from other clocks, and no report can be committed while there is no leader.
+// watch times the running attempts, by id. It measures on the leader's monotonic clock, from when this leader first saw
+// each change, because the state's times come from other clocks, and no report can be committed without a leader.
 type watch map[uint64]observedAttempt
 
 type observedAttempt struct {
@@ -64,8 +64,8 @@ func (w watch) abandon(s *fsm.State, j fsm.Job, now time.Time) fsm.Command {
 	return nil
 }
 
-// abandonReason returns why an attempt must be ended, or "". A member enforces the time limits itself: as long as it
-// reports, its work may be running, and another attempt would overlap it [J1].
+// abandonReason returns why an attempt must be abandoned, or "". Members enforce the time limits themselves: while one
+// keeps reporting, its work may be running, and another attempt would overlap it [J1].
 func (seen observedAttempt) abandonReason(s *fsm.State, spec fsm.JobSpec, now time.Time) string {
 	on := seen.attempt.On
 	member, known := s.Members[on.Member]
