@@ -23,8 +23,8 @@ import (
 // Config configures a keeper.
 type Config struct {
 	Home string
-	// Args start this program as a manager. With --check added, it only checks whether it could start, and exits with 0
-	// if so.
+	// Args are the arguments that start this program as a manager. With --check added, it only checks whether it could
+	// start, and exits with 0 if so.
 	Args []string
 	// Stop delivers stop signals. A second one speeds up the manager's shutdown, but never kills the node.
 	Stop <-chan os.Signal
@@ -50,7 +50,7 @@ type keeper struct {
 	requests chan request
 
 	manager     *managerProcess // nil between managers
-	node        *keptNode       // nil if none runs
+	node        *keptNode       // nil if none is running
 	listener    net.Listener
 	wasReady    bool // some manager has been ready
 	crashed     bool // the last manager that was ready exited unexpectedly
@@ -58,7 +58,7 @@ type keeper struct {
 	delays      backoff.Backoff
 	restart     <-chan time.Time
 	pingTimeout <-chan time.Time // fires if the manager sends no sign of life
-	reload      chan<- Status    // the request that waits for the next manager
+	reload      chan<- Status    // the reload request awaiting the next manager
 	status      Status
 }
 
@@ -170,8 +170,8 @@ func (k *keeper) start(m message) (reply message) {
 	return message{Kind: kindReply, Node: &k.node.Node}
 }
 
-// relay passes a manager's message to the service manager. The keeper is the manager's watchdog, because the service
-// manager's watchdog would stop the node too.
+// relay forwards a manager's message to the service manager. The keeper acts as the manager's watchdog, because the
+// service manager's watchdog would stop the node too.
 func (k *keeper) relay(text string) {
 	lines := strings.Split(text, "\n")
 	ready := slices.Contains(lines, daemon.SdNotifyReady)
@@ -183,7 +183,7 @@ func (k *keeper) relay(text string) {
 		k.answerReload(nil)
 	}
 	stops := slices.Contains(lines, daemon.SdNotifyStopping)
-	k.stopping = k.stopping || stops // it may have received the signal directly
+	k.stopping = k.stopping || stops // the manager may have been signaled directly
 	if ready || stops || slices.Contains(lines, daemon.SdNotifyWatchdog) {
 		k.expectPing()
 	}
@@ -260,7 +260,7 @@ func (k *keeper) nodeExited() {
 	k.manager.send(message{Kind: kindExited, Exit: Exit{code, signal}})
 }
 
-// stopNode stops a node left running by the last manager, and waits as long as it makes progress.
+// stopNode stops a node left running by the last manager, waiting as long as the node makes progress.
 func (k *keeper) stopNode() (err error) {
 	if k.node == nil {
 		return nil

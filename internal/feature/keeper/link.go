@@ -11,13 +11,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// linkFD is the descriptor on which a manager finds its keeper.
+// linkFD is the descriptor that connects a manager to its keeper.
 const linkFD = 3
 
 var errGone = errors.New("the keeper has exited")
 
-// Link is a manager's connection to its keeper. Start and Pipes must not be called concurrently. Where a method says
-// so, a nil Link stands for a manager without a keeper.
+// Link is a manager's connection to its keeper. Start and Pipes must not be called concurrently. For methods that allow
+// it, a nil Link represents a manager without a keeper.
 type Link struct {
 	conn     *conn
 	hello    *message
@@ -86,8 +86,8 @@ func (l *Link) Kept() *Process {
 	return l.process.Load()
 }
 
-// Succeeds reports whether this manager is the successor of another one, after a crash or a reload, as opposed to being
-// the service's first. Call it before the manager is ready. l may be nil.
+// Succeeds reports whether this manager replaces another after a crash or reload, rather than being the service's
+// first. Call it before the manager is ready. l may be nil.
 func (l *Link) Succeeds(home string) bool {
 	if l == nil {
 		return false
@@ -102,7 +102,7 @@ func NodeSurvivedCrash(l *Link) bool {
 	return l != nil && l.hello.Crashed && l.hello.Node != nil && !l.hello.Node.Stopping
 }
 
-// Start has the keeper start nodeos, with the write ends of two pipes.
+// Start asks the keeper to start nodeos, passing the write ends of two pipes.
 func (l *Link) Start(n Node, stdout, stderr *os.File) (*Process, error) {
 	reply, err := l.call(message{Kind: kindStart, Node: &n, fds: []int{int(stdout.Fd()), int(stderr.Fd())}})
 	if reply.Errno != 0 {
@@ -141,7 +141,7 @@ func (l *Link) StopNodeAtExit() { l.stopNode.Store(true) }
 // KeepsNode reports whether this manager should leave its node running when it exits. l may be nil.
 func (l *Link) KeepsNode() bool { return l != nil && !l.stopNode.Load() }
 
-// Process is a nodeos that the keeper has started. Its methods are those of child.Process.
+// Process is a nodeos started by the keeper. Its methods mirror child.Process.
 type Process struct {
 	Node Node
 	link *Link
@@ -149,7 +149,7 @@ type Process struct {
 	exit Exit // valid after done
 }
 
-// PID returns the process id, which is also that of its group.
+// PID returns the process id, which is also its group id.
 func (p *Process) PID() int { return p.Node.PID }
 
 // Done is closed when the process has exited.
@@ -166,5 +166,5 @@ func (p *Process) Signal(sig syscall.Signal) error {
 	return p.link.conn.send(message{Kind: kindSignal, Node: &Node{PID: p.PID()}, Signal: sig})
 }
 
-// Kill sends SIGKILL to its group.
+// Kill sends SIGKILL to the process group.
 func (p *Process) Kill() { _ = p.Signal(syscall.SIGKILL) }

@@ -20,13 +20,13 @@ import (
 type managerProcess struct {
 	*child.Process
 	conn     *conn
-	messages chan message // closed when it has exited, after its last message
+	messages chan message // closed after the process exits and its last message is delivered
 	started  time.Time
 
 	ready, gaveUp, reloading bool
 }
 
-// installedProgram returns the path at which an upgrade replaces this program. It may be a link.
+// installedProgram returns this program's path, whose file an upgrade replaces. It may be a symlink.
 func installedProgram() (string, error) {
 	path, _ := exec.LookPath(os.Args[0])
 	named, _ := os.Stat(path)
@@ -36,7 +36,6 @@ func installedProgram() (string, error) {
 	return os.Executable()
 }
 
-// command returns the command line of a manager, with extra arguments.
 func (k *keeper) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, k.program, slices.Concat(k.Args, args)...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {

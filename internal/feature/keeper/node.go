@@ -16,12 +16,11 @@ import (
 	"roundtable/internal/lib/child"
 )
 
-// keptNode is the keeper's nodeos.
 type keptNode struct {
 	Node
 	process *child.Process
 	bypass  nodeproc.Bypass
-	// pipes are the read ends of its stdout and stderr. They are plain descriptors: as files, they would wake this
+	// pipes are the read ends of the node's stdout and stderr. They are raw descriptors: an os.File would wake this
 	// process for every line that the manager reads.
 	pipes []int
 
@@ -71,8 +70,8 @@ func (n *keptNode) signal(sig syscall.Signal) {
 	}
 }
 
-// drain discards the node's output until stopDraining, since a full pipe blocks nodeos (fact 12). Only a manager can
-// mask the secrets in it.
+// drain discards the node's output until stopDraining, since a full pipe blocks nodeos (fact 12). The output is not
+// logged, because only a manager can mask its secrets.
 func (n *keptNode) drain() error {
 	n.stopDraining()
 	for _, pipe := range n.pipes {

@@ -1,8 +1,8 @@
 // Package keeper lets nodeos outlive its manager [L10].
 //
-// The keeper is the process of `roundtable run`. It is the parent of both the manager and nodeos, and has no key. It
-// starts nodeos when the manager asks, and keeps its pipes open. When the manager exits, the keeper drains the pipes
-// until a new manager has adopted the node. It makes no decision about production, and writes no file.
+// The keeper is the `roundtable run` process. It is the parent of both the manager and nodeos, and holds no key. It
+// starts nodeos when the manager asks, and keeps the node's pipes open. When the manager exits, the keeper drains them
+// until a new manager adopts the node. It makes no production decisions, and writes no files.
 //
 // Read keeper.go for the keeper's side, and link.go for the manager's.
 package keeper
@@ -36,7 +36,7 @@ type Node struct {
 	Path string   `json:"path"`
 	Args []string `json:"args"` // including the program's name
 	Env  []string `json:"env"`
-	// Setup identifies the configuration that it started with. The keeper only remembers it.
+	// Setup identifies the configuration that the node started with. The keeper only stores it.
 	Setup string `json:"setup"`
 
 	// The keeper sets the rest.
@@ -94,7 +94,7 @@ type conn struct {
 	buf []byte
 }
 
-// newConn takes over a descriptor.
+// newConn takes ownership of fd.
 func newConn(fd int) (*conn, error) {
 	f := os.NewFile(uintptr(fd), "keeper")
 	defer f.Close()
