@@ -1,4 +1,4 @@
-// Package leaseanswer has the rules for the lease that a leader sends in its response to an extension request [S16].
+// Package leaseanswer defines the rules for the lease that a leader returns in response to an extension request [S16].
 // That lease is committed, so the holder need not wait for its own disk.
 package leaseanswer
 
@@ -15,8 +15,8 @@ func IsNewer(answer, earlier fsm.Lease) bool {
 	return answer.Epoch > earlier.Epoch || answer.Epoch == earlier.Epoch && answer.Last > earlier.Last
 }
 
-// Extend returns an applied lease with the extensions that an answer shows. It only ever moves the end of an open
-// lease: any other change must come from this member's own log.
+// Extend returns the applied lease plus any extensions in the answer. It only ever moves the end of an open lease: any
+// other change must come from this member's own log.
 func Extend(applied, answer fsm.Lease) fsm.Lease {
 	if applied.Open() && answer.Open() && answer.Epoch == applied.Epoch && answer.Incarnation == applied.Incarnation {
 		applied.Last = max(applied.Last, answer.Last)
