@@ -6,7 +6,7 @@ import (
 	"net/url"
 )
 
-// Of returns the name or address of a member's host, from the URL of its API or else its raft address; "" if it has
+// Of returns the name or address of a member's host, from its API URL or else its raft address; "" if the member has
 // never started.
 func Of(api, raft string) string {
 	if u, err := url.Parse(api); err == nil && u.Hostname() != "" {
