@@ -51,7 +51,7 @@ var featureNames = []string{
 }
 
 const (
-	// apiFeatures are the features that are of no use without an HTTP API.
+	// apiFeatures are useless without an HTTP API.
 	apiFeatures = Transactions | ReadOnlyTransactions | TransactionRetry | TransactionStatus | AccountQueries
 	// historyFeatures are the features that FirstHistory applies to.
 	historyFeatures = Traces | TraceHistory | StateHistory | FinalityHistory
@@ -112,15 +112,14 @@ func lacksArchive(own, other uint32) bool {
 	return own != 0 && own <= secondBlock && other > secondBlock
 }
 
-// HasBlocksOf reports whether this offer is known to have every block of another one. If not, its "unknown block" may
-// be the wrong answer for the other one's client. The exact block at which traces begin is never known.
+// HasBlocksOf reports whether this offer is known to have every block that other has. If not, its "unknown block"
+// response may be wrong for other's clients. The exact block at which traces begin is never known.
 func (o *Offer) HasBlocksOf(other *Offer) bool {
 	return o != nil && other != nil && other.Features&Traces == 0 &&
 		o.FirstBlock != 0 && o.FirstBlock <= max(other.FirstBlock, 1)
 }
 
-// Answers reports whether this offer serves the given path the same way as another offer, even if it lacks other
-// things.
+// Answers reports whether this offer serves path the same way as another offer, even if it lacks unrelated features.
 func (o *Offer) Answers(path string, like *Offer) bool {
 	if o == nil {
 		o = &defaultOffer

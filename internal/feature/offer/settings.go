@@ -42,7 +42,7 @@ func (n nodeSettings) text(key string) string {
 	return value
 }
 
-// number returns 0 for a setting that is missing.
+// number returns 0 for a missing setting.
 func (n nodeSettings) number(key string) uint64 {
 	value, _ := strconv.ParseUint(n.text(key), 10, 32)
 	return value
