@@ -1,23 +1,23 @@
-// Package opstep has the properties of each step of an operation. The state machine reads them, so changing an existing
-// step's properties changes the effect of entries that are already in users' logs.
+// Package opstep defines the properties of each operation step. The state machine reads them, so changing an existing
+// step's properties changes the effect of entries already in users' logs.
 package opstep
 
 // Traits are the properties of a step.
 type Traits struct {
 	Leader   bool // the leader performs it; no member takes part
-	Waits    bool // it may last for weeks, and leaves the nodes alone
+	Waits    bool // it may last for weeks, and does not touch the nodes
 	AllParts bool // it continues if one member's part fails, so that each member's outcome is known
 
 	Stops  bool // it stops nodes
 	Halts  bool // it takes a single node out of service, so its member must not hold the lease
-	Rolls  bool // it restarts a node with the operation's change, or undoes that
+	Rolls  bool // it restarts a node to apply or undo the operation's change
 	Undoes bool
 
 	NeedsNode      bool // only a running node can do it
 	PausesOnHolder bool // in a backup operation, it pauses while its member holds the lease
 }
 
-// table has a row for each Step constant of package fsm, by its value.
+// table has a row for each fsm.Step constant, keyed by value.
 var table = map[string]Traits{
 	"queued":   {Leader: true, Waits: true},
 	"validate": {Leader: true},
@@ -52,7 +52,7 @@ var table = map[string]Traits{
 	"scan":    {},
 }
 
-// Of returns the properties of a step. An unknown one has none.
+// Of returns a step's properties, or the zero value for an unknown step.
 func Of(step string) Traits { return table[step] }
 
 // Applies reports whether the step applies the operation's change to a node.
