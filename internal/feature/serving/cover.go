@@ -1,8 +1,8 @@
 // Package serving implements the rule for members that serve clients: a running node leaves service only in favor of a
 // better member. Requests, health checks, planned stops and the question "what if this host dies?" all use it.
 //
-// cover.go says which member can stand in for which, sync.go whether a node is still catching up, and judge.go whether
-// a member serves now. Only nodes on the cluster's chain take part (chain.go).
+// cover.go decides which member can stand in for which, sync.go whether a node is still catching up, and judge.go
+// whether a member serves now. Only nodes on the cluster's chain count (chain.go).
 package serving
 
 import (
@@ -13,8 +13,7 @@ import (
 	"roundtable/fsm"
 )
 
-// MaxHeadAge is the age, in slots, beyond which a head counts as old. It allows for five producers in a row being
-// absent.
+// MaxHeadAge is the age, in slots, beyond which a head is stale. It allows for five consecutive absent producers.
 const MaxHeadAge chain.Slot = 60
 
 // InService reports whether a member serves clients, and is not about to stop. Only relays report that. A member of a

@@ -13,7 +13,7 @@ import (
 const (
 	// MaxLag is how many blocks a node may lag behind a member that can stand in for it, and still serve.
 	MaxLag = 6
-	// lagTimeout is how long it may be further behind. Blocks can arrive in bursts, and on one node before the other.
+	// lagTimeout is how long a node may exceed MaxLag. Blocks can arrive in bursts, and reach one node before another.
 	lagTimeout = time.Second
 	// hangTimeout is how long a node may show no sign of life, beyond the 2 or 3 s that a request waits for it.
 	hangTimeout = 5 * time.Second
@@ -29,7 +29,7 @@ type Input struct {
 	// Received is the newest block in the node's log. A busy node logs a block long before its API shows it.
 	Received uint32
 	// Stuck is how long the node's main thread has neither answered nor applied a block. Mute is how long the node has
-	// answered nothing, not even get_info or a client.
+	// answered no request, whether get_info or a client's.
 	Stuck, Mute time.Duration
 
 	Offer  *offer.Offer

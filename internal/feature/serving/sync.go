@@ -11,8 +11,7 @@ const (
 	maxLiveHeadAge = 6 * time.Second
 	// minGain is how much a node must reduce its lag behind the wall clock to count as catching up.
 	minGain = 2 * time.Second
-	// steadyTime is how long a node with an old head must have failed to reduce its lag before the chain is assumed to
-	// be the cause.
+	// steadyTime is how long a node with an old head must fail to reduce its lag before the chain is blamed instead.
 	steadyTime = 5 * time.Second
 	// resyncHeadAge is the head age at which a node that was already synced must catch up again.
 	resyncHeadAge = 10 * time.Minute
@@ -24,18 +23,18 @@ type Node struct {
 	Head    chain.Block // zero until the process has answered
 
 	PeersKnown  bool
-	PeerHead    uint32 // the highest that a p2p peer has announced
-	OutsidePeer bool   // one of its peers is not a member's node
+	PeerHead    uint32 // the highest head announced by a p2p peer
+	OutsidePeer bool   // it has a peer outside the cluster
 }
 
-// Mark records that a node was seen to be synced. It is stored, so that the next manager knows it too.
+// Mark records that a node was seen in sync. It is persisted for the next manager.
 type Mark struct {
 	At     time.Time `json:"at"`
 	Halted uint32    `json:"halted,omitempty"` // the block at which its head was last seen stalled
 }
 
-// Sync decides whether a node is still catching up. Once a process has caught up, an old head does not change that: the
-// chain may have halted, blocks may be late, or the node may be slow.
+// Sync decides whether a node is still catching up. A process that has caught up still counts as synced if its head
+// gets old: the chain may have halted, blocks may be late, or the node may be slow.
 type Sync struct {
 	Mark Mark
 
@@ -45,14 +44,13 @@ type Sync struct {
 	gainedAt time.Time     // when its lag last decreased
 
 	head   uint32
-	headAt time.Time // when it was first seen
+	headAt time.Time // when head was first seen
 }
 
 // Proven reports whether the process that started at this time is known to have caught up.
 func (s *Sync) Proven(started time.Time) bool { return !started.IsZero() && s.Mark.At.After(started) }
 
-// CaughtUp evaluates a new observation of the node. others is the newest block of the members in service; 0 if there
-// are none.
+// CaughtUp evaluates a new observation of the node. others is the highest head among the members in service, or 0.
 func (s *Sync) CaughtUp(n Node, others uint32, now time.Time) bool {
 	if n.Head.Slot == 0 {
 		return s.Proven(n.Started)
