@@ -11,7 +11,7 @@ import (
 type Member struct {
 	ID      string
 	Summary *Summary // nil: unknown
-	// Optional is set for a witness or a reader. It may lack the others' settings, and they may lack its settings.
+	// Optional is set for a witness or reader, which may lack the others' settings, and vice versa.
 	Optional bool
 }
 
@@ -24,7 +24,7 @@ type Difference struct {
 	From    []string // the members that it differs from; none if nobody has working credentials
 }
 
-// Compare returns a Difference for each member that differs from the most common settings. Those need not be the right
+// Compare returns a Difference for each member that deviates from the most common settings. Those may be the wrong
 // ones: the first host to get a rotated secret is in the minority.
 func Compare(members []Member) (list []Difference) {
 	found := make([]Difference, len(members))

@@ -32,12 +32,13 @@ func decode(b []byte) Digest { return Digest(b[0])<<16 | Digest(b[1])<<8 | Diges
 
 func (d Digest) bytes() []byte { return []byte{byte(d >> 16), byte(d >> 8), byte(d)} }
 
-// Summary is what a member reports to the others about its settings. It is packed, because a report must fit into one
-// packet. A weak secret could be tested against its digest, so a Summary is sent only over gossip, which is encrypted.
+// Summary is what a member reports about its settings. It is compact, because a report must fit into one packet. A weak
+// secret could be guessed from its digest, so a Summary is sent only over gossip, which is encrypted.
 type Summary struct {
 	Topics []byte `json:"t"` // a digest for each Topic
-	// Rules has two digests for each repository: of its name, and of its keep rules. They are compared one by one,
-	// because members may have different repositories on purpose, but never different rules for the same one.
+	// Rules holds two digests per repository: of its name and of its keep rules. Repositories are compared
+	// individually, because members may deliberately have different repositories, but never different rules for the
+	// same one.
 	Rules []byte `json:"r,omitempty"`
 }
 

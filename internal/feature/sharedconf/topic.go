@@ -36,12 +36,12 @@ var topics = [NumTopics]struct{ tag, group, text string }{
 // Tag is the topic's name in a struct tag.
 func (t Topic) Tag() string { return topics[t].tag }
 
-// Group is the name under which manager.own_settings covers the topic.
+// Group is the topic's name in manager.own_settings.
 func (t Topic) Group() string { return topics[t].group }
 
 func (t Topic) String() string { return topics[t].text }
 
-// MayDiffer reports whether each host may have its own value, as long as that works.
+// MayDiffer reports whether each host may have its own value, provided that the value works.
 func (t Topic) MayDiffer() bool { return t == Credentials || t == JobKeys }
 
 // Groups returns the values that manager.own_settings accepts.
