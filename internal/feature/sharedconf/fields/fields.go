@@ -1,6 +1,6 @@
 // Package fields reads the "shared" tag on configuration fields, which declares what members compare and what
-// `roundtable home export` copies. Its value is a sharedconf.Topic's tag. With ",loose", the key is copied, but members
-// may differ in it.
+// `roundtable home export` copies. Its value is a sharedconf.Topic's tag. With ",loose", the key is copied, but its
+// value may differ between members.
 package fields
 
 import (
@@ -22,7 +22,7 @@ type Field struct {
 	Topic  sharedconf.Topic // if Shared
 	Loose  bool
 
-	secret string // the tag
+	secret string // the "secret" struct tag
 }
 
 // IsProgram reports whether the value is the path of an executable.

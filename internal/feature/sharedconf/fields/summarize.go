@@ -34,7 +34,7 @@ func Summarize(c *config.Config) *sharedconf.Summary {
 	return s
 }
 
-// features has one topic for each feature, so that a member without a repository is not also reported as lacking its
+// features has one topic per feature, so that a member without a repository is not also reported as lacking backup
 // keys.
 var features = []sharedconf.Topic{
 	sharedconf.Notifications, sharedconf.Repositories, sharedconf.Finalizer, sharedconf.LastResort,
@@ -81,7 +81,7 @@ func (f Field) canonical() (string, error) {
 	return fmt.Sprint(f.Value), nil
 }
 
-// ReadSecret returns the lines of a file with keys or a URL, sorted, and without comments and surrounding space.
+// ReadSecret returns the sorted lines of a key or URL file, without comments or surrounding space.
 func ReadSecret(path string) (string, error) {
 	text, err := readStart(path)
 	if err == nil {
