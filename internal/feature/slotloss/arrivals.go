@@ -17,21 +17,21 @@ type Arrival struct {
 	Latency time.Duration // relative to its slot's time; negative for a block produced early, as most are
 }
 
-// Received is the first and the last of a window's blocks that reached the node, in the order of their slots.
+// Received holds the first and last blocks of a window, by slot, that reached the node.
 type Received struct {
 	Producer    string
 	First, Last Arrival
 }
 
-// Arrivals remembers how late the blocks of the recent windows reached a node. It takes them from nodeos' log, in which
-// a peer can forge a line, so its size is fixed and no decision may depend on it. The zero value is ready for use, and
-// safe for concurrent use.
+// Arrivals records how late the blocks of recent windows reached a node. The data comes from nodeos' log, where a peer
+// can forge a line, so its size is fixed and no decision may depend on it. The zero value is ready for use, and safe
+// for concurrent use.
 type Arrivals struct {
 	mu      sync.Mutex
-	windows [keptWindows]Received // by the window's number, as a ring
+	windows [keptWindows]Received // ring buffer indexed by window number
 }
 
-// Add records a block. A block that is reported again, as in a fork switch, keeps its earlier arrival.
+// Add records a block. If a block is reported again, as in a fork switch, the earlier arrival is kept.
 func (a *Arrivals) Add(producer string, b Arrival, now chain.Slot) {
 	if !chainname.Valid(producer) || b.Slot > now+chain.WindowSlots || isStale(b.Slot, now) {
 		return
@@ -51,7 +51,7 @@ func (a *Arrivals) Add(producer string, b Arrival, now chain.Slot) {
 	}
 }
 
-// isStale reports whether a slot's window may have to share its place in the ring with the current or next window.
+// isStale reports whether the current or next window may overwrite a slot's window in the ring.
 func isStale(slot, now chain.Slot) bool { return slot.Window()+keptWindows <= now.Window()+1 }
 
 // Window returns the arrivals in the slot's window; false if no block is known.

@@ -11,15 +11,15 @@ import (
 const (
 	// Tolerated is how many missed slots are accepted as a transient glitch.
 	Tolerated = 3
-	// Forks with an adjacent producer are no longer treated as random after causing misses in this many windows in a
-	// row, or costing more than this many slots. If they hit three rounds in ten, eight in a row happen about once a
+	// Forks with an adjacent producer no longer count as random once they cause misses in this many consecutive
+	// windows, or cost more than this many slots. If forks hit three rounds in ten, eight in a row happen about once a
 	// month.
 	maxSeriesWindows = 8
 	maxSeriesSlots   = 2 * chain.WindowSlots
 )
 
-// AtEdges returns how many slots are missing at the start and at the end of a window, which is where a fork with the
-// previous or the next producer costs them. A fork cannot explain a window with no blocks at all.
+// AtEdges counts the missed slots at the start and end of a window, where forks with the previous or next producer
+// cause misses. A fork cannot explain an empty window.
 func AtEdges(slots string) (first, last int) {
 	if !strings.Contains(slots, "s") {
 		return 0, 0
@@ -27,7 +27,7 @@ func AtEdges(slots string) (first, last int) {
 	return len(slots) - len(strings.TrimLeft(slots, "m")), len(slots) - len(strings.TrimRight(slots, "m"))
 }
 
-// Series tracks one producer's windows with missed slots since its last complete one.
+// Series tracks a producer's consecutive windows with missed slots.
 type Series struct{ windows, missed, atEdges int }
 
 // Add returns the series after the producer's next window. slots is "" if only the number of misses is known.
