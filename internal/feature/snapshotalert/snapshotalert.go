@@ -16,13 +16,13 @@ import (
 type Member struct {
 	ID        string
 	Snapshots capability.Snapshots
-	Waits     string // why the snapshot that is due is postponed
+	Waits     string // why the due snapshot is postponed
 	Backup    config.Backup
 }
 
-// Check adds an info alert as soon as a snapshot is postponed, and a warning after two intervals without one. A member
-// that postpones it deliberately needs no warning while it can recover from a backup by itself. One that cannot take
-// its next snapshot, for example for lack of space, gets a warning at once, because waiting will not help.
+// Check adds an info alert as soon as a snapshot is postponed, and a warning after two intervals without a snapshot. A
+// deliberate delay needs no warning while the member can recover from a backup by itself. A member that cannot take its
+// next snapshot, as for lack of space, gets a warning immediately, because waiting will not help.
 func (m Member) Check(s *status.Snapshot, alerts *status.Alerts) {
 	age, limit := m.Snapshots.Age(s.Now), 2*m.Snapshots.Every
 	if limit > 0 && age <= limit && m.Snapshots.Problem != "" {
