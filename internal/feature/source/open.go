@@ -20,7 +20,7 @@ const (
 
 // Options say how to open a source. Only Name is optional.
 type Options struct {
-	Dir    string // a folder for this download alone, which the caller removes
+	Dir    string // a folder dedicated to this download; the caller removes it
 	Name   string // how errors refer to a URL; by default, its masked form
 	SumBy  string // where the checksum came from, such as "configuration"
 	Room   func(missing int64) error
@@ -28,15 +28,15 @@ type Options struct {
 	Step   func(op string)                     // called after each change on disk
 }
 
-// File is an open source: complete, and with the right checksum if it has one.
+// File is an open source file: complete, and verified if a checksum was given.
 type File struct {
 	*os.File
-	Fetched bool // it is a download, and not the operator's own file
+	Fetched bool // it is a download, not the operator's own file
 	Size    int64
 }
 
-// Open downloads a source if it is on a server, and compares its checksum. Without a checksum, an earlier download is
-// never reused, because a URL may have new content.
+// Open downloads a source if it is remote, and verifies its checksum. Without a checksum, an earlier download is never
+// reused, because the URL's content may have changed.
 func (s Source) Open(ctx context.Context, o Options) (*File, error) {
 	if s.url != nil {
 		f, err := s.fetch(ctx, o)

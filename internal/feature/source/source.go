@@ -1,5 +1,5 @@
-// Package source parses, opens and masks a file or URL that an operator names as the source of a node's data. No error
-// or name that it returns contains a secret of the URL, and it never changes the operator's file.
+// Package source parses, opens and masks a file or URL that an operator names as the source of a node's data. Its
+// errors and names never reveal a URL's secrets, and it never changes the operator's file.
 package source
 
 import (
@@ -36,7 +36,7 @@ func Label(name string) string {
 	return name
 }
 
-// Parse checks the form of a name and of its checksum, which may be "". It opens nothing.
+// Parse checks the syntax of a name and of its optional checksum. It opens nothing.
 func Parse(name, sha256 string) (Source, error) {
 	s := Source{sha256: strings.ToLower(sha256)}
 	if sha256 != "" && !checksum.MatchString(s.sha256) {
@@ -80,7 +80,7 @@ func (s Source) String() string {
 // anyURL also matches the target of a redirect, which net/http quotes if it is malformed.
 var anyURL = regexp.MustCompile(`https?://\S*[^\s:,"]|Location header ".*`)
 
-// maskURLs returns a download's error with name in place of every URL, and with its hint in the text.
+// maskURLs replaces every URL in a download error with name, and appends the error's hint.
 func maskURLs(err error, name string) error {
 	message, advice := hint.Split(hint.With(err, download.Hint(err)))
 	return hint.With(&maskedError{anyURL.ReplaceAllLiteralString(message, name), err}, advice)
