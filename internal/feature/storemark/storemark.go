@@ -46,8 +46,8 @@ func Check(ctx context.Context, s backup.Store, chainID string) (marked bool, er
 	return true, nil
 }
 
-// Claim marks a store whose blocks are all known to be of this chain. It fails if another chain claimed it first, and
-// does nothing without permission to write the marker.
+// Claim marks a store whose blocks are all known to belong to this chain. It fails if another chain claimed the store
+// first, and does nothing if it lacks permission to write the marker.
 func Claim(ctx context.Context, s backup.Store, chainID string) error {
 	data, err := json.Marshal(mark{chainID})
 	if err == nil {
