@@ -27,7 +27,7 @@ func (l *Log) Note(id string, now time.Time) {
 	l.used[id] = now
 }
 
-// Recent returns the ids of the tokens that are in use, in order.
+// Recent returns the sorted ids of recently used tokens.
 func (l *Log) Recent(now time.Time) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
