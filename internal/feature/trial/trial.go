@@ -1,5 +1,5 @@
-// Package trial reads from the replicated state how an upgraded or reconfigured node has performed as the holder. The
-// member, the rolling operation planner and holder selection share these rules.
+// Package trial uses the replicated state to judge how an upgraded or reconfigured node has performed as the holder.
+// The member, the rolling operation planner and holder selection share these rules.
 package trial
 
 import (
@@ -18,7 +18,7 @@ func InSchedule(s *fsm.State) bool {
 // Signed reports whether most blocks of a window are on the chain. A healthy producer often loses the last one or two.
 func Signed(w fsm.Window) bool { return w.Signed > w.Missed }
 
-// Windows returns our complete windows that began after a time, in Unix ms.
+// Windows returns our complete windows that began after since (Unix ms).
 func Windows(s *fsm.State, since int64) []fsm.Window {
 	return slices.DeleteFunc(slices.Clone(s.Round.Windows), func(w fsm.Window) bool {
 		return w.Due < chain.WindowSlots || w.First.UnixMilli() < since
@@ -37,8 +37,8 @@ func HolderOf(s *fsm.State, w fsm.Window) string {
 	return ""
 }
 
-// Passed reports whether a member has signed a window after a time, in Unix ms, and has since neither missed one nor
-// lost the lease by a failover.
+// Passed reports whether a member signed a window after since (Unix ms), and afterward neither missed a window nor lost
+// the lease in a failover.
 func Passed(s *fsm.State, id string, since int64) bool {
 	for _, w := range slices.Backward(Windows(s, since)) {
 		if HolderOf(s, w) == id {
@@ -55,7 +55,7 @@ type Failover struct {
 	At   int64 // Unix ms
 }
 
-// Failovers returns the failovers after a time, in Unix ms.
+// Failovers returns the failovers after since (Unix ms).
 func Failovers(s *fsm.State, since int64) (list []Failover) {
 	leases := append(slices.Clone(s.Past), s.Lease)
 	for i, next := range leases[1:] {
