@@ -13,7 +13,7 @@ import (
 // Period is how long the verification of a data backup stays valid for a plan that also verifies snapshots.
 const Period = 7 * 24 * time.Hour
 
-// Kinds returns the sorted kinds of good backups that a plan's task verifies.
+// Kinds returns the kinds of completed backups that a plan's task verifies, sorted.
 func Kinds(s *fsm.State, t fsm.Task) (kinds []string) {
 	for _, b := range s.Backups {
 		if b.Repository == t.Repository && b.State == fsm.BackupDone && (t.Copies == "" || t.Copies == b.Copies) {
@@ -24,9 +24,9 @@ func Kinds(s *fsm.State, t fsm.Task) (kinds []string) {
 	return slices.Compact(kinds)
 }
 
-// Until returns the time, in Unix ms, until which a plan's task skips a kind of backup. It skips only data backups,
-// only if there are snapshots too, and not while the newest one is suspect. Older suspect backups do not count: newer
-// backups are always verified first, so older ones may stay suspect until they expire.
+// Until returns the time (Unix ms) until which a plan's task skips a kind of backup. It skips only data backups, only
+// if there are snapshots too, and not while the newest data backup is suspect. Older suspect backups do not count:
+// newer ones are always verified first, so they may stay suspect until they expire.
 func Until(s *fsm.State, t fsm.Task, kind string) int64 {
 	if kind != fsm.CopiesData || len(Kinds(s, t)) < 2 {
 		return 0
