@@ -1,5 +1,5 @@
-// Package wiring creates the cluster and the controllers of a manager or a simulated member. Their own constructors
-// accept a missing option or method and turn its rule off, because released callers rely on that. The constructors here
+// Package wiring creates the cluster and controllers of a manager or simulated member. For backward compatibility,
+// their own constructors accept a missing option or method and disable the rule that needs it. The constructors here
 // return an error instead.
 package wiring
 
