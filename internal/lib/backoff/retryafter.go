@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// RetryAfter returns the delay that a response asks for, or 0. The header has either seconds, with an optional
-// fraction, or a time by the server's own clock.
+// RetryAfter returns the delay that a response requests, or 0. The header holds either seconds, possibly fractional, or
+// a time on the server's clock.
 func RetryAfter(h http.Header) time.Duration {
 	const maxSeconds = 1e6 // avoids an overflow
 	text := h.Get("Retry-After")
