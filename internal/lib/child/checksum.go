@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-// Checksums identifies programs by their content. It rereads one only if its file has changed. The zero value is ready
+// Checksums identifies programs by their content, and rereads a file only if it has changed. The zero value is ready
 // for use.
 type Checksums struct {
 	mu     sync.Mutex

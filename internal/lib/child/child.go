@@ -1,7 +1,7 @@
 // Package child starts child processes, waits for them and signals them.
 //
-// Each child leads a process group of its own, so a ^C at the terminal does not reach it and whatever it starts can be
-// killed with it.
+// Each child leads its own process group, so ^C at the terminal does not reach it, and its descendants can be killed
+// with it.
 package child
 
 import (
@@ -25,11 +25,11 @@ type Options struct {
 	User *syscall.Credential
 	// NewSession also detaches the child from the terminal.
 	NewSession bool
-	// SpareGroup leaves the rest of the group running when the child exits. By default it is killed.
+	// SpareGroup leaves the rest of the group running when the child exits. By default the group is killed.
 	SpareGroup bool
 	// OnExit, if set, is called when the child has exited, before its group is killed. Kill still works meanwhile.
 	OnExit func(pid int)
-	// Around, if set, must call start. It runs on the thread that forks, and so can enter a namespace first.
+	// Around, if set, wraps start and must call it. It runs on the forking thread, so it can enter a namespace first.
 	Around func(start func() error) error
 }
 
@@ -51,7 +51,7 @@ func (o Options) start(cmd *exec.Cmd) error {
 	return cmd.Start()
 }
 
-// Process is a child that Start has started. Its methods are safe for concurrent use.
+// Process is a started child. Its methods are safe for concurrent use.
 type Process struct {
 	cmd  *exec.Cmd
 	done chan struct{}
@@ -152,7 +152,7 @@ func (p *Process) Exit() (code int, signal syscall.Signal) {
 	return state.ExitCode(), 0
 }
 
-// Signal sends a signal to the child alone. A child that has exited is not an error.
+// Signal sends a signal to the child alone. It is not an error if the child has exited.
 func (p *Process) Signal(sig syscall.Signal) error {
 	if err := p.cmd.Process.Signal(sig); !errors.Is(err, os.ErrProcessDone) {
 		return err

@@ -10,7 +10,7 @@ import (
 
 type userKey struct{}
 
-// WithUser asks whoever starts a program under the returned context to start it as that user.
+// WithUser returns a context requesting that programs be started as the given user.
 func WithUser(ctx context.Context, user *syscall.Credential) context.Context {
 	return context.WithValue(ctx, userKey{}, user)
 }
@@ -39,7 +39,7 @@ func startAsEffectiveUser(attr *syscall.SysProcAttr, start func() error) error {
 	if err := setThreadEUID(0); err != nil { // only root may set all three IDs
 		return err
 	}
-	defer func() { _ = setThreadEUID(user.Uid) }() // root may become anybody
+	defer func() { _ = setThreadEUID(user.Uid) }() // root can switch to any user
 	return start()
 }
 
