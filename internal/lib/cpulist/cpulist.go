@@ -1,4 +1,4 @@
-// Package cpulist reads lists of CPUs as taskset and the kernel write them, such as 1 or 0-3,8.
+// Package cpulist parses CPU lists in the format of taskset and the kernel, such as 1 or 0-3,8.
 package cpulist
 
 import (
