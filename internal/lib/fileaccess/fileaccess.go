@@ -19,13 +19,13 @@ func CheckPrivate(path string, info fs.FileInfo) error {
 	return hint.Withf(fmt.Errorf("others may read %s (mode %04o)", path, mode), "chmod 600 %s", hint.Quote(path))
 }
 
-// Mounted reports whether a path is on a container's read-only mount, such as a Kubernetes Secret. The mount decides
-// who sees such a file, and its mode cannot be changed.
+// Mounted reports whether a path is on a container's read-only mount, such as a Kubernetes Secret. The mount controls
+// access to such a file, whose mode cannot be changed.
 func Mounted(path string) bool {
 	readOnly, err := fsutil.ReadOnly(path)
 	return err == nil && readOnly && !InService()
 }
 
-// InService reports whether systemd started this process. A unit's read-only mounts apply to that service alone, so
-// other users still reach those paths.
+// InService reports whether systemd started this process. A unit's read-only mounts apply only to that service, so
+// other users can still reach those paths.
 func InService() bool { return os.Getenv("INVOCATION_ID") != "" }
