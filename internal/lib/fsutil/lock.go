@@ -25,11 +25,11 @@ const (
 	Shared    Mode = unix.LOCK_SH
 )
 
-// ErrLocked matches the error for a lock that is held through another open file, in this or another process.
-// Any other error means that it is unknown whether the lock is held.
+// ErrLocked matches the error for a lock held through another open file, in this or another process. After any other
+// error, the lock's state is unknown.
 var ErrLocked error = unix.EWOULDBLOCK
 
-// lockPoll is the interval between the attempts of a cancelable wait. A blocking flock cannot be canceled.
+// lockPoll is the polling interval of a cancelable wait, since a blocking flock cannot be canceled.
 const lockPoll = 50 * time.Millisecond
 
 // TryLock locks an open file or folder without waiting. The error is the bare errno; see ErrLocked.

@@ -2,7 +2,7 @@ package fsutil
 
 import "os"
 
-// SameFile reports whether two paths lead to one existing file.
+// SameFile reports whether two paths refer to the same existing file.
 func SameFile(a, b string) bool {
 	first, err1 := os.Stat(a)
 	second, err2 := os.Stat(b)

@@ -79,8 +79,8 @@ func Statfs(path string, st *unix.Statfs_t) error {
 	return nil
 }
 
-// NearestExisting returns path if it exists, or else its nearest parent that does: the place where it would be created.
-// It stops at a path that cannot be examined, so that using the result reports the error.
+// NearestExisting returns path if it exists, or else its nearest existing ancestor, where it would be created. It stops
+// at a path that cannot be examined, so that the error surfaces when the result is used.
 func NearestExisting(path string) string {
 	for {
 		parent := filepath.Dir(path)
