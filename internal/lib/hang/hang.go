@@ -11,7 +11,7 @@ import (
 // effort is the work a process has done since it started, as counted by the kernel.
 type effort struct {
 	ticks          uint64 // CPU time, user and system
-	pages          uint64 // memory touched for the first time, read from or written to a disk
+	pages          uint64 // pages first touched, or read from or written to disk
 	waitingForDisk bool   // currently waiting for a disk: the only sign of an msync of the state
 }
 
@@ -50,14 +50,14 @@ func effortOf(s proc.Stat) effort {
 	}
 }
 
-// Minimum work per second. A hung nodeos still answers HTTP and receives from its peers, which takes a few pages and
-// ticks.
+// The minimum work per second that counts as activity. A hung nodeos still answers HTTP and receives from its peers,
+// which takes a few pages and ticks.
 const (
 	minPagesPerSecond = 32
-	minTicksPerSecond = 5 // out of 100: a busy machine may not give it more
+	minTicksPerSecond = 5 // out of 100; a busy machine may not grant more
 )
 
-// Since compares with an earlier workload: advances means that data was processed, busy only that CPU time was used.
+// Since compares w with an earlier workload. advances means that data was processed; busy, only that CPU time was used.
 func (w Workload) Since(before Workload, d time.Duration) (advances, busy bool) {
 	var ticks, pages uint64
 	for pid, now := range w {
@@ -77,7 +77,7 @@ func (w Workload) Since(before Workload, d time.Duration) (advances, busy bool) 
 // Limits are the timeouts after which a starting or stopping nodeos is considered hung.
 type Limits struct {
 	Still  time.Duration // neither log lines nor work
-	Busy   time.Duration // only CPU time: with a truncated state it spins forever (fact 21)
+	Busy   time.Duration // only CPU use: nodeos spins forever on a truncated state (fact 21)
 	Silent time.Duration // working without log lines; 0: no limit
 	Whole  time.Duration // in total; 0: no limit
 }
@@ -105,7 +105,6 @@ func (v *Detector) Check(lastOutput time.Time) string {
 // Elapsed is how long the process has been watched.
 func (v *Detector) Elapsed() time.Duration { return time.Since(v.began) }
 
-// check is Check for a given workload.
 func (v *Detector) check(now, lastOutput time.Time, seen Workload) (reason string) {
 	if d := now.Sub(v.sampled); d > 0 {
 		advances, busy := seen.Since(v.seen, d)

@@ -7,8 +7,8 @@ import (
 	"roundtable/clock"
 )
 
-// WithTimeout is context.WithTimeoutCause for a limit that restarts at each sign of progress. idle returns the time
-// since the last one.
+// WithTimeout is like context.WithTimeoutCause, but the timer restarts whenever there is progress. idle returns the
+// time since the last progress.
 func WithTimeout(
 	parent context.Context, limit time.Duration, cause error, idle func() time.Duration,
 ) (context.Context, context.CancelFunc) {
