@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// command matches a roundtable command in a shell line, or after a colon or semicolon in a message. Its groups are what
-// comes before it, and its arguments.
+// command matches a roundtable command in a shell line, or after a colon or semicolon in a message. It captures the
+// preceding text and the arguments.
 var command = regexp.MustCompile(`(^|\(|[|;:&] |ssh \S+ )roundtable((?: [^\s|;&()]*[^\s|;&(),.:])+)`)
 
-// EditCommands replaces the arguments of each roundtable command in a message. They are passed with a leading space.
+// EditCommands rewrites the arguments of each roundtable command in a message. edit receives them with a leading space.
 func EditCommands(text string, edit func(args string) string) string {
 	return command.ReplaceAllStringFunc(text, func(match string) string {
 		parts := command.FindStringSubmatch(match)

@@ -1,4 +1,4 @@
-// Package hint attaches advice for the operator to an error, and finds it again.
+// Package hint attaches advice for the operator to an error, and retrieves it.
 //
 // The text of a wrapped error ends in " (hint: ...)", so the hint survives when the error is flattened into a raft
 // entry, a status, a log line or a child's pipe. Code that shows the two separately, as the CLI and the API do, calls
@@ -77,7 +77,7 @@ func Of(err error) string {
 // Text returns the message of err followed by all its hints, including those that its Error method omits.
 func Text(err error) string { return Format(Split(err)) }
 
-// collect appends the hints in the tree of err to hints, and returns its message.
+// collect appends the hints in err's tree to hints, and returns err's message.
 func collect(err error, hints *[]string) string {
 	if err == nil {
 		return ""
@@ -86,7 +86,7 @@ func collect(err error, hints *[]string) string {
 	message := bare.Error()
 	for _, cause := range causes(err) {
 		if cause != nil {
-			// fmt.Errorf keeps only its finished text, so the message of a cause is substituted for its full text.
+			// fmt.Errorf keeps only the formatted text, so replace each cause's full text with its hint-free message.
 			message = strings.Replace(message, cause.Error(), collect(cause, hints), 1)
 		}
 	}
