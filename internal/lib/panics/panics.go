@@ -1,4 +1,4 @@
-// Package panics passes the panic of a goroutine to whoever started the work, by way of its context.
+// Package panics passes a goroutine's panic, through its context, to whoever started the work.
 package panics
 
 import (
@@ -11,15 +11,15 @@ type Handler func(value any, stack []byte)
 
 type handlerKey struct{}
 
-// WithHandler returns a context for which Recover calls h. h should cancel that context, since the other goroutines of
-// the work may be waiting for the one that panicked.
+// WithHandler returns a context for which Recover calls h. h should cancel that context, since other goroutines may be
+// waiting for the one that panicked.
 func WithHandler(ctx context.Context, h Handler) context.Context {
 	return context.WithValue(ctx, handlerKey{}, h)
 }
 
-// Recover stops a panic and passes it to ctx's handler. Without a handler the panic continues. It must be deferred
-// directly: at the start of a goroutine, and after a deferred wait for other goroutines, which would otherwise block
-// the panic until ctx ends.
+// Recover stops a panic and passes it to ctx's handler. Without a handler the panic continues. Defer it directly at the
+// start of a goroutine, and after deferring any wait for other goroutines, since that wait would otherwise block the
+// panic until ctx is canceled.
 func Recover(ctx context.Context) {
 	h, ok := ctx.Value(handlerKey{}).(Handler)
 	if !ok {
