@@ -14,7 +14,7 @@ type File struct {
 	Target string // a path, or a name such as socket:[123]
 }
 
-// Files lists the open files of a process. Only root may list those of another user's process.
+// Files lists a process's open files. This requires root for another user's process.
 func (f FS) Files(pid int) ([]File, error) {
 	entries, err := os.ReadDir(f.Path(pid, "fd"))
 	if err != nil {

@@ -62,7 +62,7 @@ type Installed struct {
 	Overcommits bool // the kernel may grant a private mapping that is larger than both
 }
 
-// InstalledMemory returns the host's memory, whatever limits this process has.
+// InstalledMemory returns the host's memory, regardless of this process's limits.
 func InstalledMemory(root fs.FS) Installed {
 	host := readCounters(root, "proc/meminfo")
 	policy, known := readNumber(root, "proc/sys/vm/overcommit_memory")
@@ -89,7 +89,7 @@ func memoryGroups(root fs.FS) (dirs []string) {
 	return dirs
 }
 
-// readCounters reads a file whose lines begin with a name and a number. An unreadable file has none.
+// readCounters reads a file whose lines begin with a name and a number. An unreadable file counts as empty.
 func readCounters(root fs.FS, name string) map[string]int64 {
 	text, _ := fs.ReadFile(root, name)
 	counters := map[string]int64{}

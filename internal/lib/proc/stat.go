@@ -12,7 +12,7 @@ import (
 // Tick is the unit of times in /proc. Linux fixes it (USER_HZ), whatever the kernel's own timer frequency.
 const Tick = 10 * time.Millisecond
 
-// State is the scheduler's state of a process's main thread.
+// State is the scheduling state of a process's main thread.
 type State byte
 
 // The states that callers distinguish; proc_pid_stat(5) has the others.
