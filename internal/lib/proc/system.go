@@ -17,8 +17,8 @@ func (f FS) BootID() (string, error) {
 	return strings.TrimSpace(string(id)), err
 }
 
-// BootIDOf returns the boot ID as a process sees it. A system container mounts its own over the kernel's, and a service
-// with a private /proc sees the kernel's again.
+// BootIDOf returns the boot ID as a process sees it. A system container mounts its own ID over the kernel's, but a
+// service with a private /proc still sees the kernel's.
 func (f FS) BootIDOf(pid int) (string, error) { return FS(f.Path(pid, "root/proc")).BootID() }
 
 // StartTime converts Stat.StartTicks to a time.
@@ -33,10 +33,10 @@ func (f FS) StartTime(ticks uint64) (time.Time, error) {
 	return time.Unix(int64(s.BootTime), 0).Add(time.Duration(ticks) * Tick), nil
 }
 
-// CPUTimes is the time that all cores together have spent since the machine started.
+// CPUTimes holds the time spent since boot, summed over all cores.
 type CPUTimes struct {
 	Busy time.Duration // includes steal time, since the machine could not use it
-	Nice time.Duration // the part of Busy that went to processes with a low priority
+	Nice time.Duration // the part of Busy used by low-priority processes
 	Idle time.Duration // includes time spent waiting for a disk
 }
 

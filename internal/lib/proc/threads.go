@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// ThreadCPUs returns the list of CPUs that most threads of a process may run on, excluding its main thread. It is ""
-// if no other thread can be read.
+// ThreadCPUs returns the most common CPU affinity list among a process's threads, excluding its main thread; "" if no
+// other thread can be read.
 func (f FS) ThreadCPUs(pid int) (most string) {
 	tasks := FS(f.Path(pid, "task"))
 	entries, _ := os.ReadDir(string(tasks))
