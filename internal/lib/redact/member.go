@@ -18,19 +18,19 @@ var (
 
 type secretSource struct {
 	read func() []string
-	busy chan struct{} // has an element while read runs
+	busy chan struct{} // holds a token while read runs
 }
 
 // refreshTimeout is how long Refresh waits for a hung disk.
 const refreshTimeout = time.Second
 
-// Follow sets the function that reads the member's secrets, and learns them right away.
+// Follow sets the function that reads the member's secrets, and calls it immediately.
 func Follow(read func() []string) {
 	source.Store(&secretSource{read, make(chan struct{}, 1)})
 	Refresh()
 }
 
-// Learn adds to the member's secrets.
+// Learn adds to the member's known secrets.
 func Learn(values []string) { member.Learn(values) }
 
 // Refresh reads the member's secrets again. Call it before running a program that may print them.
@@ -71,8 +71,8 @@ var proseFields = strings.Fields(`Advice Detail Error Exit Fault FirstConflict H
 // IsProse reports whether Fields redacts the string fields of this name.
 func IsProse(field string) bool { return slices.Contains(proseFields, field) }
 
-// Fields returns a struct with Text applied to its sentences, including those of the structs that it contains or
-// points to. It does not look into lists and maps, and leaves v unchanged.
+// Fields returns a copy of v with Text applied to its prose fields, including those of structs that it contains or
+// points to. It skips slices and maps, and leaves v unchanged.
 func Fields[T any](v T) T {
 	hideFields(reflect.ValueOf(&v).Elem())
 	return v
@@ -134,7 +134,7 @@ func hideAttr(a slog.Attr) slog.Attr {
 	case slog.KindString:
 		a.Value = slog.StringValue(Text(a.Value.String()))
 	case slog.KindAny:
-		if text := fmt.Sprintf("%+v", a.Value.Any()); Text(text) != text { // otherwise it keeps its type
+		if text := fmt.Sprintf("%+v", a.Value.Any()); Text(text) != text { // otherwise the value keeps its type
 			a.Value = slog.StringValue(Text(text))
 		}
 	default:

@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// nodeKeys matches data that must never be kept: the private part of a signature-provider, a PVT_ key, a bare WIF key
-// (51 characters; also shorter ones, because long lines are truncated).
+// nodeKeys matches data that must never be stored: the private part of a signature-provider, a PVT_ key, or a bare WIF
+// key (51 characters, or fewer on a truncated line).
 var nodeKeys = regexp.MustCompile(`KEY:[^\s"',\]}]+|PVT_[A-Z0-9]+_[A-Za-z0-9_\-+/=]+|\b5[HJK][1-9A-HJ-NP-Za-km-z]{20,}`)
 
-// optionsLine starts the line with all options nodeos was started with. nodeos masks only private keys in it, not other
-// values from node.args that may be secret.
+// optionsLine begins the line that lists nodeos' startup options. nodeos masks only private keys in it, not other
+// potentially secret values from node.args.
 const optionsLine = "Non-default options: "
 
 // NodeLine replaces private keys in nodeos' output, and its list of options, with ***. nodeos prints the full value of

@@ -2,7 +2,7 @@
 // format.
 //
 // A process serves one member, and has one redactor: see member.go. Apply Output to another program's output before
-// truncating it. Text is the second line of defense, at the log, the raft log, gossip and the API.
+// truncating it. Text is the second line of defense, applied to the log, the raft log, gossip and the API.
 package redact
 
 import (
@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// Hidden stands for a secret.
+	// Hidden replaces a secret.
 	Hidden = "***"
 	// MinSecret is the length in bytes below which hiding a value would garble ordinary words.
 	MinSecret = 6
@@ -39,8 +39,8 @@ var (
 	query = regexp.MustCompile(`(://[^\s"?]*\?)[^\s"]+`)
 )
 
-// credentialMarks holds a substring of each alternative in the credentials regexp. Looking for these is much faster
-// than matching.
+// credentialMarks holds a substring of each alternative in the credentials regexp. Searching for them is much faster
+// than running the regexp.
 var credentialMarks = []string{
 	"rt1_", "rti1_", "rtj1_", "-KEY-", " KEY-", "argument ('", "option '", "PW5", "PVT_", "5H", "5J", "5K",
 }
@@ -61,7 +61,7 @@ func hideLogins(text string) string {
 
 var traceLine = regexp.MustCompile(`^(\++ [^\s=]+[ =]).+`)
 
-// Trace reduces a line of a shell's trace (set -x) to its command or variable. The rest may be any secret that the
+// Trace reduces a shell trace line (set -x) to its command or variable name. The rest may contain any secret that the
 // script has read.
 func Trace(line string) string { return traceLine.ReplaceAllString(line, "${1}"+Hidden) }
 
@@ -119,7 +119,7 @@ func (r *Redactor) Learn(values []string) {
 	}
 }
 
-// Redact hides the secrets that it has learned, and anything that looks like one.
+// Redact hides the learned secrets, and anything that looks like a secret.
 func (r *Redactor) Redact(text string) string { return Forms(r.hideKnown(text)) }
 
 func (r *Redactor) hideKnown(text string) string {
