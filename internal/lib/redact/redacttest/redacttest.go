@@ -17,7 +17,7 @@ var dataFields = strings.Fields(`API Account Actor Assignee Backup By Cause Chai
 	Overlay P2P Params Peer Permission Plan Producer Raft ReadMode Repository Role SHA256 Scope Service Signature Slots
 	State Step Subject Table Tag To ToIncarnation Tx Unconfined Unregistered Value Version What When Worker Zone`)
 
-// CheckFields fails the test for each string field within the reach of redact.Fields that is neither prose nor data.
+// CheckFields fails the test for each string field that redact.Fields can reach and that is neither prose nor data.
 func CheckFields(t *testing.T, of reflect.Type) {
 	t.Helper()
 	if of.Kind() == reflect.Pointer {
