@@ -21,8 +21,8 @@ func UnmarshalTOML(text []byte, v any) error {
 	return toml.Unmarshal(text, v)
 }
 
-// CheckTOML returns ErrTooDeep or nil, and leaves syntax errors to the decoder. Decoding takes memory in proportion to
-// the square of the depth.
+// CheckTOML returns ErrTooDeep or nil, and leaves syntax errors to the decoder. Decoding takes memory quadratic in the
+// depth.
 func CheckTOML(text []byte) error {
 	var p unstable.Parser
 	p.Reset(text)

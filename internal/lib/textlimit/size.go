@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// MaxSize is the limit in bytes of a text file that has no smaller one of its own.
+// MaxSize is the size limit in bytes for text files without a stricter limit.
 const MaxSize = 16 << 20
 
 // ErrTooLarge means that the input exceeds MaxSize.
