@@ -9,9 +9,9 @@ import (
 // Hidden replaces a URL of which no part is safe to print.
 const Hidden = "***"
 
-// Mask returns the scheme, host and path of a well-formed URL, and Hidden for anything else, since any part of that
-// could be secret. That includes an @ after the host, since the host may then be the start of a login. A path with an =
-// is omitted, since it may be a query whose ? is missing.
+// Mask returns the scheme, host and path of a well-formed URL, and Hidden for anything else, any part of which could be
+// secret. An @ after the host counts as malformed, since the apparent host may be the start of a login. A path
+// containing = is omitted, since it may be a query missing its ?.
 func Mask(s string) string {
 	u, err := url.Parse(s)
 	if err != nil || u.Scheme == "" || u.Opaque != "" {
