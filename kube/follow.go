@@ -30,7 +30,7 @@ const (
 	watchDuration   = time.Minute // the server then ends the watch; the next one resumes with the current token
 	minRetryDelay   = 200 * time.Millisecond
 	maxRetryDelay   = 10 * time.Second
-	maxResponseSize = 8 << 20 // a ConfigMap has at most 1 MiB, in JSON a few times as much
+	maxResponseSize = 8 << 20 // a ConfigMap holds at most 1 MiB, but its JSON can be several times larger
 )
 
 // Follow calls report with the key's value, initially and whenever it may have changed, and with an error for each
@@ -59,7 +59,7 @@ func (p Pod) Follow(ctx context.Context, m ConfigMap, report func(text []byte, e
 	}
 }
 
-// errGone means that the server no longer has the changes since a version (HTTP 410).
+// errGone means that the server no longer has the changes since the requested version (HTTP 410).
 var errGone = errors.New("the version is too old")
 
 // follow lists and then watches until something fails. listed reports whether the list succeeded. A nil error means
@@ -143,7 +143,7 @@ func (p Pod) list(ctx context.Context, c *http.Client, m ConfigMap, report func(
 // watch reports the changes after a version, and returns the last version when the server ends the watch.
 func (p Pod) watch(ctx context.Context, c *http.Client, m ConfigMap, version string, report func([]byte, error)) (last string, err error) {
 	begun := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, watchDuration+responseTimeout) // for a server without pings
+	ctx, cancel := context.WithTimeout(ctx, watchDuration+responseTimeout) // in case the server does not support pings
 	defer cancel()
 	body, err := p.request(ctx, c, m, url.Values{
 		"watch": {"true"}, "allowWatchBookmarks": {"true"}, "resourceVersion": {version},
@@ -217,7 +217,6 @@ func (p Pod) request(ctx context.Context, c *http.Client, m ConfigMap, query url
 	return nil, m.statusError(resp.StatusCode, status.Message)
 }
 
-// connectionError reports a failed connection.
 type connectionError struct{ cause error }
 
 func (e *connectionError) Error() string { return "the API server does not answer: " + e.cause.Error() }

@@ -72,14 +72,13 @@ func (p Pod) client() (*http.Client, error) {
 			DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, TLSHandshakeTimeout: dialTimeout,
 			ResponseHeaderTimeout: responseTimeout,
 			TLSClientConfig:       &tls.Config{RootCAs: trusted, MinVersion: tls.VersionTLS12}, ForceAttemptHTTP2: true,
-			IdleConnTimeout: time.Second, // a canceled request may give its connection back after CloseIdleConnections
+			IdleConnTimeout: time.Second, // a canceled request may release its connection after CloseIdleConnections
 			HTTP2:           &http.HTTP2Config{SendPingTimeout: pingIdleTime, PingTimeout: pingTimeout},
 		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("the API server redirects") }, // protects the token
 	}, nil
 }
 
-// statusError returns the error for a failure status.
 func (m ConfigMap) statusError(status int, detail string) error {
 	detail = strings.Join(strings.Fields(detail), " ")
 	detail = detail[:min(len(detail), 300)]
