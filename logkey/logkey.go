@@ -1,5 +1,5 @@
-// Package logkey defines the keys of the managers' log. Like the names of metrics they are a stable interface: operators' searches and alerts
-// depend on them. docs/reference/log.md lists them with the messages for state changes.
+// Package logkey defines the keys of the managers' log. Like metric names, they are a stable interface: operators'
+// searches and alerts depend on them. docs/reference/log.md lists them, along with the state change messages.
 //
 // It is a leaf package with only constants.
 package logkey
@@ -10,7 +10,7 @@ const (
 	Part   = "part"   // its component: control, cluster, gossip, raft, gate, node, nodeos, api
 )
 
-// Keys on lines from the history (control's chronicle).
+// Keys on lines that record history events.
 const (
 	Event   = "event"   // its kind, such as lease.granted
 	Index   = "index"   // index of its log entry
