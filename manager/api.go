@@ -84,7 +84,7 @@ func (m *manager) apiConfig() api.Config {
 	return conf
 }
 
-// requireRules rejects a configuration that package api would accept but that leaves a safety rule disabled.
+// requireRules rejects a configuration that disables a safety rule, even though package api would accept it.
 func requireRules(c api.Config) error {
 	return capability.Require("api.Config", map[string]bool{
 		"Cluster.Barrier": capability.Has[control.Cluster](c.Cluster), // changes are never checked against stale state

@@ -7,8 +7,8 @@ import (
 	"roundtable/config"
 )
 
-// config returns the current configuration. Code that uses a live key must call it each time; all other keys match
-// m.cfg.
+// config returns the current configuration. Code that uses a live (hot-reloadable) key must call it each time; all
+// other keys match m.cfg.
 func (m *manager) config() *config.Config { return m.reload.Current() }
 
 // apply implements reloader.onLive: it passes changed live keys to the components that do not call m.config.

@@ -37,10 +37,8 @@ func (a authority) Gossip() (keys string, addresses []string) {
 	return keys, addresses
 }
 
-// alarmTimeout is the timeout for proposing an alarm.
 const alarmTimeout = 10 * time.Second
 
-// maxAlarms limits the queue of alarms.
 const maxAlarms = 8
 
 // Alarm adds an alarm to the history without waiting, because the caller still has a request to answer.

@@ -12,7 +12,7 @@ import (
 	"roundtable/clock"
 )
 
-// clockCheckInterval is the interval between comparisons of the machine's clocks: one slot.
+// clockCheckInterval is how often the machine's clocks are compared: once per slot.
 const clockCheckInterval = chain.SlotMillis * time.Millisecond
 
 // watchClocks returns an error when check reports a clock jump: only a new process, with a new incarnation, may sign or lead again [S9].
@@ -34,8 +34,8 @@ func watchClocks(ctx context.Context, check func() time.Duration) error {
 
 var errClockJump = errors.New("the wall clock jumped relative to the time since boot")
 
-// clocks compares the machine's clocks for a witness, which has no gate to do it. A witness signs nothing, but as leader it grants slots by
-// its clock. It is safe for concurrent use.
+// clocks detects clock jumps on a witness, which has no gate to do so. A witness signs nothing, but as leader it uses
+// its clock to grant slots. It is safe for concurrent use.
 type clocks struct {
 	mu     sync.Mutex
 	jumps  *clock.Jumps

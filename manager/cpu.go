@@ -16,8 +16,8 @@ import (
 	"roundtable/node"
 )
 
-// followCPU keeps nodeos' main thread on node.cpu. It waits until the node is up, because a thread inherits the CPUs of
-// the one that starts it, and nodeos starts its pools before its API answers.
+// followCPU keeps nodeos' main thread pinned to node.cpu. It waits until the node is up, because threads inherit their
+// creator's affinity, and nodeos starts its thread pools before its API answers.
 func (m *manager) followCPU(ctx context.Context) {
 	var pinned config.CPUs
 	var run time.Time // start time of the process that pinned applies to

@@ -20,8 +20,7 @@ const (
 	recentUpgradeAge    = 24 * time.Hour  // an upgrade this recent is the likely cause
 )
 
-// crashLoopFeature reports a manager or node that keeps crashing. The process restarts too quickly to trigger other
-// alerts.
+// crashLoopFeature reports a manager or node that keeps crashing but restarts too quickly to trigger other alerts.
 func (m *manager) crashLoopFeature() feature {
 	var managerCrashes, nodeCrashes notify.Value[[]time.Time]
 	run := func(ctx context.Context) {
@@ -35,7 +34,7 @@ func (m *manager) crashLoopFeature() feature {
 			for ; seen < st.Crashes; seen++ {
 				nodeCrashes.Store(append(recentCrashes(nodeCrashes.Load(), time.Now()), time.Now()))
 			}
-			if st.Tag != tag && tag != "" { // those crashes were on another version
+			if st.Tag != tag && tag != "" { // the earlier crashes were on another version
 				nodeCrashes.Store(nil)
 			}
 			tag = st.Tag
@@ -61,7 +60,7 @@ func (m *manager) crashLoopFeature() feature {
 	}}
 }
 
-// blameRecentUpgrade adds a rollback hint to a node's crash-loop alert if it was upgraded recently.
+// blameRecentUpgrade adds a rollback hint to the crash-loop alert of a recently upgraded node.
 func blameRecentUpgrade(s *status.Snapshot, d *status.Draft) {
 	tag := s.State.Homes[s.Self].Runs.Tag
 	o, previous, _ := s.State.LastUpgrade(s.Self, tag)

@@ -67,7 +67,7 @@ func (m *manager) listFeatures() []feature {
 		Run:  func(ctx context.Context) { m.operations.Run(ctx) },
 		Lead: func(ctx context.Context, since time.Time) { m.operations.Lead(ctx, since) },
 	}
-	// These two share their state with the code that starts the node, which could not be trusted after a panic.
+	// These two share state with the node's startup code, which could not be trusted after a panic.
 	nodeData := feature{
 		Name: "node data", Essential: true, RunWithNode: func(ctx context.Context) { m.local.backup.Run(ctx) },
 	}
@@ -160,7 +160,7 @@ func (m *manager) addExtensions(conf *api.Config) {
 	}
 }
 
-// runNode runs the local node and the features' loops that belong to it.
+// runNode runs the local node and the features' RunWithNode loops.
 func (m *manager) runNode(ctx context.Context) error {
 	defer m.local.Close()
 	var loops []func(context.Context)

@@ -30,7 +30,7 @@ func (m *manager) firstStartFeature() feature {
 	}
 }
 
-// hasBecomeReady reports whether this member is ready, or has signed a block although it does not look ready.
+// hasBecomeReady reports whether this member looks ready or has signed a block.
 func (m *manager) hasBecomeReady(ctx context.Context) bool {
 	if m.cfg.MaySign() && m.local.Gate.Brief().Signatures > 0 {
 		return true

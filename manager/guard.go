@@ -14,8 +14,8 @@ import (
 	"roundtable/internal/lib/panics"
 )
 
-// guard catches the panics of one feature. After the first one it cancels the feature's loops and skips its callbacks,
-// because their state may be corrupt and a lock may never be released.
+// guard catches one feature's panics. After the first, it cancels the feature's loops and skips its callbacks, because
+// their state may be corrupt and a lock may never be released.
 type guard struct {
 	alive   context.Context // canceled at the first panic
 	onPanic panics.Handler
@@ -46,8 +46,8 @@ func (g *guard) call(f func()) {
 	f()
 }
 
-// run runs a loop until it returns or the feature stops. It does not wait for the loop of a stopped feature, which may
-// be waiting for the goroutine that panicked, and would keep this member from becoming leader again.
+// run runs a loop until it returns or the feature stops. It does not wait for a stopped feature's loop: that loop may
+// be blocked on the goroutine that panicked, and waiting would keep this member from becoming leader again.
 func (g *guard) run(ctx context.Context, loop func(context.Context)) {
 	ctx, cancel := context.WithCancel(g.withPanicHandler(ctx))
 	defer cancel()
@@ -62,7 +62,7 @@ func (g *guard) run(ctx context.Context, loop func(context.Context)) {
 	}
 }
 
-// guarded wraps a feature's callback, which returns the zero value once the feature has stopped.
+// guarded wraps a feature's callback so that it returns the zero value once the feature has stopped.
 func guarded[T any](g *guard, f func() T) func() T {
 	return func() (v T) {
 		g.call(func() { v = f() })

@@ -7,8 +7,8 @@ import (
 	"roundtable/logkey"
 )
 
-// isolate lets a relay start even if its raft folder is unusable, because it can serve without a cluster. For any other
-// member it returns the error, because that member is useless without one.
+// isolate lets a relay start even if its raft folder is unusable, because it can serve without a cluster. Other members
+// are useless without a cluster, so for them it returns the error.
 func (m *manager) isolate(err error) error {
 	if err == nil || !m.record().Relay {
 		return err

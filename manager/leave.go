@@ -51,8 +51,8 @@ func (m *manager) addStopDelaySteps(context.Context) error {
 	return nil
 }
 
-// handOffForReload moves production between two windows, since a reload is not urgent. If that fails, later shutdown
-// steps release the lease at once.
+// handOffForReload hands production over between windows, since a reload is not urgent. If that fails, later shutdown
+// steps release the lease immediately.
 func (m *manager) handOffForReload(ctx context.Context) error {
 	s, _ := m.cluster.View()
 	if !m.opts.Keeper.KeepsNode() || !m.control.Holds(s.Lease) || s.Cluster.Maintenance {
@@ -91,7 +91,7 @@ func (m *manager) stopDelay() time.Duration {
 }
 
 // leave tells load balancers that this manager is stopping, and waits for manager.stop_delay. Production is handed over
-// at once.
+// immediately.
 func (m *manager) leave(ctx context.Context) error {
 	delay := m.config().Manager.StopDelay.D()
 	if delay <= 0 || m.local == nil || !m.startDraining(ctx) {
@@ -114,8 +114,8 @@ func (m *manager) leave(ctx context.Context) error {
 
 // transferKeyBeforeLease and transferKey are the shutdown steps before and after the lease is released. One of them
 // keeps the node voting until the active finalizer key has moved to another member. Normally that is transferKey,
-// because the handoff is more urgent. But if no member will produce afterwards, the new key may need our blocks, and
-// waiting for it would cost slots.
+// because the handoff is more urgent. But if no member will produce afterward, activating the new key may need our
+// blocks, and waiting for it after the release would cost slots.
 func (m *manager) transferKeyBeforeLease(ctx context.Context) error {
 	s, _ := m.cluster.View()
 	standby := func(c control.Candidate) bool { return c.Fit && c.ID != s.Lease.Holder }
