@@ -10,7 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-// Live reports a running manager's condition to the supervisor of its process. It is safe for concurrent use.
+// Live reports a running manager's health to its process supervisor. It is safe for concurrent use.
 type Live struct{ m *manager }
 
 // Stuck is the longest allowed time between iterations of a controller's loop. An iteration takes a few seconds at
@@ -50,7 +50,6 @@ func (l Live) Line() string {
 	return line
 }
 
-// role describes a member's role according to the state.
 func role(s *fsm.State, id, incarnation string) string {
 	own, member := s.Members[id]
 	l := s.Lease

@@ -19,7 +19,7 @@ import (
 	"roundtable/node"
 )
 
-// local is this manager's node with the components that choose its binary and data.
+// local is this manager's node, plus the components that choose its binary and data.
 type local struct {
 	*localnode.Node
 	update *nodeupdate.Updater
@@ -75,7 +75,7 @@ func openLocal(ctx context.Context, c *config.Config, sandboxClock *clock.Clock,
 	return l, l.Supervise(start)
 }
 
-// status returns the local node's and gate's state for the metrics without taking a lock.
+// status returns the node's and gate's state for the metrics. It takes no lock.
 func (l *local) status() api.Local {
 	lines, process := l.Pipeline.Stats(), l.Supervisor.Status()
 	v, _ := l.Monitor.View()

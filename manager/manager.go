@@ -110,7 +110,7 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 	}
 }
 
-// problems returns what is wrong with this member's configuration and features, for its reports.
+// problems returns this member's configuration and feature problems, for its reports.
 func (m *manager) problems() health.Problems {
 	p := health.ConfigInvalid.If(m.reload.invalid.Load()) |
 		health.BackupFileMissing.If(m.reload.backupFileMissing.Load()) |
@@ -147,9 +147,9 @@ type manager struct {
 	features       []feature
 	listener       net.Listener // for the API
 	server         *api.Server
-	status         *status.Evaluator // shared by the API, the notifications and the heartbeat
-	hasStatus      atomic.Bool       // status is set; gossip starts before that
-	hasCluster     atomic.Bool       // cluster is set; a relay serves before that
+	status         *status.Evaluator // shared by the API, notifications and heartbeat
+	hasStatus      atomic.Bool       // status is set; gossip starts earlier
+	hasCluster     atomic.Bool       // cluster is set; a relay starts serving earlier
 	isolationErr   error             // why the raft folder is unusable, or nil
 	inheritedNode  bool              // the previous manager left its node running
 	service        service
@@ -225,7 +225,7 @@ func (m *manager) checkConfig(context.Context) error {
 	return checkAdvertised(c.GossipAddr())
 }
 
-// openHome locks the home, and checks before the node starts that its raft data is usable.
+// openHome locks the home, and checks that its raft data is usable before the node starts.
 func (m *manager) openHome(context.Context) error {
 	c := m.cfg
 	if err := os.MkdirAll(c.Manager.Home, 0o700); err != nil {
@@ -379,7 +379,7 @@ func (m *manager) background(name string, timeout time.Duration, f func(context.
 	m.pushBackground(name, func() time.Duration { return timeout }, f)
 }
 
-// pushBackground is background with a timeout that is computed at close time.
+// pushBackground is like background, but computes the timeout at close time.
 func (m *manager) pushBackground(name string, timeout func() time.Duration, f func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -446,7 +446,7 @@ func (m *manager) openCluster(ctx context.Context) error {
 	return nil
 }
 
-// newIncarnation returns 128 random bits that distinguish this process from all others of this member [S2].
+// newIncarnation returns 128 random bits that distinguish this process from the member's other processes [S2].
 func newIncarnation() string {
 	b := make([]byte, 16)
 	_, _ = rand.Read(b) // never fails: crypto/rand aborts the program instead

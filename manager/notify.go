@@ -41,7 +41,6 @@ func (m *manager) notifications() feature {
 	}
 }
 
-// newAnnouncer creates the notifier for failovers and alerts.
 func (m *manager) newAnnouncer() *announce.Announcer {
 	return announce.New(announce.Config{
 		Self: m.cfg.Manager.ID, Settings: m.config, File: filepath.Join(m.cfg.Manager.Home, "notified.json"),

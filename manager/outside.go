@@ -8,7 +8,7 @@ import (
 	"roundtable/manager/internal/outside"
 )
 
-// outsideView is the feature that compares our nodes' chain with that of APIs outside the cluster.
+// outsideView is the feature that checks our nodes' chain against APIs outside the cluster.
 func (m *manager) outsideView() feature {
 	urls := m.cfg.Cluster.OutsideAPIs
 	if len(urls) == 0 && m.cfg.LastResort.MissedRounds > 0 {

@@ -9,7 +9,7 @@ import (
 
 const alertLinesDropped = "lines_dropped"
 
-// droppedLinesAlert reports list entries in this member's template that an overlay replaces. Other members cannot see
+// droppedLinesAlert reports list entries in this member's template that an overlay overrides. Other members cannot see
 // the template.
 func droppedLinesAlert(c api.Config) api.Extension {
 	check := func(s *status.Snapshot, alerts *status.Alerts) {

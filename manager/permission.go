@@ -19,7 +19,6 @@ func PermitFounding(home string) error {
 		"The manager deletes it when the cluster exists. Never copy it to a member of an existing cluster.\n"))
 }
 
-// mayCreateCluster reports whether the member in home may create the cluster.
 func mayCreateCluster(home string) (bool, error) {
 	_, err := os.Stat(filepath.Join(home, foundingPermitFile))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -26,7 +26,6 @@ import (
 	"roundtable/publicapi"
 )
 
-// publicCloseTimeout is the shutdown timeout for the public API.
 const publicCloseTimeout = 5 * time.Second
 
 func (m *manager) hasPublicAPI() bool { return m.cfg.PublicAPI.Listen != "" && m.cfg.HasNode() }
@@ -106,11 +105,10 @@ func producesSoon(s *fsm.State, member string, now chain.Slot) bool {
 	return ok && next <= now+chain.WindowSlots
 }
 
-// bindRetryInterval is the interval between attempts to bind a port that is in use.
 const bindRetryInterval = 200 * time.Millisecond
 
-// listenPublic opens the port and returns the loop that serves it. If another process holds the port, such as the
-// nodeos being taken over, the loop waits for it: production does not depend on the port.
+// listenPublic opens the port and returns the loop that serves it. If another process, such as the nodeos being taken
+// over, holds the port, the loop waits for it: production does not depend on the port.
 func (m *manager) listenPublic(ctx context.Context, s *publicapi.Server) (func(context.Context) error, error) {
 	listener, err := listen(ctx, "public_api.listen", m.cfg.PublicAPI.Listen)
 	if err != nil && !errors.Is(err, syscall.EADDRINUSE) {
@@ -160,8 +158,8 @@ func (m *manager) publicMetrics(s *publicapi.Server) *api.PublicAPI {
 	}
 }
 
-// substitutes returns the members that may answer a request on this one's behalf. A node that is only being shielded
-// while it produces still serves other requests, so a substitute only has to match it on this path.
+// substitutes returns the members that may answer a request on this member's behalf. If the node is only being shielded
+// while it produces, it still serves other requests, so a substitute only has to match it on this path.
 func (m *manager) substitutes(path string, producing bool) []offer.Substitute {
 	others := m.otherMembers(m.service.verdict.Load().chain)
 	if len(others) == 0 {

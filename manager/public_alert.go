@@ -15,8 +15,8 @@ import (
 const (
 	rejectionWindow         = 5 * time.Minute
 	rejectionSampleInterval = 5 * time.Second
-	// rejectionThreshold is how many rejected requests within rejectionWindow raise the alert. A node crash alone fails
-	// a few.
+	// rejectionThreshold is how many rejected requests within rejectionWindow raise the alert. Even a node crash fails
+	// a few requests.
 	rejectionThreshold = 10
 )
 

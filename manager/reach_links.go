@@ -14,15 +14,16 @@ import (
 	"roundtable/node/options"
 )
 
-// nodeos does not say where a peer gets its blocks. So a member reports who dialed whom, and whether its configured
-// peers answer. Package hostloss draws the conclusions.
+// nodeos does not report where a peer gets its blocks, so each member reports who dialed whom, and whether its
+// configured peers answer. Package hostloss interprets this.
 
 const (
 	maxReportedPeers = 2 // maximum outside peers in a report
-	// manyPeers exceeds both a relay's number of producers and a producer's number of relays, so a node with that many
-	// peers has some that lead to the rest of the chain.
+	// manyPeers exceeds both the producers per relay and the relays per producer, so some of that many peers must lead
+	// to the rest of the chain.
 	manyPeers = 5
-	// fullHoldTime is how long a node still counts as full after a connection frees up. Refused peers redial by then.
+	// fullHoldTime is how long a node still counts as full after a connection frees up. Refused peers redial within
+	// that time.
 	fullHoldTime = peerReconnectTimeout
 )
 
@@ -106,7 +107,7 @@ func misdialedAddress(before, now map[string]answer) (address string) {
 	return ""
 }
 
-// answers returns who is at each configured address.
+// answers returns who responds at each configured address.
 func (in linkInput) answers() map[string]answer {
 	answers := map[string]answer{}
 	for _, s := range in.settings {
@@ -139,8 +140,8 @@ func (in linkInput) answerAt(address string) answer {
 	return byNobody
 }
 
-// clients returns the number of incoming connections and the configured limit, or 0 if none is set. nodeos' default
-// limit, on a relay started by an older manager, needs no warning because a restart lifts it.
+// clients returns the number of incoming connections and the configured limit (0 if unset). nodeos' default limit
+// applies on a relay started by an older manager, but needs no warning, because a restart lifts it.
 func (in linkInput) clients() (count, limit int) {
 	for _, c := range in.connections {
 		if c.Peer == "" && c.Open { // with or without a handshake, as nodeos counts them

@@ -13,7 +13,7 @@ import (
 	"roundtable/manager/internal/reading/monitor"
 )
 
-// newReading creates this member's reader. The local node is opened afterwards, since it asks the reader before each
+// newReading creates this member's reader. The local node is opened afterward, since it consults the reader before each
 // start.
 func (m *manager) newReading() *reading.Reading {
 	conf := reading.Config{

@@ -94,7 +94,7 @@ type Answer struct {
 	Member, What, Address string
 }
 
-// probeDialTimeout is the timeout per address.
+// probeDialTimeout applies per address.
 const probeDialTimeout = 2 * time.Second
 
 // Answering probes every known address of the lost members: raft, API and p2p, including those in raft's configuration.
@@ -145,7 +145,7 @@ func (r *Recovery) Beyond() chain.Slot {
 	return max(chain.SlotAt(r.now().UnixMilli())+fsm.MaxLease, s.Lease.Last, s.LastBlock.Slot, s.After.Slot)
 }
 
-// Go performs the recovery, making this the only member. It returns the location of the raft folder's backup.
+// Go performs the recovery, leaving this member as the only one. It returns the path of the raft folder's backup.
 func (r *Recovery) Go(lost []string) (saved string, err error) {
 	how := fsm.Recovery{By: r.cfg.Manager.ID, Lost: lost, At: r.now().UnixMilli(), Beyond: r.Beyond()}
 	return r.Run(how, r.cfg.RaftAddr(), r.now())

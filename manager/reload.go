@@ -137,8 +137,8 @@ func (r *reloader) reload() error {
 	return nil
 }
 
-// reportMissing warns once about each missing resource that backups need. This does not prevent startup, because
-// nothing else needs them.
+// reportMissing warns once about each missing resource that backups need. Startup continues, because nothing else needs
+// them.
 func (r *reloader) reportMissing() {
 	err := r.now.Load().Missing()
 	r.ok.Store(err == nil)
@@ -172,7 +172,7 @@ func (r *reloader) reportPending(keys []string) {
 	r.log.Info("changed configuration waits for this manager's next start", "keys", joinKeys(keys))
 }
 
-// maxReportedProblems is the maximum number of problems reported at once for a rejected file.
+// maxReportedProblems limits the problems listed for a rejected file.
 const maxReportedProblems = 5
 
 // refuse reports an invalid file, once per problem.
@@ -192,5 +192,4 @@ func (r *reloader) alarm(name string, cause fsm.Cause, text string) {
 	r.raise(fsm.RaiseAlarm{Name: name, Subject: r.started.Manager.ID, Text: text, Details: fsm.Details{Cause: cause}})
 }
 
-// joinKeys formats keys for a log line.
 func joinKeys(keys []string) string { return strings.Join(keys, ", ") }

@@ -53,7 +53,7 @@ func (m *manager) certificate() (ends time.Time, problem string) {
 	return s.NotAfter, s.Problem
 }
 
-// wrapTLS wraps the API's listener in TLS, verifying client certificates if presented. Its counterpart, client,
+// wrapTLS wraps the API's listener in TLS, verifying client certificates if presented. Its counterpart, m.client,
 // verifies other members by their ids.
 func (m *manager) wrapTLS(listener net.Listener, refused func(reason string)) net.Listener {
 	if m.certs == nil {
@@ -80,7 +80,7 @@ func (m *manager) memberAt(address string) (member string, ok bool) {
 	return "", false
 }
 
-// signRequestTimeout is the timeout for a signing request to one member.
+// signRequestTimeout applies per member asked.
 const signRequestTimeout = 5 * time.Second
 
 // requestCertificate requests a signature from another member that has the CA's key.

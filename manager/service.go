@@ -25,7 +25,7 @@ import (
 
 const (
 	serviceInterval = 250 * time.Millisecond
-	// yieldDuration is how long public requests are kept off a signing node after its main thread was too busy.
+	// yieldDuration is how long a signing node gets no public requests after its main thread was too busy.
 	yieldDuration = 2 * time.Second
 	// adoptTimeout is how long to wait for the supervisor to adopt a running node.
 	adoptTimeout = time.Second
@@ -40,7 +40,7 @@ type service struct {
 	portTaken atomic.Bool              // another process holds the port
 	offer     atomic.Pointer[offer.Offer]
 	verdict   notify.Value[verdict]
-	returned  atomic.Bool // see followReturn
+	returned  atomic.Bool // load balancers and peers have reconnected; see followReturn
 	drained   atomic.Bool // clients were sent to other members before the node stalls or stops
 	leaving   atomic.Bool // likewise, for the manager's shutdown
 	mustLeave atomic.Bool // stay out of service even if no other member can take the clients
@@ -202,7 +202,7 @@ func (w *serviceWatcher) input(st node.Status, view *node.View) serving.Input {
 	}
 	in.Stuck, in.Mute = w.stalls.sample(view, answers, in.Now)
 	answered := view.Running || view.Stuck && view.HeadAt.After(st.StartedAt)
-	if answered { // otherwise the head is that of an earlier process
+	if answered { // otherwise the head is from an earlier process
 		in.Node.Head = view.Head
 	}
 	if view.LastReceivedAt.After(st.StartedAt) {
@@ -211,7 +211,7 @@ func (w *serviceWatcher) input(st node.Status, view *node.View) serving.Input {
 	if reach := w.peers()[w.cfg.Manager.ID].Report.Reach; reach != nil && reach.Links != nil {
 		in.Node.OutsidePeer = len(reach.Links.Outside)+len(reach.Links.Hosts) > 0
 	}
-	// A node that served under the previous manager keeps serving until this one finds a problem.
+	// A node that served under the previous manager keeps serving until this manager finds a problem.
 	adopted := view.HeadAt.IsZero() && st.PID != 0 && w.judge.Sync.Proven(st.StartedAt)
 	switch {
 	case st.State != node.StateRunning && (st.State != node.StateStarting || !adopted):
