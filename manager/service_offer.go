@@ -11,7 +11,7 @@ import (
 	"roundtable/node"
 )
 
-// offerRefreshInterval is how often the files that determine an offer are reread while the node's process is unchanged.
+// offerRefreshInterval is how often an offer's source files are reread while the node's process is unchanged.
 const offerRefreshInterval = time.Minute
 
 // offerReader determines which API features this member offers, even while the node is down and others must substitute

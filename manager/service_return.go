@@ -18,13 +18,13 @@ type reconnectWatch struct {
 	served   time.Duration // time spent serving since the wait began; peers may be unable to connect at other times
 	lastTick time.Time     // zero while the node is not serving
 	returned bool
-	// lastSeen holds the expected peers. It is nil while they are unknown, as in a new manager: a producer that depends
-	// on the node may not have dialed it yet.
+	// lastSeen holds the expected peers. It is nil while they are unknown, as after a manager restart: a producer that
+	// depends on the node may not have dialed it yet.
 	lastSeen map[string]time.Time
 }
 
 // interrupt records that the node is not serving, which pauses the wait. The wait restarts only if the node has halted,
-// so that a node that keeps falling behind cannot block the others forever.
+// so that a node that keeps falling behind cannot block other relays' operations forever.
 func (w *reconnectWatch) interrupt(halted bool) {
 	w.lastTick = time.Time{}
 	if halted || w.returned {
@@ -40,7 +40,7 @@ func (w *reconnectWatch) tick(now time.Time) {
 	w.lastTick = now
 }
 
-// observe takes the result of listing the node's peers. It reports whether they have reconnected, or have had time to.
+// observe records the node's current peers, and reports whether they have reconnected or had time to.
 func (w *reconnectWatch) observe(now time.Time, connected []string, err error) bool {
 	w.returned = w.returned || w.served >= peerReconnectTimeout || err == nil && w.allReconnected(connected)
 	switch {
@@ -61,7 +61,7 @@ func (w *reconnectWatch) allReconnected(connected []string) bool {
 	return w.lastSeen != nil
 }
 
-// remember keeps expecting a lost peer until it has had time to redial.
+// remember records the connected peers. A lost peer is still expected until it has had time to redial.
 func (w *reconnectWatch) remember(now time.Time, connected []string) {
 	if w.lastSeen == nil {
 		w.lastSeen = map[string]time.Time{}

@@ -16,7 +16,8 @@ import (
 	"roundtable/internal/lib/panics"
 )
 
-// summarizeSettings keeps the digests of this member's shared settings current. Their files are not watched.
+// summarizeSettings keeps the digests of this member's shared settings current by polling, since their files are not
+// watched.
 func (m *manager) summarizeSettings(ctx context.Context) {
 	probes := map[sharedconf.Topic]*credentialProbe{
 		sharedconf.Credentials: {isRefused: m.storeRefusesCredentials},

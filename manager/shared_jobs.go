@@ -18,7 +18,7 @@ import (
 	"roundtable/manager/internal/jobs/spec"
 )
 
-// movableJobs returns the jobs that any member may have to run, by name.
+// movableJobs returns the jobs that any member may have to run, sorted by name.
 func movableJobs(s *fsm.State) (jobs []fsm.JobSpec) {
 	for _, id := range slices.Sorted(maps.Keys(s.Jobs)) {
 		j := s.Jobs[id]

@@ -17,7 +17,8 @@ type agreedRetention struct {
 	m *manager
 }
 
-// Expired compares the rules it actually applied, because this member's own report may still show older ones.
+// Expired checks agreement against the rules that it actually applied, because this member's report may still show
+// older ones.
 func (r agreedRetention) Expired(repository string, list []fsm.Backup, at time.Time) []string {
 	c := r.m.config()
 	expired := r.Runner.Expired(repository, list, at)
@@ -38,8 +39,8 @@ func (r agreedRetention) Expired(repository string, list []fsm.Backup, at time.T
 const firstVersionWithSummary = 10
 
 // rulesAgree reports whether the other members agree with our retention rules. For a member that is down, its last
-// report counts. If it has none, another member's confirmation is needed instead, so that a dead host cannot cause the
-// store to fill up.
+// report counts. If it has none, another member's agreement suffices, so that a dead host cannot cause the store to
+// fill up.
 func rulesAgree(repository string, own sharedconf.Digest, others []health.Peer) bool {
 	anyUnreported, confirmed := false, false
 	for _, p := range others {

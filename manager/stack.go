@@ -29,7 +29,7 @@ func (s *stack) push(name string, timeout time.Duration, f func(context.Context)
 	s.pushWithTimeoutFunc(name, func() time.Duration { return timeout }, f)
 }
 
-// pushWithTimeoutFunc is push with a timeout that is computed at close time.
+// pushWithTimeoutFunc is like push, but computes the timeout at close time.
 func (s *stack) pushWithTimeoutFunc(name string, timeout func() time.Duration, f func(context.Context) error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

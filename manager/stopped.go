@@ -32,7 +32,7 @@ func (m *manager) stoppedFeatures() (names []string) {
 	return names
 }
 
-// stoppedFeaturesAlert raises an alert for each member with a stopped feature. Only that member knows which one it is.
+// stoppedFeaturesAlert raises an alert for each member with a stopped feature. Only that member knows which feature.
 func (m *manager) stoppedFeaturesAlert(api.Config) api.Extension {
 	check := func(s *status.Snapshot, alerts *status.Alerts) {
 		add := func(id, which string) {

@@ -19,7 +19,6 @@ import (
 // tokensFile holds the hashes of init's initial tokens until the founder has added them to the cluster's state.
 const tokensFile = "tokens.json"
 
-// seedRetryInterval is the interval between attempts to add the initial tokens.
 const seedRetryInterval = time.Second
 
 // actorInit is the actor that the history shows for the initial tokens.

@@ -36,7 +36,7 @@ func (m *manager) expiringTokensAlert(api.Config) api.Extension {
 	return api.Extension{Name: "tokens", Alerts: status.Rule{Check: check}}
 }
 
-// tokenSeverity returns an empty severity for a token that needs no alert.
+// tokenSeverity returns an empty severity if the token needs no alert.
 func tokenSeverity(t fsm.Token, now time.Time) (severity, verb string) {
 	ends := time.UnixMilli(t.Expires)
 	switch life, left := ends.Sub(time.UnixMilli(t.Created)), ends.Sub(now); {

@@ -41,7 +41,6 @@ func (m *manager) watchdogFeature() feature {
 	}
 }
 
-// withDisks adds the node's disks to its state for the metrics.
 func withDisks(l api.Local, disks []watchdog.Space) api.Local {
 	for _, d := range disks {
 		l.Node.Disks = append(l.Node.Disks, api.LocalDisk{Dir: d.Dir, Size: d.Size, Left: d.Left})
