@@ -27,7 +27,7 @@ import (
 const (
 	tickInterval  = time.Second
 	startupDelay  = 10 * time.Second // to learn from the peers what was already sent
-	rejoinDelay   = time.Minute      // at most, to catch up with the log after a start
+	rejoinDelay   = time.Minute      // longest wait to catch up with the raft log after a start
 	checkInterval = 10 * time.Second
 	saveInterval  = 10 * time.Minute // the state is also saved whenever it changes
 )
@@ -39,7 +39,7 @@ type Config struct {
 	State    func() *fsm.State
 	Peers    func() map[string]health.Peer
 	Leader   func() string           // "": none is known
-	Snapshot func() *status.Snapshot // for saying whether the cluster produces; may be nil
+	Snapshot func() *status.Snapshot // used to report whether the cluster is producing; may be nil
 	File     string                  // records the sent events across restarts
 	Now      func() time.Time
 	Log      *slog.Logger
@@ -48,7 +48,7 @@ type Config struct {
 // Announcer sends one member's notifications.
 type Announcer struct {
 	cfg    Config
-	report notify.Value[[]byte] // an encoded senderReport; nil without a receiver
+	report notify.Value[[]byte] // an encoded senderReport; nil if there is no receiver
 	counts meter.Tally
 	poster *poster
 
@@ -104,16 +104,16 @@ func (a *Announcer) Run(ctx context.Context, alerts func() []wire.Alert) error {
 	}
 }
 
-// loop is the state of Run. Other goroutines use only results.
+// loop is the state of Run. Other goroutines use only the results channel.
 type loop struct {
 	*Announcer
 	alerts    func() []wire.Alert
 	results   chan result
 	sending   sync.WaitGroup
-	started   time.Time            // since when there is a receiver
+	started   time.Time            // when a receiver was first configured
 	receivers map[string]*receiver // by name
-	config    *config.Config       // that receivers were built from
-	savedAt   time.Time            // zero: there is something to save
+	config    *config.Config       // the configuration that receivers were built from
+	savedAt   time.Time            // zero forces a save
 }
 
 func (l *loop) tick(ctx context.Context) {
@@ -147,7 +147,7 @@ func (l *loop) findDue(r *receiver, in input) []notification {
 	dropped := r.tracker.dropped
 	due := r.tracker.update(in)
 	l.counts.Add(countDropped, r.tracker.dropped-dropped)
-	if r.problem != nil && len(due) == 0 && !in.startingUp { // only a delivery can show that it works again
+	if r.problem != nil && len(due) == 0 && !in.startingUp { // only a delivery can show that the receiver works again
 		text := "member " + l.cfg.Self + " can send notifications again"
 		return []notification{{event: Event{State: Trial, Code: "trial", Severity: wire.Info, Text: text}}}
 	}
@@ -168,7 +168,7 @@ func (l *loop) maySend(r *receiver, due []notification, in input) bool {
 	return len(due) > 0 && !r.busy && !backingOff && (!contended || in.others.isTurn(in.now, retryTurn))
 }
 
-// findProblem does not wait for a message to fail if a receiver's file is unusable.
+// findProblem describes the receivers' problems. An unusable file counts even before a send fails.
 func (l *loop) findProblem() string {
 	var problems []string
 	for _, name := range slices.Sorted(maps.Keys(l.receivers)) {
@@ -227,7 +227,7 @@ func (l *loop) readInput(peers map[string]health.Peer, now time.Time) input {
 	if l.cfg.Snapshot != nil && slices.ContainsFunc(in.alerts, critical) {
 		in.production = productionOf(headline(l.cfg.Snapshot(), in.alerts, false))
 	}
-	// Until this process has joined, its state may be that from before a power cut.
+	// Until this process has joined, its state may predate a power cut.
 	if joined := l.cfg.State().Members[l.cfg.Self].Incarnation == peers[l.cfg.Self].Report.Incarnation; !joined {
 		in.startingUp = now.Sub(l.started) < rejoinDelay
 	}

@@ -1,9 +1,8 @@
 // Package announce notifies operators of failovers and alerts, through a webhook or a program of their own.
 //
-// Every member keeps a log of what each receiver was told, and merges its peers' logs into it. Once a second it
-// compares the facts, which are the alerts and the history, with that log. Whatever differs is due. Nothing is queued,
-// so a failed delivery leaves the difference in place for the next attempt. When it is unknown whether a message
-// arrived, it is sent again.
+// Every member logs what was sent to each receiver, and merges in its peers' logs. Once a second it compares the facts
+// (the alerts and the history) with that log. Any difference is due to be sent. Nothing is queued, so a failed delivery
+// leaves the difference for the next attempt. A message that may not have arrived is sent again.
 //
 // The live member with the lowest ID sends what is due. The others wait, and send it if the log still lacks it.
 //

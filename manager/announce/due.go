@@ -11,7 +11,7 @@ import (
 	"roundtable/internal/feature/alert"
 )
 
-// plan collects the difference between the facts and the log, at one moment.
+// plan collects the current differences between the facts and the log.
 type plan struct {
 	*tracker
 	in     input
@@ -19,7 +19,7 @@ type plan struct {
 	list   []notification
 }
 
-// due returns the whole difference, as soon as it is this member's turn to send any part of it.
+// due returns all unsent notifications once it is this member's turn to send any of them.
 func (t *tracker) due(in input) []notification {
 	if in.startingUp {
 		return nil
@@ -27,7 +27,7 @@ func (t *tracker) due(in input) []notification {
 	p := plan{tracker: t, in: in, sorted: slices.SortedFunc(maps.Values(t.alerts), func(a, b *trackedAlert) int {
 		return cmp.Or(cmp.Compare(a.order, b.order), cmp.Compare(a.key, b.key))
 	})}
-	p.addEnds(false) // first, so that what outlasts its cause goes into the same message
+	p.addEnds(false) // first, so that alerts that outlast their cause go into the same message
 	p.addHistory()
 	p.addBegins()
 	p.addRepeats()
@@ -40,19 +40,19 @@ func (t *tracker) due(in input) []notification {
 	return p.list
 }
 
-// begin lists the start of an alert.
+// begin adds an alert's start to the list.
 func (p *plan) begin(a *trackedAlert, cause string, since time.Time) *Event {
 	a.beginListed, a.WasDue = true, true
 	sent := a.Alert
 	sent.Text, sent.Summary = sanitize(sent.Text), sanitize(sent.Summary)
-	if e := p.log[a.key]; e.isOpen() && e.Alert.Severity == wire.Critical { // or it would escalate again
+	if e := p.log[a.key]; e.isOpen() && e.Alert.Severity == wire.Critical { // a downgraded alert would escalate again
 		sent.Severity = wire.Critical
 	}
 	p.list = append(p.list, notification{a.event(Begins, cause), a.key, entry{Alert: &sent, Cause: cause}, since})
 	return &p.list[len(p.list)-1].event
 }
 
-// end lists the end of an alert, after its start if the receiver may lack that.
+// end lists an alert's end, preceded by its start if the receiver may have missed that.
 func (p *plan) end(a *trackedAlert, cause string, since time.Time) {
 	if a.unsent() && p.isReturn(a) {
 		p.begin(a, codeFailover, since)
@@ -65,7 +65,7 @@ func (p *plan) end(a *trackedAlert, cause string, since time.Time) {
 	p.list = append(p.list, notification{event: event, key: a.key, since: since})
 }
 
-// addBegins lists the new causes, each with the consequences that it has so far.
+// addBegins lists the new causes, each with its consequences so far.
 func (p *plan) addBegins() {
 	now := p.in.now
 	for _, a := range p.sorted {
@@ -77,7 +77,7 @@ func (p *plan) addBegins() {
 		case a.BeginSent && p.log[a.key].Cause == "":
 		case a.BeginSent && p.isStillExplained(a):
 			a.heldAt = now
-		case a.BeginSent: // it has outlasted its cause, and becomes an incident of its own
+		case a.BeginSent: // it has outlasted its cause, and becomes a separate incident
 			p.begin(a, "", since)
 		case !a.Gone.IsZero() && (!a.expires() || a.isTooBrief(p.in) && !p.log[a.key].Unsure):
 		case alert.Of(a.Alert.Code).Routine && a.expires() && p.followsFailover(a):
@@ -103,16 +103,16 @@ func (p *plan) beginWithEffects(a *trackedAlert, since time.Time) {
 	}
 }
 
-// causesFor returns the alerts that may explain one. What only a peer observes must not hide what this member does:
-// that peer may be the one that is cut off.
+// causesFor returns the alerts that may explain effect. An alert that only a peer observes must not hide one that this
+// member observes: that peer may be the one that is cut off.
 func (p *plan) causesFor(effect *trackedAlert) []*trackedAlert {
 	return slices.DeleteFunc(slices.Clone(p.sorted), func(a *trackedAlert) bool {
 		return effect.isLocal(p.in.now) && !a.isLocal(p.in.now)
 	})
 }
 
-// isStillExplained reports whether an alert that was sent as a consequence may remain one. A cause that gets no end
-// explains it only for a while.
+// isStillExplained reports whether an alert sent as a consequence still counts as one. A cause whose end is never sent
+// explains it only for failoverWindow.
 func (p *plan) isStillExplained(a *trackedAlert) bool {
 	observed := a.seenAt.Equal(p.in.now)
 	return !observed || a.expires() || slices.ContainsFunc(p.causesFor(a), func(cause *trackedAlert) bool {
@@ -122,8 +122,9 @@ func (p *plan) isStillExplained(a *trackedAlert) bool {
 	})
 }
 
-// isReturn reports whether the end of an alert means that the holder of the last failover is back. That is news, even
-// if only the failover's message reported its absence. The removal of that member also ends the alert, but is no return.
+// isReturn reports whether an alert's end means that the holder lost in the last failover is back. That is worth
+// sending even if only the failover's message reported its absence. Removing the member also ends the alert, but does
+// not count.
 func (p *plan) isReturn(a *trackedAlert) bool {
 	removed := func(e fsm.Event) bool {
 		return e.Kind == "member.removed" && e.Subject == a.Alert.Member && e.At >= p.failoverAt.UnixMilli()
@@ -131,9 +132,9 @@ func (p *plan) isReturn(a *trackedAlert) bool {
 	return a.Alert.Code == wire.AlertMemberDown && p.followsFailover(a) && !slices.ContainsFunc(p.in.history, removed)
 }
 
-// addEnds lists the alerts that have been gone for long enough, each with its consequences that are gone too. A message
-// that is going out anyway also takes the ends that wait for their turn, and those of outages that wait because they
-// flapped: it will say that we produce.
+// addEnds lists the alerts that have been resolved long enough, each with its resolved consequences. If a message is
+// going out anyway, it also includes ends still awaiting their turn, and outage ends delayed by flapping, since it will
+// say that we are producing.
 func (p *plan) addEnds(sending bool) {
 	now := p.in.now
 	gone := slices.DeleteFunc(slices.Clone(p.sorted), func(a *trackedAlert) bool {
@@ -147,7 +148,7 @@ func (p *plan) addEnds(sending bool) {
 		logged, since := p.log[a.key].Alert != nil, a.endDueAt()
 		ripe := !now.Before(since) && (sending || p.in.others.isTurn(now, endTurn)) ||
 			sending && alert.Of(a.Alert.Code).Outage && now.Sub(a.Gone) >= resolveDelay
-		if !a.BeginSent { // no other member may have seen it, so the wait for them began with the alert
+		if !a.BeginSent { // perhaps no other member saw it, so the wait for other senders counts from the alert's start
 			since = a.Began.Add(a.minAge(p.in))
 		}
 		partOfFailover := p.followsFailover(a) && a.Gone.Sub(p.failoverAt) < failoverWindow

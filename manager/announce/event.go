@@ -26,7 +26,7 @@ const (
 // to one line without control characters.
 type Event struct {
 	State    string `json:"state"`
-	Code     string `json:"code"` // of the alert, or the kind of the line of the history
+	Code     string `json:"code"` // the alert's code, or the history line's kind
 	Severity string `json:"severity"`
 	Member   string `json:"member,omitempty"` // the affected member
 	Since    string `json:"since,omitempty"`  // RFC 3339, UTC
@@ -36,7 +36,7 @@ type Event struct {
 	Link     string `json:"link,omitempty"`   // to the manual, relative to docs/
 	Cause    string `json:"cause,omitempty"`  // the code of another alert, which explains this one
 	Host     string `json:"host,omitempty"`   // of Member
-	Key      string `json:"key"`              // the same for the start and the end of an alert, whoever sends them
+	Key      string `json:"key"`              // the same for an alert's start and end, whoever sends them
 	Once     bool   `json:"once,omitempty"`   // no end will follow
 	Repeat   bool   `json:"repeat,omitempty"` // the alert was sent before, and is still open
 
@@ -58,7 +58,7 @@ func (a *trackedAlert) event(state, cause string) Event {
 	return e
 }
 
-// wholeHint points to status in place of a hint that sanitize would cut: half a command is not safe to paste.
+// wholeHint falls back to the status command if sanitize would truncate the hint: half a command is unsafe to paste.
 func wholeHint(hint string) string {
 	if len([]rune(hint)) > maxLine {
 		return "roundtable status"
@@ -66,7 +66,7 @@ func wholeHint(hint string) string {
 	return sanitize(hint)
 }
 
-// Message is what a receiver gets: all events that are due at one moment, worst first.
+// Message is what a receiver gets: all currently due events, worst first.
 type Message struct {
 	Cluster  string  `json:"cluster"`
 	Teller   string  `json:"told_by"` // the member that sends it
@@ -77,10 +77,10 @@ type Message struct {
 	Events   []Event `json:"events"`
 	Dropped  uint64  `json:"dropped,omitempty"` // earlier events that could not be delivered
 
-	Production string `json:"production,omitempty"` // whether the cluster produces, and where; the first line of Text
+	Production string `json:"production,omitempty"` // whether and where the cluster is producing; the first line of Text
 }
 
-// Limits of a message, in characters. Discord has the lowest limit of the chat services: 2,000.
+// Message limits, in characters. Discord's 2,000 is the lowest among the chat services.
 const (
 	maxLine     = 300
 	maxText     = 1800
@@ -89,12 +89,11 @@ const (
 
 var severities = []string{wire.Critical, wire.Warning, wire.Info}
 
-// atLeast reports whether a severity is equal to least, or worse.
+// atLeast reports whether severity is least or worse.
 func atLeast(severity, least string) bool {
 	return slices.Index(severities, severity) <= slices.Index(severities, least)
 }
 
-// compose puts events into a message.
 func compose(cluster, sender string, now time.Time, events []Event, dropped uint64) Message {
 	events = worstFirst(events)
 	m := Message{
@@ -123,7 +122,7 @@ func compose(cluster, sender string, now time.Time, events []Event, dropped uint
 		}
 	}
 	footer := fmt.Sprintf("(sent by %s at %s UTC)", m.Teller, now.UTC().Format(time.TimeOnly))
-	if m.Severity == wire.Critical { // in the footer, which a long message keeps
+	if m.Severity == wire.Critical { // in the footer, which is never truncated
 		footer = hint.Runbook + "\n" + footer
 	}
 	if dropped > 0 {
@@ -164,7 +163,7 @@ func (e Event) isEndedBy(later Event) bool { return later.State == Ended && late
 func sortKey(e Event) int {
 	switch e.State {
 	case Ended:
-		if e.Cause == "" && alert.Of(e.Code).Outage { // its end matters more than the warnings that it leaves
+		if e.Cause == "" && alert.Of(e.Code).Outage { // an outage's end matters more than the remaining warnings
 			return 1
 		}
 		return 10
@@ -174,7 +173,6 @@ func sortKey(e Event) int {
 	return 3 * slices.Index(severities, e.Severity)
 }
 
-// line formats the event as one line.
 func (e Event) line() string {
 	if e.Repeat {
 		return fmt.Sprintf("%s (repeat): %s", e.Severity, e.Text)
@@ -195,8 +193,8 @@ func (e Event) follows(cause Event) bool {
 	return e.Cause != "" && e.Cause == cause.Code && e.State == cause.State
 }
 
-// help returns the lines below an event: its host, its hint, alone so that it can be pasted, the manual's section, and
-// its consequences. It omits the extension of the manual's page, with which a chat could mistake it for a host name.
+// help returns the lines below an event: its host, its hint (on its own line, for pasting), the manual section, and its
+// consequences. It omits the page's .md extension, which a chat could mistake for a host name.
 func (e Event) help(all []Event) (lines []string) {
 	if e.Host != "" {
 		lines = append(lines, "  "+e.Member+" is on "+e.Host)
@@ -216,7 +214,7 @@ func (e Event) help(all []Event) (lines []string) {
 	return lines
 }
 
-// sanitize reduces untrusted text to one line, without control characters or those that reorder or hide other text.
+// sanitize reduces untrusted text to one line, removing control characters and any that reorder or hide text.
 func sanitize(text string) string {
 	return shorten(strings.Join(strings.FieldsFunc(text, func(r rune) bool {
 		return r == ' ' || r == unicode.ReplacementChar || !unicode.IsPrint(r)

@@ -37,7 +37,7 @@ func newRequest(kind string, to *url.URL, m Message) request {
 		bare.RawQuery = ""
 		r.url = &bare
 		fields := map[string]any{}
-		for name, values := range to.Query() { // chat_id, and any other option of the operator's
+		for name, values := range to.Query() { // chat_id, and any other option that the operator set
 			fields[name] = values[0]
 		}
 		fields["text"] = m.Text

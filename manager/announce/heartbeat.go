@@ -18,15 +18,15 @@ import (
 )
 
 const (
-	heartbeatTurn  = 3 * time.Second  // how long a member waits for each one that ranks before it
+	heartbeatTurn  = 3 * time.Second  // how long a member waits per member ahead of it
 	heartbeatRetry = 15 * time.Second // after a failed call, while no other member succeeds
-	withheldAfter  = 10 * time.Second // a shorter delay, as in a handoff, is not logged
+	withheldAfter  = 10 * time.Second // shorter withholding, as in a handoff, is not logged
 )
 
-// Heartbeat calls an outside monitor while the cluster is seen to produce and can deliver its notifications, so that
-// the monitor raises an alarm when the calls stop.
+// Heartbeat calls an outside monitor while the cluster is producing and can deliver notifications, so that the monitor
+// raises an alarm when the calls stop.
 //
-// The members report the age of their last accepted call. An interval after the newest one, the live member with the
+// Members report the age of their last accepted call. One interval after the newest call, the live member with the
 // lowest ID calls again. The others follow a few seconds apart, unless they hear of a call first.
 type Heartbeat struct {
 	settings func() *config.Config
@@ -35,18 +35,18 @@ type Heartbeat struct {
 	own      atomic.Pointer[lastCall] // nil: the heartbeat is off
 	counts   meter.Tally
 
-	// The rest belongs to Run.
+	// The remaining fields are owned by Run.
 	newest   time.Time     // the last accepted call of any member
-	withheld time.Time     // since when a due call is being withheld
-	unwell   time.Time     // when the cluster was last seen not to produce
-	delay    time.Duration // for the members that rank before this one
-	logged   bool          // that was logged
+	withheld time.Time     // when withholding a due call began
+	unwell   time.Time     // when the cluster was last seen not producing
+	delay    time.Duration // wait for the members ahead of this one
+	logged   bool          // the withholding was logged
 }
 
 // lastCall describes this member's own calls.
 type lastCall struct {
 	tried, accepted time.Time
-	problem         string // of the one that was tried
+	problem         string // why the last attempt failed
 }
 
 // NewHeartbeat creates a Heartbeat. settings returns the current configuration and must not block.
@@ -115,11 +115,11 @@ func (h *Heartbeat) due(s *status.Snapshot, interval time.Duration) bool {
 	if own.problem == "" {
 		return late
 	}
-	// It also tries while another member does the job, or its alert would never end.
+	// After a failure, retry even while another member succeeds, or this member's alert would never clear.
 	return now.Sub(own.tried) >= interval || late && now.Sub(own.tried) >= heartbeatRetry
 }
 
-// allowed reports whether the cluster produces and could report a failure, and logs when that changes.
+// allowed reports whether the cluster is producing and could report a failure, and logs when that changes.
 func (h *Heartbeat) allowed(s *status.Snapshot) bool {
 	ok, problem := s.Vitals()
 	if ok && nobodyDelivers(s.State.MemberIDs(), s.Peers) {
@@ -166,8 +166,8 @@ func (h *Heartbeat) send(ctx context.Context, n config.Notify) {
 	}
 }
 
-// ping calls the heartbeat URL and returns the monitor's answer in one line. It uses GET, which needs no agreement on a
-// format.
+// ping calls the heartbeat URL and returns the monitor's response as one line. It uses GET, so no body format is
+// needed.
 func (p *poster) ping(ctx context.Context, n config.Notify) (string, error) {
 	const key = "notify.heartbeat_file"
 	to, err := n.Heartbeat()

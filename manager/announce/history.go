@@ -15,12 +15,12 @@ const (
 	maxLosses  = 3
 	lossWindow = 10 * time.Minute
 
-	// lossQuiet is how long a loss waits if it comes right after another: that may be the start of an outage.
+	// lossQuiet is how long a loss is held if it closely follows another, since an outage may be starting.
 	lossQuiet = 20 * time.Second
 
 	codeFailover = "failover"
 
-	maxPending = 64 // unsent lines of the history; the next message counts the older ones as dropped
+	maxPending = 64 // limit on unsent history lines; the next message counts older ones as dropped
 )
 
 // cursor is a position in the history.
@@ -29,10 +29,11 @@ type cursor struct {
 	At    int64  `json:"at,omitempty"` // Unix ms; 0 in an older version's file
 }
 
-// before needs both numbers: the index goes back when hosts are restored from VM snapshots, the time when a clock does.
+// before compares both fields: the index goes back when hosts are restored from VM snapshots, and the time when a clock
+// is set back.
 func (c cursor) before(o cursor) bool { return c.Index < o.Index || c.At != 0 && c.At < o.At }
 
-// historyEvent is a line of the history that the log does not cover yet.
+// historyEvent is a history line not yet logged as sent.
 type historyEvent struct {
 	Event  Event     `json:"event"`
 	Line   cursor    `json:"line"`
@@ -90,7 +91,7 @@ func (t *tracker) readHistory(in input) {
 func (t *tracker) readLine(e fsm.Event, line cursor, in input) {
 	at := time.UnixMilli(e.At)
 	event, lost := eventOf(e)
-	if e.Kind == "lease.released" && in.yielded { // the operator has asked for it
+	if e.Kind == "lease.released" && in.yielded { // the operator requested it
 		event.Severity, lost = wire.Info, ""
 	}
 	h := &historyEvent{event, line, in.now, lost != ""}
@@ -111,8 +112,8 @@ func (t *tracker) readLine(e fsm.Event, line cursor, in input) {
 	}
 }
 
-// presumeQuorumAlert covers a member that reported a lost quorum while it was alone, and died before the others were
-// back. They never got its log, so they resolve the alert unless a live member has logged it.
+// presumeQuorumAlert handles a member that reported a lost quorum while alone, and died before the others returned.
+// They never got its log, so they assume that the alert was sent and resolve it, unless a live member has logged it.
 func (t *tracker) presumeQuorumAlert(in input) {
 	e := t.quorumLost
 	if e == nil || in.startingUp || in.now.Sub(time.UnixMilli(e.At)) < failoverWindow {
@@ -127,7 +128,7 @@ func (t *tracker) presumeQuorumAlert(in input) {
 	}
 }
 
-// addHistory lists the lines of the history. It holds back the moves of the lease during an outage, until that is over.
+// addHistory lists the pending history lines. It holds back lease moves until an outage is over.
 func (p *plan) addHistory() {
 	outage := p.inOutage(p.in.now)
 	held := map[string]bool{} // the log has one position for each code, so its lines must go out in order
@@ -142,8 +143,8 @@ func (p *plan) addHistory() {
 	}
 }
 
-// takeTimesFrom gives the end of an outage the times that the history has for it. A member that was restarted, or cut
-// off, knows neither when it began nor when it ended. Since stays as it was sent, because receivers may match on it.
+// takeTimesFrom sets a resolved outage's times from the history, since a member that was restarted or cut off knows
+// neither its start nor its end. Since stays as sent, because receivers may match on it.
 func (e *Event) takeTimesFrom(history []fsm.Event) {
 	kind := map[string]string{
 		wire.AlertNoLeader: fsm.QuorumLost, wire.AlertNoMajority: fsm.QuorumLost, wire.AlertNoHolder: fsm.QuorumLost,
@@ -157,20 +158,19 @@ func (e *Event) takeTimesFrom(history []fsm.Event) {
 			since, until = cmp.Or(since, line.Since), line.Until
 		}
 	}
-	// A lost quorum may be only a short part of a time without a holder.
+	// A lost quorum may be only a small part of a period without a holder.
 	unexplained := ended.Sub(began) - time.Duration(until-since)*time.Millisecond
 	if since != 0 && (e.Code != wire.AlertNoHolder || unexplained < resolveDelay) {
 		e.began, e.Until = wire.FormatMillis(since), wire.FormatMillis(until)
 	}
 }
 
-// wants reports whether notify.history selects a kind of line.
+// wants reports whether notify.history selects this kind of line.
 func (f filter) wants(kind string) bool {
 	return slices.ContainsFunc(f.history, func(k string) bool { return kind == k || strings.HasPrefix(kind, k+".") })
 }
 
-// eventOf converts a line of the history. If the line reports an unplanned loss of production, lost is the member that
-// lost it.
+// eventOf converts a history line. For an unplanned loss of production, lost is the affected member.
 func eventOf(e fsm.Event) (event Event, lost string) {
 	event = Event{
 		State: Happened, Code: e.Kind, Severity: wire.Info, Member: sanitize(e.Subject),
