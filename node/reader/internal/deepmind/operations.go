@@ -15,13 +15,13 @@ const (
 	opRemove = 3
 )
 
-// span is a part of a buffer that may move as it grows.
+// span is a range of offsets into a buffer. Unlike a slice, it survives reallocation.
 type span struct{ from, to int }
 
 func (s span) of(buf []byte) []byte { return buf[s.from:s.to] }
 
-// operations are the state changes that nodeos prints before the transaction's trace. Most are encoded at once, as
-// fields of a TransactionTrace. Those with JSON wait for the trace, which may change the ABIs.
+// operations are the state changes that nodeos prints before the transaction's trace. Most are encoded immediately, as
+// TransactionTrace fields. Those that include JSON are encoded after the trace, which may change the ABIs.
 type operations struct {
 	limits    protobuf.Writer
 	plain     protobuf.Writer // features, permissions, RAM corrections and tables
@@ -42,7 +42,7 @@ func (o *operations) markFailure() {
 	o.skipChanges()
 }
 
-// skipChanges keeps the operations read so far from being written, except those of RAM and resource limits.
+// skipChanges excludes the operations read so far from the output, except RAM and resource limit operations.
 func (o *operations) skipChanges() {
 	o.undone = marks{plain: len(o.plain.Buf), rows: len(o.rows.list), creations: len(o.creations)}
 	o.deferred.skip()
@@ -58,7 +58,7 @@ func (o *operations) reset() {
 	o.undone = marks{}
 }
 
-// readOperation reports whether kind is that of an operation.
+// readOperation parses an operation line. It returns false if kind is not an operation.
 func (b *openBlock) readOperation(kind []byte, w *words) bool {
 	switch o := &b.pending; string(kind) {
 	case "CREATION_OP":

@@ -21,7 +21,7 @@ var (
 	})
 )
 
-// newEnum adds the enum's own names, in lower case and without their prefix, to some synonyms.
+// newEnum returns the synonyms plus the enum's own names, in lower case and without their prefix.
 func newEnum(values map[string]int32, prefix string, synonyms enum) enum {
 	for name, value := range values {
 		synonyms[strings.ToLower(strings.TrimPrefix(name, prefix))] = value
@@ -38,7 +38,6 @@ func (w *words) enum(what string, values enum) int64 {
 	return int64(value)
 }
 
-// ramOps are the RAM operations of one transaction.
 type ramOps struct {
 	protobuf.Writer
 	removals []span // operations that dequeue a deferred transaction, except those dropped by a failure
@@ -74,7 +73,6 @@ func (o *ramOps) markFailure() {
 	o.removals, o.undone = o.removals[:min(1, len(o.removals))], len(o.Buf)
 }
 
-// ramSelection is a set of kinds of RAM operations.
 type ramSelection uint8
 
 const (

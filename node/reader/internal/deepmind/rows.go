@@ -11,7 +11,6 @@ import (
 	"roundtable/node/reader/internal/unpack"
 )
 
-// rowOps are the changes of table rows in one transaction.
 type rowOps struct {
 	protobuf.Writer // the fields of each DBOp, without its JSON
 	list            []rowOp
@@ -28,7 +27,7 @@ func (o *rowOps) reset() {
 	o.list = o.list[:0]
 }
 
-// read reads: INS|UPD|REM action payer code scope table key data. An update has old:new as its payer and its data.
+// read reads: INS|UPD|REM action payer code scope table key data. In an update, payer and data have the form old:new.
 func (o *rowOps) read(w *words) {
 	row := rowOp{fields: span{from: len(o.Buf)}}
 	op := w.change()

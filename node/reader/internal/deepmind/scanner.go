@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	// MaxLine is the length of the longest line, without its newline: the hex of the largest block that a file can hold.
+	// MaxLine is the maximum line length, excluding the newline. It fits the largest storable block, in hex.
 	MaxLine = 2 << 30
-	// maxOtherLine limits a line that is not deep mind. nodeos cannot print more than 20 MiB for an action.
+	// maxOtherLine limits lines other than deep-mind output. nodeos cannot print more than 20 MiB for an action.
 	maxOtherLine = 64 << 20
 
 	minBuffer = 256 << 10
 	// maxKeptBuffer is the largest buffer that outlives the line or block that needed it.
 	maxKeptBuffer = 8 << 20
-	// memoryHeadroom must be free in addition to a larger buffer: Go extends its heap in steps of this size.
+	// memoryHeadroom is the extra memory required to grow the buffer: Go extends its heap in steps of this size.
 	memoryHeadroom = 64 << 20
 )
 
@@ -47,8 +47,8 @@ type Scanner struct {
 // NewScanner returns a Scanner that reads from r.
 func NewScanner(r io.Reader) *Scanner { return &Scanner{r: r, maxLine: MaxLine, hasMemory: hasMemory} }
 
-// Next returns the next line without its newline. The line is valid until the next call. An error, io.EOF included,
-// keeps an incomplete last line, so Next can be called again when the file has grown.
+// Next returns the next line without its newline. The line is valid until the next call. After an error, including
+// io.EOF, an incomplete last line stays buffered, so Next can be called again when the file has grown.
 func (s *Scanner) Next() ([]byte, error) {
 	for {
 		rest := s.Rest()
@@ -107,7 +107,7 @@ func (s *Scanner) fill() error {
 	return io.ErrNoProgress
 }
 
-// makeRoom moves the incomplete line to the front of a buffer that has room after it.
+// makeRoom moves the incomplete line to the front of the buffer, resizing the buffer if necessary.
 func (s *Scanner) makeRoom() error {
 	rest := s.Rest()
 	switch {

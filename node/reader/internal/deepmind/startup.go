@@ -11,11 +11,12 @@ import (
 const (
 	// genesisLine is the first line of a node that starts from the genesis state.
 	genesisLine = "RLIMIT_OP CONFIG INS "
-	// maxGenesisSize is far more than the 5 KB that nodeos prints.
+	// maxGenesisSize is far above the 5 KB that nodeos prints.
 	maxGenesisSize = 1 << 20
 )
 
-// versions are the version lines without their minor number. Early builds of Leap 3 had another name, or none.
+// versions are the supported version strings, without the minor number. Early builds of Leap 3 had another name, or
+// none.
 var versions = []string{"spring 1 ", "leap 13 ", "mandel 13 ", "13 "}
 
 // genesis holds the operations that create the system accounts. They belong to the first trace of block 2. They are
@@ -48,7 +49,7 @@ func (g *genesis) replay(b *openBlock) error {
 	return nil
 }
 
-// dump is the list of all ABIs that nodeos prints when it starts.
+// dump holds all the ABIs, as nodeos prints them at startup.
 type dump struct {
 	head      uint32
 	contracts contracts

@@ -16,7 +16,7 @@ import (
 )
 
 // A saved state is stateMagic, the fields in nodeos' binary format, and a CRC-32 of both. An ABI is written as a
-// number: 0 for none, n for the nth of a Catalog. In format 1, its bytes followed the first use of that number.
+// number: 0 for none, n for the nth Catalog entry. In format 1, the ABI's bytes followed the first use of its number.
 const (
 	stateMagic    = "deep-mind state 2\n"
 	oldStateMagic = "deep-mind state 1\n"
@@ -60,7 +60,7 @@ func (d *Decoder) Save(w, abis io.Writer, catalog *Catalog) error {
 	return err
 }
 
-// stateWriter ignores write errors, which Flush reports later.
+// stateWriter ignores write errors; Flush reports them.
 type stateWriter struct {
 	out, abis *bufio.Writer
 	catalog   *Catalog
@@ -94,7 +94,7 @@ func (s stateWriter) contract(account unpack.Name, c *contract) {
 	}
 }
 
-// Load returns the Decoder that Save wrote with a catalog. It reads r until EOF.
+// Load restores a Decoder from Save's output and its catalog. It reads r until EOF.
 func Load(r io.Reader, catalog *Catalog) (*Decoder, error) {
 	data, err := io.ReadAll(r)
 	if err != nil {

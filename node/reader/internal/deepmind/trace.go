@@ -10,7 +10,7 @@ import (
 	"roundtable/node/reader/internal/unpack"
 )
 
-// Sizes in nodeos' format.
+// Sizes in nodeos' binary format.
 const (
 	elapsedSize        = 8
 	pairSize           = 16 // a name and a number
@@ -28,7 +28,7 @@ type trace struct {
 	scheduled  bool
 	actions    []actionTrace // in the order of creation
 	executed   []*actionTrace
-	onerror    bool // it handles the failure of a deferred transaction
+	onerror    bool // this trace handles a failed deferred transaction
 	failure
 }
 
@@ -63,7 +63,7 @@ type actionReceipt struct {
 // read reads a trace. For an onerror handler, it reads the deferred transaction's trace into failed.
 func (t *trace) read(r *unpack.Reader, failed *trace) {
 	t.id = r.Digest()
-	skipBlock(r) // the accepted block supplies these
+	skipBlock(r) // the accepted block supplies these fields
 	t.receipt = unpack.ReceiptHeader{}
 	if t.hasReceipt = r.Bool(); t.hasReceipt {
 		t.receipt = r.ReceiptHeader()
@@ -129,8 +129,8 @@ func (a *actionTrace) read(r *unpack.Reader) {
 
 // sort puts the actions in execution order. Actions that never finished come last.
 //
-// Firehose orders the unfinished ones with Go's unstable sort, so we must use the same sort. It is deterministic, and a
-// test fails if a new Go version changes it.
+// Firehose orders unfinished actions with Go's unstable sort, so we must too. That sort is deterministic, and a test
+// fails if a new Go version changes it.
 func (t *trace) sort() {
 	t.executed = t.executed[:0]
 	for i := range t.actions {
@@ -146,8 +146,8 @@ func (a *actionTrace) sequence() uint64 {
 	return a.receipt.globalSequence
 }
 
-// committed reports whether the actions of the trace have changed the chain's state. A soft failure without an
-// exception is an onerror handler that has succeeded.
+// committed reports whether the trace's actions changed the chain state. A soft failure without an exception means that
+// an onerror handler succeeded.
 func (t *trace) committed() bool {
 	status := t.receipt.Status
 	return t.exception == nil && (status == antelope.TransactionStatus_TRANSACTIONSTATUS_EXECUTED ||

@@ -49,7 +49,7 @@ func (d *Decoder) applyTransaction(w *words) {
 }
 
 // addFailed adds the deferred transaction embedded in an onerror handler's trace to the block, as a separate entry. Its
-// only operations are the removals.
+// only operations are the RAM removals.
 func (d *Decoder) addFailed() {
 	b, t := &d.open, &d.open.failed
 	if !t.hasReceipt {
@@ -79,7 +79,7 @@ func (d *Decoder) writeTrace(t *trace, deferred *transactionOps) {
 		if a.hasReceipt && a.receiver == eosio && a.action.Account == eosio && a.action.Name == setabi {
 			d.abis.apply(b.number, a.action.Data)
 		}
-		if !bytes.Equal(a.origin, origin) { // it is the same for all actions, so encode it once
+		if !bytes.Equal(a.origin, origin) { // the same for all actions, so encode it once
 			origin = a.origin
 			b.shared.Reset()
 			writeOrigin(&b.shared, origin)

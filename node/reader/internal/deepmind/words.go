@@ -11,7 +11,7 @@ import (
 	"roundtable/node/reader/internal/unpack"
 )
 
-// words consumes the fields of a line. They are separated by single spaces, and may be empty. After the first error
+// words consumes the fields of a line, which are separated by single spaces and may be empty. After the first error,
 // all results are meaningless but safe to use, so one check at the end is enough.
 type words struct {
 	rest  []byte
@@ -19,7 +19,6 @@ type words struct {
 	err   error
 }
 
-// check records err, unless there is an earlier error.
 func (w *words) check(what string, err error) {
 	if err != nil && w.err == nil {
 		w.err = fmt.Errorf("%s: %w", what, err)
@@ -55,7 +54,7 @@ func (w *words) until(separator byte, what string) []byte {
 
 func (w *words) next(what string) []byte { return w.until(' ', what) }
 
-// last returns the rest of the line.
+// last consumes the rest of the line.
 func (w *words) last(what string) []byte {
 	if w.ended {
 		w.failf("the line ends before the %s", what)
@@ -77,7 +76,6 @@ func (w *words) text(what string) []byte {
 	return word
 }
 
-// name returns the text of an Antelope name.
 func (w *words) name(what string) []byte { return w.nameUntil(' ', what) }
 
 func (w *words) nameUntil(separator byte, what string) []byte {
@@ -134,7 +132,6 @@ func (w *words) digest(what string) (text []byte, value block.ID) {
 	return text, value
 }
 
-// unhex appends the hex-decoded word to dst.
 func (w *words) unhex(dst []byte, what string, word []byte) []byte {
 	dst, err := unpack.AppendUnhex(dst, word)
 	if bad, ok := errors.AsType[hex.InvalidByteError](err); ok {
