@@ -21,7 +21,7 @@ const (
 	sequencesPerBlock = 1 << 16
 )
 
-// Chain prints the lines of a chain. The ids of its blocks depend only on Seed.
+// Chain generates a chain's deep-mind lines. Its block ids depend only on Seed.
 type Chain struct {
 	Transactions int // per block
 	Seed         byte
@@ -58,7 +58,7 @@ func (c *Chain) Run(first, last uint32) []byte {
 	return append(Start(first-1), c.Blocks(first, last)...)
 }
 
-// Start returns what nodeos prints when it starts at a head block. The actions' JSON depends on the ABI in it.
+// Start returns nodeos' startup output for a head block, including the ABI needed to decode the actions.
 func Start(head uint32) []byte {
 	abi := pack(func(p *tx.Packer) {
 		p.String("eosio::abi/1.0")
@@ -94,7 +94,7 @@ func (c *Chain) Blocks(first, last uint32) []byte {
 	return lines
 }
 
-// trace returns a transaction with one action.
+// trace returns a single-action transaction trace.
 func (c *Chain) trace(number uint32, sequence uint64) []byte {
 	data := binary.LittleEndian.AppendUint64(nil, sequence)
 	digest, id := sha256.Sum256(data), c.ID(number)
