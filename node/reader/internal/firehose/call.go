@@ -15,7 +15,7 @@ import (
 	"roundtable/logkey"
 )
 
-// writeChunk is how much a client must read within Limits.SendTimeout.
+// writeChunk is how many bytes a client must read within Limits.SendTimeout.
 const writeChunk = 128 << 10
 
 // quota counts the running calls of one kind. Server.mu guards it.
@@ -29,14 +29,13 @@ type call struct {
 	credentials Credentials
 	address     string
 	cancel      context.CancelCauseFunc
-	stalled     *time.Timer // runs during a write
+	stalled     *time.Timer // armed only during a write
 	revoked     bool        // guarded by Server.rechecking
 
 	mu    sync.Mutex
 	ended bool // the ResponseWriter must no longer be used
 }
 
-// callKey is the context key of the call.
 type callKey struct{}
 
 func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
@@ -44,7 +43,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		healthChecker{s}.ServeHTTP(w, r)
 		return
 	}
-	// connect also speaks JSON, for which it would decode every block.
+	// Accept only protobuf: connect also supports JSON, but would have to decode every block for it.
 	if kind := r.Header.Get("Content-Type"); r.ProtoMajor != 2 ||
 		kind != "application/grpc" && kind != "application/grpc+proto" {
 		http.Error(w, "This port speaks gRPC with protobuf over HTTP/2. Try: grpcurl HOST:PORT list",
@@ -73,7 +72,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	c.route.handler.ServeHTTP(c, r)
 }
 
-// causeReader replaces a read error with the cause of the call's cancellation.
+// causeReader replaces a read error with the call's cancellation cause.
 type causeReader struct {
 	io.ReadCloser
 	ctx context.Context
@@ -201,7 +200,7 @@ func (c *call) drop() {
 	})
 }
 
-// control changes a deadline from any goroutine. HTTP/2 supports deadlines, so there is no error.
+// control changes a deadline from any goroutine. It cannot fail, because HTTP/2 supports deadlines.
 func (c *call) control(change func(*http.ResponseController) error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -17,7 +17,7 @@ import (
 	pbfirehose "roundtable/node/reader/internal/pb/firehose"
 )
 
-// maxResponse exceeds any block likely to result from deep-mind lines that are 200 MiB long.
+// maxResponse exceeds any block likely to result from 200 MiB deep-mind lines.
 const maxResponse = 1 << 30
 
 // ClientConfig describes a Client.
@@ -80,7 +80,7 @@ func (c authClient) Do(r *http.Request) (*http.Response, error) {
 	return c.transport.RoundTrip(r)
 }
 
-// Close closes the connection. If a call is still using it, it closes a minute after that call ends.
+// Close closes the connection. A connection that is still in use closes a minute after its call ends.
 func (c *Client) Close() { c.transport.CloseIdleConnections() }
 
 // Request selects the blocks of a stream, as sf.firehose.v2.Request does.
@@ -98,8 +98,8 @@ type Event struct {
 	Cursor string
 }
 
-// Stream yields the responses to a request. It ends after the stop block or after an error, whose gRPC code
-// connect.CodeOf returns.
+// Stream yields the responses to a request. It ends after the stop block or an error; use connect.CodeOf for the
+// error's gRPC code.
 func (c *Client) Stream(ctx context.Context, req Request) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
@@ -161,7 +161,7 @@ func (c *Client) Final(ctx context.Context, from, to uint32) iter.Seq2[*block.Bl
 	}
 }
 
-// ByID returns a block of any branch. The error wraps block.ErrNotFound if the reader said that it has no such block.
+// ByID returns a block from any branch. The error wraps block.ErrNotFound if the reader reports no such block.
 func (c *Client) ByID(ctx context.Context, id block.ID) (*block.Block, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
 	defer cancel()

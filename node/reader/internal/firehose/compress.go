@@ -29,7 +29,7 @@ func gzipReaders(limit int64) func() connect.Decompressor {
 
 func zstdReaders(limit int64) func() connect.Decompressor {
 	return func() connect.Decompressor {
-		// With a concurrency of 1 it starts no goroutine, and needs no Close.
+		// With a concurrency of 1, the decoder starts no goroutine and needs no Close.
 		r, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(8<<20))
 		return &decompressor{decoder: r, limit: limit}
 	}
@@ -37,7 +37,8 @@ func zstdReaders(limit int64) func() connect.Decompressor {
 
 var errTooLarge = errors.New("the message is too large")
 
-// decompressor fails after limit bytes. connect alone would decompress all of an oversized message to report its size.
+// decompressor fails after limit bytes. Otherwise connect would decompress an entire oversized message to report its
+// size.
 type decompressor struct {
 	decoder interface {
 		io.Reader

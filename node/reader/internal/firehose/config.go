@@ -29,8 +29,8 @@ type Config struct {
 	// Authorize admits a client by returning nil; the client sees the error message. It is called for every request
 	// except health checks, and again during a stream, so it must be fast. Nil admits everybody.
 	Authorize func(Credentials) error
-	// AskPeers asks other readers for a forked-out block that Source does not have. It returns block.ErrNotFound only
-	// if every reader reports that. It may be nil.
+	// AskPeers asks other readers for a forked-out block that Source lacks. It returns block.ErrNotFound only if every
+	// reader does. It may be nil.
 	AskPeers func(context.Context, block.ID) (*block.Block, error)
 	// Restarted means that relayers may have received the Source's blocks from an earlier process.
 	Restarted bool
@@ -67,7 +67,7 @@ const (
 	idleTimeout     = 2 * time.Minute  // for a connection without calls
 	pingInterval    = time.Minute      // detects dead peers while no blocks flow
 	recheckInterval = 5 * time.Second  // detects credentials that expire during a stream
-	shutdownTimeout = time.Second      // for a last status to reach the clients
+	shutdownTimeout = time.Second      // for the final status to reach clients
 )
 
 func (l Limits) withDefaults() Limits {

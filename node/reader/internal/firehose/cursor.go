@@ -13,12 +13,12 @@ import (
 	"roundtable/node/reader/internal/block"
 )
 
-// position is what a client has received and not undone: the chain from block number start to tip.
+// position describes the blocks that a client has received and not undone, from block number start to tip.
 type position struct {
 	start uint32   // 0 if unknown, or irrelevant because that block is final
 	tip   block.ID // zero while the client has no block
-	// final is the newest irreversible block at or below tip; zero if unknown. It identifies the chain, and no reader
-	// may undo it, not even one on a losing fork.
+	// final is the newest irreversible block at or below tip; zero if unknown. It identifies the chain. No reader may
+	// undo it, even a reader on a losing fork.
 	final block.ID
 }
 
@@ -43,7 +43,6 @@ func (p *position) advance(b, final block.ID) {
 	}
 }
 
-// retreat replaces the tip with its parent.
 func (p *position) retreat(parent block.ID) {
 	p.tip = parent
 	if parent.Number() < p.start {
@@ -51,13 +50,13 @@ func (p *position) retreat(parent block.ID) {
 	}
 }
 
-// cursor is the position after a response, and that response's block.
+// cursor holds the client's position after a response, and the id of the block sent.
 type cursor struct {
 	position
 	block block.ID
-	// undone means that the client has undone the tip, whose parent the cursor does not name.
+	// undone means that the client has undone the tip, but the cursor does not name its parent.
 	undone    bool
-	finalTime time.Time // zero if the cursor does not have it
+	finalTime time.Time // zero if the cursor omits it
 }
 
 // Firehose's cursor is a line of text in one of three forms, sealed with a well-known key and nonce:
@@ -67,8 +66,8 @@ type cursor struct {
 //	c3:STEP:BLOCK:HEAD:FINAL
 //
 // A block is written as NUMBER:ID. Firehose only passes HEAD through, so we use it for data that the format has no
-// field for. After an undo it is BLOCK's parent. While the client's first block is reversible, its id ends with a dot
-// and that block's number.
+// field for. After an undo, HEAD is BLOCK's parent. While the client's first block is reversible, a dot and that
+// block's number are appended to HEAD's id.
 //
 // The constants are those of streamingfast/bstream and streamingfast/opaque.
 const (

@@ -56,7 +56,7 @@ func (s *Server) lookUp(ctx context.Context, req *pbfirehose.SingleBlockRequest)
 			return nil, errorf(connect.CodeNotFound, "that hash belongs to block %d, not %d: correct num",
 				id.Number(), number)
 		}
-		// Readers use this request among themselves, so forwarding it would loop.
+		// Readers send this request to each other, so forwarding it would loop.
 		return s.cfg.Source.ByID(ctx, id)
 	case *pbfirehose.SingleBlockRequest_Cursor_:
 		c, err := parseCursor(ref.Cursor.GetCursor())

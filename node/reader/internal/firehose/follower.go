@@ -13,7 +13,7 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// Step says what a response does to the client's chain. The values are those of sf.firehose.v2.ForkStep.
+// Step is a response's effect on the client's chain. The values match sf.firehose.v2.ForkStep.
 type Step int32
 
 // The steps.
@@ -30,7 +30,7 @@ const (
 	recentBlocks = 24
 )
 
-// isOld reports whether reading a block probably means opening a bundle.
+// isOld reports whether reading a block probably requires opening a bundle.
 func isOld(number uint32, span block.Span) bool {
 	return uint64(number)+recentBlocks < uint64(span.Final.Number())
 }
@@ -49,20 +49,20 @@ type follower struct {
 	at        position
 	stop      uint32
 	finalOnly bool
-	send      func(Step, *block.Block) error // called after at has moved
+	send      func(Step, *block.Block) error // called after the position is updated
 	flush     func() error                   // called before any wait
 
 	unverified bool      // at.final is from a cursor, and is not yet known to be final here
 	finalTime  time.Time // timestamp of at.final, if the cursor had one
 	undone     bool      // the client has already undone at.tip
-	unknownTip block.ID  // a tip above the head that the Source did not have
+	unknownTip block.ID  // a tip above the head that the Source lacked
 }
 
 // run sends blocks until the stop block, an error or the end of a drain.
 func (f *follower) run(ctx context.Context) error {
 	var giveUp <-chan time.Time
 	for ctx.Err() == nil {
-		draining := f.draining.Err() != nil // read first, so that span has every block from before the drain
+		draining := f.draining.Err() != nil // read first, so that span includes all pre-drain blocks
 		span, changed := f.cfg.Source.Span()
 		before := f.at.tip
 		err := f.step(ctx, span)
@@ -191,7 +191,7 @@ func (f *follower) extend(ctx context.Context, span block.Span, b *block.Block) 
 	return nil
 }
 
-// byNumber returns a block between span's first and its head.
+// byNumber returns a block between span.First and span.Head.
 func (f *follower) byNumber(ctx context.Context, span block.Span, number uint32) (*block.Block, error) {
 	b, err := f.cfg.Source.ByNumber(ctx, number)
 	if errors.Is(err, block.ErrNotFound) && number > span.Final.Number() {
