@@ -29,7 +29,7 @@ type journal struct {
 	Volume string      `json:"volume,omitempty"` // token of a volume snapshot to release
 	Image  string      `json:"image,omitempty"`  // folder to remove, for an image made without a volume driver
 	Folder string      `json:"folder,omitempty"` // source folder of the copy, in the volume snapshot or the image
-	Files  []string    `json:"files,omitempty"`  // files to store from Folder; before stageSnapshot, the older snapshots
+	Files  []string    `json:"files,omitempty"`  // files to store from Folder; before stageSnapshot, existing snapshots
 	Asked  bool        `json:"asked,omitempty"`  // nodeos was asked for a chain snapshot
 	File   string      `json:"file,omitempty"`   // the chain snapshot that nodeos created for this backup
 	Stored *fsm.Stored `json:"stored,omitempty"`
@@ -44,12 +44,12 @@ type journal struct {
 type stage string
 
 const (
-	stageCopied    stage = "copied"  // the node's data is in the repository or an image
+	stageCopied    stage = "copied"  // the node's data is in the repository or in a local image
 	stageSnapshot  stage = "shot"    // the chain snapshot exists
 	stageWritten   stage = "written" // everything is uploaded
 	stageCommitted stage = "committed"
 	stageFetched   stage = "fetched"  // the restored data is complete, either staged or already in place
-	stageKept      stage = "kept"     // the restored data is in place and is kept
+	stageKept      stage = "kept"     // the restored data is in place and committed
 	stageReturned  stage = "returned" // the restore is being rolled back
 )
 
@@ -59,7 +59,7 @@ func (b *backups) journalPath(backup, kind string) string {
 	return b.paths.Journal(operationsFolder, backup, kind+".json")
 }
 
-// load reads an operation's journal; it returns a new one if there is none or if it belongs to another operation.
+// load reads an operation's journal, or returns a new one if the file is missing or belongs to another operation.
 func (b *backups) load(t operations.BackupTask) (*journal, error) {
 	fresh := &journal{Operation: t.Operation, Kind: t.Kind, Backup: t.Backup, Repository: t.Repository}
 	j, err := readJournal(b.journalPath(t.Backup, t.Kind))

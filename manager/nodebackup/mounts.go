@@ -15,8 +15,8 @@ import (
 	"roundtable/node"
 )
 
-// A folder whose file system is not mounted looks like one that an operator has emptied. A rebuild would then set the
-// good state aside, and start a new block log under the mount point.
+// A folder whose file system is not mounted looks as if an operator had emptied it. A rebuild would then set the good
+// state aside and start a new block log under the mount point.
 
 // mountRecord is HOME/backup/mounts.json: where each folder of chain data was at the node's last start.
 type mountRecord map[string]folderMount
@@ -65,7 +65,7 @@ func (s *starter) missingMountReason() string {
 	return ""
 }
 
-// isUnmounted reports whether a folder is empty, and now belongs to a parent of its previous mount point.
+// isUnmounted reports whether a folder is empty and now lies on a file system mounted above its previous mount point.
 func (was folderMount) isUnmounted(folder string, mounts nodedirs.Mounts) bool {
 	if _, err := os.Stat(folder); err == nil && nodedirs.Resolve(folder) != was.Real {
 		return false // a symlink was changed
@@ -84,7 +84,7 @@ func hasFiles(dir string) (found bool) {
 	return found
 }
 
-// checkMounts holds the node back while a file system is missing, and otherwise records where its data is.
+// checkMounts blocks the node's start while a file system is missing, and otherwise records the mount points.
 func (s *starter) checkMounts() error {
 	if err := readJSON(s.mountsPath(), new(mountRecord)); err != nil {
 		s.log.Warn("the record of the file systems of the node's data cannot be read", logkey.Err, err)

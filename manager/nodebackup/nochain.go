@@ -34,7 +34,7 @@ func (v survey) mustWait(plan startplan.Plan) bool {
 	}
 }
 
-// heldForData reports whether the node is held back by awaitSource.
+// heldForData reports whether awaitSource is blocking the node's start.
 func heldForData(st node.Status) bool {
 	return st.State == node.StateBackoff && st.LastExit != nil && st.LastExit.Cause == node.CauseNoChain
 }
@@ -68,7 +68,7 @@ func (s *starter) missingSourceReason(since time.Time) string {
 	return "it has blocks but no state: " + supplySnapshotHint + v.logs.layout.Snapshots
 }
 
-// awaitSource holds the node back until it has something to start from.
+// awaitSource blocks the node's start until a data source is available.
 func (s *starter) awaitSource(l node.Layout) *node.HeldError {
 	var seen string
 	var since time.Time

@@ -15,7 +15,7 @@ import (
 )
 
 // Some nodeos options are meant for a single start, but node.args and run.toml apply to every start. These one-off
-// options are passed only where they make sense, and a replay only once.
+// options are passed only when they apply, and a replay option only once.
 
 const (
 	optSnapshot   = "--snapshot"
@@ -42,8 +42,8 @@ type oneOff struct{ name, value string }
 
 type oneOffs []oneOff
 
-// splitOneOffs separates the one-off options from the other arguments. A switch with a value stays with the others, so
-// that nodeos rejects it.
+// splitOneOffs separates the one-off options from the other arguments. A switch that was given a value is left in
+// plain, so that nodeos rejects it.
 func splitOneOffs(args []string) (plain []string, oneOffArgs oneOffs) {
 	matching, rest := nodeargs.Parse(args).Split(func(o nodeargs.Option) bool {
 		return o.Is(oneOffsWithValue...) || o.Is(oneOffSwitches...) && len(o.Values) == 0
@@ -81,14 +81,13 @@ func (all oneOffs) args() (args []string) {
 	return args
 }
 
-// replay returns the options that request a replay.
 func (all oneOffs) replay() oneOffs {
 	return slices.DeleteFunc(slices.Clone(all), func(o oneOff) bool {
 		return o.name != optReplay && o.name != optHardReplay && o.name != optTruncate
 	})
 }
 
-// oneOffFacts holds the facts that decide whether a one-off option applies.
+// oneOffFacts determines whether a one-off option applies.
 type oneOffFacts struct {
 	data            node.Contents
 	replayed        bool // the requested replay was already started once
@@ -117,7 +116,7 @@ func (all oneOffs) omitReason(name string, s oneOffFacts) string {
 		if s.data.Memory && (!replays || !loads) {
 			return "the node already has a state; to replace it, use roundtable backup restore --snapshot"
 		}
-	case optGenesis, optTimestamp: // an unchanged genesis is kept, so that nodeos rejects another chain's data
+	case optGenesis, optTimestamp: // an unchanged genesis is passed, so that nodeos rejects another chain's data
 		switch {
 		case all.has(optSnapshot) && all.omitReason(optSnapshot, s) == "":
 			return "the chain snapshot contains the genesis"
@@ -132,7 +131,6 @@ func (all oneOffs) omitReason(name string, s oneOffFacts) string {
 	return ""
 }
 
-// rememberOneOffs records the one-off options of the current start.
 func (s *starter) rememberOneOffs(all oneOffs) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

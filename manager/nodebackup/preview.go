@@ -23,8 +23,8 @@ import (
 // Origin is where the node would get its chain from at its next start.
 type Origin struct {
 	Text    string   // such as "the chain snapshot FILE"
-	File    string   // the source, if it is a local file; *** if that file is missing
-	Own     bool     // File is a snapshot that the node already has, so nothing is installed
+	File    string   // the source, if it is a local file; "***" if that file is missing
+	Own     bool     // File is one of the node's own snapshots, so nothing is installed
 	Unseen  bool     // the source cannot be checked before the node starts
 	Genesis string   // the genesis file, if the node starts a chain from it
 	Dirty   bool     // the existing state was not closed cleanly
@@ -94,7 +94,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	return o, err
 }
 
-// file sets the origin to the path or URL from the setting named key. check may be nil.
+// file sets the origin to name, a path or URL that comes from the setting key. check may be nil.
 func (o *Origin) file(key, kind, name string, check func(*os.File) error) error {
 	if o.Unseen = source.IsURL(name) && key != "bootstrap.genesis"; o.Unseen { // the genesis cannot be a URL
 		o.Text = kind + " " + urlmask.Mask(name)
@@ -124,8 +124,7 @@ func (o *Origin) file(key, kind, name string, check func(*os.File) error) error 
 var errNotASnapshot = hint.New("it is not a chain snapshot",
 	"use a snapshot's .bin file, which may be compressed or in a .tar")
 
-// checkSnapshotFile rejects a file whose header shows that it is not a chain snapshot, and a truncated uncompressed
-// snapshot.
+// checkSnapshotFile rejects a file without a chain snapshot header, and an uncompressed snapshot that is truncated.
 func checkSnapshotFile(f *os.File) error {
 	if errors.Is(snapshotfile.Verify(f.Name()), snapshotfile.ErrIncomplete) {
 		return hint.New("it is truncated or damaged", "get a complete copy")

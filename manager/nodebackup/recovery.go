@@ -51,7 +51,7 @@ func (v survey) recoveryBlocker() string {
 	return ""
 }
 
-// updateForecast updates s.obstacle.
+// updateForecast refreshes the result of RecoveryObstacle.
 func (s *starter) updateForecast(st node.Status) {
 	v, err := s.survey()
 	switch {
@@ -64,13 +64,13 @@ func (s *starter) updateForecast(st node.Status) {
 	}
 }
 
-// RecoveryObstacle returns why the running node could not recover from a crash by itself. It returns "" if it could, or
-// is not running. It never blocks.
+// RecoveryObstacle returns why the node could not recover from a crash by itself, or "" if it could or is not running.
+// It never blocks.
 func (r *Runner) RecoveryObstacle() string { return r.starter.obstacle.Load() }
 
 // WouldRestore reports whether a node without a local source could be restored from a backup without losing history.
 func WouldRestore(c *config.Config, b fsm.Backup) bool {
-	l, _ := readLogs(pathsOf(c)) // on error, no snapshot fits
+	l, _ := readLogs(pathsOf(c)) // on error, no snapshot is accepted
 	return l.accepts(b) && slices.Contains(c.Backup.Writable(), b.Repository)
 }
 
@@ -78,8 +78,8 @@ func pathsOf(c *config.Config) nodedata.Paths {
 	return nodedata.Paths{Config: func() *config.Config { return c }}
 }
 
-// PreviewRecovery describes how the node would rebuild its state after a crash. An error means that it could not do so
-// from this host's files, or only slowly. It writes nothing.
+// PreviewRecovery describes how the node would rebuild its state after a crash. An error means that rebuilding from
+// this host's files would be impossible or slow. It writes nothing.
 func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
 	v, err := newSurvey(pathsOf(c), now)
 	if err != nil || v.logs.blocks.Empty() {

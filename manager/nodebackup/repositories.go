@@ -47,8 +47,8 @@ type repositories struct {
 // jobFunc runs a job, and passes each line of its output to the callback.
 type jobFunc func(ctx context.Context, j worker.Job, on func(worker.Line)) error
 
-// runWorker runs a job in a child process and passes each line of its output to the callback. The error is the one the
-// worker reported, otherwise its exit status.
+// runWorker is the jobFunc that uses a child process. It returns the error that the worker reported, or else its exit
+// status.
 func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 	text, err := json.Marshal(j)
 	if err != nil {
@@ -80,8 +80,8 @@ func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 	return broken
 }
 
-// maxStoreOutage is how long a store may be unavailable before a transfer, possibly hours long, is abandoned. The
-// step's time limit still applies. It is not used while a node is stopped.
+// maxStoreOutage is how long a store may be unavailable before a transfer, which can take hours, is abandoned. The
+// step's time limit still applies. Outages are not waited out while a node is stopped.
 const maxStoreOutage = time.Hour
 
 // job builds a job for a repository from its configuration, its secrets and the catalog's manifest checksums.
@@ -127,12 +127,12 @@ func (r *repositories) job(repository, do, id string) (worker.Job, error) {
 	return j, nil
 }
 
-// maxWorkerAttempts is the maximum number of attempts at a job. A worker that is killed repeatedly may need more memory
-// than the machine has.
+// maxWorkerAttempts limits the attempts at a job, since a worker that is killed repeatedly may need more memory than
+// the machine has.
 const maxWorkerAttempts = 3
 
-// run runs a job. report receives its progress, scaled to the range from..to. A killed worker, such as an OOM-killed
-// one, is restarted and resumes, unless the callback has already received a result, which would then be delivered
+// run runs a job and reports its progress, scaled to the range from..to. A worker that is killed, for example by the
+// OOM killer, is restarted and resumes, unless it has already delivered a result, which the callback would then receive
 // twice.
 func (r *repositories) run(
 	ctx context.Context, j worker.Job, report progressFunc, from, to int, on func(worker.Line),
@@ -213,7 +213,7 @@ func progressText(task string, p backup.Progress) string {
 	return text
 }
 
-// ready checks that a backup could be stored, before the node is touched.
+// ready checks that the repository can store a backup, before the node is touched.
 func (r *repositories) ready(ctx context.Context, t operations.BackupTask, report progressFunc) error {
 	r.rules.request(t.Repository)
 	j, err := r.job(t.Repository, worker.DoReady, t.Backup)
@@ -241,8 +241,8 @@ func (r *repositories) info(ctx context.Context, repository, id string) (info ba
 	return info, err
 }
 
-// list returns a repository's backups and its unusable manifests. If names is true, it returns only IDs. If no backups
-// are known, a missing repository counts as empty.
+// list returns a repository's backups and its unusable manifests. If names is true, it returns only IDs. Unless known
+// is true, a missing repository is treated as empty.
 func (r *repositories) list(
 	ctx context.Context, repository string, known, names bool, report progressFunc,
 ) (all []backup.Info, unreadable []*worker.Failure, err error) {
@@ -287,7 +287,6 @@ func unreadableText(unreadable []*worker.Failure) (text string) {
 	return text
 }
 
-// wrapDamaged wraps an error about a damaged backup in operations.ErrDamaged.
 func wrapDamaged(err error) error {
 	if d := (*backup.Damage)(nil); err != nil && errors.As(err, &d) {
 		return fmt.Errorf("%w: %w", operations.ErrDamaged, err)

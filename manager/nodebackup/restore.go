@@ -30,7 +30,7 @@ func (b *backups) fetch(ctx context.Context, t operations.BackupTask, report pro
 		j.Stage == stageFetched && nodedata.Exists(staging):
 		return nil // already fetched, or already in place
 	}
-	if l, _ := readLogs(b.paths); t.Auto && !l.accepts(t.Record) { // on error, no snapshot fits
+	if l, _ := readLogs(b.paths); t.Auto && !l.accepts(t.Record) { // on error, no snapshot is accepted
 		return &mismatchError{restoreSource(t), l.History}
 	}
 	if err := b.save(j, "fetch"); err != nil { // Forget removes the leftovers
@@ -146,8 +146,8 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 }
 
 // planReplace reports whether a restore replaces only the stopped node's state, leaving its logs in place. snapshot is
-// "" for a data backup. It refuses to shorten a history unless the operator was warned. For a snapshot within the logs'
-// range, the warning is that they may be on another fork.
+// "" for a data backup. It refuses to shorten a history unless the operator was warned. If the snapshot is within the
+// logs' range, the operator is warned that the logs may be on another fork.
 func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backup.Meta) (stateOnly bool, err error) {
 	l, err := readLogs(b.paths)
 	head := node.SnapshotFile{Num: of.Head, ID: cmp.Or(t.Record.Of.HeadID, of.HeadID)}
@@ -171,7 +171,7 @@ func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backu
 }
 
 // planSpace checks the free space on a fetched backup's destination disks, and reports whether the node's state must be
-// deleted to make room. That is allowed if the state is dirty, or can be rebuilt if the restore fails.
+// deleted to make room. Deleting is allowed if the state is dirty, or could be rebuilt after a failed restore.
 func (b *backups) planSpace(t operations.BackupTask, staging, snapshot string) (dropState bool, err error) {
 	l := b.paths.Layout()
 	if l.Retained == l.Blocks && nodedata.Exists(filepath.Join(staging, "retained")) {
@@ -196,8 +196,7 @@ func (b *backups) planSpace(t operations.BackupTask, staging, snapshot string) (
 	return true, nil
 }
 
-// errNodeRecovered is returned when a member requested a restore because its node could not start, but the node has
-// started since.
+// errNodeRecovered means that the node has started since its member requested an automatic restore.
 var errNodeRecovered = errors.New("the node recovered without a restore")
 
 // confirmStillDown returns nil once the node has failed to start, and errNodeRecovered if it is running or replaying
@@ -239,8 +238,8 @@ func (b *backups) startSwapped(ctx context.Context, t operations.BackupTask, j *
 	return nil
 }
 
-// mayDropLog reports whether a restore may continue without the logs, after the node failed to start with them. Only a
-// manual restore may drop a history, and only if it is on a different fork than the backup.
+// mayDropLog reports whether a restore may continue without the logs after the node failed to start with them. Only a
+// manual restore may drop a history, and only one that is on a different fork than the backup.
 func (b *backups) mayDropLog(t operations.BackupTask) bool {
 	last := b.node.Supervisor.Status().LastExit
 	return !b.paths.History().Kept() || !t.Auto && last != nil && isUnlinkable(*last)
@@ -302,7 +301,6 @@ func (b *backups) settle(ctx context.Context, t operations.BackupTask, back bool
 	return nil
 }
 
-// rollBack records the rollback and performs it.
 func (b *backups) rollBack(ctx context.Context, t operations.BackupTask, j *journal) error {
 	j.Stage = stageReturned
 	if err := b.save(j, "return"); err != nil {

@@ -12,11 +12,11 @@ import (
 	"roundtable/node"
 )
 
-// A reader recovers missed blocks by having the node replay them: its state is rebuilt from an earlier chain snapshot
-// and the block log, as in a rescue. The previous state is set aside, and restored if that fails.
+// A reader recovers missed blocks by having the node replay them: the node's state is rebuilt from an earlier chain
+// snapshot and the block log (see rescue.go). The previous state is set aside, and restored if the replay fails.
 
-// planRewind returns the snapshot to replay from in order to reach the block numbered first; an empty path means block
-// 1. snapshots lists those that fit the block log, newest first.
+// planRewind returns the snapshot from which a replay reaches the block numbered first; an empty path means block 1.
+// snapshots must be compatible with the block log and sorted newest first.
 func planRewind(c node.Contents, snapshots []node.SnapshotFile, first, limit uint32) (node.SnapshotFile, error) {
 	from, ok := nodedata.NewestBefore(snapshots, first)
 	switch {
@@ -33,7 +33,7 @@ func planRewind(c node.Contents, snapshots []node.SnapshotFile, first, limit uin
 	return from, nil
 }
 
-// fittingSnapshots lists the chain snapshots that fit the node's logs, newest first.
+// fittingSnapshots lists the chain snapshots compatible with the node's logs, newest first.
 func (v survey) fittingSnapshots() []node.SnapshotFile {
 	list := slices.DeleteFunc(v.snapshots(), func(f node.SnapshotFile) bool { return !v.logs.fits(f) })
 	slices.SortStableFunc(list, func(a, b node.SnapshotFile) int { return cmp.Compare(b.Num, a.Num) })
