@@ -126,7 +126,7 @@ func (all oneOffs) omitReason(name string, s oneOffFacts) string {
 	case optNoHistory:
 		return "no backup holds the state history; delete its folder yourself"
 	default:
-		return "nodeos would exit at once"
+		return "nodeos would exit immediately"
 	}
 	return ""
 }

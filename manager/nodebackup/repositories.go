@@ -149,7 +149,7 @@ func (r *repositories) run(
 				report(percent, l.Say)
 			}
 		case l.Warning != nil:
-			r.log.Warn("a repository has a fault", "job", j.Do, "backup", j.ID, "code", l.Warning.Code, logkey.Err, l.Warning)
+			r.log.Warn("a repository has a problem", "job", j.Do, "backup", j.ID, "code", l.Warning.Code, logkey.Err, l.Warning)
 		case on != nil:
 			delivered = true
 			on(l)
