@@ -31,7 +31,6 @@ func envelope(b block.Header) *bstream.Block {
 	}
 }
 
-// parseBlock returns the block of a response.
 func parseBlock(body *anypb.Any, meta *pbfirehose.BlockMetadata) (*block.Block, error) {
 	if body.GetTypeUrl() != block.TypeURL {
 		return nil, fmt.Errorf("received a %.100q, not a %s", body.GetTypeUrl(), block.Type)

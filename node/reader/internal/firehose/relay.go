@@ -26,7 +26,7 @@ type relayers struct {
 	disconnects map[uint32]time.Time // last disconnect time, by final block
 }
 
-// recordDisconnect records that a relayer was sent the blocks up to a final one.
+// recordDisconnect records that a disconnected relayer was sent every block up to final.
 func (r *relayers) recordDisconnect(final uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -43,7 +43,7 @@ func (r *relayers) firstMissed() uint32 {
 	r.expire()
 	first := uint32(noStop)
 	for final := range r.disconnects {
-		first = min(first, final-min(final, recentBlocks)) // the last ones may not have arrived
+		first = min(first, final-min(final, recentBlocks)) // the last blocks sent may have been lost
 	}
 	return first
 }
@@ -90,7 +90,7 @@ func (s *Server) relay(ctx context.Context, req *bstream.BlockRequest, out *conn
 }
 
 // burstStart returns the first block for a relayer. As in Firehose's own relayer, a burst of -1 means the final block,
-// and a lower one is a negated block number.
+// and anything lower is a negated block number.
 func burstStart(burst int64, span block.Span) uint32 {
 	next := int64(span.Head.Number()) + 1
 	first := next - burst

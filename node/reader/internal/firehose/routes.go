@@ -35,7 +35,6 @@ var services = []string{
 	grpchealth.HealthV1ServiceName, grpcreflect.ReflectV1ServiceName, grpcreflect.ReflectV1AlphaServiceName,
 }
 
-// route is one gRPC method.
 type route struct {
 	handler       http.Handler
 	quota         *quota
@@ -50,7 +49,7 @@ func (s *Server) newRoutes() map[string]route {
 		connect.WithCompression("zstd", zstdReaders(maxRequest), newZstdWriter),
 		connect.WithCompressMinBytes(minCompressSize),
 	)
-	// Separate quotas, so that long calls and those without credentials cannot crowd out the others.
+	// Separate quotas keep long-running and unauthenticated calls from crowding out the others.
 	calls := func() *quota { return &quota{limit: max(minCalls, s.limits.Streams)} }
 	_, health := grpchealth.NewHandler(healthChecker{s}, options)
 	reflector, reflections := grpcreflect.NewStaticReflector(services...), calls()

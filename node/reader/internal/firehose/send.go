@@ -21,8 +21,8 @@ const (
 	minCompressSize = 1 << 10
 )
 
-// sender writes the responses that contain a block, because connect would copy the payload for each client and flush
-// after each message. connect still writes the headers and the status.
+// sender writes block responses directly, because connect would copy the payload for each client and flush after each
+// message. connect still writes the headers and the status.
 type sender struct {
 	call     *call
 	buffer   *bufio.Writer
@@ -31,7 +31,7 @@ type sender struct {
 	packed   bytes.Buffer
 }
 
-// startResponse sends the headers of a call.
+// startResponse sends the response headers.
 func startResponse[Res any](ctx context.Context, out *connect.ServerStream[Res]) (*sender, error) {
 	if err := out.Send(nil); err != nil {
 		return nil, err
@@ -47,7 +47,7 @@ func startResponse[Res any](ctx context.Context, out *connect.ServerStream[Res])
 // send writes rest, with the block added as an Any in the given field. The message may stay buffered until the next
 // flush.
 func (s *sender) send(rest proto.Message, field protowire.Number, b *block.Block) (err error) {
-	defer runtime.KeepAlive(b) // so that other clients find this copy
+	defer runtime.KeepAlive(b) // so that other clients can share this copy
 	if s.head, err = appendHead(s.head[:0], rest, field, len(b.Payload)); err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (s *sender) send(rest proto.Message, field protowire.Number, b *block.Block
 	return s.writeFrame(1, nil, message.Bytes())
 }
 
-// appendHead appends a message except for the payload bytes at its end.
+// appendHead appends an encoded message without its trailing payload bytes.
 func appendHead(dst []byte, rest proto.Message, field protowire.Number, payload int) ([]byte, error) {
 	const fieldTypeURL, fieldValue, twoTags = 1, 2, 2
 	dst, err := proto.MarshalOptions{}.MarshalAppend(dst, rest)
@@ -111,8 +111,8 @@ func (s *sender) flush() error {
 	return err
 }
 
-// packedMessages shares the large compressed messages in flight, keyed by encoding and head (which identifies the
-// block).
+// packedMessages lets clients share large in-flight compressed messages. The key is the encoding plus the message head,
+// which identifies the block.
 type packedMessages struct {
 	mu       sync.Mutex
 	messages map[string]weak.Pointer[block.Shared[bytes.Buffer]]

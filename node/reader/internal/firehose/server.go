@@ -173,8 +173,8 @@ func (s *Server) runningCalls() []*call {
 	return slices.Collect(maps.Keys(s.calls))
 }
 
-// Drain stops the server gracefully, after the Source's last block. It refuses new streams, and lets running ones send
-// their remaining blocks; they then end with Unavailable. If ctx ends first, it cuts them short and returns an error.
+// Drain stops the server gracefully; call it after the Source's last block. It refuses new streams, and lets running
+// ones send their remaining blocks and end with Unavailable. If ctx ends first, it aborts them and returns an error.
 // Either way the server is closed, and no longer uses the Source.
 func (s *Server) Drain(ctx context.Context) error {
 	s.mu.Lock()
@@ -203,7 +203,7 @@ func (s *Server) Drain(ctx context.Context) error {
 	return err
 }
 
-// Close closes all connections at once, and returns when the server no longer uses the Source.
+// Close closes all connections immediately, and returns when the server no longer uses the Source.
 func (s *Server) Close() {
 	s.endCalls()
 	_ = s.http.Close() // only closing the listener can fail, and we are done with it

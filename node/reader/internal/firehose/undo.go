@@ -22,11 +22,11 @@ func (f *follower) verifyChain(ctx context.Context, span block.Span) error {
 		return nil
 	}
 	theirs, ours := f.at.final.Number(), span.Final.Number()
-	if theirs < span.First { // nothing to compare with; the parent of the next block decides
+	if theirs < span.First { // nothing to compare with; the next block's parent is checked instead
 		f.unverified = span.Pending(theirs)
 		return nil
 	}
-	// Otherwise a cursor from a longer chain would wait for years.
+	// Without this check, a cursor from a longer chain would wait for years.
 	if theirs > ours && ours > 0 && f.tooFarAhead(span.Final) {
 		return errOtherChain(theirs)
 	}
@@ -55,7 +55,7 @@ func (f *follower) tooFarAhead(ours block.Header) bool {
 	return passed >= 0 && passed+clockError < needed
 }
 
-// findTip steps back from a block that the client has undone.
+// findTip moves the tip from an already undone block to its parent.
 func (f *follower) findTip(ctx context.Context, span block.Span) error {
 	b, err := f.findLost(ctx, span, f.at.tip)
 	if err == nil {
@@ -102,7 +102,7 @@ func (f *follower) undo(ctx context.Context, span block.Span) error {
 	return nil
 }
 
-// lostBlocks lists the blocks to undo, newest first. It keeps only their ids, since a fork can be deep.
+// lostBlocks lists the blocks to undo, newest first. It keeps only ids, since a fork can be deep.
 func (f *follower) lostBlocks(ctx context.Context, span block.Span) ([]block.ID, error) {
 	if tip := f.at.tip; tip.Number() > span.Head.Number() {
 		// Either the head moved backward, in which case the Source has the tip, or this reader is behind. Waiting is
@@ -166,7 +166,6 @@ func (f *follower) findLost(ctx context.Context, span block.Span, id block.ID) (
 	return nil, err
 }
 
-// findAnywhere looks for a block in the Source, and then asks other readers.
 func (s *Server) findAnywhere(ctx context.Context, id block.ID) (*block.Block, error) {
 	b, err := s.cfg.Source.ByID(ctx, id)
 	if err == nil || s.cfg.AskPeers == nil {
