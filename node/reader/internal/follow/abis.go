@@ -12,8 +12,8 @@ import (
 	"roundtable/node/reader/internal/deepmind"
 )
 
-// abiFile stores the checkpoint's ABIs; the checkpoint refers to its durable prefix. New ABIs are appended. Once many
-// are obsolete, the live ones are written to a second file, and the two swap roles.
+// abiFile stores the checkpoint's ABIs. New ABIs are appended, and the checkpoint records how much of the file is
+// durable. Once many are obsolete, the live ones are written to a second file, and the two swap roles.
 type abiFile struct {
 	abiExtent
 	folder  Folder
@@ -42,7 +42,7 @@ func (a *abiFile) path(second bool) string {
 	return a.folder.path("abis-a")
 }
 
-// read fills the catalog from the extent.
+// read loads the catalog from the extent.
 func (a *abiFile) read() error {
 	file, err := os.Open(a.path(a.Second))
 	if err != nil {

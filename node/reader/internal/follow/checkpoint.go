@@ -21,15 +21,15 @@ const (
 	// the next time nodeos starts. Those releases also stored the decoder's state and all ABIs in it.
 	checkpointName  = "checkpoint"
 	checkpointMagic = 0x52544301 // "RTC" and the format's version
-	// stateName holds the position again, an abiExtent and the decoder's state. It is written first, and is missing if
-	// lines were lost before the position.
+	// stateName holds a copy of the position, an abiExtent and the decoder's state. It is written before the
+	// checkpoint, and is absent if lines were lost before the position.
 	stateName  = "state"
 	stateMagic = 0x52544302
 )
 
 var errDamaged = errors.New("it is damaged, or from a later release")
 
-// position is a place between two lines.
+// position is a line boundary.
 type position struct {
 	Piece  uint64
 	Offset int64
@@ -68,7 +68,7 @@ func readHeader(r io.Reader) (header, error) {
 	return h, nil
 }
 
-// checkpointPosition returns the checkpoint's position. It is zero if there is no readable one.
+// checkpointPosition returns the zero position if there is no readable checkpoint.
 func (f Folder) checkpointPosition() position {
 	file, err := os.Open(f.path(checkpointName))
 	if err != nil {
@@ -79,7 +79,6 @@ func (f Folder) checkpointPosition() position {
 	return h.Position
 }
 
-// record is the content of the checkpoint or state file.
 type record struct {
 	header
 	path string
@@ -117,7 +116,7 @@ func (f Folder) writeRecord(name string, magic uint32, at position, rest []byte)
 	return durable.Write(f.path(name), append(h.encode(), rest...))
 }
 
-// load reads the checkpoint and its ABIs. Without a decoder, reading must resume at nodeos' startup lines.
+// load reads the checkpoint and its ABIs. If the decoder is nil, reading must resume at nodeos' startup lines.
 func (f Folder) load(abis *abiFile) (position, *deepmind.Decoder, error) {
 	newest, err := f.readRecord(checkpointName)
 	if err != nil {
@@ -185,7 +184,7 @@ func (f Folder) removeState() error {
 	return nil
 }
 
-// deleteBefore deletes the pieces with lower numbers, except the newest, which the link points to.
+// deleteBefore deletes the lower-numbered pieces, but never the newest, which the link points to.
 func (f Folder) deleteBefore(piece uint64) error {
 	numbers, err := f.pieces()
 	for i, number := range numbers {
@@ -196,7 +195,7 @@ func (f Folder) deleteBefore(piece uint64) error {
 	return err
 }
 
-// punchHole frees the disk space of a piece before a position.
+// punchHole frees a piece's disk space up to a position.
 func (f Folder) punchHole(at position) error {
 	file, err := os.OpenFile(f.piece(at.Piece), os.O_WRONLY, 0)
 	if err != nil {

@@ -18,7 +18,7 @@ const failureName = "failure.json"
 type Failure struct {
 	Text string   `json:"text"`
 	Hint string   `json:"hint"`
-	At   position `json:"at"` // the failure clears once reading passes this
+	At   position `json:"at"` // the failure clears once reading passes this position
 
 	// file must be removed or replaced before a retry can succeed. It is empty if the cause may be temporary.
 	file string
@@ -33,7 +33,7 @@ const resumeHint = "Reading then resumes the next time nodeos starts, and the ga
 const tooLargeHint = "to continue after this block, set reader.max_replay = 0, and move the file out of its folder. " +
 	"Reading then resumes the next time nodeos starts, and the skipped blocks remain a gap"
 
-// badLine describes the line that begins at a position.
+// badLine returns the Failure for the line that starts at the given position.
 func badLine(path string, at position, cause error) *Failure {
 	failure := &Failure{
 		Text: fmt.Sprintf("%s, line %d (at byte %d): %v", path, at.Line+1, at.Offset, cause),
@@ -58,7 +58,7 @@ func badCheckpoint(path string, cause error) *Failure {
 	}
 }
 
-// rejectedBlock describes a block that the sink rejected. Its last line begins at the position.
+// rejectedBlock returns the Failure for a block that the sink rejected. at is the start of the block's last line.
 func rejectedBlock(path string, at position, number uint32, cause error) *Failure {
 	failure := &Failure{
 		Text: fmt.Sprintf("%s, line %d: cannot store block %d: %v", path, at.Line+1, number, cause),
@@ -80,7 +80,7 @@ func diskFailure(at position, cause error) *Failure {
 	}
 }
 
-// loadFailure returns nil if the last process did not fail.
+// loadFailure returns nil if the previous process did not fail.
 func (f Folder) loadFailure() *Failure {
 	var failure Failure
 	if data, err := os.ReadFile(f.path(failureName)); err == nil && json.Unmarshal(data, &failure) == nil {

@@ -15,7 +15,7 @@ import (
 
 const pieceExtension = ".dmlog"
 
-// Folder is the path of the folder that holds the pieces, the numbered files of deep-mind output.
+// Folder is the path of the folder that holds the pieces: numbered files of deep-mind output.
 type Folder string
 
 // In returns the Folder of a reader whose files are in dir.
@@ -39,7 +39,7 @@ func pieceNumber(name string) uint64 {
 	return number
 }
 
-// pieces returns the numbers of the pieces in ascending order. A missing folder has none.
+// pieces returns the piece numbers in ascending order. A missing folder has none.
 func (f Folder) pieces() ([]uint64, error) {
 	entries, err := os.ReadDir(string(f))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -112,7 +112,7 @@ func (f Folder) rotate() error {
 	return durable.Sync(string(f))
 }
 
-// Measure returns the size of the piece that the link points to, and the bytes after the checkpoint.
+// Measure returns the size of the linked piece, and the number of bytes after the checkpoint.
 func (f Folder) Measure() (current, backlog int64, err error) {
 	if current, err = f.size(f.linked()); err == nil {
 		backlog, err = f.after(f.checkpointPosition())
@@ -123,7 +123,6 @@ func (f Folder) Measure() (current, backlog int64, err error) {
 	return current, backlog, nil
 }
 
-// after returns the number of bytes after a position.
 func (f Folder) after(at position) (int64, error) {
 	numbers, err := f.pieces()
 	if err != nil {

@@ -19,14 +19,14 @@ import (
 const (
 	defaultCheckpointBytes = 64 << 20
 	// idleCheckpointDelay is how long the input must be idle before an early checkpoint. The manager measures the
-	// backlog from the checkpoint, and would otherwise never see it empty.
+	// backlog from the checkpoint, and would otherwise never see it reach zero.
 	idleCheckpointDelay = 5 * time.Second
 
 	minRetryDelay = time.Second
 	maxRetryDelay = time.Minute
 )
 
-// Sink receives the blocks. After a crash, those since the last checkpoint are delivered again.
+// Sink receives the blocks. After a crash, blocks since the last checkpoint are redelivered.
 type Sink interface {
 	Append(*block.Block) error
 	// Sync returns when all appended blocks would survive a power loss.
@@ -59,7 +59,7 @@ type Status struct {
 	Lines, Bytes, Blocks uint64   // read by this process
 	Backlog              int64    // bytes that have not been read
 	Failure              *Failure // nil while reading works
-	NeedsRestart         bool     // lines were lost, so it needs the ABI dump that nodeos prints at startup
+	NeedsRestart         bool     // lines were lost, so decoding needs nodeos' startup ABI dump
 }
 
 // New returns a Follower that will resume at the folder's checkpoint. It creates the folder if necessary.
@@ -123,7 +123,6 @@ func isSameFile(path string, before os.FileInfo) bool {
 	return err == nil && os.SameFile(before, now)
 }
 
-// recovered clears the failure.
 func (f *Follower) recovered() {
 	f.cfg.Folder.saveFailure(nil)
 	f.failure.Store(nil)

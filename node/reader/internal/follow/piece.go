@@ -28,8 +28,8 @@ func (f Folder) locate(from uint64) (number uint64, complete bool, err error) {
 	return numbers[i], false, nil
 }
 
-// pieceReader reads a piece up to its first zero byte. nodeos prints none, but after a power loss a file can have zeros
-// in place of the data that had not reached the disk.
+// pieceReader reads a piece up to its first zero byte. nodeos prints none, but after a power loss a file can contain
+// zeros in place of unsynced data.
 type pieceReader struct {
 	file   *os.File
 	offset int64
@@ -68,7 +68,6 @@ func (r *pieceReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// pieceStart describes how a piece begins.
 type pieceStart int
 
 const (

@@ -18,7 +18,7 @@ type session struct {
 	at       position
 	decoder  *deepmind.Decoder // nil until a piece begins with nodeos' startup lines
 	abis     *abiFile
-	torn     bool     // the last piece ended inside a line, so nodeos must have been restarted
+	torn     bool     // the previous piece ended mid-line, so nodeos must have restarted
 	midBlock bool     // the last line did not complete a block, so the decoder cannot be saved
 	pastStop bool     // the last block was after Config.Stop
 	saved    position // position of the checkpoint
@@ -45,9 +45,9 @@ func (s *session) run(ctx context.Context) (err error) {
 				return err
 			}
 		}
-		return s.cfg.Sink.Sync() // covers later blocks if no checkpoint was possible
+		return s.cfg.Sink.Sync() // needed for any blocks after the last checkpoint
 	}
-	// Sync, because the operator may delete the lines of the blocks before the failure.
+	// Sync, because the operator may delete the input for the blocks before the failure.
 	return errors.Join(err, s.cfg.Sink.Sync())
 }
 
@@ -104,7 +104,7 @@ func (s *session) skipPiece(reason string) error {
 	return s.checkpoint()
 }
 
-// readPiece reads to the end of the piece, which is known only when nodeos has written to a later one.
+// readPiece reads to the end of the piece. The end is known only once nodeos has written to a later piece.
 func (s *session) readPiece(ctx context.Context) error {
 	piece, err := s.cfg.Folder.open(s.at)
 	if errors.Is(err, errShort) {
@@ -130,7 +130,7 @@ func (s *session) readPiece(ctx context.Context) error {
 			s.at, s.torn = position{Piece: s.at.Piece + 1}, len(lines.Rest()) > 0
 			s.midBlock = s.midBlock || s.torn
 			return nil
-		default: // reread a newly complete piece for lines written meanwhile
+		default: // once the piece is complete, read again to catch its last lines
 			if _, complete, err = s.cfg.Folder.locate(s.at.Piece); err == nil && !complete {
 				err = s.idle(ctx)
 			}
@@ -173,7 +173,7 @@ func (s *session) decode(ctx context.Context, line []byte, end position) error {
 	return ctx.Err() // stop only between blocks, where a checkpoint is possible
 }
 
-// idle waits for a change in the folder, after everything in it has been read.
+// idle waits for the folder to change once all input has been read.
 func (s *session) idle(ctx context.Context) (err error) {
 	if s.idleAt != s.at || s.idleFrom.IsZero() {
 		s.idleAt, s.idleFrom = s.at, time.Now()
@@ -190,7 +190,7 @@ func (s *session) idle(ctx context.Context) (err error) {
 	return s.changes.wait(ctx)
 }
 
-// confirmRecovery clears the failure, unless it was a checkpoint that still cannot be written.
+// confirmRecovery clears the failure, unless writing a checkpoint still fails.
 func (s *session) confirmRecovery() error {
 	if err := s.checkpoint(); err != nil {
 		return err
