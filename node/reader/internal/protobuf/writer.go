@@ -1,5 +1,5 @@
-// Package protobuf writes protobuf's wire format without building messages first, which is where a decoder that uses
-// generated types spends most of its time.
+// Package protobuf writes the protobuf wire format directly. A decoder that uses generated types spends most of its
+// time building messages.
 package protobuf
 
 import (
@@ -64,8 +64,8 @@ func (w *Writer) String(f Field, v string) {
 	}
 }
 
-// Text writes a string from an untrusted source. Each byte of invalid UTF-8 becomes U+FFFD, because parsers refuse a
-// message that contains one.
+// Text writes a string from an untrusted source. Each invalid UTF-8 byte becomes U+FFFD, because parsers would reject
+// the message.
 func (w *Writer) Text(f Field, v []byte) {
 	if len(v) > 0 {
 		w.TextElement(f, v)
@@ -123,7 +123,7 @@ func (w *Writer) End(start int) {
 	binary.PutUvarint(w.Buf[start-1:], uint64(size))
 }
 
-// EndString is End for a string or bytes field, which it removes if nothing was appended.
+// EndString is like End for a string or bytes field, but removes the field if it is empty.
 func (w *Writer) EndString(start int) {
 	if len(w.Buf) > start {
 		w.End(start)
