@@ -90,7 +90,7 @@ func dropRepeatedFeatures(b *antelope.Block) {
 }
 
 func normalize(b *antelope.Block) {
-	// The function returns no error, so neither does Range.
+	// The callback never fails, so neither does Range.
 	_ = protorange.Range(b.ProtoReflect(), func(path protopath.Values) error {
 		value, ok := path.Index(-1).Value.Interface().(protoreflect.Message)
 		if !ok {
@@ -116,7 +116,7 @@ func normalize(b *antelope.Block) {
 	})
 }
 
-// canonical sorts the keys of JSON and unifies its escapes. It returns any other input unchanged.
+// canonical sorts JSON keys and normalizes escapes. It returns non-JSON input unchanged.
 func canonical(text string) string {
 	if !json.Valid([]byte(text)) {
 		return text

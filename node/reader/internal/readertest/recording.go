@@ -19,7 +19,8 @@ import (
 	"roundtable/node/reader/internal/deepmind"
 )
 
-// PublicVariable names the folder with the ecosystem's recordings and reference blocks, which are not in the project.
+// PublicVariable is the environment variable that locates third-party recordings and reference blocks, which are not in
+// the repository.
 const PublicVariable = "ROUNDTABLE_TEST_FIREHOSE"
 
 // PublicPath returns the path of a file in the folder that PublicVariable names. If the variable is unset, the test is
@@ -54,7 +55,7 @@ func Recordings(t testing.TB) []string {
 	return paths
 }
 
-// Read returns the content of a file, unpacked if its name ends in .gz or .zst.
+// Read returns a file's content, decompressed if its name ends in .gz or .zst.
 func Read(t testing.TB, path string) []byte {
 	t.Helper()
 	data, err := os.ReadFile(path)
@@ -86,7 +87,7 @@ func decompress(name string, data []byte) ([]byte, error) {
 	return data, nil
 }
 
-// Decode returns the blocks of a recording in the order accepted, lost forks included.
+// Decode returns a recording's blocks in the order accepted, including abandoned forks.
 func Decode(t testing.TB, recording []byte) []*block.Block {
 	t.Helper()
 	var blocks []*block.Block
