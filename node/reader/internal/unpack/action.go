@@ -10,7 +10,7 @@ const (
 	minActionSize       = 2*nameSize + 2
 )
 
-// ActionJSON appends the JSON form of an action's data to dst, or nothing if there is none.
+// ActionJSON appends the JSON form of an action's data, if any, to dst.
 type ActionJSON func(dst []byte, account, name Name, data []byte) []byte
 
 // Action is a call of a contract.
@@ -30,7 +30,7 @@ func (r *Reader) Action() Action {
 	}
 }
 
-// Write writes an Action as field f. It calls json, which may be nil, unless the data is empty.
+// Write writes an Action as field f. It calls json only if it is non-nil and there is data.
 func (a Action) Write(w *protobuf.Writer, f protobuf.Field, json ActionJSON) {
 	action := w.Begin(f)
 	a.Account.Write(w, field.Action_Account)
