@@ -82,7 +82,7 @@ func (f *follower) onBranch(ctx context.Context, span block.Span, id block.ID) (
 // undo undoes the client's blocks that are not on the head's branch.
 func (f *follower) undo(ctx context.Context, span block.Span) error {
 	if f.finalOnly {
-		return errorf(connect.CodeInvalidArgument, "the cursor's block %d was lost in a fork, and a final-only stream "+
+		return errorf(connect.CodeInvalidArgument, "the cursor's block %d was forked out, and a final-only stream "+
 			"cannot undo it: resume without final_blocks_only, or %s", f.at.tip.Number(), f.restartHint())
 	}
 	lost, err := f.lostBlocks(ctx, span)
