@@ -51,7 +51,7 @@ type system struct {
 	sync           func(path string) error
 	runJob         jobFunc
 	step           func(op string) // called after each change on disk; tests kill the process there
-	bootRetryDelay time.Duration   // first delay between attempts to bootstrap
+	bootRetryDelay time.Duration   // initial delay between bootstrap attempts
 }
 
 func realSystem(now func() time.Time) system {
@@ -61,10 +61,9 @@ func realSystem(now func() time.Time) system {
 	}
 }
 
-// alarmFunc raises an alarm about this member. cause is "" for a transient one.
+// alarmFunc raises an alarm about this member. cause is "" for a transient alarm.
 type alarmFunc func(name string, cause fsm.Cause, text string)
 
-// progressFunc receives the progress of a step.
 type progressFunc func(percent int, text string)
 
 // Open is OpenRunner with a simpler alarm callback.
@@ -82,7 +81,6 @@ func OpenRunner(
 	return open(n, u, raise, log, realSystem(now))
 }
 
-// open creates the parts of a Runner and connects them.
 func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Logger, sys system) (*Runner, error) {
 	alarm := func(name string, cause fsm.Cause, text string) {
 		raise(fsm.RaiseAlarm{Name: name, Subject: u.Config().Manager.ID, Text: text, Details: fsm.Details{Cause: cause}})
@@ -142,8 +140,8 @@ func (r *Runner) Expired(repository string, list []fsm.Backup, at time.Time) []s
 	return r.backups.expired(repository, list, at)
 }
 
-// Prepare uploads nodeos' append-only and immutable files in advance, which shortens the time the node is stopped. A
-// partial result is still useful, so a file that disappears meanwhile is not an error.
+// Prepare uploads nodeos' append-only and immutable files in advance, which shortens the node's downtime. A partial
+// result is still useful, so a file that disappears meanwhile is not an error.
 func (r *Runner) Prepare(ctx context.Context, t operations.BackupTask, report func(percent int, text string)) error {
 	return r.backups.prepare(ctx, t, report)
 }
@@ -158,7 +156,7 @@ func (r *Runner) Snapshot(ctx context.Context, t operations.BackupTask, report f
 	return r.backups.snapshot(ctx, t, report)
 }
 
-// Store uploads the result of Copy or Snapshot, reads all of it back and commits the backup.
+// Store uploads the result of Copy or Snapshot, reads it all back and commits the backup.
 func (r *Runner) Store(
 	ctx context.Context, t operations.BackupTask, report func(percent int, text string),
 ) (fsm.Stored, error) {
@@ -189,8 +187,8 @@ func (r *Runner) Settle(ctx context.Context, t operations.BackupTask, back bool)
 // RestoreStore returns the store for the sources and records of restores from a file or URL.
 func (r *Runner) RestoreStore() capability.RestoreStore { return givenRestores{r.backups, r.starter} }
 
-// Check reads all of a backup. With t.Trial it also restores it into a scratch folder and starts a nodeos on it. The
-// member's own node is not touched, so no hook runs.
+// Check reads an entire backup. With t.Trial it also restores the backup into a scratch folder and starts a nodeos on
+// it. The member's own node is not touched, so no hook runs.
 func (r *Runner) Check(
 	ctx context.Context, t operations.BackupTask, report func(percent int, text string),
 ) (string, error) {
@@ -226,7 +224,7 @@ func (r *Runner) Forget(ctx context.Context, needed func(backup string) bool) er
 // LocalSnapshots returns the state of the local chain snapshots. It never blocks.
 func (r *Runner) LocalSnapshots() capability.Snapshots { return r.backups.local.Load() }
 
-// WriteSnapshot returns once nodeos has written a chain snapshot. Run keeps it when its block is irreversible.
+// WriteSnapshot returns once nodeos has written a chain snapshot. Run collects it once its block is irreversible.
 func (r *Runner) WriteSnapshot(ctx context.Context) error { return r.backups.writeSnapshot(ctx) }
 
 // KeepForUpgrade makes a chain snapshot before the node changes version, and keeps it for a rollback.
@@ -236,18 +234,18 @@ func (r *Runner) KeepForUpgrade(
 	return r.backups.keepForUpgrade(ctx, order)
 }
 
-// WantsBootstrap reports whether the node must wait for its bootstrap data, and blocks its start in that case. It does
-// not need the node's supervisor.
+// WantsBootstrap reports whether the node must wait for its bootstrap data, and if so blocks its start. It does not
+// need the node's supervisor.
 func (r *Runner) WantsBootstrap() bool { return r.starter.wantsBootstrap() }
 
-// Program returns what the supervisor starts: the updater's choice, with the arguments that fit the node's data.
+// Program returns what the supervisor starts: the updater's choice, with arguments suited to the node's data.
 func (r *Runner) Program(ctx context.Context) (node.Program, error) { return r.starter.program(ctx) }
 
 // Recover is the supervisor's policy for a dirty database.
 func (r *Runner) Recover() node.Recover { return r.starter.recoverPolicy() }
 
-// Dirty returns a reason if the node cannot start because nodeos found its database dirty: the node stays down, no
-// other process has its data open, and neither its program nor its configuration is at fault.
+// Dirty returns a reason if the node cannot start because nodeos found its database dirty. That requires that the node
+// stays down, no other process has its data open, and neither its program nor its configuration is at fault.
 func (r *Runner) Dirty() (reason string, restore bool) { return r.starter.dirtyReason() }
 
 // Rescue is called by the supervisor and replaces data that nodeos cannot load.
@@ -274,7 +272,7 @@ func (r *Runner) ReclaimSnapshots(dir string) (removed string, err error) {
 	return r.data.ReclaimSnapshots(dir)
 }
 
-// ReclaimAside prunes set-aside data on a folder's disk early, except what may exist nowhere else.
+// ReclaimAside prunes set-aside data on a folder's disk before it expires, except what may be the only copy.
 func (r *Runner) ReclaimAside(dir string) (removed string, err error) {
 	return r.data.ReclaimAside(dir)
 }
@@ -287,7 +285,7 @@ type Kept struct {
 	Folders int
 	Bytes   int64
 	Dir     string // the oldest folder
-	What    string // the most valuable thing in it
+	What    string // the most valuable kind of data kept
 }
 
 // Kept returns the result of the last check of the set-aside folders. It never blocks.

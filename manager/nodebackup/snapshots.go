@@ -26,7 +26,7 @@ import (
 
 // Local chain snapshots: the node creates one per config.SnapshotInterval, and the last node.snapshot_keep are kept in
 // Paths.LocalFolder. A node that did not start at block 1 recovers from them after a power loss (rescue.go). nodeos
-// processes no blocks while writing one, so package operations decides when.
+// processes no blocks while writing one, so package operations schedules them.
 
 const (
 	snapshotCheckInterval = 2 * time.Second
@@ -37,7 +37,7 @@ const (
 )
 
 // snapshotRequest is HOME/backup/snapshot.json: the last snapshot request. nodeos finishes a snapshot even if nobody is
-// waiting for it anymore, and this record distinguishes that file from the operator's own.
+// waiting for it anymore, and this record distinguishes that file from the operator's snapshots.
 type snapshotRequest struct {
 	Head      uint32                 `json:"head"`     // head block when requested; 0 once the file is collected
 	Existing  []string               `json:"existing"` // snapshots already in nodeos' folder
@@ -49,8 +49,7 @@ func (o snapshotRequest) matches(f node.SnapshotFile) bool {
 	return o.Head != 0 && f.Num+1 >= o.Head && f.Num <= o.Head+maxSnapshotDrift && !slices.Contains(o.Existing, f.Path)
 }
 
-// readRequest returns the zero value if the file is unreadable. In that case no snapshot counts as ours, and none is
-// deleted.
+// readRequest returns the zero value if the file is unreadable, so that no snapshot is treated as ours and deleted.
 func (b *backups) readRequest() (o snapshotRequest) {
 	if readJSON(b.paths.Journal("snapshot.json"), &o) != nil {
 		return snapshotRequest{}
@@ -58,7 +57,6 @@ func (b *backups) readRequest() (o snapshotRequest) {
 	return o
 }
 
-// updateRequest updates the stored request.
 func (b *backups) updateRequest(change func(*snapshotRequest)) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -68,7 +66,7 @@ func (b *backups) updateRequest(change func(*snapshotRequest)) error {
 	return durable.Write(b.paths.Journal("snapshot.json"), append(text, '\n'))
 }
 
-// collectSnapshots collects the snapshots that nodeos finishes, and publishes their state, until ctx ends.
+// collectSnapshots calls collectSnapshot periodically until ctx ends.
 func (b *backups) collectSnapshots(ctx context.Context) {
 	for ctx.Err() == nil {
 		_ = b.collectSnapshot(ctx) // the published state reports the error
@@ -155,8 +153,8 @@ func (b *backups) keepRequested(ctx context.Context, request snapshotRequest, f 
 	return b.dropSuperseded()
 }
 
-// keepAsLocal also keeps a backup's snapshot as a local one, unless those are disabled. The same file counts as a
-// routine snapshot, which saves the node from stalling for another one.
+// keepAsLocal also keeps a backup's snapshot as a local snapshot, unless those are disabled. It counts as the periodic
+// snapshot, so the node need not stall to write another.
 func (b *backups) keepAsLocal(ctx context.Context, s node.Snapshot) error {
 	if b.cfg().Node.SnapshotEvery == 0 {
 		return nil
@@ -251,8 +249,8 @@ func (b *backups) makeSnapshot(ctx context.Context) error {
 	return b.collectSnapshot(ctx)
 }
 
-// writeSnapshot implements Runner.WriteSnapshot. It does not wait for finality, which takes minutes on Leap but does
-// not halt the node.
+// writeSnapshot implements Runner.WriteSnapshot. It does not wait for finality: that takes minutes on Leap, but the
+// node keeps running meanwhile.
 func (b *backups) writeSnapshot(ctx context.Context) error {
 	writing, stop := context.WithCancel(ctx)
 	defer stop()

@@ -11,8 +11,8 @@ import (
 	"roundtable/manager/nodebackup/internal/nodedata"
 )
 
-// makeRoomForSnapshot ensures that a snapshot leaves the node enough free space, removing older ones if necessary, but
-// never the newest. If that would not be enough, it removes none, unless the node itself is short of space.
+// makeRoomForSnapshot ensures that a new snapshot leaves the node enough free space, removing old ones if necessary,
+// but never the newest. If that would not free enough, it removes none, unless the node itself is short of space.
 func (b *backups) makeRoomForSnapshot() error {
 	for n := len(b.paths.LocalSnapshots()); ; n-- {
 		err := b.space.checkSnapshot(b.lastSnapshotSize())
@@ -24,8 +24,8 @@ func (b *backups) makeRoomForSnapshot() error {
 	}
 }
 
-// roomProblem returns why the next local snapshot will not fit, or "". It looks ahead, so that the operator has a whole
-// interval to act. The caller holds collecting.
+// roomProblem returns why the next local snapshot will not fit, or "". It checks in advance, so that the operator has a
+// whole interval to act. The caller holds b.collecting.
 func (b *backups) roomProblem(state capability.Snapshots) string {
 	var err error
 	switch {

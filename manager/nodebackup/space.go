@@ -38,13 +38,13 @@ type diskSpace struct {
 	log    *slog.Logger                     // for checkStateFrom
 }
 
-// need is something that will be written into a folder, which may not exist yet.
+// need is the space required in a folder, which may not exist yet.
 type need struct {
 	what, dir string
 	bytes     int64
 }
 
-// work is a task's peak resource use. Needs on one disk add up, and those on a tmpfs also count as memory.
+// work is a task's peak resource use. Needs on the same disk add up, and those on a tmpfs also count as memory.
 type work struct {
 	needs         []need
 	memory        int64  // in addition to files
@@ -55,8 +55,8 @@ type work struct {
 }
 
 const (
-	// marginDivisor sets the fraction of a disk that optional work leaves free above nodeos' threshold. With less, the
-	// watchdog moves production. It also protects the raft log on a disk that nodeos does not use.
+	// marginDivisor sets the fraction of a disk that optional work leaves free above nodeos' threshold. With less free,
+	// the watchdog hands off production. The margin also protects the raft log on a disk that nodeos does not use.
 	marginDivisor = 100
 	maxBytes      = 1 << 60 // so that sums of sizes do not overflow
 	guardInterval = 250 * time.Millisecond
@@ -66,7 +66,7 @@ var errNoRoom = errors.New("not enough disk space")
 
 // shortage describes a lack of disk space or memory. It matches errNoRoom.
 type shortage struct {
-	need       // the total; dir is "" for memory
+	need       // the total needed; dir is "" for memory
 	free, keep int64
 }
 
@@ -90,7 +90,7 @@ func (s *shortage) details() string {
 		meter.FormatSize(s.keep), meter.FormatSize(s.free), cmp.Or(s.dir, "memory"))
 }
 
-// check returns a *shortage if the work does not fit, and another error if that cannot be measured.
+// check returns a *shortage if the work does not fit, or another error if measuring fails.
 func (d diskSpace) check(w work) error {
 	memory, usesMemory := w.memory, w.memory > 0
 	var names []string
@@ -109,7 +109,7 @@ func (d diskSpace) check(w work) error {
 	return d.checkMemory(w, need{what: strings.Join(names, " and "), bytes: memory})
 }
 
-// sumByDisk returns one need for each disk, in a folder that exists.
+// sumByDisk merges the needs of each disk into one, whose dir is an existing folder.
 func sumByDisk(needs []need) (sums []need) {
 	for _, n := range needs {
 		n.dir = fsutil.NearestExisting(n.dir)
@@ -174,13 +174,13 @@ func inMemory(dir string) bool {
 	return err == nil && disk.Type == unix.TMPFS_MAGIC
 }
 
-// guarded checks that the work fits and runs it. It cancels the run as soon as free space runs out, because sizes may
-// be underestimated and other processes write to the same disks.
+// guarded checks that the work fits, then runs it, canceling it if free space runs out: sizes may be underestimated,
+// and other processes write to the same disks.
 func (d diskSpace) guarded(ctx context.Context, w work, run func(context.Context) error) error {
 	if err := d.check(w); err != nil {
 		return err
 	}
-	w.needs, w.memory = slices.Clone(w.needs), min(w.memory, 1) // from now on, usage shows in the measurements
+	w.needs, w.memory = slices.Clone(w.needs), min(w.memory, 1) // from now on, the measurements include the usage
 	for i := range w.needs {
 		w.needs[i].bytes = 0
 	}
@@ -240,7 +240,6 @@ func (d diskSpace) unknownThreshold() bool {
 	return strings.Contains(string(template), prefix) || slices.ContainsFunc(nodeargs.Parse(c.Args), inArgs)
 }
 
-// checkAvailable returns an error if a folder's disk does not have that many bytes available.
 func (d diskSpace) checkAvailable(dir string, bytes int64) error {
 	room, err := d.available(dir)
 	if err == nil && room < bytes {

@@ -15,14 +15,14 @@ import (
 
 // The requirements of each kind of work, for the checks in space.go.
 
-// checkStateFrom returns an error if the state built from a snapshot of this size would not fit even after replacing
-// the current one, if any. otherWrites lists other pending writes. A node that is down has nothing to lose, so a
-// shortage that is only estimated is just logged. stateShortageFor determines whether the current state can stay.
+// checkStateFrom returns an error if the state built from a snapshot of this size would not fit even in place of the
+// current state, if any. otherWrites lists other pending writes. If the node is down, trying costs nothing, so an
+// estimated shortage is only logged. stateShortageFor determines whether the current state can be kept as well.
 func (d diskSpace) checkStateFrom(snapshot int64, otherWrites ...need) error {
 	s := d.state()
 	bytes, measured := s.builtFrom(snapshot, d.ownSnapshot())
 	err := d.checkNewState(s, bytes, otherWrites)
-	mayBeCompressed := s.mode == modeMapped && s.file > 0 // by the file system
+	mayBeCompressed := s.mode == modeMapped && s.file > 0 // the file system may compress it
 	if err == nil || s.running || measured && !mayBeCompressed {
 		return err
 	}
@@ -52,7 +52,7 @@ func (d diskSpace) checkNewState(s stateSize, bytes int64, otherWrites []need) e
 	return d.check(w)
 }
 
-// checkRestore checks the free space for the rest of a backup in staging, and for the state that a snapshot builds.
+// checkRestore checks the free space for the rest of a backup's download, and for the state built from a snapshot.
 func (d diskSpace) checkRestore(info backup.Info, staging string) error {
 	rest := need{"the backup", staging, max(info.Disk-nodedata.SizeOf(staging), 0)}
 	if info.Meta.Kind == fsm.CopiesSnapshot {
@@ -81,7 +81,7 @@ func (d diskSpace) checkPlacement(staging string) error {
 }
 
 // checkSecondState returns an error if the state built from a snapshot of this size would not fit beside the current
-// one. With 0, it assumes the current state's size.
+// one. If snapshot is 0, it assumes the current state's size.
 func (d diskSpace) checkSecondState(snapshot int64) error {
 	if !nodedata.Exists(d.stateFile()) {
 		return nil
@@ -93,8 +93,8 @@ func (d diskSpace) checkSecondState(snapshot int64) error {
 // stateShortage returns why there is no room for a second state next to the one moved aside, or "".
 func (d diskSpace) stateShortage() string { return d.stateShortageFor(0) }
 
-// stateShortageFor is stateShortage for the state built from a snapshot of this size. Callers delete a state based on
-// it, so an unmeasurable disk does not count as a shortage.
+// stateShortageFor is stateShortage for the state built from a snapshot of this size. Callers may delete a state based
+// on the result, so an unmeasurable disk does not count as a shortage.
 func (d diskSpace) stateShortageFor(snapshot int64) string {
 	short, ok := errors.AsType[*shortage](d.checkSecondState(snapshot))
 	if !ok {
@@ -104,8 +104,7 @@ func (d diskSpace) stateShortageFor(snapshot int64) string {
 		"free some space, or delete the unusable state")
 }
 
-// checkStop returns an error if the node could not write its state, in which case stopping it would leave the state
-// dirty.
+// checkStop returns an error if the node lacks the space to write its state, so that stopping would leave it dirty.
 func (d diskSpace) checkStop() error {
 	if d.state().unwritten() == 0 {
 		return nil
@@ -113,8 +112,8 @@ func (d diskSpace) checkStop() error {
 	return d.check(work{needs: []need{{"stopping the node", d.paths.Layout().State, 0}}})
 }
 
-// checkImage checks the free space for an image's copied files. Clones need no space at first but may eventually need
-// their full size, because the node writes to its state while the image exists.
+// checkImage checks the free space for the files copied into a local image. Cloned files need no space at first, but
+// may grow to their full size, because the node writes to its state while the image exists.
 func (d diskSpace) checkImage(copied int64) error {
 	return d.check(work{needs: []need{{"a local copy", d.paths.Data(), copied}}, optional: true, mayUseSwap: true})
 }

@@ -46,8 +46,8 @@ func (s stateSize) unwritten() int64 {
 	return s.bytes() - s.file
 }
 
-// cached returns the part of an on-disk state that nodeos uses through the page cache. The kernel counts it as
-// available.
+// cached returns how much of an on-disk state nodeos accesses through the page cache, which the kernel counts as
+// available memory.
 func (s stateSize) cached() int64 {
 	if s.mode != modeMapped && s.mode != modePrivate {
 		return 0
@@ -55,8 +55,8 @@ func (s stateSize) cached() int64 {
 	return s.bytes() - s.unwritten()
 }
 
-// builtFrom returns the size of the state that a snapshot builds, and whether it is based on a measurement. own is the
-// size of the node's newest snapshot, or 0.
+// builtFrom returns the size of the state built from a snapshot, and whether that size is based on a measurement. own
+// is the size of the node's newest snapshot, or 0.
 func (s stateSize) builtFrom(snapshot, own int64) (bytes int64, measured bool) {
 	behind := own > 0 && snapshot > withGrowth(own) // the node's state may be much older
 	if s.reported == 0 || behind || s.bytes() < times(snapshot, minStateRatio) {
@@ -77,10 +77,10 @@ func times(bytes int64, factor float64) int64 { return int64(min(float64(bytes)*
 
 func withGrowth(bytes int64) int64 { return bytes + bytes/10 }
 
-// stateSizeFile, in the journal folder, stores the last size that nodeos reported, for use while it is down.
+// stateSizeFile, in the journal folder, stores the last state size that nodeos reported, for use while the node is
+// down.
 const stateSizeFile = "state-size.json"
 
-// state returns what is known about the node's state now.
 func (d diskSpace) state() stateSize {
 	s := stateSize{reported: d.reportedSize(), mode: mapMode(cmp.Or(d.setting("database-map-mode"), string(modeMapped)))}
 	if s.reported == 0 {

@@ -19,7 +19,8 @@ import (
 	"roundtable/node"
 )
 
-// survey collects the facts for startplan.Choose. It only reads, so commands use it without a manager.
+// survey holds the facts for startplan.Choose. Collecting them changes nothing, so commands can do it without a
+// manager.
 type survey struct {
 	paths           nodedata.Paths
 	now             time.Time
@@ -78,7 +79,7 @@ func (v survey) state() startplan.State {
 	return startplan.Missing
 }
 
-// bootFacts describes the node at manager startup, when a new source in [bootstrap] replaces even good data.
+// bootFacts describes the node at manager startup, when a newly configured [bootstrap] source replaces even good data.
 func (v survey) bootFacts() startplan.Facts {
 	f := v.facts(v.state())
 	f.Initial = v.initial()
@@ -118,7 +119,7 @@ func (v survey) snapshots() (all []node.SnapshotFile) {
 		}
 	}
 	return slices.DeleteFunc(all, func(f node.SnapshotFile) bool {
-		// nodeos has no recognizable error for an incomplete file, so no other snapshot would be tried.
+		// nodeos reports no recognizable error for an incomplete file, so a rescue would not move on to the next one.
 		unreadable := errors.Is(snapshotfile.Verify(f.Path), snapshotfile.ErrIncomplete) ||
 			v.leap5 && snapshotfile.NeedsSpring(f.Path)
 		return unreadable || v.failed.has(v.now, f.Path) ||
@@ -126,8 +127,8 @@ func (v survey) snapshots() (all []node.SnapshotFile) {
 	})
 }
 
-// isFromOtherChain reports whether a snapshot is not from the cluster's chain. While that chain is unknown, the local
-// snapshots' chain is used instead, but never to reject a configured snapshot.
+// isFromOtherChain reports whether a snapshot is not from the cluster's chain. While that chain is unknown, it compares
+// with the chain of the local snapshots, but accepts any configured snapshot.
 func (v survey) isFromOtherChain(path string, configured bool) bool {
 	if v.cluster != nil && v.cluster.Cluster.ChainID != "" {
 		return snapshotfile.OfOtherChain(path, v.cluster.Cluster.ChainID)
@@ -193,8 +194,8 @@ func (v survey) restoreHasFailed() bool {
 	})
 }
 
-// assumedAge is the assumed age of a source that may have changed since its last use, such as a provider's "latest"
-// URL. It is fetched again only if the node's own snapshots are too old.
+// assumedAge is the age assigned to a source that may have changed since its last use, such as a provider's "latest"
+// URL. Such a source is fetched again only if the node's own snapshots are too old.
 const assumedAge = 48 * time.Hour
 
 // initial returns the first source in the configuration that applies.

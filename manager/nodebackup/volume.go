@@ -60,8 +60,8 @@ func (b *backups) checkVolumeSnapshot(folder string) error {
 	return nil
 }
 
-// release frees a backup's local copy or volume snapshot. If that fails, Forget retries. If the configuration no longer
-// has a driver, a volume snapshot stays in the journal.
+// release frees a backup's local copy or volume snapshot. If that fails, Forget retries. If no driver is configured
+// anymore, the volume snapshot stays in the journal.
 func (b *backups) release(ctx context.Context, j *journal) {
 	if err := b.dropImage(j); err != nil {
 		b.log.Warn("the image of a backup is still there", logkey.Text, "cannot delete the backup's local copy",
@@ -95,8 +95,7 @@ func (b *backups) release(ctx context.Context, j *journal) {
 	}
 }
 
-// markOrphaned records a volume snapshot that has no driver to release it, and reports whether this is the first time
-// it is seen.
+// markOrphaned records a volume snapshot that has no driver to release it, and reports whether it is new.
 func (b *backups) markOrphaned(image string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
