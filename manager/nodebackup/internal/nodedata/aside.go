@@ -25,7 +25,7 @@ var (
 )
 
 // expendable reports whether a file can be deleted without loss, now or soon. reproducible means that the folder's data
-// just came from a backup and from peers.
+// was just fetched from a backup or peers.
 func (m *Mover) expendable(f file, reproducible bool) (now, soon bool) {
 	folder, name := filepath.Split(f.rel)
 	for _, top := range []string{discardedFolder + "/", "blocks/", "state/"} {
@@ -166,8 +166,8 @@ func (m *Mover) settledAside(name string) (at time.Time, ok bool) {
 	return at, err == nil && (!unsettled || filepath.Base(s.Aside) != name)
 }
 
-// droppable is settledAside for folders whose expendable files may be deleted. No files may be deleted while another
-// swap is uncommitted, because the blocks that supersede theirs could still be discarded.
+// droppable is like settledAside, but ok also means that the folder's expendable files may be deleted. They may not
+// while another swap is uncommitted, because the blocks that supersede them could still be discarded.
 func (m *Mover) droppable(dir string) (at time.Time, ok bool) {
 	name := filepath.Base(dir)
 	at, ok = m.settledAside(name)
@@ -181,13 +181,13 @@ type Kept struct {
 	Folders int
 	Bytes   int64
 	Dir     string // the oldest folder
-	What    string // the most valuable thing in any of them
+	What    string // the most valuable kind of data kept
 }
 
 // Kept returns the result of the last check of the set-aside folders. It never blocks.
 func (m *Mover) Kept() Kept { return *m.kept.Load() }
 
-// keptCheckInterval is how soon the removal of kept data is noticed.
+// keptCheckInterval is how often Run checks whether an operator has removed kept data.
 const keptCheckInterval = 5 * time.Second
 
 // PruneExpired prunes expired set-aside folders, updates Kept, and returns the time until the next one expires; 0 means
@@ -216,7 +216,6 @@ func (m *Mover) PruneExpired(ctx context.Context) (next time.Duration) {
 	return next
 }
 
-// drop prunes a set-aside folder and logs the result.
 func (m *Mover) drop(dir string) {
 	before := len(filesIn(dir))
 	if err := m.prune(dir, false); err != nil {
@@ -239,7 +238,7 @@ func (m *Mover) irreplaceable(dir string, unexpired bool) []file {
 	})
 }
 
-// keptFileKinds describes kept files by their paths, the most valuable first.
+// keptFileKinds classifies kept files by path, most valuable first.
 var keptFileKinds = []struct {
 	path *regexp.Regexp
 	what string
@@ -317,6 +316,6 @@ func (m *Mover) Run(ctx context.Context) {
 const (
 	SuffixDirty  = "dirty"  // a state that no nodeos can load; removed once the node has started without it
 	SuffixState  = "state"  // a state that another version may load
-	SuffixBlocks = "blocks" // a block log that did not fit: see hasUnusableLog
+	SuffixBlocks = "blocks" // an unusable block log; see hasUnusableLog
 	suffixFound  = "found"  // files that were preventing a start
 )
