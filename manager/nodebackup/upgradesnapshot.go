@@ -38,7 +38,7 @@ func (b *backups) keepForUpgrade(
 	if f.Path, err = b.data.LinkForUpgrade(f.Path, order.From, order.To, !order.Existing); err != nil {
 		return f, fmt.Errorf("keeping the chain snapshot: %w", err)
 	}
-	b.log.Info("chain snapshot kept for the way back", "version", order.From, "file", f.Path)
+	b.log.Info("chain snapshot kept for a rollback", "version", order.From, "file", f.Path)
 	return f, nil
 }
 
