@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// blockVersion is the version of the Block message.
+	// The Block message's version.
 	blockVersion = 1
 
 	// The header extensions that have a decoded form.
@@ -23,7 +23,6 @@ const (
 	minReceiptSize = 7
 )
 
-// identity writes the fields that identify a block.
 func identity(w *protobuf.Writer, id block.ID) {
 	w.Hex(field.Block_Id, id[:])
 	w.Uint(field.Block_Number, uint64(id.Number()))

@@ -66,7 +66,7 @@ func logMessage(w *protobuf.Writer, v variant) error {
 	return describe("context", context.err)
 }
 
-// object looks up members and remembers the first that is missing.
+// object looks up members and records the first missing one.
 type object struct {
 	members []member
 	err     error

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// AppendUnhex is hex.AppendDecode, but faster for the lower-case digits that make up most of nodeos' output. On an
-// error it returns dst at its old length.
+// AppendUnhex is like hex.AppendDecode, but faster for the lower-case digits that make up most of nodeos' output. On
+// error it returns dst at its original length.
 func AppendUnhex(dst, text []byte) ([]byte, error) {
 	start := len(dst)
 	dst = slices.Grow(dst, len(text)/2)[:start+len(text)/2]

@@ -8,10 +8,10 @@ import (
 	"math"
 )
 
-// maxJSONDepth limits the nesting of skipped values; the schema bounds known ones.
+// maxJSONDepth limits the nesting of skipped values. The schema limits all others.
 const maxJSONDepth = 32
 
-// scanner reads JSON without allocating. After its first error it has no input left and returns zeros.
+// scanner reads JSON without allocating. After an error, it discards its input and returns zero values.
 type scanner struct {
 	text []byte
 	err  error
@@ -66,7 +66,7 @@ func (s *scanner) expect(c byte) {
 	}
 }
 
-// more reports whether an object or array has another entry after the count already read.
+// more reports whether an object or array has another entry. count is the number already read.
 func (s *scanner) more(count int, end byte) bool {
 	if s.accept(end) {
 		return false
@@ -124,7 +124,7 @@ func (s *scanner) bool() bool {
 	return false
 }
 
-// uint reads a number up to limit. nodeos puts quotes around large ones.
+// uint reads a number up to limit. nodeos quotes large numbers.
 func (s *scanner) uint(limit uint64) uint64 {
 	quoted := s.accept('"')
 	return s.digits(limit, quoted)
@@ -157,7 +157,6 @@ func (s *scanner) digits(limit uint64, quoted bool) uint64 {
 	return v
 }
 
-// skip reads any value.
 func (s *scanner) skip(depth int) {
 	switch {
 	case depth > maxJSONDepth:

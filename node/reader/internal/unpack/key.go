@@ -5,7 +5,7 @@ import (
 	"roundtable/node/reader/internal/protobuf"
 )
 
-// Sizes for K1 and R1, including the scheme byte. WebAuthn's are larger.
+// Sizes for K1 and R1, including the scheme byte. WebAuthn values are larger.
 const (
 	minKeySize       = 34
 	minSignatureSize = 66

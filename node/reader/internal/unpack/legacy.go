@@ -21,7 +21,7 @@ func LegacyBlock(w *protobuf.Writer, state []byte) (block.Header, error) {
 	copy(id[:], r.Digest())
 	identity(w, id)
 	end := len(w.Buf)
-	signedHeader(w, &r) // the block repeats it
+	signedHeader(w, &r) // discarded: the block repeats the header
 	w.Buf = w.Buf[:end]
 	pendingSchedule(w, &r)
 	if r.Bool() {
@@ -59,7 +59,8 @@ func LegacyBlock(w *protobuf.Writer, state []byte) (block.Header, error) {
 	return header, nil
 }
 
-// consensusState converts a block_header_state_common after its number, and returns the last irreversible block.
+// consensusState converts a block_header_state_common, after the block number, and returns the last irreversible block
+// number.
 func consensusState(w *protobuf.Writer, r *Reader) (lib uint32) {
 	w.Uint(field.Block_DposProposedIrreversibleBlocknum, uint64(r.Uint32()))
 	lib = r.Uint32()

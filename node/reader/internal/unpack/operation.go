@@ -7,7 +7,7 @@ import (
 	"roundtable/node/reader/internal/protobuf"
 )
 
-// ResourceLimit converts the JSON of an RLIMIT_OP line into the field of an RlimitOp that the line's kind selects.
+// ResourceLimit converts the JSON of an RLIMIT_OP line into the RlimitOp field that kind selects.
 func ResourceLimit(w *protobuf.Writer, kind, json []byte) error {
 	for i := range resourceLimits {
 		if p := &resourceLimits[i]; p.key == string(kind) {

@@ -17,7 +17,7 @@ var (
 	errBool  = errors.New("a flag is neither 0 nor 1")
 )
 
-// Reader consumes data in nodeos' binary format. After its first error it has no data left and returns zeros, so one
+// Reader consumes data in nodeos' binary format. After an error, it discards its data and returns zero values, so one
 // check at the end is enough. Returned slices alias the data.
 type Reader struct {
 	data []byte
@@ -38,7 +38,7 @@ func (r *Reader) Fail(err error) {
 	r.data = nil
 }
 
-// Finish is Err for a structure that must end where the data ends.
+// Finish is like Err, but also fails if unread data remains.
 func (r *Reader) Finish() error {
 	if len(r.data) > 0 {
 		r.Fail(fmt.Errorf("%d bytes follow the end of the structure", len(r.data)))
@@ -52,7 +52,7 @@ func (r *Reader) Len() int { return len(r.data) }
 // Rest returns the unread bytes without consuming them.
 func (r *Reader) Rest() []byte { return r.data }
 
-// since returns what was read after Rest returned rest.
+// since returns the bytes consumed since Rest returned rest.
 func (r *Reader) since(rest []byte) []byte {
 	if r.err != nil {
 		return nil
@@ -115,8 +115,8 @@ func (r *Reader) Bool() bool {
 	return v == 1
 }
 
-// Varuint reads an integer of variable length. Like nodeos, it stops after five bytes and drops the bits above 32,
-// because anyone can put such a number into a valid transaction.
+// Varuint reads a variable-length integer. Like nodeos, it stops after five bytes and drops the bits above 32, because
+// anyone can put an oversized number into a valid transaction.
 func (r *Reader) Varuint() uint32 {
 	var v uint32
 	for i, b := range r.data {
@@ -130,8 +130,8 @@ func (r *Reader) Varuint() uint32 {
 	return 0
 }
 
-// Count reads the length of a list whose elements have at least minSize bytes. It fails if that many cannot follow,
-// so the result is safe to allocate and to loop over.
+// Count reads the length of a list whose elements have at least minSize bytes. It fails if the remaining data is too
+// short, so the result is safe for allocations and loops.
 func (r *Reader) Count(minSize int) int {
 	n := uint64(r.Varuint())
 	if n*uint64(minSize) > uint64(len(r.data)) {
@@ -141,7 +141,7 @@ func (r *Reader) Count(minSize int) int {
 	return int(n)
 }
 
-// each reads the length of a list and yields the indexes of its elements, until there is an error.
+// each reads a list's length and yields its indexes, stopping at the first error.
 func (r *Reader) each(minSize int) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for i := range r.Count(minSize) {
@@ -152,7 +152,7 @@ func (r *Reader) each(minSize int) iter.Seq[int] {
 	}
 }
 
-// Bytes reads bytes or a string, which are preceded by their length.
+// Bytes reads length-prefixed bytes or a string.
 func (r *Reader) Bytes() []byte { return r.Take(r.Count(1)) }
 
 // Digest reads a SHA-256 digest, such as an id.
@@ -161,7 +161,7 @@ func (r *Reader) Digest() []byte { return r.Take(digestSize) }
 // Name reads a name.
 func (r *Reader) Name() Name { return Name(r.Uint64()) }
 
-// BlockTime reads a block's timestamp, which is a slot.
+// BlockTime reads a block timestamp, encoded as a slot number.
 func (r *Reader) BlockTime() time.Time {
 	return time.UnixMilli(chain.Slot(r.Uint32()).UnixMilli()).UTC()
 }

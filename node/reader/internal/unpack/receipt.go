@@ -15,7 +15,7 @@ var statuses = [...]antelope.TransactionStatus{
 	antelope.TransactionStatus_TRANSACTIONSTATUS_EXPIRED,
 }
 
-// ReceiptHeader says how a transaction ended and what it was billed.
+// ReceiptHeader holds a transaction's status and billed resources.
 type ReceiptHeader struct {
 	Status        antelope.TransactionStatus
 	CPU, NetWords uint32

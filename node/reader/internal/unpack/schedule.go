@@ -7,7 +7,7 @@ import (
 	"roundtable/node/reader/internal/protobuf"
 )
 
-// keySchedule writes a ProducerSchedule, the old form with one key for each producer.
+// keySchedule writes a ProducerSchedule, the old form with one key per producer.
 func keySchedule(w *protobuf.Writer, f protobuf.Field, r *Reader) {
 	start := w.Begin(f)
 	w.Uint(field.ProducerSchedule_Version, uint64(r.Uint32()))

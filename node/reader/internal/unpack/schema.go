@@ -10,7 +10,6 @@ import (
 	"roundtable/node/reader/internal/protobuf"
 )
 
-// valueKind is the type of a property.
 type valueKind uint8
 
 const (
@@ -35,8 +34,8 @@ type property struct {
 	schema schema // set for a message
 }
 
-// schema lists the properties of an object in nodeos' order, which is fastest to read but not required. Each must be
-// present: a missing value is not a zero. Other members are ignored.
+// schema lists an object's properties in nodeos' order. Input in that order parses fastest, but any order works. Every
+// property is required: none defaults to zero. Other members are ignored.
 type schema []property
 
 // converter turns JSON into fields according to a schema.
@@ -128,7 +127,7 @@ func (c *converter) message(p *property) {
 }
 
 func (c *converter) time() time.Time {
-	t, err := time.Parse("2006-01-02T15:04:05", string(c.string())) // it accepts a fraction as well
+	t, err := time.Parse("2006-01-02T15:04:05", string(c.string())) // also accepts fractional seconds
 	if err != nil {
 		c.fail(err)
 	}

@@ -10,7 +10,7 @@ import (
 	"strconv"
 )
 
-// maxVariantDepth is the depth at which nodeos refuses JSON.
+// maxVariantDepth is nodeos' nesting limit for JSON.
 const maxVariantDepth = 200
 
 // variantKind is the type of an fc::variant, numbered as in nodeos.
@@ -35,7 +35,6 @@ type variant struct {
 	content []byte // what follows the kind
 }
 
-// member is an entry of an object.
 type member struct {
 	key   []byte
 	value variant
@@ -84,8 +83,8 @@ func (v variant) members() []member {
 	return slices.CompactFunc(all, func(a, b member) bool { return bytes.Equal(a.key, b.key) })
 }
 
-// appendJSON appends the value as encoding/json would write it from maps and slices. Other readers do that, and the
-// field's type is bytes, so the order of keys and the escapes matter.
+// appendJSON appends the value as encoding/json would write it from maps and slices, to match other readers. The
+// field's type is bytes, so key order and escapes matter.
 func (v variant) appendJSON(dst []byte) []byte {
 	r := NewReader(v.content)
 	switch v.kind {
