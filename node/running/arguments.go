@@ -7,7 +7,7 @@ import (
 	"roundtable/node/options"
 )
 
-// FullName returns the option among names that an argument abbreviates, or the argument's own name.
+// FullName returns the option in names that key abbreviates, or else key itself.
 func FullName(key string, names []string) string {
 	return nodeargs.FullNameIn(key, slices.Values(names))
 }

@@ -16,13 +16,13 @@ func (n *Node) Has(plugin string) bool { return nodeargs.HasPlugin(n.Settings, p
 // Default address of nodeos' HTTP API.
 const defaultHTTP = "127.0.0.1:8888"
 
-// HTTP returns the address at which this machine reaches the node's chain API: "127.0.0.1:8888",
-// "unix:///path/of.sock", or "" if there is none or it cannot be determined.
+// HTTP returns the address at which this machine can reach the node's chain API, such as "127.0.0.1:8888" or
+// "unix:///path/of.sock". It is "" if there is none or it is unknown.
 func (n *Node) HTTP() string { return n.address("chain_ro") }
 
-// Endpoint returns the address of a category of the node's API, such as chain_ro or producer_rw; "" if this machine
-// cannot reach it. The address also serves as the Host header: nodeos accepts the IP address that a request arrived at,
-// but neither a wildcard nor the name that it listens on.
+// Endpoint returns the address of an API category, such as chain_ro or producer_rw, or "" if this machine cannot reach
+// it. The address also serves as the Host header: nodeos accepts the IP address that a request arrived at, but not a
+// wildcard or the host name that it listens on.
 func (n *Node) Endpoint(category string) string {
 	address := n.address(category)
 	name, port, err := net.SplitHostPort(address)
@@ -32,7 +32,7 @@ func (n *Node) Endpoint(category string) string {
 	return net.JoinHostPort(resolveIP(name), port)
 }
 
-// resolveIP returns the IP address of a host, or the host itself if it cannot be resolved.
+// resolveIP returns a host's IP address, or the host itself if the lookup fails.
 func resolveIP(host string) string {
 	if net.ParseIP(host) != nil {
 		return host
@@ -49,8 +49,8 @@ func resolveIP(host string) string {
 
 const lookupTimeout = 3 * time.Second
 
-// Listeners returns the addresses that serve a category of the node's API, as they are configured. The path of a unix
-// socket is returned as "unix:///path/on/this/host".
+// Listeners returns the configured addresses for an API category. A unix socket is returned as
+// "unix:///path/on/this/host".
 func (n *Node) Listeners(category string) (all []string) {
 	socket := func(name string) {
 		if file := n.file(name); file != "" {

@@ -10,7 +10,7 @@ import (
 // mapping translates paths in a process's mount namespace to host paths; nil if they are the same.
 type mapping []struct{ inner, outer string } // outer is "" if there is no host path
 
-// mounts compares the mounts of a process with ours.
+// mounts builds a process's mapping by comparing its mounts with ours.
 func (p Proc) mounts(pid int) mapping {
 	if p.link(pid, "ns/mnt") == p.link(0, "ns/mnt") {
 		return nil

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// Placed identifies what started a process, from its control group. It is empty for a script or a shell.
+// Placed identifies the unit or container that started a process, based on its control group. It is empty if a script
+// or shell started it.
 type Placed struct {
 	Unit      string // systemd unit, such as nodeos.service
 	UserUnit  string // unit of a systemd user instance
@@ -21,7 +22,8 @@ var (
 	engines     = map[string]string{"docker": "docker", "libpod": "podman", "cri-containerd": "kubernetes", "crio": "kubernetes"}
 )
 
-// placement returns a process's innermost unit or container, unless we share it, in which case it did not start nodeos.
+// placement returns a process's innermost unit or container. One that we also run in is ignored, because it did not
+// start nodeos.
 func (p Proc) placement(pid int) Placed {
 	group := p.group(p.path(pid, "cgroup"))
 	at := parsePlacement(group)

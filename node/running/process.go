@@ -75,7 +75,7 @@ func (p Proc) forkOrigin(pid int) int {
 	return pid
 }
 
-// isCompiler reports whether a process is one of EOS VM OC's. They can outlive their node for a moment.
+// isCompiler reports whether a process belongs to the EOS VM OC compiler. These can briefly outlive their node.
 func (p Proc) isCompiler(pid int) bool {
 	s, _ := p.fs().Stat(pid)
 	return slices.Contains([]string{"oc-monitor", "oc-trampoline", "oc-compile"}, s.Name)

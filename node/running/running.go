@@ -55,10 +55,10 @@ type Node struct {
 // OnHost returns the host path of a process's file, or "" if it is in a container's own layer.
 func (n *Node) OnHost(path string) string { return n.pathMap.onHost(path) }
 
-// Dirs returns the config directory and the data directory as the process sees them, as arguments for OnHost and Readable.
+// Dirs returns the config and data directories as the process sees them. Pass them to OnHost or Readable.
 func (n *Node) Dirs() (config, data string) { return n.config, n.data }
 
-// Readable returns a path at which a file of the process can be read while it runs, even from a container's own layer.
+// Readable returns a path for reading a running process's file, even one in a container's own layer.
 func (n *Node) Readable(path string) string {
 	if at := n.OnHost(path); at != "" {
 		return at
@@ -66,14 +66,14 @@ func (n *Node) Readable(path string) string {
 	return filepath.Join(n.root, path)
 }
 
-// Proc is the directory of the process file system.
+// Proc is the mount point of procfs.
 type Proc string
 
-// Find returns this machine's nodeos processes, sorted by pid. Only root can inspect other users' processes; hidden
-// counts those skipped.
+// Find returns this machine's nodeos processes, sorted by pid. Only root can inspect other users' processes; hidden is
+// the number skipped.
 func Find() (all []Node, hidden int, err error) { return Proc(proc.Default).Find() }
 
-// At reads one process. Given a process forked by nodeos, it reads the parent nodeos.
+// At inspects the process with the given pid. For a process forked by nodeos, it inspects the parent nodeos.
 func At(pid int) (Node, error) { return Proc(proc.Default).At(pid) }
 
 // nodeosNameRE matches the names of nodeos and its simulator, with an optional version.
@@ -210,7 +210,6 @@ func (p Proc) program(n *Node, invokedAs string) string {
 	return cmp.Or(exe, invokedAs)
 }
 
-// env returns an environment variable of the process, or "".
 func (n *Node) env(key string) string {
 	for _, e := range n.Env {
 		if value, ok := strings.CutPrefix(e, key+"="); ok {

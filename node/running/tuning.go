@@ -12,7 +12,7 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// Tuning is what a process inherited from whatever started it. A field that cannot be read has its zero value.
+// Tuning holds the settings that a process inherited at startup. A field that cannot be read has its zero value.
 type Tuning struct {
 	CPUs         string // its main thread's CPU affinity, such as 0-3,8
 	OtherCPUs    string // the affinity of most of its other threads
@@ -76,7 +76,7 @@ func limits(table string) map[string]string {
 	return all
 }
 
-// numaPolicy reads only the first mapping, because the kernel walks all pages of each mapping read.
+// numaPolicy reads only the first mapping, because the kernel walks every page of each mapping it reports.
 func (p Proc) numaPolicy(pid int) string {
 	f, err := os.Open(p.path(pid, "numa_maps"))
 	if err != nil {
