@@ -1,6 +1,5 @@
-// Package tx creates the chain's transactions: names, permissions and actions, their packed form, and the signature. It
-// does no networking; node.Client sends the result of Sign. It does not parse ABIs: the caller packs an action's data
-// (see Pack).
+// Package tx builds, packs and signs transactions. It does no networking; node.Client sends the result of Sign. It does
+// not parse ABIs: the caller packs an action's data (see Packer).
 //
 //	act := tx.Action{Account: "eosio", Name: "actfinkey", Auth: []tx.Permission{{Actor: "bp", Name: "finkey"}}, Data: data}
 //	info, err := client.Info(ctx)

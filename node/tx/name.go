@@ -13,7 +13,7 @@ type Name string
 // ErrName means that a string is not a valid name.
 var ErrName = errors.New("not a name: up to 12 of a-z, 1-5 and dots, no dot at the end")
 
-// Value returns the name's 64 bits: 5 for each character, starting at the top.
+// Value returns the name's 64-bit encoding: 5 bits per character, most significant first.
 func (n Name) Value() (uint64, error) {
 	v, ok := chainname.Parse(string(n))
 	if !ok || n == "" || len(n) > 12 {

@@ -6,8 +6,8 @@ import (
 	"roundtable/node/k1"
 )
 
-// Packer appends values in the chain's binary form. An invalid name sets its error, after which the data is meaningless. The zero value is
-// ready for use.
+// Packer appends values in the chain's binary form. An invalid name records an error, after which the data is
+// meaningless. The zero value is ready for use.
 type Packer struct {
 	data []byte
 	err  error
@@ -28,7 +28,7 @@ func (p *Packer) Uint32(v uint32) { p.data = binary.LittleEndian.AppendUint32(p.
 // Uint64 appends eight bytes.
 func (p *Packer) Uint64(v uint64) { p.data = binary.LittleEndian.AppendUint64(p.data, v) }
 
-// Len appends a length (varuint32): it precedes the elements of a list.
+// Len appends a list's length prefix (varuint32).
 func (p *Packer) Len(n int) { p.data = binary.AppendUvarint(p.data, uint64(n)) }
 
 // Raw appends bytes unchanged, for values of fixed size such as keys and digests.
