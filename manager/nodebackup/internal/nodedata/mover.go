@@ -54,15 +54,15 @@ func Open(o Options) (*Mover, error) {
 	return m, nil
 }
 
-// swapIsObsolete reports whether the node's data was deleted after a restore succeeded, but before it was committed.
-// Neither its chain snapshot nor the previous data is left, and the node would wait for that snapshot forever.
+// swapIsObsolete reports whether the node's data was deleted between a successful restore and its commit. Both the
+// chain snapshot and the previous data are then gone, and the node would wait for that snapshot forever.
 func (m *Mover) swapIsObsolete() bool {
 	s := m.swap
 	return s != nil && s.Operation != 0 && s.Up && s.State == InPlace && s.Snapshot != "" &&
 		!Exists(s.Snapshot) && !Exists(s.Aside)
 }
 
-// move renames a path and syncs both folders.
+// move renames a path and fsyncs both parent folders.
 func (m *Mover) move(from, to string) error {
 	if err := m.rename(from, to); err != nil {
 		return err

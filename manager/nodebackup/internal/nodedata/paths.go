@@ -49,8 +49,8 @@ func (p Paths) history() string {
 // History returns the history that the node currently keeps.
 func (p Paths) History() nodehistory.History { return node.HistoryOf(p.historySettings()) }
 
-// WritesHistory reports whether an empty node would keep a history again. allBlocks means that it would get all blocks
-// since the genesis.
+// WritesHistory reports whether the node would keep a history if it restarted without data. allBlocks means that it
+// would receive every block since the genesis.
 func (p Paths) WritesHistory(allBlocks bool) bool {
 	n := p.historySettings()
 	_, limited := p.blockLimit()
@@ -69,8 +69,8 @@ func (p Paths) historySettings() nodehistory.Node {
 // Contents describes the data that the node has now.
 func (p Paths) Contents() (node.Contents, error) { return p.Layout().Holds() }
 
-// LocalFolder returns the folder for local chain snapshots. It is next to nodeos' own snapshots, which belong to the
-// operator, and on the same file system.
+// LocalFolder returns the folder for local chain snapshots. It is a subfolder of nodeos' snapshot folder, whose files
+// belong to the operator, and is on the same file system.
 func (p Paths) LocalFolder() string { return filepath.Join(p.Layout().Snapshots, "local") }
 
 // SnapshotChain returns the chain ID of the local chain snapshots, or "" if it is unknown.
@@ -102,7 +102,7 @@ func (p Paths) mayBeRunning(tag string) bool {
 	return err != nil || filepath.Base(target) == tag
 }
 
-// UpgradeFolders lists the folders of all versions, the most recently written first.
+// UpgradeFolders lists the pre-upgrade snapshot folders, one per version, most recently written first.
 func (p Paths) UpgradeFolders() []string {
 	var dirs []string
 	written := map[string]int64{}

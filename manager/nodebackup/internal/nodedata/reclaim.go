@@ -57,8 +57,8 @@ func (m *Mover) ExpireUpgradeSnapshots() {
 	}
 }
 
-// hasReplacement reports whether there is a newer local snapshot that dir's nodeos version can read, meaning one in the
-// same or an older format.
+// hasReplacement reports whether there is a newer local snapshot that dir's nodeos version can read: one in the same or
+// an older format.
 func (m *Mover) hasReplacement(dir string) bool {
 	local := m.paths.LocalSnapshots()
 	if len(local) == 0 || !modTime(local[0].Path).After(modTime(dir)) {
@@ -71,8 +71,8 @@ func (m *Mover) hasReplacement(dir string) bool {
 }
 
 // removeUpgradeSnapshots removes the folders older than age, and returns their size. After a rollback, the running
-// version has a folder too. It is kept until it has a replacement, since the node may be unable to read any other
-// snapshot.
+// version has a folder too. That folder is kept until it has a replacement, since the node may be unable to read any
+// other snapshot.
 func (m *Mover) removeUpgradeSnapshots(folders []string, age time.Duration) (size int64, err error) {
 	for _, dir := range folders {
 		if at := modTime(dir); at.IsZero() || m.now().Sub(at) < age {
@@ -95,7 +95,6 @@ func (m *Mover) removeUpgradeSnapshots(folders []string, age time.Duration) (siz
 	return size, err
 }
 
-// modTime returns a file's modification time, or zero if it is unknown.
 func modTime(path string) time.Time {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -104,7 +103,7 @@ func modTime(path string) time.Time {
 	return info.ModTime()
 }
 
-// ReclaimAside prunes set-aside data on a folder's disk early, except what may exist nowhere else.
+// ReclaimAside prunes set-aside data on a folder's disk before it expires, except what may be the only copy.
 func (m *Mover) ReclaimAside(dir string) (removed string, err error) {
 	for _, folder := range m.asideFolders() {
 		if !node.SameDisk(dir, folder) {

@@ -77,8 +77,8 @@ func (m *Mover) PlaceBootSnapshot(write func(*os.File) error) error {
 	return nil
 }
 
-// DeleteSnapshot deletes a chain snapshot that Roundtable requested from nodeos, or Paths.BootSnapshot. It refuses a
-// file with any other kind of name.
+// DeleteSnapshot deletes a chain snapshot that Roundtable requested from nodeos, or Paths.BootSnapshot. It refuses any
+// other kind of file name.
 func (m *Mover) DeleteSnapshot(path string) error {
 	if !isSnapshotName(filepath.Base(path)) && path != m.paths.BootSnapshot() {
 		return fmt.Errorf("refusing to delete %s: it is not a chain snapshot", path)
@@ -86,7 +86,6 @@ func (m *Mover) DeleteSnapshot(path string) error {
 	return os.Remove(path)
 }
 
-// isSnapshotName reports whether a file has a nodeos-style snapshot name.
 func isSnapshotName(name string) bool {
 	return strings.HasPrefix(name, "snapshot-") && strings.HasSuffix(name, ".bin")
 }
@@ -142,7 +141,7 @@ func (m *Mover) KeepSnapshot(path, chainID string) error {
 }
 
 // LinkForUpgrade links a snapshot into the old version's folder and returns its new path. Once the link is on disk, it
-// removes that version's earlier snapshots if this one is fresh, and the snapshots of versions beyond upgrade.keep. The
+// removes the snapshots of versions beyond upgrade.keep and, if fresh is true, the old version's earlier snapshots. The
 // new version's snapshots are always kept.
 func (m *Mover) LinkForUpgrade(path, from, to string, fresh bool) (string, error) {
 	dir := filepath.Join(m.paths.UpgradeFolder(), from)

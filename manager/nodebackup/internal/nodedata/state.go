@@ -9,8 +9,8 @@ import (
 	"roundtable/logkey"
 )
 
-// DeleteState deletes the stopped node's state, to make room for a new one. The caller has verified a source from which
-// it can be rebuilt.
+// DeleteState deletes the stopped node's state to make room for a new one. The caller must have verified a source to
+// rebuild it from.
 func (tx Tx) DeleteState() error {
 	dir := tx.m.paths.Layout().State
 	tx.m.log.Warn("deleting the node's state to make room for a new one", "folder", dir)

@@ -60,12 +60,12 @@ func (m *Mover) locate(s *Swap) {
 	}
 }
 
-// hasStagedData reports whether folders are moved in. Otherwise nodeos creates them from a chain snapshot, a genesis or
-// blocks.
+// hasStagedData reports whether the new folders come from Staging. Otherwise nodeos creates them from a chain snapshot,
+// a genesis or blocks.
 func (s *Swap) hasStagedData() bool { return s.Staging != "" && s.Snapshot == "" }
 
-// contents lists the entries of a folder that the swap replaces. In the state's folder, without new data, that is only
-// the state itself.
+// contents lists the entries of a folder that the swap replaces. In the state folder, if no data is staged, those are
+// only the state files.
 func (s *Swap) contents(name, dir string) ([]string, error) {
 	list, err := contentsOf(dir)
 	onlyState := name == "state" && (!s.hasStagedData() || s.Shared)
@@ -83,7 +83,7 @@ func (s *Swap) fixAt(name, dir string) {
 	s.Fixed[name] = dir
 }
 
-// isMountOrLink reports whether a path is a link to a folder or a mount point.
+// isMountOrLink reports whether a path is a mount point or a symlink to a folder.
 func isMountOrLink(path string) bool {
 	info, err := os.Lstat(path)
 	if err != nil {

@@ -1,7 +1,7 @@
 package nodedata
 
-// Tx is exclusive access to a node's data, for a caller that inspects the data and then acts on what it found. Until
-// Unlock, the caller must not call the Mover's own methods.
+// Tx is exclusive access to a node's data, for a caller that inspects the data and then acts on it. Until Unlock, the
+// caller must not call the Mover's own methods.
 type Tx struct{ m *Mover }
 
 // Lock waits until no data is being moved, and blocks other swaps until Unlock.
