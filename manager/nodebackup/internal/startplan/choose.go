@@ -1,5 +1,5 @@
-// Package startplan chooses what a node starts from. Every start, repair and recovery forecast calls Choose, which has
-// no I/O and no clock.
+// Package startplan chooses what a node starts from. Every start, repair and recovery forecast calls Choose, which does
+// no I/O and reads no clock.
 package startplan
 
 import (
@@ -81,7 +81,7 @@ func (f Facts) fromThisHost() Plan {
 	// A log that ends before the node's own snapshot was truncated or replaced, perhaps to leave that snapshot's fork.
 	pastLogEnd := best.Own && f.Log.Last != 0 && best.Block > f.Log.Last
 	switch i := slices.IndexFunc(usable, keepsLog); {
-	case (best.Tried || pastLogEnd) && i >= 0: // the log is blamed only after all snapshots have failed
+	case (best.Tried || pastLogEnd) && i >= 0: // blame the log only after all snapshots have failed
 		best = usable[i]
 	case pastLogEnd && f.mayReplay() && ReplayTime(f.Log.Last) < restoreMargin:
 		return Plan{Source: Replay}
@@ -121,9 +121,9 @@ func (l Log) Survives(b Backup) bool {
 	return l.Last == 0 || b.First != 0 && b.First <= l.First
 }
 
-// worthDiscarding reports whether a backup that discards the block log beats a source that preserves it and starts at
-// the given block. Data matters more than speed, so the backup must save hours, unless peers may be unable to continue
-// the log anyway.
+// worthDiscarding reports whether a backup that discards the block log is better than a local source at localBlock that
+// preserves it. Keeping data matters more than speed, so the backup must save hours, unless peers may no longer have
+// the blocks after the log's end.
 func (l Log) worthDiscarding(b Backup, localBlock uint32) bool {
 	return b.Block >= l.Last+peerlogs.Blocks/2 || timeSaved(b, localBlock) > logMargin
 }
@@ -140,7 +140,7 @@ func (f Facts) prefersInitialTo(other Plan, made time.Time) bool {
 	switch {
 	case other.Source == Nothing, other.Source == Restore && (f.Backup.Late || source == Latest):
 		return true
-	case f.History.Kept(): // the other source is known to fit
+	case f.History.Kept(): // the other source is known to preserve it
 		return false
 	case f.WritesHistory: // the operator has chosen where that history begins
 		return true
@@ -150,17 +150,17 @@ func (f Facts) prefersInitialTo(other Plan, made time.Time) bool {
 	return !f.Initial.Made.IsZero() && !f.Initial.Made.Before(made)
 }
 
-// Fits reports whether nodeos can rebuild its state from a snapshot while all logs stay in place. It needs the
-// snapshot's block, or the one after it, in the block log.
+// Fits reports whether nodeos can rebuild its state from a snapshot while all logs stay in place. The block log must
+// contain the snapshot's block or the next one.
 func Fits(log Log, history nodehistory.History, s Snapshot) bool {
-	if s.Block == 0 { // nodeos refuses a snapshot past the block log, but would leave a gap in a shorter history
+	if s.Block == 0 { // nodeos rejects a snapshot past the block log, but would leave a gap in a shorter history
 		return history.Allows(log.Last)
 	}
 	continues := log.Last == 0 || log.First <= s.Block+1 && s.Block <= log.Last
 	return continues && !s.OtherFork && history.Allows(s.Block)
 }
 
-// Estimates for choosing the source that brings a node back soonest.
+// Estimates for choosing the source that recovers a node fastest.
 const (
 	blockReplayTime = 18 * time.Millisecond // to apply one mainnet block
 	downloadRate    = 50 << 20              // bytes per second

@@ -14,7 +14,7 @@ type Facts struct {
 	// WritesHistory means that the node is configured to keep a history, even if it has none now.
 	WritesHistory bool
 
-	Snapshots []Snapshot // on this host, of the node's chain
+	Snapshots []Snapshot // the node's chain snapshots on this host
 	Backup    Backup     // the one that an automatic restore would use; zero if there is none
 	Initial   Initial
 }
@@ -59,7 +59,7 @@ type Backup struct {
 	First     uint32 // the first block of its log; 0 if it has none
 	Size      int64
 	Made      time.Time
-	Snapshot  bool // otherwise it has blocks and state
+	Snapshot  bool // a chain snapshot, not blocks and state
 	Preferred bool // preferred over any replay, because backup.auto_restore is "first"
 	Late      bool // the node has already waited for a restore that never came
 }
