@@ -27,7 +27,7 @@ func (u *Updater) inheritedTag() string {
 
 // Adopt is Prepare for a node that is already running, and writes none of nodeos' files. Even with the same adopted
 // configuration, a freshly started node may differ from the running one, because config.toml, run.toml or Roundtable
-// itself may have changed. The difference is then offered for a rollout. untrustedReason is why the node must not sign
+// itself may have changed. The member then reports a pending rollout. untrustedReason is why the node must not sign
 // until that rollout, or "".
 func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason string) {
 	defer u.checkDisk()
@@ -72,8 +72,8 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason strin
 	return ""
 }
 
-// allEnabled normalizes logging.json to ignore a disabled default logger, which older managers passed through. The
-// gate's loggers were always enabled.
+// allEnabled normalizes logging.json to ignore a disabled default logger, which older managers allowed. The gate's
+// loggers were always enabled.
 func allEnabled(logging []byte) []byte {
 	return bytes.ReplaceAll(logging, []byte(`"enabled": false`), []byte(`"enabled": true`))
 }

@@ -26,7 +26,7 @@ const (
 	attachRecord = "attached.json" // attach.RecordName
 )
 
-// suppliedKeys is the state of the check on operator-supplied keys. Updater.mu guards it.
+// suppliedKeys tracks the check of operator-supplied keys. Updater.mu guards it.
 type suppliedKeys struct {
 	written  []string // keys in the node's last config.ini
 	offered  []string // keys in the configuration on disk
@@ -35,8 +35,8 @@ type suppliedKeys struct {
 	problem  string    // why the node runs without a key, if an operator should be told
 }
 
-// inheritKeys accepts the keys that the node had before this check applied: under an earlier release, or before attach,
-// which stops the nodeos that was using them. Nothing is running yet.
+// inheritKeys accepts, unchecked, the keys that the node had under an earlier release, or before attach, which stops
+// the nodeos that was using them. It is called before anything runs.
 func (u *Updater) inheritKeys() {
 	c := u.Config()
 	if u.configs.Started != "" || u.configs.Worked != "" {
@@ -52,8 +52,8 @@ func (u *Updater) inheritKeys() {
 	u.supplied.watches, u.supplied.advanced = map[string]*finalizerkey.Watch{}, u.opened
 }
 
-// standing returns whether the node may use a key. A sandbox generates its keys together with its chain. The caller
-// holds u.mu.
+// standing returns a key's status, which determines whether the node may use it. Sandbox keys are always usable, since
+// they are generated with the chain. The caller holds u.mu.
 func (u *Updater) standing(key string) finalizerkey.Standing {
 	s := finalizerkey.StandingOf(u.Config().Manager.Home, key)
 	if u.Config().Sandbox || s != finalizerkey.Taken && slices.Contains(u.supplied.written, key) {
@@ -81,7 +81,7 @@ func (u *Updater) permittedConfig() configuration {
 	return conf
 }
 
-// recordKeys records the keys in a new config.ini. A removed key is checked again if it returns. The caller holds u.mu.
+// recordKeys records the keys in a new config.ini. A removed key is checked again if re-added. The caller holds u.mu.
 func (u *Updater) recordKeys(keys []string) {
 	for _, key := range u.supplied.written {
 		if !slices.Contains(keys, key) && u.standing(key) == finalizerkey.Own {
@@ -109,7 +109,7 @@ func (u *Updater) sampleVotes(ctx context.Context) (finalizerkey.Sample, error) 
 	return finalizerkey.ReadSample(ctx, u.Node.Client, v, chain.SlotAt(u.Now().UnixMilli()))
 }
 
-// missingKeys returns the keys that are missing from the node's config.ini. The caller holds u.mu.
+// missingKeys returns the keys that the node's config.ini lacks. The caller holds u.mu.
 func (u *Updater) missingKeys(keys []string) []string {
 	return slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(u.supplied.written, key) })
 }
@@ -211,8 +211,8 @@ func (u *Updater) restartForSuppliedKeys(ctx context.Context, s *fsm.State) {
 	}
 }
 
-// planKeyRestart reports whether to restart the node for a released key now. A node that is producing or may vote is
-// offered for a rollout instead, which moves those duties first, unless no member could take them over.
+// planKeyRestart reports whether to restart the node now for a key that has become usable. A node that is producing or
+// may vote waits for a rollout instead, which hands off those duties first, unless no member could take them over.
 func (u *Updater) planKeyRestart(s *fsm.State) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -233,8 +233,8 @@ func (u *Updater) planKeyRestart(s *fsm.State) bool {
 	return false
 }
 
-// AllowFinalizer extends ResetFinalizer. If no vote record is lost, it releases the withheld keys, for an operator who
-// knows that no other node has them. It rejects a key that is seen voting, or whose votes this node could not see.
+// AllowFinalizer extends ResetFinalizer: if no vote record was lost, it releases the withheld keys, on the operator's
+// word that no other node has them. It rejects a key that is seen voting, or whose votes this node could not observe.
 func (u *Updater) AllowFinalizer() ([]string, error) {
 	if keys, err := u.ResetFinalizer(); err != nil || len(keys) > 0 {
 		return keys, err
