@@ -23,8 +23,8 @@ type Action struct {
 	Data    []byte
 }
 
-// Sign creates and signs a transaction for the chain in info. It is valid for lifetime after the head's time (a chain accepts up to an hour)
-// and refers to the last irreversible block, so that a fork does not invalidate it.
+// Sign creates and signs a transaction for the chain in info. The transaction expires lifetime after the head block's
+// time (chains allow up to an hour). It refers to the last irreversible block, so that a fork cannot invalidate it.
 func Sign(info node.Info, lifetime time.Duration, key *k1.PrivateKey, actions ...Action) (node.Transaction, error) {
 	chainID, err := hex.DecodeString(info.ChainID)
 	if err != nil || len(chainID) != sha256.Size {
