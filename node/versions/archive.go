@@ -17,11 +17,11 @@ import (
 	"roundtable/inflate"
 )
 
-// entry is a file, folder or link in an archive.
+// entry is an archived file, folder or link.
 type entry struct {
 	name string
 	mode fs.FileMode // type and permissions
-	link string      // target of a symbolic link, or the earlier file of a hard link
+	link string      // target of a symbolic link; for a hard link, an earlier file
 	hard bool
 	body io.Reader
 }
@@ -50,7 +50,7 @@ func walk(f *os.File, size int64, bare string, visit func(entry) error) error {
 	return walkTar(r, visit)
 }
 
-// damagedArchive returns the Problem for an unreadable archive. Errors from visit are passed through.
+// damagedArchive returns the Problem for an unreadable archive. An existing Problem is passed through.
 func damagedArchive(err error) error {
 	var p *Problem
 	if err == nil || errors.As(err, &p) {
@@ -188,7 +188,7 @@ func visitError(err error) error {
 	return damagedArchive(err)
 }
 
-// arMagic starts a .deb, which is an ar archive: each member follows a header of 60 bytes.
+// arMagic starts a .deb, which is an ar archive. Each member has a 60-byte header.
 const arMagic = "!<arch>\n"
 
 // walkDeb visits the data of a Debian package; its scripts are neither read nor run.

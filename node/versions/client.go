@@ -12,7 +12,7 @@ import (
 	"roundtable/textfile"
 )
 
-// client creates the client for a request; it must be closed. Only the source's own origin gets the token.
+// client creates a download client, which the caller must close. The token is sent only to the source's origin.
 func (h *Home) client(req Request) (*download.Client, error) {
 	cfg := download.Config{Transport: h.cfg.Transport, Retries: max(req.ConnectionRetries, 0), Stall: h.cfg.Stall, Pause: h.pause}
 	if req.TokenFile != "" && req.Source != "" {
@@ -52,7 +52,6 @@ func readToken(name string) (string, error) {
 	return token, nil
 }
 
-// request returns the request that downloads the asset.
 func (a Asset) request() download.Request {
 	r := download.Request{URL: a.url}
 	if a.raw {

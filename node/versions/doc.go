@@ -7,10 +7,11 @@
 //
 // It fetches versions from files, URLs and releases, and rejects those that have the wrong checksum, contain paths
 // outside their folder, or report a version other than their tag. A version becomes visible only when it is complete.
-// `current` is a cache: the cluster's state determines which version a member runs.
+// `current` is only a cache: the replicated state determines which version a member runs.
 //
-// It does not depend on raft, leases or a running node: it starts and stops no process (only Config.Version does, to
-// query a binary's version) and changes no installed version. It never shows a token or the query of a URL.
+// It does not depend on raft, leases or a running node. It never changes an installed version, and starts or stops no
+// process except through Config.Version, which queries a binary's version. It never shows a token or a URL's query
+// string.
 //
 // Read home.go first (the folder), then run.go (run.toml) and stage.go (installing a version).
 package versions

@@ -29,11 +29,11 @@ const (
 
 	stagingPrefix  = ".staging-"    // versions/.staging-<tag>: not complete yet
 	removedPrefix  = ".removed-"    // versions/.removed-<tag>: being deleted
-	tempLinkPrefix = ".fresh-"      // versions/.fresh-<tag>: a link to another folder, before it is renamed
+	tempLinkPrefix = ".fresh-"      // versions/.fresh-<tag>: a link to another folder, not yet renamed
 	tempLinkName   = ".current.new" // the link before it is renamed
 )
 
-// genesisText is the run.toml of genesis.
+// genesisText is the genesis version's run.toml.
 const genesisText = `# The version that is there from the start. Without a binary of its own, it is what config.toml's node.path says.
 # Every other version has a folder like this one, with its binaries: see docs/reference/nodeos-versions.md.
 name = "genesis"
@@ -54,14 +54,14 @@ type Config struct {
 
 	Transport *http.Transport                  // nil: a copy of http.DefaultTransport
 	Free      func(dir string) (uint64, error) // bytes available to this user on a folder's file system; nil: statfs
-	// Reserved returns the bytes that must stay free on a folder's disk, if over 64 MiB. It may be nil.
+	// Reserved returns the bytes to keep free on a folder's disk; at least 64 MiB is always kept. It may be nil.
 	Reserved func(dir string) uint64
 	Stall    time.Duration // a download without data for this long is aborted; 0 = 30 s
 	OS, Arch string        // values for {os} and {arch}; "" = this machine's
 	Release  string        // base URL of the API for github.com/OWNER/REPO; "": https://api.github.com
 }
 
-// Home is the versions part of a manager's home. It is safe for concurrent use, even across processes: every change
+// Home manages the versions in a manager's home. It is safe for concurrent use, even across processes: every change
 // takes a lock.
 type Home struct {
 	cfg    Config
@@ -104,14 +104,14 @@ func (h *Home) link() string              { return filepath.Join(h.dir, currentN
 func (h *Home) downloads(t string) string { return filepath.Join(h.dir, downloadsName, t) }
 func (h *Home) staging(tag string) string { return h.folder(stagingPrefix + tag) }
 
-// Ensure creates what is missing: versions/genesis with its run.toml, and `current`, pointing to genesis. It is
-// idempotent and safe to interrupt at any point. It removes what a killed process left unfinished, except downloads,
-// which resume.
+// Ensure creates versions/genesis with its run.toml, and `current` pointing to genesis, if they are missing. It is
+// idempotent and safe to interrupt at any point. It removes a killed process's leftovers, except downloads, which
+// resume.
 //
-// It repairs only a missing link. A link that is dangling or points to a broken version was set by a switch or an
-// operator: replacing it with genesis would run an older nodeos on newer data. In that case Ensure succeeds, Current
-// reports the problem, and Switch fixes it: the caller knows from the cluster's state which version to run. If
-// `current` is not a link, an operator has to remove it: Switch cannot replace it.
+// It repairs the link only if it is missing. A link that dangles or points to a broken version was set by a switch or
+// an operator, and replacing it with genesis would run an older nodeos on newer data. In that case Ensure succeeds,
+// Current reports the problem, and the caller fixes it with Switch, using the version in the replicated state. If
+// `current` is not a link, Switch cannot replace it, and an operator must remove it.
 func (h *Home) Ensure() error {
 	if err := durable.MkdirAll(h.versions()); err != nil {
 		return homeError(h.dir, err)
@@ -141,7 +141,7 @@ func (h *Home) Ensure() error {
 	return nil
 }
 
-// removeLeftovers removes the leftovers of killed processes; the folders of running ones are locked and stay.
+// removeLeftovers cleans up after killed processes. It skips folders that a running process has locked.
 func (h *Home) removeLeftovers() error {
 	entries, err := os.ReadDir(h.versions())
 	if err != nil {
@@ -238,7 +238,6 @@ func sameFolder(a, b string) bool {
 	return err == nil && os.SameFile(x, y)
 }
 
-// relinkHint returns the hint for an invalid link.
 func (h *Home) relinkHint() string {
 	return "link it to the version that was running: ln -sfn versions/TAG " + hint.Quote(h.link())
 }
@@ -252,7 +251,7 @@ func (h *Home) Load(tag string) (Version, error) {
 	return load(h.folder(tag), tag)
 }
 
-// Listed is a version in a home.
+// Listed is an installed version, as returned by List.
 type Listed struct {
 	Version
 	Current bool

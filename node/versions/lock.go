@@ -11,11 +11,10 @@ import (
 	"roundtable/internal/lib/fsutil"
 )
 
-// lockPollInterval is the interval between attempts to take a lock.
 const lockPollInterval = 50 * time.Millisecond
 
-// lock locks the whole home while names in it change. It is a flock on the versions folder: it is released when the
-// process exits and leaves no file.
+// lock locks the whole home while its entries change. It uses flock on the versions folder, so the lock is released
+// when the process exits and leaves no file behind.
 func (h *Home) lock() (unlock func(), err error) {
 	d, err := fsutil.LockPath(context.Background(), h.versions(), fsutil.Exclusive)
 	if err != nil {
@@ -63,7 +62,7 @@ func (h *Home) tryLockStage(tag string) (unlock func(), err error) {
 			}, nil
 		}
 	}
-	_ = d.Close() // the folder was removed before it was locked, so the lock is void
+	_ = d.Close() // the folder was removed before it was locked, so the lock protects nothing
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, homeError(dir, err)
 	}

@@ -71,7 +71,7 @@ func (h *Home) release(
 	return chosen.asset(), usable, nil
 }
 
-// metadataSuffixes are the suffixes of files that describe an asset.
+// metadataSuffixes identify files that describe an asset.
 var metadataSuffixes = []string{".sha256", ".sha256sum", ".sha512", ".md5", ".asc", ".sig", ".minisig", ".pem", ".txt",
 	".json"}
 

@@ -35,7 +35,7 @@ type Version struct {
 	Dir      string // its folder
 	Binary   string // nodeos; "" only for genesis, which uses config.toml's node.path
 	Args     []string
-	Config   string // file with lines of config.ini, merged over the template; "" for none
+	Config   string // file of config.ini lines that override the template; "" for none
 	Sidecars []Sidecar
 }
 

@@ -36,7 +36,7 @@ type Asset struct {
 	raw bool     // url is an API endpoint that needs Accept: application/octet-stream
 }
 
-// location is a source with the tag filled in.
+// location is a parsed source with its placeholders expanded.
 type location struct {
 	how  string
 	url  *url.URL // the asset, or the API's base URL for a release
@@ -45,7 +45,6 @@ type location struct {
 
 const sourceHint = "a source is file:///FOLDER/nodeos-{version}.tar.gz, https://HOST/{tag}/nodeos-{arch}.deb, github.com/OWNER/REPO or https://HOST/api/v3/repos/OWNER/REPO; {tag}, {version}, {os} and {arch} are filled in"
 
-// locate parses a source.
 func (h *Home) locate(source, tag string) (location, error) {
 	filled := expandPlaceholders(source, tag, h.cfg.OS, h.cfg.Arch)
 	bad := func(why string) (location, error) {
@@ -127,7 +126,6 @@ func (h *Home) resolve(ctx context.Context, c *download.Client, req Request) (As
 	return a, err
 }
 
-// checkLocalAsset checks that a local asset exists.
 func checkLocalAsset(a Asset) error {
 	if a.How != HowFile {
 		return nil // checked by the download

@@ -9,12 +9,11 @@ import (
 const (
 	// reserve is the minimum space left free, because a running nodeos writes to the same disk.
 	reserve = 64 << 20
-	// unpackRatioTenths is the assumed unpacked size of an archive, in tenths of its size. The nodeos archives examined
-	// so far stay below it.
+	// unpackRatioTenths is the assumed ratio of unpacked to packed size, in tenths. All nodeos archives examined so far
+	// are below it.
 	unpackRatioTenths = 22
 )
 
-// estimateUnpackedSize returns the assumed unpacked size of an archive.
 func estimateUnpackedSize(size int64) int64 { return size * unpackRatioTenths / 10 }
 
 // checkSpace returns ErrNoSpace unless need bytes plus the reserve are free.
@@ -31,5 +30,4 @@ func (h *Home) checkSpace(what string, need int64) error {
 	return nil
 }
 
-// formatSize formats a size for display.
 func formatSize(n uint64) string { return meter.FormatSize(int64(min(n, math.MaxInt64))) }

@@ -23,7 +23,7 @@ import (
 // stagedName is the file in a version's folder that records its origin. Folders created by an operator have none.
 const stagedName = ".staged.json"
 
-// versionTimeout is the limit for a binary to print its version.
+// versionTimeout limits how long a binary may take to print its version.
 const versionTimeout = 30 * time.Second
 
 // Request selects a version and its source.
@@ -36,14 +36,14 @@ type Request struct {
 	// Asset selects a release's asset: a name or a pattern for path.Match, with placeholders. If it is empty, the
 	// release must have exactly one asset besides metadata files.
 	Asset string
-	// Binary is nodeos in the asset: a path, or a name in any folder. The default is nodeos. It is ignored if the asset
-	// has a run.toml.
+	// Binary locates nodeos in the asset: a path, or a file name to find in any folder. The default is nodeos. It is
+	// ignored if the asset has a run.toml.
 	Binary string
 	// Checksums locates the checksum file: a URL, or a name next to the asset; {asset} is the asset's name. If it is
 	// empty, the usual names are tried.
 	Checksums string
 	TokenFile string // contains the bearer token for Source's host; "": none
-	// ConnectionRetries is the number of retries without progress after a lost connection.
+	// ConnectionRetries is how many times a lost connection is retried without making progress.
 	ConnectionRetries int
 }
 
@@ -57,12 +57,12 @@ type Staged struct {
 	Source  string `json:"source,omitempty"` // source of the asset
 	How     string `json:"how"`              // HowFolder if it was already installed
 
-	// Unchecked means that a checksum was requested, but the folder was created by an operator and has none.
+	// Unchecked means that a checksum was given but could not be verified, because an operator created the folder.
 	Unchecked bool `json:"-"`
 }
 
-// Resolve looks up a request's asset without downloading it: its name, size and expected checksum. A Request with that
-// SHA256 gets the same bytes on every member, or fails.
+// Resolve looks up an asset's name, size and expected checksum without downloading it. A Request with that SHA256 gets
+// the same bytes on every member, or fails.
 func (h *Home) Resolve(ctx context.Context, req Request) (Asset, error) {
 	if err := h.check(req); err != nil {
 		return Asset{}, err
@@ -92,7 +92,6 @@ func (h *Home) check(req Request) error {
 	return err
 }
 
-// installedTags lists the installed versions, for a message.
 func (h *Home) installedTags() string {
 	list, err := h.List()
 	if err != nil {
@@ -216,13 +215,13 @@ func (h *Home) queryVersion(ctx context.Context, binary, tag string) (string, er
 	return strings.TrimSpace(reported), nil
 }
 
-// discard deletes the download of a version.
+// discard deletes a version's download.
 func (h *Home) discard(tag string) {
 	download.Discard(h.downloads(tag))
 	h.step("discard the download")
 }
 
-// report receives the progress of a step in bytes; whole is 0 if unknown.
+// report receives a step's progress in bytes. The total is 0 if unknown.
 type report func(done, whole int64, text string)
 
 // throttled limits a report to about a hundred calls per step.
@@ -288,7 +287,7 @@ func (h *Home) install(ctx context.Context, req Request, report report) (s Stage
 	return s, nil
 }
 
-// unpack checks the whole archive first, so that nothing is written if it is unsafe or does not fit.
+// unpack checks the whole archive first, so that nothing is written if it is unsafe or space is short.
 func (h *Home) unpack(ctx context.Context, archive string, size int64, staging string, req Request, report report) error {
 	f, err := os.Open(archive)
 	if err != nil {
@@ -400,7 +399,7 @@ func (h *Home) complete(ctx context.Context, staging string, req Request, s *Sta
 	return whole, nil
 }
 
-// publish renames a complete version to its final name.
+// publish moves a complete version into place.
 func (h *Home) publish(dir, tag string) error {
 	unlock, err := h.lock()
 	if err != nil {

@@ -44,7 +44,7 @@ func sameVersion(reported, tag string) bool {
 	return version == normalizeVersion(tag) || version == normalizeVersion(forkNameRE.ReplaceAllString(tag, "$1"))
 }
 
-// mismatchHint returns the hint for a binary that reports a version other than its tag.
+// mismatchHint returns the hint for a binary whose version differs from its tag.
 func mismatchHint(reported, tag string) string {
 	if reported = strings.TrimSpace(reported); numbersRE.FindString(normalizeVersion(reported)) != numbersRE.FindString(normalizeVersion(tag)) || CheckTag(reported) != nil {
 		return "the asset does not match that tag: check the source"
