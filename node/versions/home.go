@@ -34,14 +34,14 @@ const (
 )
 
 // genesisText is the genesis version's run.toml.
-const genesisText = `# The version that is there from the start. Without a binary of its own, it is what config.toml's node.path says.
+const genesisText = `# The version that is there from the start. Unless a binary is set here, it uses config.toml's node.path.
 # Every other version has a folder like this one, with its binaries: see docs/reference/nodeos-versions.md.
 name = "genesis"
 
 # [node]
 # binary = "nodeos"        # relative to this folder, or absolute
 # args = []                # after those of config.toml
-# config = "overlay.ini"   # lines of config.ini, laid over node.config_template
+# config = "overlay.ini"   # lines of config.ini, overriding node.config_template
 `
 
 // Config configures a Home.
@@ -204,7 +204,7 @@ func (h *Home) current() (string, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return "", problem(ErrCurrent, h.relinkHint(), "%s is missing; it selects the version to run", h.link())
 	case errors.Is(err, unix.EINVAL):
-		return "", problem(ErrCurrent, "a copy may have followed the link; move it away and restart, or "+h.relinkHint(),
+		return "", problem(ErrCurrent, "copying may have dereferenced it; move it away and restart, or "+h.relinkHint(),
 			"%s is not a symbolic link", h.link())
 	case err != nil:
 		return "", homeError(h.link(), err)
@@ -369,7 +369,7 @@ func (h *Home) swap(tag string) error {
 	if err := os.Rename(tempLink, h.link()); err != nil {
 		_ = os.Remove(tempLink)
 		if info, stat := os.Lstat(h.link()); stat == nil && info.IsDir() {
-			return problem(ErrCurrent, "a copy may have followed the link; move it away and restart", "%s is a folder, not a symbolic link", h.link())
+			return problem(ErrCurrent, "copying may have dereferenced it; move it away and restart", "%s is a folder, not a symbolic link", h.link())
 		}
 		return homeError(h.link(), err)
 	}

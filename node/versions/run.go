@@ -183,7 +183,7 @@ func load(dir, tag string) (Version, error) {
 			"%s: name = %q: the folder is %s", name, r.Name, tag)
 	}
 	if r.Node.Binary == "" && tag != Genesis {
-		return v, problem(ErrRunFile, "binary = \"nodeos\" is the file nodeos beside run.toml; only genesis takes config.toml's node.path", "%s: node.binary: is missing", name)
+		return v, problem(ErrRunFile, "binary = \"nodeos\" is the file nodeos beside run.toml; only genesis uses config.toml's node.path", "%s: node.binary: is missing", name)
 	}
 	v.Args = r.Node.Args
 	if r.Node.Binary != "" {
