@@ -24,7 +24,7 @@ const (
 type limits struct {
 	asset    int64 // download size in bytes
 	unpacked int64 // unpacked size in bytes
-	ratio    int64 // unpacked to packed, checked after slack bytes
+	ratio    int64 // unpacked to packed size; checked only beyond slack bytes
 	slack    int64
 	entries  int
 }
@@ -38,7 +38,6 @@ var errInterrupted = errors.New("interrupted")
 
 func refuse(format string, args ...any) error { return problem(ErrUnsafe, unsafeHint, format, args...) }
 
-// entryType is the type of a path in the archive.
 type entryType int
 
 const (
@@ -102,9 +101,9 @@ func cleanName(name string) (string, error) {
 	return strings.Join(parts, "/"), nil
 }
 
-// linkTarget resolves the target of a symbolic link, relative to the root. Any ".." must come first and must not leave
-// the root. None of a link's parent folders is itself a link, so the target stays inside the root whichever links it
-// then passes through.
+// linkTarget resolves a symbolic link's target, relative to the root. Any ".." must come first and must not leave the
+// root. None of a link's parent folders is itself a link, so the target stays inside the root even if it passes through
+// other links.
 func linkTarget(at, target string) (string, error) {
 	if target == "" || len(target) > maxName || target[0] == '/' || strings.ContainsAny(target, "\\\x00") {
 		return "", refuse("the link %.200q in the archive points to %.200q", at, target)
@@ -167,7 +166,7 @@ func (t *tree) visit(e entry) error {
 	return refuse("%.200q in the archive is neither a file, a folder nor a link", name)
 }
 
-// makeParents creates the parent folders of a name; each of them must be a folder.
+// makeParents creates a name's parent folders, and refuses a parent that is not a folder.
 func (t *tree) makeParents(name string) error {
 	dir := path.Dir(name)
 	if dir == "." {
