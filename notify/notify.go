@@ -3,8 +3,8 @@ package notify
 
 import "sync/atomic"
 
-// Value is a value of type T that can be read, replaced and watched concurrently without a lock. Its zero value holds the zero T. It must not
-// be copied after first use.
+// Value holds a T that can be read, replaced and watched concurrently without a lock. Its zero value holds the zero T.
+// It must not be copied after first use.
 type Value[T any] struct{ current atomic.Pointer[version[T]] }
 
 type version[T any] struct {
