@@ -17,9 +17,9 @@ import (
 const (
 	maxHeadAge     = 10 * time.Second // an absent producer leaves a gap of 6 s
 	maxLIBAge      = 30 * time.Second // without instant finality, the LIB advances only once per window
-	finalizerGrace = 15 * time.Second // a restarted node votes again within this time
+	finalizerGrace = 15 * time.Second // a restarted node resumes voting within this time
 	maxHeadLead    = time.Second      // a block's time can be half a second ahead of the clock
-	minFreePercent = 5                // free space in the state database, as for a member
+	minFreePercent = 5                // free space in the state database; same limit as for a member
 )
 
 // Alert codes that only this package raises.
@@ -122,7 +122,7 @@ func (w *Watcher) checkProduction(alerts *status.Alerts, v *node.View, now time.
 		alerts.Add(alertProductionPaused, "its production is paused").
 			Detail(": another node signs for %s", strings.Join(scheduled, ", "))
 	}
-	if v.ScheduleKnown && v.Lag(now) <= maxHeadAge && len(unscheduled) > 0 { // an old head has an old schedule
+	if v.ScheduleKnown && v.Lag(now) <= maxHeadAge && len(unscheduled) > 0 { // a stale head has a stale schedule
 		alerts.Add(wire.AlertNotScheduled, "%s is not in the schedule", strings.Join(unscheduled, ", "))
 	}
 }

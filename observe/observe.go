@@ -1,5 +1,5 @@
-// Package observe watches a nodeos that no manager runs. It only reads the node's HTTP API, so it can neither sign nor
-// change anything. Whatever the node's configuration has switched off is reported as unknown, not as an error.
+// Package observe watches an unmanaged nodeos. It only reads the node's HTTP API, so it can neither sign nor change
+// anything. Data from disabled endpoints is reported as unknown, not as an error.
 package observe
 
 import (
@@ -35,7 +35,7 @@ type Watcher struct {
 	unsupported map[string]bool // names of the endpoints that the node does not serve
 	probed      bool            // unsupported is valid
 
-	silentSince time.Time // when our finalizer stopped voting while others vote; zero if it votes
+	silentSince time.Time // when our finalizer stopped voting while others continued; zero if it is voting
 }
 
 // New creates a Watcher; it sends no requests before Run.
@@ -60,11 +60,11 @@ func New(cfg Config) *Watcher {
 	return w
 }
 
-// lookbackBlocks is how many blocks are read before the head at startup: a round of 21 producers and one window, so
-// that our last window is among them.
+// lookbackBlocks is how many blocks before the head are read at startup: a round of 21 producers plus one window, so
+// that our last window is included.
 const lookbackBlocks = 22 * chain.WindowSlots
 
-// endpoint is a part of the node's API that may be switched off.
+// endpoint is a part of the node's API that may be disabled.
 type endpoint struct {
 	name, plugin string
 	provides     string // description for Status.Unknown
@@ -138,7 +138,8 @@ func (w *Watcher) update(v *node.View) {
 	w.alerts(v, now)
 }
 
-// Complete returns nil once every endpoint that the node serves has been read, otherwise what is missing.
+// Complete returns nil once every endpoint that the node serves has been read, or else an error describing what is
+// missing.
 func (w *Watcher) Complete() error {
 	v, _ := w.monitor.View()
 	w.mu.Lock()
@@ -158,7 +159,7 @@ func (w *Watcher) Complete() error {
 	return nil
 }
 
-// Status returns the state of the node as of now.
+// Status returns the node's current state.
 func (w *Watcher) Status() Status {
 	v, _ := w.monitor.View()
 	w.mu.Lock()
@@ -202,7 +203,7 @@ func (w *Watcher) Status() Status {
 type Status struct {
 	At           string       `json:"at"`
 	Node         string       `json:"node"`
-	Answers      bool         `json:"answers"` // the other fields are from its last response
+	Answers      bool         `json:"answers"` // whether it responds; other fields are from its last response
 	Version      string       `json:"version"`
 	ChainID      string       `json:"chain_id"`
 	Head         chain.Block  `json:"head"`
@@ -214,7 +215,7 @@ type Status struct {
 	Paused       *bool        `json:"paused"`
 	Finalizer    *Finalizer   `json:"finalizer"` // null if our producer has none, or without instant finality
 	DB           *node.DBSize `json:"state_database"`
-	Round        wire.Round   `json:"round"`   // as GET /cluster/round; counted since the watch began
+	Round        wire.Round   `json:"round"`   // same as GET /cluster/round; counted since the watch began
 	Unknown      []string     `json:"unknown"` // what is not known, and why
 	Alerts       []wire.Alert `json:"alerts"`  // what is wrong, most severe first
 }
@@ -226,7 +227,7 @@ type Finalizer struct {
 	LastAt string `json:"last_at"` // time of the newest block that it voted for; empty if none since the node started
 }
 
-// Metrics returns the state of the node for a scrape.
+// Metrics returns the node's state for a metrics scrape.
 func (w *Watcher) Metrics() status.ObservedNode {
 	s := w.Status()
 	n := status.ObservedNode{

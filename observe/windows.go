@@ -12,7 +12,7 @@ import (
 	"roundtable/node"
 )
 
-// blocks are the last blocks of the node's chain, without gaps.
+// blocks holds the node's most recent blocks, without gaps.
 type blocks struct {
 	list []node.BlockInfo
 }
@@ -39,7 +39,7 @@ func (b *blocks) newest() uint32 {
 	return b.list[len(b.list)-1].Num
 }
 
-// last is the slot of the newest block that was read, or 0 if there is none.
+// last returns the newest block's slot, or 0 if there is none.
 func (b *blocks) last() chain.Slot {
 	if len(b.list) == 0 {
 		return 0
@@ -82,7 +82,7 @@ func (b *blocks) marks(first chain.Slot) string {
 	return string(marks)
 }
 
-// countDelaySlots is how long after a window its blocks are counted, to allow for late blocks and short forks.
+// countDelaySlots delays counting a finished window, to allow for late blocks and short forks.
 const countDelaySlots = 4
 
 // maxWindows is how many finished windows are kept.
@@ -95,8 +95,8 @@ type slotTally struct {
 	windows []wire.Window    // newest first
 	gaps    []wire.Uncounted // newest first
 
-	// counters are the totals for the metrics, which cannot decrease. A missed slot is added at once, a signed one when
-	// its window is final. open holds the missed slots added so far for each non-final window.
+	// counters are the totals for the metrics, which must not decrease. A missed slot is added immediately, and a
+	// signed slot once its window is final. open holds the missed slots added so far for each non-final window.
 	counters wire.Total
 	open     map[chain.Slot]int
 }
@@ -133,7 +133,7 @@ func (a *slotTally) count(b *blocks, v *node.View, ours []string, now chain.Slot
 	a.windows = a.windows[:min(len(a.windows), maxWindows)]
 }
 
-// recount counts the windows again until they are irreversible, because a fork may have replaced their blocks.
+// recount recounts windows until they are irreversible, because a fork may have replaced their blocks.
 func (a *slotTally) recount(b *blocks, final chain.Slot) {
 	for i, w := range a.windows {
 		missed, open := a.open[w.First]
@@ -174,7 +174,7 @@ func window(producer string, first chain.Slot, marks string) wire.Window {
 	}
 }
 
-// round is the production round as a manager shows it.
+// round returns the production round as a manager reports it.
 func (a *slotTally) round(b *blocks, v *node.View, ours []string, now time.Time) wire.Round {
 	schedule, slot := v.Schedule.Names(), chain.SlotAt(now.UnixMilli())
 	mine := func(name string) bool { return slices.Contains(ours, name) }
