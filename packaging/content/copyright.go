@@ -43,7 +43,6 @@ var commonLicenses = []struct {
 	{regexp.MustCompile(`(?s)Mozilla Public License, version 2\.0\s+1\. Definitions.*Mozilla Public License, v\. 2\.0\.`), "Mozilla Public License 2.0", "MPL-2.0"},
 }
 
-// license is a license text and the modules that use it.
 type license struct {
 	text    string
 	modules []string
@@ -59,7 +58,6 @@ func writeLicenses(root string, w io.Writer) error {
 	return writeLinked(root, w, imagePreamble, func(text string) string { return text })
 }
 
-// writeLinked writes an introduction and the modules' licenses, each passed through edit.
 func writeLinked(root string, w io.Writer, intro string, edit func(string) string) error {
 	licenses, err := linkedLicenses(root, edit)
 	if err != nil {
