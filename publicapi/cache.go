@@ -28,12 +28,12 @@ var blockPaths = map[string]string{
 	"/v1/chain/get_block_info":   "block_num",
 }
 
-// blockBody matches the body of a read of one block, such as {"block_num_or_id":7}. Its groups are the field, and then
-// one of a number, a quoted number and an id.
+// blockBody matches a request for one block, such as {"block_num_or_id":7}. Its groups are the field name, followed by
+// three alternatives: a number, a quoted number or an id.
 var blockBody = regexp.MustCompile(`^\s*\{\s*"([a-z_]+)"\s*:\s*(?:([1-9]\d*)|"([1-9]\d{0,9})"|"([0-9a-f]{64})")\s*\}\s*$`)
 
-// cacheable returns how long the response to a request may be cached, 0 for not at all, and the canonical body to send
-// to the node. Two JSON parsers may interpret any other form differently, which would let one client poison the cache.
+// cacheable returns the canonical body to send to the node, and how long the response may be cached (0 if uncacheable).
+// JSON parsers may disagree about a non-canonical body, which would let one client poison the cache.
 func cacheable(path string, body []byte, final uint32) (canonical string, ttl time.Duration) {
 	if path == "/v1/chain/get_info" {
 		if text := strings.TrimSpace(string(body[:min(len(body), 8)])); len(body) < 8 && (text == "" || text == "{}") {
@@ -68,7 +68,6 @@ func cacheable(path string, body []byte, final uint32) (canonical string, ttl ti
 	return `{"block_num_or_id":"` + number + `"}`, blockTTL
 }
 
-// entry is a cached response.
 type entry struct {
 	response
 	key   string
@@ -137,7 +136,7 @@ func (c *cache) drop(at *list.Element) {
 }
 
 // fromCache serves a cacheable read, given its canonical body. Concurrent identical requests share one call to the
-// node. A response that is too large to share goes to the client that asked first, and the others get false.
+// node. A response that is too large to share goes to the first client; for the others, fromCache returns false.
 func (s *Server) fromCache(ctx context.Context, q query, canonical string, ttl time.Duration) (response, bool) {
 	key := q.path + canonical
 	if e := s.cache.get(key, time.Now()); e != nil {
@@ -146,7 +145,7 @@ func (s *Server) fromCache(ctx context.Context, q query, canonical string, ttl t
 	}
 	flight := key
 	if q.forwarded {
-		flight = forwardedHeader + key // it must not join a flight that waits for the member that sent it
+		flight = forwardedHeader + key // must not join a call that is itself waiting for the sender
 	}
 	q.body = []byte(canonical)
 	var own response // set only for the first client
@@ -179,7 +178,7 @@ func (s *Server) fetch(ctx context.Context, q query) (response, error) {
 	body := resp.body
 	if resp.stream != nil {
 		if body, err = io.ReadAll(io.LimitReader(resp.stream, maxEntrySize+1)); err == nil && len(body) > maxEntrySize {
-			// Without WriteTo, which would give a slow client one deadline for all of body.
+			// Hide WriteTo, which would give a slow client a single deadline for the whole buffer.
 			resp.stream = struct{ io.Reader }{io.MultiReader(bytes.NewReader(body), resp.stream)}
 			return resp, nil
 		}

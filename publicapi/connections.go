@@ -6,13 +6,13 @@ import (
 	"sync"
 )
 
-// extraConnections is how many connections may exceed the limit, so that a health check is accepted while all others
-// are busy.
+// extraConnections is how many connections may exceed the limit, so that health checks are accepted even when all
+// others are busy.
 const extraConnections = 64
 
 // connections enforces the connection limit without locking out new clients. A connection is busy while its request is
-// proxied, and idle otherwise, which includes before and during its first header. At most limit connections are busy,
-// and a new connection replaces the one that has been idle longest.
+// being proxied, and idle otherwise, even before its first header has fully arrived. At most limit connections are
+// busy, and a new connection replaces the longest-idle one.
 type connections struct {
 	mu   sync.Mutex
 	open map[net.Conn]*list.Element // the element in idle; nil while busy

@@ -36,7 +36,7 @@ func (s *Server) watch(ctx context.Context) {
 	}
 }
 
-// refreshGate applies the node's condition, and returns a channel that is closed when that may have changed.
+// refreshGate applies the node's condition, and returns a channel that is closed when the condition may have changed.
 func (s *Server) refreshGate() <-chan struct{} {
 	c, changed := s.cfg.Watch()
 	s.final.Store(c.Final)
@@ -59,8 +59,8 @@ func (s *Server) setClosed(why string) {
 	}
 }
 
-// Closed returns why the local node is not serving public requests, or "" if it is. A request to stop the node takes
-// effect here before the node receives it.
+// Closed returns why the local node is not serving public requests, or "" if it is. When the node is being stopped,
+// Closed reports it before the node is signaled.
 func (s *Server) Closed() string {
 	if why := s.closed.Load(); why != nil {
 		return *why

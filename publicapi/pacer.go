@@ -31,7 +31,7 @@ func newPacer(next http.Handler) (*pacer, error) {
 	return &pacer{next: next, r: r, w: w}, nil
 }
 
-// ServeHTTP passes a request on when it is its turn.
+// ServeHTTP waits for the request's turn, then serves it.
 func (p *pacer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.mu.Lock()
 	if p.admitted++; p.admitted%requestsPerPoll == 0 {
@@ -41,7 +41,7 @@ func (p *pacer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.next.ServeHTTP(w, r)
 }
 
-// awaitPoll returns when the runtime has polled the network, or at once after close.
+// awaitPoll returns when the runtime has polled the network, or immediately after close.
 func (p *pacer) awaitPoll() {
 	raw, err := p.r.SyscallConn()
 	if err != nil {
@@ -49,7 +49,7 @@ func (p *pacer) awaitPoll() {
 	}
 	var token [1]byte
 	sent := false
-	_ = raw.Read(func(uintptr) (done bool) { // after false, it waits until the poller reports the token
+	_ = raw.Read(func(uintptr) (done bool) { // returning false blocks until the poller sees the token
 		if sent {
 			return true
 		}

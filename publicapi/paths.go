@@ -53,7 +53,7 @@ var writePaths = []string{
 // headerStatePath reads a block too, but its responses are not cached.
 const headerStatePath = "/v1/chain/get_block_header_state"
 
-// retryPath accepts transactions that nodeos may answer only when their block is irreversible.
+// retryPath accepts transactions whose response nodeos may delay until their block is irreversible.
 const retryPath = "/v1/chain/send_transaction2"
 
 // privateAPIs are the parts of nodeos' API that control the node or expose its internals. They cannot be enabled by

@@ -14,8 +14,8 @@ import (
 	"roundtable/logkey"
 )
 
-// forwardedHeader marks a request from another member, which is never forwarded again, so that it cannot loop. In a
-// response, it distinguishes a member that declines the request from a nodeos error.
+// forwardedHeader marks a request from another member. To prevent loops, such a request is never forwarded again. In a
+// response, the header distinguishes a member's refusal from a nodeos error.
 const forwardedHeader = "Roundtable-Forwarded"
 
 const (
@@ -23,18 +23,18 @@ const (
 	nodeIdleTimeout = 30 * time.Second
 	avoidDuration   = 10 * time.Second // how long a member that failed is tried last
 	maxQueueTime    = 2 * time.Second  // on a member with a signing key, a longer wait fails the health check
-	// permitReleaseDelay is when a request releases its permit if it is only waiting for its client or for finality.
+	// permitReleaseDelay is how long a request keeps its permit while waiting only for its client or for finality.
 	permitReleaseDelay = time.Second
 )
 
 var errClosed = errors.New("no node is ready")
 
-// relay sends queries to the local node, or to a substitute if that node is closed, fails or is producing.
+// relay sends queries to the local node, or to a substitute if the gate is closed or the node fails or is producing.
 type relay struct {
 	server    *Server
 	transport *http.Transport
 	permits   chan struct{} // semaphore for requests to the local node
-	queuedAt  atomic.Int64  // Unix ns when the request that last got a permit began to wait
+	queuedAt  atomic.Int64  // when the last request to get a permit was queued, in Unix ns
 	active    atomic.Int64  // requests in progress at the node, including unread responses
 
 	mu       sync.Mutex
@@ -44,7 +44,7 @@ type relay struct {
 func newRelay(s *Server) *relay {
 	return &relay{
 		server: s, failedAt: map[string]time.Time{}, permits: make(chan struct{}, s.cfg.Requests),
-		transport: &http.Transport{ // without a proxy from the environment
+		transport: &http.Transport{ // ignores proxy environment variables
 			DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
 			MaxIdleConnsPerHost: s.cfg.Requests,
 			IdleConnTimeout:     nodeIdleTimeout,
@@ -62,7 +62,7 @@ func (r *relay) send(ctx context.Context, q query) (response, error) {
 		return response{}, errClosed
 	case q.forwarded:
 		return r.queryNode(ctx, q)
-	case open && s.hasSigningKey() && s.cfg.Producing(): // public traffic must not cost the node blocks
+	case open && s.hasSigningKey() && s.cfg.Producing(): // public traffic must not cause missed blocks
 		responsive, _ := r.splitByFailure(s.cfg.Substitutes(q.path, true))
 		if resp, done, err := r.sendToMembers(ctx, q, responsive); done {
 			return resp, err
@@ -201,14 +201,12 @@ func (r *relay) post(ctx context.Context, q query, addr string) (resp response, 
 	return resp, err
 }
 
-// recordFailure records that a member did not respond.
 func (r *relay) recordFailure(addr string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.failedAt[addr] = time.Now()
 }
 
-// splitByFailure separates the members that recently failed from the others.
 func (r *relay) splitByFailure(members []offer.Substitute) (responsive, failed []offer.Substitute) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

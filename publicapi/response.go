@@ -22,7 +22,7 @@ const (
 	writeStallTimeout = 10 * time.Second
 )
 
-// query is all that is kept of a client's request. nodeos accepts any method and ignores headers.
+// query holds the parts of a request that matter: nodeos accepts any method and ignores headers.
 type query struct {
 	path      string
 	body      []byte
@@ -55,7 +55,7 @@ func (q query) cause(ctx context.Context, err error) error {
 	return cmp.Or(q.expired(ctx), err)
 }
 
-// response comes from a node, the cache or this package. The receiver must call write or close.
+// response comes from a node, the cache or this package. Its owner must call write or close.
 type response struct {
 	status      int
 	contentType string
@@ -68,7 +68,7 @@ type response struct {
 	releases []func()
 }
 
-// newResponse reads a small response and streams any other. The caller closes from.Body.
+// newResponse buffers a small response and streams any other. The caller closes from.Body.
 func newResponse(from *http.Response) (response, error) {
 	status := from.StatusCode
 	if status < http.StatusOK || status == http.StatusNoContent || status == http.StatusNotModified {
@@ -120,7 +120,7 @@ func (r response) write(w http.ResponseWriter, deadline time.Time) {
 	if r.contentType != "" {
 		header.Set("Content-Type", r.contentType)
 	}
-	if length := r.length + int64(len(r.body)); length >= 0 { // one of the two is 0
+	if length := r.length + int64(len(r.body)); length >= 0 { // one of the two terms is 0
 		header.Set("Content-Length", strconv.FormatInt(length, 10))
 	}
 	if r.declined {
@@ -135,7 +135,7 @@ func (r response) write(w http.ResponseWriter, deadline time.Time) {
 	}
 }
 
-// respond gets the response to a query from the cache or a node.
+// respond answers a query from the cache or a node.
 func (s *Server) respond(ctx context.Context, q query, set *rules) response {
 	if canonical, ttl := cacheable(q.path, q.body, s.final.Load()); ttl > 0 && set.Cache > 0 && s.Closed() == "" {
 		if resp, ok := s.fromCache(ctx, q, canonical, ttl); ok {
