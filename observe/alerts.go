@@ -35,7 +35,7 @@ const (
 var alertTypes = []status.AlertType{
 	critical(alertNodeSilent, "is it running, and is this its http-server-address? (see journalctl -u nodeos)"),
 	critical(alertNodeStuck, "check its disk and its log; nodeos also hangs if its log cannot be written"),
-	critical(alertHeadOld, "if the number grows, it is syncing; if not, check its peers"),
+	critical(alertHeadOld, "if the block number grows, it is syncing; if not, check its peers"),
 	critical(alertNoPeers, "check p2p-peer-address in its config.ini, and the firewall"),
 	warning(wire.AlertSlotsMissed, "its log has the reason: grep -E 'Not producing|Dropped|Block not produced'"),
 	warning(wire.AlertNotScheduled, "does it have enough votes, and is it registered with a key?"),
