@@ -25,8 +25,8 @@ import (
 // configMapState is the last known state of the ConfigMap in node.config_map.
 type configMapState struct {
 	file    string // the copy in the home; each ConfigMap has its own
-	text    []byte // nil until this process has read it
-	problem string // why it cannot be read now, or ""
+	text    []byte // nil until this process has read the ConfigMap
+	problem string // why the ConfigMap cannot be read now, or ""
 }
 
 // template returns the operator's config.ini lines, and the config.toml key that names their source. The caller holds
@@ -77,8 +77,8 @@ func (u *Updater) saveConfigMap() error {
 	return nil
 }
 
-// FollowMap watches the ConfigMap in node.config_map, if there is one, until ctx ends. It runs alongside the node
-// rather than in Run, so that a first start need not wait for the cluster.
+// FollowMap watches the ConfigMap in node.config_map, if any, until ctx ends. It is separate from Run so that a first
+// start need not wait for the cluster.
 func (u *Updater) FollowMap(ctx context.Context) {
 	for ctx.Err() == nil {
 		file, _ := u.Config().Template()

@@ -7,8 +7,8 @@ import (
 	"roundtable/node"
 )
 
-// Dropped returns the list entries, such as those of actor-blacklist, that the node loses because an overlay replaces
-// their list. It never blocks.
+// Dropped returns the list entries, such as those of actor-blacklist, that the node would lose because the overlay
+// replaces the whole list. It never blocks.
 func (u *Updater) Dropped(overlay string) []string {
 	l := u.layers.Load()
 	if l == nil {
@@ -17,7 +17,7 @@ func (u *Updater) Dropped(overlay string) []string {
 	return droppedLines(l.template, overlay, l.version)
 }
 
-// ownLayers are the parts of the running node's config.ini below and above the cluster's overlay.
+// ownLayers are the running node's config.ini layers that come before and after the cluster's overlay.
 type ownLayers struct{ template, version string }
 
 // droppedLines returns the list entries that are lost when layers are merged. Invalid layers are reported elsewhere.

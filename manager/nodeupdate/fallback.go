@@ -10,16 +10,16 @@ import (
 	"roundtable/node"
 )
 
-// startWithFallback tries another configuration on a node that cannot start, because there may be no member that could
-// roll one out. It never does so for the lease holder, or during an operation on the node.
+// startWithFallback tries another configuration on a node that cannot start, because no member may be available to run
+// a rollout. It does nothing on the lease holder, or during an operation on the node.
 func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 	if u.Node.Supervisor == nil {
 		return
 	}
 	st, me := u.Node.Supervisor.Status(), u.Config().Manager.ID
 	hash := cmp.Or(u.fallbackConfig(st), u.missedRollbackConfig(s, st), u.previousOverlayConfig(s, st))
-	// An earlier process' lease does not count, because the other members are then waiting for this node, which may
-	// have the newest blocks.
+	// A lease held by an earlier manager process does not count: the other members are then waiting for this node,
+	// which may have the newest blocks.
 	holds := s.Lease.Open() && s.Lease.Holder == me && s.Lease.Incarnation == s.Members[me].Incarnation
 	if _, busy := s.Working(me); hash == "" || busy || holds || !u.Node.Changing.TryLock() {
 		return
@@ -41,9 +41,9 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 	}
 }
 
-// fallbackConfig returns the configuration to try for a node that cannot start, or "". It picks the one on disk if that
-// was written while the node could not start, or if the adopted one has never worked. It picks the adopted one if
-// another member's key prevented the start. It never picks one that has failed here before.
+// fallbackConfig returns the configuration to try for a node that cannot start, or "". It picks the on-disk
+// configuration if that was written while the node could not start, or if the adopted one has never worked. It picks
+// the adopted one if another member's key prevented the start. It never picks one that has failed here before.
 func (u *Updater) fallbackConfig(st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -65,8 +65,8 @@ func (u *Updater) fallbackConfig(st node.Status) string {
 	return ""
 }
 
-// missedRollbackConfig returns the configuration to roll back to if a rollout gave up on this member and left it with
-// one that cannot start; otherwise "".
+// missedRollbackConfig returns the last working configuration if a rollout gave up on this member and left its node
+// unable to start; otherwise "".
 func (u *Updater) missedRollbackConfig(s *fsm.State, st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -101,7 +101,7 @@ func (u *Updater) previousOverlayConfig(s *fsm.State, st node.Status) string {
 	return hash
 }
 
-// failsToStart is cannotStart, but also true while the node is being restarted after such an exit.
+// failsToStart is like cannotStart, but stays true while the supervisor retries a failed start.
 func failsToStart(st node.Status) bool {
 	if st.State == node.StateStarting {
 		st.State = node.StateBackoff
@@ -109,8 +109,8 @@ func failsToStart(st node.Status) bool {
 	return cannotStart(st)
 }
 
-// cannotStart reports whether a node is down, and another binary or configuration may help, which is not the case with
-// a dirty state.
+// cannotStart reports whether a node is down for a reason that another binary or configuration may fix. That excludes a
+// dirty state.
 func cannotStart(st node.Status) bool {
 	if st.LastExit != nil && st.LastExit.Dirty() {
 		return false

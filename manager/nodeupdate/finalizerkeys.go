@@ -28,7 +28,7 @@ func othersKeys(s *fsm.State, me string) map[string]string {
 }
 
 // checkKeys rejects keys that belong to another member's node, because even a paused node votes, and two nodes that
-// share a key vote against each other.
+// share a key cast conflicting votes.
 func (k kept) checkKeys(keys []string) error {
 	for _, key := range keys {
 		if id, ok := k.Others[key]; ok {
@@ -41,8 +41,9 @@ func (k kept) checkKeys(keys []string) error {
 	return nil
 }
 
-// Clash is called when the cluster rejects this member's record because of another member's finalizer key, which happens if the node started
-// before the state was known. It stops the node and reports whether it found the key; another rollout or template resolves the conflict.
+// Clash is called when the cluster rejects this member's record for using another member's finalizer key, which can
+// happen if the node started before the cluster's state was known. It reports whether it found the duplicate key, and
+// if so stops the node. A new rollout or template resolves the conflict.
 func (u *Updater) Clash(s *fsm.State) bool {
 	u.follow(s)
 	u.mu.Lock()
@@ -59,8 +60,8 @@ func (u *Updater) Clash(s *fsm.State) bool {
 	return true
 }
 
-// stopForKey stops a node that must not vote with its key, because another member also has it or its vote record is
-// lost. Prepare then refuses to start the node, giving the reason, until that is resolved.
+// stopForKey stops a node that must not vote with its key, because another member also has the key or the vote record
+// is lost. Prepare then refuses to start the node, giving the reason, until that is resolved.
 func (u *Updater) stopForKey(ctx context.Context) {
 	u.mu.Lock()
 	keys := u.Finalizers()
@@ -73,7 +74,7 @@ func (u *Updater) stopForKey(ctx context.Context) {
 		return // already stopped
 	}
 	u.Log.Error("the node is stopped", logkey.Reason, reason(err))
-	if !u.Node.Changing.TryLock() { // an operation on the node will try to start it, which Prepare refuses
+	if !u.Node.Changing.TryLock() { // an operation will try to restart the node, and Prepare will refuse
 		return
 	}
 	defer u.Node.Changing.Unlock()

@@ -9,8 +9,8 @@ import (
 	"roundtable/node"
 )
 
-// A node that has never been up applies the cluster's overlay without a rollout. It has nothing to lose, and may need
-// the overlay to start at all, for example to set its state size.
+// A node that has never run gets the cluster's overlay without a rollout. That risks nothing, and the node may need the
+// overlay to start at all, for example to set its state size.
 
 // overlayTimeout is how long the first start of a joining member's node waits for the cluster's state.
 const overlayTimeout = 10 * time.Second
@@ -29,8 +29,8 @@ func (u *Updater) awaitOverlay(ctx context.Context) {
 	}
 }
 
-// applyFirstOverlay applies the cluster's overlay to a node that has never been up, unless a rollout has already
-// covered it. The caller holds u.mu, and ensures that no process is using the adopted configuration.
+// applyFirstOverlay applies the cluster's overlay to a node that has never run, unless a rollout has already included
+// the node. The caller holds u.mu, and ensures that no process is using the adopted configuration.
 func (u *Updater) applyFirstOverlay() error {
 	s, known := u.State()
 	if !known || u.configs.Worked != "" || u.configs.Adopted == "" || u.adopted.Overlay == u.configs.Overlay ||
@@ -45,8 +45,8 @@ func (u *Updater) applyFirstOverlay() error {
 	return u.amend(conf)
 }
 
-// applyOverlayWhileWaiting is applyFirstOverlay for a node that is waiting to start, such as while attach is stopping
-// the old nodeos. Without this, a rollout would start. The caller holds u.mu, which blocks the next start.
+// applyOverlayWhileWaiting is applyFirstOverlay for a node that is waiting to start, such as while attach stops the old
+// nodeos. Otherwise the overlay would trigger a rollout. The caller holds u.mu, which blocks the next start.
 func (u *Updater) applyOverlayWhileWaiting() {
 	if u.Node.Supervisor == nil {
 		return

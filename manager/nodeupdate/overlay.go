@@ -13,7 +13,7 @@ import (
 // witness.
 func CheckOverlay(lines string) error { return checkOverlay(lines, false) }
 
-// OverlayCheck returns CheckOverlay for a cluster that does or does not send transactions. One with [finalizer] does.
+// OverlayCheck returns a variant of CheckOverlay. sendsTransactions is true for a cluster with [finalizer].
 func OverlayCheck(sendsTransactions bool) func(lines string) error {
 	return func(lines string) error { return checkOverlay(lines, sendsTransactions) }
 }

@@ -70,7 +70,7 @@ func (u *Updater) previewVersion() (v version, err error) {
 	return u.version("")
 }
 
-// CheckFinalizerKeys rejects a BLS key that another member has. others maps their public keys to their ids.
+// CheckFinalizerKeys rejects a BLS key that another member has. others maps public keys to member ids.
 func (p Preview) CheckFinalizerKeys(others map[string]string) error {
 	return kept{Others: others}.checkKeys(p.BLSKeys)
 }

@@ -38,7 +38,7 @@ func (u *Updater) Identify(p node.Program) string {
 
 func (p program) String() string { return p.File + " " + p.Exe }
 
-// commandOf returns the path under which a process' executable was started, as far as it is known.
+// commandOf returns the path with which a process was started, as far as it is known.
 func commandOf(pid int) string {
 	if args, _ := proc.Default.Args(pid); len(args) > 0 && filepath.IsAbs(args[0]) {
 		return args[0]

@@ -37,7 +37,8 @@ func (u *Updater) checkStart(ctx context.Context, p node.Program, v version, con
 }
 
 // checkProgram rejects a program that the gate could not sign for. A program that fails to start during the check may
-// need the node's own configuration, so it passes with a warning, and the first standby's health check decides.
+// just need the node's real configuration, so it passes with a warning, leaving the decision to the first standby's
+// health check.
 func (u *Updater) checkProgram(ctx context.Context, p node.Program) (warning string, err error) {
 	if !u.Config().MaySign() {
 		return "", nil
@@ -58,7 +59,7 @@ func (u *Updater) checkProgram(ctx context.Context, p node.Program) (warning str
 	return "", nil
 }
 
-// programVerdict is the result of CheckNextProgram. Each operation checks again, since any file may have been fixed.
+// programVerdict caches the result of CheckNextProgram for one operation only, since files may be fixed in between.
 type programVerdict struct {
 	operation uint64
 	files     program
@@ -66,8 +67,8 @@ type programVerdict struct {
 	err       error
 }
 
-// CheckNextProgram checks the program that a restart with a configuration would run, unless the node is already running
-// it. A node that is down has nothing to lose, so it is not checked.
+// CheckNextProgram checks the program that the node would run if restarted with config, unless it is already running
+// that program. A node that is down is not checked, since restarting it risks nothing.
 func (u *Updater) CheckNextProgram(ctx context.Context, operation uint64, config string) (warning string, err error) {
 	st := u.nodeStatus()
 	v, err1 := u.version("")
@@ -89,7 +90,7 @@ func (u *Updater) CheckNextProgram(ctx context.Context, operation uint64, config
 	return warning, err
 }
 
-// checkReplacements checks a replaced program whenever a restart or a rollout of this node starts, until ctx ends.
+// checkReplacements checks a replaced nodeos binary whenever a restart or rollout of this node begins, until ctx ends.
 func (u *Updater) checkReplacements(ctx context.Context) {
 	for clock.Sleep(ctx, clock.NextTick(time.Second)) == nil {
 		s, known := u.State()

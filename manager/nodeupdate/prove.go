@@ -16,15 +16,14 @@ import (
 	"roundtable/node"
 )
 
-// peersPollInterval is the polling interval while peers are missing.
 const peersPollInterval = 250 * time.Millisecond
 
 // maxProveAttempts limits health check retries on a host that keeps failing, such as one whose disk keeps filling up.
 const maxProveAttempts = 3
 
 // Prove runs the health check and returns once the node has recovered; peers reports whether it has the required p2p
-// peers. If the node crashes, Prove fails, even if the node restarts. If the node is killed once or hits another host
-// fault, the check starts over.
+// peers. A crash fails the check, even if the node restarts. If the node is killed once or hits another host fault, the
+// check starts over.
 func (u *Updater) Prove(
 	ctx context.Context, best func() chain.Slot, peers func() bool, progress func(percent int, text string),
 ) error {
@@ -82,8 +81,8 @@ func (u *Updater) prove(
 	return nil
 }
 
-// snapshotTimeout is the timeout for a chain snapshot. nodeos responds once the snapshot's block is irreversible, which
-// never happens on a halted chain.
+// snapshotTimeout is needed because nodeos responds only once the snapshot's block is irreversible, which never happens
+// on a halted chain.
 const snapshotTimeout = 15 * time.Minute
 
 // Snapshot creates a chain snapshot.
@@ -116,7 +115,7 @@ func (u *Updater) Arm(ctx context.Context, block uint32) error {
 // Disarm cancels Arm without changing the pause flag.
 func (u *Updater) Disarm(ctx context.Context) error { return u.Node.Client.NoPauseAtBlock(ctx) }
 
-// Triggered checks an upgrade's trigger on the node.
+// Triggered reports whether an upgrade's trigger condition is met on this node.
 func (u *Updater) Triggered(ctx context.Context, up fsm.Upgrade) (bool, string, error) {
 	switch {
 	case up.Feature != "":

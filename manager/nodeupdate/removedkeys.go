@@ -16,10 +16,10 @@ import (
 // A configuration that omits one of the node's finalizer keys is rejected, unless the chain shows that the key is not
 // registered, or the operator has retired it and the chain shows that it is not active.
 
-// keyFileVersion is the first entry version whose releases read finalizerkey.File.
+// keyFileVersion is the lowest raft entry version at which all releases read finalizerkey.File.
 const keyFileVersion = 9
 
-// removedKeys is the state of the check on removed keys. Updater.mu guards it.
+// removedKeys tracks the check of removed keys. Updater.mu guards it.
 type removedKeys struct {
 	missing    []string        // keys missing from the configuration on disk
 	registered map[string]bool // according to the chain; absent if unknown
@@ -130,7 +130,7 @@ func (u *Updater) removesKeys() bool {
 	return len(u.removed.missing) > 0
 }
 
-// checkDiskAndChain is checkDisk after asking the chain about the keys that are missing from the configuration on disk.
+// checkDiskAndChain queries the chain about keys missing from the configuration on disk, then calls checkDisk.
 func (u *Updater) checkDiskAndChain(ctx context.Context) {
 	u.mu.Lock()
 	var missing []string

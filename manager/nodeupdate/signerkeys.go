@@ -12,11 +12,14 @@ import (
 	"roundtable/node"
 )
 
-// signerKeys returns the keys whose signatures nodeos requests from the gate. For an external signer, these are the
-// previous configuration's keys plus those that the signer reports now. None is removed, because a locked wallet's keys
-// are not reported, and an extra line does no harm. For a key file, they are the keys added since the manager started;
-// the others are in roundtable's settings. Keys added by an earlier manager are kept while they are in the file;
-// otherwise a new manager would see a change.
+// signerKeys returns the keys whose signatures nodeos requests from the gate.
+//
+// For an external signer, these are the previous configuration's keys plus those that the signer reports now. None is
+// removed, because a locked wallet's keys are not reported, and an extra key does no harm.
+//
+// For a key file, they are the keys added since the manager started; the others are in roundtable's settings. Keys
+// added under an earlier manager are kept while they are in the file, so that a new manager does not see a
+// configuration change.
 func (u *Updater) signerKeys(previous configuration) []string {
 	keys, remote := u.Node.RemoteKeys()
 	if remote {
@@ -49,8 +52,8 @@ func (u *Updater) hasNewKeys() bool {
 }
 
 // restartForKeys restarts a node that cannot sign until it is started with the signer's new key. A rollout would come
-// too late or never, because it needs another member to produce in the meantime, and all of them may be in this state.
-// Other configuration changes still wait for their rollout.
+// too late or never: it needs another member to produce meanwhile, and all members may lack the key. Other
+// configuration changes still wait for their rollout.
 func (u *Updater) restartForKeys(ctx context.Context, s *fsm.State) {
 	c := u.Config()
 	if !u.Node.NeedsRestartToSign() || c.Upgrade.Rollout != config.RolloutAuto || s.Cluster.Maintenance ||
@@ -84,7 +87,7 @@ func (u *Updater) awaitKeys() error {
 	return nil
 }
 
-// adoptFirstKeys holds the node back until an external signer first lists its keys, and adds them to the adopted
+// adoptFirstKeys blocks the node's start until an external signer first lists its keys, then adds them to the adopted
 // configuration. The caller holds u.mu.
 func (u *Updater) adoptFirstKeys() error {
 	if _, remote := u.Node.RemoteKeys(); !remote || len(u.adopted.Keys) > 0 {

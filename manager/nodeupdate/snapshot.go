@@ -28,8 +28,8 @@ func (u *Updater) SnapshotReason(ctx context.Context, tag string) string {
 }
 
 // SnapshotBefore makes a chain snapshot from which a version can start, and keeps it for a rollback. If nodeos cannot
-// make one, an earlier snapshot is used. Only a node that is down may proceed without one, since the new version may
-// fix it.
+// make one, an earlier snapshot is used. Only a node that is down may proceed without a snapshot, since the new version
+// may fix it.
 func (u *Updater) SnapshotBefore(ctx context.Context, tag string) (what string, err error) {
 	if u.KeepSnapshot == nil {
 		return u.Snapshot(ctx)
@@ -60,7 +60,7 @@ func (u *Updater) SnapshotBefore(ctx context.Context, tag string) (what string, 
 	return fmt.Sprintf("chain snapshot of block %d kept for a rollback", kept.Num), nil
 }
 
-// awaitFinality returns once the node has seen another block become irreversible, or returns why that did not happen.
+// awaitFinality waits for the node's last irreversible block to advance, or returns why it did not.
 func (u *Updater) awaitFinality(ctx context.Context) error {
 	if failsToStart(u.Node.Supervisor.Status()) || u.Node.Answers(ctx) != nil {
 		return errNodeDown

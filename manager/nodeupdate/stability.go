@@ -29,8 +29,8 @@ const stabilityFile = "stability"
 const (
 	// crashReportWindow is how long a crash is reported. Two host-caused exits within this time count as a crash.
 	crashReportWindow = time.Hour
-	// readyReportWindow is how long a node keeps reporting when it became proven (stable). A waiting operation plans
-	// from that time.
+	// readyReportWindow is how long a node keeps reporting the time at which it became proven (stable). A waiting
+	// operation bases its schedule on that time.
 	readyReportWindow = 5 * time.Minute
 )
 
@@ -38,14 +38,14 @@ const (
 type runRecord struct {
 	Setup    string    `json:"setup"`              // from the last start
 	Proven   string    `json:"proven"`             // the last setup that ran for upgrade.min_ready without a crash
-	ProvenAt time.Time `json:"proven_at,omitzero"` // zero for the first setup, which has nothing to prove
+	ProvenAt time.Time `json:"proven_at,omitzero"` // zero for the first setup, which counts as proven
 
 	Program       program `json:"program,omitzero"`        // the program that Setup ran
 	ProvenProgram program `json:"proven_program,omitzero"` // the program that Proven ran
 	ExePath       string  `json:"exe_path,omitempty"`      // executable of the last node that was up
 
-	// Tried is the last setup that signed a window, or did not need to. Untried is set while the node runs a different
-	// one.
+	// Tried is the last setup that signed a window, or was exempt. Untried is set while the node runs a different
+	// setup.
 	Tried        string  `json:"tried,omitempty"`
 	TriedProgram program `json:"tried_program,omitzero"`
 	Untried      bool    `json:"untried,omitempty"`
@@ -91,7 +91,7 @@ func (r *runRecord) start(setup string, p program, now time.Time) {
 	}
 }
 
-// end records an unrequested exit. Being killed once says nothing about the setup, but OOM kills tend to repeat.
+// end records an unrequested exit. A single kill is not blamed on the setup, but repeated kills, as from OOM, are.
 func (r *runRecord) end(exit node.Exit) {
 	if !exit.External() || exit.At.Sub(r.Ended) < crashReportWindow {
 		exit.Detail = "" // keep reports small
@@ -124,7 +124,6 @@ func (r *runRecord) report(readyAt, now time.Time) (s health.Stability) {
 	return s
 }
 
-// stability holds the runRecord.
 type stability struct {
 	mu      sync.Mutex
 	record  runRecord
@@ -142,7 +141,7 @@ func (s *stability) exePath() string {
 
 func (u *Updater) stabilityPath() string { return filepath.Join(u.configs.dir, stabilityFile) }
 
-// loadStability reads the record of an earlier process. If that is unreadable, the node counts as unproven again.
+// loadStability reads the record left by an earlier process. If it is unreadable, the node is unproven again.
 func (u *Updater) loadStability() {
 	s := &u.stability
 	text, err := os.ReadFile(u.stabilityPath())
@@ -223,8 +222,8 @@ func (u *Updater) observeRun() runRecord {
 	return *r
 }
 
-// recordProduction records whether the node has signed a window since it started. A failover revokes that, unless the
-// node has also run long enough.
+// recordProduction records whether the node has signed a window since it started. A failover resets that, unless the
+// node is already proven.
 func (u *Updater) recordProduction(r *runRecord, started time.Time, waived bool) {
 	s, known := u.State()
 	if !r.Untried && r.proven() || !known && !waived {
@@ -271,7 +270,6 @@ func (u *Updater) blameCrash(err error) error {
 	return err
 }
 
-// crashError is the error of a node that has crashed.
 type crashError struct{ error }
 
 // Crashed makes the step fail with fsm.CauseCrashed.

@@ -15,8 +15,8 @@ import (
 // resolveTimeout is the timeout for looking up a version's checksum. It is short because an operator is waiting.
 const resolveTimeout = 20 * time.Second
 
-// Resolve fetches the checksum that all members must use from the release source. An existing or configured folder for
-// the tag takes precedence, as in Stage, and needs no checksum.
+// Resolve asks the release source for the checksum that all members must use. As in Stage, an existing or configured
+// folder for the tag takes precedence, and needs no checksum.
 func (u *Updater) Resolve(ctx context.Context, up fsm.Upgrade) (string, error) {
 	req := u.request(up)
 	switch {
@@ -39,7 +39,6 @@ func (u *Updater) Resolve(ctx context.Context, up fsm.Upgrade) (string, error) {
 	return "", withHint(failed)
 }
 
-// request builds the request for package versions.
 func (u *Updater) request(up fsm.Upgrade) versions.Request {
 	c := u.Config().Upgrade
 	if !c.AutoInstall {
@@ -51,7 +50,7 @@ func (u *Updater) request(up fsm.Upgrade) versions.Request {
 	}
 }
 
-// Stage prepares a version for a switch.
+// Stage installs and checks a version before a switch.
 func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, progress func(percent int, text string)) (string, error) {
 	if folder := u.Config().Upgrade.Folders[up.Tag]; folder != "" {
 		if err := u.versions.Link(up.Tag, folder); err != nil {
@@ -110,7 +109,6 @@ func (u *Updater) runPrechecks(ctx context.Context, v version, conf configuratio
 	return note, err
 }
 
-// stagedText describes a staged version for an operator.
 func stagedText(s versions.Staged) string {
 	reported := s.Version
 	if reported == "" {
