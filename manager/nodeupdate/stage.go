@@ -117,9 +117,9 @@ func stagedText(s versions.Staged) string {
 	text := fmt.Sprintf("%s says %s (%s)", s.Tag, reported, s.How)
 	switch {
 	case s.Unchecked:
-		text += ", its sha256 not checked: the folder was created manually"
+		text += ", sha256 not checked: the folder was created manually"
 	case s.SHA256 != "":
-		text += fmt.Sprintf(", sha256 %s (as %s said) of %s", s.SHA256, s.By, s.Source)
+		text += fmt.Sprintf(", sha256 %s (according to %s) of %s", s.SHA256, s.By, s.Source)
 	}
 	return text
 }
