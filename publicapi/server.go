@@ -27,15 +27,15 @@ const (
 	defaultMaxBody = 2 << 20 // bytes, as in nodeos
 	maxHeader      = 8 << 10 // bytes
 	smallBody      = 64 << 10
-	maxLargeBodies = 32 // bodies beyond smallBody that are in memory at a time
+	maxLargeBodies = 32 // bodies larger than smallBody held in memory concurrently
 
 	headerTimeout = 10 * time.Second
 	readTimeout   = 30 * time.Second // for the whole request
 	idleTimeout   = 75 * time.Second
 )
 
-// HealthPath returns 200 while the local node is serving public requests, and 503 with the reason if it is closed. On a
-// member with a signing key, overload fails it too.
+// HealthPath returns 200 while the local node is serving public requests, and otherwise 503 with the reason. On a
+// member with a signing key, overload also causes a 503.
 const HealthPath = "/v1/health"
 
 // Settings may change while the server runs.
@@ -61,8 +61,8 @@ func (s Settings) timeoutFor(path string) time.Duration {
 	return s.Timeout
 }
 
-// corsHeaders are sent with every response, not only with a preflight's, as nodeos does: the validator that grades
-// producers' endpoints expects them in get_info.
+// corsHeaders are sent with every response, not only preflights, as in nodeos. The validator that grades producers'
+// endpoints expects them in get_info.
 func (s Settings) corsHeaders() http.Header {
 	if s.Origin == "" {
 		return nil
@@ -90,13 +90,13 @@ type Config struct {
 	Settings func() Settings                     // called about once a second
 	Log      *slog.Logger
 
-	// Substitutes returns the members that may answer a request for a path, best first. producing is set if the
-	// node is open but should be kept free of load. It defaults to Members.
+	// Substitutes returns the members that may answer a request for a path, best first. producing is set if the local
+	// node could answer but should be spared the load. It defaults to Members.
 	Substitutes func(path string, producing bool) []offer.Substitute
 	// Members returns the host:port of the public APIs that may answer any request. It may be nil.
 	Members func() []string
 
-	// Fallback reports whether the closed node may still be queried if no member responds. Nil means never.
+	// Fallback reports whether the node may be queried despite a closed gate if no member responds. Nil means never.
 	Fallback func() bool
 
 	// Producing reports whether the node is producing blocks or is about to. Other members serve public requests
@@ -106,7 +106,7 @@ type Config struct {
 	Now func() time.Time // Deprecated: it is ignored.
 }
 
-// substitutes is the default of Substitutes.
+// substitutes is the default for Substitutes.
 func (c Config) substitutes(string, bool) (list []offer.Substitute) {
 	if c.Members != nil {
 		for _, address := range c.Members() {
@@ -140,7 +140,7 @@ type Server struct {
 	seconds  *meter.Histogram
 }
 
-// New returns a Server that is closed until Serve has seen that the node is ready.
+// New returns a Server whose gate stays closed until Serve finds the node ready.
 func New(cfg Config) *Server {
 	if cfg.Substitutes == nil {
 		cfg.Substitutes = cfg.substitutes
@@ -169,8 +169,7 @@ func (s *Server) configure(set Settings) {
 	s.rules.Store(&rules{set, newAllowList(set.Paths), set.corsHeaders()})
 }
 
-// Serve serves a listener until ctx is done, and closes it. Requests in progress get a short grace period. Call it
-// once.
+// Serve serves l until ctx is done, then closes it. Requests in progress get a short grace period. Call it once.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	paced, err := newPacer(s)
 	if err != nil {
@@ -216,7 +215,6 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	return s.shutDown(open, server)
 }
 
-// connKey is the context key of a request's net.Conn.
 type connKey struct{}
 
 // accept registers a new connection.
@@ -267,7 +265,7 @@ func (s *Server) proxy(w http.ResponseWriter, r *http.Request, path string, set 
 	defer release()
 	deadline := time.Now().Add(set.timeoutFor(path))
 	if err != nil {
-		w.Header().Set("Connection", "close") // or net/http would wait for the rest of the body
+		w.Header().Set("Connection", "close") // otherwise net/http would wait for the rest of the body
 		s.refuse(bodyRefusal(err)).write(w, deadline)
 		return
 	}
@@ -306,11 +304,12 @@ func (s *Server) health(set *rules) response {
 	return response{status: status, contentType: "text/plain; charset=utf-8", body: []byte(cmp.Or(problem, "ok") + "\n")}
 }
 
-// hasSigningKey reports whether the member has a signing key, so that its node needs time for producing blocks.
+// hasSigningKey reports whether the member has a signing key, in which case its node needs capacity for producing
+// blocks.
 func (s *Server) hasSigningKey() bool { return s.cfg.Producing != nil }
 
 // overload returns why a load balancer should avoid a node that may have to produce, or "". A relay never reports
-// overload, because all relays share the load, so all would drop out together.
+// overload: relays share the load, so they would all drop out together.
 func (s *Server) overload(set *rules) string {
 	if !s.hasSigningKey() {
 		return ""

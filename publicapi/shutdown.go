@@ -11,14 +11,14 @@ import (
 const (
 	// shutdownTimeout is how long shutDown waits for a pause between requests.
 	shutdownTimeout = 3 * time.Second
-	// drainTimeout is how long the requests in progress get once the port is closed. During a reload, no new
-	// request is accepted for that long.
+	// drainTimeout is how long requests may still run after the port closes. During a reload, no new request is
+	// accepted for that long.
 	drainTimeout     = 500 * time.Millisecond
 	idlePollInterval = 2 * time.Millisecond
 )
 
-// shutDown stops a server. It keeps accepting requests until none is in progress, so that the port is closed no
-// longer than the next manager needs to open it.
+// shutDown stops a server. It keeps accepting requests until none is in progress, so that the port stays closed only as
+// long as the next manager takes to open it.
 func (s *Server) shutDown(ctx context.Context, server *http.Server) error {
 	server.SetKeepAlivesEnabled(false)
 	for began := time.Now(); time.Since(began) < shutdownTimeout; {
