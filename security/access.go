@@ -23,7 +23,8 @@ type OpenError struct {
 	Mode  fs.FileMode
 	Reads bool // others may read it; if false, they may modify it
 	Hint  string
-	// Volume marks the root of a mounted volume, which only root can restrict. Some container drivers leave it open.
+	// Volume marks the root of a mounted volume, which only root can restrict. Some container drivers leave it writable
+	// by others.
 	Volume bool
 }
 
@@ -83,8 +84,8 @@ func ClosedToReaders(file string) error {
 }
 
 // othersHave reports whether a user other than root, the owner and this process's user has a permission on a file. It
-// does not see group members that exist only in a directory service. A container's read-only mount, such as a
-// Kubernetes Secret, always passes, because not even its modes can be changed.
+// does not see group members that exist only in a directory service. It returns false for a container's read-only
+// mount, such as a Kubernetes Secret, whose modes cannot even be changed.
 func othersHave(file string, info fs.FileInfo, permission uint16) bool {
 	mode := uint16(info.Mode().Perm())
 	if mode&(permission<<3|permission) == 0 {
@@ -115,7 +116,6 @@ func ownerOf(info fs.FileInfo) uint32 {
 	return 0
 }
 
-// isMountPoint reports whether a folder is the root of a mount.
 func isMountPoint(dir string) bool {
 	var s unix.Statx_t
 	err := unix.Statx(unix.AT_FDCWD, dir, unix.AT_SYMLINK_NOFOLLOW, 0, &s)
@@ -128,9 +128,9 @@ type accounts struct {
 	passwd, group []byte // contents of /etc/passwd and /etc/group, read on first use
 }
 
-// inGroup reports whether a group has an untrusted member. A user's private group, which is usual for files created
-// with umask 002, has no other members. root's group is trusted: it has administrators and, on some distributions,
-// accounts without a login.
+// inGroup reports whether a group has an untrusted member. A user's private group, typical of files created with umask
+// 002, has no other members. root's group is trusted: it contains administrators and, on some distributions, non-login
+// accounts.
 func (a *accounts) inGroup(gid uint32) bool {
 	if gid == 0 {
 		return false

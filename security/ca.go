@@ -26,8 +26,8 @@ type CA struct {
 
 const (
 	caLifetime = 20 * 365 * 24 * time.Hour
-	// MemberLife is the lifetime of a member's certificate. A running manager renews it when a third of that time is
-	// left.
+	// MemberLife is the lifetime of a member's certificate. A running manager renews the certificate when a third of
+	// its lifetime remains.
 	MemberLife = 90 * 24 * time.Hour
 	// backdateMargin allows for clocks that are behind the signer's.
 	backdateMargin = 5 * time.Minute
@@ -97,10 +97,10 @@ func Fingerprint(cert *x509.Certificate) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// Sign issues a member's certificate for a request from NewRequest. It is valid for life, or until the CA expires. Only
-// the key and the hosts are taken from the request: the caller sets the member's name, and the key usages are fixed.
-// The result is a PEM chain that includes the CA's certificate, because a joining member knows only the CA's
-// fingerprint and must receive the certificate in the handshake.
+// Sign issues a member's certificate for a request from NewRequest. It expires after the duration life, or with the CA
+// if that is sooner. Only the key and the hosts are taken from the request: the caller sets the member's name, and the
+// key usages are fixed. The result is a PEM chain that includes the CA's certificate, because a joining member knows
+// only the CA's fingerprint and must receive the certificate in the handshake.
 func (c *CA) Sign(request []byte, member string, life time.Duration, now time.Time) ([]byte, error) {
 	r, err := parseRequest(request)
 	if err != nil {
@@ -179,7 +179,7 @@ func ParseCertificates(text []byte) ([]*x509.Certificate, error) {
 	return list, nil
 }
 
-// parseKey parses a private key in our format or that of openssl ecparam.
+// parseKey parses a private key written by us or by openssl ecparam.
 func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		var key crypto.PrivateKey
@@ -204,7 +204,7 @@ func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
 }
 
 // splitHosts separates hosts into names and addresses, without duplicates. A member ID that is not a valid host name is
-// omitted: members identify each other by the common name, which has it.
+// omitted, since members identify each other by the ID in the common name.
 func splitHosts(hosts []string) (names []string, addresses []net.IP) {
 	seen := map[string]bool{}
 	for _, h := range hosts {

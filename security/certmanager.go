@@ -18,18 +18,18 @@ import (
 type Config struct {
 	Files
 	Member string   // this member's id
-	Hosts  []string // this member's host names and addresses; if one is missing, the certificate is renewed at once
+	Hosts  []string // this member's names and addresses; a certificate that lacks one is renewed immediately
 	Renew  bool     // renew automatically; if false, only reload changed files
-	// Ask gets a request signed by another member if this one does not have the CA's key. It is nil if there are no
-	// other members.
+	// Ask has another member sign a request when this member lacks the CA's key. It is nil if there are no other
+	// members.
 	Ask func(ctx context.Context, request []byte) (Issued, error)
 	Now func() time.Time
 	Log *slog.Logger
 }
 
 // CertManager maintains a running manager's certificate and its trusted CAs. It reloads files that change, and renews
-// the certificate before it expires. Both take effect with the next handshake and leave existing streams alone. Create
-// it with Open and call Run. It is safe for concurrent use.
+// the certificate before it expires. Both take effect with the next handshake and do not affect existing streams.
+// Create it with Open and call Run. It is safe for concurrent use.
 type CertManager struct {
 	cfg          Config
 	log          *slog.Logger
@@ -94,7 +94,7 @@ func (k *CertManager) server(certRequired bool, refused func(reason string)) *tl
 			m := k.loaded.Load()
 			return &tls.Config{
 				MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{m.pair}, Time: k.cfg.Now,
-				ClientAuth: tls.RequestClientCert, ClientCAs: m.pool, // VerifyConnection enforces it, to count refusals
+				ClientAuth: tls.RequestClientCert, ClientCAs: m.pool, // enforced in VerifyConnection, to count refusals
 				SessionTicketsDisabled: true, // a resumed session would rely on the CAs trusted at its first handshake
 				VerifyConnection:       func(s tls.ConnectionState) error { return k.admit(s, certRequired, refused) },
 			}, nil
@@ -108,8 +108,8 @@ func (k *CertManager) Client(member string) *tls.Config {
 	m := k.loaded.Load()
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, Time: k.cfg.Now,
-		// Send our certificate regardless of which CAs the server requests, so that a foreign server's alert says why
-		// it refuses us.
+		// Send our certificate regardless of which CAs the server requests, so that a foreign server's TLS alert gives
+		// the reason for refusing it.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &m.pair, nil },
 		InsecureSkipVerify:   true, // VerifyConnection checks the member's ID instead
 		VerifyConnection: func(s tls.ConnectionState) error {
@@ -125,7 +125,7 @@ func (k *CertManager) Client(member string) *tls.Config {
 // Sign signs a member's request with the CA's key, or returns ErrNoCA. The key is read on each call and not kept in
 // memory. The caller must have verified that the request comes from that member.
 func (k *CertManager) Sign(request []byte, member string) (Issued, error) {
-	ca, bundle, err := k.cfg.ca() // read the files, so that a request right after a change sees it
+	ca, bundle, err := k.cfg.ca() // reread the files, so that recent changes apply immediately
 	if err != nil {
 		return Issued{}, err
 	}
@@ -167,7 +167,7 @@ func (k *CertManager) Refused() map[string]uint64 {
 	return maps.Clone(k.refused)
 }
 
-// reportProblem records a problem; a repeated one is logged once.
+// reportProblem records a problem, and logs it unless it is a repeat.
 func (k *CertManager) reportProblem(what string, err error) {
 	k.mu.Lock()
 	text := fmt.Sprintf("%s: %v", what, err)

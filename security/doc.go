@@ -6,5 +6,5 @@
 // only to operators' browsers and tools, because members change addresses.
 //
 // Read ca.go first (the contents of a certificate), then certmanager.go (how a running manager uses and renews its
-// own).
+// certificate).
 package security

@@ -21,8 +21,8 @@ import (
 	"roundtable/internal/lib/textlimit"
 )
 
-// Files holds the paths of a member's files. CAKey exists on the member that founded the cluster, and wherever the
-// operator copied it. Members without it have their certificates signed by one that has it.
+// Files holds the paths of a member's files. CAKey exists on the founder, and wherever the operator copied it. Other
+// members have their certificates signed by a member that has it.
 type Files struct {
 	CA    string // certificates of the trusted CAs: two while one CA replaces another
 	CAKey string // may be missing
@@ -38,7 +38,7 @@ func InHome(home string) Files {
 	return Files{CA: filepath.Join(dir, "ca.pem"), CAKey: filepath.Join(dir, "ca.key"), Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem"), GossipKey: filepath.Join(dir, "gossip.key")}
 }
 
-// nextKey is the path of a new key until its certificate is installed.
+// nextKey returns where a new key is kept until its certificate is installed.
 func (f Files) nextKey() string { return f.Key + ".next" }
 
 // GossipKeySize is the key size that selects AES-256 in memberlist.
@@ -110,7 +110,6 @@ func (f Files) read() (*credentials, error) {
 	return m, m.parseCAs(f.CA)
 }
 
-// parseCAs parses the bundle of trusted CAs.
 func (m *credentials) parseCAs(name string) (err error) {
 	if m.cas, err = ParseCertificates(m.text[0]); err != nil {
 		return fmt.Errorf("security: %s: %w", name, err)
@@ -135,7 +134,7 @@ func (m *credentials) check(member string, now time.Time) error {
 	return verify([]*x509.Certificate{m.leaf()}, m.pool, x509.ExtKeyUsageClientAuth, now)
 }
 
-// Limits of what a peer may present: its own certificate and those of a few CAs.
+// Limits on what a peer may present: its own certificate and a few CA certificates.
 const (
 	maxChain       = 8
 	maxCertificate = 8 << 10 // bytes
@@ -161,8 +160,8 @@ type Issued struct {
 	CA   []byte // the bundle of CAs to trust, as PEM; empty if unchanged
 }
 
-// Check verifies that the certificate is for this member and key, and is from one of the CAs with these fingerprints.
-// If there are none, any CA in the accompanying bundle is accepted.
+// Check verifies that the certificate is for this member and key, and is from a CA whose fingerprint is in cas. If cas
+// is empty, any CA in the accompanying bundle is accepted.
 func (i Issued) Check(key []byte, member string, cas []string, now time.Time) error {
 	pair, err := tls.X509KeyPair(i.Cert, key)
 	if err != nil {
@@ -198,13 +197,13 @@ func (f Files) install(key []byte, issued Issued) error {
 		return err
 	}
 	if err := os.Rename(f.nextKey(), f.Key); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		// read may already have moved it
+		// Files.read may already have moved it
 		return fmt.Errorf("security: %w", err)
 	}
 	return durable.Sync(filepath.Dir(f.Key))
 }
 
-// lock keeps two processes from renewing at once: a running manager and an operator's command.
+// lock keeps a running manager and an operator's command from renewing concurrently.
 func (f Files) lock() (unlock func(), err error) {
 	dir, err := os.Open(filepath.Dir(f.Key))
 	if err != nil {

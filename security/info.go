@@ -13,7 +13,7 @@ type Info struct {
 	Serial    string
 	NotBefore time.Time
 	NotAfter  time.Time
-	Issuer    string // fingerprint of the CA that signed it; "" if that one is not trusted
+	Issuer    string // fingerprint of the signing CA; "" if that CA is untrusted
 	CAs       []Root // the trusted CAs
 }
 

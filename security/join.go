@@ -19,8 +19,8 @@ const (
 	joinSumSize = 4       // bytes of the checksum that detects an incomplete copy
 )
 
-// Join has everything that a new member needs to find the cluster, authenticate it, and be admitted. `roundtable
-// members add` prints it as one string. It contains the invite, so it is secret until it has been used.
+// Join holds everything that a new member needs to find the cluster, authenticate it, and be admitted. `roundtable
+// members add` prints it as one string. It contains the invite, so it is secret until used.
 type Join struct {
 	Member string   `json:"m"` // the member that may join
 	APIs   []string `json:"u"` // URLs of members' APIs; any of them accepts the request

@@ -11,9 +11,9 @@ import (
 	"roundtable/internal/lib/textlimit"
 )
 
-// Found creates a new cluster's CA and gossip key in its founder's home, and returns the CA and the content of the
-// gossip key file. Like Admit, it replaces nothing: it reuses the files of an interrupted attempt, and fails if they
-// are inconsistent.
+// Found founds a cluster: it creates the CA and gossip key in the founder's home, and returns the CA and the gossip key
+// file's content. Like Admit, it replaces nothing: it reuses the files of an interrupted attempt, and fails if they are
+// inconsistent.
 func Found(f Files, cluster string, now time.Time) (ca *CA, gossipKey []byte, err error) {
 	if ca, err = f.loadOrCreateCA(cluster, now); err != nil {
 		return nil, nil, err
@@ -100,7 +100,6 @@ func (f Files) Put(issued Issued, gossipKey []byte) error {
 	return errors.Join(durable.Write(f.CA, issued.CA), durable.Write(f.GossipKey, gossipKey), durable.Write(f.Cert, issued.Cert))
 }
 
-// readOrCreate reads a file, creating it if it is missing.
 func readOrCreate(file string, make func() ([]byte, error)) ([]byte, error) {
 	switch b, err := textlimit.ReadFile(file); {
 	case err == nil:

@@ -17,7 +17,7 @@ const (
 	ReasonNone    = "no_certificate"
 	ReasonForeign = "foreign_certificate" // not from one of this cluster's CAs
 	ReasonExpired = "expired_certificate"
-	// ReasonPredecessor means that the certificate belongs to another machine, which had the member's ID before.
+	// ReasonPredecessor means that the certificate belongs to a machine that previously had the member's ID.
 	ReasonPredecessor = "predecessor_certificate"
 	ReasonOther       = "bad_certificate"
 )
@@ -78,7 +78,7 @@ func Peer(s *tls.ConnectionState) string {
 
 var errPredecessor = errors.New("security: the certificate is older than its member: another machine had the id before")
 
-// Know sets the function that returns when a member was admitted by its latest invite, in Unix ms, or 0 if it joined
+// Know sets the function that returns a member's admission time (Unix ms) under its latest invite, or 0 if it joined
 // without one.
 func (k *CertManager) Know(admitted func(member string) int64) { k.admittedAt.Store(&admitted) }
 
@@ -90,13 +90,13 @@ func (k *CertManager) admitted(member string) int64 {
 }
 
 // Predates reports whether a certificate was issued before its member was admitted by an invite (Unix ms; 0 if it was
-// not). Such a certificate belongs to another machine, which had the member's ID before.
+// not). Such a certificate belongs to a machine that previously had the member's ID.
 func Predates(c *x509.Certificate, admitted int64) bool {
 	return admitted != 0 && c.NotBefore.Add(backdateMargin+maxClockSkew).Before(time.UnixMilli(admitted))
 }
 
 // verifyServer verifies a server's chain, and that the server is the intended member. Only the common name is compared,
-// because the requester chose the hosts.
+// because members choose the hosts in their own certificates.
 func verifyServer(s tls.ConnectionState, member string, pool *x509.CertPool, now time.Time) error {
 	if len(s.PeerCertificates) == 0 {
 		return errNoCertificate
@@ -113,9 +113,9 @@ func verifyServer(s tls.ConnectionState, member string, pool *x509.CertPool, now
 // dialTimeout limits dialing a member's API, including the handshake.
 const dialTimeout = 3 * time.Second
 
-// Transport returns a transport that calls other members' APIs as this member. who returns the member at an address
-// (host:port); other addresses are not dialed. Each request uses a new connection: requests are rare, and an idle
-// connection may be dead.
+// Transport returns a transport that calls other members' APIs as this member. memberAt returns the member at an
+// address (host:port); other addresses are not dialed. Each request uses a new connection: requests are rare, and an
+// idle connection may be dead.
 func (k *CertManager) Transport(memberAt func(address string) (member string, ok bool)) *http.Transport {
 	return &http.Transport{
 		DisableKeepAlives: true,

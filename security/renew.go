@@ -10,14 +10,15 @@ import (
 	"roundtable/internal/lib/backoff"
 )
 
-// A certificate is renewed when a third of its lifetime is left, or, with jitter, up to a thirtieth of it earlier.
+// A certificate is renewed when a third of its lifetime is left. Jitter advances that by up to a thirtieth of the
+// lifetime.
 const (
 	renewDivisor  = 3
 	spreadDivisor = 30
 )
 
-// A failed renewal is retried after a minute, doubling up to six hours, and more often close to expiry. The lower limit
-// is proportional to the certificate's lifetime, so that a short-lived one behaves the same way.
+// A failed renewal is retried after a minute, doubling up to six hours, and more often close to expiry. The minimum
+// delay is proportional to the certificate's lifetime, so that short-lived certificates behave the same way.
 const (
 	initialRetryDelay = time.Minute
 	maxRetryDelay     = 6 * time.Hour
@@ -43,15 +44,13 @@ func retryAfter(failures int, c *x509.Certificate, now time.Time, jitter float64
 	return wait + time.Duration(jitter*float64(wait/5))
 }
 
-// missingHost reports whether a certificate is not valid for one of the hosts.
+// missingHost reports whether a certificate lacks any of the hosts.
 func missingHost(c *x509.Certificate, hosts []string) bool {
 	return slices.ContainsFunc(hosts, func(h string) bool { return c.VerifyHostname(h) != nil })
 }
 
-// renewTimeout limits one renewal.
 const renewTimeout = 20 * time.Second
 
-// renewal is the state of the certificate's renewal.
 type renewal struct {
 	failures int
 	at       time.Time // when to try next

@@ -18,7 +18,6 @@ import (
 // trust a new CA, and renewals spread that trust. UseCA starts signing with it. ForgetCAs removes the old CA, member by
 // member, once every certificate is from the new one. A running manager picks up the changed files.
 
-// nextCAKey and previousCAKey are the paths of the keys of the next and the previous CA.
 func (f Files) nextCAKey() string     { return f.CAKey + ".next" }
 func (f Files) previousCAKey() string { return f.CAKey + ".last" }
 
@@ -93,8 +92,8 @@ func (f Files) UseCA() error {
 	return durable.Sync(filepath.Dir(f.CAKey))
 }
 
-// ForgetCAs stops trusting every CA except the issuer of this member's certificate, and returns the fingerprints of the
-// removed ones. It fails if this member signs with one of those.
+// ForgetCAs stops trusting every CA except the issuer of this member's certificate, and returns the removed CAs'
+// fingerprints. It fails if this member signs with one of them.
 func (f Files) ForgetCAs() (gone []string, err error) {
 	m, err := f.read()
 	if err != nil {

@@ -18,7 +18,7 @@ const (
 
 // Run reloads the files when they change and renews the certificate when it is due, until ctx is done.
 func (k *CertManager) Run(ctx context.Context) error {
-	// The first notification comes at once, because the files may have changed since Open.
+	// The first notification arrives immediately, because the files may have changed since Open.
 	changes := watch.Files(ctx, k.log, k.cfg.CA, k.cfg.Cert, k.cfg.Key)
 	r := k.scheduleRenewal(renewal{})
 	next := time.NewTimer(0)
@@ -62,8 +62,7 @@ func (k *CertManager) Run(ctx context.Context) error {
 	}
 }
 
-// SetHosts changes this member's host names and addresses. A certificate that is missing one of them is renewed at
-// once.
+// SetHosts changes this member's host names and addresses. A certificate that lacks one of them is renewed immediately.
 func (k *CertManager) SetHosts(hosts []string) {
 	hosts = slices.Clone(hosts)
 	k.hosts.Store(&hosts)
