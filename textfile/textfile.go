@@ -12,7 +12,7 @@ import (
 	"roundtable/internal/lib/textlimit"
 )
 
-// ErrEncoding means that a file's first bytes indicate no known encoding. It contains none of the file's text.
+// ErrEncoding means that a file's first bytes indicate no known encoding. The error never quotes the file.
 var ErrEncoding = errors.New("the file is not UTF-8 text, or was cut off: save it as UTF-8")
 
 var (
