@@ -28,8 +28,8 @@ func trails(paths []string) []string {
 	return slices.Compact(all)
 }
 
-// trail returns the directory entries on which a path's content depends, with their folders resolved: every symlink on
-// the way, and the file itself or the first missing entry.
+// trail returns the directory entries that a path's content depends on: every symlink along the path, and the file
+// itself or the first missing entry. Their parent folders are resolved.
 func trail(path string) []string {
 	var names []string
 	at, rest, links := "/", parts(path), 0
@@ -59,7 +59,6 @@ func trail(path string) []string {
 	return names
 }
 
-// parts splits a path into its components.
 func parts(path string) []string {
 	return slices.DeleteFunc(strings.Split(path, "/"), func(s string) bool { return s == "" || s == "." })
 }
