@@ -28,10 +28,10 @@ const (
 	pollInterval  = 5 * time.Second       // for network file systems and mounts without notifications
 )
 
-// Files reports changed files, by the paths that it was given. The first message comes at once and names all of them,
-// because earlier changes are unknown. Each later one names the files that have changed, appeared or disappeared;
-// rewriting the same content is not a change. Changes accumulate until the message is received. A file may be seen half
-// written; in that case, wait for the next message, or read it again a moment later.
+// Files reports changed files, using the paths as given. The first message arrives immediately and lists all of them,
+// because earlier changes are unknown. Later messages list the files that have changed, appeared or disappeared;
+// rewriting the same content is not a change. Changes accumulate until the message is received. If a file is seen half
+// written, wait for the next message, or read it again a moment later.
 //
 // The channel is closed when ctx is done and the watch has stopped.
 func Files(ctx context.Context, log *slog.Logger, paths ...string) <-chan []string {
@@ -43,7 +43,7 @@ func Files(ctx context.Context, log *slog.Logger, paths ...string) <-chan []stri
 	return start(ctx, log, notifier, pollInterval, paths)
 }
 
-// start is Files with its notifier, which may be nil.
+// start implements Files. notifier may be nil.
 func start(
 	ctx context.Context, log *slog.Logger, notifier *fsnotify.Watcher, interval time.Duration, paths []string,
 ) <-chan []string {
@@ -143,7 +143,6 @@ func fingerprint(path string) string {
 	return string(hash[:])
 }
 
-// withoutPath strips the path from a file system error.
 func withoutPath(err error) error {
 	var no syscall.Errno
 	if errors.As(err, &no) {
