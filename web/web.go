@@ -33,7 +33,7 @@ const policy = "default-src 'none'; script-src 'self'; worker-src 'self'; style-
 
 const (
 	index    = "index.html"
-	pageList = "pages.txt" // the manual's pages, one path on each line
+	pageList = "pages.txt" // lists the manual's pages, one path per line
 )
 
 type file struct {
@@ -41,7 +41,7 @@ type file struct {
 	plain, gzipped    []byte
 }
 
-// prepared returns all files by base name. They are compressed once, on the first request.
+// prepared returns all files by base name, compressing them once on first use.
 var prepared = sync.OnceValue(func() map[string]file {
 	all := map[string]file{}
 	for _, source := range []fs.FS{files, docs.Pages} {
@@ -129,7 +129,7 @@ func Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	return true
 }
 
-// Wanted reports whether a request comes from a browser that is opening the page, not from an API client.
+// Wanted reports whether a request wants the page, meaning that it comes from a browser rather than an API client.
 func Wanted(r *http.Request) bool {
 	return strings.Contains(strings.Join(r.Header["Accept"], ","), "text/html")
 }
