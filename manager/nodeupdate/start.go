@@ -49,7 +49,7 @@ func (u *Updater) programFor(v version) node.Program {
 	}
 }
 
-// Chosen returns what the node would start now.
+// Chosen returns the program that the node would run if started now.
 func (u *Updater) Chosen() (node.Program, error) {
 	v, err := u.version("")
 	if err != nil {
@@ -85,7 +85,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 		return err
 	}
 	if err := u.configs.checkKeys(slices.Concat(b.BLSKeys, u.withheldKeys())); err != nil {
-		u.finalizers.Store(new([]string)) // no node votes with these keys here
+		u.finalizers.Store(new([]string)) // this member's node does not vote with them
 		u.keyTaken = true
 		u.reportNotStarted(err)
 		return err
@@ -175,7 +175,7 @@ func withHint(err error) error {
 	return err
 }
 
-// summarizedError keeps its hint out of the summary of a failed operation.
+// summarizedError is an error whose hint is left out of a failed operation's summary.
 type summarizedError struct {
 	err  error
 	Hint string

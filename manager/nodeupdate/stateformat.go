@@ -14,7 +14,7 @@ import (
 	"roundtable/node"
 )
 
-// formatCheckTimeout is the timeout for the state compatibility test, which takes a few seconds.
+// formatCheckTimeout limits the state compatibility test, which normally takes seconds.
 const formatCheckTimeout = 2 * time.Minute
 
 // stateCompatibility describes whether two nodeos versions can load each other's state. Its value explains why
@@ -34,8 +34,8 @@ type formatTrial struct {
 	fit      stateCompatibility
 }
 
-// compatibilityOf returns whether a version is compatible with the node's state. The last result is cached, so that a
-// switch uses the result from staging. After a manager restart the test is repeated.
+// compatibilityOf tests a version's compatibility with the node's state. The last result is cached, so that a switch
+// reuses the result from staging. After a manager restart the test is repeated.
 func (u *Updater) compatibilityOf(ctx context.Context, tag string) stateCompatibility {
 	from := u.View().Runs
 	if t := u.lastFormatTest.Load(); t != nil && t.from == from && t.to == tag {
@@ -88,8 +88,8 @@ func (u *Updater) tryFormats(ctx context.Context, from, to string) (stateCompati
 	return compatibleBothWays, nil
 }
 
-// trialFolder creates an empty folder for a compatibility test, and removes those that this member left behind when it
-// was killed.
+// trialFolder creates an empty folder for a compatibility test, and removes any that a killed manager of this member
+// left behind.
 func (u *Updater) trialFolder() (string, error) {
 	c := u.Config()
 	scratch := cmp.Or(c.Backup.Scratch, c.Manager.Home)

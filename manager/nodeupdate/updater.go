@@ -53,8 +53,8 @@ type Updater struct {
 	lastProgramCheck atomic.Pointer[programVerdict] // likewise
 	finalityTimeout  time.Duration
 
-	invalid    atomic.Bool // the problem field is not empty
-	unreadable atomic.Bool // an alarm says that the ConfigMap cannot be read
+	invalid    atomic.Bool // whether u.problem is set
+	unreadable atomic.Bool // the unreadable-ConfigMap alarm is raised
 
 	stability   stability
 	checksums   child.Checksums
@@ -74,12 +74,12 @@ type Updater struct {
 	lastSignerKeys []string // result of signerKeys at the last check
 	problem        string   // the last problem reported
 
-	votesLost string // why the node is held back, as of the last alarm
+	votesLost string // the reason given in the last lost-votes alarm
 
 	supplied suppliedKeys
 	removed  removedKeys
 
-	pod              kube.Pod // reaches the API server
+	pod              kube.Pod // connects to the API server
 	configMapState   configMapState
 	configMapChanged chan struct{} // makes Run check the ConfigMap's text
 	templateMoved    chan struct{} // makes FollowMap recheck config.toml
@@ -101,20 +101,20 @@ type Options struct {
 	Settings   node.Settings                    // roundtable's own settings in config.ini
 	Restorable func() bool                      // reports whether the node can start from a local chain snapshot
 	Alarm      func(name, subject, text string) // adds an alarm to the history without blocking
-	Raise      func(fsm.RaiseAlarm)             // the same with its details; if set, it replaces Alarm
+	Raise      func(fsm.RaiseAlarm)             // like Alarm, with details; replaces Alarm if set
 	Now        func() time.Time
 	Log        *slog.Logger
 
-	Successor bool // this manager follows a crash or a reload, so changed files wait for a rollout
+	Successor bool // started after a crash or a reload, so changed files wait for a rollout
 
 	// KeepSnapshot makes the chain snapshot before a version change. If nil, the snapshot stays in nodeos' own folder.
 	KeepSnapshot func(context.Context, operations.UpgradeSnapshot) (node.SnapshotFile, error)
 }
 
-// Open adopts the configuration on disk, except for a cluster overlay that has not been rolled out, because after a
-// power failure it would take effect on all members at once. If the configuration failed here before, does not produce
-// a valid config.ini, or has another member's finalizer key, the last adopted one is used instead; if there is none,
-// the error names the problem. A manager with Options.Successor set always keeps the adopted one.
+// Open adopts the configuration on disk. It omits a cluster overlay that has not been rolled out, which after a power
+// failure would take effect on all members at once. If the configuration failed here before, does not produce a valid
+// config.ini, or has another member's finalizer key, Open uses the last adopted one, or returns an error if there is
+// none. With Options.Successor set, it always keeps the adopted configuration.
 func Open(c *config.Config, o Options) (*Updater, error) {
 	u := &Updater{wake: make(chan struct{}, 1), clashed: make(chan struct{}, 1), unrecorded: make(chan struct{}, 1), Options: o, step: func(string) {}}
 	u.conf.Store(c)
@@ -155,8 +155,8 @@ func (u *Updater) reserved(dir string) uint64 {
 // Config returns the current configuration; it must not be modified.
 func (u *Updater) Config() *config.Config { return u.conf.Load() }
 
-// Configure replaces config.toml: settings for versions and rollouts take effect immediately, and settings for the node
-// are offered for a rollout. Other settings must not have changed. It is safe for concurrent use.
+// Configure applies a new config.toml: settings for versions and rollouts take effect immediately, and node settings
+// wait for a rollout. Other settings must not have changed. It is safe for concurrent use.
 func (u *Updater) Configure(c *config.Config) {
 	u.conf.Store(c)
 	u.mu.Lock()
@@ -223,13 +223,13 @@ func (u *Updater) open() error {
 	return nil
 }
 
-// Report prefixes: for an invalid new configuration, and for a problem with the node's own.
+// Prefixes for reporting an invalid new configuration, and a problem with the adopted one.
 const (
 	rejectedPrefix   = "new configuration rejected, the node keeps the previous one: "
 	notStartedPrefix = "the node is not started: "
 )
 
-// report notifies the operator of a problem once; "" means that there is none. The caller holds u.mu, or nothing is running yet.
+// report notifies the operator of a problem once; "" clears it. The caller holds u.mu, unless nothing is running yet.
 func (u *Updater) report(cause fsm.Cause, text string) {
 	if u.problem == text {
 		return
@@ -241,12 +241,10 @@ func (u *Updater) report(cause fsm.Cause, text string) {
 	}
 }
 
-// reportNotStarted reports why the node cannot be started with its configuration.
 func (u *Updater) reportNotStarted(err error) {
 	u.report(fsm.CauseNodeNotStarted, notStartedPrefix+reason(err))
 }
 
-// alarm raises an alarm about this member.
 func (u *Updater) alarm(name string, cause fsm.Cause, text string) {
 	id := u.Config().Manager.ID
 	if u.Raise == nil {
@@ -276,7 +274,7 @@ func (u *Updater) Changed() <-chan struct{} {
 	return changed
 }
 
-// publishView publishes a changed view. The caller holds u.mu, or nothing is running yet.
+// publishView updates and publishes the view. The caller holds u.mu, unless nothing is running yet.
 func (u *Updater) publishView(change func(*operations.UpdaterView)) {
 	old := u.view.Load()
 	next := old
@@ -288,7 +286,7 @@ func (u *Updater) publishView(change func(*operations.UpdaterView)) {
 		next.Config = u.configs.Adopted
 	}
 	next.Offers, next.Overlaid = "", u.overlaid
-	// Offer it even if it failed here, so that an operator can see that it is still on disk and retry it.
+	// Report it as pending even if it failed here, so that an operator sees that it is still on disk and can retry it.
 	if u.onDisk != u.configs.Adopted {
 		next.Offers = u.onDisk
 	}
@@ -310,7 +308,7 @@ func (u *Updater) configOf(hash string) (configuration, error) {
 	return u.configs.get(hash)
 }
 
-// Become changes the node's version and configuration while holding Changing.
+// Become restarts the node with the given version and configuration, holding Changing.
 func (u *Updater) Become(ctx context.Context, tag, config string, progress func(percent int, text string)) error {
 	u.Node.Changing.Lock() // automatic restarts do not hold this lock
 	defer u.Node.Changing.Unlock()
@@ -353,7 +351,7 @@ func (u *Updater) become(ctx context.Context, tag, config string, progress func(
 	return nil
 }
 
-// next reads a version and a configuration, "" for the current ones, and checks that a node can start with them.
+// next loads a version and a configuration ("" means the current one) and checks that a node can start with them.
 func (u *Updater) next(tag, config string) (version, configuration, error) {
 	v, err := u.version(tag)
 	if err != nil {
@@ -373,8 +371,7 @@ func (u *Updater) next(tag, config string) (version, configuration, error) {
 	return v, conf, u.configs.checkKeys(b.BLSKeys)
 }
 
-// switchTo selects a version and a configuration for the next start, each of them atomically, and records the previous
-// ones.
+// switchTo selects a version and a configuration for the next start, each atomically, and records the previous ones.
 func (u *Updater) switchTo(v version, conf configuration) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()

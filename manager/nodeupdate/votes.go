@@ -21,9 +21,9 @@ import (
 	"roundtable/node"
 )
 
-// votes remembers each BLS key's last vote, and the folder in which nodeos recorded it. It is stored in the member's
-// home, separately from nodeos' data, because a node whose record is lost or outdated may vote against itself, and
-// nodeos starts without complaint (fact 38). It is safe for concurrent use.
+// votes tracks each BLS key's last vote, and the folder in which nodeos recorded it. It is stored in the member's home,
+// separately from nodeos' data, because nodeos starts without complaint if its record is lost or outdated, and may then
+// cast conflicting votes (fact 38). It is safe for concurrent use.
 type votes struct {
 	path string
 
@@ -41,7 +41,6 @@ type voteRecord struct {
 	Allow    bool       `json:"allow,omitempty"`  // an operator has accepted the missing record
 }
 
-// votesFile is the file's name in a home.
 const votesFile = "votes.json"
 
 // openVotes reads the file. A home without one is new or from an older release, so nodeos' record is trusted.
@@ -74,7 +73,7 @@ func (v *votes) write(keys map[string]voteRecord) error {
 // voteSaveSlots is how far a key's last vote may advance before it is saved again.
 const voteSaveSlots = chain.Slot(time.Minute / time.Millisecond / chain.SlotMillis)
 
-// save saves what nodeos has recorded: a key's first vote immediately, and later ones at intervals of `step` slots.
+// save copies the votes that nodeos has recorded: a key's first vote immediately, and later ones every `step` slots.
 func (v *votes) save(l node.Layout, keys []string, step chain.Slot) error {
 	if len(keys) == 0 {
 		return nil
@@ -96,7 +95,7 @@ func (v *votes) save(l node.Layout, keys []string, step chain.Slot) error {
 	if !due(last) {
 		return nil
 	}
-	if last, err = l.LastVotes(keys, true); err != nil { // never remember more than would survive a power loss
+	if last, err = l.LastVotes(keys, true); err != nil { // save only votes that would survive a power loss
 		return err
 	}
 	next := maps.Clone(v.keys)
@@ -163,8 +162,8 @@ func (v *votes) markStart() {
 	v.atStart = v.keys
 }
 
-// markNotFound records that nodeos did not find these keys' record, although it existed at the start. A key that first
-// voted since then does not count, because nodeos' message may be handled late.
+// markNotFound records that nodeos did not find these keys' record, although it existed when the node started. Keys
+// that first voted since then are ignored, because nodeos' message may be handled late.
 func (v *votes) markNotFound(keys []string) (known bool, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -182,7 +181,7 @@ func (v *votes) markNotFound(keys []string) (known bool, err error) {
 	return true, v.write(next)
 }
 
-// forget forgets these keys' votes. If nodeos did not find a key's record, that is accepted from now on.
+// forget discards these keys' votes. If nodeos did not find a key's record, that is tolerated from now on.
 func (v *votes) forget(keys []string) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -205,14 +204,13 @@ func (u *Updater) voteLayout() node.Layout {
 	return node.LayoutOf(c.ConfigDir, c.DataDir, slices.Concat(u.adopted.Args, u.starting.Args))
 }
 
-// lostVotesHint is the advice for a lost vote record.
 const lostVotesHint = "put the file back or give the node a new key; read \"Lost record of votes\" in the manual " +
 	"before you override this with: roundtable finalizer reset"
 
 // maxReasonSize bounds the reason in an alarm, so that the history does not truncate the text that follows it.
 const maxReasonSize = 220
 
-// checkVotes holds back a node that has lost its vote record. The caller holds u.mu.
+// checkVotes blocks the start of a node that has lost its vote record. The caller holds u.mu.
 func (u *Updater) checkVotes(keys []string) error {
 	layout := u.voteLayout()
 	reason, _ := u.votes.lostReason(layout, keys)
@@ -275,8 +273,8 @@ func (u *Updater) stopUnrecorded(ctx context.Context) {
 	}
 }
 
-// ResetFinalizer lets the node start although its vote record is lost, for an operator who knows that its keys cannot
-// vote against themselves. It returns those keys, or none if nothing was lost.
+// ResetFinalizer lets the node start although its vote record is lost, on the operator's word that its keys cannot cast
+// conflicting votes. It returns those keys, or none if nothing was lost.
 func (u *Updater) ResetFinalizer() ([]string, error) {
 	u.mu.Lock()
 	b, err := u.adopted.build(u.Settings, u.starting)

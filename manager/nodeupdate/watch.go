@@ -31,8 +31,8 @@ type stateView interface {
 	Barrier(ctx context.Context) error
 }
 
-// Run watches the files and the cluster's state until ctx ends, and offers for rollout any configuration that differs
-// from the node's.
+// Run watches the files and the cluster's state until ctx ends, and reports any configuration that differs from the
+// node's as pending a rollout.
 func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -49,7 +49,7 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 	defer settled.Stop()
 	again := time.NewTicker(recheckInterval)
 	defer again.Stop()
-	current := false // whether View is current, rather than replaying the log after a restart
+	current := false // whether View is up to date, not still replaying the log after a restart
 	for {
 		select {
 		case <-ctx.Done():
@@ -133,8 +133,8 @@ func (u *Updater) refresh() {
 	}
 }
 
-// follow stores what the cluster's state says about this member, persisting it for the manager's next start. It reports
-// whether the configuration, or its validity, may have changed.
+// follow persists what the cluster's state says about this member, for the manager's next start. It reports whether the
+// configuration, or its validity, may have changed.
 func (u *Updater) follow(s *fsm.State) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -152,7 +152,7 @@ func (u *Updater) follow(s *fsm.State) bool {
 	return before.Overlaid != u.configs.Overlaid || before.Overlay != u.configs.Overlay || !maps.Equal(before.Others, u.configs.Others)
 }
 
-// checkDisk offers the configuration on disk if it is valid and differs from the node's.
+// checkDisk reports the configuration on disk as pending if it is valid and differs from the node's.
 func (u *Updater) checkDisk() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
