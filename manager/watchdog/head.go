@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	behindSlots        = 10               // how far other heads must be ahead for the node to lag
+	behindSlots        = 10               // how far ahead other heads must be for the node to count as lagging
 	stallThreshold     = 5 * time.Second  // time without a new block before the first action
 	maxReconnectDelay  = 10 * time.Minute // maximum delay between reconnects
-	restartDelay       = time.Minute      // time without a new block, despite reconnects
+	restartDelay       = time.Minute      // time without a new block, despite reconnects, before a restart
 	minReconnects      = 3                // reconnects before a restart
 	stuckRestartDelay  = 10 * time.Minute // replaces restartDelay for a busy main thread, as during a large snapshot
 	minRestartInterval = 6 * time.Hour    // minimum time between restarts
@@ -38,8 +38,8 @@ type headSample struct {
 	stuck          bool       // its main thread is not responding
 	free           bool       // production does not need the node now
 	holder         bool
-	pruned         bool // no other member still has its next block
-	forked         bool // it has finalized another fork
+	pruned         bool // no other member still has the node's next block
+	forked         bool // the node has finalized another fork
 	busy           bool // an operation or an operator is working on this node
 	otherOperation bool // another operation is running in the cluster
 }
@@ -52,8 +52,8 @@ func (l headSample) behindFor() time.Duration {
 	return 0
 }
 
-// isStranded reports whether the node stalled at a block that was already old at the time. Peers that have pruned the
-// next block silently ignore requests for it, which looks like a network fault.
+// isStranded reports whether the node stalled at a block that was already old when it arrived. Peers that have pruned
+// the next block silently ignore requests for it, which looks like a network fault.
 func (l headSample) isStranded() bool {
 	const timeout, old = 15 * time.Second, 30 * time.Second
 	if l.since.IsZero() || l.head == 0 || l.stuck || l.now.Sub(l.since) < timeout {

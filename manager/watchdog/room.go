@@ -18,7 +18,7 @@ type Space struct {
 // watchdog act.
 const (
 	forecastHorizon = 7 * 24 * time.Hour
-	// Thresholds for remaining space, as divisors of the size. nodeos also warns at a twentieth.
+	// Thresholds for remaining space, as divisors of the size. nodeos also warns at 5%.
 	warnDivisor  = 20
 	tightDivisor = 100
 )
@@ -26,7 +26,7 @@ const (
 // spaceWatcher tracks the free space on a node's disks and in its state database.
 type spaceWatcher struct {
 	trends              map[string]*trend
-	loading, wasLoading bool // at this check and the previous one; such writes do not count as growth
+	loading, wasLoading bool // at this check and the previous one; writes while loading are not growth
 }
 
 // check returns the spaces that are running out, worst first.

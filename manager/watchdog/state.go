@@ -27,7 +27,7 @@ func (l *local) describeState() health.Room {
 		}
 	}
 	l.lastSize = setup.MiB
-	// After a start, the node may respond briefly before it hits the next block.
+	// After a start, the node may respond briefly before the next block fills the state again.
 	if v := l.View(); v.Healthy && v.DB.Free > l.Guard() || setup.MiB != l.filledSize {
 		l.filledSize = 0
 	}

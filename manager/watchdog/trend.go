@@ -20,10 +20,10 @@ type sample struct {
 const (
 	sampleInterval = 5 * time.Minute
 	sampleWindow   = 6 * time.Hour
-	minSamples     = 25               // two hours, which is longer than a state takes to load
+	minSamples     = 25               // two hours, longer than nodeos takes to load its state
 	minSampleGap   = 30 * time.Minute // minimum time between two compared samples
 	maxSampleGap   = time.Hour
-	quietSamples   = 3 // a quarter of an hour
+	quietSamples   = 3 // minRate's window: 15 minutes
 	burstFactor    = 4 // a rate above this multiple of the lowest rate is a burst, not steady growth
 )
 
@@ -37,7 +37,7 @@ func (t *trend) add(at time.Time, left uint64) {
 	t.samples = append(t.samples, t.last)
 }
 
-// skip excludes the time and the change since the latest measurement from the trend.
+// skip shifts the samples so that the trend ignores everything since the last measurement.
 func (t *trend) skip(at time.Time, left uint64) {
 	for i, s := range t.samples {
 		t.samples[i] = sample{s.at.Add(at.Sub(t.last.at)), s.left + float64(left) - t.last.left}
@@ -46,7 +46,7 @@ func (t *trend) skip(at time.Time, left uint64) {
 }
 
 // minRate returns the smallest rate of change in any 15 minutes of the last two hours, in bytes per second. A chain
-// grows continuously, whereas a load or a download is temporary.
+// grows continuously, whereas loading a snapshot or downloading a file causes only a burst.
 func (t *trend) minRate() float64 {
 	recent, lowest := t.samples[len(t.samples)-minSamples:], math.Inf(1)
 	for i, b := range recent[quietSamples:] {
@@ -56,8 +56,8 @@ func (t *trend) minRate() float64 {
 	return lowest
 }
 
-// timeUntilFull returns the time until the space runs out, or 0 if that is far off or unknown. Using the median of
-// changes within an hour ignores one-off growth, such as a snapshot.
+// timeUntilFull returns the time until the space runs out, or 0 if that is far off or unknown. It uses the median rate
+// over periods of up to an hour, which ignores one-off growth such as a snapshot.
 func (t *trend) timeUntilFull(left uint64) time.Duration {
 	if len(t.samples) < minSamples {
 		return 0

@@ -156,7 +156,6 @@ func hasGap(schedule []string, ours func(string) bool) bool {
 	return len(schedule) == 0 // not known yet
 }
 
-// watchHead checks for a stalled head, and acts on it.
 func (w *Watchdog) watchHead(ctx context.Context) {
 	s, _ := w.Cluster.View()
 	l := w.sampleHead(s)
@@ -202,7 +201,7 @@ func (w *Watchdog) sampleHead(s *fsm.State) headSample {
 	return l
 }
 
-// reconnect reconnects the node's peers. nodeos can do so only for those that it dialed.
+// reconnect reconnects the node's peers. nodeos can do so only for outbound connections.
 func (w *Watchdog) reconnect(ctx context.Context, behind time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -250,7 +249,6 @@ func (w *Watchdog) restart(ctx context.Context, behind time.Duration) {
 	}
 }
 
-// watchSpace checks the disks and the state database.
 func (w *Watchdog) watchSpace(ctx context.Context) {
 	s, _ := w.Cluster.View()
 	w.rooms.loading = w.isLoading(s)
@@ -284,7 +282,6 @@ func (w *Watchdog) isLoading(s *fsm.State) bool {
 	})
 }
 
-// spaces returns the node's disks and its state database.
 func (w *Watchdog) spaces() (all []Space) {
 	for _, s := range w.Node.Spaces() {
 		all = append(all, Space{s.Dir, s.Free - min(s.Free, s.Least), s.Size})
