@@ -4,7 +4,7 @@ import "encoding/json"
 
 // EOSIO 2's responses have fewer fields than Leap's and Spring's.
 
-// UnmarshalJSON reads a connection; EOSIO 2 lists only open ones and calls the peer's head head_num.
+// UnmarshalJSON parses a connection. EOSIO 2 lists only open connections, and names the peer's head "head_num".
 func (c *Connection) UnmarshalJSON(b []byte) error {
 	type plain Connection // without this method
 	in := plain{Open: true}
