@@ -8,8 +8,9 @@ import (
 )
 
 // Registration requests the signing keys that a producer has registered with the system contract (regproducer or
-// regproducer2). They enter a schedule when the contract next proposes one. found is false if the account is not an active
-// candidate, or if the chain has no such contract. For an account that was unregistered (unregprod), p has only its name.
+// regproducer2). The keys take effect in the next schedule that the contract proposes. found is false if the account is
+// not an active candidate, or if the chain has no such contract. For an unregistered account (unregprod), p has only
+// its name.
 func (c *Client) Registration(ctx context.Context, name string) (p Producer, found bool, err error) {
 	var answer struct {
 		Rows []struct {

@@ -132,7 +132,7 @@ func (p *Producer) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Schedules is the response of get_producer_schedule (i-three-producers/get_producer_schedule-*.json).
+// Schedules is the response of get_producer_schedule (recorded in i-three-producers/get_producer_schedule-*.json).
 type Schedules struct {
 	Active   Schedule  `json:"active"`
 	Pending  Schedule  `json:"pending"`  // has no producers if no schedule is pending
@@ -348,29 +348,30 @@ func (c *Client) Pause(ctx context.Context) error {
 	return c.read(ctx, "/v1/producer/pause", nil, nil)
 }
 
-// Resume clears the pause flag and any pause_at_block. It also ends a pause for missing votes, its own or others': nodeos then waits for new
-// votes for production-pause-vote-timeout-ms.
+// Resume clears the pause flag and any pause_at_block. It also ends a pause caused by missing votes, whether the node's
+// own or others', and restarts the production-pause-vote-timeout-ms timer.
 func (c *Client) Resume(ctx context.Context) error {
 	return c.read(ctx, "/v1/producer/resume", nil, nil)
 }
 
-// PauseAtBlock makes nodeos stop at that block: it neither produces nor accepts later ones, but still answers requests, and Paused does not
-// change (fact 25). NoPauseAtBlock, Resume or a restart cancels it. It returns ErrPastBlock if the head is already
-// there.
+// PauseAtBlock makes nodeos stop at block num: it neither produces nor accepts later blocks, but still answers
+// requests, and Paused does not change (fact 25). NoPauseAtBlock, Resume or a restart cancels this. It returns
+// ErrPastBlock if the head has already reached num.
 func (c *Client) PauseAtBlock(ctx context.Context, num uint32) error {
 	return c.read(ctx, "/v1/producer/pause_at_block", map[string]uint32{"block_num": num}, nil)
 }
 
 // NoPauseAtBlock cancels PauseAtBlock without changing the pause flag. Like Resume, it sets the pause height to the
-// maximum. Resuming and pausing again would let a block start in between, which a pause does not stop (fact 24).
+// maximum. Calling Resume and then Pause would let a block start in between, and Pause does not abort a started block
+// (fact 24).
 func (c *Client) NoPauseAtBlock(ctx context.Context) error {
 	return c.PauseAtBlock(ctx, math.MaxUint32)
 }
 
-// CreateSnapshot creates a chain snapshot of the head. It returns when that block is irreversible, which never happens on a halted chain
-// (fact 26), so only ctx limits the wait. nodeos continues after ctx ends, so the file may appear later, or remain
-// unfinished when nodeos exits (Contents.Leftovers). Concurrent requests for one head get the same response; afterwards
-// the result is ErrSnapshotExists as long as the file exists. An inconsistent response is an error.
+// CreateSnapshot creates a chain snapshot of the head. It returns when that block is irreversible, which never happens
+// on a halted chain (fact 26), so only ctx limits the wait. nodeos continues after ctx ends, so the file may appear
+// later, or remain unfinished when nodeos exits (Contents.Leftovers). Concurrent requests for the same head get the
+// same response; later ones get ErrSnapshotExists while the file exists. An inconsistent response is an error.
 func (c *Client) CreateSnapshot(ctx context.Context) (s Snapshot, err error) {
 	if err := c.do(ctx, "/v1/producer/create_snapshot", nil, &s, false); err != nil {
 		return Snapshot{}, err
@@ -403,7 +404,7 @@ func (c *Client) Connections(ctx context.Context) (all []Connection, err error) 
 	return all, err
 }
 
-// Connect makes nodeos connect to a p2p address and reconnect whenever the connection is lost, until it restarts.
+// Connect makes nodeos connect to a p2p address, and reconnect as needed until nodeos restarts.
 func (c *Client) Connect(ctx context.Context, addr string) error {
 	return c.net(ctx, "/v1/net/connect", addr, "added connection", "already connected")
 }
@@ -413,7 +414,7 @@ func (c *Client) Disconnect(ctx context.Context, addr string) error {
 	return c.net(ctx, "/v1/net/disconnect", addr, "connection removed", "no known connection for host")
 }
 
-// net sends and receives a JSON string; the status is 201 even for a failure.
+// net calls a net API endpoint, which returns status 201 even on failure. good lists the responses that mean success.
 func (c *Client) net(ctx context.Context, path, addr string, good ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()

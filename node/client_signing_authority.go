@@ -6,7 +6,7 @@ import (
 	"roundtable/node/k1"
 )
 
-// Among returns the producer's keys that are also in keys. Both keys and the result use the EOS... format.
+// Among returns the producer's keys that are also in keys. The argument and the result use the EOS... format.
 func (p Producer) Among(keys []string) (found []string) {
 	for _, text := range p.Keys {
 		if key, ok := legacyForm(text, keys); ok && slices.Contains(keys, key) {
@@ -17,7 +17,7 @@ func (p Producer) Among(keys []string) (found []string) {
 }
 
 // SignableWith reports whether the given keys (in EOS... format) meet the producer's threshold. A non-K1 producer key
-// cannot be compared, so it counts as present.
+// cannot be compared, and is assumed present.
 func (p Producer) SignableWith(keys []string) bool {
 	weight := uint32(0)
 	for i, text := range p.Keys {

@@ -21,13 +21,13 @@ type Transaction struct {
 	Packed      string   `json:"packed_trx"` // hex
 }
 
-// SendTransaction submits a transaction, which the node executes at once and then passes on to its peers. It returns the number of the block
-// in which it was executed; that block is not finished yet and may never be, so success means "accepted", not "confirmed". To confirm it,
-// check its effect.
+// SendTransaction submits a transaction, which the node executes immediately and then relays to its peers. It returns
+// the number of the block in which it was executed. That block is unfinished and may be discarded, so success means
+// "accepted", not "confirmed". To confirm a transaction, check its effect.
 //
-// The same transaction may be sent again until it expires: ErrDuplicateTransaction means that this node already has it, in a block or
-// pending. ErrExpiredTransaction requires a newly signed one. Any other *APIError means that the chain rejected it,
-// with the reason in its Message.
+// The same transaction may be resent until it expires: ErrDuplicateTransaction means that this node already has it, in
+// a block or pending. After ErrExpiredTransaction, sign a new one. Any other *APIError means that the chain rejected
+// it, with the reason in Message.
 func (c *Client) SendTransaction(ctx context.Context, t Transaction) (block uint32, err error) {
 	in := struct {
 		Trace       bool        `json:"return_failure_trace"` // if true, a failed transaction gets status 202
@@ -74,7 +74,6 @@ type exception struct {
 	} `json:"stack"`
 }
 
-// detail returns the most specific error message.
 func (e *exception) detail() string {
 	for _, entry := range e.Stack {
 		if entry.Format == "" {

@@ -30,7 +30,7 @@ type Settings struct {
 	Args     []string
 
 	HTTP      string // http-server-address, host:port on a loopback address; required
-	P2P       string // host:port of one p2p-listen-endpoint; the template's others are kept. "" keeps all
+	P2P       string // host:port replacing one p2p-listen-endpoint of the template; "" replaces none
 	AgentName string // "" keeps the template's value
 	Peers     []string
 	Producers []string // replaces the template's producers; empty for an observer
@@ -48,14 +48,14 @@ type Settings struct {
 
 	Extra []Setting // additional settings, which replace the template's values for the same keys
 
-	// RelaysVotes turns on vote-threads unless the operator has set it. Otherwise a non-producing node drops
+	// RelaysVotes turns on vote-threads unless the operator has set it. Without that option, a non-producing node drops
 	// finalizers' votes, and the producers behind it pause.
 	RelaysVotes bool
 }
 
 // Built is a generated config.ini.
 type Built struct {
-	Text     []byte   // contains private keys under FencePause, and BLS keys: write it with mode 0600 and never print it
+	Text     []byte   // has private keys (BLS; K1 under FencePause): write it with mode 0600 and never print it
 	BLSKeys  []string // public BLS keys in the template; no two members may share one (fact 36)
 	K1Keys   []string // public keys in the template whose private keys nodeos holds (FencePause)
 	Notes    []string // replaced template settings, for the log
@@ -86,7 +86,7 @@ func (e *ConfigError) Problem() string {
 	return s
 }
 
-// plugins are required by the manager.
+// plugins lists the plugins that the manager requires.
 var plugins = []string{
 	"eosio::chain_plugin", "eosio::chain_api_plugin", "eosio::producer_plugin", "eosio::producer_api_plugin",
 	"eosio::net_plugin", "eosio::net_api_plugin", "eosio::db_size_api_plugin",
@@ -225,7 +225,7 @@ func (s Settings) managedSettings() []Setting {
 	return append(all, s.Extra...)
 }
 
-// union returns a followed by the elements of b that are not in it, without duplicates.
+// union concatenates a and b, dropping duplicates and empty strings.
 func union(a, b []string) []string {
 	var all []string
 	for _, v := range slices.Concat(a, b) {
@@ -334,7 +334,7 @@ func mayProduce(t Setting) bool {
 	return false
 }
 
-// checkHTTP requires host:port on a loopback address. nodeos accepts a port above 65535 without an error and then has no HTTP.
+// checkHTTP requires host:port on a loopback address. Given a port above 65535, nodeos silently serves no HTTP.
 func checkHTTP(key, addr string) error {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -349,7 +349,7 @@ func checkHTTP(key, addr string) error {
 	return nil
 }
 
-// checkSocket requires an absolute path that fits into a socket address and a config.ini.
+// checkSocket requires an absolute path that is valid in a socket address and a config.ini.
 func checkSocket(path string) error {
 	switch {
 	case !filepath.IsAbs(path):
@@ -362,7 +362,7 @@ func checkSocket(path string) error {
 	return nil
 }
 
-// IsConfigError reports whether err is a configuration error, so that a retry is pointless.
+// IsConfigError reports whether err is a configuration error, which a retry cannot fix.
 func IsConfigError(err error) bool {
 	var e *ConfigError
 	return errors.As(err, &e)

@@ -14,7 +14,7 @@ import (
 // DeepMind configures a reader's node, which logs everything it executes, never signs and accepts no transactions.
 type DeepMind struct {
 	File string // output path; reopened on each SIGHUP
-	// TiersUp is the result of [TiersUp] for the program. A build without eos-vm-oc-enable fails to start if it is set.
+	// TiersUp is the result of [TiersUp] for the program. Builds without eos-vm-oc-enable reject that option.
 	TiersUp bool
 	// NoConsole omits contracts' console output from the blocks.
 	NoConsole bool
@@ -39,7 +39,6 @@ func (d DeepMind) options() []deepMindOption {
 	}
 }
 
-// settings returns the lines of config.ini for deep mind.
 func (d DeepMind) settings() (all []Setting) {
 	for _, o := range d.options() {
 		if o.Key != tierUpOption || d.TiersUp {
@@ -85,8 +84,8 @@ func sameValue(have, want string) bool {
 	return strings.EqualFold(have, want)
 }
 
-// WithoutDeepMind removes the options that deep mind controls from the config.ini lines shared by all members, whatever
-// their role. Invalid input is returned unchanged.
+// WithoutDeepMind removes the options that deep mind controls from config.ini lines that members of all roles share.
+// Invalid input is returned unchanged.
 func WithoutDeepMind(lines string) string {
 	all, err := ParseINI(lines)
 	if err != nil {
@@ -115,7 +114,8 @@ func TiersUp(ctx context.Context, p Program) (bool, error) {
 	return bytes.Contains(help, []byte("--"+tierUpOption+" arg")), err
 }
 
-// Logging is [BuildLogging] for a reader's node: deep mind goes to d.File, and no gate needs debug lines.
+// Logging is [BuildLogging] for a reader's node: deep-mind output goes to d.File, and the gate's debug lines are
+// omitted.
 func (d DeepMind) Logging(addition []byte) ([]byte, error) {
 	c, err := newLogging(addition, "info")
 	if err != nil {

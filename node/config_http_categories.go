@@ -15,7 +15,7 @@ const byCategory = "http-category-address"
 // categoryAddresses returns the values of http-category-address: the template's, plus every category at the manager's
 // own address. It rejects anything nodeos would refuse at startup, and private categories reachable from other hosts.
 func categoryAddresses(theirs []string, ours string, plugins []string) ([]string, error) {
-	hosts := map[string]string{} // by port: nodeos allows one host each
+	hosts := map[string]string{} // by port; nodeos allows one host per port
 	host, port, _ := net.SplitHostPort(ours)
 	hosts[port] = host
 	refuse := func(value, text, hint string) error {
@@ -57,7 +57,6 @@ func categoryAddresses(theirs []string, ours string, plugins []string) ([]string
 	return union(theirs, nil), nil
 }
 
-// onLoopback reports whether host is a loopback address.
 func onLoopback(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback()

@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// loggingConfig holds the fields of nodeos' logging.json that the manager uses; unknown fields are preserved.
+// loggingConfig holds the fields of nodeos' logging.json that the manager uses. Appender args are preserved.
 type loggingConfig struct {
 	Includes  []string   `json:"includes"`
 	Appenders []appender `json:"appenders"`
@@ -40,10 +40,10 @@ var nodeosLoggers = []string{
 	"transient_trx_failure_tracing",
 }
 
-// BuildLogging creates the logging.json that the gate needs: only producer_plugin on stdout, at debug; everything else on stderr at info,
-// without colors. addition is an operator's logging.json, or nil. Its loggers and its appenders to other destinations
-// (gelf) are kept. Its console appenders are redirected to stderr, because the gate trusts stdout [S5], and the
-// manager's log has both streams. A *ConfigError describes a problem in addition and its position.
+// BuildLogging creates the logging.json that the gate needs: only producer_plugin on stdout, at debug; everything else
+// on stderr at info, without colors. addition is an operator's logging.json, or nil. Its loggers and non-console (gelf)
+// appenders are kept. Its console appenders are redirected to stderr, because the gate trusts stdout [S5]; the
+// manager's log captures both streams. A *ConfigError describes any problem in the operator's file, with its position.
 func BuildLogging(addition []byte) ([]byte, error) {
 	c, err := newLogging(addition, "debug")
 	if err != nil {
@@ -63,8 +63,8 @@ func BuildRelayLogging(addition []byte) ([]byte, error) {
 
 // newLogging merges an operator's logging.json with the manager's. level applies to producer_plugin.
 //
-// A manager compares an adopted node's file with its own, byte for byte. As a result, even spelling out a default, such
-// as "flush", would keep nodes from signing after a reload to or from another release.
+// A manager compares an adopted node's file with its own, byte for byte. So any change to the output, even spelling out
+// a default such as "flush", would stop nodes from signing after a reload between releases.
 func newLogging(addition []byte, level string) (*loggingConfig, error) {
 	out := loggingConfig{
 		Includes: []string{},

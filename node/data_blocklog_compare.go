@@ -37,7 +37,7 @@ func hasUnindexedBlocks(path string) bool {
 	if err != nil {
 		return true
 	}
-	if head.last == 0 { // a trailing position means a block, since a header has none
+	if head.last == 0 { // only a block, not a header, ends with a position
 		return end > maxLogHeader || last > 0 && last < end
 	}
 	index, err := os.Open(indexPath(path))
@@ -53,9 +53,9 @@ func hasUnindexedBlocks(path string) bool {
 	return err != nil || indexed != last || last <= 0 || end-last > maxBlockSize
 }
 
-// Supersedes reports whether another block log, or a stride of one, can be deleted without losing blocks: this layout
-// has the same blocks, or the log has at most one, or it is pruned and therefore expendable. soon is true if this
-// layout is missing only the log's newest blocks, since the node will get them from its peers.
+// Supersedes reports whether another block log, or a stride of one, can be deleted without losing blocks. That is so if
+// this layout has the same blocks, or if the log has at most one block or is pruned and therefore expendable. soon is
+// true if this layout lacks only the log's newest blocks, which the node will get from its peers.
 func (l Layout) Supersedes(log string) (now, soon bool) {
 	if hasUnindexedBlocks(log) {
 		return false, false
@@ -94,7 +94,7 @@ func (l Layout) logFiles() []string {
 	return all
 }
 
-// readBlock returns a block as the log stores it, nil if that fails.
+// readBlock returns a block's bytes from the log, or nil on failure.
 func readBlock(path string, num uint32) []byte {
 	head, err := readLogHead(path)
 	if err != nil || num < head.first || num > head.last {

@@ -19,7 +19,7 @@ import (
 const maxTailBlocks = 1000
 
 // maxCleanTailBlocks replaces maxTailBlocks after a clean stop. A full disk interrupts one append, and nodeos then
-// stops cleanly (fact 16). Any larger difference was not caused by nodeos.
+// stops cleanly (fact 16). A larger mismatch cannot come from nodeos.
 const maxCleanTailBlocks = 2
 
 // JoinBlockLog aligns the ends of blocks.log and blocks.index: it adds positions missing from the index and truncates
@@ -143,7 +143,7 @@ func alignEnds(log, index *os.File, head logHead, maxLookback int64) (change str
 }
 
 // blocksAfter walks back from end to the block at offset last, for at most limit blocks. It returns the positions of
-// the blocks after last, and whether it was reached.
+// the blocks after last, and whether it reached last.
 func blocksAfter(log *os.File, last, end, limit int64) (positions []int64, found bool) {
 	for range limit {
 		at, err := position(log, end)
@@ -203,7 +203,7 @@ func dataEnd(f *os.File, end int64) (int64, error) {
 	return 0, nil
 }
 
-// position reads the eight bytes before end.
+// position reads the file offset stored in the eight bytes before end.
 func position(f *os.File, end int64) (int64, error) {
 	var b [8]byte
 	if _, err := f.ReadAt(b[:], end-8); err != nil {

@@ -10,7 +10,7 @@ import (
 // ErrNotClean means that the node did not shut down cleanly, so a copy of its data would not start.
 var ErrNotClean = errors.New("the node did not shut down cleanly")
 
-// Layout returns the location of the node's chain data according to the current config.ini and the arguments of the last program.
+// Layout locates the node's chain data from the current config.ini and the arguments of the last start.
 func (s *Supervisor) Layout() Layout {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -54,7 +54,7 @@ func (l Layout) checkUnused() error {
 	return nil
 }
 
-// lockHolderPID returns the process that holds a POSIX lock on a file; a pid of 0 or less is outside this container.
+// lockHolderPID returns the process that holds a POSIX lock on a file; pid <= 0 means outside this container.
 func lockHolderPID(path string) (pid int, held bool) {
 	pid, held, _ = fsutil.RecordLockHolder(path)
 	return pid, held
