@@ -344,7 +344,7 @@ func checkHTTP(key, addr string) error {
 		return &ConfigError{Key: key, Text: fmt.Sprintf("%q has no valid port", addr), Hint: "1 to 65535"}
 	}
 	if !onLoopback(host) {
-		return &ConfigError{Key: key, Text: addr + " would let anybody pause and resume this producer", Hint: "use a loopback address"}
+		return &ConfigError{Key: key, Text: addr + " would let anyone pause and resume this producer", Hint: "use a loopback address"}
 	}
 	return nil
 }

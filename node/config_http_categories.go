@@ -46,7 +46,7 @@ func categoryAddresses(theirs []string, ours string, plugins []string) ([]string
 		}
 		hosts[port] = host
 		if nodeargs.Categories[i].Private && !onLoopback(host) {
-			return nil, refuse(value, "would let anybody change what this producer does", "use a loopback address or a unix socket")
+			return nil, refuse(value, "would let anyone change what this producer does", "use a loopback address or a unix socket")
 		}
 	}
 	for _, c := range nodeargs.Categories {
