@@ -57,7 +57,7 @@ func (c Contents) Replayable() bool {
 // Holds inspects a data directory with nodeos' default layout; see Layout.Holds.
 func Holds(dir string) (Contents, error) { return DefaultLayout(dir).Holds() }
 
-// Holds inspects the files. A missing directory is empty; errors are file system errors.
+// Holds reports which chain files exist. A missing directory counts as empty; any error is from the file system.
 func (l Layout) Holds() (Contents, error) {
 	var c Contents
 	var errs []error
@@ -167,16 +167,16 @@ func (l Layout) strides() ([]stride, error) {
 }
 
 // logHead is derived from the header of blocks.log and the length of its index. The format comes from Spring's source
-// (libraries/chain/block_log.cpp, fact 72): a four-byte version, whose highest bit means pruned, then from version 2 on
-// the number of the first block; one index entry of eight bytes per block starting with that block; a pruned log ends
-// with the number of blocks it still has.
+// (libraries/chain/block_log.cpp, fact 72). The header has a four-byte version, whose highest bit means pruned, and
+// from version 2 on the first block's number. The index has eight bytes per block, starting with that block. A pruned
+// log ends with the number of blocks it still has.
 type logHead struct {
 	first, last uint32 // 0, 0 without blocks
 	headerFirst uint32 // the first block according to the header; set even without an index
 	pruned      bool
 }
 
-// countSize returns how many bytes follow the log's last block.
+// countSize returns the size of the block count that ends a pruned log, or 0.
 func (h logHead) countSize() int64 {
 	if h.pruned {
 		return 4

@@ -35,11 +35,11 @@ func (s Space) String() string {
 	return fmt.Sprintf("%s has %s free, and nodeos requires %s", s.Dir, meter.FormatSize(free), meter.FormatSize(least))
 }
 
-// minFreeBytes is the minimum free space if nodeos is configured not to stop, since a mapped state on a full file
-// system causes a SIGBUS.
+// minFreeBytes is the minimum free space if nodeos is configured not to stop on a full disk, since a mapped state would
+// then cause a SIGBUS.
 const minFreeBytes = 64 << 20
 
-// Spaces returns the file systems of the node's data with the configured threshold.
+// Spaces returns the free space and threshold of each file system that holds node data.
 func (s *Supervisor) Spaces() (all []Space) {
 	return s.spacesOf(s.monitoredDirs()...)
 }
@@ -102,7 +102,7 @@ func SameDisk(a, b string) bool { return nodedirs.SameDevice(a, b) }
 
 const stateGuard = "chain-state-db-guard-size-mb"
 
-// StateGuard is the free space of the state database, in bytes, below which nodeos stops.
+// StateGuard returns the state database's free space, in bytes, below which nodeos stops.
 func (s *Supervisor) StateGuard() uint64 {
 	mb := uint64(128)
 	for _, set := range s.settings(stateGuard) {
@@ -129,7 +129,7 @@ func (s *Supervisor) settings(prefix string) []Setting {
 	return slices.DeleteFunc(all, func(set Setting) bool { return !strings.HasPrefix(set.Key, prefix) })
 }
 
-// fullDiskReason describes the file system that is too full for the node, "" if there is none.
+// fullDiskReason describes a file system that is too full for the node, or returns "".
 func (s *Supervisor) fullDiskReason() string {
 	for _, one := range s.Spaces() {
 		if one.Tight() {
@@ -145,7 +145,7 @@ func (e Exit) causedByFullDisk() bool {
 	return e.Cause == CauseDiskFull || e.Cause == CauseSIGBUS || noSpace(e.Detail) || slices.ContainsFunc(e.Lines, noSpace)
 }
 
-// holdPollInterval is the interval for rechecking why a node is held back.
+// holdPollInterval is how often a holdCondition is rechecked.
 const holdPollInterval = 2 * time.Second
 
 // holdCondition describes a condition that delays a node's automatic start.
@@ -157,14 +157,13 @@ type holdCondition struct {
 	gone   func(context.Context)
 }
 
-// waitForSpace waits for free space.
 func waitForSpace(why func() string) holdCondition {
 	return holdCondition{CauseDiskFull, "node is not started before there is room",
 		"; it restarts when there is enough space", why, nil}
 }
 
-// hold keeps the node down until the condition clears or a new order (a start or stop request) arrives. It does not use
-// up the crash budget, and the node restarts automatically afterwards.
+// hold keeps the node down until the condition clears or a new order (a start or stop request) arrives. Waiting does
+// not use up the crash budget, and the node restarts automatically afterwards.
 func (s *Supervisor) hold(ctx context.Context, exit Exit, w holdCondition) {
 	s.mu.Lock()
 	seq := s.status.servedSeq // an order placed in the meantime takes effect immediately

@@ -12,7 +12,7 @@ import (
 // FileKind is how nodeos changes a data file.
 type FileKind string
 
-// The file kinds are only hints for copying, since only the files of a stopped node are certain not to change.
+// File kinds are only hints for copying: no file is certain to stay unchanged until the node has stopped.
 const (
 	FileImmutable FileKind = "immutable" // a completed stride of the block log, never changed until it is deleted or archived
 	FileAppended  FileKind = "appended"  // only appended to: blocks.log and blocks.index, unless the log is pruned
@@ -32,8 +32,8 @@ type DataFile struct {
 // and chain_head.dat do not exist while nodeos is running. Immutable and appended files may be backed up before the
 // node stops.
 //
-// An appended file can start over: with blocks-log-stride the full blocks.log is renamed to a stride and replaced by an empty one, so before
-// resuming a partly stored file, check its size and its first bytes.
+// An appended file can start over: with blocks-log-stride, a full blocks.log is renamed to a stride and replaced by an
+// empty one. So check a file's size and first bytes before resuming a partial upload.
 //
 // Not included: snapshots, finalizers (never backed up), archived strides (nodeos no longer reads them), state history,
 // and data moved aside by a recovery.

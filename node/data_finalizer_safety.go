@@ -15,9 +15,9 @@ import (
 	"roundtable/chain"
 )
 
-// The format of safety.dat: magic number, version and number of records (8 bytes each, little endian); for each key its size and its 96 bytes,
-// the last vote, the lock, and a flag or a time; from version 1 on a CRC-32 of everything before it. A vote is the
-// block's id, its slot (4 bytes) and a digest.
+// The format of safety.dat: magic number, version and record count (8 bytes each, little endian). Each record has the
+// key's size, its 96 bytes, the last vote, the lock, and a flag or a time. From version 1 on, the file ends with a
+// CRC-32 of everything before it. A vote is the block's id, its slot (4 bytes) and a digest.
 const (
 	safetyMagic   = 0x5AFE11115AFE1111
 	safetyVersion = 1 // the newest known one
@@ -33,8 +33,8 @@ var ErrSafetyFile = errors.New("the record of votes cannot be read")
 func (l Layout) SafetyFile() string { return filepath.Join(l.Finalizers, "safety.dat") }
 
 // LastVotes returns the slot of each given BLS key's last vote in the safety file, omitting keys that never voted; nil
-// if there is no file. For a newer file format it returns the slot of the file's last write. If sync is true, the
-// result survives a power loss.
+// if there is no file. For a newer file format it returns the slot of the file's last write. If sync is true, it fsyncs
+// the file, so that those votes survive a power loss.
 func (l Layout) LastVotes(keys []string, sync bool) (map[string]chain.Slot, error) {
 	f, err := os.Open(l.SafetyFile())
 	if errors.Is(err, fs.ErrNotExist) {

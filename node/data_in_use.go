@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// usingProcess returns the process that has the chain's files open or its state locked; a pid of 0 or less is outside
-// of this container. nodeos locks shared_memory.bin while it runs, which also reveals a process of another user or
-// container, whose open files are not visible here.
+// usingProcess returns the process that has the chain's files open or its state locked; pid <= 0 means outside this
+// container. A running nodeos locks shared_memory.bin, which reveals even a process of another user or container, whose
+// open files are not visible here.
 func (l Layout) usingProcess() (pid int, used bool) {
 	if pid := writerPID(l.Blocks, l.State); pid != 0 {
 		return pid, true
@@ -25,7 +25,7 @@ func (l Layout) usingProcess() (pid int, used bool) {
 // start its node. attach holds it until the old node's stop command finishes.
 const ReservationName = "roundtable.reserved"
 
-// reservationError returns why the node must wait for a reservation of its data, nil if there is none.
+// reservationError returns why the node must wait while its data is reserved, or nil.
 func (l Layout) reservationError() *HeldError {
 	file := filepath.Join(l.Data, ReservationName)
 	why := func() string {
@@ -85,7 +85,7 @@ func awaitUnlocked(ctx context.Context, file string) {
 	}
 }
 
-// awaitExit waits for any process to exit, child or not. It fails if it cannot wait or ctx ends.
+// awaitExit waits for a process to exit, even one that is not our child. It fails if it cannot wait or ctx ends.
 func awaitExit(ctx context.Context, pid int) error {
 	fd, err := unix.PidfdOpen(pid, unix.PIDFD_NONBLOCK)
 	if err != nil { // it just exited, or belongs to another container

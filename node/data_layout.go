@@ -9,8 +9,8 @@ import (
 	"roundtable/internal/antelope/nodedirs"
 )
 
-// Layout lists the directories of a nodeos' chain data (fact 16), as absolute paths if the data directory is one. It is
-// derived from options alone, so the directories need not exist.
+// Layout lists the directories of a nodeos' chain data (fact 16). The paths are absolute if the data directory is. It
+// is derived from options alone, so the directories need not exist.
 type Layout struct {
 	Data       string
 	Blocks     string // blocks.log, blocks.index and reversible/

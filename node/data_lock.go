@@ -27,8 +27,8 @@ var ErrLocked = errors.New("data directory is locked")
 // Lock is the manager's lock on a data directory. nodeos has no effective lock of its own: a second nodeos on a live
 // data directory reports "dirty", and a replay there destroys the first one's state (fact 11).
 //
-// The lock is a flock on an open file, so it is released however the manager dies. The file also records the child
-// process, so that the next manager can make sure that it is dead.
+// The lock is a flock on an open file, so it is released no matter how the manager dies. The file also records the
+// child process, so that the next manager can make sure that the child is dead.
 type Lock struct {
 	dir     string
 	mu      sync.Mutex
@@ -36,7 +36,6 @@ type Lock struct {
 	content lockContent
 }
 
-// lockContent is the content of the lock file.
 type lockContent struct {
 	Manager process   `json:"manager"`
 	Since   time.Time `json:"since"`
@@ -96,7 +95,7 @@ func (l *Lock) Orphan() int {
 
 // Reap makes sure that an earlier manager's child is dead: it sends SIGTERM, then SIGKILL after stopTimeout without
 // activity, and waits. A nodeos whose manager is gone writes a clean state and then dies of SIGPIPE (fact 13). clean is
-// false if it had to be killed. An error means that waiting failed, and nothing may be started.
+// false if SIGKILL was needed. After an error, no node may be started, because waiting failed.
 func (l *Lock) Reap(ctx context.Context, stopTimeout time.Duration, log *slog.Logger) (clean bool, err error) {
 	l.mu.Lock()
 	child := l.content.Child

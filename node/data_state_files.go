@@ -36,8 +36,8 @@ func closedByLeap(memory string) bool {
 const hardReplayFlag = "--" + hardReplayOption
 
 // protectForeignFiles adjusts the start arguments to protect unrelated files in the state directory, which nodeos
-// empties before a replay. If there are any, it deletes just the state files instead, so that nodeos replays the blocks
-// without the flag.
+// empties before a replay. If there are any, it drops the replay flag and deletes only the state files, which also
+// makes nodeos replay the blocks.
 func (l Layout) protectForeignFiles(args []string) ([]string, error) {
 	line := nodeargs.Parse(args)
 	if !line.Has(replayOption, hardReplayOption) {

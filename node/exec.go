@@ -15,9 +15,9 @@ import (
 	"roundtable/internal/lib/child"
 )
 
-// startHelper starts a process other than nodeos in its own group, which dies with this process, and passes each line of its stdout and
-// stderr to line, from one goroutine. stdin may be nil. Call finish once the child is done: it waits a second for the last lines, because a
-// process that left the group may keep the pipe open.
+// startHelper starts a process other than nodeos in its own group, which dies with this process. One goroutine passes
+// each line of its stdout and stderr to the line callback. stdin may be nil. Call finish once the child is done: it
+// waits at most a second for the last lines, because a process that left the group may keep the pipe open.
 func startHelper(path string, args, env []string, stdin *os.File, line func([]byte),
 ) (c *child.Process, finish func(), err error) {
 	cmd := exec.Command(path, args...) //nolint:noctx // it is stopped by signaling its group
@@ -35,8 +35,9 @@ type output struct {
 	line  func(b []byte, cut bool)
 }
 
-// startRead starts cmd and passes its stdout to the first output and its stderr to the last, which may be the same, each from its own
-// goroutine. Call finish once the child is done: it waits up to the given time for the last lines and reports whether all were read.
+// startRead starts cmd and passes its stdout to the first output and its stderr to the last, which may be the same.
+// Each output has its own goroutine. Call finish once the child is done: it waits up to the given time for the last
+// lines and reports whether all were read.
 func startRead(cmd *exec.Cmd, outs []output) (c *child.Process, finish func(time.Duration) bool, err error) {
 	var ours, theirs []*os.File
 	defer func() {
@@ -115,7 +116,6 @@ func trimEnd(b []byte) []byte { return bytes.TrimRight(b, "\r\n") }
 // helperEnv is the environment of a helper: base filtered as for nodeos, plus added.
 func helperEnv(base, added []string) []string { return slices.Concat(environment(base), added) }
 
-// describeExit describes how a child exited.
 func describeExit(c *child.Process) string {
 	code, signal := c.Exit()
 	if signal != 0 {

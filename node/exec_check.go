@@ -98,7 +98,7 @@ func (c *programCheck) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer c.producer.close()
-	// The producer goes first, since a wrapper may allow only one nodeos at a time.
+	// Wait for the producer first, since a wrapper may allow only one nodeos at a time.
 	if err := c.await(ctx, func(s gate.Status) bool { return s.Block.Num > 0 }); err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (c *programCheck) warn(format string, args ...any) {
 	c.warnings = append(c.warnings, fmt.Sprintf(format, args...))
 }
 
-// await returns once the producer's gate meets a condition, or the producer has exited after a block.
+// await returns once the producer's gate meets a condition, or the producer exits after signing a block.
 func (c *programCheck) await(ctx context.Context, met func(gate.Status) bool) error {
 	for clock.Sleep(ctx, checkPollInterval) == nil {
 		exited, status := !c.producer.child.Running(), c.producer.gate.Brief()
@@ -141,7 +141,7 @@ func (c *programCheck) unsupportedError(ctx context.Context) error {
 
 // exercise takes the nodes through signing a block, receiving a block, a refused signature and shutdown.
 func (c *programCheck) exercise(ctx context.Context) error {
-	// A wrapper around the nodeos simulator may set its own schedule. Only the announcements can be checked then.
+	// A wrapper around the nodeos simulator may set its own schedule. Then only the block announcements can be checked.
 	produces := c.producer.gate.Brief().Block.Producer == gateCheckProducer
 	if produces {
 		if err := c.await(ctx, c.standbyIsDone); err != nil {

@@ -32,7 +32,7 @@ import (
 const (
 	gateCheckProducer = "eosio"
 	gateCheckSocket   = "gate.sock"
-	checkNiceness     = 10 // a node on this host may be signing
+	checkNiceness     = 10 // low priority, since a node on this host may be signing
 )
 
 // checkChain is CheckProgram's test chain: one producer with a throwaway key.
@@ -176,7 +176,7 @@ func (n *checkNode) spawn(c checkChain) error {
 	return nil
 }
 
-// close leaves no process and no file behind.
+// close kills the node and removes its files.
 func (n *checkNode) close() {
 	if n.child != nil && n.child.Running() {
 		n.process.Kill()
@@ -211,7 +211,6 @@ func (n *checkNode) gateSaw(prefix string) bool {
 	})
 }
 
-// exitSummary describes how the node exited.
 func (n *checkNode) exitSummary() string {
 	if why := finalErrorLine(strings.Split(n.stderr(), "\n")); why != "" {
 		return describeExit(n.child) + ": " + redact.Output(why) + trialdir.Note(n.trialDir)

@@ -2,12 +2,12 @@ package node
 
 import "roundtable/internal/lib/proc"
 
-// expendableScore makes the kernel's OOM killer choose a process before any other. A lower score is not enough, because
-// compared with nodeos, which may fill most of the memory, all other processes are small.
+// expendableScore makes the kernel's OOM killer choose a process before any other. With a lower score it could still
+// choose nodeos, which may fill most of the memory.
 const expendableScore = 1000
 
-// Expendable makes a process the first one that is killed when memory runs out. Otherwise it inherits the protection that the systemd unit
-// gives to the manager and nodeos. Raising the score needs no privileges.
+// Expendable makes a process the first to be killed when memory runs out. It would otherwise inherit the protection
+// that the systemd unit gives the manager and nodeos. Raising the score needs no privileges.
 func Expendable(pid int) error {
 	return proc.Default.SetOOMScore(pid, expendableScore)
 }

@@ -51,8 +51,8 @@ func Trial(ctx context.Context, cfg TrialConfig) (Info, error) {
 	return info, err
 }
 
-// ReadsState reports whether a program can load the state that cfg.Program writes. Both start on a new chain in the
-// empty scratch folder: the format depends on the build alone, so this takes seconds and little memory. An error means
+// ReadsState reports whether a program can load the state that cfg.Program writes. The format depends only on the
+// build, so both run on a new chain in the empty scratch folder, which takes seconds and little memory. An error means
 // that the answer is unknown.
 func ReadsState(ctx context.Context, cfg TrialConfig, program Program) (bool, error) {
 	if _, err := Trial(ctx, cfg); err != nil {
@@ -78,7 +78,7 @@ func (cfg TrialConfig) run(ctx context.Context) (Info, *Exit, error) {
 	}
 }
 
-// attempt makes one attempt; exit is nil if nodeos was never started.
+// attempt runs the trial once. exit is set only if nodeos failed to start.
 func (cfg TrialConfig) attempt(ctx context.Context) (info Info, exit *Exit, err error) {
 	addr, err := freePort(ctx)
 	if err != nil {
@@ -164,7 +164,6 @@ func forbiddenInTrial(name string) bool {
 	return false
 }
 
-// failureError describes why a trial failed.
 func (cfg TrialConfig) failureError(ctx context.Context, s *Supervisor, err error) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("node: trial: %w", ctx.Err())

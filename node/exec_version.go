@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// Version is the output of `nodeos --full-version`: v1.2.2-04bdb089edc7e3c3f954e0aab4a7f3cb48635788 (a-versions).
+// Version is the output of `nodeos --full-version`: v1.2.2-04bdb089edc7e3c3f954e0aab4a7f3cb48635788 (recording
+// a-versions).
 type Version struct {
 	Major, Minor, Patch int
 	Pre                 string // "rc1", "" for a release
@@ -49,8 +50,8 @@ func ParseVersion(s string) (Version, error) {
 	return v, nil
 }
 
-// ReadVersion runs `path --full-version` for up to ten seconds in its own process group: leftover processes in the group are killed, and
-// those that left it are not waited for.
+// ReadVersion runs `path --full-version` for up to ten seconds in its own process group. It kills any processes
+// remaining in the group, and does not wait for those that left it.
 func ReadVersion(ctx context.Context, path string) (Version, error) {
 	out, err := runWithFlag(ctx, path, "--full-version", nil)
 	if err != nil {
