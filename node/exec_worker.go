@@ -35,10 +35,10 @@ type WorkerConfig struct {
 	// it must not retain the slice. A slow Line blocks the worker's writes. nil = discard.
 	Line func([]byte)
 
-	// Said likewise receives each line of stderr, truncated if long. If nil, only the error carries the last lines.
+	// Said is like Line, but for stderr; long lines are truncated. If nil, only the last lines are kept, in the error.
 	Said func([]byte)
 
-	Nice     bool          // nice 19 and the idle I/O class: it uses only idle resources
+	Nice     bool          // run at nice 19 and in the idle I/O class, to use only idle resources
 	Patience time.Duration // time between SIGTERM and SIGKILL when ctx ends; 0 = 10 s
 }
 
@@ -49,7 +49,7 @@ type WorkerError struct {
 	Code   int            // exit code, -1 if killed by a signal or never started
 	Signal syscall.Signal // 0 if it exited
 	Lines  []string       // the last lines of stderr, masked
-	Err    error          // ctx.Err() if that stopped the worker, or why it failed to start; otherwise nil
+	Err    error          // ctx.Err() if ctx stopped the worker, or the error from starting it; otherwise nil
 }
 
 // Error returns the description and the last lines of stderr.
@@ -64,10 +64,10 @@ func (e *WorkerError) Error() string {
 // Unwrap returns Err.
 func (e *WorkerError) Unwrap() error { return e.Err }
 
-// RunWorker runs one of Roundtable's own programs to completion, in its own process group, which dies with this process. Any exit code but 0
-// is a *WorkerError, and so is a line of more than 1 MiB on stdout, which Line does not receive. When ctx ends the worker gets SIGTERM, and
-// its whole group SIGKILL after Patience; the error then wraps ctx.Err(), but a worker that still succeeds returns no
-// error.
+// RunWorker runs one of Roundtable's own programs to completion, in a new process group that dies with this process. A
+// nonzero exit code yields a *WorkerError, as does a stdout line over 1 MiB, which Line does not receive. When ctx
+// ends, the worker gets SIGTERM, and after Patience its whole group gets SIGKILL. The error then wraps ctx.Err(),
+// unless the worker still succeeds.
 func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 	fail := func(err error) error {
 		return &WorkerError{Path: cfg.Path, Text: err.Error(), Code: -1, Err: err}
@@ -80,7 +80,7 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 	cmd.Env, cmd.Stdin = helperEnv(nil, cfg.Env), cfg.Stdin
 	cmd.WaitDelay = time.Second // applies to Stdin
 
-	var stderrLines []string // owned by stderr's reader until finish
+	var stderrLines []string // owned by the stderr reader until finish returns
 	tooLong := false         // owned by stdout's reader
 	c, finish, err := startRead(cmd, []output{
 		{limit: maxWorkerLineSize, line: func(b []byte, cut bool) {

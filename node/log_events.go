@@ -21,7 +21,7 @@ const (
 	EventResumed          EventKind = "resumed"           // `Producer resumed.`
 	EventDoubleProduced   EventKind = "double_produced"   // Producer, Block.Num; logged by peers, not by the faulty node
 	EventForkSwitch       EventKind = "fork_switch"       // Message
-	EventStaleHead        EventKind = "stale_head"        // Block.Num, Block.ID (64 digits): the best head, which nodeos does not apply while it produces
+	EventStaleHead        EventKind = "stale_head"        // Block.Num, Block.ID (64 digits): the best head, which nodeos does not apply while producing
 	EventProduceFailed    EventKind = "produce_failed"    // Reason: code and name of maybe_produce_block's exception
 	EventDirty            EventKind = "dirty"             // the database dirty flag is set
 	EventStarted          EventKind = "started"           // `nodeos started`
@@ -33,7 +33,7 @@ const (
 	EventSpaceShutdown    EventKind = "space_shutdown"    // nodeos stops itself, with exit code 0 (fact 15)
 	EventExiting          EventKind = "exiting"           // `nodeos successfully exiting`
 	EventForked           EventKind = "forked"            // this node or a peer reports that the chains have split (fact 33)
-	EventSafetyFileNew    EventKind = "safety_file_new"   // no finalizers/safety.dat: expected once in a key's lifetime, unsafe later (fact 38)
+	EventSafetyFileNew    EventKind = "safety_file_new"   // no finalizers/safety.dat: normal on a key's first use, unsafe later (fact 38)
 	EventReplayProgress   EventKind = "replay_progress"   // Message, "500 of 796"
 	EventLoadProgress     EventKind = "load_progress"     // Reason = percentage of a chain snapshot loaded (fact 73)
 	EventMalformedSigner  EventKind = "malformed_signer"  // a signature-provider was refused (masked)
@@ -58,7 +58,7 @@ type Event struct {
 }
 
 // ParseEvent returns the event in a line of nodeos' log, if any. The line's header (level, time and source) may be
-// missing, colored, or follow the prefix of another logger.
+// missing, colored, or preceded by another logger's prefix.
 func ParseEvent(line string) (Event, bool) {
 	l, ok := ParseLogLine(line)
 	if !ok {
@@ -70,7 +70,7 @@ func ParseEvent(line string) (Event, bool) {
 	return new(timeParser).event(&l)
 }
 
-// event returns the event in a parsed line, if any. Most lines have none or concern a block, so it matches prefixes
+// event returns the event in a parsed line, if any. Most lines contain no event or report a block, so it tries prefixes
 // first and searches the whole message only where necessary.
 func (t *timeParser) event(l *LogLine) (Event, bool) {
 	e := Event{Time: l.Time, Level: l.Level, Message: l.Message}
@@ -164,9 +164,8 @@ func (t *timeParser) event(l *LogLine) (Event, bool) {
 	return e, true
 }
 
-// parseNotProducing splits the rest of `Not producing block because` into the reason and the slot. Most reasons end
-// with `, block <time>`; those about votes continue with the times of the votes, and those about watermarks name no
-// block, so the slot is 0.
+// parseNotProducing splits the text after `Not producing block because` into the reason and the slot. Most reasons end
+// with `, block <time>`. Vote-related reasons append the vote times. Watermark reasons name no block, so the slot is 0.
 func (t *timeParser) parseNotProducing(m string) (reason string, slot chain.Slot) {
 	if i := len(m) - len(timeLayout) - len(", block "); i >= 0 && m[i:i+len(", block ")] == ", block " {
 		if milli, ok := t.parse(m[i+len(", block "):]); ok {

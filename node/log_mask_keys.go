@@ -2,5 +2,5 @@ package node
 
 import "roundtable/internal/lib/redact"
 
-// Mask replaces private keys in nodeos' output, and its list of options, by ***.
+// Mask replaces private keys and the option list in nodeos' output with ***.
 func Mask(s string) string { return redact.NodeLine(s) }

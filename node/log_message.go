@@ -20,7 +20,8 @@ var messageStartPrefixes = []string{
 	"Dynamic exception type:", "std::exception::what:", "Invalid ", "DMLOG ",
 }
 
-// unformatted starts a message from a line without nodeos' log format; known is false if the line is unrecognized.
+// unformatted starts a message from a line that is not in nodeos' log format; known reports whether the line was
+// recognized.
 func unformatted(text string) (m message, known bool) {
 	m = message{begun: true, level: slog.LevelInfo}
 	if strings.HasPrefix(text, "DMLOG ") {
@@ -45,8 +46,8 @@ func (m *message) continuedBy(text string) bool {
 	return m.allowsUnformatted && !startsWithAny(text, messageStartPrefixes[:5])
 }
 
-// noisyLines are logged as debug; docs/reference/log.md lists them. Block lines are just as frequent, but operators
-// need them to explain lost slots.
+// noisyLines are demoted to debug level; docs/reference/log.md lists them. Block lines are just as frequent, but
+// operators need them to explain lost slots.
 var noisyLines = []string{
 	"Support for builtin protocol feature ", "Saved default specification for builtin",
 	"Not producing block because production is explicitly paused", "Starting block #", "Produce block timer for ",

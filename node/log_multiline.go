@@ -26,7 +26,6 @@ type record struct {
 	more   bool // this line continues a message
 }
 
-// sidecarLogLine is a masked line of a sidecar.
 type sidecarLogLine struct{ name, text string }
 
 // write joins lines into messages and passes them to slog, where it may block.

@@ -94,7 +94,6 @@ func (t *timeParser) parseColumns(s string, l *LogLine) bool {
 	return l.Func != "" && l.Thread != ""
 }
 
-// levelNamed converts a nodeos level name.
 func levelNamed(name string) (slog.Level, bool) {
 	switch name {
 	case "debug":
@@ -140,8 +139,8 @@ func (t *timeParser) parseWords(s string) (l LogLine, ok bool) {
 	return l, l.Func != ""
 }
 
-// closingBracket returns the index of the bracket between the function and the message. It must stand alone, since
-// `operator[]` has one too.
+// closingBracket returns the index of the bracket between the function name and the message. Only a standalone bracket
+// counts, since `operator[]` contains one too.
 func closingBracket(s string) int {
 	for from := 0; ; {
 		i := strings.IndexByte(s[from:], ']')
@@ -165,7 +164,6 @@ func word(s string) (first, rest string) {
 	return s, ""
 }
 
-// skipSpaces strips leading spaces.
 func skipSpaces(s string) string {
 	for s != "" && s[0] == ' ' {
 		s = s[1:]

@@ -26,7 +26,7 @@ const (
 type PipelineConfig struct {
 	Log     *slog.Logger // receives the messages; nil = discard
 	Lines   int          // last lines to keep; 0 = 200
-	OnEvent func(Event)  // called from the reading goroutine; must not block, or nodeos stops (fact 12), nor call Line or Read
+	OnEvent func(Event)  // called by the reader goroutine; must not call Line or Read, or block, which halts nodeos (fact 12)
 	Brief   bool         // omit Message from EventProduced and EventReceived; it dominates allocations
 	Sidecar *slog.Logger // receives sidecar lines, tagged with logkey.Part; nil = Log
 }
@@ -34,8 +34,8 @@ type PipelineConfig struct {
 // Pipeline consumes all output of nodeos. It never stops reading: if consumers are slow, lines are dropped and counted, because a nodeos
 // whose stderr is not read stops producing while get_info keeps answering (fact 12). It is safe for concurrent use.
 //
-// The reading goroutine does the cheap work (log_stream.go): parsing, counting and reporting events. Only lines enabled
-// in the manager's log are passed to a second goroutine, which may block while writing them (log_multiline.go).
+// The reading goroutine does the cheap work (log_stream.go): parsing, counting and reporting events. Only lines at an
+// enabled log level are passed to a second goroutine, which may block while writing them (log_multiline.go).
 type Pipeline struct {
 	cfg          PipelineConfig
 	queue        chan record
@@ -101,9 +101,9 @@ func (p *Pipeline) Close() {
 	}
 }
 
-// SidecarLine consumes one line of a sidecar and does not retain b. Unlike nodeos' own lines, it never triggers an
-// event and is not among the last lines, which explain an exit. It never blocks: a line that does not fit into the
-// queue is dropped.
+// SidecarLine consumes one line of sidecar output and does not retain b. Unlike nodeos' own lines, it triggers no event
+// and is not kept among the recent lines that explain an exit. SidecarLine never blocks: it drops the line if the queue
+// is full.
 func (p *Pipeline) SidecarLine(name string, b []byte) {
 	text := redact.Output(strings.TrimRight(string(b), "\r\n"))
 	if text == "" {
@@ -167,7 +167,7 @@ func (p *Pipeline) Lines(n int) []string {
 	return lines
 }
 
-// mark returns the current position in the stream of lines; since returns the kept lines after such a position.
+// mark returns the current position in the stream of lines, for a later call to since.
 func (p *Pipeline) mark() uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -26,7 +26,7 @@ type stream struct {
 	at           time.Time // when the last lines were read
 	parsed       LogLine   // the current line
 	counts       tally
-	scratch      []byte                     // scratch buffer for consume
+	scratch      []byte                     // reused by consume
 	eventStrings strings.Builder            // backs event strings
 	levels       [len(logLevels)]levelState // by level, for the manager's log
 }
@@ -46,7 +46,7 @@ const (
 	levelOff
 )
 
-// stream returns the state of an output.
+// stream returns the named stream, creating it if necessary.
 func (p *Pipeline) stream(name string) *stream {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -58,13 +58,13 @@ func (p *Pipeline) stream(name string) *stream {
 	return s
 }
 
-// Read consumes lines from r until it ends, in the caller's goroutine. Memory use does not depend on the length of a line. The error is nil
-// at the end of r, also if r was closed during the read.
+// Read consumes lines from r in the caller's goroutine. Memory use does not depend on line length. It returns nil at
+// EOF, or if r is closed during the read.
 func (p *Pipeline) Read(name string, r io.Reader) error {
 	s := p.stream(name)
 	buffer := make([]byte, readBufferSize)
 	kept := 0     // bytes of an unfinished line, at the beginning of buffer
-	skip := false // the rest of a line that was too long
+	skip := false // discarding the rest of an overlong line
 	for {
 		n, err := r.Read(buffer[kept:])
 		text := buffer[:kept+n]
@@ -162,7 +162,7 @@ func (s *stream) end(text string, lines int) {
 }
 
 // line consumes a line and returns the part to keep. Text from Pipeline.Line may contain newlines. suspect means that
-// it may contain secrets.
+// text may contain secrets.
 func (s *stream) line(text string, suspect bool) (kept string) {
 	for len(text) > 0 && (text[len(text)-1] == '\n' || text[len(text)-1] == '\r') {
 		text = text[:len(text)-1]

@@ -25,10 +25,10 @@ type MonitorConfig struct {
 	// Poll is the get_info polling interval; 0 = 250 ms. If the pipeline reports blocks (Event), each one triggers a
 	// request instead, and the interval triples.
 	Poll       time.Duration
-	Slow       time.Duration // interval for pause state, peers, votes and stuck-thread detection; 0 = 2 s
+	Slow       time.Duration // poll interval for pause state, peers, votes and stuck-thread detection; 0 = 2 s
 	Rare       time.Duration // interval for schedule, finality and state size; 0 = 10 s
 	StallSlots int           // 0 = 6
-	MaxGap     uint32        // longest gap OnBlock fills; 0 = 240 blocks (two minutes)
+	MaxGap     uint32        // longest gap to backfill for OnBlock; 0 = 240 blocks (two minutes)
 	Back       uint32        // number of blocks before the first head that OnBlock also receives
 
 	// OnBlock receives every block of the best chain from the node's API, in order, and repeats a block number if a
@@ -38,8 +38,8 @@ type MonitorConfig struct {
 	// ExpectHead is called before each get_info, and the function it returns receives the reported head. It may be nil.
 	ExpectHead func() func(chain.Block)
 
-	// Waits counts the finished signature requests that the gate delayed, blocking nodeos' main thread. One such wait
-	// is shorter than Slow, but several in a row can exceed it. nil = none.
+	// Waits returns the number of completed signature requests that the gate delayed, which blocks nodeos' main thread.
+	// One delay is shorter than Slow, but several in a row can exceed it. nil = none.
 	Waits func() uint64
 
 	// CaughtUp reports whether the node is known to have caught up since it started. If so, late blocks do not mark it
@@ -54,8 +54,8 @@ type MonitorConfig struct {
 // stuck main thread does not hide the fact that get_info still responds.
 type Monitor struct {
 	cfg      MonitorConfig
-	wakeSlow chan struct{} // wakes runSlow
-	wakeFast chan struct{} // wakes runFast
+	wakeSlow chan struct{}
+	wakeFast chan struct{}
 
 	view         notify.Value[*View]
 	stateChanged notify.Value[struct{}] // signals view changes other than a new head
@@ -63,7 +63,7 @@ type Monitor struct {
 	mu      sync.Mutex // serializes publishing
 	process State
 
-	recheckedHead chain.Block // the head that triggered an early request for the schedule; only for runFast
+	recheckedHead chain.Block // the head that last triggered an early schedule request; used only by runFast
 }
 
 // NewMonitor creates a Monitor; it sends no requests before Run.
@@ -100,7 +100,7 @@ func NewMonitor(cfg MonitorConfig) *Monitor {
 // View returns the current view and a channel that is closed at the next change.
 func (m *Monitor) View() (*View, <-chan struct{}) { return m.view.Watch() }
 
-// Turned returns a channel that is closed at the next change of the view other than a new block.
+// Turned returns a channel that is closed the next time the view changes, ignoring changes that come with every block.
 func (m *Monitor) Turned() <-chan struct{} {
 	_, stateChanged := m.stateChanged.Watch()
 	return stateChanged
@@ -115,8 +115,8 @@ func (m *Monitor) Poke() {
 	}
 }
 
-// Event receives the pipeline's events (PipelineConfig.OnEvent) without blocking. Events are informational: what production and the lease
-// depend on comes from the API.
+// Event receives the pipeline's events (PipelineConfig.OnEvent) without blocking. Events are only informational:
+// production and the lease rely on the API.
 func (m *Monitor) Event(e Event) {
 	switch e.Kind {
 	case EventProduced:
@@ -135,7 +135,6 @@ func (m *Monitor) Event(e Event) {
 	}
 }
 
-// pollHeadSoon triggers a head poll.
 func (m *Monitor) pollHeadSoon() {
 	select {
 	case m.wakeFast <- struct{}{}:
@@ -231,7 +230,8 @@ func (m *Monitor) runFast(ctx context.Context) {
 	}
 }
 
-// watch checks the process; a node whose process is not up is not running, even if another process answers on its port.
+// watch checks the supervised process. If it is not up, the node is marked down, even if another process answers on its
+// port.
 func (m *Monitor) watch() (up bool, changed <-chan struct{}) {
 	if m.cfg.Watch == nil {
 		return true, nil
@@ -335,9 +335,9 @@ func (m *Monitor) runSlow(ctx context.Context) {
 	}
 }
 
-// queryMainThread sends a request that needs the main thread. ok is false after an error; stuck means that it timed
-// out, so that further requests are pointless. A timeout while the gate blocked the main thread says nothing about the
-// node.
+// queryMainThread sends a request that needs the main thread. ok is false after an error; stuck means that the request
+// timed out, so further ones are pointless. A timeout while the gate was blocking the main thread does not count
+// against the node.
 func (m *Monitor) queryMainThread(ctx context.Context, call func(context.Context) error) (ok, stuck bool) {
 	asking, cancel := context.WithTimeout(ctx, max(m.cfg.Slow, time.Second))
 	defer cancel()

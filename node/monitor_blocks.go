@@ -17,7 +17,7 @@ type follower struct {
 	report  func(BlockInfo)
 	maxGap  uint32
 	back    uint32 // blocks to report before the first head
-	tip     uint32 // last number whose remembered block is known to be on the best chain
+	tip     uint32 // highest block number whose entry in seen is known to be on the best chain
 	seen    map[uint32]string
 	skipped uint64
 }
@@ -75,7 +75,7 @@ func (f *follower) follow(ctx context.Context, head Info) error {
 		if f.seen[b.Num] == b.ID {
 			continue
 		}
-		for n := b.Num + 1; f.seen[n] != ""; n++ { // blocks after the replaced one are off the chain, too
+		for n := b.Num + 1; f.seen[n] != ""; n++ { // later blocks are on the abandoned fork, too
 			delete(f.seen, n)
 		}
 		f.seen[b.Num] = b.ID

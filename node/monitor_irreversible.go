@@ -14,9 +14,9 @@ const maxProbes = chain.WindowSlots
 // head. Before Savanna, that head is about three minutes old.
 func (i Info) holdsBlocksBack() bool { return i.HeadNum == i.LIBNum && i.ForkHeadNum > i.HeadNum }
 
-// newestBlock returns the newest block that a node in irreversible mode has received. known is the previous result. It
-// must query the blocks: get_info omits the newest block's time, and Spring refreshes get_info only when finality
-// advances.
+// newestBlock returns the newest block that a node in irreversible mode has received. known is the previous result. The
+// blocks must be queried directly: get_info omits the newest block's time, and Spring refreshes get_info only when
+// finality advances.
 func (m *Monitor) newestBlock(ctx context.Context, info Info, known chain.Block) chain.Block {
 	if known.Num < info.ForkHeadNum { // the estimate assumes no missed slots
 		slot := info.Head().Slot + chain.Slot(info.ForkHeadNum-info.HeadNum)

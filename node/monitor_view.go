@@ -19,7 +19,7 @@ type View struct {
 	HeadAt       time.Time // when this head was first seen, by the manager's clock; zero without a head
 	LIB          uint32
 	LIBID        string
-	LIBAt        time.Time // when this LIB was first seen, by the manager's clock; zero without one
+	LIBAt        time.Time // when this LIB was first seen, by the manager's clock; zero without a LIB
 	ChainID      string
 	Version      string // v1.2.2
 	Earliest     uint32 // the oldest available block
@@ -29,7 +29,7 @@ type View struct {
 	PausedKnown bool
 	Paused      bool
 	PausedSince time.Time // when Paused got its current value; zero while unknown
-	Stalled     bool      // unpaused, but StallSlots of its own slots passed without a new head (fact 12)
+	Stalled     bool      // unpaused, but it missed StallSlots of its slots with no new head (fact 12)
 	Stuck       bool      // get_info responds, but the main thread timed out
 	Syncing     bool      // the chain has other producers, and the head is an old block that has just arrived
 
@@ -44,8 +44,8 @@ type View struct {
 	Votes         Votes    // zero without Savanna
 	DB            DBSize   // zero without db_size_api_plugin
 
-	// Voters maps each public BLS key in the active and pending finalizer policies to the newest block it voted for, or
-	// 0. It is empty without Savanna, and nil unless the node is running and answered the last poll.
+	// Voters maps each public BLS key in the active and pending finalizer policies to the slot of the newest block it
+	// voted for, or 0. It is empty without Savanna, and nil unless the node is running and answered the last poll.
 	Voters map[string]chain.Slot
 	// LIBSlot is the slot of block LIB, or 0 if unknown.
 	LIBSlot chain.Slot
@@ -56,7 +56,7 @@ type View struct {
 	LastReceivedAt     time.Time
 	LastNotProducing   string    // reason of the last `Not producing block because`
 	LastNotProducingAt time.Time // when that line arrived, by the manager's clock
-	Skipped            uint64    // blocks that OnBlock did not receive after a gap longer than MaxGap
+	Skipped            uint64    // blocks not passed to OnBlock because a gap exceeded MaxGap
 }
 
 // withoutBlockFields returns the view without the fields that every block changes.
@@ -78,8 +78,8 @@ func (v *View) Lag(now time.Time) time.Duration {
 	return now.Sub(time.UnixMilli(v.Head.Slot.UnixMilli()))
 }
 
-// scheduleOutdated reports whether the schedule may have changed since it was requested: the head's producer does not
-// match it, or slots passed without a block, which may belong to another producer by now.
+// scheduleOutdated reports whether the schedule may have changed since it was fetched: the head's producer does not
+// match it, or recent slots were empty and may have been reassigned to another producer.
 func (v *View) scheduleOutdated(now time.Time) bool {
 	names, lag := v.Schedule.Names(), v.Lag(now)
 	if len(names) == 0 || lag > maxLiveBlockAge { // the node is syncing, or the schedule belongs to a newer head
@@ -88,8 +88,8 @@ func (v *View) scheduleOutdated(now time.Time) bool {
 	return names[v.Head.Slot.Owner(len(names))] != v.HeadProducer || lag > 2*chain.SlotMillis*time.Millisecond
 }
 
-// stalled reports whether at least limit of our slots passed without a block since the head, or since production was allowed if that was
-// later, with one slot of grace.
+// stalled reports whether we missed at least limit of our slots, with one slot of grace. It counts from the head or
+// from when production was allowed, whichever is later.
 func stalled(schedule []string, ours []string, head chain.Slot, since, now time.Time, limit int) bool {
 	if len(schedule) == 0 || since.IsZero() {
 		return false
@@ -117,8 +117,8 @@ const (
 
 // syncing reports whether the node is still catching up with a chain that has other producers. Comparing members' heads
 // is not enough: if all of them start from the same old snapshot, only the clock shows that they are behind. nodeos
-// would then produce on the old head, because it runs with enable-stale-production. An old head without a successor for
-// maxSyncSilence is the head of a halted chain, on which production must continue. If all slots are ours, the head is
+// would then produce on the old head, because it runs with enable-stale-production. If an old head does not advance for
+// maxSyncSilence, the chain has halted, and production must continue from there. If all slots are ours, the head is
 // always current.
 func (v *View) syncing(ours []string, now time.Time) bool {
 	return !chain.Gapless(v.Schedule.Names(), func(p string) bool { return slices.Contains(ours, p) }) &&

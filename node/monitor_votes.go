@@ -13,16 +13,16 @@ import (
 // Votes shows how our finalizer and the others vote, according to the quorum certificates in the local node's chain.
 // While finality is stalled there are no new certificates, even if finalizers vote.
 type Votes struct {
-	Key       string     // active public BLS key of our finalizer, whose description is one of our producers; "": not in the policy
+	Key       string     // our finalizer's active public BLS key, found by producer name; "" if not in the policy
 	Next      string     // its key in a pending policy, if different; otherwise ""
 	Own       chain.Slot // newest block it voted for; 0 if none since the node started
 	Others    chain.Slot // newest block that another finalizer voted for
 	HasOthers bool       // the policy has other finalizers
 }
 
-// votesOf summarizes the votes. It tracks one of our producers: account or, if that is "", the first that is a
-// finalizer. Our remaining producers count as neither Own nor Others, since their votes do not prove that the node is
-// connected to the rest of the chain.
+// votesOf summarizes the votes. It tracks the producer named by account or, if that is "", our first producer that is a
+// finalizer. Our other producers count as neither Own nor Others, since their votes do not prove that the node is
+// connected to the rest of the network.
 func votesOf(f Finalizers, ours []string, account string) Votes {
 	for _, name := range ours {
 		if account == "" && cmp.Or(f.Active.keyOf(name), f.Pending.keyOf(name)) != "" {
@@ -47,7 +47,7 @@ func votesOf(f Finalizers, ours []string, account string) Votes {
 	return v
 }
 
-// votersOf returns View.Voters.
+// votersOf computes View.Voters.
 func votersOf(f Finalizers) map[string]chain.Slot {
 	voters := map[string]chain.Slot{}
 	for _, p := range []*FinalizerPolicy{f.Active, f.Pending} {
@@ -65,7 +65,7 @@ func votersOf(f Finalizers) map[string]chain.Slot {
 	return voters
 }
 
-// keyOf returns a finalizer's key; "" if the policy is nil or does not have it.
+// keyOf returns the named finalizer's key, or "" if the policy is nil or lacks it.
 func (p *FinalizerPolicy) keyOf(name string) string {
 	if p != nil {
 		for _, x := range p.Finalizers {
@@ -116,7 +116,6 @@ func pauseOf(reason string) VotePause {
 // VotePause is the kind of pause according to LastNotProducing.
 func (v *View) VotePause() VotePause { return pauseOf(v.LastNotProducing) }
 
-// pollVotes requests the finalizers' votes.
 func (m *Monitor) pollVotes(ctx context.Context) (stuck bool) {
 	var f Finalizers
 	var err error
