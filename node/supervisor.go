@@ -31,15 +31,15 @@ type Recover string
 
 // The recovery policies.
 const (
-	// RecoverReplay restarts nodeos once with --replay-blockchain if the blocks are complete from block 1 onward (fact
-	// 19), or if there are none and the arguments name a genesis. Otherwise a replay would be refused or start a
-	// different chain, and RecoverStay applies.
+	// RecoverReplay restarts nodeos once with --replay-blockchain if the block log is complete from block 1 (fact 19),
+	// or if there are no blocks and the arguments specify a genesis. Otherwise RecoverStay applies, since a replay
+	// would be refused or would start a different chain.
 	RecoverReplay Recover = "replay"
-	// RecoverStay leaves the data as it is, in StateFailed with LastExit.Damaged(): the caller chooses between a replay (Start with
-	// --replay-blockchain) and a restore. Normal restarts continue at the maximum delay, and fail until the data is
-	// repaired (fact 10).
+	// RecoverStay leaves the data untouched and enters StateFailed with LastExit.Damaged() true. The caller chooses
+	// between a replay (Start with --replay-blockchain) and a restore. Normal restarts continue at the maximum delay,
+	// and fail until the data is repaired (fact 10).
 	RecoverStay Recover = "stay"
-	// RecoverNone treats it like any other exit.
+	// RecoverNone treats the exit like any other.
 	RecoverNone Recover = "none"
 )
 
@@ -49,8 +49,9 @@ type Config struct {
 	ConfigDir string // must contain config.ini at startup, or nodeos creates one that listens on 0.0.0.0
 	DataDir   string // locked by New
 
-	// Program selects the program before each start, including restarts after a crash. An error, or arguments that CheckArgs refuses, counts
-	// as an exit with CauseCannotStart. nil = always Path with Args and Env, which New checks.
+	// Program selects the program before each start, including restarts after a crash. An error, or arguments that
+	// CheckArgs rejects, counts as an exit with CauseCannotStart. If nil, Path, Args and Env are used, and New checks
+	// them.
 	Program func(ctx context.Context) (Program, error)
 	Path    string
 	Args    []string
@@ -74,7 +75,7 @@ type Config struct {
 	// AdoptStdout takes over the read end of an adopted node's stdout. If nil, Pipeline reads it.
 	AdoptStdout func(fd int)
 
-	StartDown     bool          // wait for Start instead of starting at once
+	StartDown     bool          // wait for Start instead of starting immediately
 	StartTimeout  time.Duration // as in Tuning, until Tune is called
 	StartLimit    time.Duration // likewise
 	ReplayTimeout time.Duration // replaces a shorter StartTimeout with --snapshot, --replay-blockchain or --hard-replay-blockchain; 0 = 30 min
@@ -89,9 +90,9 @@ type Config struct {
 	StopDelay func() time.Duration
 
 	Recover Recover // "" = RecoverReplay
-	// Rescue is called by Run's goroutine, before any replay, after an exit that the node's data may have caused. If
-	// again is true, it replaced the data and the node can start immediately. A non-empty wait says why it cannot
-	// replace the data yet; Rescue is then called again later.
+	// Rescue is called by Run's goroutine, before any replay, after an exit that the node's data may have caused. It
+	// returns true if it replaced the data, so that the node can start immediately. A non-empty wait says why it cannot
+	// replace the data yet; Rescue is then retried later.
 	Rescue func(e Exit) (again bool, wait string)
 	Statfs func(dir string, st *unix.Statfs_t) error // nil = the real system call
 	Nice   bool                                      // nice 19 and the idle I/O class for nodeos: never for a node that may sign
@@ -100,8 +101,8 @@ type Config struct {
 	Now func() time.Time // nil = time.Now; only for timestamps
 }
 
-// Supervisor controls one nodeos process. Run does the work; the other methods only submit a request, called an order,
-// and, except for Status, Watch, Kill and Reload, wait until it is carried out. They are safe for concurrent use.
+// Supervisor controls one nodeos process. Run does the work; the other methods only submit a request, called an order.
+// All but Status, Watch, Kill and Reload wait until it is carried out. They are safe for concurrent use.
 //
 // The node always starts paused (`--pause-on-startup`), even after a crash; the supervisor never resumes production.
 type Supervisor struct {
@@ -126,7 +127,7 @@ type Supervisor struct {
 	program       Program
 	sidecars      *sidecars
 	kept          *keeper.Process // the node of an earlier manager, until it is adopted
-	fullDiskExits int             // consecutive exits for a full disk
+	fullDiskExits int             // consecutive exits caused by a full disk
 }
 
 // order is the latest request to start, stop or restart the node.
@@ -202,8 +203,8 @@ func (s *Supervisor) Watch() (Status, <-chan struct{}) {
 // returns ErrExited, ErrFailed, ErrOvertaken, ErrClosed or the context's error; in the last case the start continues. A
 // running node is left alone.
 //
-// If a node with args exits before it is up, it stays down (StateFailed), because a normal start after an incomplete
-// --snapshot or a failed --genesis-json would start a different chain. A replay is the exception.
+// If a node started with args exits before it is up, it stays down (StateFailed), because a normal start after an
+// incomplete --snapshot or a failed --genesis-json would start a different chain. Replays are exempt.
 func (s *Supervisor) Start(ctx context.Context, args ...string) error {
 	if err := CheckArgs(args); err != nil {
 		return err
@@ -246,9 +247,8 @@ func (s *Supervisor) Restart(ctx context.Context, args ...string) error {
 	return s.await(ctx, func(st Status) bool { return st.restart >= n }, s.isUp)
 }
 
-// Kill sends SIGKILL to the node's process group at once. The exit is Suspect and counts against the crash budget; the
-// node restarts unless Stop was requested. Kill is meant for enforcing the fence, and for the second signal at
-// shutdown.
+// Kill sends SIGKILL to the node's process group immediately. The exit is Suspect and counts against the crash budget;
+// the node restarts unless Stop was requested. Kill is meant for enforcing the fence, and for a second shutdown signal.
 func (s *Supervisor) Kill() {
 	s.mu.Lock()
 	c := s.child
@@ -268,7 +268,7 @@ func (s *Supervisor) Reload() {
 	}
 }
 
-// placeOrder changes the order under s.mu and wakes Run.
+// placeOrder changes the order and wakes Run. The caller holds s.mu.
 func (s *Supervisor) placeOrder(change func(*order)) uint64 {
 	change(&s.order)
 	s.order.seq++
@@ -407,7 +407,7 @@ func (s *Supervisor) reapOrphan(ctx context.Context) error {
 	return err
 }
 
-// idle waits for an order other than seq, for ctx, or for d if it is not 0.
+// idle waits until order seq is superseded, ctx ends, or a nonzero d elapses.
 func (s *Supervisor) idle(ctx context.Context, seq uint64, d time.Duration) {
 	var timeout <-chan time.Time
 	if d > 0 {

@@ -16,9 +16,9 @@ import (
 
 // Kept describes the node that an earlier manager left running.
 type Kept struct {
-	Program Program // what a restart would run or, if unknown, what is running
+	Program Program // what a restart would run; if that is unknown, what is running
 	Moved   bool    // its folders differ from those that a restart would use
-	// StartedWith reports whether it runs Program with this config.ini and logging.json.
+	// StartedWith reports whether the node was started with Program and the given config.ini and logging.json.
 	StartedWith func(config, logging []byte) bool
 }
 
@@ -50,8 +50,8 @@ func (s *Supervisor) adopt(ctx context.Context, kept *keeper.Process, o order) r
 	return r
 }
 
-// pauseKept pauses a node that may have been producing [L1]. A starting node is already paused, and the controllers
-// pause a busy one later.
+// pauseKept pauses a node that may have been producing [L1]. A node that is still starting is already paused, and one
+// that is too busy to respond is paused later by the controllers.
 func (s *Supervisor) pauseKept(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

@@ -29,7 +29,7 @@ func startChild(cmd *exec.Cmd) (*child.Process, error) {
 	})
 }
 
-// startNode starts nodeos. If its parent dies, it writes its state and exits [L10], unless it is a temporary Trial
+// startNode starts nodeos. If the parent dies, nodeos saves its state and exits [L10], unless it is a temporary Trial
 // node.
 func (s *Supervisor) startNode(cmd *exec.Cmd, setup string, stdout, stderr *os.File) (nodeProcess, error) {
 	cmd.Stdout, cmd.Stderr = stdout, stderr
@@ -58,11 +58,11 @@ func startExplained[P any](cmd *exec.Cmd, start func() (P, error)) (p P, err err
 	return p, nil
 }
 
-// pipe creates a pipe with a large buffer, so that a short pause of the reader does not block nodeos at once.
+// pipe creates a pipe with a large buffer, so that a brief stall in the reader does not block nodeos.
 func pipe() (r, w *os.File, err error) {
 	r, w, err = os.Pipe()
 	if err == nil {
-		_, _ = unix.FcntlInt(w.Fd(), unix.F_SETPIPE_SZ, 1<<20) // otherwise it keeps 64 KiB
+		_, _ = unix.FcntlInt(w.Fd(), unix.F_SETPIPE_SZ, 1<<20) // on failure, the size stays 64 KiB
 	}
 	return r, w, err
 }

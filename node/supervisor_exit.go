@@ -14,10 +14,10 @@ import (
 // Cause is the reason why a nodeos exited.
 type Cause string
 
-// The causes, from the exit code or signal and, for ambiguous codes, from the last lines.
+// The causes, derived from the exit code or signal and, for ambiguous codes, the last output lines.
 const (
 	CauseClean          Cause = "clean"           // code 0
-	CauseStopBlock      Cause = "stop_block"      // code 0 or 254: it reached the block of terminate-at-block
+	CauseStopBlock      Cause = "stop_block"      // code 0 or 254: it reached terminate-at-block
 	CauseDiskFull       Cause = "disk_full"       // also code 0: resource_monitor stopped it (fact 15)
 	CauseOutOfMemory    Cause = "out_of_memory"   // code 0 or 1: chain-state-db-size-mb is too small
 	CauseNoMemory       Cause = "no_memory"       // code 254: the host is out of memory
@@ -31,11 +31,11 @@ const (
 	CauseCorruptState   Cause = "corrupt_state"   // code 254: state/shared_memory.bin or state/chain_head.dat
 	CauseOtherBuild     Cause = "other_build"     // code 254: the state was written by a build with another format
 	CauseCorruptBlocks  Cause = "corrupt_blocks"  // code 254: blocks.log or its index
-	CauseTornHistory    Cause = "torn_history"    // code 0 or 254: the state history does not reach the state's block (fact 69)
+	CauseTornHistory    Cause = "torn_history"    // code 0 or 254: the state history ends before the state's block (fact 69)
 	CauseReplayRequired Cause = "replay_required" // code 254: fork_db.dat or chain_head.dat is missing
 	CauseReplayRefused  Cause = "replay_refused"  // code 254: no full blocks.log (fact 19)
 	CauseBadSnapshot    Cause = "bad_snapshot"    // code 254
-	CauseGenesis        Cause = "genesis"         // code 254: missing or another chain's genesis
+	CauseGenesis        Cause = "genesis"         // code 254: the genesis is missing or for another chain
 	CauseSafetyFile     Cause = "safety_file"     // code 254: finalizers/safety.dat is corrupt (fact 38)
 	CauseKilled         Cause = "killed"          // SIGKILL, from the manager or the kernel's OOM killer
 	CauseTerminated     Cause = "terminated"      // SIGTERM before nodeos installed its handlers; the data is intact
@@ -79,7 +79,7 @@ type Exit struct {
 type HeldError struct {
 	Cause Cause
 	Text  string        // the reason
-	Why   func() string // the current reason; "" if the node may start
+	Why   func() string // returns the current reason, or "" if the node may start
 	// Gone blocks until the reason may have cleared or ctx ends. If nil, Why is polled every 2 s.
 	Gone func(ctx context.Context)
 }
@@ -107,13 +107,13 @@ func (e Exit) AtStart() bool {
 
 // Dirty reports whether nodeos found its database dirty: exit code 2 with the matching message, while no other process
 // had the data open. A second nodeos on a live data directory exits in the same way, because the flag is set while the
-// first one runs. That case is reported as CauseInUse instead. It is detected by Roundtable's directory lock, which
-// excludes other managers, and by checking for processes that have the chain's files open or locked. A configuration
-// error is code 254 and never dirty.
+// first one runs. That case is reported as CauseInUse instead. Roundtable detects it with its directory lock, which
+// excludes other managers, and by looking for processes that have the chain's files open or locked. A configuration
+// error has code 254 and is never dirty.
 func (e Exit) Dirty() bool { return e.Cause == CauseDirty && e.Code == 2 }
 
-// Damaged reports whether nodeos cannot load its data, so that replacing the data may help. All three repairs require
-// it: the rebuild from a chain snapshot, the replay and the automatic restore.
+// Damaged reports whether nodeos cannot load its data, so that replacing the data may help. It is a precondition for
+// all three repairs: rebuilding from a chain snapshot, replaying and restoring automatically.
 func (e Exit) Damaged() bool {
 	switch e.Cause {
 	case CauseDirty, CauseCorruptState, CauseCorruptBlocks, CauseOtherBuild, CauseReplayRequired, CauseReplayRefused,
@@ -127,8 +127,8 @@ func (e Exit) Damaged() bool {
 // to the crash budget, since it may not help either.
 func (e Exit) damagedAfterRebuild() bool { return e.Cause == CauseTornHistory && e.up && e.rebuilt > 0 }
 
-// StateMayBeSound reports whether the fault lies with the program, the host or the block log. A replay would delete the
-// state, which the other repairs only set aside.
+// StateMayBeSound reports whether the state may be intact because the fault lies with the program, the host or the
+// block log. A replay would delete the state, whereas the other repairs only set it aside.
 func (e Exit) StateMayBeSound() bool {
 	return e.Cause == CauseOtherBuild || e.Cause == CauseCorruptBlocks || e.Cause == causeOversized
 }
@@ -312,7 +312,7 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 	return cause, detail, false
 }
 
-// finalErrorLine is lastError or, failing that, the last line if it comes from the loader or a wrapper.
+// finalErrorLine returns lastError or, failing that, the last line if it comes from the loader or a wrapper.
 func finalErrorLine(lines []string) string {
 	if text := lastError(lines); text != "" || len(lines) == 0 {
 		return text
@@ -342,8 +342,8 @@ func lastError(lines []string) string {
 }
 
 // errorMessageAt returns the message in line i. An exception begins with its exceptionTitle, such as "3190000
-// block_log_exception: Block log exception", which is less specific than the lines after it: each function it passed
-// through adds a message, indented context, and its source location.
+// block_log_exception: Block log exception". The following lines are more specific: each function that the exception
+// passed through adds a message, indented context and a source location.
 func errorMessageAt(lines []string, i int) string {
 	l, ok := ParseLogLine(lines[i])
 	if !ok {

@@ -11,7 +11,7 @@ import (
 
 const (
 	proofBlocks           = 5                      // consecutive blocks
-	proofMaxSlotsBehind   = 2                      // slots the head may be behind the best one
+	proofMaxSlotsBehind   = 2                      // how far the head may lag the best known head
 	proofArrivalTolerance = 750 * time.Millisecond // tolerance for a block's arrival
 	// Heads up to this many blocks apart count as consecutive, since blocks may arrive faster than they are polled.
 	proofMaxHeightJump  = 6
@@ -19,17 +19,18 @@ const (
 	proofHaltedAfter    = 20 * time.Second // more than three missed windows
 )
 
-// Proof is the health check for a node that was just started. It passes if the node is running and responding, its head
-// is within two slots of the best known one, it has the required p2p peers, and five consecutive blocks arrived at the
-// pace of a live chain, not of a node that is catching up. It consumes a
-// Monitor's views, has no clock of its own, and is not safe for concurrent use. The zero Proof is ready for use.
+// Proof is the health check for a node that was just started. It passes if the node is running and responding, is
+// within two slots of the best known head, has the required p2p peers, and received five consecutive blocks at the pace
+// of a live chain rather than at catch-up speed. It consumes a Monitor's views, has no clock of its own, and is not
+// safe for concurrent use. The zero Proof is ready for use.
 //
-// A block counts if it arrived no later than 750 ms after its own timestamp or, because clocks differ, if the time since the first counted
-// block matches the difference of their slots, give or take 750 ms. Blocks of a live chain are sent 37 to 450 ms before their timestamps
-// (fact 29), so two of them may arrive 0.9 s apart; a missed slot shifts time and slot equally, so it has no effect;
-// and the full blocks of a busy chain, which arrive up to twelve slots early, are on time as well. Blocks fetched from
-// a peer arrive as fast as they can be applied: they are late, and each one runs another half second ahead of the pace
-// set by the first, so the third one restarts the count. A fork switch or a stopped node restarts it as well.
+// A block counts if it arrived at most 750 ms after its timestamp. Because clocks differ, it also counts if the time
+// since the first counted block matches their slot difference within 750 ms. Live blocks are sent 37 to 450 ms before
+// their timestamps (fact 29), so two may arrive 0.9 s apart. A missed slot has no effect, since it shifts time and slot
+// equally. The full blocks of a busy chain, which arrive up to twelve slots early, also count.
+//
+// Catch-up blocks from a peer arrive as fast as they can be applied. They are late, and each gains another half second
+// on the pace set by the first, so the third resets the count. So does a fork switch or a stopped node.
 type Proof struct {
 	Blocks int // required blocks; 0 = 5
 	Peers  int // required p2p peers; 0 = none
@@ -44,8 +45,8 @@ type Proof struct {
 const proofStuckAfter = 20 * time.Second
 
 // See evaluates the node's current view and the best head of the other members (slot 0 if unknown). It returns whether
-// the node has recovered and, if not, its progress or what is missing. It is safe to pass the same view repeatedly,
-// which is how a halted chain is detected.
+// the node has recovered and, if not, its progress or what is missing. The same view may be passed repeatedly; that is
+// how a halted chain is detected.
 func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, progress string) {
 	want := cmp.Or(p.Blocks, proofBlocks)
 	if !v.Running {
@@ -82,7 +83,6 @@ func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, prog
 	return true, fmt.Sprintf("block %d of %d", want, want)
 }
 
-// observeHead handles a new head.
 func (p *Proof) observeHead(b chain.Block, at time.Time, near bool) {
 	last := p.last
 	p.last, p.lastArrival = b, at
@@ -104,7 +104,7 @@ func (p *Proof) observeHead(b chain.Block, at time.Time, near bool) {
 	}
 }
 
-// start restarts the count after a head.
+// start resets the count, with b as the base.
 func (p *Proof) start(b chain.Block, at time.Time, why string) {
 	p.base, p.last, p.since, p.lastArrival, p.count, p.why = b, b, at, at, 0, why
 }
@@ -123,9 +123,9 @@ type ProveConfig struct {
 	Counted func(blocks, required int, text string)
 }
 
-// Prove waits until the node has recovered. If ctx ends first, the error wraps ctx.Err() and says what was missing. The
-// caller must make sure that the responding process is the right one, as it is once Supervisor.Start or Restart
-// returns.
+// Prove waits until the node passes the health check. If ctx ends first, the error wraps ctx.Err() and says what was
+// missing. The caller must ensure that the responding process is the right one, which is guaranteed once
+// Supervisor.Start or Restart returns.
 func Prove(ctx context.Context, cfg ProveConfig) error {
 	if cfg.Now == nil {
 		cfg.Now = time.Now

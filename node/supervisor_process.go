@@ -66,9 +66,9 @@ func waitPidfd(ctx context.Context, fd int, timeout time.Duration) (gone bool, e
 	}
 }
 
-// writerPID returns the pid of another process that has a file under one of the directories open for writing, as every
-// nodeos does with its blocks.log; 0 if there is none. Processes that only read, such as a backup worker or a copy, do
-// not matter. Only processes with a readable /proc/pid/fd are visible: those of the same user, or all for root.
+// writerPID returns the pid of another process that has a file under dirs open for writing, as every nodeos does with
+// blocks.log, or 0 if there is none. Readers, such as a backup worker or a copy command, are ignored. Only processes
+// with a readable /proc/pid/fd are visible: the same user's, or all if running as root.
 func writerPID(dirs ...string) int {
 	var inside []string
 	for _, dir := range dirs {

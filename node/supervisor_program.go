@@ -33,7 +33,7 @@ type Sidecar struct {
 	Env  []string // added to the node's own environment
 }
 
-// selectProgram selects the program for the next start. Only Run's goroutine calls it and reads s.program.
+// selectProgram sets s.program for the next start. Only Run's goroutine calls it or reads s.program.
 func (s *Supervisor) selectProgram(ctx context.Context) error {
 	p, err := s.cfg.Program(ctx)
 	if err != nil {
@@ -61,7 +61,8 @@ func (s *Supervisor) Replaced() string {
 	if path, deleted := strings.CutSuffix(exe, " (deleted)"); deleted {
 		return path
 	}
-	// A symlink may have been retargeted, or the old file renamed. Under a wrapper, args[0] is the name it ran.
+	// A symlink may have been retargeted, or the old file renamed. With a wrapper, args[0] is the name that the wrapper
+	// executed.
 	args, _ := proc.Default.Args(st.PID)
 	running, err := os.Stat(proc.Default.Path(st.PID, "exe"))
 	if err != nil || len(args) == 0 {

@@ -13,8 +13,8 @@ import (
 
 // This file handles unexpected exits.
 
-// waitOrRescue handles exits that neither a replay nor another configuration can fix: a full disk, and data that Rescue
-// replaces. It reports whether the node may start again.
+// waitOrRescue handles exits that neither a replay nor a configuration change can fix: a full disk, or data that Rescue
+// must replace. It reports whether the node may start again.
 func (s *Supervisor) waitOrRescue(ctx context.Context, exit Exit) bool {
 	if exit.causedByFullDisk() {
 		if s.fullDiskReason() != "" {
@@ -131,7 +131,7 @@ func (s *Supervisor) backOff(ctx context.Context, exit Exit, failure string) {
 	s.idle(ctx, seq, wait)
 }
 
-// countRebuild counts consecutive short-lived rebuilds. The caller holds s.mu.
+// countRebuild counts consecutive rebuilds after which the node did not stay up. The caller holds s.mu.
 func (s *Supervisor) countRebuild(exit Exit) {
 	switch {
 	case exit.upFor >= s.tuning.Budget.Window:
@@ -141,7 +141,7 @@ func (s *Supervisor) countRebuild(exit Exit) {
 	}
 }
 
-// giveUp keeps the node down after one exit.
+// giveUp keeps the node down without retrying.
 func (s *Supervisor) giveUp(ctx context.Context, exit Exit, text string) {
 	s.log.Error("node stays down until it is told to start", "reason", text, "last", exit.String(), "hint", exit.Hint())
 	s.mu.Lock()
@@ -150,7 +150,7 @@ func (s *Supervisor) giveUp(ctx context.Context, exit Exit, text string) {
 	s.markDown(ctx, seq, exit, text+": "+exit.String())
 }
 
-// markDown marks the node as failed and waits for an order other than seq.
+// markDown marks the node as failed and waits until order seq is superseded.
 func (s *Supervisor) markDown(ctx context.Context, seq uint64, exit Exit, reason string) {
 	s.set(func(st *Status) { st.State, st.servedSeq, st.Reason, st.Hint = StateFailed, seq, reason, exit.Hint() })
 	s.idle(ctx, seq, 0)

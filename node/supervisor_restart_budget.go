@@ -30,7 +30,7 @@ func (b Budget) withDefaults() Budget {
 	return b
 }
 
-// next adds an exit at now and returns the delay before the next start, and false if the budget is used up.
+// next records an exit and returns the delay before the next start; ok is false if the budget is used up.
 func (b Budget) next(exits []time.Time, now time.Time) (kept []time.Time, pause time.Duration, ok bool) {
 	for _, t := range exits {
 		if now.Sub(t) < b.Window {
@@ -47,8 +47,8 @@ func (b Budget) next(exits []time.Time, now time.Time) (kept []time.Time, pause 
 // maxRebuildDelay is the longest pause between two rebuilds of a node that does not stay up.
 const maxRebuildDelay = 24 * time.Hour
 
-// afterRebuilds returns the delay after n consecutive short-lived rebuilds, or 0 within the budget. On a mainnet one
-// rebuild outlasts Window, so Budget.next would never slow such a loop down.
+// afterRebuilds returns the delay after n consecutive rebuilds that did not keep the node up, or 0 if n is within the
+// budget. On a mainnet one rebuild outlasts Window, so Budget.next would never slow such a loop down.
 func (b Budget) afterRebuilds(n int, took time.Duration) time.Duration {
 	allowed := max(b.Exits-1, 1) // the first exit came before any rebuild
 	if n < allowed {

@@ -175,7 +175,6 @@ func (s *Supervisor) prepare(ctx context.Context) (setup string, err error) {
 	return s.setupDigest(config, logging), nil
 }
 
-// spawn starts the process.
 func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained chan struct{}, err error) {
 	setup, err := s.prepare(ctx)
 	if err != nil {
@@ -273,7 +272,7 @@ func (s *Supervisor) drain(pipes []*os.File) chan struct{} {
 	return drained
 }
 
-// environment removes variables that nodeos must not get.
+// environment removes variables that nodeos must not inherit.
 func environment(env []string) []string {
 	if env == nil {
 		env = os.Environ()
@@ -283,8 +282,8 @@ func environment(env []string) []string {
 	})
 }
 
-// supervise watches a running child until it has exited, and runs its sidecars while it is up. forced is the cause if the supervisor killed
-// it; up means that its API came up.
+// supervise watches a child until it exits, and runs its sidecars while it is up. forced is set if the supervisor
+// killed it; up means that its API came up.
 func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint64) (forced Cause, asked, up bool) {
 	t := s.currentTuning()
 	idleTimeout := t.StartTimeout
@@ -360,7 +359,7 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 			}
 		case <-ready:
 			ready = nil
-			if terminating { // the node is already being stopped
+			if terminating {
 				continue
 			}
 			up = true
@@ -418,14 +417,13 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 // maxBusyFactor limits how long a starting node may use CPU without other progress, in multiples of StartTimeout.
 const maxBusyFactor = 5
 
-// pollInterval returns the polling interval for a given inactivity limit.
 func pollInterval(idleTimeout time.Duration) time.Duration {
 	return min(time.Second, max(idleTimeout/4, 10*time.Millisecond))
 }
 
 // pollUntilReady closes ready once the API responds. The response may come from another process on the same port, in
-// which case nodeos is about to exit with 254. So it only counts after nodeos' own line `start listening on ... for API
-// categories` or, if an operator disabled that line, if it persists for two seconds.
+// which case nodeos is about to exit with 254. So a response only counts once nodeos logs `start listening on ... for
+// API categories` or, if an operator disabled that line, after two seconds of responses.
 func (s *Supervisor) pollUntilReady(ctx context.Context, ups uint64, ready chan struct{}) {
 	var first time.Time
 	delays := backoff.Backoff{First: 25 * time.Millisecond, Max: 200 * time.Millisecond}
@@ -449,9 +447,10 @@ func (s *Supervisor) pollUntilReady(ctx context.Context, ups uint64, ready chan 
 	}
 }
 
-// CheckArgs refuses arguments that would override what the manager controls: the configuration files, the data directory, the signature
-// providers. nodeos accepts abbreviated options, so every prefix of such a name is refused. It also parses `-ep x` as `-e -p x` (boost's
-// "sticky" style), so a short option must stand alone, without its value.
+// CheckArgs rejects arguments that would override what the manager controls: the configuration files, the data
+// directory and the signature providers. nodeos accepts abbreviated options, so every prefix of these names is
+// rejected. It also parses `-ep x` as `-e -p x` (boost's "sticky" style), so a short option must stand alone, without
+// its value.
 func CheckArgs(args []string) error {
 	if err := checkArgs(args); err != nil {
 		return fmt.Errorf("node: %w", err)
@@ -482,7 +481,7 @@ func checkArgs(args []string) error {
 // ErrOwned means that only the manager may set an option.
 var ErrOwned = errors.New("the manager sets this itself; use the config template or the manager's own settings")
 
-// deletesBlocksError is the ErrOwned of --delete-all-blocks.
+// deletesBlocksError rejects --delete-all-blocks. It wraps ErrOwned.
 type deletesBlocksError struct{}
 
 func (deletesBlocksError) Unwrap() error { return ErrOwned }
