@@ -489,7 +489,7 @@ func (deletesBlocksError) Error() string {
 	return "it would delete the chain at every start; to start over, use roundtable backup restore --snapshot"
 }
 
-var errCombinedOptions = errors.New("nodeos may read several short options in it; write --name=value")
+var errCombinedOptions = errors.New("nodeos may parse it as several short options; write --name=value")
 
 // managedOptions are the options an operator must not pass as arguments.
 var managedOptions = []string{
