@@ -31,7 +31,7 @@ type SidecarStatus struct {
 }
 
 // sidecars are the processes that accompany one run of the node. They start once the node is up and stop before it gets
-// SIGTERM. One that exits is restarted with the budget's delays. A failing sidecar never stops the node.
+// SIGTERM. A sidecar that exits is restarted with the Budget's backoff. A failing sidecar never stops the node.
 type sidecars struct {
 	stop  context.CancelFunc
 	ended chan struct{} // closed when all have exited, or survived SIGKILL for too long
@@ -69,7 +69,6 @@ func (s *Supervisor) startSidecars(last *sidecars) *sidecars {
 	return c
 }
 
-// superviseSidecar runs a sidecar until ctx ends.
 func (s *Supervisor) superviseSidecar(ctx context.Context, i int, sc Sidecar, env []string) {
 	log := s.log.With("sidecar", sc.Name)
 	defer s.setSidecar(i, func(st *SidecarStatus) { st.State, st.PID = StateStopped, 0 })
@@ -99,7 +98,7 @@ func (s *Supervisor) superviseSidecar(ctx context.Context, i int, sc Sidecar, en
 	}
 }
 
-// runSidecar runs a sidecar once and returns how it exited. When ctx ends it gets SIGTERM, then SIGKILL.
+// runSidecar runs a sidecar once and returns how it exited. When ctx ends, the sidecar gets SIGTERM, then SIGKILL.
 func (s *Supervisor) runSidecar(ctx context.Context, i int, sc Sidecar, env []string, log *slog.Logger) (ended string, err error) {
 	if sc.Path == "" {
 		return "", errors.New("no path")
@@ -130,7 +129,7 @@ func (s *Supervisor) runSidecar(ctx context.Context, i int, sc Sidecar, env []st
 	return "", nil
 }
 
-// closedWithin reports whether done is closed in time.
+// closedWithin reports whether done is closed within d.
 func closedWithin(done <-chan struct{}, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -142,7 +141,6 @@ func closedWithin(done <-chan struct{}, d time.Duration) bool {
 	}
 }
 
-// setSidecar changes one sidecar's published status.
 func (s *Supervisor) setSidecar(i int, change func(*SidecarStatus)) {
 	s.set(func(st *Status) {
 		if i < len(st.Sidecars) { // otherwise the node was restarted and has no sidecars yet

@@ -6,7 +6,8 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// ReloadIfSafe is Reload, unless the signal might kill the node. It reports whether it sent the signal.
+// ReloadIfSafe is like Reload, but does nothing if the signal might kill the node. It reports whether it sent the
+// signal.
 //
 // nodeos handles SIGHUP only between the end of startup, including any replay, and the end of its main loop. At other
 // times the signal kills it, leaving a dirty database.
@@ -20,7 +21,7 @@ func (s *Supervisor) ReloadIfSafe() bool {
 	return true
 }
 
-// hasSignalHandler reports whether a process is known to have a handler for a signal.
+// hasSignalHandler reports whether a process is known to handle a signal.
 func hasSignalHandler(pid int, sig syscall.Signal) bool {
 	caught, err := proc.Default.Catches(pid, sig)
 	return err == nil && caught

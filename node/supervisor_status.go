@@ -23,16 +23,16 @@ type Status struct {
 	State     State     `json:"state"`
 	Since     time.Time `json:"since"`         // when the node entered State
 	PID       int       `json:"pid,omitempty"` // 0 without a process
-	Tag       string    `json:"tag,omitempty"` // of the current or last Program
+	Tag       string    `json:"tag,omitempty"` // tag of the current or last Program
 	Path      string    `json:"path,omitempty"`
 	StartedAt time.Time `json:"started_at"` // start of the current or last process
 	Starts    int       `json:"starts"`     // total number of started processes
 	Restarts  int       `json:"restarts"`   // starts that followed an unexpected exit
-	Replaying bool      `json:"replaying"`  // the recovery started this run with --replay-blockchain
+	Replaying bool      `json:"replaying"`  // recovery started this run with --replay-blockchain
 	LastExit  *Exit     `json:"last_exit,omitempty"`
 	Reason    string    `json:"reason,omitempty"` // why it is down or in backoff
 	Hint      string    `json:"hint,omitempty"`
-	Next      time.Time `json:"next"` // when it is started again
+	Next      time.Time `json:"next"` // time of the next start attempt
 
 	Wrapper string `json:"-"` // how a wrapper at Path hides the running nodeos; "" if none does
 
@@ -43,11 +43,11 @@ type Status struct {
 
 	servedSeq   uint64 // the latest order this status reflects
 	restart     uint64 // the restart order the current process belongs to
-	runReturned bool   // Run has returned
+	runReturned bool
 }
 
-// isCrash reports whether a node crashed. Refused starts (as on a dirty state) do not count, nor do stops on request,
-// for a full disk or at a stop block.
+// isCrash reports whether a node crashed. Refused starts (as on a dirty state) do not count, nor do requested stops, or
+// exits caused by a full disk or a stop block.
 func isCrash(e Exit) bool {
 	died := e.up || e.Signal != 0 || e.Cause == CauseUnknown && !e.AtStart() || e.Suspect && !e.Damaged()
 	return died && !e.Asked && e.Cause != CauseStopBlock && !e.causedByFullDisk()

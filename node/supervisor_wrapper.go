@@ -6,8 +6,8 @@ import (
 	"roundtable/internal/antelope/nodeproc"
 )
 
-// unwrapped is a child whose signals reach nodeos even under a wrapper. The keeper does the same, but may be from an
-// older release.
+// unwrapped is a child whose signals reach nodeos even through a wrapper. The keeper also bypasses wrappers, but a
+// keeper from an older release may not.
 type unwrapped struct {
 	nodeProcess
 	bypass nodeproc.Bypass
@@ -24,7 +24,7 @@ func (u *unwrapped) Signal(sig syscall.Signal) error {
 }
 
 func (u *unwrapped) Kill() {
-	u.bypass.Signal(u.PID(), syscall.SIGKILL) // it may have left the group
+	u.bypass.Signal(u.PID(), syscall.SIGKILL) // nodeos may have left the process group
 	u.nodeProcess.Kill()
 }
 
@@ -57,7 +57,7 @@ func (s *Supervisor) recordPID(pid int) {
 	s.set(func(st *Status) { st.PID = pid })
 }
 
-// decodeShellExit decodes the exit code with which a shell reports that its command died of a signal.
+// decodeShellExit converts a shell's exit code 128+N, for a command killed by a signal, to signal N.
 func decodeShellExit(code int, signal syscall.Signal) (int, syscall.Signal) {
 	if sig := syscall.Signal(code - 128); sig > 0 && sig <= syscall.SIGSYS {
 		return -1, sig
