@@ -6,13 +6,13 @@ const maxMessageSize = 64 << 10
 // pipeBuf is the size of a full packet. Only a longer message continues in the next packet.
 const pipeBuf = 4096
 
-// trust says how a message on nodeos' stdout may affect the announced block.
+// trust is how much a message on nodeos' stdout may affect the announced block.
 type trust int
 
 const (
 	untrusted trust = iota // no effect
-	doubtful               // may arm or void it, but not name a slot: it may continue the previous message
-	trusted                // any effect: the text starts a nodeos message
+	doubtful               // may be a continuation: can arm or void the block, but not set a slot
+	trusted                // any effect: the text is known to start a nodeos message
 )
 
 // framer splits the packets of nodeos' stdout into log messages and decides which are trusted [S5].
@@ -23,9 +23,9 @@ const (
 //   - Two writes: the newline is a separate packet. Nothing within a message can imitate that.
 //   - One write: the newline ends the message's last packet. If that packet is full, the message may also continue.
 //
-// Once a log line arrives in two writes, the one-write form is ruled out for the rest of the run. Anything that
-// violates the grammar, such as the mixed writes of two processes, voids the current announcement, which costs one slot
-// at most.
+// Once a log line arrives in two writes, the one-write form is ruled out for the rest of the run. Any framing
+// violation, such as interleaved writes from two processes, voids the current announcement, which costs at most one
+// slot.
 type framer struct {
 	twoWrites bool // only a lone newline ends a message
 
@@ -35,8 +35,8 @@ type framer struct {
 	oneWrite bool  // the last message ended without a lone newline
 	text     []byte
 
-	// exceptions is set if the default logger shares the stream, as under Leap 5. An exception message ends with a
-	// newline, and outsiders can trigger one. Such a message is still not trusted, but it voids nothing.
+	// exceptions is set if the default logger shares the stream, as in Leap 5. An exception message ends with a
+	// newline, and outsiders can trigger one. Such a message is still untrusted, but does not void the announcement.
 	exceptions bool
 }
 
@@ -47,7 +47,7 @@ func midStreamFramer(leap5 bool) framer {
 }
 
 // feed processes one packet. If done is set, f.text and f.trust describe a complete message until the next call. odd
-// means that the packet violates the grammar.
+// means that the packet violates the framing rules.
 func (f *framer) feed(p []byte) (done, odd bool) {
 	if len(p) == 1 && p[0] == '\n' {
 		return f.loneNewline()
@@ -78,13 +78,13 @@ func (f *framer) feed(p []byte) (done, odd bool) {
 	return done, odd
 }
 
-// mayBeginLine reports whether a packet begins with a log header, in which the function's name may be missing.
+// mayBeginLine reports whether a packet begins with a log header, possibly without the function name.
 func mayBeginLine(p []byte) bool {
 	s := trimJournalPrefix(string(p[:min(len(p), 2*headLen)]))
 	return hasHead(s) || len(s) > headMethod && s[headMethod] == ']'
 }
 
-// loneNewline is feed for a packet that is only a newline.
+// loneNewline handles a packet that contains only a newline.
 func (f *framer) loneNewline() (done, odd bool) {
 	done, odd = f.open, !f.open && !f.full
 	if f.open && f.trust != untrusted {

@@ -17,8 +17,8 @@ import (
 	"roundtable/notify"
 )
 
-// Permit is what this manager's applied state allows: the lease, if it belongs to this incarnation and was not released. The zero Permit
-// allows nothing.
+// Permit is what this manager's applied state allows it to sign: the lease, if it belongs to this incarnation and was
+// not released. The zero Permit allows nothing.
 type Permit struct {
 	Epoch uint64     `json:"epoch"`
 	First chain.Slot `json:"first"` // inclusive
@@ -45,10 +45,11 @@ type Config struct {
 	SignTimeout time.Duration    // limit for the signer; default 1 s
 	Patience    time.Duration    // how long a request waits for an extension of the lease [L4]; 0 = no wait
 	Now         func() time.Time // nil: time.Now
-	// WallShift returns a sandbox's wall clock offset, including the offset in Now; nil means no offset.
+	// WallShift returns a sandbox's wall clock offset, including any offset applied by Now; nil = none.
 	WallShift func() time.Duration
-	// Savanna reports whether the chain has instant finality: nodeos then signs the block id, whose first 4 bytes are the block number
-	// (Spring block_state::sign), and the gate checks it [S5]. It counts as false if nil or unknown.
+	// Savanna reports whether the chain has instant finality. If so, nodeos signs the block id (Spring
+	// block_state::sign), and the gate checks the block number in its first 4 bytes [S5]. nil or unknown counts as
+	// false.
 	Savanna  func() bool
 	MaxAhead chain.Slot // how many slots ahead of the clock a block may be; default 12
 	Log      *slog.Logger
@@ -82,7 +83,7 @@ type Gate struct {
 	ours        map[string]bool
 	requestLock chan struct{} // serializes requests
 
-	awaitData func(fd int) // tests in virtual time replace it
+	awaitData func(fd int) // replaced by tests that use virtual time
 
 	mu            sync.Mutex // makes announcing, checking, recording and closing mutually exclusive [S4]
 	permit        Permit
@@ -98,7 +99,7 @@ type Gate struct {
 	signerFailed  chain.Slot // newest slot for which the signer failed or was overdue
 	lastStarted   chain.Slot
 	buf           []byte // one packet, for draining
-	run           *run   // the newest Open; nil before the first
+	run           *run   // created by the latest Open; nil before the first
 	runs          uint64
 	changed       notify.Value[struct{}]
 	listener      *net.UnixListener
@@ -146,7 +147,6 @@ func New(cfg Config) (*Gate, error) {
 	return g, nil
 }
 
-// loadKeys adds the signer's keys to g.keys.
 func (g *Gate) loadKeys() error {
 	for _, text := range g.cfg.Signer.Keys() {
 		key, err := k1.ParsePublic(text)
@@ -158,8 +158,8 @@ func (g *Gate) loadKeys() error {
 	return nil
 }
 
-// hasKey reports whether the signer has the key. A signer may gain keys while the gate runs. Like all access to g.keys,
-// it requires g.requestLock.
+// hasKey reports whether the signer has the key. A signer may gain keys while the gate runs. The caller holds
+// g.requestLock, which protects g.keys.
 func (g *Gate) hasKey(key k1.PublicKey) bool {
 	if g.keys[key] == "" {
 		_ = g.loadKeys() // invalid keys count as missing
@@ -198,8 +198,8 @@ func (g *Gate) Close(epoch uint64) Signed {
 	return last
 }
 
-// Seal closes the gate until the process restarts, after an alarm (a block of ours that the gate did not sign, two blocks for one slot, a
-// clock jump) [S9, S10].
+// Seal closes the gate until the process restarts [S9, S10]. It is the response to an alarm: a block of ours that the
+// gate did not sign, two blocks for one slot, or a clock jump.
 func (g *Gate) Seal(reason string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -215,9 +215,10 @@ func (g *Gate) seal(reason string) {
 	}
 }
 
-// Produced compares a `Produced block` line of our node with the record and attaches the block's id to it. It returns ErrMismatch for a block
-// that the gate did not sign that way, and for a second id for one slot; the first id stays. It does not seal the gate, because a peer can
-// forge that line on stderr [S5]: after a mismatch the caller checks the chain and calls Seal.
+// Produced checks our node's `Produced block` line against the record and attaches the block id to the record. It
+// returns ErrMismatch if the gate did not sign that block, or if the slot already has a different id, which is kept. It
+// does not seal the gate, because a peer can forge that line on stderr [S5]: after a mismatch the caller checks the
+// chain and calls Seal.
 func (g *Gate) Produced(num uint32, id string, slot chain.Slot) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -247,9 +248,10 @@ func (g *Gate) Produced(num uint32, id string, slot chain.Slot) error {
 	return nil
 }
 
-// Confirm compares a block of ours on the node's chain, with its signature from the node's API, with the record for its slot. This source is
-// reliable: nodeos has verified the signature, and all signatures it holds come from this gate. Confirm returns ErrMismatch if a recorded
-// slot has a block with another signature: someone else has the key [S10]. It accepts slots that were not signed here.
+// Confirm checks one of our blocks and its signature, as reported by the node's API, against the record for its slot.
+// This source is reliable: nodeos has verified the signature, and gets its own signatures only from this gate. Confirm
+// returns ErrMismatch if the block in a recorded slot has a different signature, which means that someone else has the
+// key [S10]. It accepts slots that were not signed here.
 func (g *Gate) Confirm(b chain.Block, signature string) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -289,8 +291,9 @@ func (g *Gate) LastStarted() chain.Slot {
 	return g.lastStarted
 }
 
-// Events returns a channel that is closed at the next change: a request that begins to wait, a slot recorded, a signature issued, overdue or
-// failed, a block id attached, a permit, a close, a seal. To avoid missing a change, get the channel before reading Status.
+// Events returns a channel that is closed at the next change: a request starts waiting, a slot is recorded, a signature
+// is issued, is overdue or fails, a block id is attached, or the gate is permitted, closed or sealed. To avoid missing
+// a change, get the channel before reading Status.
 func (g *Gate) Events() <-chan struct{} {
 	_, changed := g.changed.Watch()
 	return changed
@@ -364,7 +367,7 @@ func (g *Gate) Status() Status {
 	return s
 }
 
-// Brief is Status without Refused and SignSeconds, its most expensive parts, for controllers, which call it at every change.
+// Brief is Status without the expensive Refused and SignSeconds. Controllers call it at every change.
 func (g *Gate) Brief() Status {
 	g.mu.Lock()
 	defer g.mu.Unlock()

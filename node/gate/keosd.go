@@ -49,7 +49,7 @@ type KeosdSigner struct {
 	names   atomic.Pointer[[]string]
 }
 
-// NewKeosdSigner is OpenKeosd for a keosd that must already be reachable.
+// NewKeosdSigner is like OpenKeosd, but requires keosd to be reachable.
 func NewKeosdSigner(ctx context.Context, address string, timeout time.Duration) (*KeosdSigner, error) {
 	s, err := OpenKeosd(address, timeout)
 	if err == nil {
@@ -93,7 +93,7 @@ func OpenKeosd(address string, timeout time.Duration) (*KeosdSigner, error) {
 	return s, nil
 }
 
-// Refresh asks which K1 keys the unlocked wallets hold. It also keeps them unlocked: after idling for its
+// Refresh fetches the K1 public keys of the unlocked wallets. It also keeps the wallets unlocked: after idling for its
 // unlock-timeout, keosd locks them at the next request, which would be the first signature after a failover. An error
 // leaves the keys unchanged.
 func (s *KeosdSigner) Refresh(ctx context.Context) error {
@@ -167,7 +167,6 @@ func (s *KeosdSigner) call(ctx context.Context, path string, in, out any) error 
 	return nil
 }
 
-// transportError builds the error for a request that got no response.
 func (s *KeosdSigner) transportError(err error) error {
 	if failed := new(url.Error); errors.As(err, &failed) {
 		err = failed.Err // strip the method and the URL

@@ -14,9 +14,9 @@ import (
 // keyLabels are words that may accompany keys: in the output of `cleos create key --file`, and in lines of a config.ini.
 var keyLabels = []string{"private", "public", "key", "signature-provider", "private-key"}
 
-// ParseKeys parses the text of a key file: private keys (5... or PVT_K1_...), one per line, in common forms: alone, in quotes, after "Private
-// key:", or as the value of a signature-provider, PUBLIC=KEY:PRIVATE. A public key must match the private key on its line, or one in the
-// file. `#` starts a comment. Errors never contain any of the text.
+// ParseKeys parses a key file with one private key (5... or PVT_K1_...) per line. A key may be bare, quoted, preceded
+// by "Private key:", or in signature-provider form, PUBLIC=KEY:PRIVATE. A public key must match the private key on its
+// line or, if there is none, another in the file. `#` starts a comment. Errors never contain any of the text.
 func ParseKeys(text []byte) ([]*k1.PrivateKey, error) {
 	text, err := textfile.Decode(text)
 	if err != nil {

@@ -11,11 +11,11 @@ import (
 	"roundtable/node/internal/logline"
 )
 
-// leapLog derives a block's slot from Leap 5's log, whose announcements omit it [S13]. Leap picks the slot after its
-// clock or its head block's time, whichever is later. The announcement bounds the clock, and the default logger reports
-// the head. docs/design/nodeos.md has the reasoning. The gate's lock protects a leapLog.
+// leapLog derives a block's slot from Leap 5's log, whose announcements omit it [S13]. Leap picks the first slot after
+// both the current time and its head block's time. The announcement gives bounds for the current time, and the default
+// logger reports the head. docs/design/nodeos.md has the reasoning. The gate's lock protects a leapLog.
 type leapLog struct {
-	active     bool        // the default logger has written the version of Leap 5 to stdout
+	active     bool        // the default logger has written a Leap 5 version line to stdout
 	head       chain.Block // a block on nodeos' current branch; zero if unknown
 	headResets uint64      // how often the known head was discarded
 
@@ -23,7 +23,7 @@ type leapLog struct {
 	step     clockStep
 }
 
-// clockStep says which announcements may have been made while the clock was set.
+// clockStep says which announcements a step of the clock may have affected.
 type clockStep int
 
 const (
@@ -38,8 +38,8 @@ var (
 	leapHead    = regexp.MustCompile(`^[A-Za-z ]+ [0-9a-f]{16}\.\.\. #(\d+) @ (\S+) signed by `)
 )
 
-// headReports are the lines that report the head, with the function that logs each. A received block that did not
-// become the head is followed by the line that reports the actual head.
+// headReports are the lines that report the head, with the function that logs each. If a received block does not become
+// the head, a further line reports the actual head.
 var headReports = [...]struct{ prefix, method string }{
 	{logline.Produced, "produce_block"},
 	{logline.Received, "on_incoming_block"},
@@ -80,8 +80,8 @@ func (l *leapLog) read(s string, main []string) (logLine, bool) {
 	return logLine{}, false
 }
 
-// start handles `Starting block #N at <time> producer P`. nodeos read its clock for the slot after the time in the message,
-// and before the time in the line's header.
+// start handles `Starting block #N at <time> producer P`. The clock reading from which nodeos chose the slot lies
+// between the time in the message and the time in the header.
 func (l *leapLog) start(message, written string) (logLine, bool) {
 	m := leapStart.FindStringSubmatch(message)
 	if m == nil {

@@ -10,17 +10,18 @@ import (
 )
 
 const (
-	// maxSilentSlots is how many slots nodeos may spend applying new blocks without starting one. Paused or
-	// not, it starts a block after applying others (fact 57). The unit is slots, because a window of full blocks
-	// arrives at once.
+	// maxSilentSlots is how many slots nodeos may spend applying new blocks without starting one. Paused or not, it
+	// starts a block after applying others (fact 57). The limit counts slots, not blocks, because a whole window of
+	// full blocks can arrive in one burst.
 	maxSilentSlots = 8
-	// newBlockAge is the maximum age in slots of a new block. A node that is catching up starts no blocks.
+	// newBlockAge is the maximum age, in slots, at which a block counts as new. A node that is catching up starts no
+	// blocks.
 	newBlockAge = 4
 	// maxUnannouncedRequests limits consecutive requests without an announcement. A garbled line occasionally causes
 	// one.
 	maxUnannouncedRequests = 3
-	// failureSlots is how many slots a failed signing attempt is held against the node. It must expire, because an
-	// unfit member never gets the lease to try again.
+	// failureSlots is how many slots a failed signing attempt counts against the node. The failure must expire, because
+	// an unfit member never gets the lease to try again.
 	failureSlots = 120
 	// maxQuoted limits a quoted log line, which is sent in the member's report.
 	maxQuoted = 80
@@ -37,7 +38,7 @@ type logHealth struct {
 
 	failedAt chain.Slot // clock slot when timer or unannounced was last set
 
-	// The clock slots at which nodeos applied the first and last new block with no `Starting block` line since.
+	// Since the last `Starting block` line, the clock slots at which nodeos applied its first and last new block.
 	silentFrom, silentTo chain.Slot
 }
 
@@ -82,7 +83,7 @@ func (l *logHealth) problem(now chain.Slot) string {
 	return ""
 }
 
-// Applied tells the gate that nodeos has applied the block of a slot, so that it notices a log that stays silent.
+// Applied tells the gate that nodeos has applied a slot's block, so that the gate can detect a silent log.
 func (g *Gate) Applied(slot chain.Slot) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -46,7 +46,7 @@ type logLine struct {
 	thread          string // set if a lineVoid is void only because of its thread
 	unknown         string // the message of an announcement in an unknown form
 	derived         bool   // a Leap 5 announcement, which does not state the slot
-	oneWrite        bool   // it came in one packet with its newline
+	oneWrite        bool   // the line and its newline arrived in one packet
 	uncertainReason string // why a derived slot is not certain; "" if it is
 }
 
@@ -58,7 +58,7 @@ func trimJournalPrefix(s string) string {
 	return s
 }
 
-// hasHead reports whether a string without the prefix has the layout of a log line.
+// hasHead reports whether s, with no journal prefix, has a log line's header.
 func hasHead(s string) bool { return len(s) >= headLen && s[headEnd:headLen] == "] " }
 
 // parseLine parses a line from nodeos' producer_plugin logger. It is strict about lines that could permit a signature
@@ -99,7 +99,8 @@ func parseLine(s string, main []string) logLine {
 // trustedHead checks the header of a producer_plugin debug line, except its thread and function.
 func trustedHead(s string) bool { return headOf(s, "debug", producerFile) }
 
-// headOf checks a line's header except its thread and function. level is padded, and file ends with its colon.
+// headOf validates a line's header except its thread and function. level must be padded, and file must end with a
+// colon.
 func headOf(s, level, file string) bool {
 	if s[:headTime-1] != level || s[headTime-1] != ' ' || s[headThread-1] != ' ' || s[headFile-1] != ' ' || s[headMethod-1] != ' ' {
 		return false
@@ -184,8 +185,8 @@ func (p blockPhase) String() string {
 	return [...]string{"none", "started", "armed", "void"}[p]
 }
 
-// announced is the latest block that nodeos started, and what was signed for it. One announcement permits one digest, for any number of our
-// keys [L8].
+// announced is the latest block that nodeos started, and what was signed for it. Each announcement permits one digest,
+// which any of our keys may sign [L8].
 type announced struct {
 	phase           blockPhase
 	num             uint32
@@ -215,8 +216,9 @@ func (a *announced) next(l logLine) *announced {
 			a.void()
 		}
 	case lineReturned:
-		// nodeos starts the next block before it logs that this one returned (maybe_produce_block's scoped exit reschedules).
-		// After a refusal Leap restarts the same block number, so the line then refers to the previous attempt.
+		// nodeos starts the next block before logging "returned" for this one (maybe_produce_block's scoped exit
+		// reschedules). After a refusal Leap retries the same block number, so the line then refers to the previous
+		// attempt.
 		if retry := a.derived && a.phase == phaseStarted; a.num == l.num && !retry {
 			a.void()
 		}

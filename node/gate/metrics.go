@@ -18,7 +18,6 @@ type counters struct {
 	lastReason  string
 }
 
-// signingState records whether the gate may sign.
 type signingState struct {
 	open   bool
 	sealed string
@@ -33,7 +32,6 @@ func (c *counters) begin() {
 	}
 }
 
-// setSigningState publishes the signing state if it has changed.
 func (c *counters) setSigningState(open bool, sealed string) {
 	if now := c.signingState.Load(); now.open != open || now.sealed != sealed {
 		c.signingState.Store(&signingState{open, sealed})
