@@ -14,8 +14,8 @@ import (
 const (
 	pipeSize        = 1 << 20 // an O_DIRECT pipe holds one packet per page: 256 packets, 128 log lines
 	lineQueueSize   = 4096    // messages waiting for OnLine
-	drainBatchSize  = 64      // packets the reader takes before it releases the lock
-	maxDrainPackets = 8192    // packets a request takes before it gives up because nodeos floods its log
+	drainBatchSize  = 64      // packets the reader consumes before releasing the lock
+	maxDrainPackets = 8192    // packets a request consumes before giving up on a flooded log
 	// readPause delays reading so that packets accumulate. It can block nodeos once, at the start of a burst.
 	readPause = 5 * time.Millisecond
 	// burstWindow is how long the reader skips that pause after a burst: long enough to cover the next block's burst.
@@ -27,7 +27,7 @@ const (
 type run struct {
 	id          uint64
 	fd          int    // the read end; valid until ended
-	pipe        string // its name in /proc
+	pipe        string // the pipe's name in /proc
 	ended       bool
 	frame       framer
 	main        []string // possible names of nodeos' main thread in this run's log; nil before the first line
@@ -63,13 +63,13 @@ func (g *Gate) Open() (child *os.File, err error) {
 	return os.NewFile(uintptr(fds[1]), "nodeos-stdout"), nil
 }
 
-// Adopt is Open for a nodeos that is already running. It takes exclusive ownership of the non-blocking read end of its
-// stdout. leap5 says whether it is Leap 5.
+// Adopt is like Open, for a nodeos that is already running. It takes exclusive ownership of fd, the non-blocking read
+// end of nodeos' stdout. leap5 is set for Leap 5.
 func (g *Gate) Adopt(fd int, leap5 bool) {
 	g.begin(&run{fd: fd, adopted: true, frame: midStreamFramer(leap5), leap: leapLog{active: leap5, step: stepUnread}})
 }
 
-// begin initializes a run and makes it the current one.
+// begin initializes a run and makes it current.
 func (g *Gate) begin(r *run) {
 	r.block, r.lines, r.watch = &announced{}, make(chan []byte, lineQueueSize), watchClock()
 	r.delivered, r.pipe = make(chan struct{}), pipeName(r.fd)
@@ -83,8 +83,8 @@ func (g *Gate) begin(r *run) {
 	go g.read(r)
 }
 
-// Flush returns when OnLine has received all lines of a nodeos that has exited, or when ctx ends. Without it, those
-// lines may arrive after the first ones of the next run.
+// Flush waits until OnLine has received all lines from an exited nodeos, or ctx ends. Without Flush, those lines may
+// arrive after the next run's first lines.
 func (g *Gate) Flush(ctx context.Context) error {
 	g.mu.Lock()
 	r := g.run
@@ -120,8 +120,8 @@ func (g *Gate) read(r *run) {
 	r.watch.close()
 }
 
-// awaitData returns when a pipe has data or no writer, or at once after an error. It uses a temporary duplicate of the
-// descriptor: if the runtime's poller watched the pipe permanently, every packet would wake this process.
+// awaitData waits until a pipe has data or no writer; it returns immediately on error. It uses a temporary duplicate of
+// the descriptor: if the runtime's poller watched the pipe permanently, every packet would wake this process.
 func awaitData(fd int) {
 	dup, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
@@ -210,8 +210,8 @@ func (g *Gate) packet(r *run, p []byte) {
 	}
 }
 
-// doubtfulLine handles a line that may be forged. A start line must still void the previous announcement, or the
-// following timer line would arm it.
+// doubtfulLine handles a line that may be forged. A start line must still void the previous announcement; otherwise the
+// following timer line would arm the wrong block.
 func (r *run) doubtfulLine(text string) {
 	l := parseLine(text, r.main)
 	if l.kind == lineStart {
@@ -230,7 +230,7 @@ func (g *Gate) line(r *run, text string) {
 		l = parseLine(text, r.main)
 	}
 	l.oneWrite = r.frame.oneWrite
-	if r.leap.active { // its stream contains untrusted text with raw newlines
+	if r.leap.active { // Leap's stream contains untrusted text with raw newlines
 		r.frame.exceptions, r.frame.twoWrites = true, true
 	}
 	if l.thread != "" {

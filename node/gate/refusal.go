@@ -11,7 +11,7 @@ import (
 
 // Reasons for a refusal. The names are part of the interface: metrics labels, log values, and text in nodeos' own log.
 const (
-	ReasonNoLease        = "no_lease"        // no permit: pause the node at once [L1]
+	ReasonNoLease        = "no_lease"        // no permit: pause the node immediately [L1]
 	ReasonClosed         = "closed"          // the permit's epoch was closed here: a release or transfer was proposed [S1]
 	ReasonSealed         = "sealed"          // an alarm sealed the gate [S10]
 	ReasonOutOfRange     = "out_of_range"    // the slot is outside First..Last
@@ -21,7 +21,7 @@ const (
 	ReasonNotOurs        = "not_ours"        // the announced block belongs to another producer
 	ReasonUncertainSlot  = "uncertain_slot"  // Leap 5: the log does not prove the slot of the announced block [S13]
 	ReasonTooFarAhead    = "too_far_ahead"   // the announced slot is more than MaxAhead ahead of the clock
-	ReasonDigestMismatch = "digest_mismatch" // Savanna: the digest contains another block number [S5]
+	ReasonDigestMismatch = "digest_mismatch" // Savanna: the digest has a different block number [S5]
 	ReasonSecondDigest   = "second_digest"   // this announced block already has another digest [L8]
 	ReasonWrongKey       = "wrong_key"       // the signer does not have this key
 	ReasonBadRequest     = "bad_request"     // not a request in nodeos' format
@@ -50,7 +50,7 @@ type Refusal struct {
 func (r Refusal) Error() string { return fmt.Sprintf("signing refused: %s: %s", r.Reason, r.Detail) }
 
 const (
-	// nodeos logs each refusal. Spring then waits for the next slot, but Leap asks again at once, hundreds of times a
+	// nodeos logs each refusal. Spring then waits for the next slot, but Leap retries immediately, hundreds of times a
 	// second. Once a slot has floodThreshold refusals, each response is delayed by floodDelay.
 	floodThreshold = 4
 	floodDelay     = 200 * time.Millisecond
@@ -58,7 +58,7 @@ const (
 	causeWindow = time.Minute
 )
 
-// refusals tracks recent refusals. The gate's lock protects it.
+// refusals tracks recent refusals under the gate's lock.
 type refusals struct {
 	last  Refusal
 	slot  chain.Slot // current slot by the clock
@@ -88,7 +88,7 @@ func (g *Gate) LastRefusal() Refusal {
 	return g.refusals.last
 }
 
-// throttleFlood delays the response to a nodeos that repeats refused requests without a pause.
+// throttleFlood delays the response if nodeos is retrying refused requests in a tight loop.
 func (g *Gate) throttleFlood(ctx context.Context) {
 	g.mu.Lock()
 	flood := g.refusals.count >= floodThreshold

@@ -28,8 +28,8 @@ const (
 // ErrSocketInUse is returned by Listen if a live process is listening on the socket, probably another manager.
 var ErrSocketInUse = errors.New("the gate's socket is in use by a running process")
 
-// Listen binds the socket with mode 0600 and replaces one left by a dead process. Serve calls it if necessary; call it earlier to detect
-// problems before the node starts.
+// Listen binds the socket with mode 0600, replacing a stale one left by a dead process. Serve calls it if necessary;
+// call it earlier to detect problems before the node starts.
 func (g *Gate) Listen() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -68,8 +68,8 @@ func (g *Gate) Listen() error {
 	return nil
 }
 
-// Serve answers nodeos on the socket until ctx ends; then it returns nil, with no request or callback in progress and the socket removed;
-// records are kept. Otherwise it returns an error.
+// Serve answers nodeos on the socket until ctx ends or an error occurs. When ctx ends, it waits for requests and
+// callbacks, removes the socket and returns nil. Records are kept.
 func (g *Gate) Serve(ctx context.Context) error {
 	if err := g.Listen(); err != nil {
 		return err
@@ -107,7 +107,7 @@ func (g *Gate) Serve(ctx context.Context) error {
 	}
 }
 
-// serve handles one connection, which has one request.
+// serve handles a connection's single request.
 func (g *Gate) serve(ctx context.Context, c *net.UnixConn, runs uint64) {
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	defer func() { _ = c.Close() }()
@@ -172,7 +172,7 @@ func (g *Gate) answer(c *net.UnixConn, b []byte) {
 	_ = c.Close()
 }
 
-// allowedPeer accepts only the manager's own user and root, and returns the peer's process.
+// allowedPeer accepts only the manager's own user and root, and returns the peer's pid.
 func allowedPeer(c *net.UnixConn) (pid int, err error) {
 	raw, err := c.SyscallConn()
 	if err != nil {

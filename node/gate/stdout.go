@@ -16,7 +16,7 @@ type stdout struct {
 	packets bool   // O_DIRECT preserves write boundaries; lost if a wrapper reopens the pipe
 }
 
-// stdoutOf inspects a requester, which must run as the same user and without file capabilities.
+// stdoutOf inspects a requester's stdout. That works only if it runs as the same user, without file capabilities.
 func stdoutOf(pid int) stdout {
 	self, _ := os.Readlink("/proc/self")
 	if pid == os.Getpid() || self != strconv.Itoa(os.Getpid()) { // our own process, or /proc of another PID namespace
@@ -37,8 +37,8 @@ func pipeName(fd int) string {
 }
 
 // stdoutProblem returns why a request may have reached the gate ahead of its log lines, or "" [S8]. If the requester
-// cannot be inspected, it accepts an announcement made in two writes, since a filter usually (but not always) merges
-// those.
+// cannot be inspected, an announcement made in two writes is accepted, since an output filter would usually (but not
+// always) have merged them.
 func (r *run) stdoutProblem(from stdout) string {
 	switch {
 	case from.target != "" && from.target != r.pipe:

@@ -11,10 +11,11 @@ import (
 // threadWidth is the width of the thread's name in a log line, in bytes.
 const threadWidth = headFile - 1 - headThread
 
-// mainThreads returns the possible names of nodeos' main thread in a run's log, in the log's format. nodeos names it after its own
-// executable, with links resolved (logger_config.cpp: get_thread_name), so the names are those of the programs that have the run's pipe as
-// stdout: nodeos, and a wrapper script that waits for it. Call it at the run's first line: a wrapper that execs nodeos has done so by then.
-// If no such process can be inspected (that requires the same user and no file capabilities), the name is "nodeos".
+// mainThreads returns the possible names of nodeos' main thread, formatted as in the log. nodeos names the thread after
+// its executable, with symlinks resolved (logger_config.cpp: get_thread_name). So the candidates are the programs whose
+// stdout is the run's pipe: nodeos and any wrapper script waiting for it. Call mainThreads at the run's first line, by
+// which time a wrapper that execs nodeos has done so. If no such process can be inspected (that requires the same user
+// and no file capabilities), the name is "nodeos".
 func mainThreads(pipe int, adopted bool) []string {
 	names := programsWithStdout(pipeName(pipe), adopted)
 	if len(names) == 0 {
@@ -26,7 +27,7 @@ func mainThreads(pipe int, adopted bool) []string {
 	return names
 }
 
-// threadField formats a name as in a log line: truncated or padded.
+// threadField truncates or pads a name as in a log line.
 func threadField(name string) string {
 	return name[:min(len(name), threadWidth)] + strings.Repeat(" ", max(0, threadWidth-len(name)))
 }
@@ -42,7 +43,7 @@ func programsWithStdout(stdout string, adopted bool) (names []string) {
 		if err != nil {
 			continue
 		}
-		// The system marks a removed file as deleted. nodeos may have read its name before or after that.
+		// The kernel appends " (deleted)" to a removed file's name. nodeos may have seen either form.
 		own := []string{filepath.Base(exe), strings.TrimSuffix(filepath.Base(exe), " (deleted)")}
 		if comm, err := proc.Default.Read(pid, "comm"); adopted && err == nil { // its file may have been renamed since
 			own = append(own, strings.TrimSuffix(string(comm), "\n"))

@@ -9,8 +9,8 @@ import (
 // recheckInterval is how often a waiting request polls its connection and nodeos' log, which raise no events.
 const recheckInterval = 50 * time.Millisecond
 
-// await delays a request for up to Patience if all it needs is an extension of the current lease. After a refusal
-// nodeos sleeps until the next slot, whereas a late signature costs nothing until then [L4]. await neither records nor
+// await delays a request for up to Patience if it only needs an extension of the current lease. A refusal would make
+// nodeos sleep until the next slot, whereas a delay within the slot costs nothing [L4]. await neither records nor
 // decides anything, so the request is equivalent to one that arrived later [S12].
 func (g *Gate) await(ctx context.Context, q *request) {
 	changed := g.Events()
