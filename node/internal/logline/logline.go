@@ -1,5 +1,5 @@
-// Package logline names the nodeos log messages that production depends on. The gate and the node's parser read them,
-// and node.CheckProgram looks for them.
+// Package logline names the nodeos log messages that production depends on. The gate and the node package's log parser
+// read them, and node.CheckProgram looks for them.
 package logline
 
 // Message prefixes.
