@@ -22,11 +22,11 @@ const redacted = "[private key]"
 // PrivateKey is a signing key. Printing, formatting, logging or marshaling it yields "[private key]"; only Export
 // reveals it. It is immutable and safe for concurrent use. The zero value is not usable.
 type PrivateKey struct {
-	key *secp256k1.PrivateKey // a pointer, so that printing a struct that holds a PrivateKey shows an address at most
+	key *secp256k1.PrivateKey // a pointer, so that printing an enclosing struct shows at most an address
 	pub PublicKey
 }
 
-// PublicKey is a compressed point of the curve. It is comparable; the zero value is not a key.
+// PublicKey is a compressed curve point. It is comparable; the zero value is not a key.
 type PublicKey struct{ data [33]byte }
 
 // ParsePrivate parses a private key in WIF (5...) or modern (PVT_K1_...) form.

@@ -15,15 +15,15 @@ var (
 	ErrRecover   = errors.New("no public key can be recovered from this signature")
 )
 
-// compactOffset is added to the recovery id in a compact signature's first byte: 27, and 4 for a compressed key.
+// compactOffset is added to the recovery id in a compact signature's first byte: 27, plus 4 for a compressed key.
 const compactOffset = 27 + 4
 
 // Signature is a compact signature: recovery id + 31, R, S. It is comparable; the zero value is not a signature.
 type Signature struct{ data [65]byte }
 
 // Sign signs a digest deterministically: the same key and digest always give the same signature, byte-identical to
-// keosd's. Nonces follow RFC 6979 beginning with the *second* one, and the next one is used until the signature is
-// canonical, as the chain requires.
+// keosd's. It tries RFC 6979 nonces in order, starting with the *second*, until the signature is canonical, as the
+// chain requires.
 func (k *PrivateKey) Sign(digest [32]byte) Signature {
 	var secret [32]byte
 	defer clear(secret[:])
@@ -51,7 +51,7 @@ const (
 	reducedX            // x is R plus the order of the group
 )
 
-// commitTo returns R, the x of nonce * G modulo the group order, and that point's recovery id.
+// commitTo returns R, the x coordinate of nonce * G modulo the group order, and that point's recovery id.
 func commitTo(nonce *secp256k1.ModNScalar) (r secp256k1.ModNScalar, id recoveryID) {
 	var point secp256k1.JacobianPoint
 	secp256k1.ScalarBaseMultNonConst(nonce, &point)
