@@ -1,5 +1,5 @@
-// Package options parses nodeos' settings exactly as nodeos does with Boost's program_options: the lines of a
-// config.ini, a command line, and the values of both. The tests compare it with the results of Boost 1.81.
+// Package options parses nodeos' settings exactly as nodeos does with Boost's program_options: config.ini lines,
+// command lines, and their values. The tests compare the results with Boost 1.81.
 package options
 
 import (
@@ -54,7 +54,7 @@ func HostPort(endpoint string) string {
 	return host + ":" + port
 }
 
-// ErrUnwritable means that nodeos would read a key or a value back differently.
+// ErrUnwritable means that nodeos would not read a key or value back as written.
 var ErrUnwritable = nodeargs.ErrUnwritable
 
 // Format writes settings as lines of a config.ini. Its errors never contain a value.
