@@ -15,6 +15,6 @@ type (
 	CheckProblem = inspect.Problem
 )
 
-// Check looks for missing bundles in a store, then reads the others and verifies that they form one chain. It changes
-// nothing. After an error the report covers what was read so far.
+// Check looks for missing bundles in a store, then reads the existing ones and verifies that they form one chain. It
+// changes nothing. After an error the report covers what was read so far.
 func Check(ctx context.Context, o CheckOptions) (CheckReport, error) { return inspect.Check(ctx, o) }

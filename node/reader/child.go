@@ -15,8 +15,8 @@ const Subcommand = "reader-worker"
 // Job configures the child process. It is an internal protocol and may change between releases.
 type Job = child.Job
 
-// RunChild is the child process. It reads one Job per line from stdin, writes one wire.Reader per line to stdout, and
-// logs to stderr, all as JSON. It shuts down cleanly when stdin or ctx ends.
+// RunChild runs the child process. It reads one Job per line from stdin, writes one wire.Reader per line to stdout, and
+// logs to stderr, all as JSON. It shuts down cleanly when stdin closes or ctx ends.
 func RunChild(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) error {
 	if os.Getenv("GOGC") == "" {
 		pacing, stop := context.WithCancel(ctx)
