@@ -16,7 +16,7 @@ func (a *Archive) adopt(ctx context.Context, found ranges) error {
 	if len(found) == 0 {
 		return nil
 	}
-	// Where we have undecided blocks, we must read the bundle to learn which of them were forked out.
+	// Where we hold blocks of unknown finality, we must read the bundle to learn which were forked out.
 	var undecided ranges
 	a.mu.Lock()
 	for number := range a.chain.entries {
@@ -47,9 +47,9 @@ func (a *Archive) adopt(ctx context.Context, found ranges) error {
 // maxSkippedBundles is how many bad bundles of a gap are skipped before the rest is accepted unchecked.
 const maxSkippedBundles = 4
 
-// adoptRange reads only the bundles at both ends of a range. An unreadable bundle in a gap stays missing, since another
-// source may fill it. Elsewhere it is accepted like the unread ones in between, so that clients get an error for its
-// blocks instead of a stream that starts after them.
+// adoptRange imports a range, reading only the bundles at its ends. An unreadable bundle in a gap stays missing, since
+// another source may supply it. Outside a gap it is accepted like the unread bundles in between, so that clients get an
+// error for its blocks instead of a stream that starts after them.
 func (a *Archive) adoptRange(ctx context.Context, r Range) error {
 	skipsLeft := 0
 	a.mu.Lock()
@@ -60,7 +60,7 @@ func (a *Archive) adoptRange(ctx context.Context, r Range) error {
 
 	var top *contents
 	for r.First <= r.Last {
-		// Find a complete bundle from the top, where the blocks link to ours, and then one from the bottom.
+		// Find the highest complete bundle, whose blocks link to ours, and then the lowest.
 		number := r.Last
 		if top != nil {
 			number = r.First
@@ -151,8 +151,8 @@ func (a *Archive) adoptBlock(b *block.Block) error {
 	return a.write(b, filled|confirmed)
 }
 
-// adoptOneBlocks fills a gap backwards from the final block after it, using the store's one-block files. A reader
-// leaves such files when it finishes in the middle of a bundle.
+// adoptOneBlocks fills a gap from the store's one-block files, working backward from the final block after the gap. A
+// reader leaves such files when it finishes mid-bundle.
 func (a *Archive) adoptOneBlocks(ctx context.Context, gap Range) error {
 	files := NewPrefetcher(a.remote.get)
 	defer files.Close()

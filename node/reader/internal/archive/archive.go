@@ -1,10 +1,10 @@
 // Package archive keeps the reader's blocks: on the local disk until they are final and bundled, then in a store.
 //
 // A block passes through three stages. It is first appended to the journal (journal.go), without compression or fsync;
-// chain.go and finality.go decide whether it is final, on a lost fork or after a gap. Every 100 final blocks become a
-// bundle in the spool (spool.go), which is uploaded when the store is reachable (upload.go). One-block files and forked
-// blocks go from the journal straight to the store. search.go fills gaps from the store. source.go serves clients from
-// the journal, the spool and the store, through a bundle cache called the shelf (shelf.go).
+// chain.go and finality.go decide whether it is final, on an abandoned fork or after a gap. Every 100 final blocks
+// become a bundle in the spool (spool.go), which is uploaded when the store is reachable (upload.go). One-block files
+// and forked blocks go from the journal straight to the store. search.go fills gaps from the store. source.go serves
+// clients from the journal, the spool and the store, through a bundle cache called the shelf (shelf.go).
 //
 // The store is not trusted: identity.go checks its chain, audit.go its completeness, and conflict.go its files.
 package archive
@@ -120,12 +120,12 @@ func (a *Archive) Close() error {
 	return errors.Join(err, a.lock.Close())
 }
 
-// Append adds a block that our own node has accepted. Clients see it at once; it is durable after Sync. A repeated
-// block changes nothing. After a write error, such as a full disk, the same block can be appended again.
+// Append adds a block that our own node has accepted. Clients see it immediately; it is durable after Sync. Duplicates
+// are ignored. After a write error, such as a full disk, the same block can be appended again.
 func (a *Archive) Append(b *block.Block) error { return a.put(b, 0) }
 
-// Fill adds a final block from another reader to a gap. It is accepted once it links to one of our final blocks at
-// either end of the gap. Outside a gap it is only compared. An ErrContradiction leaves the archive usable.
+// Fill adds a final block from another reader to a gap. The block is accepted once it links to our final blocks at
+// either end of the gap. Outside a gap it is only compared with ours. An ErrContradiction leaves the archive usable.
 func (a *Archive) Fill(b *block.Block) error { return a.put(b, filled|confirmed) }
 
 func (a *Archive) put(b *block.Block, m marks) error {

@@ -29,7 +29,7 @@ func (a *Archive) Audit(ctx context.Context) {
 	}
 }
 
-// unchecked returns the blocks of bundles that we assume to exist, but have neither uploaded nor audited.
+// unchecked returns the block ranges of bundles that we assume to exist, but have neither uploaded nor audited.
 func (a *Archive) unchecked() ranges {
 	return a.chain.bundled.without(a.spool.blocks()).without(a.listed)
 }

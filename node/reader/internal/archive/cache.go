@@ -27,7 +27,7 @@ func (c *cache) add(e *entry, b *block.Block) {
 	}
 }
 
-// share loads a block of a known size. Clients that need a large one at the same time get the same copy.
+// share loads a block of known size. Concurrent clients share one copy of a large block.
 func share(s *block.Shared[block.Block], size int, load func() (*block.Block, error)) (*block.Block, error) {
 	if size < block.Large {
 		return load()

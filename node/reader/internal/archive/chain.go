@@ -13,8 +13,8 @@ type marks uint8
 
 const (
 	filled     marks = 1 << iota // it came from another reader or the store, not from our node
-	confirmed                    // another reader or the store says that it is final
-	headerOnly                   // it is after the stop block, and kept only for its link and its LIB
+	confirmed                    // another reader or the store reports it as final
+	headerOnly                   // it is after the stop block, and kept only for its parent link and LIB
 	final                        // it is irreversible
 	onBranch                     // it is on the head's branch and still reversible
 	inOneBlock                   // it has been uploaded as a one-block file
@@ -34,10 +34,10 @@ type entry struct {
 
 func (e *entry) is(m marks) bool { return e.marks&m != 0 }
 
-// chain decides which blocks are new, final, lost or missing. It does no I/O.
+// chain decides which blocks are new, final, forked out or missing. It does no I/O.
 //
-// A block becomes final as an ancestor of a block whose LIB covers it, as the parent of a final block, or as a
-// confirmed block whose parent is final. These rules are the same at the head and in a gap.
+// A block becomes final if a descendant's LIB covers it, if it is the parent of a final block, or if it is confirmed
+// and its parent is final. The same rules apply at the head and in a gap.
 type chain struct {
 	start, stop uint32 // as in Config
 
@@ -50,9 +50,9 @@ type chain struct {
 
 	firstKnown bool // the store has been searched for blocks before ours
 
-	lastForkedOut block.ID // the last ignored block known to be on a lost fork
+	lastForkedOut block.ID // the last ignored block known to be on an abandoned fork
 	forkHeight    uint32   // upper bound on where that fork diverged
-	workPending   bool     // something may have become ready to be bundled or uploaded
+	workPending   bool     // something may be ready to bundle or upload
 }
 
 func (c *chain) find(id block.ID) *entry {
@@ -73,7 +73,7 @@ func (c *chain) finalEntry(number uint32) *entry {
 	return nil
 }
 
-// finalID returns the id of the final block with a number, if it is known without reading a bundle.
+// finalID returns the final block's id at a height, if it is known without reading a bundle.
 func (c *chain) finalID(number uint32) (block.ID, bool) {
 	if e := c.finalEntry(number); e != nil {
 		return e.ID, true
@@ -118,7 +118,7 @@ func (c *chain) head() block.Header {
 	return c.branch[len(c.branch)-1].Header
 }
 
-// root returns the number of the branch's first block, or the next number if it is empty.
+// root returns the number of the branch's first block, or tip + 1 if the branch is empty.
 func (c *chain) root() uint32 {
 	if len(c.branch) == 0 {
 		return c.tip.Number() + 1
@@ -152,7 +152,7 @@ func (c *chain) span() block.Span {
 	return s
 }
 
-// expectedRange returns the numbers below the branch that the archive should have.
+// expectedRange returns the block range below the branch that the archive should contain.
 func (c *chain) expectedRange() Range {
 	r := Range{First: c.root(), Last: c.root() - 1}
 	if len(c.have) > 0 {
@@ -194,8 +194,8 @@ func (c *chain) admit(h block.Header) (bool, error) {
 	return true, nil
 }
 
-// checkIgnored checks a block at an already final height. A lost fork's block can be ignored, unless its LIB makes that
-// fork final.
+// checkIgnored checks a block at a height that is already final. A block on an abandoned fork can be ignored, unless
+// its LIB makes that fork final.
 func (c *chain) checkIgnored(h block.Header) error {
 	switch {
 	case h.Parent == c.lastForkedOut:
