@@ -129,7 +129,7 @@ func (a *Archive) recover() error {
 	a.synced = saved.End.Segment
 	at := saved.End
 	if info, err := os.Stat(a.journal.path(at.Segment)); at.Offset > 0 && (err != nil || info.Size() < at.Offset) {
-		at = position{Segment: at.Segment + 1} // the checkpoint refers to its offsets, so do not reuse it
+		at = position{Segment: at.Segment + 1} // skip this segment: the checkpoint refers to its offsets
 	}
 	segments, err := a.journal.segments()
 	if err != nil {
@@ -138,8 +138,9 @@ func (a *Archive) recover() error {
 	for {
 		e, _, err := a.journal.read(at, true)
 		if errors.Is(err, errBadRecord) {
-			// After a checkpoint, the rest was never synced and its source will resend it. Keeping blocks beyond the
-			// hole would make the forks inside it look old. Without a checkpoint, a hole may be a pruned segment.
+			// With a checkpoint, whatever follows a bad record was never synced, and its source will resend it. Keeping
+			// blocks beyond the hole would make forks inside the hole look old. Without a checkpoint, the hole may be a
+			// pruned segment.
 			next, _ := slices.BinarySearch(segments, at.Segment+1)
 			if saved.Version != 0 || next == len(segments) {
 				return a.journal.truncateAt(at)
@@ -150,7 +151,7 @@ func (a *Archive) recover() error {
 		if err != nil {
 			return err
 		}
-		// A contradiction was reported when the block arrived, and the next block will report it again.
+		// Any contradiction was reported when the block arrived, and the next block will report it again.
 		if wanted, _ := a.admit(e.Header, e.marks); wanted && a.fitsStop(e) {
 			_ = a.chain.add(e)
 		}

@@ -23,7 +23,7 @@ var (
 
 // Config configures an Archive.
 type Config struct {
-	Dir       string   // the archive's own folder, created if necessary; it may be a dot folder inside a folder store
+	Dir       string   // the archive's folder, created if necessary; may be a hidden folder in a folder store
 	Store     string   // a store URL (see package backup/store)
 	Env       []string // the store's credentials, as from store.ReadEnv
 	EnvFile   string   // the source of Env; reread when it changes
@@ -34,7 +34,8 @@ type Config struct {
 	// PruneOneBlocks deletes the one-block files with our suffix some time after their bundle has reached the store.
 	PruneOneBlocks bool
 
-	// ChainID returns the chain's id, or "" while it is unknown. Without one, the store is checked only by its blocks.
+	// ChainID returns the chain's id, or "" while it is unknown. Without an id, only the store's blocks identify its
+	// chain.
 	ChainID func() string
 	// Patience is how long Finish and Throttle wait for a failing store or disk. If it is 0, they wait until their
 	// context ends.
@@ -46,7 +47,7 @@ type Config struct {
 	segmentSize int64
 }
 
-// Range is the blocks from First to Last, inclusive.
+// Range is an inclusive range of block numbers.
 type Range struct{ First, Last uint32 }
 
 // Status describes an Archive. A block number of 0 means none.

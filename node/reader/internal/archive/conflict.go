@@ -26,11 +26,11 @@ var ErrEmpty = fmt.Errorf("%w: it is empty", dbin.ErrDamaged)
 type conflict struct {
 	err         error
 	first, seen time.Time
-	// missingFile names a one-block file whose block the bundle must contain, for ids that the chain no longer holds.
+	// missingFile names a one-block file whose block must be in the bundle. It is needed once the chain no longer holds
+	// that id.
 	missingFile string
 }
 
-// savedConflict is a conflict in a checkpoint.
 type savedConflict struct {
 	Error string `json:"error"`
 	Lacks string `json:"lacks,omitempty"`
@@ -58,7 +58,7 @@ func (a *Archive) conflicting() (blocks ranges) {
 	return blocks
 }
 
-// recordConflict records a conflict for a file that is unreadable or belongs to another chain, and returns it.
+// recordConflict records and returns a conflict for a file that is unreadable or belongs to another chain.
 func (a *Archive) recordConflict(name string, cause error) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -136,7 +136,7 @@ func (a *Archive) readBlockFile(ctx context.Context, name string) (*block.Block,
 	return a.checkBlockFile(name, data, err)
 }
 
-// checkBlockFile is readBlockFile for the result of a download.
+// checkBlockFile is like readBlockFile, but takes the result of a download.
 func (a *Archive) checkBlockFile(name string, data []byte, err error) (found *block.Block, _ error) {
 	if err == nil {
 		for b, err := range dbin.Blocks(bytes.NewReader(data)) {
@@ -188,7 +188,6 @@ func (a *Archive) recheck(ctx context.Context) error {
 	}
 }
 
-// saveConflicts persists new conflicts.
 func (a *Archive) saveConflicts() error {
 	a.mu.Lock()
 	conflictsDirty := a.conflictsDirty

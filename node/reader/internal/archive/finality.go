@@ -39,7 +39,7 @@ func (c *chain) updateFinality(e *entry) error {
 }
 
 // trimBranch removes the blocks that have become final. It drops the whole branch if it began after a gap and turned
-// out to be a lost fork, or if it has made the stop block final.
+// out to be an abandoned fork, or if it has made the stop block final.
 func (c *chain) trimBranch() {
 	for len(c.branch) > 0 && c.branch[0].is(final) {
 		c.branch[0], c.branch = nil, c.branch[1:]
@@ -58,7 +58,7 @@ func (c *chain) finalHeight(h block.Header) uint32 {
 	return min(h.LIB, h.Number(), cmp.Or(c.stop, dbin.MaxNumber))
 }
 
-// finalizedBy returns the highest block that a block in a gap proves to be final, or nil.
+// finalizedBy returns the highest block proved final by e, a block in a gap, or nil.
 func (c *chain) finalizedBy(e *entry) *entry {
 	if c.isFinal(e.ID) {
 		return e

@@ -14,7 +14,7 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// errTimeMismatch means that a block's time rules out our chain.
+// errTimeMismatch means that a block's timestamp is impossible on our chain.
 var errTimeMismatch = fmt.Errorf("%w: it belongs to another chain", dbin.ErrLink)
 
 // checkTimeline fails if a block cannot be on our chain, because there are fewer slots than blocks between it and our
@@ -33,8 +33,8 @@ func (c *chain) checkTimeline(h block.Header) error {
 		h.Number(), h.Time.UTC().Format(time.RFC3339), c.tip.Number(), c.tip.Time.UTC().Format(time.RFC3339))
 }
 
-// compare checks the store's chain against the highest bundle that overlaps or adjoins our final blocks. If there is no
-// such bundle and the store does not have our chain ID marker, it checks the newest bundle's timestamp.
+// compare checks that the store holds our chain, using the highest bundle that overlaps or adjoins our final blocks. If
+// there is no such bundle and the store lacks our chain ID marker, it checks the newest bundle's timestamp.
 func (a *Archive) compare(ctx context.Context, have ranges) error {
 	for _, r := range slices.Backward(have) {
 		if found, err := a.compareHighest(ctx, Range{r.First - 1, r.Last + 1}); found || err != nil {

@@ -31,7 +31,6 @@ func inJournalOrder(a, b *entry) int {
 	return cmp.Or(cmp.Compare(a.at.Segment, b.at.Segment), cmp.Compare(a.at.Offset, b.at.Offset))
 }
 
-// readyToBundle returns the blocks that are ready to be bundled.
 func (c *chain) readyToBundle() (ready ranges) {
 	for _, r := range c.have.without(c.bundled) {
 		if r = r.wholeBundles(); r.First <= r.Last {
@@ -117,7 +116,6 @@ func (c *chain) discard(e *entry) {
 	c.recount()
 }
 
-// recount recomputes c.have.
 func (c *chain) recount() {
 	c.have = slices.Clone(c.bundled)
 	for _, number := range slices.Sorted(maps.Keys(c.entries)) {

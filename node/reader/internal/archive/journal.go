@@ -30,7 +30,7 @@ type position struct {
 	Offset  int64  `json:"offset"`
 }
 
-// recordHeader precedes each payload, in big-endian order, followed by its own checksum.
+// recordHeader precedes each payload. It is big-endian, and is followed by its own checksum.
 type recordHeader struct {
 	ID, Parent block.ID
 	LIB        uint32
@@ -43,11 +43,11 @@ type recordHeader struct {
 
 var headerSize = binary.Size(recordHeader{}) + crc32.Size
 
-// journal holds blocks until they are bundled: numbered segment files of records, uncompressed and in the order of
-// arrival. Only append and close need the caller's lock.
+// journal holds blocks until they are bundled, as uncompressed records in arrival order in numbered segment files. Only
+// append and close need the caller's lock.
 type journal struct {
 	dir         string
-	segmentSize int64 // a segment ends with the record that reaches this size
+	segmentSize int64 // a new segment starts once this size is reached
 
 	end  position
 	file *os.File // the segment containing end; nil until it is written to
@@ -68,7 +68,7 @@ func (j *journal) segments() (numbers []uint64, err error) {
 	return numbers, err
 }
 
-// after returns the position of the record that follows an entry's.
+// after returns the position of the record following e.
 func (j *journal) after(e *entry) position {
 	end := e.at.Offset + int64(headerSize) + int64(e.size)
 	if end >= j.segmentSize {
@@ -171,7 +171,6 @@ func (j *journal) sync(from uint64) error {
 	return durable.Sync(j.dir)
 }
 
-// truncateAt truncates the journal at a position.
 func (j *journal) truncateAt(at position) error {
 	j.end = at
 	if err := j.prune(func(segment uint64) bool { return segment > at.Segment }); err != nil {
@@ -183,7 +182,6 @@ func (j *journal) truncateAt(at position) error {
 	return nil
 }
 
-// prune removes segments.
 func (j *journal) prune(unused func(segment uint64) bool) error {
 	segments, err := j.segments()
 	for _, segment := range segments {

@@ -28,13 +28,13 @@ const (
 
 // Listing describes a store's bundles.
 type Listing struct {
-	Found []Range  // their blocks
+	Found []Range  // the block ranges they cover
 	Empty []uint32 // the bases of empty bundles
 
 	large map[uint32]int64 // sizes above minTransfer, by base; a store can have millions of smaller bundles
 }
 
-// File returns the bundle containing a block, for a Prefetcher. The size of a small one is rounded up.
+// File returns the bundle containing a block, for a Prefetcher. Small sizes are rounded up to minTransfer.
 func (l Listing) File(number uint32) backup.Object {
 	return backup.Object{Name: bundleName(number), Size: max(l.large[dbin.Base(number)], minTransfer)}
 }
@@ -77,7 +77,8 @@ type lister struct {
 	large  map[uint32]int64 // same as in Listing; nil if the sizes are not needed
 }
 
-// listAll lists the whole range. It never splits a prefix, because a folder store reads the entire folder for each.
+// listAll lists the whole range. It never splits a prefix, because a folder store rereads the entire folder per
+// request.
 func (l *lister) listAll(ctx context.Context) error {
 	for _, prefix := range prefixes(l.wanted) {
 		if _, err := l.list(ctx, prefix, math.MaxInt); err != nil {
@@ -90,8 +91,8 @@ func (l *lister) listAll(ctx context.Context) error {
 // order is slices.All or slices.Backward.
 type order func([]string) iter.Seq2[int, string]
 
-// scan reports whether it listed the whole range. It stops early once it has found enough bundles. To allow that, it
-// splits any prefix with more than a page of names into ten longer ones.
+// scan lists the range until it has found enough bundles, and reports whether it listed everything. To be able to stop
+// early, it splits any prefix with more than a page of names into ten longer prefixes.
 func (l *lister) scan(ctx context.Context, in order, enough int) (all bool, err error) {
 	var visit func([]string) (bool, error)
 	visit = func(list []string) (bool, error) {
@@ -174,7 +175,8 @@ func splitPrefix(prefix string) (list []string) {
 	return list
 }
 
-// blocksWithPrefix returns the blocks whose bundle names have the prefix. It is empty above the highest block number.
+// blocksWithPrefix returns the blocks whose bundle names have the prefix, or an empty range if all exceed the highest
+// block number.
 func blocksWithPrefix(prefix string) Range {
 	pad := func(digit string) uint64 {
 		n, _ := strconv.ParseUint(prefix+strings.Repeat(digit, nameDigits-len(prefix)), 10, 64) // cannot fail: all digits

@@ -35,7 +35,8 @@ func (a *Archive) oneBlock(
 	return nil, failure
 }
 
-// ancestor is oneBlock with prefetching, for a caller that follows parent links down to first. The list must be sorted.
+// ancestor is like oneBlock, but prefetches for a caller that follows parent links down to first. listed must be
+// sorted.
 func (a *Archive) ancestor(
 	ctx context.Context, files *Prefetcher, listed []backup.Object, id block.ID, first uint32,
 ) (*block.Block, error) {
@@ -99,7 +100,6 @@ func (a *Archive) Join(ctx context.Context, number uint32) (bool, error) {
 	return err == nil, err
 }
 
-// encodeBlocks encodes blocks as a dbin file.
 func encodeBlocks(blocks ...*block.Block) ([]byte, error) {
 	var file bytes.Buffer
 	w := dbin.NewWriter(&file)

@@ -8,7 +8,7 @@ import (
 	"roundtable/backup"
 )
 
-// These limits bound the overlapping transfers of sequential files. They saturate a 1 Gbit/s link with a 100 ms round
+// These limits bound the parallel transfers of consecutive files. They saturate a 1 Gbit/s link with a 100 ms round
 // trip.
 const (
 	parallelTransfers = 16

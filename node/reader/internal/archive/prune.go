@@ -21,8 +21,8 @@ const (
 	pruneBatch    = 50 // bundles pruned per new bundle, so that a backlog does not delay uploads
 )
 
-// pruneOneBlocks deletes our one-block files after reading their blocks back from a bundle or from the forked blocks.
-// It leaves other writers' files alone.
+// pruneOneBlocks deletes our one-block files after verifying that their blocks are in a bundle or among the forked
+// blocks. It leaves other writers' files alone.
 func (a *Archive) pruneOneBlocks(ctx context.Context) error {
 	if !a.config.PruneOneBlocks {
 		return nil
@@ -42,7 +42,7 @@ func (a *Archive) pruneOneBlocks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.survey.pruned = last // even after a failure, such as a missing permission, which must not delay the uploads
+	a.survey.pruned = last // even if deleting fails (say, for lack of permission), so that retries do not delay uploads
 	for _, base := range slices.Sorted(maps.Keys(files)) {
 		redundant, err := a.redundantFiles(ctx, s, base, files[base])
 		if dbin.IsBad(err) || errors.Is(err, backup.ErrNotFound) { // now recorded as a conflict or a gap
@@ -130,7 +130,8 @@ func (a *Archive) redundantFiles(
 }
 
 // keepFork ensures that a one-block file missing from its bundle is saved as a forked block. replaced means that the
-// bundle has another of our blocks at that height. If not, and we never stored this one as forked, the bundle is wrong.
+// bundle contains another of our blocks at that height. If it does not, and we never stored this block as forked, the
+// bundle is wrong.
 func (a *Archive) keepFork(ctx context.Context, s backup.Store, name string, replaced bool) error {
 	_, err := a.readBlockFile(ctx, dbin.ForkedBlocks+path.Base(name))
 	switch missing := errors.Is(err, backup.ErrNotFound); {

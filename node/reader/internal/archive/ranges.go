@@ -9,13 +9,13 @@ import (
 
 func (r Range) contains(number uint32) bool { return r.First <= number && number <= r.Last }
 
-// bundleOf returns the blocks of the bundle that a block belongs to.
+// bundleOf returns the range of the bundle containing a block.
 func bundleOf(number uint32) Range {
 	first, last := dbin.Bounds(number)
 	return Range{first, last}
 }
 
-// wholeBundles returns the part of a range that consists of complete bundles. It is empty if First is above Last.
+// wholeBundles narrows a range to complete bundles. The result is empty if its First exceeds Last.
 func (r Range) wholeBundles() Range {
 	if b := bundleOf(r.First); b.First < r.First {
 		r.First = b.Last + 1
@@ -50,7 +50,6 @@ func (s ranges) last() uint32 {
 	return s[len(s)-1].Last
 }
 
-// size returns how many numbers the set has.
 func (s ranges) size() (n int) {
 	for _, r := range s {
 		n += int(r.Last-r.First) + 1

@@ -4,7 +4,7 @@ import "slices"
 
 const (
 	maxAheadBundles = 32
-	maxAheadBytes   = 96 << 20 // on the shelf
+	maxAheadBytes   = 96 << 20 // in the shelf cache
 )
 
 // readAhead tracks the bundles prefetched for one client.
@@ -55,8 +55,9 @@ func (s *shelf) prefetchFor(r *readAhead, base uint32) bool {
 	return true
 }
 
-// revoke drops the last prefetched bundle of the client that would still hold the most, if that remainder is at least
-// floor bytes. Its window shrinks too, or a slow client would keep refetching the bundle. The caller holds s.mu.
+// revoke drops the last prefetched bundle of the client that would hold the most memory afterward, provided that is at
+// least floor bytes. The client's window shrinks too; otherwise a slow client would keep refetching the bundle. The
+// caller holds s.mu.
 func (s *shelf) revoke(floor int) bool {
 	var largest *readAhead
 	for r := range s.streams {

@@ -24,7 +24,7 @@ const (
 	storeRetryTimeout = 5 * time.Second // the uploader does its own retries, and reports the error meanwhile
 )
 
-// remote reads from the store, which it opens on first use, because finding credentials may need the network.
+// remote reads from the store. It opens the store lazily, because finding credentials may need the network.
 type remote struct {
 	open    func(context.Context) (backup.Store, error)
 	chainID func() string
@@ -109,15 +109,15 @@ func (r *remote) rereadCredentials() {
 	}
 }
 
-// reopenOnAccessError schedules a reopen after an access error, since envFile may refer to another file with new
-// credentials.
+// reopenOnAccessError schedules a reopen after an access error, since envFile may point to another file whose
+// credentials have changed.
 func (r *remote) reopenOnAccessError(err error) {
 	if r.envFile != "" && (errors.Is(err, store.Credentials) || errors.Is(err, store.Permission)) {
 		r.outdated.Store(true)
 	}
 }
 
-// readMark rereads the store's chain ID marker, which may have been written in the meantime.
+// readMark rereads the store's chain ID marker, which may have been written since.
 func (r *remote) readMark(ctx context.Context) error {
 	if err := r.opening.acquire(ctx); err != nil {
 		return err

@@ -22,7 +22,7 @@ const (
 	maxWaitingBundles = 16
 )
 
-// task is work that Run repeats in the background, and that Finish does one more time.
+// task is work that Run repeats in the background and Finish runs one last time.
 type task struct {
 	turn    semaphore
 	woken   chan struct{}
@@ -167,8 +167,8 @@ func (a *Archive) retryTask(ctx context.Context, t task, work func(context.Conte
 	return nil
 }
 
-// Throttle waits while Run is far behind. A caller whose input can wait calls it after each Append, so that memory and
-// disk use do not grow with the input.
+// Throttle waits while Run is far behind. Callers that can pause their input call it after each Append, so that memory
+// and disk use do not grow with the input.
 func (a *Archive) Throttle(ctx context.Context) error {
 	for {
 		_, progressed := a.progress.Watch()

@@ -26,10 +26,10 @@ type survey struct {
 	compared         bool      // nothing suggests that the store holds another chain
 	explored         bool      // the bundles before our first block have been imported since that check
 	uploadsSucceeded bool      // the last bundle uploads succeeded
-	probed           uint32    // our first block when a bundle was last found just before it
+	probed           uint32    // our first block number when probe last found a bundle
 	searched         ranges    // the gaps covered by the last search
 	next             time.Time // when to search them again
-	pruned           uint32    // the last uploaded block when one-block files were last deleted
+	pruned           uint32    // the highest uploaded block at the last pruning
 }
 
 // contents holds a bundle's headers. first and last are zero if it could not be read.
@@ -102,7 +102,7 @@ func (a *Archive) search(ctx context.Context) (ready bool, err error) {
 	return v.compared || v.empty || finishing, nil
 }
 
-// probe looks for the bundle before our first block, which a reader that started earlier may have uploaded by now.
+// probe looks for the bundle before our first block. A reader that started earlier may have uploaded it by now.
 func (a *Archive) probe(ctx context.Context) error {
 	span := a.span.Load()
 	if a.config.Start != 0 || span.First <= block.First || a.survey.probed == span.First {
@@ -115,8 +115,8 @@ func (a *Archive) probe(ctx context.Context) error {
 	return err
 }
 
-// check drops the expected bundles that are not in the store. In a large store it checks only the oldest, the newest,
-// and those around one that was found missing.
+// check marks expected bundles as missing if they are not in the store. In a large store it checks only the oldest, the
+// newest, and those around a bundle that was found missing.
 func (a *Archive) check(ctx context.Context) (err error) {
 	v := &a.survey
 	if v.empty, err = a.remote.isEmpty(ctx); err != nil {
@@ -156,7 +156,7 @@ func (a *Archive) check(ctx context.Context) (err error) {
 	return nil
 }
 
-// inspect reads the bundle containing a block from the store, and compares it with the final blocks that we know.
+// inspect reads the bundle containing a block from the store, and compares it with our final blocks.
 func (a *Archive) inspect(ctx context.Context, number uint32) (contents, error) {
 	_, e, err := a.download(ctx, number)
 	return e, err
@@ -211,7 +211,7 @@ func (a *Archive) searchGap(ctx context.Context, gap Range) error {
 	return nil
 }
 
-// loadEdges reads the ids that the blocks of a gap must link to. They are unknown where a bundle has been lost.
+// loadEdges reads the ids that a gap's blocks must link to. These ids are unknown if the gap is a lost bundle.
 func (a *Archive) loadEdges(ctx context.Context, gap Range) error {
 	c := &a.chain
 	for _, side := range []struct{ neighbor, edge uint32 }{{gap.First - 1, gap.First - 1}, {gap.Last + 1, gap.Last}} {
