@@ -19,7 +19,7 @@ const (
 	idleBytes   = 64 << 20
 	idleBundles = 512
 
-	// A bundle that overflowed to disk is kept briefly for further single-block requests.
+	// A bundle that spilled to disk is kept briefly for further single-block requests.
 	lingerTime    = 5 * time.Second
 	lingerBundles = 8
 
@@ -66,7 +66,7 @@ type cachedBundle struct {
 	ready chan struct{}
 
 	base   uint32
-	users  int  // including its download
+	users  int  // reference count, including the download
 	loaded bool // its download has finished
 	place  *list.Element
 }
@@ -106,7 +106,7 @@ func (s *shelf) borrow(ctx context.Context, base uint32) (_ *cachedBundle, waite
 	return b, waited, nil
 }
 
-// claim makes the caller a user of a bundle, and starts its download if necessary.
+// claim takes a reference to a bundle, and starts its download if necessary.
 func (s *shelf) claim(ctx context.Context, base uint32) (*cachedBundle, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -127,7 +127,8 @@ func (s *shelf) claim(ctx context.Context, base uint32) (*cachedBundle, error) {
 	return s.hold(base), nil
 }
 
-// linger holds a borrowed bundle for a while if it has an overflow file, since releaseBundle would discard it at once.
+// linger briefly keeps a borrowed bundle that has an overflow file, which releaseBundle would otherwise discard
+// immediately.
 func (s *shelf) linger(b *cachedBundle) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,7 +144,7 @@ func (s *shelf) linger(b *cachedBundle) {
 	})
 }
 
-// hold adds a user to a bundle. The caller holds s.mu.
+// hold takes a reference to a bundle. The caller holds s.mu.
 func (s *shelf) hold(base uint32) *cachedBundle {
 	b := s.bundles[base]
 	s.take(b)
@@ -151,8 +152,7 @@ func (s *shelf) hold(base uint32) *cachedBundle {
 	return b
 }
 
-// reserve reserves memory for a block, evicting idle and then prefetched bundles if necessary. It reports false if that
-// fails.
+// reserve tries to reserve memory for a block, evicting idle and then prefetched bundles if necessary.
 func (s *shelf) reserve(size int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -200,14 +200,14 @@ func (s *shelf) releaseBundle(b *cachedBundle) {
 	s.drop(b)
 }
 
-// drop removes a user from a bundle. The caller holds s.mu.
+// drop releases a reference to a bundle. The caller holds s.mu.
 func (s *shelf) drop(b *cachedBundle) {
 	if b.users--; b.users > 0 || b.err != nil {
 		return
 	}
 	b.place, s.idleSize = s.idle.PushBack(b), s.idleSize+b.size
-	// Discard an overflow file before the kernel flushes it. Keep a bundle that can never fit in memory, or each of its
-	// blocks would cost a download.
+	// Discard an overflow file before the kernel flushes it. But keep a bundle that can never fit in memory; otherwise
+	// each of its blocks would cost a download.
 	if b.reserved < b.size && b.size <= s.capacity {
 		s.discard(b)
 	}

@@ -72,7 +72,7 @@ func (a *Archive) ByID(ctx context.Context, id block.ID) (*block.Block, error) {
 	return b, err
 }
 
-// locate returns the entry of a block of the head's branch, or nil if it is only in a bundle.
+// locate returns the entry for a block on the head's branch, or nil if the block is only in a bundle.
 func (a *Archive) locate(number uint32) (*entry, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -93,7 +93,7 @@ func (a *Archive) locate(number uint32) (*entry, error) {
 	return nil, block.ErrNotFound
 }
 
-// blocks yields a range of the head's branch, and stops after an error.
+// blocks yields a range of blocks on the head's branch, and stops after an error.
 func (a *Archive) blocks(ctx context.Context, r Range) iter.Seq2[*block.Block, error] {
 	return func(yield func(*block.Block, error) bool) {
 		next, stopped, ahead := r.First, false, &readAhead{last: r.Last}
@@ -125,7 +125,7 @@ func (a *Archive) blocks(ctx context.Context, r Range) iter.Seq2[*block.Block, e
 	}
 }
 
-// readBundle sends the blocks from a number to the end of its bundle, until send returns false.
+// readBundle sends the given block and the rest of its bundle, until send returns false.
 func (a *Archive) readBundle(ctx context.Context, from uint32, ahead *readAhead, send func(*block.Block) bool) error {
 	a.downloadAhead(from, ahead)
 	bundle, waited, err := a.shelf.borrow(ctx, dbin.Base(from))

@@ -23,7 +23,7 @@ const packBatch = 10
 // spool is the folder of bundles that have not been uploaded.
 type spool struct {
 	dir     string
-	bundles []spooled // by base
+	bundles []spooled // sorted by base
 }
 
 type spooled struct {
@@ -113,7 +113,7 @@ func (s *spool) write(base uint32, fill func(io.Writer) error) (_ spooled, err e
 	return spooled{base, info.Size(), time.Now()}, durable.Sync(s.dir)
 }
 
-// pack turns every complete run of 100 blocks in the journal into a bundle in the spool.
+// pack turns each complete run of 100 journal blocks into a bundle in the spool.
 func (a *Archive) pack(ctx context.Context) error {
 	for {
 		count := 0
@@ -192,8 +192,7 @@ func (a *Archive) encode(w io.Writer, entries ...*entry) (err error) {
 	return nil
 }
 
-// load reads a block from the journal. errBadRecord means that the entry is gone, because it was released in the
-// meantime or is damaged.
+// load reads a block from the journal. errBadRecord means that the entry has since been released or is damaged.
 func (a *Archive) load(e *entry) (*block.Block, error) {
 	a.mu.Lock()
 	cached := e.cached

@@ -10,8 +10,8 @@ import (
 	"roundtable/node/reader/internal/block"
 )
 
-// unpacked is a bundle whose blocks can be read in any order. Each is compressed separately with S2, which costs little
-// more than a copy.
+// unpacked is a bundle whose blocks can be read in any order. Each block is compressed separately with S2, which costs
+// little more than a copy.
 type unpacked struct {
 	dir     string
 	reserve func(size int) bool // reserves memory

@@ -50,7 +50,8 @@ func (a *Archive) syncWithStore(ctx context.Context) error {
 }
 
 // uploadBundles empties the spool. Uploads start in ascending order, so consumers of the store see a hole only while
-// that bundle is in flight. They release the semaphore in the same order, so few can overtake a slow one.
+// that bundle is in flight. Uploads release the semaphore in the same order, which limits how many can overtake a slow
+// one.
 func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 	a.mu.Lock()
 	waiting := slices.DeleteFunc(slices.Clone(a.spool.bundles), func(b spooled) bool {
@@ -66,7 +67,7 @@ func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 	}
 	group, failed := errgroup.WithContext(ctx)
 	room := weighted.NewWeighted(transferBytes)
-	// Write a bundle only after all earlier ones are known not to collide with another chain's.
+	// Write a bundle only after all earlier ones are known not to conflict with another chain's bundles.
 	last := make(chan struct{})
 	close(last)
 	lastDone := last
@@ -99,7 +100,6 @@ func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 	return len(waiting), err
 }
 
-// closeAfter closes next once previous is closed.
 func closeAfter(ctx context.Context, previous <-chan struct{}, next chan<- struct{}) error {
 	select {
 	case <-previous:
@@ -144,7 +144,7 @@ func (a *Archive) uploadBundle(ctx context.Context, base uint32, awaitTurn func(
 			return nil // recorded as a conflict; our bundle stays in the spool
 		case err != nil:
 			return err
-		case theirs.last.ID != ours[len(ours)-1].ID: // this id covers all earlier blocks
+		case theirs.last.ID != ours[len(ours)-1].ID: // if the last id matches, so do all earlier ones
 			return a.recordConflict(bundleName(base), fmt.Errorf("block %d is %s here, not %s",
 				theirs.last.Number(), ours[len(ours)-1].ID, theirs.last.ID))
 		}
@@ -178,7 +178,6 @@ func (a *Archive) quarantine(base uint32, cause error) error {
 	return nil
 }
 
-// upload is a block with its pending uploads.
 type upload struct {
 	*entry
 	files marks
@@ -229,7 +228,7 @@ func (a *Archive) uploadBlocks(ctx context.Context) (count int, err error) {
 	if err := cmp.Or(group.Wait(), err); err != nil {
 		return 0, err
 	}
-	if len(pendingFiles) >= uploadBatch { // after an outage, do not wait for the next bundle to sync
+	if len(pendingFiles) >= uploadBatch { // after an outage, sync now instead of at the next bundle
 		err = a.Sync()
 	}
 	return len(pendingFiles), err
@@ -251,8 +250,8 @@ func (a *Archive) uploadBlock(ctx context.Context, s backup.Store, u upload, dat
 	return nil
 }
 
-// putBlockFile ensures that a store folder has an intact file for a block. If a damaged file has the same name, it uses
-// another suffix, which works because blocks are looked up by prefix.
+// putBlockFile ensures that a store folder has an intact file for a block. If a damaged file has taken the name, the
+// new file gets another suffix, which works because blocks are looked up by prefix.
 func (a *Archive) putBlockFile(ctx context.Context, s backup.Store, folder string, h block.Header, data []byte) error {
 	for suffix := dbin.Suffix(a.config.Suffix); ; suffix += "_again" {
 		name := folder + dbin.OneBlockName(h, suffix)
