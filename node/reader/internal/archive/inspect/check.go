@@ -85,7 +85,7 @@ func Check(ctx context.Context, o Options) (Report, error) {
 }
 
 func checkStore(ctx context.Context, s backup.Store, o Options) (Report, error) {
-	// Include the preceding bundle, to know whether the range's first one may start mid-bundle.
+	// Also list the preceding bundle, which determines whether the range's first bundle may start partway through.
 	from := max(dbin.Base(o.From), 1) - 1
 	listed, err := archive.ListBundles(ctx, s, archive.Range{First: from, Last: cmp.Or(o.To, dbin.MaxNumber)})
 	if err != nil {
@@ -174,7 +174,8 @@ func (c *checker) bundlesAfter(number, end uint32) iter.Seq[backup.Object] {
 	}
 }
 
-// read checks one bundle in a run that ends at block end. Only the store's lowest bundle may start mid-bundle.
+// read checks one bundle of a contiguous range that ends at block end. Only the store's lowest bundle may start partway
+// through.
 func (c *checker) read(ctx context.Context, number, end uint32, lowest bool) error {
 	first, last := dbin.Bounds(number)
 	data, err := c.files.Get(ctx, c.listed.File(number), c.bundlesAfter(number, end))

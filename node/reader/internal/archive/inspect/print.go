@@ -43,7 +43,7 @@ func Summaries(r io.Reader) iter.Seq2[Summary, error] {
 	}
 }
 
-// summarize reads the top level of a payload, and checks that it belongs to its envelope.
+// summarize reads a payload's top-level fields, and checks that they match its envelope.
 func summarize(b *block.Block) (Summary, error) {
 	s := Summary{Number: b.Number(), ID: b.ID.String(), Parent: b.Parent.String(), LIB: b.LIB, Time: b.Time}
 	var id, header, previous []byte
