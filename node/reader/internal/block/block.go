@@ -1,4 +1,4 @@
-// Package block defines the block that the parts of the reader pass to each other.
+// Package block defines the block type shared by the reader's components.
 package block
 
 import (
@@ -42,7 +42,7 @@ func (id ID) Number() uint32 { return binary.BigEndian.Uint32(id[:]) }
 // String returns the id in hex.
 func (id ID) String() string { return hex.EncodeToString(id[:]) }
 
-// Header places a block in the chain.
+// Header gives a block's position in the chain.
 type Header struct {
 	ID     ID
 	Parent ID

@@ -8,7 +8,7 @@ import (
 // Large is the minimum block size that is worth sharing among clients.
 const Large = 256 << 10
 
-// Shared gives concurrent users a single copy of a value, without retaining it. The zero Shared is ready for use.
+// Shared gives concurrent users a single copy of a value, without keeping it alive. The zero Shared is ready for use.
 type Shared[T any] struct {
 	mu    sync.Mutex
 	value weak.Pointer[T]

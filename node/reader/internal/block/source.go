@@ -7,7 +7,8 @@ import (
 )
 
 var (
-	// ErrNotFound means that a block is known to be absent: before the first, after the head, or on an unseen fork.
+	// ErrNotFound means that a block is known to be absent: before the first block, after the head, or on an unseen
+	// fork.
 	ErrNotFound = errors.New("block not found")
 	// ErrGap means that a block of the chain is missing here and may be filled in later.
 	ErrGap = errors.New("the block is in a gap")
@@ -19,13 +20,13 @@ type Span struct {
 	Final Header // the last irreversible block; zero if the Source has none
 	Head  Header
 
-	// Earliest, if nonzero, means that the blocks from there to First may still arrive.
+	// Earliest, if nonzero, means that blocks from Earliest up to First may still arrive.
 	Earliest uint32
 	// Searching means that those earlier blocks may be in a store that has not responded yet. Otherwise they are a gap.
 	Searching bool
 }
 
-// Pending reports whether a request starting at from might later be served from before First.
+// Pending reports whether from is below First and earlier blocks may still arrive.
 func (s Span) Pending(from uint32) bool { return s.Earliest != 0 && from < s.First }
 
 // Source is a chain of blocks that grows and forks. It is safe for concurrent use. Errors other than ErrNotFound and
@@ -35,9 +36,9 @@ type Source interface {
 	Span() (Span, <-chan struct{})
 	// ByNumber returns a block of the head's branch. The branch can change between calls, so check Parent.
 	ByNumber(ctx context.Context, number uint32) (*Block, error)
-	// ByID returns a block of any branch, including lost forks.
+	// ByID returns a block on any branch, including abandoned forks.
 	ByID(ctx context.Context, id ID) (*Block, error)
-	// Final yields the irreversible blocks in order, from a number up to Span's Final at the time of the call. It reads
-	// each bundle once, and stops after an error.
+	// Final yields the irreversible blocks in order, from the given block through the current last irreversible block.
+	// It reads each bundle once, and stops after an error.
 	Final(ctx context.Context, from uint32) iter.Seq2[*Block, error]
 }
