@@ -1,7 +1,7 @@
 // Package blockjson converts an encoded block to protobuf's standard JSON.
 //
-// It replaces protojson, which needs a decoded message, is several times slower, and varies its spacing between
-// builds on purpose. Here the fields are in the order of their numbers and there is no spacing.
+// It replaces protojson, which needs a decoded message, is several times slower, and deliberately varies its whitespace
+// between builds. Here fields are ordered by number, with no whitespace.
 package blockjson
 
 import (
@@ -35,7 +35,7 @@ type value struct {
 
 type encoder struct {
 	out    []byte
-	values []value // a stack of the values of the open messages
+	values []value // stack of field values for the messages being encoded
 }
 
 func (e *encoder) message(m message, data []byte, depth int) error {
@@ -129,7 +129,7 @@ func (e *encoder) field(values []value, depth int) error {
 		if last.number == 0 && len(last.bytes) == 0 {
 			return nil
 		}
-	} else if len(values) > 1 { // the parts of a message are merged, while the last scalar wins
+	} else if len(values) > 1 { // occurrences of a message are merged; for a scalar, the last wins
 		last.bytes = nil
 		for _, v := range values {
 			last.bytes = append(last.bytes, v.bytes...)
