@@ -14,9 +14,9 @@ import (
 
 const (
 	// memberServerName is the TLS server name that readers use with each other. It selects the member's certificate,
-	// which they can verify, even if clients get a different one.
+	// which other readers can verify, even if clients get a different one.
 	memberServerName = "member.roundtable.invalid"
-	// reloadInterval limits how often handshakes cause the files to be read.
+	// reloadInterval limits how often handshakes reread the certificate files.
 	reloadInterval = time.Second
 )
 
@@ -32,8 +32,8 @@ type certificates struct {
 	problem string                // the last logged error
 }
 
-// load returns the current certificates. If the files have become unusable, as in the middle of a renewal, the last
-// good ones stay in use.
+// load returns the current certificates. If the files are unusable, as during a renewal, the last good certificates
+// stay in use.
 func (c *certificates) load() (member *security.CertManager, public *tls.Certificate, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -29,7 +29,7 @@ type Job struct {
 	// Identity is the member's certificate, which readers use to authenticate each other. It is zero without cluster
 	// TLS.
 	Identity security.Files
-	// TLS is whether clients must use TLS. They see Cert if it is set, and otherwise the member's certificate.
+	// TLS requires clients to use TLS. The server presents Cert if set, otherwise the member's certificate.
 	TLS       bool
 	Cert, Key string
 

@@ -56,8 +56,8 @@ func (c *child) openListener(ctx context.Context) (net.Listener, error) {
 	return newMixedListener(listener, config), nil
 }
 
-// mixedListener accepts plain connections and TLS on one port. Members need TLS to identify themselves, even where
-// clients use none.
+// mixedListener accepts plaintext and TLS connections on one port. Members need TLS to identify themselves, even if
+// clients do not use it.
 type mixedListener struct {
 	net.Listener
 	config   *tls.Config
@@ -96,10 +96,10 @@ func (l *mixedListener) run() {
 	}
 }
 
-// classify returns nil if the client sends nothing.
+// classify detects TLS from the first byte. It returns nil if the client sends nothing.
 func (l *mixedListener) classify(conn net.Conn) net.Conn {
 	peeked := &peekedConn{conn, bufio.NewReaderSize(conn, 0)}
-	_ = conn.SetReadDeadline(time.Now().Add(firstByteTimeout)) // fails only if the read does
+	_ = conn.SetReadDeadline(time.Now().Add(firstByteTimeout)) // on failure the read fails too
 	first, err := peeked.reader.Peek(1)
 	_ = conn.SetReadDeadline(time.Time{})
 	switch {
@@ -134,7 +134,7 @@ func (l *mixedListener) Close() error {
 	return l.Listener.Close()
 }
 
-// peekedConn replays the peeked bytes before the rest.
+// peekedConn replays the peeked bytes first.
 type peekedConn struct {
 	net.Conn
 	reader *bufio.Reader

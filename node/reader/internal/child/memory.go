@@ -9,7 +9,8 @@ import (
 )
 
 // The heap may grow by this many bytes or this percentage between collections, whichever is more. Go's default of 100%
-// would double the memory for a chain's ABIs, and collect constantly while a small heap serves history.
+// would double the memory needed for a chain's ABIs, and would collect constantly when serving history from a small
+// heap.
 const (
 	minHeapGrowth = 32 << 20
 	minGCPercent  = 30

@@ -73,7 +73,7 @@ func (c *child) fill(ctx context.Context, peer, address string, gap archive.Rang
 		if err := c.archive.Fill(b); err != nil {
 			return err
 		}
-		// The spool is normally kept bounded by stopping the node, but that does not stop blocks from peers.
+		// Stopping the node normally bounds the spool, but does not stop blocks from peers.
 		if err := c.archive.Throttle(ctx); err != nil {
 			return err
 		}
@@ -82,7 +82,7 @@ func (c *child) fill(ctx context.Context, peer, address string, gap archive.Rang
 	return nil
 }
 
-// askPeers looks for a block of a lost fork that this reader never saw.
+// askPeers asks other readers for a forked block that this reader never saw.
 func (c *child) askPeers(ctx context.Context, id block.ID) (*block.Block, error) {
 	var clients []*firehose.Client
 	defer func() {

@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	retryInterval  = 2 * time.Second        // for errors that only an operator or another process can fix
-	reportInterval = 250 * time.Millisecond // status report interval
+	retryInterval  = 2 * time.Second // for errors that only an operator or another process can fix
+	reportInterval = 250 * time.Millisecond
 
 	// How long clients get to receive their last blocks. After a normal shutdown they can resume later.
 	shutdownDrainTimeout  = 2 * time.Second
@@ -123,7 +123,8 @@ func (c *child) receiveJobs(jobs *json.Decoder) {
 	}
 }
 
-// openWithRetry retries instead of exiting, so that the cause stays in the status. It returns false if ctx ends first.
+// openWithRetry retries instead of exiting, so that the error stays visible in the status. It returns false if ctx ends
+// first.
 func (c *child) openWithRetry(ctx context.Context) bool {
 	for {
 		err := c.open()
@@ -208,7 +209,7 @@ func (c *child) upload(ctx context.Context) {
 	_ = c.archive.Run(ctx) // it retries forever, and reports its errors in its status
 }
 
-// awaitStopBlock returns true when all blocks up to the stop block are here and final, and false when ctx ends.
+// awaitStopBlock returns true when all blocks up to the stop block are present and final, or false when ctx ends.
 func (c *child) awaitStopBlock(ctx context.Context) bool {
 	if c.job.Load().StopBlock == 0 {
 		<-ctx.Done()

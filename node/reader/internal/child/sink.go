@@ -8,7 +8,7 @@ import (
 )
 
 // sink passes blocks to the archive, and shuts the process down if the archive must be reopened. The manager then
-// starts a new one, which resumes at the last checkpoint.
+// starts a new process, which resumes at the last checkpoint.
 type sink struct {
 	archive *archive.Archive
 	stop    func()
