@@ -23,7 +23,7 @@ func (c *child) report(ctx context.Context, stdout io.Writer) {
 	for {
 		last := ctx.Err() != nil
 		own, changed := c.own.Watch()
-		// A failed write means that the manager is gone, and then stdin ends too.
+		// A failed write means that the manager is gone, so stdin will close too.
 		if out.Encode(c.status(own)) != nil || last {
 			return
 		}
@@ -87,7 +87,7 @@ func (c *child) addArchive(s *wire.Reader) {
 	}
 }
 
-// update changes the child's own part of the status, and reports whether an error in it has changed.
+// update changes the child's own part of the status, and reports whether an error field changed.
 func (c *child) update(change func(*wire.Reader)) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
