@@ -14,9 +14,9 @@ import (
 
 const (
 	progressInterval = 200 * time.Millisecond
-	// readAhead is how many blocks the decoder may be ahead of the outputs, which work in parallel with it.
+	// readAhead is how many blocks the decoder may run ahead of the outputs.
 	readAhead = 8
-	// throttleInterval is the interval, in blocks, at which reading waits for a lagging store.
+	// throttleInterval is how often, in blocks, reading waits for a lagging store.
 	throttleInterval = 100
 )
 
@@ -30,12 +30,12 @@ type Options struct {
 
 	Store     string   // store URL for the block files; empty = write no files
 	Env       []string // its credentials
-	WorkDir   string   // keeps the blocks that are not yet in a bundle; a later run continues from there
+	WorkDir   string   // holds blocks that are not yet bundled; a later run resumes from there
 	Suffix    string
 	OneBlocks bool
 
-	// Grace is how long reading continues after the context ends. Ctrl-C also reaches a nodeos at the other end of a
-	// pipe, which never repeats the blocks that it prints while stopping.
+	// Grace is how long reading continues after the context ends. Ctrl-C also stops a nodeos at the other end of a
+	// pipe. The blocks that it prints during shutdown are never printed again, so they must be read now.
 	Grace time.Duration
 	// Progress, if set, is called several times a second, on the caller's goroutine.
 	Progress func(Summary)
@@ -44,7 +44,7 @@ type Options struct {
 // Summary describes a conversion so far. A block number of 0 means none.
 type Summary struct {
 	Lines, Bytes int64  // size of the decompressed input
-	Blocks       int64  // between Start and Stop, including repeated ones and those of lost forks
+	Blocks       int64  // between Start and Stop, including duplicates and forked blocks
 	First, Last  uint32 // the lowest and the highest of them
 	Final        uint32 // the last irreversible one
 
@@ -158,7 +158,7 @@ func (c *conversion) write(ctx context.Context, b *block.Block) error {
 		c.warn("the input skips %s", gap)
 	}
 	s, wanted := &c.summary, span{number, number}.within(c.Start, c.Stop)
-	if c.files != nil { // it also needs the blocks after the stop block, for their finality
+	if c.files != nil { // the archive also needs blocks after the stop block, to establish finality
 		if err := c.writeFiles(ctx, b, wanted && s.Blocks == 0); err != nil {
 			return err
 		}
@@ -196,7 +196,8 @@ func (c *conversion) writeFiles(ctx context.Context, b *block.Block, first bool)
 // stopped reports whether the stop block is irreversible.
 func (c *conversion) stopped() bool { return c.Stop != 0 && c.summary.Final >= c.Stop }
 
-// gaps returns the missing blocks. When writing files, an earlier run or another reader may have left or filled some.
+// gaps returns the missing blocks. When writing files, an earlier run or another reader may have left its own gaps or
+// filled ours.
 func (c *conversion) gaps() []span {
 	gaps := c.seen.gaps
 	if c.files != nil {
@@ -211,7 +212,7 @@ func (c *conversion) gaps() []span {
 	return wanted
 }
 
-// checkResult reports blocks that were requested and are not in the output.
+// checkResult reports requested blocks that are missing from the output.
 func (c *conversion) checkResult() error {
 	if gaps := c.gaps(); len(gaps) > 0 {
 		hint := "let nodeos replay these blocks from an earlier snapshot, and convert its output too"
@@ -238,8 +239,8 @@ func (c *conversion) checkResult() error {
 	return nil
 }
 
-// checkBundles fails unless all complete bundles of the range are stored, and joins those shared with neighboring
-// ranges.
+// checkBundles fails unless all complete bundles in the range are stored. It merges the partial bundles at each end
+// with those of adjacent ranges.
 func (c *conversion) checkBundles(ctx context.Context) error {
 	if last := max(dbin.Base(c.Stop+1), 1) - 1; c.Stop != 0 && c.summary.Final < last && last >= c.Start {
 		return errorf("run this again, and let nodeos run until the stop block is irreversible",

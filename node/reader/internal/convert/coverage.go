@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// span is the blocks from first to last, inclusive.
+// span is an inclusive range of blocks.
 type span struct{ first, last uint32 }
 
 func (s span) String() string {
@@ -39,7 +39,7 @@ type coverage struct {
 	gaps []span // ascending
 }
 
-// add returns the gap that a block opens by skipping forward.
+// add records a block number. If the input skipped ahead, it returns the gap.
 func (c *coverage) add(number uint32) (gap span, skipped bool) {
 	switch {
 	case c.all.last == 0:

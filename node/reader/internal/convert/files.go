@@ -49,7 +49,7 @@ func openFiles(ctx context.Context, o Options) (*fileOutput, error) {
 	return &fileOutput{archive: a, dir: o.WorkDir, priorBlocks: span{status.First, status.Final}, close: start(a)}, nil
 }
 
-// start uploads in the background, and returns the function that stops and closes everything.
+// start uploads in the background, and returns a function that stops and closes everything.
 func start(a *archive.Archive) func() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var uploads sync.WaitGroup

@@ -8,11 +8,11 @@ import (
 
 // finality detects an input that switches to another chain. When writing files, the archive does this instead.
 type finality struct {
-	branch []block.ID // the last block and its ancestors, back to its LIB if seen
+	branch []block.ID // the last block and its known ancestors, back to its LIB
 	final  block.ID   // the highest irreversible block so far
 }
 
-// add returns an error if the block finalizes a different block at the height of f.final.
+// add returns an error if the block finalizes a branch that conflicts with f.final.
 func (f *finality) add(h block.Header) error {
 	if i, ok := f.index(h.Parent.Number()); ok && f.branch[i] == h.Parent {
 		f.branch = append(f.branch[:i+1], h.ID)

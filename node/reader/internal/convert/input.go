@@ -28,7 +28,7 @@ type item struct {
 	err          error
 }
 
-// input decodes on a goroutine of its own, because a read from a pipe cannot be interrupted.
+// input decodes in a separate goroutine, because a read from a pipe cannot be interrupted.
 type input struct {
 	name    string
 	items   chan item
@@ -98,13 +98,13 @@ func (in *input) decode(r io.Reader) item {
 	}
 }
 
-// tornLine is a killed nodeos' incomplete last line, joined to the next process's first line.
+// tornLine is the incomplete last line of a killed nodeos, joined to the next process's first line.
 type tornLine struct {
 	number    int64 // 0 if none since the last block
 	restarted bool  // a version line has followed; without one, the input is just damaged
 }
 
-// strip strips a torn line from the start of line. No deep-mind field can contain the prefix.
+// strip removes a torn line from the start of line. No deep-mind field can contain linePrefix.
 func (t *tornLine) strip(line []byte, number int64) []byte {
 	if isDeepMind(line) {
 		if i := bytes.Index(line[1:], []byte(linePrefix)); i >= 0 {

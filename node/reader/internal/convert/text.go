@@ -9,7 +9,7 @@ import (
 	"roundtable/node/reader/internal/blockjson"
 )
 
-// textOutput prints each block in a single Write, so that consumers get it at once.
+// textOutput prints each block in a single Write, so that consumers get it immediately.
 type textOutput struct {
 	json, fire io.Writer
 	announced  bool // FIRE INIT has been printed
