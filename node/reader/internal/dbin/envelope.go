@@ -23,7 +23,7 @@ const (
 	legacyAntelope                      = 1
 )
 
-// appendEnvelope appends a block's sf.bstream.v1.Block except for the payload bytes at its end.
+// appendEnvelope appends a block's sf.bstream.v1.Block, without the trailing payload bytes.
 func appendEnvelope(dst []byte, b *block.Block) []byte {
 	dst = appendVarint(dst, field.Envelope_Number, uint64(b.Number()))
 	dst = hex.AppendEncode(appendLength(dst, field.Envelope_Id, 2*len(b.ID)), b.ID[:])

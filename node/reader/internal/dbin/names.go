@@ -22,7 +22,8 @@ const (
 )
 
 const (
-	// BundleSize is the number of blocks in a bundle. Its base, the number in its name, is a multiple of that.
+	// BundleSize is the number of blocks in a bundle. A bundle's base, the number in its name, is a multiple of
+	// BundleSize.
 	BundleSize = 100
 	// MaxNumber is the last block of the last bundle whose numbers fit into 32 bits.
 	MaxNumber = math.MaxUint32/BundleSize*BundleSize - 1
@@ -30,15 +31,15 @@ const (
 	extension = ".dbin.zst"
 )
 
-// Base returns the base of the bundle that a block belongs to.
+// Base returns the base of the bundle containing a block.
 func Base(number uint32) uint32 { return number - number%BundleSize }
 
-// Bounds returns the first and the last block of the bundle that a block belongs to.
+// Bounds returns the first and last block of the bundle containing a block.
 func Bounds(number uint32) (first, last uint32) {
 	return max(Base(number), block.First), Base(number) + BundleSize - 1
 }
 
-// BundleName returns the file name of the bundle that a block belongs to.
+// BundleName returns the file name of the bundle containing a block.
 func BundleName(number uint32) string { return fmt.Sprintf("%010d%s", Base(number), extension) }
 
 // ParseBundleName returns the base in a bundle's file name.
@@ -68,7 +69,7 @@ func OneBlockPrefix(id block.ID) string { return fmt.Sprintf("%010d-%s-", id.Num
 
 func shortID(id block.ID) string { return id.String()[2*len(id)-16:] }
 
-// Suffix sanitizes a name for use as a one-block file's suffix: the ecosystem's merger panics on a dash there.
+// Suffix sanitizes a name for use as a one-block file's suffix: Firehose's merger panics if it contains a dash.
 func Suffix(name string) string {
 	return strings.Map(func(r rune) rune {
 		if 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' {

@@ -28,13 +28,13 @@ const (
 	maxMessage = MaxPayload + 1<<10
 	zstdMagic  = "\x28\xb5\x2f\xfd"
 
-	// legacyContent is the protocol and its version in the header of a file from before firehose-core 1.0.
+	// legacyContent is the protocol and version in file headers before firehose-core 1.0.
 	legacyContent = "EOS01"
 )
 
 // Decoder reads files sequentially, reusing its buffers. The zero Decoder is ready for use.
 type Decoder struct {
-	Reuse bool // a payload is valid only until the next block
+	Reuse bool // reuse the buffer: a payload is valid only until the next block
 
 	zstd *zstd.Decoder
 }
@@ -68,8 +68,8 @@ func (d *Decoder) Blocks(r io.Reader) iter.Seq2[*block.Block, error] {
 	}
 }
 
-// Bundle is Blocks for the bundle that a block belongs to. It checks that the blocks form a chain up to the bundle's
-// last. They may start mid-bundle, as in a store that starts in the middle of a chain.
+// Bundle is like Blocks, for the bundle containing a block. It checks that the blocks form a chain through the end of
+// the bundle. They may start mid-bundle, as in a store that starts mid-chain.
 func (d *Decoder) Bundle(r io.Reader, number uint32) iter.Seq2[*block.Block, error] {
 	first, last := Bounds(number)
 	return func(yield func(*block.Block, error) bool) {
