@@ -12,10 +12,10 @@ import (
 // maxBlockSize is protobuf's limit for a message.
 const maxBlockSize = math.MaxInt32
 
-// openBlock is a block between its first and its last line.
+// openBlock is a block whose lines are still being read.
 type openBlock struct {
 	number uint32 // 0 between blocks
-	input  int64  // the size of its lines
+	input  int64  // total size of its lines
 
 	pending      operations // operations of the transaction whose trace comes next
 	limits       protobuf.Writer
@@ -34,7 +34,7 @@ type openBlock struct {
 
 type traceEnd struct {
 	offset  int
-	onerror bool // the trace before it is its failed_dtrx_trace
+	onerror bool // the preceding trace is this one's failed_dtrx_trace
 }
 
 // reset empties the block. It keeps the buffers, unless they have grown unusually large.
@@ -101,7 +101,7 @@ func (d *Decoder) startBlock(w *words) {
 	}
 }
 
-// expectOpen reads a block number, which must be that of the open block.
+// expectOpen reads a block number, which must match the open block's.
 func (d *Decoder) expectOpen(w *words) {
 	switch number := w.uint32("block number"); {
 	case !d.sawVersion:
@@ -183,7 +183,7 @@ func (b *openBlock) assemble(header block.Header) []byte {
 	b.shared.Time(field.TransactionTrace_BlockTime, header.Time)
 	b.shared.Hex(field.TransactionTrace_ProducerBlockId, header.ID[:])
 
-	// Upper bounds, for the tag, length and index of a trace and for the counts.
+	// Upper bounds on the size of a trace's tag, length and index, and of the counts.
 	const framing, counts = 16, 24
 	perTrace := len(b.shared.Buf) + framing
 	size := len(b.scratch.Buf) + len(b.limits.Buf) + len(b.traces.Buf) + len(b.traceEnds)*perTrace + counts

@@ -8,25 +8,26 @@ import (
 )
 
 const (
-	// maxABISize is the size of the largest ABI that is parsed. nodeos refuses a transaction of half that by default.
+	// maxABISize is the size of the largest ABI that is parsed. By default, nodeos rejects transactions of half that
+	// size.
 	maxABISize = 2 << 20
 
-	// The other limits apply to an ABI's weight: its size plus the memory that it takes when parsed.
+	// The other limits apply to an ABI's weight: its raw size plus its memory use when parsed.
 	cacheWeight = 64 << 20
-	// blockWeight and transactionWeight limit the ABIs that a block may parse, regardless of the cache. Each
+	// blockWeight and transactionWeight limit how much ABI parsing a block may cause, regardless of the cache. Each
 	// transaction adds its own allowance, so that a hostile one cannot deprive later ones of their JSON.
 	blockWeight       = 32 << 20
 	transactionWeight = 512 << 10
 )
 
-// contract is one version of an account's ABI. It is parsed when it is first needed.
+// contract is one version of an account's ABI, parsed on first use.
 type contract struct {
 	raw    unique.Handle[string] // many accounts have the same ABI
 	weight int                   // 0 until it has been parsed
 	broken bool
 
-	// asNodeos is the same ABI parsed as nodeos does, for data that Firehose's dialect cannot decode. It is created on
-	// demand, with plain set and no asNodeos of its own.
+	// asNodeos is the same ABI parsed by nodeos' rules, for data that Firehose's dialect cannot decode. It is created
+	// on demand, with plain set and no asNodeos of its own.
 	asNodeos *contract
 	plain    bool
 
@@ -52,10 +53,10 @@ func (k *contract) nodeosDialect() *contract {
 
 // cache is an LRU cache of parsed ABIs.
 //
-// Without a limit, a few bytes of actions could make it parse large ABIs over and over. But the limit must not depend
-// on the cache's contents, which differ between readers. So each block is charged for every ABI that it uses, cached or
-// not, and a charged ABI stays cached until the end of the round. A round ends with the block, or when its ABIs would
-// overflow the cache.
+// Without a limit on parsing, a few bytes of actions could cause large ABIs to be parsed over and over. But the limit
+// must not depend on the cache's contents, which differ between readers. So each block is charged for every ABI that it
+// uses, cached or not, and a charged ABI stays cached until the end of the round. A round ends with the block, or when
+// its ABIs would overflow the cache.
 type cache struct {
 	recent      list.List // of *contract, newest first
 	weight      int
@@ -115,7 +116,7 @@ func (c *cache) shrinkTo(weight int) {
 	}
 }
 
-// drop evicts the parsed form of an ABI, which may be nil.
+// drop evicts an ABI's parsed form. k may be nil.
 func (c *cache) drop(k *contract) {
 	if k != nil && k.entry != nil {
 		c.recent.Remove(k.entry)

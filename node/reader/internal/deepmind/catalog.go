@@ -39,7 +39,7 @@ func ReadCatalog(r io.Reader) (*Catalog, error) {
 	}
 }
 
-// Wasteful reports whether so many of the ABIs were replaced that the next state should begin a new catalog.
+// Wasteful reports whether so many ABIs are obsolete that the next state should start a new catalog.
 func (c *Catalog) Wasteful() bool {
 	const tolerated = 16 << 20
 	return c.used != nil && c.size-c.usedSize > c.usedSize/4+tolerated

@@ -20,7 +20,7 @@ const (
 var errCreations = errors.New("the CREATION_OP lines do not match the actions: lines were lost or repeated. " +
 	"nodeos repeats them when it interrupts a transaction for a compiled contract; set eos-vm-oc-enable = none")
 
-// creation is an action of the transaction itself, or one that another action has created.
+// creation is a top-level action of the transaction, or an action created by another.
 type creation struct {
 	kind    creationKind
 	creator uint32 // the creator's index in execution order; a root holds its own index

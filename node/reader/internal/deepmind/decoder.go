@@ -34,8 +34,7 @@ func NewDecoder() *Decoder {
 }
 
 // Decode takes the next line, without its newline, and returns a block if the line completes one. The caller owns the
-// block, and may reuse the line. Lines that are not from deep mind are ignored. After an error, the Decoder returns
-// that error for every line.
+// block, and may reuse the line. Lines other than deep-mind output are ignored. Errors are sticky.
 func (d *Decoder) Decode(line []byte) (*block.Block, error) {
 	if d.err != nil {
 		return nil, d.err
@@ -93,7 +92,7 @@ func (d *Decoder) dispatch(kind []byte, w *words, line []byte) (accepted *block.
 	return accepted, true
 }
 
-// readOperation reports whether the line is an operation.
+// readOperation parses an operation line, and returns false for any other line.
 func (d *Decoder) readOperation(kind []byte, w *words, line []byte) bool {
 	if bytes.HasPrefix(line, []byte(genesisLine)) {
 		d.discardBlock()

@@ -9,7 +9,7 @@ import (
 	"roundtable/node/reader/internal/unpack"
 )
 
-// afterActions is an action index beyond those of any transaction.
+// afterActions is an action index greater than any real one.
 const afterActions = math.MaxUint32
 
 // transactionOps are operations that contain a transaction, deferred or implicit. The transaction stays in nodeos'
@@ -35,7 +35,7 @@ var (
 	implicitKind = &transactionKind{
 		field.Block_UnfilteredImplicitTransactionOps, field.TrxOp_Transaction, unpack.SignedTransaction,
 	}
-	// A user's delayed transaction has signatures; one that a contract has sent does not.
+	// A user's delayed transaction has signatures; one sent by a contract does not.
 	delayedKind  = &transactionKind{field.TransactionTrace_DtrxOps, field.DTrxOp_Transaction, unpack.SignedTransaction}
 	deferredKind = &transactionKind{field.TransactionTrace_DtrxOps, field.DTrxOp_Transaction, unpack.Transaction}
 )
@@ -51,7 +51,7 @@ func (o *transactionOps) add(w *words, kind *transactionKind, action uint32, fro
 	o.Buf = w.unhex(o.Buf, "transaction", w.last("transaction"))
 	op.transaction = span{op.fields.to, len(o.Buf)}
 	o.list = append(o.list, op)
-	// A dry run, so that an error names this line and not a later one.
+	// Do a dry run, so that any error points to this line rather than a later one.
 	scratch.Reset()
 	w.check("transaction", kind.write(scratch, kind.transaction, op.transaction.of(o.Buf), nil))
 }
@@ -59,7 +59,7 @@ func (o *transactionOps) add(w *words, kind *transactionKind, action uint32, fro
 // skip keeps the operations read so far from being written.
 func (o *transactionOps) skip() { o.written = len(o.list) }
 
-// write writes the operations up to those of an action, except the ones that were written or skipped before.
+// write writes the operations up to and including an action's, except those already written or skipped.
 func (o *transactionOps) write(out *protobuf.Writer, action uint32, json unpack.ActionJSON) {
 	for ; o.written < len(o.list) && o.list[o.written].action <= action; o.written++ {
 		op := &o.list[o.written]

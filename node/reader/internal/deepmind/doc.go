@@ -4,8 +4,8 @@
 // ACCEPTED_BLOCK line. Another START_BLOCK, a SWITCH_FORK or a restart of nodeos discards the open block with its ABI
 // changes. Leap 3 to 5 and Spring 1 are supported.
 //
-// Lines go straight to protobuf's wire format in buffers that are reused, so a block costs about one allocation.
+// Lines are encoded directly to protobuf's wire format in reused buffers, so a block costs about one allocation.
 //
-// A payload depends only on the chain and on whether nodeos keeps the contracts' console output. It does not depend on
-// timing, restarts, earlier forks or the state of a cache: every reader writes the same bytes.
+// A payload depends only on the chain and on whether nodeos keeps contract console output. It does not depend on
+// timing, restarts, earlier forks or cache state: every reader writes the same bytes.
 package deepmind

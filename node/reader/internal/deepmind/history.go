@@ -33,8 +33,8 @@ type change struct {
 
 // apply applies the data of a setabi action.
 //
-// Even an empty or broken ABI replaces a good one. Keeping the good one would make the output depend on when
-// nodeos was last started, because its list of ABIs has only the newest.
+// Even an empty or broken ABI replaces a good one. Keeping the good one would make the output depend on when nodeos was
+// last started, because its startup dump contains only the newest ABIs.
 func (h *history) apply(block uint32, data []byte) {
 	r := unpack.NewReader(data)
 	account, raw := r.Name(), r.Bytes()
@@ -79,8 +79,8 @@ func (h *history) countUpTo(block uint32) int {
 	return count
 }
 
-// restart loads the ABIs that nodeos dumps at startup. That node may have reversible blocks, so the changes leading up
-// to its head are kept, unless there is a gap between that head and the last block seen.
+// restart loads the ABIs that nodeos dumps at startup. The node may have reversible blocks, so the changes up to its
+// head are kept, unless there is a gap between that head and the last block seen.
 func (h *history) restart(d *dump, last uint32) {
 	if d.head > last || d.head < h.lastFinalChange {
 		h.changes, h.lastFinalChange = nil, 0

@@ -8,9 +8,9 @@ import (
 	"roundtable/node/reader/internal/unpack"
 )
 
-// Limits on the JSON of a block, in bytes. A failed conversion is charged for its work. Each value adds an allowance
-// that covers ordinary data, so that a hostile transaction cannot deprive later ones of their JSON. The allowance is
-// based on the data, not on the lines, whose length differs between nodes.
+// Limits on a block's JSON, in bytes. A failed conversion still counts against them. Each value adds an allowance that
+// covers ordinary data, so that a hostile transaction cannot deprive later ones of their JSON. The allowance is based
+// on data size, not line length, which differs between nodes.
 const (
 	blockJSON    = 4 << 20
 	valueJSON    = 512
@@ -28,7 +28,7 @@ const (
 	minTransferSize = 33
 )
 
-// tokenTransfer is the type of eosio.token::transfer, which Firehose decodes whatever the account's ABI says.
+// tokenTransfer is the type of eosio.token::transfer, which Firehose decodes regardless of the account's ABI.
 var tokenTransfer = func() abi.Type {
 	token, err := abi.ParseJSON([]byte(`{
 		"version": "eosio::abi/1.0",
@@ -65,7 +65,7 @@ func (a *abis) startTransaction() (mark int) {
 	return len(a.changes)
 }
 
-// lookup finds a type in an ABI. It is abi.ABI's method for actions, tables or results.
+// lookup finds a type in an ABI. It is one of abi.ABI's methods for actions, tables or results.
 type lookup func(*abi.ABI, string) (abi.Type, bool)
 
 func (a *abis) appendAction(dst []byte, account, action unpack.Name, data []byte) []byte {
