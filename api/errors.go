@@ -37,8 +37,8 @@ func unknownPath(message, hint string) *wire.Error {
 }
 
 // notFound returns a 404 with the code and hint of the equivalent fsm.Refusal.
-func notFound(like *fsm.Refusal, what, id string) *wire.Error {
-	return newError(http.StatusNotFound, like.Rule, fmt.Sprintf("no such %s: %.64q", what, id), like.Hint)
+func notFound(equivalent *fsm.Refusal, noun, id string) *wire.Error {
+	return newError(http.StatusNotFound, equivalent.Rule, fmt.Sprintf("no such %s: %.64q", noun, id), equivalent.Hint)
 }
 
 // rejection is an error that is counted, by reason, in roundtable_api_refused_total.
