@@ -86,7 +86,7 @@ func (c *Client) Work(ctx context.Context, w Worker) error {
 // nextWork claims until it gets work or a permanent error.
 func (c *Client) nextWork(ctx context.Context, w Worker) (wire.Work, error) {
 	req, key := wire.ClaimRequest{Worker: w.Name, Can: w.Can}, IdempotencyKey(rand.Text())
-	var unknownSince time.Time // when the token was first rejected
+	var rejectedSince time.Time // when the token was first rejected
 	for {
 		asked := time.Now()
 		work, ok, err := c.Claim(ctx, req, claimWait, key)
@@ -97,9 +97,9 @@ func (c *Client) nextWork(ctx context.Context, w Worker) (wire.Work, error) {
 		case ctx.Err() != nil:
 			return wire.Work{}, ctx.Err()
 		case !rejected || rejection.transient():
-			unknownSince = time.Time{}
+			rejectedSince = time.Time{}
 		case rejection.Status == http.StatusUnauthorized:
-			if unknownSince = cmp.Or(unknownSince, asked); asked.Sub(unknownSince) >= tokenGrace {
+			if rejectedSince = cmp.Or(rejectedSince, asked); asked.Sub(rejectedSince) >= tokenGrace {
 				return wire.Work{}, err
 			}
 		case rejection.Status != http.StatusConflict && rejection.Status != http.StatusNotFound: // 404: older version
