@@ -52,8 +52,8 @@ func NewEvaluator(read func() *Snapshot, rules ...Rule) (*Evaluator, error) {
 	if read == nil {
 		return nil, errors.New("status: a function that reads snapshots is required")
 	}
-	runs := &lastHeadTimes{}
-	builtin := Rule{Check: func(s *Snapshot, alerts *Alerts) { s.checkBuiltin(alerts, runs) }}
+	headTimes := &lastHeadTimes{}
+	builtin := Rule{Check: func(s *Snapshot, alerts *Alerts) { s.checkBuiltin(alerts, headTimes) }}
 	for _, t := range alert.Types() {
 		builtin.Types = append(builtin.Types, builtinType(t))
 	}

@@ -11,7 +11,7 @@ const recentPeriod = time.Hour
 
 // checkBuiltin runs the built-in rules. Their order ranks alerts of equal severity: double signing, lost production,
 // risks to production at the next failure, and the rest.
-func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *lastHeadTimes) {
+func (s *Snapshot) checkBuiltin(alerts *Alerts, headTimes *lastHeadTimes) {
 	rollout := operations.StatusOfRollout(s.State, s.Peers, s.Now)
 	producing := !s.NoProducer()
 	for _, rule := range []struct {
@@ -19,7 +19,7 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *lastHeadTimes) {
 		check   func(*Alerts)
 	}{
 		{producing, s.checkDoubleSigning},
-		{true, func(a *Alerts) { s.checkAlarms(a, runs.update(s)) }},
+		{true, func(a *Alerts) { s.checkAlarms(a, headTimes.update(s)) }},
 		{producing, s.checkGates},
 		{producing, s.checkChain},
 		{producing, s.checkProduction},
