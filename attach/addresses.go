@@ -84,8 +84,8 @@ func (p *Plan) chooseHTTPAddress(ctx context.Context, ctr *container) (err error
 	if given := p.Node.All("http-server-address"); len(given) > 0 {
 		listen = given[len(given)-1]
 	}
-	host, port, malformed := net.SplitHostPort(listen)
-	if malformed == nil && ctr != nil {
+	host, port, splitErr := net.SplitHostPort(listen)
+	if splitErr == nil && ctr != nil {
 		host, port = publishedAddress(ctr, port, "", "")
 	}
 	number, _ := strconv.Atoi(port)

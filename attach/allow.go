@@ -130,8 +130,8 @@ func mkdirWorldReadable(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	for made := dir; made != existing; made = filepath.Dir(made) {
-		if err := os.Chmod(made, 0o755); err != nil {
+	for created := dir; created != existing; created = filepath.Dir(created) {
+		if err := os.Chmod(created, 0o755); err != nil {
 			return err
 		}
 	}

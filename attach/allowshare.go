@@ -16,8 +16,8 @@ func (s *System) uidMismatchError(ctx context.Context, f allowedFolder) *Problem
 	text := fmt.Sprintf("%s belongs to %s, but %s runs as %s; members that share a folder need the same UID",
 		f.dir, describeUID(f.owner), name.Unit(), describeUID(f.service))
 	// An attached member's UID cannot change: the unit specifies it, and the old node's files belong to it.
-	_, notAttached := os.Lstat(filepath.Join(f.home, RecordName))
-	if notAttached != nil && f.service != 0 && !s.idExists(ctx, "passwd", f.owner) {
+	_, recordErr := os.Lstat(filepath.Join(f.home, RecordName))
+	if recordErr != nil && f.service != 0 && !s.idExists(ctx, "passwd", f.owner) {
 		return &Problem{text, fmt.Sprintf("give the service that UID, and repeat this command. "+
 			"If it has folders outside its home, add them to chown:\n"+
 			"  systemctl stop %[1]s && usermod -u %[2]d %[3]s && chown -hR --from=%[4]d %[2]d %[5]s && systemctl start %[1]s",

@@ -45,9 +45,9 @@ func (p *Plan) queryPaused(ctx context.Context) (paused answer, reason string) {
 		c, err := p.api.producer.dial()
 		if err == nil {
 			defer c.Close()
-			var is bool
-			if is, err = c.Paused(ctx); err == nil {
-				return answerOf(is), ""
+			var isPaused bool
+			if isPaused, err = c.Paused(ctx); err == nil {
+				return answerOf(isPaused), ""
 			}
 		}
 		reason = fmt.Sprintf(" at %s (%v)", p.api.producer.Address, err)

@@ -81,7 +81,7 @@ func withAbsolutePaths(line string) string {
 		isPath := strings.Contains(word, "/") || strings.HasSuffix(word, ".sh") || previous == "cd"
 		previous = word
 		absolute, err := filepath.Abs(word)
-		if _, missing := os.Stat(word); !isPath || err != nil || missing != nil {
+		if _, statErr := os.Stat(word); !isPath || err != nil || statErr != nil {
 			return match
 		}
 		if strings.ContainsFunc(absolute, func(r rune) bool { return strings.ContainsRune(" \t\n'\"\\$`&;|<>()*?[#", r) }) {

@@ -95,7 +95,7 @@ func setPauseOnStartup(config string) error {
 	const key = "pause-on-startup"
 	var lines []string
 	for line := range strings.Lines(string(text)) {
-		if one, err := nodeargs.ParseINI(line); err != nil || len(one) == 0 || one[0].Key != key {
+		if parsed, err := nodeargs.ParseINI(line); err != nil || len(parsed) == 0 || parsed[0].Key != key {
 			lines = append(lines, strings.TrimRight(line, "\r\n"))
 		}
 	}

@@ -42,8 +42,8 @@ func (j *job) finishedFor(d time.Duration, now time.Time) bool {
 	return j.finished() && now.Sub(j.ended) >= d
 }
 
-// explain adds the command's error, if any, to an observed failure.
-func (j *job) explain(err error) error {
+// annotate adds the command's error, if any, to an observed failure.
+func (j *job) annotate(err error) error {
 	if j.finished() {
 		return errors.Join(err, j.err)
 	}

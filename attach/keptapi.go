@@ -46,8 +46,8 @@ func (p *Plan) keepAPIsAt(address string, local bool) {
 func (p *Plan) keepSocket() {
 	var path string
 	lines := slices.DeleteFunc(strings.SplitAfter(p.Settings.Template, "\n"), func(line string) bool {
-		one, _ := nodeargs.ParseINI(line) // already validated by the converter
-		value, found := nodeargs.Lookup(one, "unix-socket-path")
+		parsed, _ := nodeargs.ParseINI(line) // already validated by the converter
+		value, found := nodeargs.Lookup(parsed, "unix-socket-path")
 		if found {
 			path = value
 		}

@@ -28,10 +28,10 @@ func (m *move) startManager(ctx context.Context) error {
 		if stateErr == nil || start != nil && !start.finishedFor(appearTimeout, m.Now()) {
 			return "", stateErr
 		}
-		switch runs, err := m.host.managerRunning(m.r.Home); {
+		switch isRunning, err := m.host.managerRunning(m.r.Home); {
 		case err != nil:
 			return "", err
-		case runs: // it is starting or stopping
+		case isRunning: // it is starting or stopping
 		case start != nil && (start.err == nil || tries > 1): // a failed command is retried once
 			return "", &Problem{"the manager is not running after its start command", m.r.logHint()}
 		default:
@@ -42,7 +42,7 @@ func (m *move) startManager(ctx context.Context) error {
 		return "", stateErr
 	})
 	if err != nil && start != nil {
-		return start.explain(err)
+		return start.annotate(err)
 	}
 	return err
 }
@@ -68,7 +68,7 @@ func (m *move) liveState(ctx context.Context) (State, error) {
 	if stateErr == nil {
 		return state, nil
 	}
-	if runs, err := m.host.managerRunning(m.r.Home); runs || err != nil {
+	if isRunning, err := m.host.managerRunning(m.r.Home); isRunning || err != nil {
 		return state, stateErr
 	}
 	if m.restarts++; m.restarts > maxRestarts || !m.canStartManager() {
@@ -117,16 +117,16 @@ func (m *move) awaitNode(ctx context.Context, wanted bool, limit time.Duration) 
 func (m *move) stopManager(ctx context.Context) error {
 	script := m.r.Manager.Start != ""
 	foreign := !script && m.System.checkUnitIsFree(m.r.Home) != nil
-	switch left, err := m.describeRunning(); {
+	switch remaining, err := m.describeRunning(); {
 	case err != nil:
 		return err
-	case m.r.isRetired() && left != "":
+	case m.r.isRetired() && remaining != "":
 		return &Problem{"another manager uses " + m.r.Data + " now", "detach that one instead"}
-	case foreign && left != "":
+	case foreign && remaining != "":
 		return &Problem{m.r.unit() + " does not run the manager in " + m.r.Home, "stop that manager yourself, then try again"}
 	case m.r.isRetired(), foreign: // the unit may run a new member by now
 		return nil
-	case left == "" && m.starts == 0 && script: // the script might act on the stale pid of an earlier manager
+	case remaining == "" && m.starts == 0 && script: // the script might act on the stale pid of an earlier manager
 		return nil
 	}
 	m.Say("stopping the manager")
@@ -139,8 +139,8 @@ func (m *move) stopManager(ctx context.Context) error {
 		return err
 	})
 	err := m.awaitExit(ctx, "the manager to exit", func(ctx context.Context) (string, error) {
-		left, err := m.describeRunning()
-		if left != "" && m.since(began) > stopTimeout {
+		remaining, err := m.describeRunning()
+		if remaining != "" && m.since(began) > stopTimeout {
 			if state, err := m.state(ctx); err == nil && state.Node != "stopping" && state.Node != "stopped" {
 				return "", &Problem{
 					"the manager is still running after its stop command",
@@ -148,11 +148,11 @@ func (m *move) stopManager(ctx context.Context) error {
 				}
 			}
 		}
-		return left, err
+		return remaining, err
 	})
 	if err != nil {
 		defer stop.kill()
-		return stop.explain(err)
+		return stop.annotate(err)
 	}
 	m.finishStop(stop, m.stopGracePeriod(script))
 	m.starts = 0
@@ -161,10 +161,10 @@ func (m *move) stopManager(ctx context.Context) error {
 
 // describeRunning says whether the manager or its node is still running. It returns "" if neither is.
 func (m *move) describeRunning() (string, error) {
-	if runs, err := m.host.managerRunning(m.r.Home); runs || err != nil {
+	if isRunning, err := m.host.managerRunning(m.r.Home); isRunning || err != nil {
 		return "it is still running", err
 	}
-	if runs, err := m.managedNodeRunning(); runs || err != nil {
+	if isRunning, err := m.managedNodeRunning(); isRunning || err != nil {
 		return "its node is still running", err
 	}
 	return "", nil

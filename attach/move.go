@@ -87,35 +87,35 @@ func (m *move) state(ctx context.Context) (State, error) {
 // pollUntil calls check until it reports nothing missing. A Problem aborts immediately; other errors are retried.
 // During a long wait it prints what it is waiting for.
 func (s *Steps) pollUntil(
-	ctx context.Context, limit time.Duration, what string, check func(context.Context) (missing string, err error),
+	ctx context.Context, limit time.Duration, awaited string, check func(context.Context) (missing string, err error),
 ) error {
-	const firstNote, laterNotes = 10 * time.Second, time.Minute
-	limited, cancel := context.WithTimeout(ctx, limit)
+	const firstNotice, noticeInterval = 10 * time.Second, time.Minute
+	pollCtx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	last, nextNotice := "no answer", s.Now().Add(firstNote)
+	last, nextNotice := "no answer", s.Now().Add(firstNotice)
 	for {
-		missing, err := check(limited)
+		missing, err := check(pollCtx)
 		if _, final := errors.AsType[*Problem](err); final || missing == "" && err == nil {
 			return err
 		}
-		if err != nil && limited.Err() == nil {
+		if err != nil && pollCtx.Err() == nil {
 			missing = err.Error()
 		}
 		if missing != "" {
 			last = missing
 		}
 		if s.Now().After(nextNotice) {
-			s.Say("waiting for %s: %s", what, last)
-			nextNotice = s.Now().Add(laterNotes)
+			s.Say("waiting for %s: %s", awaited, last)
+			nextNotice = s.Now().Add(noticeInterval)
 		}
 		select {
-		case <-limited.Done():
+		case <-pollCtx.Done():
 			if ctx.Err() != nil {
-				return fmt.Errorf("interrupted while waiting for %s: %w", what, ctx.Err())
+				return fmt.Errorf("interrupted while waiting for %s: %w", awaited, ctx.Err())
 			}
-			return fmt.Errorf("waited %s for %s: %s: %w", meter.FormatDuration(limit), what, last, limited.Err())
+			return fmt.Errorf("waited %s for %s: %s: %w", meter.FormatDuration(limit), awaited, last, pollCtx.Err())
 		case <-tick.C:
 		}
 	}
@@ -149,22 +149,22 @@ func (m *move) describeSigners(ctx context.Context) string {
 	state, stateErr := m.state(ctx)
 	old, err := m.oldNodes()
 	holder := state.holder()
-	switch runs := len(old) > 0; {
+	switch isRunning := len(old) > 0; {
 	case err != nil:
 		return fmt.Sprintf("%s: cannot list this host's processes (%v).", signerUnknown, err)
-	case m.r.Relay && runs:
+	case m.r.Relay && isRunning:
 		return "The old node runs as " + processList(old) + "."
 	case m.r.Relay:
 		return "The old node is stopped."
-	case !m.oldSigns && runs:
+	case !m.oldSigns && isRunning:
 		return fmt.Sprintf("%s. It runs as %s.", productionUnaffected, processList(old))
 	case !m.oldSigns:
 		return productionUnaffected + ". It is stopped."
-	case runs && holder != "":
+	case isRunning && holder != "":
 		return fmt.Sprintf("%s: stop %s at once, or run roundtable yield.", bothCanSign, processList(old))
-	case runs && m.oldWorking:
+	case isRunning && m.oldWorking:
 		return fmt.Sprintf("%s: it runs as %s.", onlyOldNodeSigns, processList(old))
-	case runs:
+	case isRunning:
 		return fmt.Sprintf("%s: the old node runs as %s, but is not confirmed to be working.",
 			signerUnknown, processList(old))
 	case holder != "":

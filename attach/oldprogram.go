@@ -54,11 +54,11 @@ func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
 		s.Say("not checked: whether %s can read the state, because this member's node is not running", r.Program)
 		return nil
 	}
-	now := node.Program{
+	current := node.Program{
 		Path: s.System.executable(nodes[i]), Args: withoutManagedOptions(nodes[i].Args), Env: nodes[i].Env,
 	}
-	old := node.Program{Path: r.Program, Env: now.Env}
-	if r.Owner.Container == "" && fsutil.SameFile(old.Path, now.Path) {
+	old := node.Program{Path: r.Program, Env: current.Env}
+	if r.Owner.Container == "" && fsutil.SameFile(old.Path, current.Path) {
 		return nil
 	}
 	version := "of unknown version"
@@ -67,11 +67,11 @@ func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
 			version = releaseVersion(info.Version)
 		}
 	}
-	return r.Manager.asUser(func() error { return s.compareBinaries(ctx, r, old, now, version) })
+	return r.Manager.asUser(func() error { return s.compareBinaries(ctx, r, old, current, version) })
 }
 
 // compareBinaries implements CheckOldProgram for two different files. version is the version of the running binary.
-func (s *Steps) compareBinaries(ctx context.Context, r *Record, old, now node.Program, version string) error {
+func (s *Steps) compareBinaries(ctx context.Context, r *Record, old, current node.Program, version string) error {
 	fixHint := fmt.Sprintf("install nodeos %s as %s", version, old.Path) + nodeosFlagHint
 	out, err := runNodeos(ctx, old, "--full-version", nil)
 	oldVersion, where := releaseVersion(out), old.Path
@@ -84,18 +84,18 @@ func (s *Steps) compareBinaries(ctx context.Context, r *Record, old, now node.Pr
 	}
 	difference := fmt.Sprintf("this member runs nodeos %s, and the old node would run %s (%s)",
 		version, cmp.Or(oldVersion, "an unknown version"), where)
-	reads := false
+	canRead := false
 	if err == nil && oldVersion != releaseVersion(out) {
 		err = errors.New("this host has no copy of that version")
 	} else if err == nil {
-		reads, err = canReadState(ctx, r.Home, old, now)
+		canRead, err = canReadState(ctx, r.Home, old, current)
 	}
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
 		s.Say("%s; it is unknown whether that version can read the state: %v", difference, err)
-	case !reads:
+	case !canRead:
 		return &Problem{difference + ", which cannot read the state", fixHint}
 	case oldVersion != version:
 		s.Say("%s, which can read the state", difference)

@@ -69,7 +69,7 @@ func (s *System) dropIn(unit string) string {
 }
 
 // stop stops the old node, if it is running, and keeps its owner from starting it again.
-func (s *System) stop(ctx context.Context, r *Record, runs bool) error {
+func (s *System) stop(ctx context.Context, r *Record, isRunning bool) error {
 	o := r.Owner
 	switch {
 	case o.Unit != "":
@@ -84,7 +84,7 @@ func (s *System) stop(ctx context.Context, r *Record, runs bool) error {
 		}
 		_, err := s.Run(ctx, o.Engine, "stop", "--time", "600", o.Container) // an early kill leaves a dirty database
 		return err
-	case runs:
+	case isRunning:
 		return s.shell(ctx, r, r.nodeCommand(o.Stop))
 	}
 	return nil
@@ -121,23 +121,23 @@ func (s *System) blockUnit(ctx context.Context, r *Record) error {
 }
 
 // start undoes stop's changes to the owner and starts the old node, unless it is running.
-func (s *System) start(ctx context.Context, r *Record, runs bool) error {
+func (s *System) start(ctx context.Context, r *Record, isRunning bool) error {
 	o := r.Owner
 	switch {
 	case o.Unit != "":
-		if err := s.unblockUnit(ctx, o.Unit); err != nil || runs {
+		if err := s.unblockUnit(ctx, o.Unit); err != nil || isRunning {
 			return err
 		}
 		_, err := s.Run(ctx, "systemctl", "start", o.Unit)
 		return err
 	case o.Container != "":
-		if !runs {
+		if !isRunning {
 			if _, err := s.Run(ctx, o.Engine, "start", o.Container); err != nil {
 				return err
 			}
 		}
 		return s.setRestart(ctx, o, o.Restart)
-	case runs:
+	case isRunning:
 		return nil
 	}
 	return s.shell(ctx, r, r.nodeCommand(o.Start))

@@ -30,23 +30,23 @@ func dirsOf(n *running.Node) nodedirs.Dirs {
 
 // locateData finds the folders that a node writes to.
 func locateData(n *running.Node) (dataLayout, error) {
-	outer := map[string]string{"data-dir": n.DataDir}
+	hostPaths := map[string]string{"data-dir": n.DataDir}
 	p := dataLayout{writes: []string{n.DataDir}, moved: map[string]string{}}
 	for _, f := range dirsOf(n).Folders() {
 		if f.Value == "" || f.Base == "config-dir" { // the same as its base, or copied by readFeatures
-			outer[f.Option] = outer[f.Base]
+			hostPaths[f.Option] = hostPaths[f.Base]
 			continue
 		}
-		at := onHost(n, f.Path)
-		if at == "" {
+		hostPath := onHost(n, f.Path)
+		if hostPath == "" {
 			return p, notOnHost(f.Option, f.Path)
 		}
-		if outer[f.Option] = at; at != nodedirs.Under(outer[f.Base], f.Value) {
-			p.moved[f.Option] = at
+		if hostPaths[f.Option] = hostPath; hostPath != nodedirs.Under(hostPaths[f.Base], f.Value) {
+			p.moved[f.Option] = hostPath
 		}
-		p.writes = append(p.writes, at)
+		p.writes = append(p.writes, hostPath)
 		if f.Base != "data-dir" { // nodeos moves split log files between a folder and its base
-			p.renames = append(p.renames, [2]string{outer[f.Base], at})
+			p.renames = append(p.renames, [2]string{hostPaths[f.Base], hostPath})
 		}
 	}
 	for _, dir := range slices.Clone(p.writes) {
@@ -57,13 +57,13 @@ func locateData(n *running.Node) (dataLayout, error) {
 
 // onHost is like running.Node.OnHost, but also resolves a symlink's target as the process sees it.
 func onHost(n *running.Node, path string) string {
-	at := n.OnHost(path)
-	if target, err := os.Readlink(at); err == nil {
-		if to := n.OnHost(nodedirs.Under(filepath.Dir(path), target)); to != nodedirs.Under(filepath.Dir(at), target) {
+	hostPath := n.OnHost(path)
+	if target, err := os.Readlink(hostPath); err == nil {
+		if to := n.OnHost(nodedirs.Under(filepath.Dir(path), target)); to != nodedirs.Under(filepath.Dir(hostPath), target) {
 			return to
 		}
 	}
-	return at
+	return hostPath
 }
 
 func notOnHost(key, path string) error {

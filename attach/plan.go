@@ -222,7 +222,7 @@ func (p *Plan) readFiles() (layout dataLayout, err error) {
 // convert turns the old configuration into the manager's.
 func (p *Plan) convert(ctx context.Context, layout dataLayout) error {
 	help, _ := p.runNodeos(ctx, "--help") // if this fails, the trial run catches misread options
-	c := converter{node: &p.Node, wanted: p.onChainKeys(), moved: layout.moved, usage: parseUsage(help), s: p.Settings}
+	c := converter{node: &p.Node, chainKeys: p.onChainKeys(), moved: layout.moved, usage: parseUsage(help), s: p.Settings}
 	if err := c.convert(string(p.config)); err != nil {
 		return err
 	}
@@ -341,8 +341,8 @@ func parseSwitch(value string, fallback bool) bool {
 	if value == "" {
 		return fallback
 	}
-	is, _ := nodeargs.Bool(value)
-	return is
+	enabled, _ := nodeargs.Bool(value)
+	return enabled
 }
 
 func (p *Plan) round() Round { return Round{Schedule: p.Schedule, Ours: p.Node.All("producer-name")} }
@@ -350,8 +350,8 @@ func (p *Plan) round() Round { return Round{Schedule: p.Schedule, Ours: p.Node.A
 // recheck refuses a plan whose evidence no longer holds. The prompt and the wait for a gap can take arbitrarily long,
 // and a manual failover may happen in the meantime.
 func (p *Plan) recheck(ctx context.Context) error {
-	stale := func(what string) error {
-		return &Problem{what + " since the plan was made", "run the command again for a new plan"}
+	stale := func(change string) error {
+		return &Problem{change + " since the plan was made", "run the command again for a new plan"}
 	}
 	if text, err := textfile.Read(p.Node.ConfigFile); err != nil || !bytes.Equal(text, p.config) {
 		return stale(p.Node.ConfigFile + " has changed")
@@ -371,11 +371,11 @@ func (p *Plan) recheck(ctx context.Context) error {
 	if err != nil {
 		return stale("nodeos' chain API has stopped answering")
 	}
-	now := p.evidence
-	now.schedules = &schedules
+	current := p.evidence
+	current.schedules = &schedules
 	with, without := p.evidence.scheduled()
-	if nowWith, nowWithout := now.scheduled(); (nowWith > 0) != (with > 0) || (nowWithout > 0) != (without > 0) {
-		return stale("the schedule's entry for " + strings.Join(now.accounts, ", ") + " has changed")
+	if nowWith, nowWithout := current.scheduled(); (nowWith > 0) != (with > 0) || (nowWithout > 0) != (without > 0) {
+		return stale("the schedule's entry for " + strings.Join(current.accounts, ", ") + " has changed")
 	}
 	return nil
 }

@@ -102,7 +102,7 @@ func (m *move) checkThirdNode(ctx context.Context, state State) (known bool, err
 	since = max(block.WindowLast(), m.slot())
 	wait := time.Duration(m.round.slots())*chain.SlotMillis*time.Millisecond + startTimeout
 	return true, m.pollUntil(ctx, wait, "our next window", func(ctx context.Context) (string, error) {
-		over := m.round.count(since+1, m.slot()-maxBlockDelaySlots) >= chain.WindowSlots/2
+		halfElapsed := m.round.count(since+1, m.slot()-maxBlockDelaySlots) >= chain.WindowSlots/2
 		if m.round.count(since+1, m.slot()) == 0 {
 			return "it has not begun yet", nil
 		}
@@ -112,7 +112,7 @@ func (m *move) checkThirdNode(ctx context.Context, state State) (known bool, err
 				fmt.Sprintf("another node produces for %s: it signed the block of %s", strings.Join(m.round.Ours, ", "), slotTime(block)),
 				"stop or pause that node, then repeat the command",
 			}
-		case !known || !over:
+		case !known || !halfElapsed:
 			return "none of its blocks has been read yet", nil
 		}
 		return "", nil

@@ -117,11 +117,11 @@ func (p *Plan) makeTrialDir() (string, error) {
 	if parent == instance.HomesDir { // the unit hides that folder too
 		parent = filepath.Dir(parent)
 	}
-	others := trialdir.Places("")
+	fallbacks := trialdir.Places("")
 	if p.service != nil { // the unit hides all the usual places
-		others = []string{"/opt"}
+		fallbacks = []string{"/opt"}
 	}
-	return trialdir.Make(append([]string{fsutil.NearestExisting(parent)}, others...)...)
+	return trialdir.Make(append([]string{fsutil.NearestExisting(parent)}, fallbacks...)...)
 }
 
 // prepareTrial writes the configuration and the start script, and returns the API address.

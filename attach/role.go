@@ -23,8 +23,8 @@ const (
 	yes
 )
 
-func answerOf(is bool) answer {
-	if is {
+func answerOf(b bool) answer {
+	if b {
 		return yes
 	}
 	return no

@@ -20,12 +20,12 @@ func (r Round) gap() time.Duration {
 	if !slices.ContainsFunc(r.Schedule, r.ours) {
 		return 0
 	}
-	longest, now := 0, 0
+	longest, streak := 0, 0
 	for i := range 2 * len(r.Schedule) {
-		if now++; r.ours(r.Schedule[i%len(r.Schedule)]) {
-			now = 0
+		if streak++; r.ours(r.Schedule[i%len(r.Schedule)]) {
+			streak = 0
 		}
-		longest = max(longest, now)
+		longest = max(longest, streak)
 	}
 	return time.Duration(longest*chain.WindowSlots*chain.SlotMillis) * time.Millisecond
 }

@@ -260,11 +260,11 @@ func (s *System) checkPersistent(ctx context.Context, unit string, dirs []string
 	}
 	for _, dir := range dirs {
 		inRuntime := func(name string) bool { return nodedirs.Within(nodedirs.Resolve(dir), filepath.Join("/run", name)) }
-		switch gone := fmt.Sprintf("systemd deletes %s when %s stops, but nodeos uses it", dir, unit); {
+		switch problem := fmt.Sprintf("systemd deletes %s when %s stops, but nodeos uses it", dir, unit); {
 		case slices.ContainsFunc(runtime, inRuntime):
-			return &Problem{gone, "add RuntimeDirectoryPreserve=yes with systemctl edit " + unit + "; that needs no restart"}
+			return &Problem{problem, "add RuntimeDirectoryPreserve=yes with systemctl edit " + unit + "; that needs no restart"}
 		case strings.Contains(dir, "/systemd-private-"):
-			return &Problem{gone, "the unit has PrivateTmp=yes: give nodeos a path outside /tmp first"}
+			return &Problem{problem, "the unit has PrivateTmp=yes: give nodeos a path outside /tmp first"}
 		}
 	}
 	return nil

@@ -78,19 +78,19 @@ func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 }
 
 // pollWhile is like pollUntil, but renews the timeout as long as advances returns true.
-func (m *move) pollWhile(ctx context.Context, limit time.Duration, what string,
+func (m *move) pollWhile(ctx context.Context, limit time.Duration, awaited string,
 	check func(context.Context) (missing string, err error), advances func() bool,
 ) error {
 	for {
-		if err := m.pollUntil(ctx, limit, what, check); !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil || !advances() {
+		if err := m.pollUntil(ctx, limit, awaited, check); !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil || !advances() {
 			return err
 		}
 	}
 }
 
 // awaitExit polls check, and keeps waiting while the node that uses the data is busy.
-func (m *move) awaitExit(ctx context.Context, what string, check func(context.Context) (string, error)) error {
-	return m.pollWhile(ctx, exitTimeout, what, check, func() bool {
+func (m *move) awaitExit(ctx context.Context, awaited string, check func(context.Context) (string, error)) error {
+	return m.pollWhile(ctx, exitTimeout, awaited, check, func() bool {
 		nodes, _ := m.host.Using(m.r.Data)
 		return m.System.model == nil && slices.ContainsFunc(nodes, func(n running.Node) bool { return isBusy(ctx, n.PID) })
 	})

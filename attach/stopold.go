@@ -38,14 +38,14 @@ func (m *move) stopOld(ctx context.Context) error {
 	if err := r.installGuard(); err != nil {
 		return err
 	}
-	runs := len(old) > 0 || m.start != nil
-	if runs {
+	isRunning := len(old) > 0 || m.start != nil
+	if isRunning {
 		m.Say("stopping %s", r.Owner)
 	}
 	m.oldWorking = false
 	watched := m.watchableAPI(ctx)
 	e := &oldNodeStop{move: m, api: watched, began: m.Now(), stop: m.launch(ctx, func(ctx context.Context) error {
-		return m.System.stop(ctx, r, runs)
+		return m.System.stop(ctx, r, isRunning)
 	})}
 	for _, n := range old {
 		e.initial = append(e.initial, n.Process())
@@ -55,7 +55,7 @@ func (m *move) stopOld(ctx context.Context) error {
 		if errors.Is(err, context.DeadlineExceeded) { // a node that will not exit cannot be replaced or restarted
 			err = &noRollbackError{err}
 		}
-		return e.stop.explain(err)
+		return e.stop.annotate(err)
 	}
 	if len(old) > 0 {
 		m.Say("it has ended after %s", meter.FormatDuration(m.since(e.began)))
@@ -93,11 +93,11 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 		if p.PID <= 0 {
 			continue
 		}
-		is, err := e.host.Alive(p)
+		isAlive, err := e.host.Alive(p)
 		if err != nil {
 			return "", err
 		}
-		if alive = alive || is; is && !slices.ContainsFunc(old, func(n oldNode) bool { return n.PID == p.PID }) {
+		if alive = alive || isAlive; isAlive && !slices.ContainsFunc(old, func(n oldNode) bool { return n.PID == p.PID }) {
 			old = append(old, oldNode{Node: running.Node{PID: p.PID}})
 		}
 	}
@@ -121,12 +121,12 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 }
 
 // terminateOrphans sends SIGTERM to child processes that outlived the old node. Stop scripts miss them.
-func (e *oldNodeStop) terminateOrphans(left []oldNode) {
+func (e *oldNodeStop) terminateOrphans(orphans []oldNode) {
 	if e.orphaned = cmp.Or(e.orphaned, e.Now()); e.signaled || e.since(e.orphaned) < orphanGracePeriod {
 		return
 	}
 	e.signaled = true
-	e.terminateOlder(left, e.began)
+	e.terminateOlder(orphans, e.began)
 }
 
 // terminateOlder sends SIGTERM to the nodeos processes that started before the given time, and returns their count.

@@ -63,12 +63,12 @@ func addPlanLine(lines *[]string, format string, args ...any) {
 
 // converter turns config.ini and the command line into the lines of a template.
 type converter struct {
-	node   *running.Node
-	wanted []string          // the on-chain block-signing keys; nil if unknown
-	moved  map[string]string // see dataLayout.moved
-	usage  usage
-	lines  []string
-	s      *Settings
+	node      *running.Node
+	chainKeys []string          // the on-chain block-signing keys; nil if unknown
+	moved     map[string]string // see dataLayout.moved
+	usage     usage
+	lines     []string
+	s         *Settings
 }
 
 // convert converts the text of config.ini. Comments are kept, with any keys masked.
@@ -81,16 +81,16 @@ func (c *converter) convert(text string) error {
 		return !nodeargs.Composes(key) && slices.ContainsFunc(given, func(g options.Setting) bool { return g.Key == key })
 	}
 	for line := range strings.SplitSeq(strings.TrimSuffix(strings.ReplaceAll(text, "\r\n", "\n"), "\n"), "\n") {
-		one, err := nodeargs.ParseINI(line)
+		parsed, err := nodeargs.ParseINI(line)
 		switch {
 		case err != nil:
 			return fmt.Errorf("%s: a line is not `key = value`", c.node.ConfigFile)
-		case len(one) == 0:
+		case len(parsed) == 0:
 			c.lines = append(c.lines, node.Mask(line))
-		case overridden(one[0].Key):
-			c.s.change("%s: overridden by the command line", one[0].Key)
+		case overridden(parsed[0].Key):
+			c.s.change("%s: overridden by the command line", parsed[0].Key)
 		default:
-			if err := c.convertSetting(one[0], line); err != nil {
+			if err := c.convertSetting(parsed[0], line); err != nil {
 				return err
 			}
 		}
@@ -150,13 +150,13 @@ func (c *converter) convertSetting(s options.Setting, line string) error {
 	}
 	if prefix, path, list := c.file(s); path != "" {
 		_, data := c.node.Dirs()
-		at := c.node.OnHost(nodedirs.Under(data, path))
-		if at == "" {
+		hostPath := c.node.OnHost(nodedirs.Under(data, path))
+		if hostPath == "" {
 			return notOnHost(s.Key, path)
 		}
-		if *list = append(*list, at); at != nodedirs.Under(c.node.DataDir, path) {
-			line = s.Key + " = " + prefix + at
-			c.s.change("%s: %s, the file's path on this host", s.Key, at)
+		if *list = append(*list, hostPath); hostPath != nodedirs.Under(c.node.DataDir, path) {
+			line = s.Key + " = " + prefix + hostPath
+			c.s.change("%s: %s, the file's path on this host", s.Key, hostPath)
 		}
 	}
 	if before, comment, found := strings.Cut(line, "#"); found {
@@ -210,11 +210,11 @@ func (c *converter) convertProvider(value, line string) error {
 func (c *converter) keosd(public, url string) error {
 	url = strings.TrimSuffix(url, "/v1/wallet/sign_digest")
 	if socket, isSocket := strings.CutPrefix(url, "unix://"); isSocket {
-		at := c.node.OnHost(nodedirs.Under(c.node.Dir, socket))
-		if at == "" {
+		hostPath := c.node.OnHost(nodedirs.Under(c.node.Dir, socket))
+		if hostPath == "" {
 			return notOnHost("keosd's socket", socket)
 		}
-		url, c.s.reads = "unix://"+at, append(c.s.reads, at)
+		url, c.s.reads = "unix://"+hostPath, append(c.s.reads, hostPath)
 	}
 	if c.s.Keosd != "" && c.s.Keosd != url {
 		return &Problem{"config.ini names more than one keosd", "Roundtable signs with one: import all keys into it"}
@@ -233,7 +233,7 @@ func withoutComment(line string) string {
 func (c *converter) isPeerKey(public string) bool {
 	key, err := k1.ParsePublic(public)
 	gossips := len(c.node.All("p2p-bp-gossip-endpoint")) > 0
-	return err == nil && gossips && len(c.wanted) > 0 && !slices.Contains(c.wanted, key.String())
+	return err == nil && gossips && len(c.chainKeys) > 0 && !slices.Contains(c.chainKeys, key.String())
 }
 
 // key moves a private key to the key file.

@@ -32,8 +32,8 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 	}
 	t := &takeover{move: m, lastResort: lastResort}
 	// No limit is needed while the node is starting, because the manager aborts a hung start.
-	starts := func() bool { state, _ := m.state(ctx); return state.Node == "starting" }
-	if err := m.pollWhile(ctx, readyTimeout, "the cluster", t.step, starts); err != nil {
+	isStarting := func() bool { state, _ := m.state(ctx); return state.Node == "starting" }
+	if err := m.pollWhile(ctx, readyTimeout, "the cluster", t.step, isStarting); err != nil {
 		if _, broken := errors.AsType[*Problem](err); t.result != "" && !broken { // this member's node is merely slow
 			return &noRollbackError{err}
 		}
@@ -158,11 +158,11 @@ func (t *takeover) takeOverProduction(ctx context.Context, state State) (missing
 // data, so that no old node can start on it.
 func (t *takeover) takeoverBlocker(state State) (missing string, err error) {
 	if !t.lastResort && state.Node != "running" {
-		runs, err := t.managedNodeRunning()
-		if t.ownSince = cmp.Or(t.ownSince, t.Now()); !runs {
+		isRunning, err := t.managedNodeRunning()
+		if t.ownSince = cmp.Or(t.ownSince, t.Now()); !isRunning {
 			t.ownSince = time.Time{}
 		}
-		if !runs || t.since(t.ownSince) < minUptime {
+		if !isRunning || t.since(t.ownSince) < minUptime {
 			return "this member's node has not started: " + state.Reason, err
 		}
 	}

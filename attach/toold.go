@@ -45,7 +45,7 @@ func (m *move) toOld(ctx context.Context) error {
 		return errors.Join(err, m.stopOld(ctx))
 	}
 	if err != nil && m.start != nil {
-		return m.start.explain(err)
+		return m.start.annotate(err)
 	}
 	m.oldWorking = err == nil
 	return err
@@ -94,7 +94,7 @@ var errNoYield = &Problem{
 // noMemberCanSign reports whether the cluster cannot sign because this is its only member and is stopped.
 func (m *move) noMemberCanSign() bool {
 	r := m.r
-	if runs, err := m.host.managerRunning(r.Home); runs || err != nil {
+	if isRunning, err := m.host.managerRunning(r.Home); isRunning || err != nil {
 		return false
 	}
 	return !r.Peers && !r.Others && slices.Contains([]Step{Leaving, Returning, Returned, Kept}, r.Step)

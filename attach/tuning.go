@@ -27,13 +27,13 @@ type tuner struct {
 }
 
 // carryOver keeps a setting if systemd runs the manager. Otherwise it is left to the operator's command.
-func (t *tuner) carryOver(what string, directives ...directive) {
+func (t *tuner) carryOver(setting string, directives ...directive) {
 	if !t.systemd {
-		t.settings.drop("%s; set it in --manager-start if nodeos needs it", what)
+		t.settings.drop("%s; set it in --manager-start if nodeos needs it", setting)
 		return
 	}
 	t.directives = append(t.directives, directives...)
-	t.settings.change("%s: now in %s, for the manager too", what, t.instance.Unit())
+	t.settings.change("%s: now in %s, for the manager too", setting, t.instance.Unit())
 }
 
 // serviceLimits are the resource limits of roundtable.service, by their names in /proc. Those with a directive are
@@ -66,10 +66,10 @@ func serviceTuning(init running.Tuning) running.Tuning {
 func (t *tuner) tune(old, base running.Tuning) {
 	drop := t.settings.drop
 	t.affinity(old, base.CPUs)
-	if what := fmt.Sprintf("nice value %d", old.Nice); old.Nice < base.Nice {
-		t.carryOver(what, directive{"Nice", strconv.Itoa(old.Nice)})
+	if setting := fmt.Sprintf("nice value %d", old.Nice); old.Nice < base.Nice {
+		t.carryOver(setting, directive{"Nice", strconv.Itoa(old.Nice)})
 	} else if old.Nice > base.Nice {
-		drop("%s", what)
+		drop("%s", setting)
 	}
 	if old.OOMScore != base.OOMScore && t.systemd && old.OOMScore > -serviceOOMProtection {
 		drop("OOM score adjustment %d: the service has %d", old.OOMScore, -serviceOOMProtection)
@@ -122,13 +122,13 @@ const serviceOOMProtection = 500
 func (t *tuner) limits(old, base map[string]string) {
 	for _, limit := range serviceLimits {
 		value := old[limit.name]
-		what := fmt.Sprintf("resource limit on %s, %s", limit.name, value)
+		setting := fmt.Sprintf("resource limit on %s, %s", limit.name, value)
 		switch {
 		case value == "" || value == base[limit.name]:
 		case limit.directive == "":
-			t.settings.drop("%s", what)
+			t.settings.drop("%s", setting)
 		case parseLimit(value) > parseLimit(base[limit.name]):
-			t.carryOver(what, directive{limit.directive, strings.Replace(value, unlimited, "infinity", 1)})
+			t.carryOver(setting, directive{limit.directive, strings.Replace(value, unlimited, "infinity", 1)})
 		}
 	}
 }

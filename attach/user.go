@@ -113,17 +113,17 @@ func writeAsRoot(dir, name string, text []byte) error {
 		return err
 	}
 	defer func() { _ = folder.Close() }()
-	draft := "." + name + "." + rand.Text()
-	f, err := folder.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	tempName := "." + name + "." + rand.Text()
+	f, err := folder.OpenFile(tempName, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = folder.Remove(draft) }()
+	defer func() { _ = folder.Remove(tempName) }()
 	_, err = f.Write(text)
 	if err := errors.Join(err, f.Chmod(0o644), f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	if err := folder.Rename(draft, name); err != nil {
+	if err := folder.Rename(tempName, name); err != nil {
 		return err
 	}
 	return durable.Sync(dir)
