@@ -23,8 +23,8 @@ func (r *Repository) Backup(ctx context.Context, id string, src Source, report f
 	if err := validID(id); err != nil {
 		return Info{}, err
 	}
-	for _, at := range []string{manifestsPrefix, pendingPrefix} {
-		m, err := r.unconfirmed().manifest(ctx, at, id)
+	for _, prefix := range []string{manifestsPrefix, pendingPrefix} {
+		m, err := r.unconfirmed().manifest(ctx, prefix, id)
 		if err == nil && src.Fresh {
 			return Info{}, m.foreignError()
 		}
@@ -32,7 +32,7 @@ func (r *Repository) Backup(ctx context.Context, id string, src Source, report f
 			newProgress(report, "stored", 0).end("stored")
 			return m.info(), nil
 		}
-		if damage := new(Damage); at == pendingPrefix && errors.As(err, &damage) {
+		if damage := new(Damage); prefix == pendingPrefix && errors.As(err, &damage) {
 			if err := r.store.Delete(ctx, pendingPrefix+id); err != nil { // it is unusable
 				return Info{}, fmt.Errorf("delete a damaged manifest: %w", err)
 			}
@@ -227,11 +227,11 @@ func (w *writer) finish(ctx context.Context) error {
 	}
 	// Another writer has finished the same backup, or our Put succeeded although it reported an error.
 	if errors.Is(err, ErrExists) {
-		at := pendingPrefix
+		prefix := pendingPrefix
 		if m.Ahead {
-			at = aheadPrefix
+			prefix = aheadPrefix
 		}
-		if w.m, err = w.r.manifest(ctx, at, w.id); err == nil && !m.Ahead {
+		if w.m, err = w.r.manifest(ctx, prefix, w.id); err == nil && !m.Ahead {
 			err = w.r.checkSameContent(ctx, m, w.m)
 		}
 	}

@@ -79,14 +79,14 @@ func (b *base) dropSparsePacks(ctx context.Context) error {
 // Damaged ones are skipped.
 func (r *Repository) bases(ctx context.Context, id string, src Source, present map[string]int64) ([]*base, error) {
 	var own, others []*base
-	load := func(at, of string) (*base, error) {
-		m, err := r.unconfirmed().manifest(ctx, at, of)
+	load := func(prefix, baseID string) (*base, error) {
+		m, err := r.unconfirmed().manifest(ctx, prefix, baseID)
 		var damage *Damage
 		switch {
 		case errors.Is(err, ErrNotFound):
 			return nil, nil
 		case errors.As(err, &damage):
-			r.log.Warn("an earlier backup is not used", "backup", of, "error", err)
+			r.log.Warn("an earlier backup is not used", "backup", baseID, "error", err)
 			return nil, nil
 		case err != nil:
 			return nil, err
@@ -100,11 +100,11 @@ func (r *Repository) bases(ctx context.Context, id string, src Source, present m
 	if b != nil {
 		own = append(own, b)
 	}
-	for _, of := range src.Bases[:min(len(src.Bases), maxBasesTried)] {
-		if err := validID(of); err != nil {
+	for _, baseID := range src.Bases[:min(len(src.Bases), maxBasesTried)] {
+		if err := validID(baseID); err != nil {
 			return nil, err
 		}
-		b, err := load(manifestsPrefix, of)
+		b, err := load(manifestsPrefix, baseID)
 		if err != nil {
 			return nil, err
 		}
@@ -186,11 +186,11 @@ func matches(bases []*base, f *sourceFile) []match {
 		if of == nil || of.Shift != f.Shift {
 			continue
 		}
-		mine := b.local && of.Inode == f.Inode && f.Inode != 0
+		sameInode := b.local && of.Inode == f.Inode && f.Inode != 0
 		all = append(all, match{
 			base: b, file: of,
-			grown: mine && (f.class == appendOnly || f.class == archive) && f.Size >= of.Size && f.MTime >= of.MTime,
-			same:  mine && f.class != state && !b.m.Ahead && sameMetadata(of, &f.file),
+			grown: sameInode && (f.class == appendOnly || f.class == archive) && f.Size >= of.Size && f.MTime >= of.MTime,
+			same:  sameInode && f.class != state && !b.m.Ahead && sameMetadata(of, &f.file),
 		})
 	}
 	return all
@@ -234,8 +234,8 @@ func (r *Repository) loadResumeIndex(
 	s, highest := &resumeIndex{}, uint32(0)
 	var unknown []uint32 // packs that are not in the journal
 	for name, size := range present {
-		at, of, number, ok := parseNumbered(name)
-		if !ok || at != packsPrefix || of != id {
+		prefix, backupID, number, ok := parseNumbered(name)
+		if !ok || prefix != packsPrefix || backupID != id {
 			continue
 		}
 		highest = max(highest, number)

@@ -149,17 +149,17 @@ func (c *check) packBytes() (n int64) {
 
 // entries visits all segments of the backup in table order.
 func (c *check) entries(ctx context.Context, visit func(segmentRef) error) error {
-	keep := c.m.Entries <= int64(c.r.pass)
+	cache := c.m.Entries <= int64(c.r.pass)
 	var table []entry
 	number := -1
 	for i := range c.m.Files {
 		f := &c.m.Files[i]
 		for s := range f.count() {
-			at := int((f.First + s) / tableEntries)
-			if at != number {
-				number = at
+			tableIndex := int((f.First + s) / tableEntries)
+			if tableIndex != number {
+				number = tableIndex
 				var err error
-				if table, err = c.table(ctx, at, keep); err != nil {
+				if table, err = c.table(ctx, tableIndex, cache); err != nil {
 					return err
 				}
 			}
@@ -169,7 +169,7 @@ func (c *check) entries(ctx context.Context, visit func(segmentRef) error) error
 			e := table[(f.First+s)%tableEntries]
 			_, n := f.Shift.span(s, f.Size)
 			if err := e.check(n, c.m.Packs); err != nil {
-				name := numberedName(tablesPrefix, c.m.Tables[at].Of, c.m.Tables[at].Number)
+				name := numberedName(tablesPrefix, c.m.Tables[tableIndex].Of, c.m.Tables[tableIndex].Number)
 				if err := c.damaged(name, err, uint32(i)); err != nil {
 					return err
 				}
@@ -184,7 +184,7 @@ func (c *check) entries(ctx context.Context, visit func(segmentRef) error) error
 }
 
 // table returns table i, or nil if it is damaged.
-func (c *check) table(ctx context.Context, i int, keep bool) ([]entry, error) {
+func (c *check) table(ctx context.Context, i int, cache bool) ([]entry, error) {
 	if i < len(c.loaded) {
 		return c.loaded[i], nil
 	}
@@ -203,7 +203,7 @@ func (c *check) table(ctx context.Context, i int, keep bool) ([]entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	if keep {
+	if cache {
 		c.loaded = append(c.loaded, entries)
 	}
 	return entries, nil
@@ -240,9 +240,9 @@ func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error
 		segmentRefs []segmentRef
 	}
 	jobs := make(chan job)
-	var all sync.WaitGroup
+	var workers sync.WaitGroup
 	for range c.r.transfers {
-		all.Go(func() {
+		workers.Go(func() {
 			h := &checker{decoder: newDecoder(maxSegment)}
 			defer h.decoder.Close()
 			defer h.target.close()
@@ -273,7 +273,7 @@ func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error
 		segmentRefs = segmentRefs[n:]
 	}
 	close(jobs)
-	all.Wait()
+	workers.Wait()
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

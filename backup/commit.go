@@ -81,10 +81,10 @@ func (r *Repository) checkPresent(ctx context.Context, m *manifest) error {
 func (r *Repository) sizes(ctx context.Context, folders []string) (map[string]int64, error) {
 	var mu sync.Mutex
 	sizes := map[string]int64{}
-	return sizes, forEach(ctx, maxRequests, folders, func(ctx context.Context, at string) error {
-		for object, err := range r.store.List(ctx, at) {
+	return sizes, forEach(ctx, maxRequests, folders, func(ctx context.Context, folder string) error {
+		for object, err := range r.store.List(ctx, folder) {
 			if err != nil {
-				return fmt.Errorf("list %s: %w", at, err)
+				return fmt.Errorf("list %s: %w", folder, err)
 			}
 			mu.Lock()
 			sizes[object.Name] = object.Size
@@ -97,9 +97,9 @@ func (r *Repository) sizes(ctx context.Context, folders []string) (map[string]in
 // checkListed returns a *Damage unless sizes lists all of the manifest's objects with the right size.
 func (m *manifest) checkListed(sizes map[string]int64) error {
 	c := &check{m: m}
-	for at, refs := range map[string][]packRef{packsPrefix: m.Packs, tablesPrefix: m.Tables} {
+	for prefix, refs := range map[string][]packRef{packsPrefix: m.Packs, tablesPrefix: m.Tables} {
 		for _, ref := range refs {
-			name := numberedName(at, ref.Of, ref.Number)
+			name := numberedName(prefix, ref.Of, ref.Number)
 			size, ok := sizes[name]
 			switch {
 			case !ok:
@@ -130,10 +130,10 @@ func (r *Repository) Commit(ctx context.Context, id string) (Info, error) {
 	}
 	var cleanup sync.WaitGroup
 	cleanup.Go(func() { r.writeSummary(ctx, m.summary()) })
-	for _, at := range []string{pendingPrefix, aheadPrefix} {
+	for _, prefix := range []string{pendingPrefix, aheadPrefix} {
 		cleanup.Go(func() {
-			if err := r.store.Delete(ctx, at+id); err != nil {
-				r.log.Warn("cannot delete an object; the next sweep will retry", "object", at+id, "error", err)
+			if err := r.store.Delete(ctx, prefix+id); err != nil {
+				r.log.Warn("cannot delete an object; the next sweep will retry", "object", prefix+id, "error", err)
 			}
 		})
 	}
@@ -180,8 +180,8 @@ func (r *Repository) find(ctx context.Context, id string, prefixes ...string) (*
 	if err := validID(id); err != nil {
 		return nil, err
 	}
-	for _, at := range prefixes {
-		m, err := r.manifest(ctx, at, id)
+	for _, prefix := range prefixes {
+		m, err := r.manifest(ctx, prefix, id)
 		if !errors.Is(err, ErrNotFound) {
 			return m, err
 		}

@@ -59,28 +59,28 @@ type manifestDecoder struct {
 
 // valueLimiter fails if a single JSON value is too long, because json.Decoder buffers a whole value.
 type valueLimiter struct {
-	r    io.Reader
-	left int
+	r         io.Reader
+	remaining int
 }
 
 func (m *valueLimiter) Read(b []byte) (int, error) {
-	if m.left <= 0 {
+	if m.remaining <= 0 {
 		return 0, errValueTooLong
 	}
-	n, err := m.r.Read(b[:min(len(b), m.left)])
-	m.left -= n
+	n, err := m.r.Read(b[:min(len(b), m.remaining)])
+	m.remaining -= n
 	return n, err
 }
 
 // next reads a token: a key, or a bracket.
 func (d *manifestDecoder) next() (json.Token, error) {
-	d.in.left = maxValue
+	d.in.remaining = maxValue
 	return d.Token()
 }
 
 // more calls More with a fresh read limit.
 func (d *manifestDecoder) more() bool {
-	d.in.left = maxValue
+	d.in.remaining = maxValue
 	return d.More()
 }
 
@@ -99,7 +99,7 @@ func (d *manifestDecoder) read(m *manifest) error {
 		key, _ := t.(string)
 		switch field, ok := fields[key]; {
 		case ok:
-			d.in.left = maxValue
+			d.in.remaining = maxValue
 			err = d.Decode(field)
 		case key == "files":
 			m.Files, err = list(d, key, maxFiles, func(f *file) error {
@@ -147,7 +147,7 @@ func (d *manifestDecoder) internID(p *packRef) error {
 }
 
 // list reads an array of bounded length.
-func list[T any](d *manifestDecoder, what string, limit int, check func(*T) error) ([]T, error) {
+func list[T any](d *manifestDecoder, name string, limit int, check func(*T) error) ([]T, error) {
 	switch t, err := d.next(); {
 	case err != nil:
 		return nil, err
@@ -159,17 +159,17 @@ func list[T any](d *manifestDecoder, what string, limit int, check func(*T) erro
 	all := []T{}
 	for d.more() {
 		if len(all) == limit {
-			return nil, fmt.Errorf("it has more than %d %s", limit, what)
+			return nil, fmt.Errorf("it has more than %d %s", limit, name)
 		}
-		var one T
-		d.in.left = maxValue
-		if err := d.Decode(&one); err != nil {
+		var elem T
+		d.in.remaining = maxValue
+		if err := d.Decode(&elem); err != nil {
 			return nil, err
 		}
-		if err := check(&one); err != nil {
+		if err := check(&elem); err != nil {
 			return nil, err
 		}
-		all = append(all, one)
+		all = append(all, elem)
 	}
 	_, err := d.next()
 	return all, err

@@ -21,7 +21,7 @@ type fileWork struct {
 	file    file // as it will appear in the manifest
 	entries []entry
 	open    *os.File // nil for a single-job file, which the reader opens itself
-	left    atomic.Int64
+	pending atomic.Int64
 	done    chan struct{}
 }
 
@@ -42,7 +42,7 @@ type candidate struct {
 func (w *writer) feed(ctx context.Context) error {
 	for _, f := range w.sources {
 		k := &fileWork{sourceFile: f, file: f.file, done: make(chan struct{})}
-		k.left.Store(1)
+		k.pending.Store(1)
 		if f.CTime > w.recentAfter || f.MTime > w.recentAfter {
 			k.file.CTime = 0
 		}
@@ -120,18 +120,18 @@ func (w *writer) plan(ctx context.Context, k *fileWork) error {
 // sendRest queues all segments from index "from" onward, except holes.
 func (w *writer) sendRest(ctx context.Context, k *fileWork, all []match, from int64) error {
 	var first, n int64 // adjacent segments are sent together
-	err := walkExtents(k.open, k.Shift, from, int64(len(k.entries)), k.Size, func(p extentKind, at, count int64) error {
+	err := walkExtents(k.open, k.Shift, from, int64(len(k.entries)), k.Size, func(p extentKind, start, count int64) error {
 		if p == holes {
 			return nil
 		}
-		if n > 0 && first+n != at {
+		if n > 0 && first+n != start {
 			if err := w.send(ctx, k, all, first, n); err != nil {
 				return err
 			}
 			n = 0
 		}
 		if n == 0 {
-			first = at
+			first = start
 		}
 		n += count
 		return nil
@@ -270,7 +270,7 @@ func (w *writer) send(ctx context.Context, k *fileWork, all []match, first, n in
 				j.candidates = append(j.candidates, candidate{m.base, entries})
 			}
 		}
-		k.left.Add(1)
+		k.pending.Add(1)
 		select {
 		case w.jobs <- j:
 		case <-ctx.Done():
@@ -284,7 +284,7 @@ func (w *writer) send(ctx context.Context, k *fileWork, all []match, first, n in
 
 // release is called once for each job and once by feed. The last call closes the file.
 func (w *writer) release(k *fileWork) {
-	if k.left.Add(-1) > 0 {
+	if k.pending.Add(-1) > 0 {
 		return
 	}
 	if k.open != nil {
@@ -304,24 +304,24 @@ func (k *fileWork) checkUnchanged(ahead bool) error {
 	if err != nil {
 		return err
 	}
-	now, err := fromFileInfo(info)
+	current, err := fromFileInfo(info)
 	if err != nil {
 		return err
 	}
-	changed := func(what string) error {
-		return hint.With(fmt.Errorf("%w: %s %s", ErrChanged, k.diskPath, what),
+	changed := func(how string) error {
+		return hint.With(fmt.Errorf("%w: %s %s", ErrChanged, k.diskPath, how),
 			"stop the node, or whatever else writes there")
 	}
 	switch {
-	case now.Inode != k.Inode:
+	case current.Inode != k.Inode:
 		return changed("was replaced")
-	case ahead && now.Size < k.file.Size, !ahead && now.Size < k.Size:
+	case ahead && current.Size < k.file.Size, !ahead && current.Size < k.Size:
 		return changed("has shrunk")
 	case ahead:
 		return nil
-	case now.Size > k.Size:
+	case current.Size > k.Size:
 		return changed("has grown")
-	case now.MTime != k.MTime || now.CTime != k.CTime:
+	case current.MTime != k.MTime || current.CTime != k.CTime:
 		return changed("was written to")
 	}
 	return nil

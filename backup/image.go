@@ -102,7 +102,7 @@ func link(from, to string) error {
 }
 
 // copyFile copies a file, preserving its holes, mode and modification time.
-func copyFile(ctx context.Context, f *sourceFile, to string, done func(n int64)) error {
+func copyFile(ctx context.Context, f *sourceFile, to string, onCopied func(n int64)) error {
 	in, err := os.Open(f.diskPath)
 	if err != nil {
 		return err
@@ -117,7 +117,7 @@ func copyFile(ctx context.Context, f *sourceFile, to string, done func(n int64))
 	}
 	defer out.Close()
 	if unix.IoctlFileClone(int(out.Fd()), int(in.Fd())) != nil { // few file systems support cloning
-		if err := copyData(ctx, out, in, f.Size, done); err != nil {
+		if err := copyData(ctx, out, in, f.Size, onCopied); err != nil {
 			return err
 		}
 	}
@@ -134,23 +134,23 @@ func setTime(f *sourceFile, to string) error {
 const syncChunk = 64 << 20
 
 // copyData copies everything but the holes into an empty file.
-func copyData(ctx context.Context, out, in *os.File, size int64, done func(n int64)) error {
+func copyData(ctx context.Context, out, in *os.File, size int64, onCopied func(n int64)) error {
 	if err := out.Truncate(size); err != nil {
 		return err
 	}
 	for end := int64(0); end < size; {
-		at, err := in.Seek(end, unix.SEEK_DATA)
+		offset, err := in.Seek(end, unix.SEEK_DATA)
 		if errors.Is(err, syscall.ENXIO) { // a hole up to the end
 			return nil
 		}
 		if err == nil {
-			end, err = in.Seek(at, unix.SEEK_HOLE)
+			end, err = in.Seek(offset, unix.SEEK_HOLE)
 		}
-		for err == nil && at < end {
-			n := min(end-at, syncChunk)
-			err = copyChunk(ctx, out, in, at, n)
-			at += n
-			done(n)
+		for err == nil && offset < end {
+			n := min(end-offset, syncChunk)
+			err = copyChunk(ctx, out, in, offset, n)
+			offset += n
+			onCopied(n)
 		}
 		if err != nil {
 			return fmt.Errorf("copy %s: %w", in.Name(), err)
@@ -159,12 +159,12 @@ func copyData(ctx context.Context, out, in *os.File, size int64, done func(n int
 	return nil
 }
 
-func copyChunk(ctx context.Context, out, in *os.File, at, n int64) error {
+func copyChunk(ctx context.Context, out, in *os.File, offset, n int64) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	_, ierr := in.Seek(at, io.SeekStart)
-	_, oerr := out.Seek(at, io.SeekStart)
+	_, ierr := in.Seek(offset, io.SeekStart)
+	_, oerr := out.Seek(offset, io.SeekStart)
 	if err := errors.Join(ierr, oerr); err != nil {
 		return err
 	}
@@ -175,7 +175,7 @@ func copyChunk(ctx context.Context, out, in *os.File, at, n int64) error {
 		return err
 	}
 	// Drop the copy from the page cache, to leave room for the original, which the node is about to read.
-	_ = unix.Fadvise(int(out.Fd()), at, n, unix.FADV_DONTNEED)
+	_ = unix.Fadvise(int(out.Fd()), offset, n, unix.FADV_DONTNEED)
 	return nil
 }
 

@@ -57,9 +57,9 @@ func (r *Repository) openJournal(id string) (*journal, map[uint32]record) {
 		return j, nil
 	}
 	content, err := os.ReadFile(f.Name())
-	known, good := parseJournal(content)
+	known, validLen := parseJournal(content)
 	if err == nil {
-		err = f.Truncate(int64(good)) // drop a torn record
+		err = f.Truncate(int64(validLen)) // drop a torn record
 	}
 	if err != nil {
 		r.log.Warn("cannot open the backup's journal; resuming the backup would be slower", "error", err)
@@ -104,7 +104,7 @@ func (r *Repository) dropJournal(id string) {
 }
 
 // parseJournal returns the records by pack number, and the length of the journal's valid prefix.
-func parseJournal(b []byte) (known map[uint32]record, good int) {
+func parseJournal(b []byte) (known map[uint32]record, validLen int) {
 	known = map[uint32]record{}
 	for rest := b; len(rest) >= journalHeaderSize; {
 		n := int64(binary.LittleEndian.Uint32(rest[32:]))
@@ -123,10 +123,10 @@ func parseJournal(b []byte) (known map[uint32]record, good int) {
 		}
 		rec.directory = directory
 		known[rec.number] = rec
-		good += int(journalHeaderSize + n)
+		validLen += int(journalHeaderSize + n)
 		rest = rest[journalHeaderSize+n:]
 	}
-	return known, good
+	return known, validLen
 }
 
 func encodeRecord(ref packRef, directory []entry) []byte {

@@ -179,18 +179,18 @@ func (m *manifest) info() Info {
 }
 
 // manifest reads a manifest under manifestsPrefix, pendingPrefix or aheadPrefix. It returns ErrNotFound or a *Damage.
-func (r *Repository) manifest(ctx context.Context, at, id string) (*manifest, error) {
-	object, err := r.manifestObject(ctx, at, id)
+func (r *Repository) manifest(ctx context.Context, prefix, id string) (*manifest, error) {
+	object, err := r.manifestObject(ctx, prefix, id)
 	if err != nil {
 		return nil, err
 	}
-	return r.parse(at, id, object)
+	return r.parse(prefix, id, object)
 }
 
 // manifestThrottled is like manifest, for concurrent callers. Downloads are throttled by size (0 if unknown), so that
 // many small ones can overlap. Parsing acquires weight from the r.reading semaphore; on success, the caller must
 // release it.
-func (r *Repository) manifestThrottled(ctx context.Context, at, id string, size, weight int64) (*manifest, error) {
+func (r *Repository) manifestThrottled(ctx context.Context, prefix, id string, size, weight int64) (*manifest, error) {
 	if size <= 0 {
 		size = weight
 	}
@@ -199,14 +199,14 @@ func (r *Repository) manifestThrottled(ctx context.Context, at, id string, size,
 		return nil, context.Cause(ctx)
 	}
 	defer r.fetching.Release(size)
-	object, err := r.manifestObject(ctx, at, id)
+	object, err := r.manifestObject(ctx, prefix, id)
 	if err != nil {
 		return nil, err
 	}
 	if err := r.reading.Acquire(ctx, weight); err != nil {
 		return nil, context.Cause(ctx)
 	}
-	m, err := r.parse(at, id, object)
+	m, err := r.parse(prefix, id, object)
 	if err != nil {
 		r.reading.Release(weight)
 	}
@@ -214,10 +214,10 @@ func (r *Repository) manifestThrottled(ctx context.Context, at, id string, size,
 }
 
 // manifestObject downloads a manifest.
-func (r *Repository) manifestObject(ctx context.Context, at, id string) ([]byte, error) {
-	object, err := r.store.Get(ctx, at+id)
+func (r *Repository) manifestObject(ctx context.Context, prefix, id string) ([]byte, error) {
+	object, err := r.store.Get(ctx, prefix+id)
 	if errors.Is(err, ErrUnreadable) {
-		return nil, &Damage{Backup: id, Objects: []string{at + id}, Err: err}
+		return nil, &Damage{Backup: id, Objects: []string{prefix + id}, Err: err}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the manifest of backup %s: %w", id, err)
@@ -226,13 +226,13 @@ func (r *Repository) manifestObject(ctx context.Context, at, id string) ([]byte,
 }
 
 // parse is like manifest, for an object that was already read. It may overwrite object.
-func (r *Repository) parse(at, id string, object []byte) (*manifest, error) {
+func (r *Repository) parse(prefix, id string, object []byte) (*manifest, error) {
 	s, size := sumOf(object), int64(len(object))
 	damaged := func(err error) (*manifest, error) {
 		if errors.Is(err, ErrNewer) || errors.Is(err, ErrKey) {
 			return nil, fmt.Errorf("read the manifest of backup %s: %w", id, err)
 		}
-		return nil, &Damage{Backup: id, Objects: []string{at + id}, Err: err}
+		return nil, &Damage{Backup: id, Objects: []string{prefix + id}, Err: err}
 	}
 	body, err := r.keys.open(object)
 	if err != nil {
@@ -242,12 +242,12 @@ func (r *Repository) parse(at, id string, object []byte) (*manifest, error) {
 	if err != nil {
 		return damaged(err)
 	}
-	if m.ID != id || m.Repository != r.format.id || m.Ahead != (at == aheadPrefix) {
+	if m.ID != id || m.Repository != r.format.id || m.Ahead != (prefix == aheadPrefix) {
 		return damaged(fmt.Errorf("the manifest belongs to backup %s in repository %s", m.ID, m.Repository))
 	}
 	if known := r.manifests[id]; known != "" && !m.Ahead && known != s.String() {
 		return damaged(fmt.Errorf("%w: its checksum is %s instead of %.64s", ErrExchanged, s, known))
 	}
-	m.name, m.object, m.bytes = at+id, s, size
+	m.name, m.object, m.bytes = prefix+id, s, size
 	return m, nil
 }

@@ -23,8 +23,8 @@ const (
 	CheckAt = "check/"
 )
 
-func numberedName(at, id string, number uint32) string {
-	return fmt.Sprintf("%s%s/%08d", at, id, number)
+func numberedName(prefix, id string, number uint32) string {
+	return fmt.Sprintf("%s%s/%08d", prefix, id, number)
 }
 
 // parseNumbered is the inverse of numberedName.

@@ -61,7 +61,7 @@ func (p Policy) Expired(all []Kept, now time.Time) []string {
 func (p Policy) rules(sorted []Kept, now time.Time) (newest, keep map[string]bool) {
 	newest, keep = map[string]bool{}, map[string]bool{}
 	kinds := map[string]*tally{}
-	none := p.Last <= 0 && p.Daily <= 0 && p.Weekly <= 0 && p.Monthly <= 0 && p.Within <= 0
+	noRules := p.Last <= 0 && p.Daily <= 0 && p.Weekly <= 0 && p.Monthly <= 0 && p.Within <= 0
 	for _, k := range sorted {
 		t := kinds[k.Kind]
 		if t == nil {
@@ -69,7 +69,7 @@ func (p Policy) rules(sorted []Kept, now time.Time) (newest, keep map[string]boo
 			kinds[k.Kind] = t
 			newest[k.ID], keep[k.ID] = true, true
 		}
-		if k.Pinned || none {
+		if k.Pinned || noRules {
 			keep[k.ID] = true
 		}
 		if k.Pinned {
@@ -101,11 +101,11 @@ type period struct {
 }
 
 // first reports whether this is the newest backup in its period, and the period is among the latest n with a backup.
-func (p *period) first(n, of int) bool {
-	if p.count > 0 && p.latest == of {
+func (p *period) first(n, key int) bool {
+	if p.count > 0 && p.latest == key {
 		return false
 	}
-	p.latest = of
+	p.latest = key
 	p.count++
 	return p.count <= n
 }

@@ -12,13 +12,13 @@ type progress struct {
 	report   func(Progress)
 	p        Progress
 	reported time.Time
-	last     bool // send the next report regardless of the interval
+	force    bool // send the next report regardless of the interval
 }
 
 const reportInterval = 200 * time.Millisecond
 
 func newProgress(report func(Progress), text string, total int64) *progress {
-	p := &progress{report: report, p: Progress{Text: text, Total: total}, last: true}
+	p := &progress{report: report, p: Progress{Text: text, Total: total}, force: true}
 	p.add(0, 0)
 	return p
 }
@@ -46,14 +46,14 @@ func (p *progress) total(n int64) {
 func (p *progress) end(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.p.Percent, p.p.Text, p.p.Done, p.last = 100, text, p.p.Total, true
+	p.p.Percent, p.p.Text, p.p.Done, p.force = 100, text, p.p.Total, true
 	p.send(time.Now())
 }
 
 func (p *progress) send(now time.Time) {
-	if p.report == nil || !p.last && now.Sub(p.reported) < reportInterval {
+	if p.report == nil || !p.force && now.Sub(p.reported) < reportInterval {
 		return
 	}
-	p.reported, p.last = now, false
+	p.reported, p.force = now, false
 	p.report(p.p)
 }

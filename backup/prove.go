@@ -49,10 +49,10 @@ func (r *Repository) prove(ctx context.Context, id string, sizes map[string]int6
 	if err != nil {
 		return Info{}, err
 	}
-	done := sync.OnceFunc(func() { r.reading.Release(manifestBytes) })
-	defer done()
+	release := sync.OnceFunc(func() { r.reading.Release(manifestBytes) })
+	defer release()
 	if len(m.Files)+len(m.Packs) < largeManifest {
-		done() // other manifests may be read concurrently
+		release() // other manifests may be read concurrently
 	}
 	if err := m.checkListed(sizes); err != nil {
 		return Info{}, err
@@ -96,7 +96,7 @@ type fileReader struct {
 }
 
 // readAt returns n bytes starting at off.
-func (f *fileReader) at(ctx context.Context, off, n int64) ([]byte, error) {
+func (f *fileReader) readAt(ctx context.Context, off, n int64) ([]byte, error) {
 	if off < 0 || n < 0 || off > f.file.Size-n {
 		return nil, fmt.Errorf("%w: the file is truncated", errSnapshot)
 	}
@@ -168,15 +168,15 @@ func (f *fileReader) snapshot(ctx context.Context) error {
 	if name := path.Base(f.file.Path); f.m.Meta.HeadID != "" && !strings.Contains(name, f.m.Meta.HeadID) {
 		return refuse("its name %.100q does not match the manifest's head block %s", name, f.m.Meta.HeadID)
 	}
-	head, err := f.at(ctx, 0, 8)
+	head, err := f.readAt(ctx, 0, 8)
 	if err != nil {
 		return err
 	}
 	if magic, version := binary.LittleEndian.Uint32(head), binary.LittleEndian.Uint32(head[4:]); magic != snapshotMagic || version != snapshotVersion {
 		return refuse("its header %x is invalid", head)
 	}
-	for at, n := int64(8), 0; n < maxSections; n++ {
-		b, err := f.at(ctx, at, 8)
+	for offset, n := int64(8), 0; n < maxSections; n++ {
+		b, err := f.readAt(ctx, offset, 8)
 		if err != nil {
 			return err
 		}
@@ -187,7 +187,7 @@ func (f *fileReader) snapshot(ctx context.Context) error {
 		if size > uint64(f.file.Size) {
 			return refuse("a section has an invalid size of %d bytes", size)
 		}
-		section, err := f.at(ctx, at+8, min(int64(size), 200))
+		section, err := f.readAt(ctx, offset+8, min(int64(size), 200))
 		if err != nil {
 			return err
 		}
@@ -206,7 +206,7 @@ func (f *fileReader) snapshot(ctx context.Context) error {
 				return nil
 			}
 		case string(name) == sectionGlobal:
-			all, err := f.at(ctx, at+8, min(int64(size), maxGlobalSize))
+			all, err := f.readAt(ctx, offset+8, min(int64(size), maxGlobalSize))
 			if err != nil {
 				return err
 			}
@@ -216,7 +216,7 @@ func (f *fileReader) snapshot(ctx context.Context) error {
 			}
 			return nil
 		}
-		at += 8 + int64(size)
+		offset += 8 + int64(size)
 	}
 	return refuse("it contains no chain id")
 }

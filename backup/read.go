@@ -24,7 +24,7 @@ func (w *writer) read(ctx context.Context) {
 	defer func() { _ = h.encoder.Close() }()
 	for j := range w.jobs {
 		if ctx.Err() == nil {
-			if err := w.do(ctx, h, j); err != nil {
+			if err := w.runJob(ctx, h, j); err != nil {
 				w.fail(err)
 			}
 		}
@@ -32,7 +32,7 @@ func (w *writer) read(ctx context.Context) {
 	}
 }
 
-func (w *writer) do(ctx context.Context, h *buffers, j job) error {
+func (w *writer) runJob(ctx context.Context, h *buffers, j job) error {
 	if j.open == nil {
 		f, err := os.Open(j.diskPath)
 		if errors.Is(err, os.ErrNotExist) {

@@ -152,12 +152,12 @@ func (r *Repository) openVerified(id string) verifiedPacks {
 
 // get returns a pack's record, unless it is missing or damaged.
 func (v verifiedPacks) get(number uint32) (record, bool) {
-	at, ok := v.records[number]
+	span, ok := v.records[number]
 	if !ok {
 		return record{}, false
 	}
 	// After a read error, the record is incomplete and fails its checksum.
-	content, _ := io.ReadAll(io.NewSectionReader(v.file, at.offset, at.length))
+	content, _ := io.ReadAll(io.NewSectionReader(v.file, span.offset, span.length))
 	records, _ := parseJournal(content)
 	rec, ok := records[number]
 	return rec, ok

@@ -91,11 +91,11 @@ type restorer struct {
 
 func (r *Repository) restore(ctx context.Context, m *manifest, dir string, report func(Progress)) error {
 	marked := mark{Repository: r.format.id, Backup: m.ID, Manifest: m.object.String()}
-	again, err := prepareFolder(dir, marked)
+	resuming, err := prepareFolder(dir, marked)
 	if err != nil {
 		return err
 	}
-	s := &restorer{m: m, resuming: again, space: spaceGuard{dir: dir, reserve: r.reserve}}
+	s := &restorer{m: m, resuming: resuming, space: spaceGuard{dir: dir, reserve: r.reserve}}
 	c := &check{r: r, m: m, failFast: true, visit: s.write, progress: newProgress(report, "restoring", 0)}
 	counts, err := c.count(ctx) // before anything is written
 	if err != nil {
@@ -111,17 +111,17 @@ func (r *Repository) restore(ctx context.Context, m *manifest, dir string, repor
 	if err := s.createAll(ctx); err != nil {
 		return err
 	}
-	var have target
-	defer have.close()
-	if again {
-		if err := c.entries(ctx, func(p segmentRef) error { return s.punchIfHole(ctx, &have, p) }); err != nil {
+	var existing target
+	defer existing.close()
+	if resuming {
+		if err := c.entries(ctx, func(p segmentRef) error { return s.punchIfHole(ctx, &existing, p) }); err != nil {
 			return err
 		}
 		c.need = func(p segmentRef) (bool, error) {
 			if ctx.Err() != nil {
 				return false, context.Cause(ctx)
 			}
-			ok, err := have.has(s, p)
+			ok, err := existing.has(s, p)
 			return !ok, err
 		}
 	}
@@ -140,7 +140,7 @@ func (r *Repository) restore(ctx context.Context, m *manifest, dir string, repor
 }
 
 // prepareFolder creates the folder, or checks that an existing one holds a resumable restore.
-func prepareFolder(dir string, want mark) (again bool, err error) {
+func prepareFolder(dir string, want mark) (resuming bool, err error) {
 	if err := durable.MkdirAll(dir); err != nil { // fails for root inside another user's folder
 		return false, err
 	}
@@ -155,9 +155,9 @@ func prepareFolder(dir string, want mark) (again bool, err error) {
 			}
 			continue
 		}
-		again = true
+		resuming = true
 	}
-	if !again {
+	if !resuming {
 		return false, nil
 	}
 	have, err := readMark(dir)
@@ -229,10 +229,10 @@ const concurrentSyncs = 32
 
 // finish sets the modes and times of all files and folders, and syncs them.
 func (s *restorer) finish(ctx context.Context) error {
-	syncs, running := errgroup.WithContext(ctx)
+	syncs, groupCtx := errgroup.WithContext(ctx)
 	syncs.SetLimit(concurrentSyncs)
 	for i := range s.m.Files {
-		if f := &s.m.Files[i]; !f.Dir && running.Err() == nil {
+		if f := &s.m.Files[i]; !f.Dir && groupCtx.Err() == nil {
 			syncs.Go(func() error { return s.finishFile(f) })
 		}
 	}

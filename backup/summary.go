@@ -47,17 +47,17 @@ const (
 
 // forEach calls do for each element with limited concurrency, and stops at the first error.
 func forEach[T any](ctx context.Context, concurrency int, list []T, do func(context.Context, T) error) error {
-	all, ctx := errgroup.WithContext(ctx)
-	all.SetLimit(concurrency)
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(concurrency)
 	for _, v := range list {
-		all.Go(func() error {
+		group.Go(func() error {
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
 			return do(ctx, v)
 		})
 	}
-	return all.Wait()
+	return group.Wait()
 }
 
 // runsOf sorts references and merges consecutive ones.
@@ -87,7 +87,7 @@ func (m *manifest) summary() *summary {
 // summarize describes the backup of a listed manifest; stored says whether it has a summary. It returns ErrNotFound or
 // a *Damage.
 func (r *Repository) summarize(ctx context.Context, o Object, stored bool) (*summary, error) {
-	at, id, _ := strings.Cut(o.Name, "/")
+	prefix, id, _ := strings.Cut(o.Name, "/")
 	if stored {
 		s, err := r.readSummary(ctx, id, o.Size)
 		if err == nil {
@@ -96,7 +96,7 @@ func (r *Repository) summarize(ctx context.Context, o Object, stored bool) (*sum
 		r.log.Debug("a summary is not used", "backup", id, "error", err) // fall back to the manifest
 	}
 	weight := min(max(o.Size, manifestBytes/2), manifestBytes)
-	m, err := r.manifestThrottled(ctx, at+"/", id, o.Size, weight)
+	m, err := r.manifestThrottled(ctx, prefix+"/", id, o.Size, weight)
 	if err != nil {
 		return nil, err
 	}
@@ -151,13 +151,13 @@ func encodeJSON(magic string, v any) ([]byte, error) {
 
 // verifiedPayload returns the compressed part of encodeJSON's output, if its checksum matches. kind names the object in
 // errors.
-func verifiedPayload(what, magic string, body []byte) ([]byte, error) {
+func verifiedPayload(kind, magic string, body []byte) ([]byte, error) {
 	rest, ok := bytes.CutPrefix(body, []byte(magic))
 	if !ok || len(rest) < len(sum{}) {
-		return nil, fmt.Errorf("the object is not a valid %s", what)
+		return nil, fmt.Errorf("the object is not a valid %s", kind)
 	}
 	if sumOf(rest[len(sum{}):]) != sum(rest[:len(sum{})]) {
-		return nil, fmt.Errorf("the %s's checksum does not match", what)
+		return nil, fmt.Errorf("the %s's checksum does not match", kind)
 	}
 	return rest[len(sum{}):], nil
 }

@@ -33,22 +33,22 @@ type sweep struct {
 	sizes     map[string]int64     // of the roots and summaries, by name
 	summaries map[string]bool      // IDs that have a summary
 
-	mu    sync.Mutex // guards the fields below, and item.needed
-	swept Swept
-	left  map[string]bool // IDs with objects that could not be deleted
+	mu        sync.Mutex // guards the fields below, and item.needed
+	swept     Swept
+	undeleted map[string]bool // IDs with objects that could not be deleted
 }
 
 // item is a pack or a table in the store.
 type item struct {
-	at     string
-	of     string
+	prefix string
+	id     string
 	number uint32
 	size   int64
 	needed bool // a manifest refers to it
 }
 
 func (p item) compare(o item) int {
-	return cmp.Or(cmp.Compare(p.at, o.at), cmp.Compare(p.of, o.of), cmp.Compare(p.number, o.number))
+	return cmp.Or(cmp.Compare(p.prefix, o.prefix), cmp.Compare(p.id, o.id), cmp.Compare(p.number, o.number))
 }
 
 // Sweep deletes the backups in Keep.Drop, then the packs and tables that no manifest refers to. It keeps the objects of
@@ -60,7 +60,7 @@ func (p item) compare(o item) int {
 func (r *Repository) Sweep(ctx context.Context, keep Keep, report func(Progress)) (Swept, error) {
 	s := &sweep{
 		r: r, keep: map[string]bool{}, drop: map[string]bool{}, grace: keep.Grace, progress: newProgress(report, "sweeping", 0),
-		roots: map[string][]string{}, newest: map[string]time.Time{}, sizes: map[string]int64{}, summaries: map[string]bool{}, left: map[string]bool{},
+		roots: map[string][]string{}, newest: map[string]time.Time{}, sizes: map[string]int64{}, summaries: map[string]bool{}, undeleted: map[string]bool{},
 	}
 	if s.grace <= 0 {
 		s.grace = defaultGrace
@@ -75,7 +75,7 @@ func (r *Repository) Sweep(ctx context.Context, keep Keep, report func(Progress)
 		return s.swept, fmt.Errorf("sweep: %w", err)
 	}
 	for id, drop := range s.drop {
-		if drop && !s.left[id] {
+		if drop && !s.undeleted[id] {
 			s.swept.Gone = append(s.swept.Gone, id)
 		}
 	}
@@ -107,13 +107,13 @@ func (s *sweep) run(ctx context.Context) error {
 	}
 	garbage := s.items[:0]
 	for _, p := range s.items {
-		if !p.needed && s.mayCollect(p.of) {
+		if !p.needed && s.mayCollect(p.id) {
 			garbage = append(garbage, p)
 		}
 	}
 	s.progress.add(int64(len(s.items)-len(garbage)), 0)
 	return forEach(ctx, maxRequests, garbage, func(ctx context.Context, p item) error {
-		s.delete(ctx, numberedName(p.at, p.of, p.number), p.of, p.size, &s.swept.Packs)
+		s.delete(ctx, numberedName(p.prefix, p.id, p.number), p.id, p.size, &s.swept.Packs)
 		s.progress.add(1, 0)
 		return nil
 	})
@@ -127,16 +127,16 @@ func (s *sweep) readStoreTime(ctx context.Context) error {
 	if err := s.r.store.Put(ctx, own, []byte("what time is it\n")); err != nil {
 		return fmt.Errorf("ask the store for its time: %w", err)
 	}
-	var others []string
+	var names []string
 	for o, err := range s.r.store.List(ctx, clockPrefix) {
 		if err != nil {
 			return fmt.Errorf("ask the store for its time: %w", err)
 		}
-		if others = append(others, o.Name); o.Name == own {
+		if names = append(names, o.Name); o.Name == own {
 			s.now = o.Modified
 		}
 	}
-	for _, name := range others { // including leftovers of killed sweeps
+	for _, name := range names { // including leftovers of killed sweeps
 		if err := s.r.store.Delete(ctx, name); err != nil {
 			return fmt.Errorf("delete %s: %w", name, err)
 		}
@@ -148,7 +148,7 @@ func (s *sweep) readStoreTime(ctx context.Context) error {
 }
 
 func (s *sweep) list(ctx context.Context) error {
-	note := func(id string, o Object) {
+	trackNewest := func(id string, o Object) {
 		if o.Modified.After(s.newest[id]) {
 			s.newest[id] = o.Modified
 		}
@@ -161,8 +161,8 @@ func (s *sweep) list(ctx context.Context) error {
 			}
 			if at, id, number, ok := parseNumbered(o.Name); ok {
 				s.mu.Lock()
-				s.items = append(s.items, item{at: at, of: id, number: number, size: o.Size})
-				note(id, o)
+				s.items = append(s.items, item{prefix: at, id: id, number: number, size: o.Size})
+				trackNewest(id, o)
 				s.mu.Unlock()
 			}
 		}
@@ -173,20 +173,20 @@ func (s *sweep) list(ctx context.Context) error {
 	slices.SortFunc(s.items, item.compare)
 	// Manifests move through these prefixes in this order, so none is missed. A summary is written after its manifest,
 	// so a summary listed without a manifest is a leftover.
-	for _, at := range []string{summariesPrefix, aheadPrefix, pendingPrefix, manifestsPrefix} {
-		for o, err := range s.r.store.List(ctx, at) {
+	for _, prefix := range []string{summariesPrefix, aheadPrefix, pendingPrefix, manifestsPrefix} {
+		for o, err := range s.r.store.List(ctx, prefix) {
 			if err != nil {
-				return fmt.Errorf("list %s: %w", at, err)
+				return fmt.Errorf("list %s: %w", prefix, err)
 			}
-			id := strings.TrimPrefix(o.Name, at)
+			id := strings.TrimPrefix(o.Name, prefix)
 			switch {
 			case validID(id) != nil:
 				continue
-			case at == summariesPrefix:
+			case prefix == summariesPrefix:
 				s.summaries[id] = true
 			default:
-				s.roots[id] = append(s.roots[id], at)
-				note(id, o)
+				s.roots[id] = append(s.roots[id], prefix)
+				trackNewest(id, o)
 			}
 			s.sizes[o.Name] = o.Size
 		}
@@ -206,34 +206,34 @@ func (s *sweep) mayCollect(id string) bool {
 }
 
 // root locates one manifest of a backup.
-type root struct{ at, id string }
+type root struct{ prefix, id string }
 
 // dropRoots deletes the manifests of dropped backups, the leftovers of unfinished backups, and summaries without a
 // manifest.
 func (s *sweep) dropRoots(ctx context.Context) error {
-	var gone []root
+	var toDelete []root
 	for id, prefixes := range s.roots {
 		committed := slices.Contains(prefixes, manifestsPrefix)
 		var stay []string
-		for _, at := range prefixes {
-			if !s.drop[id] && (at == manifestsPrefix || !committed && !s.mayCollect(id)) {
-				stay = append(stay, at)
+		for _, prefix := range prefixes {
+			if !s.drop[id] && (prefix == manifestsPrefix || !committed && !s.mayCollect(id)) {
+				stay = append(stay, prefix)
 			} else {
-				gone = append(gone, root{at, id})
+				toDelete = append(toDelete, root{prefix, id})
 			}
 		}
 		s.roots[id] = stay
 	}
 	for id := range s.summaries {
 		if _, ok := s.sizes[manifestsPrefix+id]; !ok {
-			gone = append(gone, root{summariesPrefix, id})
+			toDelete = append(toDelete, root{summariesPrefix, id})
 		}
 	}
-	s.progress.add(int64(len(s.sizes)-len(gone)), 0)
-	return forEach(ctx, maxRequests, gone, func(ctx context.Context, g root) error {
+	s.progress.add(int64(len(s.sizes)-len(toDelete)), 0)
+	return forEach(ctx, maxRequests, toDelete, func(ctx context.Context, g root) error {
 		s.progress.add(1, 0)
 		count := &s.swept.Pending
-		switch g.at {
+		switch g.prefix {
 		case summariesPrefix:
 			s.dropSummary(ctx, g.id)
 			return nil
@@ -241,11 +241,11 @@ func (s *sweep) dropRoots(ctx context.Context) error {
 			count = &s.swept.Manifests
 		}
 		switch {
-		case !s.delete(ctx, g.at+g.id, g.id, s.sizes[g.at+g.id], count):
+		case !s.delete(ctx, g.prefix+g.id, g.id, s.sizes[g.prefix+g.id], count):
 			s.mu.Lock()
-			s.roots[g.id] = append(s.roots[g.id], g.at)
+			s.roots[g.id] = append(s.roots[g.id], g.prefix)
 			s.mu.Unlock()
-		case g.at == manifestsPrefix && s.summaries[g.id]:
+		case g.prefix == manifestsPrefix && s.summaries[g.id]:
 			s.dropSummary(ctx, g.id)
 		}
 		return nil
@@ -260,8 +260,8 @@ func (s *sweep) dropSummary(ctx context.Context, id string) {
 func (s *sweep) mark(ctx context.Context) error {
 	var all []root
 	for id, prefixes := range s.roots {
-		for _, at := range prefixes {
-			all = append(all, root{at, id})
+		for _, prefix := range prefixes {
+			all = append(all, root{prefix, id})
 		}
 	}
 	for id := range s.keep {
@@ -271,13 +271,13 @@ func (s *sweep) mark(ctx context.Context) error {
 	}
 	return forEach(ctx, maxRequests, all, func(ctx context.Context, m root) error {
 		err := s.markRoot(ctx, m)
-		if errors.Is(err, ErrNotFound) && m.at != manifestsPrefix { // it was committed, or failed, since the listing
+		if errors.Is(err, ErrNotFound) && m.prefix != manifestsPrefix { // it was committed, or failed, since the listing
 			err = s.markRoot(ctx, root{manifestsPrefix, m.id})
 		}
 		var damage *Damage
 		switch {
 		case errors.Is(err, ErrNotFound): // no manifest, so nothing to mark
-		case errors.As(err, &damage) && m.at == aheadPrefix: // it is abandoned
+		case errors.As(err, &damage) && m.prefix == aheadPrefix: // it is abandoned
 		case err != nil:
 			err = fmt.Errorf("cannot determine which packs are still in use: %w", err)
 			if damage != nil { // after any other error, the backup may well be intact
@@ -291,24 +291,24 @@ func (s *sweep) mark(ctx context.Context) error {
 
 // markRoot marks the objects that a manifest refers to.
 func (s *sweep) markRoot(ctx context.Context, m root) error {
-	of, err := s.r.summarize(ctx, Object{Name: m.at + m.id, Size: s.sizes[m.at+m.id]},
-		m.at == manifestsPrefix && s.summaries[m.id] && s.sizes[summariesPrefix+m.id] <= maxSummary)
+	refs, err := s.r.summarize(ctx, Object{Name: m.prefix + m.id, Size: s.sizes[m.prefix+m.id]},
+		m.prefix == manifestsPrefix && s.summaries[m.id] && s.sizes[summariesPrefix+m.id] <= maxSummary)
 	if err != nil {
 		return err
 	}
-	if of.computed && m.at == manifestsPrefix {
+	if refs.computed && m.prefix == manifestsPrefix {
 		if s.summaries[m.id] { // the stored summary is unusable, but harmless if deletion fails
 			_ = s.r.store.Delete(ctx, summariesPrefix+m.id)
 		}
-		s.r.writeSummary(ctx, of)
+		s.r.writeSummary(ctx, refs)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for at, runs := range map[string][]run{packsPrefix: of.Packs, tablesPrefix: of.Tables} {
+	for prefix, runs := range map[string][]run{packsPrefix: refs.Packs, tablesPrefix: refs.Tables} {
 		for _, p := range runs {
-			from, _ := slices.BinarySearchFunc(s.items, item{at: at, of: p.Of, number: p.First}, item.compare)
-			to, last := slices.BinarySearchFunc(s.items, item{at: at, of: p.Of, number: p.Last}, item.compare)
-			if last {
+			from, _ := slices.BinarySearchFunc(s.items, item{prefix: prefix, id: p.Of, number: p.First}, item.compare)
+			to, found := slices.BinarySearchFunc(s.items, item{prefix: prefix, id: p.Of, number: p.Last}, item.compare)
+			if found {
 				to++
 			}
 			for i := from; i < to; i++ {
@@ -320,12 +320,12 @@ func (s *sweep) markRoot(ctx context.Context, m root) error {
 }
 
 // delete removes an object of a backup and counts it, or records the error.
-func (s *sweep) delete(ctx context.Context, name, of string, size int64, count *int) bool {
+func (s *sweep) delete(ctx context.Context, name, id string, size int64, count *int) bool {
 	err := s.r.store.Delete(ctx, name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil {
-		s.left[of] = true
+		s.undeleted[id] = true
 		s.swept.Failed++
 		if s.swept.Problem == "" {
 			s.swept.Problem = fmt.Sprintf("delete %s: %v", name, err)

@@ -68,8 +68,8 @@ func (r *Repository) putNumbered(ctx context.Context, at, id string, next *atomi
 }
 
 // object reads and verifies an object that a manifest refers to. A returned *Damage lists no files.
-func (r *Repository) object(ctx context.Context, m *manifest, at string, ref packRef) ([]byte, error) {
-	name := numberedName(at, ref.Of, ref.Number)
+func (r *Repository) object(ctx context.Context, m *manifest, prefix string, ref packRef) ([]byte, error) {
+	name := numberedName(prefix, ref.Of, ref.Number)
 	damaged := func(err error) ([]byte, error) {
 		return nil, &Damage{Backup: m.ID, Objects: []string{name}, Err: err}
 	}
