@@ -22,7 +22,7 @@ import (
 // awsConfig takes the region and credentials from the URL, then environment variables, then the AWS tools' default
 // locations.
 func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint bool, client *http.Client) (cfg aws.Config, err error) {
-	on := func(parameter, variable string) bool {
+	enabled := func(parameter, variable string) bool {
 		v, _ := strconv.ParseBool(cmp.Or(q.Get(parameter), env.own(variable)))
 		return v
 	}
@@ -54,13 +54,13 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 		l.SharedConfigProfile = cmp.Or(q.Get("profile"), creds.profile)
 		l.SharedCredentialsFiles, l.SharedConfigFiles = creds.credentialsFiles, creds.configFiles
 		l.Credentials = creds.static
-		if on("dualstack", "AWS_USE_DUALSTACK_ENDPOINT") {
+		if enabled("dualstack", "AWS_USE_DUALSTACK_ENDPOINT") {
 			l.UseDualStackEndpoint = aws.DualStackEndpointStateEnabled
 		}
-		if on("fips", "AWS_USE_FIPS_ENDPOINT") {
+		if enabled("fips", "AWS_USE_FIPS_ENDPOINT") {
 			l.UseFIPSEndpoint = aws.FIPSEndpointStateEnabled
 		}
-		if on("", "AWS_EC2_METADATA_DISABLED") {
+		if enabled("", "AWS_EC2_METADATA_DISABLED") {
 			l.EC2IMDSClientEnableState = imds.ClientDisabled
 		}
 		switch sum := sums["request_checksum_calculation"]; {
@@ -88,19 +88,19 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 	}
 	cfg.HTTPClient = client
 	cfg.Retryer = func() aws.Retryer { return aws.NopRetryer{} } // the Bucket retries
-	tokens := func() (*sts.Client, error) {
-		at := env.own("AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL")
-		if err := checkEndpoint(at); err != nil {
+	newSTSClient := func() (*sts.Client, error) {
+		stsURL := env.own("AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL")
+		if err := checkEndpoint(stsURL); err != nil {
 			return nil, problem(BadEnv, fmt.Errorf("AWS_ENDPOINT_URL_STS: %w", err), "")
 		}
 		return sts.NewFromConfig(cfg, func(s *sts.Options) {
-			if at != "" {
-				s.BaseEndpoint = &at
+			if stsURL != "" {
+				s.BaseEndpoint = &stsURL
 			}
 		}), nil
 	}
 	if creds.tokenFile != "" {
-		c, err := tokens()
+		c, err := newSTSClient()
 		if err != nil {
 			return cfg, err
 		}
@@ -109,7 +109,7 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 			func(o *stscreds.WebIdentityRoleOptions) { o.RoleSessionName = creds.session }))
 	}
 	if role != "" && !creds.keys { // the repository's own keys are used directly
-		c, err := tokens()
+		c, err := newSTSClient()
 		if err != nil {
 			return cfg, err
 		}

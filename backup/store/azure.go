@@ -43,9 +43,9 @@ type azureBucket struct {
 }
 
 func (b azureBucket) create(ctx context.Context, name string, body []byte) error {
-	none := azcore.ETagAny
+	anyETag := azcore.ETagAny
 	_, err := b.container.NewBlockBlobClient(name).Upload(ctx, streaming.NopCloser(bytes.NewReader(body)), &blockblob.UploadOptions{
-		AccessConditions: &blob.AccessConditions{ModifiedAccessConditions: &blob.ModifiedAccessConditions{IfNoneMatch: &none}},
+		AccessConditions: &blob.AccessConditions{ModifiedAccessConditions: &blob.ModifiedAccessConditions{IfNoneMatch: &anyETag}},
 	})
 	return withPermission("blobs/write (in a shared access signature: create)", err)
 }

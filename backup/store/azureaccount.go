@@ -56,7 +56,7 @@ func azureContainer(u *url.URL, env *environment, o policy.ClientOptions) (*cont
 		secret = env.own
 	}
 	connection := secret("AZURE_STORAGE_CONNECTION_STRING", "AZURE_STORAGEBLOB_CONNECTIONSTRING")
-	own := account
+	envAccount := account
 	for name, values := range u.Query() {
 		switch name {
 		case "storage_account":
@@ -78,29 +78,29 @@ func azureContainer(u *url.URL, env *environment, o policy.ClientOptions) (*cont
 		return nil, problem(Credentials, errors.New("no storage account is set: add storage_account=... to the URL, "+
 			"or set AZURE_STORAGE_ACCOUNT"), "")
 	}
-	at, err := account.url()
+	accountURL, err := account.url()
 	if err != nil {
 		return nil, problem(BadURL, err, "")
 	}
-	where := at + "/" + u.Host
+	containerURL := accountURL + "/" + u.Host
 	switch {
 	case key != "":
 		shared, err := container.NewSharedKeyCredential(account.name, key)
 		if err != nil {
 			return nil, problem(Credentials, errors.New("AZURE_STORAGE_KEY is not valid base64"), "")
 		}
-		return container.NewClientWithSharedKeyCredential(where, shared, options)
+		return container.NewClientWithSharedKeyCredential(containerURL, shared, options)
 	case sas != "":
-		if own.name != "" && own != account { // the URL must not redirect the token to another account
+		if envAccount.name != "" && envAccount != account { // the URL must not redirect the token to another account
 			return nil, problem(BadURL, errors.New("AZURE_STORAGE_SAS_TOKEN is for a different account or host"), "")
 		}
-		return container.NewClientWithNoCredential(where+"?"+strings.TrimPrefix(sas, "?"), options)
+		return container.NewClientWithNoCredential(containerURL+"?"+strings.TrimPrefix(sas, "?"), options)
 	}
 	identity, err := azurePrincipal(env, o)
 	if err != nil {
 		return nil, err
 	}
-	return container.NewClient(where, identity, options)
+	return container.NewClient(containerURL, identity, options)
 }
 
 // azurePrincipal signs in as the principal specified by the repository's own variables, or else uses Azure's default
@@ -130,9 +130,9 @@ func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCrede
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
-		whole, _ := strconv.ParseBool(env.own("AZURE_CLIENT_SEND_CERTIFICATE_CHAIN"))
+		sendChain, _ := strconv.ParseBool(env.own("AZURE_CLIENT_SEND_CERTIFICATE_CHAIN"))
 		return azidentity.NewClientCertificateCredential(tenant, client, chain, key, &azidentity.ClientCertificateCredentialOptions{
-			ClientOptions: o, DisableInstanceDiscovery: private, SendCertificateChain: whole,
+			ClientOptions: o, DisableInstanceDiscovery: private, SendCertificateChain: sendChain,
 		})
 	}
 	if path := env.own("AZURE_FEDERATED_TOKEN_FILE"); path != "" {

@@ -136,12 +136,12 @@ const (
 
 // try retries an operation until it succeeds, fails permanently, or times out. It backs off exponentially, with jitter
 // so that clients do not retry in lockstep.
-func (b *Bucket) try(ctx context.Context, what string, do func() error) error {
+func (b *Bucket) try(ctx context.Context, op string, do func() error) error {
 	var since time.Time // time of the first failure
 	delays := backoff.Backoff{First: firstRetryDelay, Max: maxRetryDelay}
 	for {
 		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("%s: %s: %w", b.url, what, context.Cause(ctx))
+			return fmt.Errorf("%s: %s: %w", b.url, op, context.Cause(ctx))
 		}
 		err := do()
 		if err == nil {
@@ -149,9 +149,9 @@ func (b *Bucket) try(ctx context.Context, what string, do func() error) error {
 			return nil
 		}
 		if ctx.Err() != nil {
-			return fmt.Errorf("%s: %s: %w", b.url, what, context.Cause(ctx))
+			return fmt.Errorf("%s: %s: %w", b.url, op, context.Cause(ctx))
 		}
-		p, v := b.problem(what, err)
+		p, v := b.problem(op, err)
 		if since.IsZero() {
 			since = time.Now()
 		}
@@ -164,20 +164,20 @@ func (b *Bucket) try(ctx context.Context, what string, do func() error) error {
 			return p
 		}
 		if b.options.Retry != nil {
-			b.options.Retry(Retry{What: what, Err: p, Pause: wait})
+			b.options.Retry(Retry{What: op, Err: p, Pause: wait})
 		}
 		_ = clock.Sleep(ctx, wait)
 	}
 }
 
 // problem converts a driver error into a Problem.
-func (b *Bucket) problem(what string, err error) (*Problem, diagnosis) {
+func (b *Bucket) problem(op string, err error) (*Problem, diagnosis) {
 	v := b.driver.diagnose(err)
 	text := v.text
 	if text == "" {
 		text = err.Error()
 	}
-	p := problem(v.code, &maskedError{b.secrets.mask(text), err}, "%s: %s", b.url, what)
+	p := problem(v.code, &maskedError{b.secrets.mask(text), err}, "%s: %s", b.url, op)
 	if v.hint != "" {
 		p.Hint = v.hint
 	}

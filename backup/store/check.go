@@ -23,7 +23,7 @@ func (b *Bucket) Check(ctx context.Context) error {
 	if err := quick.Put(ctx, name, body); err != nil {
 		return err
 	}
-	left, err := quick.checkObject(ctx, name, body)
+	leftovers, err := quick.checkObject(ctx, name, body)
 	if e := quick.Delete(ctx, name); e != nil {
 		if err == nil && errors.Is(e, Permission) {
 			p, _ := errors.AsType[*Problem](e)
@@ -40,7 +40,7 @@ func (b *Bucket) Check(ctx context.Context) error {
 		}
 		return err
 	}
-	for _, name := range left {
+	for _, name := range leftovers {
 		_ = quick.Delete(ctx, name) // a leftover does no harm
 	}
 	b.checked.Store(&name)
@@ -56,7 +56,7 @@ func (b *Bucket) withShortRetries() *Bucket {
 }
 
 // checkObject tests overwriting, reading and listing an object, and returns leftovers of earlier checks.
-func (b *Bucket) checkObject(ctx context.Context, name string, body []byte) (left []string, err error) {
+func (b *Bucket) checkObject(ctx context.Context, name string, body []byte) (leftovers []string, err error) {
 	other := append(bytes.Clone(body), '.')
 	if err := b.Put(ctx, name, other); err == nil {
 		return nil, problem(Replaces, nil, "%s: write %s", b.url, name)
@@ -88,8 +88,8 @@ func (b *Bucket) checkObject(ctx context.Context, name string, body []byte) (lef
 	}
 	for _, o := range others {
 		if own.Modified.Sub(o.Modified) > leftoverAge {
-			left = append(left, o.Name)
+			leftovers = append(leftovers, o.Name)
 		}
 	}
-	return left, nil
+	return leftovers, nil
 }

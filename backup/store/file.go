@@ -358,8 +358,8 @@ func (f *folder) sweep() {
 		info, err := file.Stat()
 		if err == nil && info.Mode().IsRegular() {
 			err = fsutil.TryLock(file, fsutil.Exclusive)
-			locks := err == nil || errors.Is(err, fsutil.ErrLocked)
-			if err == nil || !locks && time.Since(info.ModTime()) > abandonedAge {
+			supportsLocks := err == nil || errors.Is(err, fsutil.ErrLocked)
+			if err == nil || !supportsLocks && time.Since(info.ModTime()) > abandonedAge {
 				_ = os.Remove(path)
 			}
 		}

@@ -59,11 +59,11 @@ type gcsBucket struct {
 func (b *gcsBucket) request(
 	ctx context.Context, method, api, object string, q url.Values, body []byte,
 ) (*http.Response, error) {
-	at := b.resource(api) + "/o"
+	target := b.resource(api) + "/o"
 	if object != "" {
-		at += "/" + url.PathEscape(object)
+		target += "/" + url.PathEscape(object)
 	}
-	return b.send(ctx, method, at, q, body)
+	return b.send(ctx, method, target, q, body)
 }
 
 // resource returns the bucket's URL under an API path.
@@ -71,8 +71,8 @@ func (b *gcsBucket) resource(api string) string {
 	return b.endpoint + api + "/b/" + url.PathEscape(b.name)
 }
 
-func (b *gcsBucket) send(ctx context.Context, method, at string, q url.Values, body []byte) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, method, at+"?"+q.Encode(), bytes.NewReader(body))
+func (b *gcsBucket) send(ctx context.Context, method, target string, q url.Values, body []byte) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, method, target+"?"+q.Encode(), bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}

@@ -165,7 +165,7 @@ func (b *s3Bucket) withdraw(ctx context.Context, name, version string) error {
 	if err == nil {
 		return nil
 	}
-	if left, listErr := b.versions(ctx, name); listErr == nil && !slices.Contains(left, version) {
+	if remaining, listErr := b.versions(ctx, name); listErr == nil && !slices.Contains(remaining, version) {
 		return nil
 	}
 	return err

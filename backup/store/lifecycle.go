@@ -139,9 +139,9 @@ func expiresAfter(rules []expiry, prefix string) (days int, ok bool) {
 }
 
 // optionalRequest sends a request that a working store may refuse. The error gives only the reason, without secrets.
-func (b *Bucket) optionalRequest(ctx context.Context, what string, do func() error) error {
+func (b *Bucket) optionalRequest(ctx context.Context, op string, do func() error) error {
 	var last error
-	err := b.withShortRetries().try(ctx, what, func() error {
+	err := b.withShortRetries().try(ctx, op, func() error {
 		last = do()
 		return last
 	})

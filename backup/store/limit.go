@@ -68,7 +68,7 @@ type pacedReader struct {
 	limiter       *rate.Limiter
 	pauseWatchdog func() // called before waiting for quota, which is not a stall
 	onProgress    func()
-	closed        func() // called by Close; may be nil
+	onClose       func() // called by Close; may be nil
 }
 
 func (p *pacedReader) Read(b []byte) (int, error) {
@@ -84,8 +84,8 @@ func (p *pacedReader) Read(b []byte) (int, error) {
 }
 
 func (p *pacedReader) Close() error {
-	if p.closed != nil {
-		defer p.closed()
+	if p.onClose != nil {
+		defer p.onClose()
 	}
 	return p.r.Close()
 }

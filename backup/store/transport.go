@@ -109,7 +109,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		t.skew.Store(int64(time.Since(at)))
 	}
 	resp.Body = &pacedReader{ctx: ctx, r: stallReader{resp.Body, ctx}, limiter: t.limits.download(),
-		pauseWatchdog: pauseWatchdog, onProgress: onProgress, closed: end}
+		pauseWatchdog: pauseWatchdog, onProgress: onProgress, onClose: end}
 	return resp, nil
 }
 
