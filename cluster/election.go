@@ -73,8 +73,8 @@ func (c *Cluster) pollVoters(m motion) {
 	asked, voters := c.electorate(leader.id)
 	answers := make(chan answer, len(asked))
 	replies, pending := map[string]motionReply{}, map[string]bool{}
-	again := time.NewTimer(0)
-	defer again.Stop()
+	pollTimer := time.NewTimer(0)
+	defer pollTimer.Stop()
 	for e := c.voterState(); e.supports(m); e = c.voterState() {
 		replies[c.cfg.ID] = e.replyTo(m)
 		if id := chooseCandidate(replies, voters, c.cfg.ID); id != "" {
@@ -89,8 +89,8 @@ func (c *Cluster) pollVoters(m motion) {
 			return
 		case a := <-answers:
 			replies[a.from], pending[a.from] = a.motionReply, false
-		case <-again.C:
-			again.Reset(voterPollInterval)
+		case <-pollTimer.C:
+			pollTimer.Reset(voterPollInterval)
 			if own := c.evaluateMotion(m); canNominateAtOnce(own, len(asked), voters) && !pending[asked[0]] {
 				if replies[asked[0]], _ = c.sendMotion(asked[0], m.asNomination(own.Log)); replies[asked[0]].Stood {
 					c.awaitElection(m.Term, replies[asked[0]], voters)

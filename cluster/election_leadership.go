@@ -306,12 +306,12 @@ func (c *Cluster) TransferLeadership(ctx context.Context, to string) error {
 	if err := c.confirmLeader(ctx, before, to); err != nil {
 		return err
 	}
-	c.noteLeader(ctx)
+	c.recordTransfer(ctx)
 	return nil
 }
 
-// noteLeader records an operator's transfer in the history. A failure here does not undo the transfer.
-func (c *Cluster) noteLeader(ctx context.Context) {
+// recordTransfer records an operator's transfer in the history. A failure here does not undo the transfer.
+func (c *Cluster) recordTransfer(ctx context.Context) {
 	if Actor(ctx) == "" {
 		return
 	}

@@ -101,8 +101,8 @@ type position struct {
 	Index uint64 `json:"index"`
 }
 
-// noteStored records the last index and the term of a request that a follower has accepted.
-func (t *transport) noteStored(id raft.ServerID, req *raft.AppendEntriesRequest) {
+// recordStored records the last index and the term of a request that a follower has accepted.
+func (t *transport) recordStored(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.stored == nil {

@@ -171,7 +171,7 @@ func (g *gossip) receive(packet []byte) {
 	}
 	n.Seen, n.Group, n.Applied, n.Stalled, n.Filling = now, b.Group, b.Applied, b.Stalled, b.Filling
 	n.stuck, n.leaving, n.Left = b.Stuck, b.Leaving, b.Leaving && !n.Alive
-	g.noteClaim(claim{b.ID, b.Group, n.Raft})
+	g.queueClaim(claim{b.ID, b.Group, n.Raft})
 	if b.Has == nil {
 		g.receiveLegacy(n, b, now)
 		return

@@ -24,8 +24,8 @@ func (c *Cluster) leaseToAnswer(from string, req request) *fsm.Lease {
 	return &l
 }
 
-// noteAnswer stores the lease from a member's answer, unless that member has a different history [S14].
-func (c *Cluster) noteAnswer(from string, l *fsm.Lease) {
+// recordAnswer stores the lease from a member's answer, unless that member has a different history [S14].
+func (c *Cluster) recordAnswer(from string, l *fsm.Lease) {
 	if l == nil || c.rivals.has(from) {
 		return
 	}

@@ -253,7 +253,7 @@ func (c *Cluster) askMember(ctx context.Context, id, address string, req request
 	if err != nil {
 		return 0, err
 	}
-	c.noteAnswer(id, resp.Lease)
+	c.recordAnswer(id, resp.Lease)
 	switch {
 	case resp.Refusal != nil:
 		return resp.Index, resp.Refusal

@@ -74,9 +74,9 @@ func (d *diskMonitor) pendingFor() time.Duration {
 	return min(busy, d.now().Sub(time.Unix(0, d.resumed.Load())))
 }
 
-// noteFreeze resets the age of pending writes if a late timer shows that this process was frozen: the disk may have
+// resetIfFrozen resets the age of pending writes if a late timer shows that this process was frozen: the disk may have
 // finished them long ago.
-func (d *diskMonitor) noteFreeze(late time.Duration) {
+func (d *diskMonitor) resetIfFrozen(late time.Duration) {
 	if late > tick {
 		d.resumed.Store(d.now().UnixNano())
 	}
@@ -128,7 +128,7 @@ func (c *Cluster) guardDisk(ctx context.Context) {
 			return
 		case <-timer.C:
 		}
-		c.disk.noteFreeze(time.Since(due))
+		c.disk.resetIfFrozen(time.Since(due))
 		busy := c.disk.pendingFor()
 		stalled := busy > c.cfg.StallAfter
 		if c.disk.stalled.Swap(stalled) != stalled {

@@ -31,9 +31,9 @@ func TestAFreezeIsNoStallOfTheDisk(t *testing.T) {
 	d := &diskMonitor{now: clock, watch: &ioWatch{now: clock}}
 	d.watch.start()
 	now = now.Add(3 * time.Second)
-	d.noteFreeze(3 * time.Second)
+	d.resetIfFrozen(3 * time.Second)
 	now = now.Add(time.Second)
-	if d.noteFreeze(time.Millisecond); d.pendingFor() != time.Second {
+	if d.resetIfFrozen(time.Millisecond); d.pendingFor() != time.Second {
 		t.Errorf("busy for %v, want the second since the freeze", d.pendingFor())
 	}
 }

@@ -99,7 +99,7 @@ func (t *transport) replicate(id raft.ServerID, target raft.ServerAddress, req *
 		}
 	}
 	if err == nil && resp.Success {
-		t.noteStored(id, req)
+		t.recordStored(id, req)
 	}
 	return err
 }
