@@ -35,7 +35,7 @@ func (t seenSchedule) owner(slot chain.Slot) string { return t.names[slot.Owner(
 
 func (t seenSchedule) agrees(b seenBlock) bool { return t.owner(b.block.Slot) == b.producer }
 
-func (k *recentBlocks) saw(b seenBlock) {
+func (k *recentBlocks) add(b seenBlock) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.blocks == nil {
@@ -48,7 +48,7 @@ func (k *recentBlocks) saw(b seenBlock) {
 	}
 }
 
-func (k *recentBlocks) noteSchedule(n NodeView) {
+func (k *recentBlocks) recordSchedule(n NodeView) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if last := len(k.schedules) - 1; len(n.Schedule) == 0 || last >= 0 && slices.Equal(k.schedules[last].names, n.Schedule) {

@@ -11,7 +11,7 @@ import (
 func TestOwner(t *testing.T) {
 	old, changed := []string{"us", "x", "y"}, []string{"x", "us", "y"} // from slot 108 on; windows of 12
 	k := &recentBlocks{}
-	k.noteSchedule(NodeView{Schedule: old, Head: chain.Block{Slot: 70}})
+	k.recordSchedule(NodeView{Schedule: old, Head: chain.Block{Slot: 70}})
 	for slot := chain.Slot(72); slot < 180; slot++ {
 		names := old
 		if slot >= 108 {
@@ -19,10 +19,10 @@ func TestOwner(t *testing.T) {
 		}
 		name := names[slot.Owner(3)]
 		if slot == 118 {
-			k.noteSchedule(NodeView{Schedule: changed, Head: chain.Block{Slot: 117}}) // learned ten blocks late
+			k.recordSchedule(NodeView{Schedule: changed, Head: chain.Block{Slot: 117}}) // learned ten blocks late
 		}
 		if name != "us" && slot != 150 { // all of ours are missed
-			k.saw(seenBlock{block: blockOf(slot), producer: name})
+			k.add(seenBlock{block: blockOf(slot), producer: name})
 		}
 	}
 	for _, c := range []struct {
@@ -43,10 +43,10 @@ func TestOwner(t *testing.T) {
 // TestAnEmptyWindowAtAChange: the producer is unknown if both schedules fit the neighbouring blocks.
 func TestAnEmptyWindowAtAChange(t *testing.T) {
 	k := &recentBlocks{}
-	k.noteSchedule(NodeView{Schedule: []string{"x", "us"}, Head: chain.Block{Slot: 5}})
-	k.saw(seenBlock{block: blockOf(11), producer: "x"})
-	k.saw(seenBlock{block: blockOf(24), producer: "z"})
-	k.noteSchedule(NodeView{Schedule: []string{"z", "x"}, Head: chain.Block{Slot: 24}})
+	k.recordSchedule(NodeView{Schedule: []string{"x", "us"}, Head: chain.Block{Slot: 5}})
+	k.add(seenBlock{block: blockOf(11), producer: "x"})
+	k.add(seenBlock{block: blockOf(24), producer: "z"})
+	k.recordSchedule(NodeView{Schedule: []string{"z", "x"}, Head: chain.Block{Slot: 24}})
 	if name, ok := k.owner(15); ok {
 		t.Errorf("guessed %q", name)
 	}
@@ -67,7 +67,7 @@ func TestAScheduleChangeIsNoSilence(t *testing.T) {
 		{"ours went by", []string{"y", "us", "x"}, []string{"y", "us", "x"}, true},
 	} {
 		k := &recentBlocks{}
-		k.noteSchedule(NodeView{Schedule: c.old, Head: chain.Block{Slot: 60}})
+		k.recordSchedule(NodeView{Schedule: c.old, Head: chain.Block{Slot: 60}})
 		changed := chain.Slot(84) // to 95: the window under test
 		if c.name == "another's window became ours" {
 			changed = 96
@@ -78,11 +78,11 @@ func TestAScheduleChangeIsNoSilence(t *testing.T) {
 				names = c.now
 			}
 			if name := names[slot.Owner(3)]; name != "us" {
-				k.saw(seenBlock{block: blockOf(slot), producer: name})
+				k.add(seenBlock{block: blockOf(slot), producer: name})
 			}
 		}
 		s.Round.Schedule = c.now
-		k.noteSchedule(NodeView{Schedule: c.now, Head: chain.Block{Slot: 96}})
+		k.recordSchedule(NodeView{Schedule: c.now, Head: chain.Block{Slot: 96}})
 		in := releaseInput{state: s, ours: true, owner: k.owner, now: 97, resumed: 60, gate: GateView{Given: 83}, node: NodeView{State: "running", Healthy: true}}
 		if reason := planRelease(in); (reason != "") != c.silent {
 			t.Errorf("%s: got reason %q, want a reason to release = %v", c.name, reason, c.silent)

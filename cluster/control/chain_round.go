@@ -48,16 +48,16 @@ func (c *roundController) current(s *fsm.State, node NodeView) NodeView {
 // Reconcile proposes the current round and the result of a finished window if they are missing from the state.
 func (c *roundController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now := c.slotNow()
-	again := c.untilSlot(now + 1)
+	requeueAfter := c.untilSlot(now + 1)
 	acts := c.Holds(s.Lease) || (!s.Lease.Open() && c.cluster.IsLeader())
 	if s.Cluster.Name == "" || !acts {
-		return again, nil
+		return requeueAfter, nil
 	}
 	node := c.node.View()
-	c.seenBlocks.noteSchedule(node)
+	c.seenBlocks.recordSchedule(node)
 	w, counted := planWindow(s, now, c.seenBlocks.owner, c.node.Signed)
 	if gap, ok := planGap(s, now, w.First, c.seenBlocks.owner, c.node.Signed); ok {
-		return again, Propose(ctx, c.cluster, gap, "") // first, since later entries would hide the gap
+		return requeueAfter, Propose(ctx, c.cluster, gap, "") // first, since later entries would hide the gap
 	}
 	var errs error
 	if p, ok := planRound(s, c.current(s, node), now); ok {
@@ -66,7 +66,7 @@ func (c *roundController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	if counted {
 		errs = errors.Join(errs, Propose(ctx, c.cluster, fsm.PutWindow{Window: w}, ""))
 	}
-	return again, errs
+	return requeueAfter, errs
 }
 
 // planRound returns the round for slot now; ok is true if the state has a different one.

@@ -33,15 +33,15 @@ func (*countController) Name() string { return "count" }
 // Reconcile updates the local count and proposes at most one entry.
 func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now := c.slotNow()
-	again := c.untilSlot(now + countIntervalSlots - now%countIntervalSlots)
+	requeueAfter := c.untilSlot(now + countIntervalSlots - now%countIntervalSlots)
 	if now/countIntervalSlots == c.slot/countIntervalSlots {
-		return again, nil
+		return requeueAfter, nil
 	}
 	c.slot = now
 	node := c.node.View()
 	if s.Cluster.Name == "" || node.State != "running" || len(node.Schedule) == 0 ||
 		s.Cluster.ChainID != "" && node.ChainID != s.Cluster.ChainID {
-		return again, nil
+		return requeueAfter, nil
 	}
 	local := localChain{head: node.Head.Slot, owner: c.ownerOf(node, now), signed: c.node.Signed}
 	if c.awaitsFinality(s) || now%chain.WindowSlots < countIntervalSlots { // the holder also checks the final counts
@@ -51,26 +51,26 @@ func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	entry := c.plan(s, local, now)
 	if leader, _ := c.cluster.Leader(); entry == nil || leader == "" || s.Unconfirmed(c.id) {
 		c.waiting = time.Time{}
-		return again, nil
+		return requeueAfter, nil
 	}
 	if c.waiting.IsZero() {
 		c.waiting = c.now()
 	}
 	if c.now().Sub(c.waiting) < c.proposalDelay(s) {
-		return again, nil
+		return requeueAfter, nil
 	}
 	if err := Propose(ctx, c.cluster, entry, ""); err != nil {
 		c.waiting = time.Time{}
 		if Refused(err) { // another member was quicker
-			return again, nil
+			return requeueAfter, nil
 		}
-		return again, err
+		return requeueAfter, err
 	}
 	if put, ok := entry.(fsm.PutWindow); ok && put.Window.First.WindowLast() <= local.final {
-		c.noteCorrected(s, put.Window.First)
+		c.markCorrected(s, put.Window.First)
 	}
 	c.slot = 0 // rerun immediately, since there may be more to propose
-	return again, nil
+	return requeueAfter, nil
 }
 
 // awaitsFinality reports whether a window has yet to be recounted.
@@ -142,7 +142,7 @@ func (c *countController) plan(s *fsm.State, local localChain, now chain.Slot) f
 	return nil
 }
 
-func (c *countController) noteCorrected(s *fsm.State, first chain.Slot) {
+func (c *countController) markCorrected(s *fsm.State, first chain.Slot) {
 	if _, stored := s.Round.Counted(first); !stored {
 		return // it was the first count, not a correction
 	}
@@ -164,12 +164,12 @@ func planRecount(s *fsm.State, c localChain, holds bool, corrected map[chain.Slo
 		if w.First.WindowLast() > c.final || (final || corrected[w.First] && !canSettle) && !holds {
 			continue
 		}
-		switch again, ok := recount(w, c.signed); {
+		switch recounted, ok := recount(w, c.signed); {
 		case !ok:
-		case canSettle && (!final || again != w):
-			return fsm.SettleWindow{Window: again}
-		case !final && again != w:
-			return fsm.PutWindow{Window: again}
+		case canSettle && (!final || recounted != w):
+			return fsm.SettleWindow{Window: recounted}
+		case !final && recounted != w:
+			return fsm.PutWindow{Window: recounted}
 		}
 	}
 	return nil
@@ -182,8 +182,8 @@ func planOrphaned(s *fsm.State, c localChain) (fsm.Window, bool) {
 		if s.Round.IsFinal(w.First) || c.head <= w.First.WindowLast() {
 			continue
 		}
-		if again, ok := recount(w, c.signed); ok && again.Missed > w.Missed {
-			return again, true
+		if recounted, ok := recount(w, c.signed); ok && recounted.Missed > w.Missed {
+			return recounted, true
 		}
 	}
 	return fsm.Window{}, false

@@ -110,9 +110,9 @@ func (t *tally) recount(c localChain) {
 		if counted++; w.First.WindowLast() > c.final || counted > tallyBatchSize {
 			return
 		}
-		if again, ok := recount(w, c.signed); ok && again != w {
+		if recounted, ok := recount(w, c.signed); ok && recounted != w {
 			t.count.Windows = slices.Clone(t.count.Windows)
-			t.count.Windows[i] = again
+			t.count.Windows[i] = recounted
 		}
 		t.final = w.First + chain.WindowSlots
 	}

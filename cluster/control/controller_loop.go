@@ -17,7 +17,7 @@ type Controller interface {
 	// Reconcile moves the actual state toward the desired state. It returns the time until the next run if nothing
 	// changes; 0 selects the default. An error is logged and retried at the next run. So is a refusal by the state
 	// machine, which means that the decision was based on outdated state.
-	Reconcile(ctx context.Context, s *fsm.State) (again time.Duration, err error)
+	Reconcile(ctx context.Context, s *fsm.State) (requeueAfter time.Duration, err error)
 }
 
 // Controller timing.
@@ -49,34 +49,34 @@ func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan
 		for i, w := range wakes {
 			channels[i+1] = w() // fetched before Reconcile, so that no change is missed
 		}
-		again, err := c.Reconcile(ctx, m.withAnswer(state))
+		requeueAfter, err := c.Reconcile(ctx, m.withAnswer(state))
 		if ctx.Err() != nil {
 			return
 		}
-		if again <= 0 {
-			again = resync
+		if requeueAfter <= 0 {
+			requeueAfter = resync
 		}
 		if err == nil {
 			last, refusals = "", 0
 		} else {
-			pause, trouble := RetryWait, true
+			pause, shouldLog := RetryWait, true
 			if Refused(err) {
-				pause, trouble = backoff.Delay(RetryWait, resync, refusals), refusals == maxQuietRefusals
+				pause, shouldLog = backoff.Delay(RetryWait, resync, refusals), refusals == maxQuietRefusals
 				refusals = min(refusals+1, maxQuietRefusals+1)
 			}
-			if msg := err.Error(); trouble && msg != last { // one line per problem, not per attempt
+			if msg := err.Error(); shouldLog && msg != last { // one line per problem, not per attempt
 				log.Warn("reconcile failed", "err", err)
 				last = msg
 			}
 			if !Sleep(ctx, pause) {
 				return
 			}
-			again = min(again, resync)
+			requeueAfter = min(requeueAfter, resync)
 		}
-		if again > resync { // a long wait must not look like a hang
+		if requeueAfter > resync { // a long wait must not look like a hang
 			m.heartbeats.end(c)
 		}
-		timer.Reset(again)
+		timer.Reset(requeueAfter)
 		wait(ctx, timer.C, channels)
 	}
 }

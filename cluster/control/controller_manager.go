@@ -121,7 +121,7 @@ type Manager struct {
 	best             bestChain
 	finalizer        Finalizer
 	voteState        voteTracker
-	withheld         atomic.Pointer[string] // why nodeos is withholding production; nil if it is not
+	pauseReason      atomic.Pointer[string] // why nodeos is withholding production; nil if it is not
 	refusal          atomic.Pointer[string] // the newest such reason; nil: there was none
 	reported         reportedBlocks
 	seenBlocks       recentBlocks
@@ -176,15 +176,15 @@ func (m *Manager) slotNow() chain.Slot { return chain.SlotAt(m.now().UnixMilli()
 // Saw records a block of the local node's chain, as read from the node's API. It never blocks and is safe for
 // concurrent use.
 func (m *Manager) Saw(b chain.Block, producer string) {
-	m.seenBlocks.saw(seenBlock{block: b, producer: producer})
+	m.seenBlocks.add(seenBlock{block: b, producer: producer})
 	m.best.add(seenBlock{block: b, producer: producer})
-	m.watch.saw(b, producer)
+	m.watch.observeBlock(b, producer)
 }
 
 // Mismatch receives a block of the local node's chain that differs from the one that the local gate signed for its slot;
 // problem describes the evidence. It never blocks and is safe for concurrent use.
 func (m *Manager) Mismatch(b chain.Block, producer, problem string) {
-	m.seenBlocks.saw(seenBlock{block: b, producer: producer})
+	m.seenBlocks.add(seenBlock{block: b, producer: producer})
 	m.best.add(seenBlock{block: b, producer: producer})
 	m.watch.add(seenBlock{block: b, producer: producer, problem: problem})
 }

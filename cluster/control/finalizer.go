@@ -153,8 +153,8 @@ func retryAfter(tries int) time.Duration {
 // Reconcile activates another key if planFinalizer has a reason.
 func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now, n := c.now(), c.node.View()
-	again := c.untilSlot(c.slotNow() + 1)
-	c.follow(s, n)
+	nextRun := c.untilSlot(c.slotNow() + 1)
+	c.trackActiveKey(s, n)
 	_, member := s.Members[c.owner]
 	reason := planFinalizer(finalizerInput{
 		holds: c.maySign(s.Lease, c.gate.View()) && c.slotNow() <= s.Lease.Last && !nearFork(s, n),
@@ -168,12 +168,12 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 		c.repairs, c.tries, c.next = repairs, 0, time.Time{}
 	}
 	if reason == "" || now.Before(c.next) {
-		return again, nil
+		return nextRun, nil
 	}
 	keys, err := c.replacementKeys(s, c.owner, n.Head.Slot)
 	if err != nil { // no backoff, since a member may return at any moment
 		c.voteState.setActivationError(err.Error())
-		return again, nil
+		return nextRun, nil
 	}
 	if !slices.Contains(c.failed, c.key) {
 		c.failed = append(c.failed, c.key)
@@ -191,10 +191,10 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 		c.voteState.setActivationError("")
 	}
 	c.sent = sent
-	return again, nil
+	return nextRun, nil
 }
 
-func (c *finalizerController) follow(s *fsm.State, n NodeView) {
+func (c *finalizerController) trackActiveKey(s *fsm.State, n NodeView) {
 	active := n.Votes.Key
 	_, member := s.Members[c.owner]
 	if owner := ownerOf(s, active); owner != "" || active != c.key || member {
@@ -215,10 +215,10 @@ func (c *finalizerController) follow(s *fsm.State, n NodeView) {
 func (m *Manager) timeSinceVote(now time.Time) time.Duration {
 	m.voteState.mu.Lock()
 	defer m.voteState.mu.Unlock()
-	if m.voteState.late.IsZero() {
+	if m.voteState.silentSince.IsZero() {
 		return 0
 	}
-	return now.Sub(m.voteState.late)
+	return now.Sub(m.voteState.silentSince)
 }
 
 // ownerOf returns the member whose node has a finalizer key; "" if there is none.

@@ -144,7 +144,7 @@ func TestAnUnexplainedPauseIsNotHistory(t *testing.T) {
 	m := newMachine(t, g, "a", incA)
 	c := &incidentController{Manager: m.Manager}
 	why := unexplainedPause
-	m.setWithheld(&why)
+	m.setPauseReason(&why)
 	for ; m.slot < 140; m.slot++ {
 		m.reconcile(t, c)
 	}

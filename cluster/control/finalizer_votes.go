@@ -15,10 +15,10 @@ import (
 
 // voteTracker tracks the finalizers' votes over time. Safe for concurrent use.
 type voteTracker struct {
-	mu      sync.Mutex
-	late    time.Time // when our finalizer stopped voting; zero: it is voting
-	key     string    // the active key at that time
-	trouble string    // why the last attempt to activate another key failed
+	mu              sync.Mutex
+	silentSince     time.Time // when our finalizer stopped voting; zero: it is voting
+	key             string    // the active key at that time
+	activationError string    // why the last attempt to activate another key failed
 
 	setup   finalizerSetup
 	passing atomic.Int32 // running calls of PassKey for this member
@@ -45,25 +45,25 @@ func (m *Manager) finality(n NodeView) health.Finality {
 	f.Key, f.Stopping = health.KeyStart(n.Votes.Key), b.passing.Load() > 0 || m.busy.Load()
 	f.WentBack, f.AwaitsFinal = b.wentBack.Load(), len(n.Finalizers) > 0 && !m.finalSinceStart(n)
 	if f.Check != health.CheckFailed { // otherwise Problem gives the reason, and a report has no room for both
-		f.Trouble = b.trouble
+		f.Trouble = b.activationError
 	}
 	if checker, ok := m.finalizer.(FinalizerChecker); ok {
 		f.Account = checker.Account()
 	}
 	switch slot := chain.SlotAt(now.UnixMilli()); {
 	case n.State != "running" || !n.ownVoteIsLate(slot):
-		b.late = time.Time{}
-	case b.late.IsZero() || b.key != n.Votes.Key:
-		b.late, b.key = now, n.Votes.Key
+		b.silentSince = time.Time{}
+	case b.silentSince.IsZero() || b.key != n.Votes.Key:
+		b.silentSince, b.key = now, n.Votes.Key
 	case n.othersAreVoting(slot):
-		f.Silent = int(now.Sub(b.late).Seconds())
+		f.Silent = int(now.Sub(b.silentSince).Seconds())
 	}
 	// A halted chain has nothing left to finalize. The exception is instant finality, where stalled finality itself
 	// stops the producers.
-	waits := n.Head.Slot+2*chain.WindowSlots >= chain.SlotAt(now.UnixMilli()) || n.Savanna && n.Head.Num > n.LIB+2
+	expectsFinality := n.Head.Slot+2*chain.WindowSlots >= chain.SlotAt(now.UnixMilli()) || n.Savanna && n.Head.Num > n.LIB+2
 	young := !n.Savanna && n.LIB <= 1 && n.Head.Num < youngChainBlocks
 	if stalledFor := now.Sub(n.FinalAt); !young && n.State == "running" && !n.FinalAt.IsZero() &&
-		stalledFor >= finalityTimeout && waits {
+		stalledFor >= finalityTimeout && expectsFinality {
 		f.Stands = int(stalledFor.Seconds())
 	}
 	return f
@@ -89,7 +89,7 @@ func finalizerPolicy(s *fsm.State, n NodeView) *health.Policy {
 func (b *voteTracker) setActivationError(why string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.trouble = why
+	b.activationError = why
 }
 
 // finalityLeader raises alarms from the members' reports about finality; it runs only while this member leads.
@@ -103,16 +103,16 @@ func (*finalityLeader) Name() string { return "finality" }
 // Reconcile raises one alarm for each block at which finality stops, and one for each lease whose holder's nodeos pauses
 // itself.
 func (c *finalityLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	const again = 2 * time.Second
+	const pollInterval = 2 * time.Second
 	text, key := planFinalityAlarm(s, c.cluster.Peers())
 	if text == "" || key == c.raised || s.Cluster.Name == "" {
-		return again, nil
+		return pollInterval, nil
 	}
 	err := Propose(ctx, c.cluster, fsm.RaiseAlarm{Name: "finality", Subject: s.Lease.Holder, Text: text}, key)
 	if err == nil || Refused(err) {
 		c.raised = key
 	}
-	return again, err
+	return pollInterval, err
 }
 
 // planFinalityAlarm returns the text and idempotency key of a due alarm; "" for none.

@@ -26,12 +26,12 @@ func (*scheduledHandoffLeader) Name() string { return "planned handoffs" }
 
 // Reconcile starts or skips what is due.
 func (c *scheduledHandoffLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	again, now := resync, c.now()
+	nextRun, now := resync, c.now()
 	var errs error
 	for _, id := range slices.Sorted(maps.Keys(s.Handoffs)) {
 		h := s.Handoffs[id]
 		if wait := time.UnixMilli(h.At).Sub(now); wait > 0 {
-			again = min(again, wait)
+			nextRun = min(nextRun, wait)
 			continue
 		}
 		if c.clockOff() {
@@ -42,7 +42,7 @@ func (c *scheduledHandoffLeader) Reconcile(ctx context.Context, s *fsm.State) (t
 			s, _ = c.cluster.View()
 		}
 	}
-	return again, errs
+	return nextRun, errs
 }
 
 // planScheduledHandoff decides whether a due handoff starts, is skipped, or waits for whatever blocks it. leaderSince
@@ -51,7 +51,7 @@ func planScheduledHandoff(
 	s *fsm.State, peers map[string]health.Peer, id string, leaderSince, now time.Time,
 ) (fsm.FireHandoff, bool) {
 	h := s.Handoffs[id]
-	over := time.UnixMilli(h.At).Add(maxHandoffDelay)
+	deadline := time.UnixMilli(h.At).Add(maxHandoffDelay)
 	to, err := handoffTarget(s, peers, h.To, now)
 	reason := HandoffBlocker(s, to)
 	_, known := s.Members[h.To]
@@ -75,8 +75,8 @@ func planScheduledHandoff(
 		reason = err.Error()
 	}
 	switch {
-	case now.After(over):
-		if leaderSince.After(over) || reason == "" {
+	case now.After(deadline):
+		if leaderSince.After(deadline) || reason == "" {
 			reason = "the cluster had no leader at that time"
 		}
 		return fsm.FireHandoff{ID: id, Skip: fmt.Sprintf("it was due at %s: %s", chain.UTC(h.At), reason)}, true

@@ -145,8 +145,8 @@ func TestARefusalOfNodeosLeavesOneLine(t *testing.T) {
 	m := newMachine(t, g, "a", incA)
 	c := &incidentController{Manager: m.Manager}
 	refuse := func(why string, from, to chain.Slot) {
-		if m.setWithheld(nil); why != "" {
-			m.setWithheld(&why)
+		if m.setPauseReason(nil); why != "" {
+			m.setPauseReason(&why)
 		}
 		for m.slot = from; m.slot <= to; m.slot++ {
 			m.reconcile(t, c)
@@ -159,7 +159,7 @@ func TestARefusalOfNodeosLeavesOneLine(t *testing.T) {
 	refuse("perhaps no votes", 107, 110)
 	sameLines(t, g, "production.withheld a: nodeos does not produce: perhaps no votes")
 	latest := "no votes"
-	m.setWithheld(&latest) // a moment before the end
+	m.setPauseReason(&latest) // a moment before the end
 	refuse("", 121, 122)
 	span := func(a, b chain.Slot) string { return chain.Span(a.UnixMilli(), b.UnixMilli()) }
 	sameLines(t, g, "production.withheld a: nodeos did not produce "+span(107, 121)+": no votes")

@@ -90,7 +90,7 @@ func TestWhatFollowsAnAttemptToExtend(t *testing.T) {
 	}.check(t, atSlot(104), func(c *scene) string {
 		controller := &extendController{Manager: c.Manager}
 		err := c.ask(controller)
-		return fmt.Sprintf("retries %t, fails %t", controller.retries, err != nil)
+		return fmt.Sprintf("retries %t, fails %t", controller.retrying, err != nil)
 	})
 }
 
@@ -107,7 +107,7 @@ func TestADelayLastsWhileTheHolderLearnsNothing(t *testing.T) {
 		s := newScene(t)
 		c.change(s)
 		s.reserve.Store(&health.Reserve{})
-		s.reconcile(t, &extendController{Manager: s.Manager, retries: c.retries, from: s.s.Lease})
+		s.reconcile(t, &extendController{Manager: s.Manager, retrying: c.retries, from: s.s.Lease})
 		if got := s.reserve.Load() != nil; got != c.wantPending {
 			t.Errorf("%s: got a reported reserve: %t, want %t", name, got, c.wantPending)
 		}
@@ -277,7 +277,7 @@ func TestAnAnswerWithoutNewsCopiesNoState(t *testing.T) {
 func TestWhichDelaysAreRecorded(t *testing.T) {
 	var controller *extendController
 	pending := func(since chain.Slot, from fsm.Lease) {
-		controller.retries, controller.due, controller.from, controller.asked = true, timeOf(since), from, 106
+		controller.retrying, controller.due, controller.from, controller.asked = true, timeOf(since), from, 106
 	}
 	rows[string]{
 		"a slow commit after the clock was set back": {func(c *scene) {

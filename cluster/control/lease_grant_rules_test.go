@@ -111,8 +111,8 @@ func TestOnlyANewReasonForNoGrantIsLogged(t *testing.T) {
 	} {
 		s := newScene(t)
 		controller := &leaseController{Manager: s.Manager}
-		controller.noteReason(leaseDecision{reason: "b is 3 slots behind"})
-		if controller.noteReason(c.second); s.logged("lease not granted") != c.want {
+		controller.recordReason(leaseDecision{reason: "b is 3 slots behind"})
+		if controller.recordReason(c.second); s.logged("lease not granted") != c.want {
 			t.Errorf("%s: got this log, want %d lines:\n%s", name, c.want, &s.lines)
 		}
 	}

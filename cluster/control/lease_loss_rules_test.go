@@ -85,7 +85,7 @@ func TestWhichWindowsEndedPunctually(t *testing.T) {
 		"it is another producer's":         {has("b", 131, 131), 0},
 	}.check(t, all(amongOthers, atSlot(100)), func(c *scene) int {
 		var d delivery
-		d.notePunctual(c.s, c.peers)
+		d.recordPunctual(c.s, c.peers)
 		return len(d.punctual)
 	})
 }

@@ -141,7 +141,7 @@ type sentBlock struct {
 
 // observe records the followers before each of our windows, and the holder's new blocks during it.
 func (d *delivery) observe(s *fsm.State, peers map[string]health.Peer, head chain.Block, at time.Time) {
-	d.notePunctual(s, peers)
+	d.recordPunctual(s, peers)
 	now := slotAt(at)
 	switch last := len(d.sent) - 1; {
 	case !ours(s, now) && !ours(s, now+1):
@@ -157,8 +157,8 @@ func (d *delivery) observe(s *fsm.State, peers map[string]health.Peer, head chai
 	}
 }
 
-// notePunctual marks our window as punctual if another member reported its last block on time.
-func (d *delivery) notePunctual(s *fsm.State, peers map[string]health.Peer) {
+// recordPunctual marks our window as punctual if another member reported its last block on time.
+func (d *delivery) recordPunctual(s *fsm.State, peers map[string]health.Peer) {
 	for id, p := range peers {
 		head := p.Report.Head.Slot
 		inTime := head == head.WindowLast() && p.Report.At < timeOf(head).Add(slotTime/2).UnixMilli()

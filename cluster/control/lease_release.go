@@ -37,7 +37,7 @@ type releaseInput struct {
 	clock        time.Duration                   // persistent clock offset from the median; 0: none
 	cutOff       string                          // why the node is cut off, if another member is fit; else ""
 	inTransfer   bool                            // a handoff closed the gate and its transfer is in progress
-	withheld     string                          // why nodeos stays paused despite the lease; "" if it is not paused
+	pauseReason  string                          // why nodeos stays paused despite the lease; "" if it is not paused
 	final        string                          // a member whose node has newer final blocks; "" for none
 	at           time.Time
 	logLag       time.Duration // see logLag
@@ -68,9 +68,9 @@ func planRelease(in releaseInput) string {
 	// An unhealthy node is given cutOffTimeout unless one of our slots is coming up.
 	case in.node.State != "running" || !in.node.Healthy && ourSlotWithin(in.state, in.now, resumeLeadSlots):
 		return "node not healthy: " + in.node.Reason
-	case in.withheld != "": // release only if some other member is not cut off
+	case in.pauseReason != "": // release only if some other member is not cut off
 		if in.final != "" {
-			return fmt.Sprintf("nodeos does not produce: %s, while %s sees blocks become final", in.withheld, in.final)
+			return fmt.Sprintf("nodeos does not produce: %s, while %s sees blocks become final", in.pauseReason, in.final)
 		}
 	case countUnsignedSlots(in) > silentSlots:
 		return fmt.Sprintf("%d slots of ours went by unsigned", countUnsignedSlots(in)) + refusalSuffix(in)
@@ -136,13 +136,13 @@ func countUnsignedSlots(in releaseInput) int {
 // releaseController releases the lease if the holder cannot produce. It first closes the gate permanently.
 type releaseController struct {
 	*Manager
-	epoch    uint64
-	resumed  chain.Slot
-	covered  chain.Slot // the lease's end at the previous run, or the next slot if that is earlier
-	excused  chain.Slot
-	apart    time.Time // when the node was cut off from the chain; zero if it is connected
-	delivery delivery
-	logLag   logLag
+	epoch       uint64
+	resumed     chain.Slot
+	covered     chain.Slot // the lease's end at the previous run, or the next slot if that is earlier
+	excused     chain.Slot
+	cutOffSince time.Time // when the node was cut off from the chain; zero if it is connected
+	delivery    delivery
+	logLag      logLag
 }
 
 // cutOffTimeout is how long a holder's node may be cut off from the chain. Such a node builds on its own head and looks
@@ -162,13 +162,13 @@ func (c *releaseController) cutOffReason(s *fsm.State) string {
 		reason = forkedReason(s)
 	}
 	if reason == "" {
-		c.apart = time.Time{}
+		c.cutOffSince = time.Time{}
 		return ""
 	}
-	if c.apart.IsZero() {
-		c.apart = now
+	if c.cutOffSince.IsZero() {
+		c.cutOffSince = now
 	}
-	if now.Sub(c.apart) < cutOffTimeout ||
+	if now.Sub(c.cutOffSince) < cutOffTimeout ||
 		mayStayOnOwnFork(s, successors(s, peers, now), c.node.View().Head.Slot, slotAt(now)) {
 		return ""
 	}
@@ -187,7 +187,7 @@ func (*releaseController) Name() string { return "release" }
 func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	l, node, at := s.Lease, c.node.View(), c.now()
 	now := slotAt(at)
-	c.seenBlocks.noteSchedule(node)
+	c.seenBlocks.recordSchedule(node)
 	in := releaseInput{
 		state: s, gate: c.gate.View(), node: node, now: now, at: at,
 		ours: c.Holds(l), owner: c.seenBlocks.owner,
@@ -197,7 +197,7 @@ func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 		in.clock = ahead
 	}
 	if !in.ours {
-		c.epoch, c.resumed, c.apart = 0, 0, time.Time{}
+		c.epoch, c.resumed, c.cutOffSince = 0, 0, time.Time{}
 		return 0, nil
 	}
 	in.cutOff = c.cutOffReason(s)
@@ -206,8 +206,8 @@ func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	}
 	applied, _ := c.cluster.View()
 	in.logLag = c.logLag.observe(applied.Lease, l, at)
-	if in.withheld = c.Withheld(); in.withheld != "" {
-		c.resumed, in.final = 0, c.memberWithNewerFinal(s)
+	if in.pauseReason = c.Withheld(); in.pauseReason != "" {
+		c.resumed, in.final = 0, c.memberWithHigherLIB(s)
 	}
 	if c.resumed == 0 && node.PausedKnown && !node.Paused {
 		c.resumed = now

@@ -64,9 +64,9 @@ func TestWhenAHolderIsCutOff(t *testing.T) {
 		"its successors lost their blocks too": {all(peerless, amongOthers, atSlot(130), follows(110, 119, 119),
 			counted(72, damaged), earlier(fsm.Lease{Holder: "b", First: 60, Last: 99}), dead("c")), ""},
 	}.check(t, base, func(c *scene) string {
-		controller := &releaseController{Manager: c.Manager, apart: c.now().Add(-cutOffTimeout)}
+		controller := &releaseController{Manager: c.Manager, cutOffSince: c.now().Add(-cutOffTimeout)}
 		reason := controller.cutOffReason(c.s)
-		if r := c.report(c.s); r.Fit && !r.Forked && !controller.apart.IsZero() {
+		if r := c.report(c.s); r.Fit && !r.Forked && !controller.cutOffSince.IsZero() {
 			return "a healthy holder counts as cut off"
 		}
 		return reason
@@ -86,7 +86,7 @@ func TestSlotsCountAsUnsignedOnlyAfterAResume(t *testing.T) {
 	})
 
 	c := newScene(t)
-	c.setWithheld(new("no votes"))
+	c.setPauseReason(new("no votes"))
 	controller := &releaseController{Manager: c.Manager, epoch: 3, resumed: 50, covered: 104}
 	if c.reconcile(t, controller); controller.resumed != 0 {
 		t.Errorf("while nodeos withholds: got slots counted from %d, want none", controller.resumed)

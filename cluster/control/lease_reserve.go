@@ -30,10 +30,10 @@ type delaySummary struct {
 // rank keeps a delay if it is one of the two longest. A delay that began at the same time as the longest is the same
 // delay, measured again.
 func (s *delaySummary) rank(d delay) {
-	switch again := d.began.Equal(s.longest.began); {
-	case again && d.length > s.longest.length:
+	switch sameDelay := d.began.Equal(s.longest.began); {
+	case sameDelay && d.length > s.longest.length:
 		s.longest = d
-	case again:
+	case sameDelay:
 	case d.length > s.longest.length:
 		s.longest, s.second = d, s.longest
 	case d.length > s.second.length:

@@ -115,7 +115,7 @@ func TestWhichWindowsTheFenceTakesForEmpty(t *testing.T) {
 
 	c := newScene(t)
 	c.node.view.Schedule = []string{"bp", "x", "y"}
-	c.seenBlocks.noteSchedule(c.node.view)
+	c.seenBlocks.recordSchedule(c.node.view)
 	if ours := c.fenceView(c.s, c.node.view).Ours; !ours(108) || ours(120) {
 		t.Errorf("got ours %t for slot 108 and %t for 120, want only the first", ours(108), ours(120))
 	}
@@ -144,7 +144,7 @@ func TestARecoveredClusterWaitsForItsTurn(t *testing.T) {
 		"the old group has signed": {func(c *scene) { c.Saw(blockOf(150), "bp") }, false},
 	}.check(t, all(recovered, func(c *scene) {
 		c.node.view.Schedule = []string{"bp"}
-		c.seenBlocks.noteSchedule(c.node.view)
+		c.seenBlocks.recordSchedule(c.node.view)
 		c.Manager.node = countingNode{c.node, 0}
 	}), func(c *scene) (getsTurn bool) {
 		for slot := chain.Slot(300); slot < 300+2*chain.WindowSlots; slot++ {

@@ -18,7 +18,7 @@ type memberController struct {
 	*Manager
 	caughtUp bool      // every entry committed before this process started is applied
 	applied  *Settings // the configured settings that last took effect; nil means the initial ones
-	kept     *Settings // the settings saved for the next process
+	saved    *Settings // the settings saved for the next process
 }
 
 // Settings are the fields of a member's record that both the configuration and operators can change.
@@ -77,7 +77,7 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	start, state := Settings{c.record.Priority, c.record.NoFailover}, Settings{have.Priority, have.NoFailover}
 	switch {
 	case known && have.Incarnation == want.Incarnation: // the new incarnation is in the state
-		if proposed, err := c.set(ctx, start, state); proposed || err != nil {
+		if proposed, err := c.applySettings(ctx, start, state); proposed || err != nil {
 			return 0, err // recheck the record after the change is applied
 		}
 		want.Priority, want.NoFailover = state.Priority, state.NoFailover
@@ -104,9 +104,9 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	return 0, err
 }
 
-// set proposes the configured settings that have changed, and saves them for the next process once they have taken
-// effect. Saving them first would lose the change if the proposal failed.
-func (c *memberController) set(ctx context.Context, start, state Settings) (proposed bool, err error) {
+// applySettings proposes the configured settings that have changed, and saves them for the next process once they have
+// taken effect. Saving them first would lose the change if the proposal failed.
+func (c *memberController) applySettings(ctx context.Context, start, state Settings) (proposed bool, err error) {
 	now := start
 	if s := c.configured.Load(); s != nil {
 		now = *s
@@ -125,10 +125,10 @@ func (c *memberController) set(ctx context.Context, start, state Settings) (prop
 		proposed = true
 	}
 	c.applied = &now
-	if c.keepSettings == nil || c.kept != nil && *c.kept == now {
+	if c.keepSettings == nil || c.saved != nil && *c.saved == now {
 		return proposed, nil
 	}
-	c.kept = &now // at worst, a failed save undoes an operator's change after a restart
+	c.saved = &now // at worst, a failed save undoes an operator's change after a restart
 	if err := c.keepSettings(now); err != nil {
 		c.log.Warn("saving this member's settings failed", "err", err)
 	}

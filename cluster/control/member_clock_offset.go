@@ -20,9 +20,9 @@ const (
 // So the largest offset among a member's newest reports is the most accurate one, and one stall of this process does not
 // look like a wrong clock. Safe for concurrent use.
 type clocks struct {
-	mu      sync.Mutex
-	members map[string]*memberClock
-	wrong   time.Time // when the clock became wrong; zero: it is right
+	mu         sync.Mutex
+	members    map[string]*memberClock
+	wrongSince time.Time // when the clock became wrong; zero: it is right
 }
 
 type memberClock struct {
@@ -61,9 +61,9 @@ func (k *clocks) observe(peers map[string]peerClock, now time.Time) {
 	ahead, _ := k.ahead()
 	switch {
 	case ahead.Abs() <= maxOffset:
-		k.wrong = time.Time{}
-	case k.wrong.IsZero():
-		k.wrong = now
+		k.wrongSince = time.Time{}
+	case k.wrongSince.IsZero():
+		k.wrongSince = now
 	}
 }
 
@@ -97,7 +97,7 @@ func (k *clocks) status(now time.Time) (ahead, apart time.Duration, wrong bool) 
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	ahead, apart = k.ahead()
-	return ahead, apart, !k.wrong.IsZero() && now.Sub(k.wrong) >= wrongClockTimeout
+	return ahead, apart, !k.wrongSince.IsZero() && now.Sub(k.wrongSince) >= wrongClockTimeout
 }
 
 // offsets returns how far each other clock is ahead of the median. ahead is how far this clock is ahead.

@@ -164,11 +164,11 @@ func operationReason(s *fsm.State, id string, now time.Time) string {
 		return "its node is writing a chain snapshot, as planned"
 	}
 	if o, ok := s.Working(id); ok {
-		what := "restarted"
+		action := "restarted"
 		if o.Task != nil {
-			what = "stopped and started"
+			action = "stopped and started"
 		}
-		return fmt.Sprintf("its node is being %s: %s %d", what, o.Kind, o.ID)
+		return fmt.Sprintf("its node is being %s: %s %d", action, o.Kind, o.ID)
 	}
 	if o, ok := s.Halted(id); ok {
 		return fmt.Sprintf("its node is writing a chain snapshot: %s %d", o.Kind, o.ID)

@@ -107,7 +107,7 @@ func (m *Manager) report(s *fsm.State) health.Report {
 		r.Reserve = *reserve
 	}
 	r.Stalls = int(m.stalls.Load())
-	m.seenBlocks.noteSchedule(n)
+	m.seenBlocks.recordSchedule(n)
 	r.Foreign, r.Unsure = m.foreignReport(s, n), m.foreignUnknownReason(s, n)
 	if r.Fit && MissesPeers(s, n) {
 		r.Fit, r.Reason = false, "its node has no p2p peers"

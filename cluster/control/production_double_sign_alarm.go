@@ -44,7 +44,7 @@ const comparedBlocks = 16
 
 func (*watchController) Name() string { return "watch" }
 
-func (c *watchController) saw(b chain.Block, producer string) {
+func (c *watchController) observeBlock(b chain.Block, producer string) {
 	c.add(seenBlock{block: b, producer: producer})
 }
 

@@ -117,10 +117,10 @@ func TestWhatAWithholdingNodeIsComparedWith(t *testing.T) {
 	rows[string]{
 		"a fit member":     {sees, "b"},
 		"not an unfit one": {all(sees, dead("b")), ""},
-	}.check(t, unchanged, func(c *scene) string { return c.memberWithNewerFinal(c.s) })
+	}.check(t, unchanged, func(c *scene) string { return c.memberWithHigherLIB(c.s) })
 
 	c := newScene(t)
-	if c.setWithheld(new(unexplainedPause)); c.refusal.Load() != nil {
+	if c.setPauseReason(new(unexplainedPause)); c.refusal.Load() != nil {
 		t.Errorf("got %q as nodeos' reason, want none", *c.refusal.Load())
 	}
 	if noSchedule(c); !ourSlotWithin(c.s, c.slot, 1) {
@@ -235,7 +235,7 @@ func TestTheWatchKeepsLittle(t *testing.T) {
 	w := c.watching()
 	var heard []seenBlock
 	for slot := chain.Slot(100); slot < 2100; slot++ {
-		w.saw(blockOf(slot), "bp")
+		w.observeBlock(blockOf(slot), "bp")
 		heard = append(heard, seenBlock{block: blockOf(slot), producer: "bp"})
 	}
 	pending := len(w.pending)

@@ -38,7 +38,7 @@ type voteTimeoutInput struct {
 }
 
 // planVoteTimeout decides whether to resume a node that may produce. withheld is the reason to leave it paused, or "".
-func planVoteTimeout(in voteTimeoutInput) (resume bool, withheld string) {
+func planVoteTimeout(in voteTimeoutInput) (resume bool, pauseReason string) {
 	n := in.node
 	refused := n.Refused.At.After(in.resumed) // a refusal from before the last resume does not count
 	switch {
@@ -81,7 +81,7 @@ func ourSlotWithin(s *fsm.State, now, within chain.Slot) bool {
 
 // Withheld returns why nodeos has rightly paused itself although this member holds the lease, or "".
 func (m *Manager) Withheld() string {
-	if r := m.withheld.Load(); r != nil {
+	if r := m.pauseReason.Load(); r != nil {
 		return *r
 	}
 	return ""
@@ -95,16 +95,16 @@ func (m *Manager) skippedSlotReason() string {
 	return ""
 }
 
-// setWithheld records why nodeos is not producing although it is allowed to; nil clears the reason.
-func (m *Manager) setWithheld(why *string) {
+// setPauseReason records why nodeos is not producing although it is allowed to; nil clears the reason.
+func (m *Manager) setPauseReason(why *string) {
 	if why != nil && *why != unexplainedPause {
 		m.refusal.Store(why) // withheld may change before incidentController reads it
 	}
-	m.withheld.Store(why)
+	m.pauseReason.Store(why)
 }
 
-// memberWithNewerFinal returns a fit member whose node sees newer final blocks than this one; "" if there is none.
-func (m *Manager) memberWithNewerFinal(s *fsm.State) string {
+// memberWithHigherLIB returns a fit member whose node sees newer final blocks than this one; "" if there is none.
+func (m *Manager) memberWithHigherLIB(s *fsm.State) string {
 	peers, lib := m.cluster.Peers(), m.node.View().LIB
 	const ahead = 10 // in blocks; a report may be half a second old
 	for _, c := range Rank(s, peers, m.now(), false) {

@@ -178,7 +178,7 @@ func TestReleaseKnowsThePause(t *testing.T) {
 	if got := planRelease(in); strings.Contains(got, "nodeos says") {
 		t.Errorf("an old reason was told: %q", got)
 	}
-	in.withheld = "no recent votes received from others"
+	in.pauseReason = "no recent votes received from others"
 	if got := planRelease(in); got != "" {
 		t.Errorf("the lease would go in circles: %q", got)
 	}
@@ -203,11 +203,11 @@ func TestFinalElsewhere(t *testing.T) {
 		g.Reports = all
 	}
 	told(503)
-	if got := m.memberWithNewerFinal(s); got != "" {
+	if got := m.memberWithHigherLIB(s); got != "" {
 		t.Errorf("%s is as far", got)
 	}
 	told(600)
-	if got := m.memberWithNewerFinal(s); got == "" || got == "a" {
+	if got := m.memberWithHigherLIB(s); got == "" || got == "a" {
 		t.Errorf("got %q, want a member other than a", got)
 	}
 }
