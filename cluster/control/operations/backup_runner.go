@@ -19,35 +19,35 @@ type BackupRunner interface {
 	// Repositories returns the names of the configured repositories, the default one first. It never blocks.
 	Repositories() []string
 	// Prepare uploads whatever it can in advance, while the node runs.
-	Prepare(ctx context.Context, t BackupTask, say func(percent int, text string)) error
+	Prepare(ctx context.Context, t BackupTask, report func(percent int, text string)) error
 	// Copy stops the node, checks that it exited cleanly, copies its data (or has a volume driver take a snapshot) and
 	// starts the node. It returns once nodeos' HTTP API responds. The node is started again even after an error or if
 	// ctx is done.
-	Copy(ctx context.Context, t BackupTask, say func(percent int, text string)) error
+	Copy(ctx context.Context, t BackupTask, report func(percent int, text string)) error
 	// Snapshot makes nodeos write a chain snapshot.
-	Snapshot(ctx context.Context, t BackupTask, say func(percent int, text string)) error
+	Snapshot(ctx context.Context, t BackupTask, report func(percent int, text string)) error
 	// Store uploads the output of Copy or Snapshot, reads all of it back and commits it.
-	Store(ctx context.Context, t BackupTask, say func(percent int, text string)) (fsm.Stored, error)
+	Store(ctx context.Context, t BackupTask, report func(percent int, text string)) (fsm.Stored, error)
 	// Fetch downloads a backup next to the node's data and verifies all of it. The node stays untouched. It may return
 	// ErrDamaged.
-	Fetch(ctx context.Context, t BackupTask, say func(percent int, text string)) error
+	Fetch(ctx context.Context, t BackupTask, report func(percent int, text string)) error
 	// Replace stops the node, moves its data aside, installs the fetched data and starts the node. It returns once
 	// nodeos' HTTP API responds.
-	Replace(ctx context.Context, t BackupTask, say func(percent int, text string)) error
+	Replace(ctx context.Context, t BackupTask, report func(percent int, text string)) error
 	// Settle commits or rolls back a Replace. If back is true, the node has failed its health check, so the previous
 	// data is restored and the node is started on it.
 	Settle(ctx context.Context, t BackupTask, back bool) error
 	// Check reads an entire backup and returns a summary for the operator. With t.Trial it also starts a node from the
 	// backup in a scratch folder. It may return ErrDamaged.
-	Check(ctx context.Context, t BackupTask, say func(percent int, text string)) (what string, err error)
+	Check(ctx context.Context, t BackupTask, report func(percent int, text string)) (summary string, err error)
 	// Sweep deletes the backups for which fate returns FateDrop, and unreferenced data. dropped is called for each deleted
 	// backup.
-	Sweep(ctx context.Context, t BackupTask, fate func(id string) Fate, dropped func(ctx context.Context, id string) error, say func(percent int, text string)) (what string, err error)
+	Sweep(ctx context.Context, t BackupTask, fate func(id string) Fate, dropped func(ctx context.Context, id string) error, report func(percent int, text string)) (summary string, err error)
 	// Scan calls found for each backup in the repository: first the newest of each kind, then the rest, newest first.
-	Scan(ctx context.Context, t BackupTask, found func(context.Context, fsm.Backup) error, say func(percent int, text string)) (what string, err error)
+	Scan(ctx context.Context, t BackupTask, found func(context.Context, fsm.Backup) error, report func(percent int, text string)) (summary string, err error)
 	// Prove validates the backups that Scan found in one repository before they are cataloged, and updates each from
 	// its manifest. Each result is ErrUnproved for an unusable backup, or nil.
-	Prove(ctx context.Context, list []fsm.Backup, say func(percent int, text string)) (refused []error, err error)
+	Prove(ctx context.Context, list []fsm.Backup, report func(percent int, text string)) (refused []error, err error)
 	// Forget deletes leftovers of finished operations on this member; needed reports whether a running operation uses a
 	// backup.
 	Forget(ctx context.Context, needed func(backup string) bool) error

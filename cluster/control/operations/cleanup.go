@@ -32,15 +32,15 @@ func (c *taskMember) cleanUpIfDue(ctx context.Context) time.Duration {
 		}
 	}
 	released := slices.ContainsFunc(c.inUseAtCleanup, func(id string) bool { return !c.needed(id) })
-	if wait := cleanupInterval - c.now().Sub(c.kept); wait > 0 && !released {
+	if wait := cleanupInterval - c.now().Sub(c.lastCleanup); wait > 0 && !released {
 		return wait
 	}
-	c.kept, c.inUseAtCleanup = c.now(), c.inUse()
+	c.lastCleanup, c.inUseAtCleanup = c.now(), c.inUse()
 	ctx, cancel := context.WithCancel(ctx)
 	k := &cleanupRun{cancel: cancel, done: make(chan struct{})}
 	c.cleanup = k
 	go func() {
-		defer c.beat()
+		defer c.wake()
 		defer close(k.done)
 		defer cancel()
 		if !c.upToDate(ctx) {
@@ -55,7 +55,7 @@ func (c *taskMember) cleanUpIfDue(ctx context.Context) time.Duration {
 
 // needed reports whether a running operation of this member uses a backup.
 func (c *taskMember) needed(backup string) bool {
-	return c.given.uses(backup) || slices.Contains(c.inUse(), backup)
+	return c.restores.uses(backup) || slices.Contains(c.inUse(), backup)
 }
 
 // inUse lists the backups of this member's running operations.

@@ -71,13 +71,13 @@ type Coordinator struct {
 	hold            func(step string) bool
 
 	backupIDs atomic.Uint64 // number of backup ids created
-	stops     sync.Mutex    // held while an operation has the node stopped
-	turns     sync.Mutex    // held during this member's turn for a chain snapshot
+	stopMu    sync.Mutex    // held while an operation has the node stopped
+	turnMu    sync.Mutex    // held during this member's turn for a chain snapshot
 	waiting   waits[uint64] // why operations are waiting
 	plans     waits[string] // why due plans have not fired
 
 	snapshotWait notify.Value[string] // see SnapshotReason
-	given        *snapshotRestores
+	restores     *snapshotRestores
 }
 
 // New returns a Coordinator; it starts nothing.
@@ -98,7 +98,7 @@ func New(c Config) *Coordinator {
 		id: c.ID, incarnation: c.Incarnation, cluster: c.Cluster, lease: c.Lease, node: c.Node, gate: c.Gate, updater: c.Updater, backups: c.Backups,
 		stepLimit: c.stepLimit, now: c.Now, log: c.Log, hold: c.Hold, beforeStop: c.BeforeStop,
 	}
-	m.given = newSnapshotRestores(m)
+	m.restores = newSnapshotRestores(m)
 	return m
 }
 
@@ -121,7 +121,7 @@ func (m *Coordinator) Run(ctx context.Context) {
 	if m.backups != nil {
 		wg.Go(func() { m.lease.Loop(ctx, &retentionController{Coordinator: m}) })
 		wg.Go(func() { m.lease.Loop(ctx, &dirtyController{Coordinator: m}) })
-		wg.Go(func() { m.given.run(ctx) })
+		wg.Go(func() { m.restores.run(ctx) })
 	}
 	if local, ok := m.backups.(capability.LocalSnapshotter); ok {
 		wg.Go(func() { m.takeSnapshots(ctx, local) })

@@ -44,7 +44,7 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		}
 		return dirtyCheckInterval, nil
 	}
-	if s.Members[c.id].Incarnation != c.incarnation || c.now().Before(c.next) || c.given.Local().Outcome == fsm.Running {
+	if s.Members[c.id].Incarnation != c.incarnation || c.now().Before(c.next) || c.restores.Local().Outcome == fsm.Running {
 		return dirtyCheckInterval, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 4*time.Second)

@@ -108,6 +108,6 @@ func (c *stepRunner) giveUpLease(ctx context.Context, j *stepRun) {
 	}
 	c.lease.SetNodeBusy(true)
 	if err := c.lease.Release(ctx, s.Lease, fmt.Sprintf("%s %d stops the only node", o.Kind, o.ID)); err != nil {
-		j.say(0, "cannot release the lease yet: "+err.Error())
+		j.report(0, "cannot release the lease yet: "+err.Error())
 	}
 }

@@ -33,7 +33,7 @@ func (*operationLeader) Name() string { return "operations" }
 
 // Reconcile plans every running rolling and backup operation.
 func (c *operationLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	again := time.Duration(0)
+	nextRun := time.Duration(0)
 	var errs error
 	reasons := map[uint64]string{}
 	for _, o := range s.RunningOperations() {
@@ -44,7 +44,7 @@ func (c *operationLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		case o.Task == nil:
 			continue
 		}
-		again = planInterval
+		nextRun = planInterval
 		if c.clockOff() {
 			reasons[o.ID] = leaderClockOff
 			continue
@@ -58,13 +58,13 @@ func (c *operationLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 			continue
 		}
 		if c.hold("plan " + o.Current().Name) {
-			again = control.HoldWait
+			nextRun = control.HoldWait
 			continue
 		}
-		errs = errors.Join(errs, c.do(ctx, s, o, d))
+		errs = errors.Join(errs, c.proposeDecision(ctx, s, o, d))
 	}
 	c.recordWaits(s, reasons)
-	return again, errs
+	return nextRun, errs
 }
 
 // recordWaits stores why operations are waiting, and logs new reasons.
@@ -82,7 +82,7 @@ func (c *operationLeader) recordWaits(s *fsm.State, reasons map[uint64]string) {
 	})
 }
 
-func (c *operationLeader) do(ctx context.Context, s *fsm.State, o fsm.Operation, d decision) error {
+func (c *operationLeader) proposeDecision(ctx context.Context, s *fsm.State, o fsm.Operation, d decision) error {
 	var command fsm.Command
 	key := ""
 	switch {

@@ -30,7 +30,7 @@ func (*rollingMember) Name() string { return "rolling member" }
 
 // Reconcile starts step runs, reports their progress and cancels obsolete ones.
 func (c *rollingMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	o, part, ok := c.mine(s)
+	o, part, ok := c.ownPart(s)
 	if c.obsolete(o, ok) && !c.cancelRun() {
 		return 0, nil
 	}
@@ -62,7 +62,7 @@ func urgency(step string) int {
 	return 2
 }
 
-func (c *rollingMember) work(ctx context.Context, j *stepRun) (what string, err error) {
+func (c *rollingMember) work(ctx context.Context, j *stepRun) (summary string, err error) {
 	if c.updater == nil {
 		return "", errors.New("this manager cannot restart or upgrade its node")
 	}
@@ -123,7 +123,7 @@ func (c *rollingMember) replace(ctx context.Context, j *stepRun) (string, error)
 	tag, config, stop := c.target(j)
 	j.mayDamage = c.node.View().State == "running" || j.part.Incarnation != c.incarnation
 	if stop && j.step == fsm.StepRestart && tag != "" { // the version is missing if the home was lost
-		if _, err := c.updater.Stage(ctx, fsm.Upgrade{Tag: tag}, func(percent int, text string) { j.say(percent/4, text) }); err != nil {
+		if _, err := c.updater.Stage(ctx, fsm.Upgrade{Tag: tag}, func(percent int, text string) { j.report(percent/4, text) }); err != nil {
 			return "", fmt.Errorf("%s cannot be installed: %w", tag, err)
 		}
 	}
@@ -134,13 +134,13 @@ func (c *rollingMember) replace(ctx context.Context, j *stepRun) (string, error)
 			return "", fmt.Errorf("its node was not stopped: %w", err)
 		}
 	}
-	kept, err := c.snapshotBeforeSwitch(ctx, j, tag)
+	snapshotNote, err := c.snapshotBeforeSwitch(ctx, j, tag)
 	if err != nil {
 		return "", err
 	}
 	what, err := withinLimit(ctx, j, func(ctx context.Context) (string, error) { return c.restart(ctx, j, tag, config, stop) })
-	if err == nil && kept != "" {
-		what += "; " + kept
+	if err == nil && snapshotNote != "" {
+		what += "; " + snapshotNote
 	}
 	if err == nil && j.kind == fsm.KindRestart && c.gotNewProgram(j) {
 		what, j.resultCause = "runs the new program, "+c.node.View().Version, fsm.CauseNewProgram
@@ -199,12 +199,12 @@ func versionName(tag string) string {
 
 // restartWhenAllowed restarts the node as soon as it may be stopped.
 func (c *rollingMember) restartWhenAllowed(ctx context.Context, j *stepRun, tag, config string) error {
-	each := func() {
+	onPoll := func() {
 		if j.step == fsm.StepFork {
 			c.releaseLeaseAtFork(ctx, j)
 		}
 	}
-	return c.runExclusive(ctx, j, each, func() error { return c.updater.Become(ctx, tag, config, j.reportFirstHalf) })
+	return c.runExclusive(ctx, j, onPoll, func() error { return c.updater.Become(ctx, tag, config, j.reportFirstHalf) })
 }
 
 // triggerPollInterval is how often the chain is checked for an upgrade's trigger.
@@ -221,14 +221,14 @@ func (c *rollingMember) awaitTrigger(ctx context.Context, j *stepRun) (string, e
 	refresh := refreshAt(j.roll, c.id, from)
 	for {
 		if u.AtBlock == 0 {
-			yes, what, err := c.updater.Triggered(ctx, u)
+			triggered, summary, err := c.updater.Triggered(ctx, u)
 			switch {
-			case err == nil && yes:
-				return what, nil
+			case err == nil && triggered:
+				return summary, nil
 			case err != nil && ctx.Err() == nil:
-				j.say(0, "cannot check the upgrade's trigger: "+err.Error())
+				j.report(0, "cannot check the upgrade's trigger: "+err.Error())
 			case err == nil:
-				j.say(0, "waits for the upgrade's trigger")
+				j.report(0, "waits for the upgrade's trigger")
 			}
 		} else {
 			head := c.node.View().Head.Num
@@ -243,7 +243,7 @@ func (c *rollingMember) awaitTrigger(ctx context.Context, j *stepRun) (string, e
 			if from < at && head > from {
 				percent = int(100 * uint64(head-from) / uint64(at-from))
 			}
-			j.say(percent, fmt.Sprintf("waits for block %d", at))
+			j.report(percent, fmt.Sprintf("waits for block %d", at))
 		}
 		if !control.Sleep(ctx, triggerPollInterval) {
 			return "", ctx.Err()
@@ -268,7 +268,7 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 			return "", err
 		}
 		for c.node.View().Head.Num < u.AtBlock { // the others treat a finished part as proof that the block exists
-			j.say(0, fmt.Sprintf("waits for block %d", u.AtBlock))
+			j.report(0, fmt.Sprintf("waits for block %d", u.AtBlock))
 			if !control.Sleep(ctx, forkPollInterval) {
 				return "", ctx.Err()
 			}
@@ -281,7 +281,7 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 	c.releaseLeaseAtFork(ctx, j) // immediately, since the holder's lease is useless now
 	for until := c.now().Add(propagationTimeout); c.now().Before(until) && !c.allNodesHave(u.AtBlock); {
 		c.releaseLeaseAtFork(ctx, j)
-		j.say(20, fmt.Sprintf("waits for the other nodes to reach block %d", u.AtBlock))
+		j.report(20, fmt.Sprintf("waits for the other nodes to reach block %d", u.AtBlock))
 		if !control.Sleep(ctx, forkPollInterval) {
 			return "", ctx.Err()
 		}
@@ -312,7 +312,7 @@ func (c *rollingMember) awaitForkBlock(ctx context.Context, j *stepRun) error {
 				c.log.Warn("cannot set the block at which the node stops", "block", at, logkey.Err, err)
 			}
 		}
-		j.say(0, fmt.Sprintf("waits for block %d", at))
+		j.report(0, fmt.Sprintf("waits for block %d", at))
 		if !control.Sleep(ctx, armPollInterval) {
 			return ctx.Err()
 		}
@@ -325,7 +325,7 @@ func (c *rollingMember) awaitForkBlock(ctx context.Context, j *stepRun) error {
 func (c *rollingMember) releaseLeaseAtFork(ctx context.Context, j *stepRun) {
 	if s, _ := c.cluster.View(); c.lease.Holds(s.Lease) {
 		if err := c.lease.Release(ctx, s.Lease, fmt.Sprintf("the hard fork at block %d", j.roll.Upgrade.AtBlock)); err != nil {
-			j.say(10, "cannot release the lease yet: "+err.Error())
+			j.report(10, "cannot release the lease yet: "+err.Error())
 		}
 	}
 }
@@ -350,7 +350,7 @@ func (c *rollingMember) disarm(ctx context.Context, s *fsm.State) error {
 	if step := o.Current().Name; step == fsm.StepArm || step == fsm.StepFork {
 		return nil
 	}
-	if through := o.Rolling() && slices.Contains(o.Roll.Done, c.id); through {
+	if switched := o.Rolling() && slices.Contains(o.Roll.Done, c.id); switched {
 		c.armed = 0
 		return nil
 	}

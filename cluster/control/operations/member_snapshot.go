@@ -34,13 +34,13 @@ var errLimit = errors.New("the member's time limit has passed")
 // is irreversible, and the chain halts at the fork.
 func (c *rollingMember) stage(ctx context.Context, j *stepRun) (string, error) {
 	u := *j.roll.Upgrade
-	what, err := c.updater.Stage(ctx, u, j.say)
+	summary, err := c.updater.Stage(ctx, u, j.report)
 	if err != nil {
 		return "", err
 	}
 	reason := c.snapshotReason(ctx, j, u.Tag)
 	if reason == "" {
-		return what, ctx.Err()
+		return summary, ctx.Err()
 	}
 	if u.HardFork {
 		if err := c.awaitSnapshotTurn(ctx, j); err != nil {
@@ -52,7 +52,7 @@ func (c *rollingMember) stage(ctx context.Context, j *stepRun) (string, error) {
 		c.awaitCaughtUp(ctx, 0)
 	}
 	j.resultCause = fsm.CauseNeedsSnapshot
-	return fmt.Sprintf("%s (%s): %s", needsSnapshot, reason, what), ctx.Err()
+	return fmt.Sprintf("%s (%s): %s", needsSnapshot, reason, summary), ctx.Err()
 }
 
 // snapshotReason returns why this member needs a chain snapshot before it switches to a version, or "".
@@ -75,20 +75,20 @@ func (c *rollingMember) snapshot(ctx context.Context, j *stepRun, tag string) (s
 		return "", errors.ErrUnsupported
 	}
 	c.pauseAt(ctx, "snapshot "+j.step)
-	j.say(0, "takes a chain snapshot")
+	j.report(0, "takes a chain snapshot")
 	c.beforeStop(ctx)
-	what, err := s.SnapshotBefore(ctx, tag)
+	summary, err := s.SnapshotBefore(ctx, tag)
 	if err != nil {
 		return "", fmt.Errorf("the node was not stopped, because it has no chain snapshot for %s: %w", versionName(tag), err)
 	}
-	return what, nil
+	return summary, nil
 }
 
 // snapshotBeforeSwitch takes a chain snapshot if the switch to a version needs one; otherwise it returns "". The member
 // does not report itself busy meanwhile: if all others fail, it must produce, or the snapshot's block would never
 // become irreversible. A rollback reuses the snapshot from before the switch, since it must not depend on the version
 // that failed.
-func (c *rollingMember) snapshotBeforeSwitch(ctx context.Context, j *stepRun, tag string) (what string, err error) {
+func (c *rollingMember) snapshotBeforeSwitch(ctx context.Context, j *stepRun, tag string) (summary string, err error) {
 	if j.step == fsm.StepUndo || c.snapshotReason(ctx, j, tag) == "" {
 		return "", nil
 	}
@@ -99,9 +99,9 @@ func (c *rollingMember) snapshotBeforeSwitch(ctx context.Context, j *stepRun, ta
 				return "", err
 			}
 		}
-		what, err = c.snapshot(ctx, j, tag)
+		summary, err = c.snapshot(ctx, j, tag)
 		if err == nil || len(j.roll.Done) == 0 || attempt == snapshotAttempts || !control.Sleep(ctx, delays.Next()) {
-			return what, err
+			return summary, err
 		}
 	}
 }
@@ -135,7 +135,7 @@ func (c *rollingMember) awaitSnapshotTurn(ctx context.Context, j *stepRun) error
 		if reason == "" {
 			return nil
 		}
-		j.say(0, reason)
+		j.report(0, reason)
 		if !control.Sleep(ctx, stopPollInterval) {
 			return ctx.Err()
 		}

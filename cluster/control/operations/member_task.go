@@ -26,7 +26,7 @@ import (
 type taskMember struct {
 	*stepRunner
 	cleanup        *cleanupRun // the running cleanup, or nil; used only by Reconcile
-	kept           time.Time   // start of the last cleanup
+	lastCleanup    time.Time   // start of the last cleanup
 	inUseAtCleanup []string    // the backups that were in use at the last cleanup
 }
 
@@ -56,7 +56,7 @@ var (
 
 // Reconcile starts step runs, reports their progress and cancels obsolete ones.
 func (c *taskMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	o, part, ok := c.mine(s)
+	o, part, ok := c.ownPart(s)
 	if c.obsolete(o, ok) && !c.cancelRun() {
 		return 0, nil
 	}
@@ -81,7 +81,7 @@ func (c *taskMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 	case !c.stopCleanup():
 		return 0, nil
 	}
-	c.kept = time.Time{} // run the cleanup soon after this step
+	c.lastCleanup = time.Time{} // run the cleanup soon after this step
 	c.start(ctx, o, part, c.work)
 	return 0, nil
 }
@@ -94,7 +94,7 @@ func (c *taskMember) end() {
 	}
 }
 
-func (c *taskMember) work(ctx context.Context, j *stepRun) (what string, err error) {
+func (c *taskMember) work(ctx context.Context, j *stepRun) (summary string, err error) {
 	switch {
 	case c.backups == nil:
 		return "", errors.New("this member has no backup repository")
@@ -107,21 +107,21 @@ func (c *taskMember) work(ctx context.Context, j *stepRun) (what string, err err
 	}
 	switch j.step {
 	case fsm.StepPrepare:
-		return "", c.backups.Prepare(ctx, t, j.say)
+		return "", c.backups.Prepare(ctx, t, j.report)
 	case fsm.StepSnapshot:
 		return "", c.snapshot(ctx, j, t)
 	case fsm.StepCopy:
 		return c.copyData(ctx, j, t)
 	case fsm.StepStore:
-		stored, err := c.backups.Store(ctx, t, j.say)
+		stored, err := c.backups.Store(ctx, t, j.report)
 		j.setBackupContent(stored)
 		return fmt.Sprintf("block %d, %s stored", stored.Head, meter.FormatSize(stored.Stored)), err
 	case fsm.StepFetch:
-		return "", c.backups.Fetch(ctx, t, j.say)
+		return "", c.backups.Fetch(ctx, t, j.report)
 	case fsm.StepReplace:
 		return c.replace(ctx, j, t)
 	case fsm.StepCheck:
-		return c.backups.Check(ctx, t, j.say)
+		return c.backups.Check(ctx, t, j.report)
 	case fsm.StepSweep:
 		return c.sweep(ctx, j, t, s)
 	case fsm.StepScan:
@@ -134,14 +134,14 @@ func (c *taskMember) work(ctx context.Context, j *stepRun) (what string, err err
 func (j *stepRun) setBackupContent(stored fsm.Stored) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.now.stored = &stored
+	j.current.stored = &stored
 }
 
 // backupTask returns the operation and the state once everything committed so far is applied here. It fails if the step
 // has ended.
 func (c *taskMember) backupTask(ctx context.Context, j *stepRun) (BackupTask, *fsm.State, error) {
 	for !c.upToDate(ctx) {
-		j.say(j.part.Percent, "waits for a leader")
+		j.report(j.part.Percent, "waits for a leader")
 		if !control.Sleep(ctx, stopPollInterval) {
 			return BackupTask{}, nil, ctx.Err()
 		}
@@ -197,11 +197,11 @@ func (c *taskMember) snapshot(ctx context.Context, j *stepRun, t BackupTask) err
 	defer c.awaitCaughtUp(ctx, 0)
 	for {
 		run := c.node.View().Run
-		err := c.backups.Snapshot(ctx, t, j.say)
+		err := c.backups.Snapshot(ctx, t, j.report)
 		if err == nil || ctx.Err() != nil || c.node.View().Run == run {
 			return err
 		}
-		j.say(0, "starting over, because the node was restarted")
+		j.report(0, "starting over, because the node was restarted")
 		if !control.Sleep(ctx, control.RetryWait) {
 			return err
 		}
@@ -254,12 +254,12 @@ func (c *taskMember) copyData(ctx context.Context, j *stepRun, t BackupTask) (st
 		return "", err
 	}
 	c.pauseAt(ctx, "prove "+j.step)
-	back := c.awaitHealthy(ctx, j.reportSecondHalf)
+	healthErr := c.awaitHealthy(ctx, j.reportSecondHalf)
 	switch {
-	case err != nil && back != nil:
-		return "", fmt.Errorf("%w; its node also failed the health check afterward: %w", err, back)
-	case back != nil:
-		return "", fmt.Errorf("its node failed the health check after the copy: %w", back)
+	case err != nil && healthErr != nil:
+		return "", fmt.Errorf("%w; its node also failed the health check afterward: %w", err, healthErr)
+	case healthErr != nil:
+		return "", fmt.Errorf("its node failed the health check after the copy: %w", healthErr)
 	}
 	return "its node is back", err
 }
@@ -285,8 +285,8 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 	if !workStarted || errors.Is(context.Cause(ctx), context.Canceled) { // on shutdown, the next process retries
 		return "", err
 	}
-	keep, cancelKeep := c.withNodeStallTimeout(context.WithoutCancel(ctx), rollbackTimeout+c.limit(0))
-	defer cancelKeep()
+	keep, cancelSettle := c.withNodeStallTimeout(context.WithoutCancel(ctx), rollbackTimeout+c.limit(0))
+	defer cancelSettle()
 	if err != nil {
 		if back := c.restorePreviousData(keep, t); back != nil {
 			return "", fmt.Errorf("%w; the node did not come back with its previous data either: %w", err, back)
@@ -310,8 +310,8 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 // restorePreviousData rolls back a restore. It first releases the lease, which this member may have been granted before
 // its health check if no other member could produce.
 func (c *taskMember) restorePreviousData(ctx context.Context, t BackupTask) error {
-	c.stops.Lock()
-	defer c.stops.Unlock()
+	c.stopMu.Lock()
+	defer c.stopMu.Unlock()
 	c.lease.SetNodeBusy(true)
 	defer c.lease.SetNodeBusy(false)
 	s, _ := c.cluster.View()
@@ -360,10 +360,10 @@ func (c *taskMember) sweep(ctx context.Context, j *stepRun, t BackupTask, s *fsm
 		if view, _ := c.cluster.View(); view.VersionInUse() >= 11 {
 			j.mu.Lock()
 			defer j.mu.Unlock()
-			j.now.remaining = bytes
+			j.current.remaining = bytes
 		}
 	}
-	what, err := c.backups.Sweep(ctx, t, fate, dropped, j.say)
+	what, err := c.backups.Sweep(ctx, t, fate, dropped, j.report)
 	if err == nil && len(kept) > 0 {
 		what += "; not removed, because the catalogue could not record them: " + strings.Join(slices.Sorted(maps.Keys(kept)), ", ")
 	}
@@ -378,10 +378,10 @@ const CatalogueReserve = 64
 // them. They are added as pinned.
 func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
 	s, _ := c.cluster.View()
-	taken, pinned, refusals := 0, 0, []string{}
+	cataloged, pinned, refusals := 0, 0, []string{}
 	var unknown []fsm.Backup
 	var newer []int // for each known backup, how many unknown ones came before it
-	what, err := c.backups.Scan(ctx, t, func(_ context.Context, b fsm.Backup) error {
+	summary, err := c.backups.Scan(ctx, t, func(_ context.Context, b fsm.Backup) error {
 		b.Repository = t.Repository
 		switch condemned, known := s.Condemned(b.Repository, b.ID); {
 		case !known:
@@ -390,10 +390,10 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 			newer = append(newer, len(unknown))
 			fallthrough
 		default:
-			taken++
+			cataloged++
 		}
 		return nil
-	}, j.say)
+	}, j.report)
 	seen := 0
 	for err == nil && seen < len(unknown) {
 		s, _ = c.cluster.View()
@@ -402,7 +402,7 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 			break
 		}
 		var refused []error
-		if refused, err = c.inspectFound(ctx, s, batch, j.say); err != nil {
+		if refused, err = c.inspectFound(ctx, s, batch, j.report); err != nil {
 			return "", err
 		}
 		for i, b := range batch {
@@ -416,7 +416,7 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 			case why != nil:
 				return "", why
 			default:
-				taken++
+				cataloged++
 				pinned++
 			}
 		}
@@ -426,30 +426,30 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 	// passedOver means that a skipped backup is newer than one in the catalogue.
 	switch passedOver := slices.ContainsFunc(newer, func(n int) bool { return n > seen }); {
 	case err != nil:
-		return what, err
-	case left > 0 && (passedOver || taken == 0):
+		return summary, err
+	case left > 0 && (passedOver || cataloged == 0):
 		err := fmt.Errorf("the catalogue has no room for %d backups in the repository: "+
 			"it holds at most %d, and a scan leaves room for %d new ones", left, fsm.MaxBackups, CatalogueReserve)
 		return "", hint.With(err, "remove old backups with roundtable backup rm, then scan again")
 	case left > 0:
-		what += fmt.Sprintf("; %d older ones were left out, because the catalogue holds at most %d", left, fsm.MaxBackups)
+		summary += fmt.Sprintf("; %d older ones were left out, because the catalogue holds at most %d", left, fsm.MaxBackups)
 	}
 	if pinned > 0 {
-		what += fmt.Sprintf("; %d added and pinned: unpin those that you do not need (roundtable backup unpin)", pinned)
+		summary += fmt.Sprintf("; %d added and pinned: unpin those that you do not need (roundtable backup unpin)", pinned)
 	}
 	switch refused := strings.Join(refusals, "; "); {
 	case refused == "":
-		return what, nil
-	case taken == 0:
+		return summary, nil
+	case cataloged == 0:
 		return "", errors.New("no backup in the repository is usable: " + refused)
 	default:
-		return what + "; not added: " + refused, nil
+		return summary + "; not added: " + refused, nil
 	}
 }
 
 // inspectFound checks that scanned backups are plausible and match their manifests, and updates list from the
 // manifests. It returns an error for each unusable backup, and nil for the others.
-func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.Backup, say func(percent int, text string)) ([]error, error) {
+func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.Backup, report func(percent int, text string)) ([]error, error) {
 	newest := newestBlock(s, c.cluster.Peers())
 	possible := func(b fsm.Backup) error {
 		switch {
@@ -475,7 +475,7 @@ func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.
 	if len(toInspect) == 0 {
 		return refused, nil
 	}
-	unproved, err := c.backups.Prove(ctx, toInspect, say)
+	unproved, err := c.backups.Prove(ctx, toInspect, report)
 	if err != nil {
 		return nil, err
 	}

@@ -62,12 +62,12 @@ func FiresAt(p fsm.Plan) time.Time {
 }
 
 type planStatus struct {
-	due    bool
-	again  bool // the next due time has passed, too
-	missed bool // too late to fire
-	what   string
-	next   int64 // next due time, in Unix ms
-	block  uint32
+	due       bool
+	overtaken bool // the next due time has passed, too
+	missed    bool // too late to fire
+	dueText   string
+	next      int64 // next due time, in Unix ms
+	nextBlock uint32
 }
 
 // statusOfPlan returns a plan's status. head is needed for plans scheduled by blocks; 0 if unknown.
@@ -76,7 +76,7 @@ func statusOfPlan(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 		fires := uint64(p.DueBlock) + uint64(due.Jitter(p.ID, int64(p.DueBlock), p.Jitter/chain.SlotMillis))
 		h := uint64(head)
 		next := uint64(p.DueBlock) + uint64(p.Blocks)
-		d := planStatus{due: h >= fires && head != 0, again: h >= next, what: fmt.Sprintf("block %d", p.DueBlock)}
+		d := planStatus{due: h >= fires && head != 0, overtaken: h >= next, dueText: fmt.Sprintf("block %d", p.DueBlock)}
 		d.missed = late(d, p, int64(h)-int64(fires), chain.SlotMillis)
 		if h >= next {
 			next += (h - next + uint64(p.Blocks)) / uint64(p.Blocks) * uint64(p.Blocks)
@@ -84,30 +84,30 @@ func statusOfPlan(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 		if next > 1<<32-1 {
 			return d, newPlanError("its next block would exceed the highest block number")
 		}
-		d.block = uint32(next)
+		d.nextBlock = uint32(next)
 		return d, nil
 	}
 	due := time.UnixMilli(p.Due)
-	follows, err := NextDue(p, due)
+	following, err := NextDue(p, due)
 	if err != nil {
 		return planStatus{}, err
 	}
 	fires := FiresAt(p)
-	d := planStatus{due: !now.Before(fires), again: !now.Before(follows), what: due.UTC().Format(time.RFC3339)}
+	d := planStatus{due: !now.Before(fires), overtaken: !now.Before(following), dueText: due.UTC().Format(time.RFC3339)}
 	d.missed = late(d, p, now.Sub(fires).Milliseconds(), 1)
-	if d.again {
-		if follows, err = NextDue(p, now); err != nil {
+	if d.overtaken {
+		if following, err = NextDue(p, now); err != nil {
 			return planStatus{}, err
 		}
 	}
-	d.next = follows.UnixMilli()
+	d.next = following.UnixMilli()
 	return d, nil
 }
 
 // late reports whether it is too late to fire a plan. The delay is given in multiples of unit ms.
-func late(d planStatus, p fsm.Plan, by, unit int64) bool {
+func late(d planStatus, p fsm.Plan, delay, unit int64) bool {
 	if p.Late > 0 {
-		return by > p.Late/unit
+		return delay > p.Late/unit
 	}
-	return d.again
+	return d.overtaken
 }

@@ -40,15 +40,15 @@ func planFire(in fireInput) (*fsm.FirePlan, string) {
 	}
 	last, _ := in.state.Operation(p.Operation)
 	running := last.Outcome == fsm.Running
-	fire := &fsm.FirePlan{ID: p.ID, Due: p.Due, DueBlock: p.DueBlock, Try: p.Try, Next: d.next, NextBlock: d.block}
+	fire := &fsm.FirePlan{ID: p.ID, Due: p.Due, DueBlock: p.DueBlock, Try: p.Try, Next: d.next, NextBlock: d.nextBlock}
 	skip := func(why string) (*fsm.FirePlan, string) {
-		fire.Skip = fmt.Sprintf("it was due at %s: %s", d.what, why)
+		fire.Skip = fmt.Sprintf("it was due at %s: %s", d.dueText, why)
 		return fire, ""
 	}
 	switch {
 	case !d.due:
 		return in.planRetry(last)
-	case running && d.again:
+	case running && d.overtaken:
 		return skip(fmt.Sprintf("its previous run, %s %d, is still running", last.Kind, last.ID))
 	case running:
 		return nil, fmt.Sprintf("its previous run, %s %d, is still running", last.Kind, last.ID)
@@ -57,7 +57,7 @@ func planFire(in fireInput) (*fsm.FirePlan, string) {
 	switch {
 	case d.missed && !p.CatchUp:
 		return skip(cmp.Or(reason, "the cluster had no leader at that time"))
-	case start == nil && d.again && reason == nothingToVerify:
+	case start == nil && d.overtaken && reason == nothingToVerify:
 		return skip(reason)
 	case reason != "":
 		return nil, reason
@@ -86,7 +86,7 @@ const nothingToVerify = "there is no backup to verify"
 // start returns the plan's operation, and any reason why it cannot start now.
 func (in fireInput) start() (*fsm.StartOperation, string) {
 	p, t := in.plan, in.plan.Task
-	t.Plan, t.Avoid = p.ID, in.failed()
+	t.Plan, t.Avoid = p.ID, in.membersToAvoid()
 	t.Limit = cmp.Or(t.Limit, in.limit.Milliseconds())
 	switch p.Name {
 	case fsm.KindBackup:

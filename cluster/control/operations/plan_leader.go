@@ -52,7 +52,7 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 		if !ok {
 			continue // removed while another plan was firing
 		}
-		fire, reason := planFire(c.firing(s, plan, c.since))
+		fire, reason := planFire(c.fireInputFor(s, plan, c.since))
 		if refused := c.refusedPlans[id]; fire != nil && globalReason != "" {
 			fire, reason = nil, globalReason
 		} else if fire != nil && now.Before(refused.at) {
@@ -79,8 +79,8 @@ func firingOrder(plans map[string]fsm.Plan) []string {
 	})
 }
 
-// firing returns planFire's input; since is when this leader took over.
-func (m *Coordinator) firing(s *fsm.State, p fsm.Plan, since time.Time) fireInput {
+// fireInputFor returns planFire's input; since is when this leader took over.
+func (m *Coordinator) fireInputFor(s *fsm.State, p fsm.Plan, since time.Time) fireInput {
 	in := planInput{state: s, peers: m.cluster.Peers(), at: m.now(), since: since}
 	return fireInput{planView: newPlanView(in), plan: p, id: m.backupID(), limit: m.taskLimit(p.Name, 0)}
 }
@@ -96,8 +96,8 @@ func (c *planLeader) fire(ctx context.Context, f fsm.FirePlan, now time.Time) er
 		c.refusedPlans = map[string]refusedPlan{}
 	}
 	tries := c.refusedPlans[f.ID].tries
-	again := now.Add(backoff.Delay(refusalRetryDelay, maxRefusalRetryDelay, tries))
-	c.refusedPlans[f.ID] = refusedPlan{at: again, tries: tries + 1, reason: err.Error()}
+	retryAt := now.Add(backoff.Delay(refusalRetryDelay, maxRefusalRetryDelay, tries))
+	c.refusedPlans[f.ID] = refusedPlan{at: retryAt, tries: tries + 1, reason: err.Error()}
 	c.log.Debug("a plan does not fire", "plan", f.ID, logkey.Err, err)
 	return nil
 }

@@ -63,8 +63,9 @@ func (in fireInput) defaultRetryBlocker(last fsm.Operation, next fsm.Task) strin
 	return ""
 }
 
-// failed returns the members whose latest work for the plan failed, either in its last run or within avoidPeriod.
-func (in fireInput) failed() []string {
+// membersToAvoid returns the members whose latest work for the plan failed, either in its last run or within
+// avoidPeriod.
+func (in fireInput) membersToAvoid() []string {
 	if in.plan.Task.Member != "" {
 		return nil
 	}

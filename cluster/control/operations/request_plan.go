@@ -24,9 +24,9 @@ func (m *Coordinator) PutPlan(ctx context.Context, p fsm.Plan) (fsm.Plan, error)
 	if s.Understood(fsm.PutPlan{Plan: fsm.Plan{NoRetry: true}}) != nil {
 		p.NoRetry = false // older members have no default retry to disable
 	}
-	asked := known && old.Name == p.Name && old.Task.Member == p.Task.Member &&
+	alreadyChecked := known && old.Name == p.Name && old.Task.Member == p.Task.Member &&
 		old.Task.Repository == p.Task.Repository && old.Task.Downtime == p.Task.Downtime
-	if !asked && p.Name == fsm.KindBackup && !p.Task.Downtime {
+	if !alreadyChecked && p.Name == fsm.KindBackup && !p.Task.Downtime {
 		if cost := m.planView(s, fsm.Operation{}).costOfPlan(p.Task); cost != "" {
 			return p, control.Refuse(fsm.ErrPlan, cost, "to accept that, add --accept-downtime (API: accept_downtime)")
 		}
@@ -98,7 +98,7 @@ func (m *Coordinator) RunPlan(ctx context.Context, id, key string) (uint64, erro
 	var start *fsm.StartOperation
 	err := m.admit(ctx, func(s *fsm.State) error {
 		var reason string
-		start, reason = m.firing(s, p, time.Time{}).start()
+		start, reason = m.fireInputFor(s, p, time.Time{}).start()
 		if leader, _ := m.cluster.Leader(); start == nil || reason != "" && leader != "" {
 			return control.Refuse(ErrBackupRefused, reason, rollHint)
 		}

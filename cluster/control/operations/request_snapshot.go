@@ -11,7 +11,7 @@ import (
 )
 
 // SnapshotRestores returns the interface for restoring this member's node from a file or URL.
-func (m *Coordinator) SnapshotRestores() capability.SnapshotRestores { return m.given }
+func (m *Coordinator) SnapshotRestores() capability.SnapshotRestores { return m.restores }
 
 // Start implements capability.SnapshotRestores.
 func (c *snapshotRestores) Start(ctx context.Context, r capability.SnapshotRestore, key string) (uint64, error) {

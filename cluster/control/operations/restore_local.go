@@ -118,8 +118,8 @@ func (c *snapshotRestores) addStep(o *fsm.Operation, name string) {
 	o.Steps = append(o.Steps, fsm.Step{Name: name, Assignee: c.id, Since: now, Parts: []fsm.Part{{Member: c.id}}})
 }
 
-// say records progress, which extends the deadline unless the operator set it.
-func (c *snapshotRestores) say(percent int, text string) {
+// report records progress, which extends the deadline unless the operator set it.
+func (c *snapshotRestores) report(percent int, text string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	part := editPart(&c.local)
@@ -140,17 +140,17 @@ func (c *snapshotRestores) run(ctx context.Context) {
 			}
 			c.finish(err)
 		}
-		var again <-chan time.Time
+		var nextCleanup <-chan time.Time
 		if t := c.Local().Task; t != nil {
 			needed := func(id string) bool { return id != t.Backup || c.uses(id) }
 			if err := c.backups.Forget(ctx, needed); err != nil && ctx.Err() == nil {
 				c.log.Warn("removing leftovers of ended backup operations failed", logkey.Err, err)
 			}
-			again = time.After(cleanupInterval)
+			nextCleanup = time.After(cleanupInterval)
 		}
 		select {
 		case <-c.wake:
-		case <-again:
+		case <-nextCleanup:
 		case <-ctx.Done():
 			return
 		}
@@ -159,23 +159,23 @@ func (c *snapshotRestores) run(ctx context.Context) {
 
 // restore performs the remaining steps.
 func (c *snapshotRestores) restore(ctx context.Context) error {
-	limited, end := c.limited(ctx)
+	limitCtx, end := c.withDeadline(ctx)
 	defer end()
 	o := c.Local()
 	s, _ := c.cluster.View()
 	t := BackupTask{Task: *o.Task, Operation: o.ID, Kind: o.Kind, Cluster: s.Cluster.Name, ChainID: s.Cluster.ChainID}
 	resumed := o.Current().Name == fsm.StepReplace
 	if !resumed {
-		if err := c.backups.Fetch(limited, t, c.say); err != nil {
-			return cmp.Or(context.Cause(limited), err)
+		if err := c.backups.Fetch(limitCtx, t, c.report); err != nil {
+			return cmp.Or(context.Cause(limitCtx), err)
 		}
 	}
 	if resumed {
-		c.stops.Lock() // this process is new, and has no lease
-	} else if err := c.awaitFreeNode(limited); err != nil {
+		c.stopMu.Lock() // this process is new, and has no lease
+	} else if err := c.awaitFreeNode(limitCtx); err != nil {
 		return err
 	}
-	defer c.stops.Unlock()
+	defer c.stopMu.Unlock()
 	c.lease.SetNodeBusy(true)
 	defer c.lease.SetNodeBusy(false)
 	if !resumed {
@@ -183,12 +183,12 @@ func (c *snapshotRestores) restore(ctx context.Context) error {
 			return err
 		}
 	}
-	return c.replace(ctx, limited, t)
+	return c.replace(ctx, limitCtx, t)
 }
 
-// limited returns a context that ends at the restore's deadline, or when an operator cancels it. The node's startup
-// work counts as progress.
-func (c *snapshotRestores) limited(ctx context.Context) (_ context.Context, end func()) {
+// withDeadline returns a context that ends at the restore's deadline, or when an operator cancels it. The node's
+// startup work counts as progress.
+func (c *snapshotRestores) withDeadline(ctx context.Context) (_ context.Context, end func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	c.mu.Lock()
 	c.cancel = cancel
@@ -197,7 +197,7 @@ func (c *snapshotRestores) limited(ctx context.Context) (_ context.Context, end 
 		o, n := c.Local(), c.node.View()
 		deadline := o.Deadline
 		if step := o.Current(); step.Name == fsm.StepReplace {
-			c.say(step.Parts[0].Percent, cmp.Or(n.Work, step.Parts[0].Text))
+			c.report(step.Parts[0].Percent, cmp.Or(n.Work, step.Parts[0].Text))
 			if !o.Strict {
 				deadline = max(deadline, n.WorkedAt.UnixMilli()+o.Task.Limit)
 			}
@@ -233,10 +233,10 @@ func (c *snapshotRestores) awaitFreeNode(ctx context.Context) error {
 		case holds && chain.SlotAt(c.now().UnixMilli()) <= s.Lease.Last:
 			reason = holdsReason
 		}
-		if reason == "" && ctx.Err() == nil && c.stops.TryLock() {
+		if reason == "" && ctx.Err() == nil && c.stopMu.TryLock() {
 			return nil
 		}
-		c.say(100, cmp.Or(reason, "waits: another operation is working on the node"))
+		c.report(100, cmp.Or(reason, "waits: another operation is working on the node"))
 		control.Sleep(ctx, stopPollInterval)
 	}
 	return context.Cause(ctx)
@@ -252,29 +252,29 @@ func (c *snapshotRestores) beginReplace() error {
 
 // replace swaps the node's data. The node only has to respond on the right chain, because without the other members it
 // may receive no blocks. The usual rules decide when it is fit for the lease.
-func (c *snapshotRestores) replace(ctx, limited context.Context, t BackupTask) error {
+func (c *snapshotRestores) replace(ctx, limitCtx context.Context, t BackupTask) error {
 	if s, _ := c.cluster.View(); c.lease.Holds(s.Lease) {
 		_ = c.lease.Release(ctx, s.Lease, "its node is being restored") // closes the gate, even without a majority
 	}
 	t.ReplaceHistory = t.ReplaceHistory || c.cluster.Peers()[c.id].Report.Forked
-	err := limited.Err()
+	err := limitCtx.Err()
 	if err == nil {
-		c.beforeStop(limited)
-		err = c.backups.Replace(limited, t, c.say)
+		c.beforeStop(limitCtx)
+		err = c.backups.Replace(limitCtx, t, c.report)
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	keep, cancel := c.withNodeStallTimeout(ctx, rollbackTimeout+c.limit(0))
+	settleCtx, cancel := c.withNodeStallTimeout(ctx, rollbackTimeout+c.limit(0))
 	defer cancel()
 	if err != nil {
-		err = cmp.Or(context.Cause(limited), err)
-		if back := c.backups.Settle(keep, t, true); back != nil {
-			return fmt.Errorf("%w; the node did not come back with its previous data either: %w", err, back)
+		err = cmp.Or(context.Cause(limitCtx), err)
+		if rollbackErr := c.backups.Settle(settleCtx, t, true); rollbackErr != nil {
+			return fmt.Errorf("%w; the node did not come back with its previous data either: %w", err, rollbackErr)
 		}
 		return fmt.Errorf("%w; its node has its previous data again", err)
 	}
-	if err := c.backups.Settle(keep, t, false); err != nil {
+	if err := c.backups.Settle(settleCtx, t, false); err != nil {
 		c.log.Warn("cleaning up after the restore failed", "operation", t.Operation, logkey.Err, err)
 	}
 	return nil

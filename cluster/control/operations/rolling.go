@@ -57,7 +57,7 @@ func planRolling(in planInput) decision {
 }
 
 func (p *rollPlan) planStep() decision {
-	if d, ok := p.noteCrash(); ok {
+	if d, ok := p.recordCrash(); ok {
 		return d
 	}
 	if p.cancelIsDue() {
@@ -210,34 +210,34 @@ func (p *rollPlan) planRunningStep() decision {
 	if d, ok := p.giveUp(); ok {
 		return d
 	}
-	var at []string
+	var unfinished []string
 	for _, part := range p.step.Parts {
 		if part.Ended == 0 {
-			at = append(at, part.Member)
+			unfinished = append(unfinished, part.Member)
 		}
 	}
 	// The member got the lease just as its step began, so it waits until production has moved on.
-	if len(at) == 1 && at[0] == p.holder && opstep.Of(p.step.Name).RollsOne() {
+	if len(unfinished) == 1 && unfinished[0] == p.holder && opstep.Of(p.step.Name).RollsOne() {
 		if failed, _ := p.failedHandoffTargets(); len(failed) < maxHandOverTries {
 			if to := p.successor(failed, nil); to != "" {
 				return decision{handoff: to}
 			}
 		}
-		return p.waitBecause("%s holds the lease, and no standby can take over", at[0])
+		return p.waitBecause("%s holds the lease, and no standby can take over", unfinished[0])
 	}
 	// The holder is the last to take its snapshot for a hard fork.
-	if part, _ := p.step.Part(p.holder); p.step.Name == fsm.StepStage && len(at) == 1 && part.Ended == 0 && part.Has(fsm.CauseHoldsLease) {
+	if part, _ := p.step.Part(p.holder); p.step.Name == fsm.StepStage && len(unfinished) == 1 && part.Ended == 0 && part.Has(fsm.CauseHoldsLease) {
 		if fault := p.step.Faults(); fault != "" {
 			return p.finish(fsm.Failed, fault)
 		}
 		return p.handOverForSnapshot(p.planDeadline())
 	}
-	for i, id := range at {
+	for i, id := range unfinished {
 		if !p.alive(id) {
-			at[i] += " (not alive)"
+			unfinished[i] += " (not alive)"
 		}
 	}
-	return p.wait("%s: %s", p.step.Name, strings.Join(at, ", "))
+	return p.wait("%s: %s", p.step.Name, strings.Join(unfinished, ", "))
 }
 
 // next starts the next member, or ends the operation after the last.

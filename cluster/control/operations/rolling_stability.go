@@ -85,12 +85,12 @@ func revertFailed(s *fsm.State, id string) bool {
 	return false
 }
 
-// noteCrash records a reported crash in the log, so that it is known even if the member dies. Before entry version 9,
+// recordCrash records a reported crash in the log, so that it is known even if the member dies. Before entry version 9,
 // crashes are only in the reports.
-func (p *rollPlan) noteCrash() (d decision, ok bool) {
+func (p *rollPlan) recordCrash() (d decision, ok bool) {
 	for _, id := range p.roll.Done {
 		if p.op.Kind == fsm.KindRestart { // a restart has nothing to roll back, so a verdict is enough
-			if d, ok := p.noteVerdict(id, p.crashFault()); ok && p.crashOf(id) != "" {
+			if d, ok := p.recordVerdict(id, p.crashFault()); ok && p.crashOf(id) != "" {
 				return d, true
 			}
 			continue

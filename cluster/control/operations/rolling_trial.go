@@ -163,7 +163,7 @@ func (p *rollPlan) windowFault() (id, fault string) {
 
 // blame fails the trial and rolls back the member at fault.
 func (p *rollPlan) blame(id, fault string) decision {
-	d, ok := p.noteVerdict(id, id+": "+fault)
+	d, ok := p.recordVerdict(id, id+": "+fault)
 	if ok {
 		return d
 	}
@@ -171,8 +171,8 @@ func (p *rollPlan) blame(id, fault string) decision {
 	return p.undo(p.roll.Verdict.Reason)
 }
 
-// noteVerdict returns the entry for a verdict; ok is false if the log already has one, or cannot store it.
-func (p *rollPlan) noteVerdict(id, reason string) (d decision, ok bool) {
+// recordVerdict returns the entry for a verdict; ok is false if the log already has one, or cannot store it.
+func (p *rollPlan) recordVerdict(id, reason string) (d decision, ok bool) {
 	entry := fsm.FailTrial{ID: p.op.ID, Verdict: fsm.Verdict{Member: id, Reason: reason}}
 	return decision{verdict: &entry}, p.roll.Verdict == nil && p.state.Understood(entry) == nil
 }
@@ -216,9 +216,9 @@ func (p *planView) trialUpdate(id string) fsm.Command {
 	}
 	recent := p.millis()-t.Since < maxStabilityWait.Milliseconds()
 	// If the node has had another change since, blaming a rollout would revert a configuration that may be proven.
-	hasIt := runs.Tag == t.Tag && runs.Config == t.Config &&
+	runsChange := runs.Tag == t.Tag && runs.Config == t.Config &&
 		(reported.ChangedAt <= o.Ended || o.Kind == fsm.KindUpgrade && recent)
-	crashed := (reported.Early || t.Failed) && reported.CrashedAt > t.Since && hasIt
+	crashed := (reported.Early || t.Failed) && reported.CrashedAt > t.Since && runsChange
 	// A standby may not get a window for months. By then, a crash is not the fault of its last change.
 	awaitsWindow := reported.Untried && trial.InSchedule(p.state) && recent
 	switch {

@@ -73,9 +73,9 @@ func (p *rollPlan) previousVersionUnknown(id string) bool {
 // failing returns the members that failed or crashed later, and are not rolled back yet.
 func (p *rollPlan) failing() []string {
 	list := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool {
-		hadIt := p.roll.Upgrade != nil && p.roll.Before[id].Runs.Tag == p.roll.Upgrade.Tag // nothing to roll back
+		hadVersion := p.roll.Upgrade != nil && p.roll.Before[id].Runs.Tag == p.roll.Upgrade.Tag // nothing to roll back
 		blamed := p.roll.Verdict != nil && p.roll.Verdict.Member == id
-		return p.crashOf(id) == "" && !blamed || hadIt
+		return p.crashOf(id) == "" && !blamed || hadVersion
 	})
 	for _, step := range p.op.Steps {
 		if !opstep.Of(step.Name).Applies() {

@@ -155,11 +155,11 @@ const (
 
 // snapshotPlan is a member's decision about a local chain snapshot.
 type snapshotPlan struct {
-	now     bool
-	alone   bool   // it needs no turn, since the node is far behind
-	sole    bool   // the only node halts, with the operator's consent
-	handoff string // the member that must take over first
-	blocked string // why it is waiting, unless it is just waiting its turn
+	now      bool
+	skipTurn bool   // it needs no turn, since the node is far behind
+	onlyNode bool   // the only node halts, with the operator's consent
+	handoff  string // the member that must take over first
+	blocked  string // why it is waiting, unless it is just waiting its turn
 }
 
 // snapshotDue reports whether a member wants a new local chain snapshot.
@@ -184,10 +184,10 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 	case !snapshotDue(own, p.at):
 		return snapshotPlan{}
 	case p.isFarBehind(id):
-		return snapshotPlan{now: true, alone: true}
+		return snapshotPlan{now: true, skipTurn: true}
 	case p.state.OnlyNode() == id && p.snapshotConsent:
 		early := !produces || farFromOurWindows(p.state, p.slot(), 1, true)
-		return snapshotPlan{now: early && p.mayTakeTurn(id, own), sole: true}
+		return snapshotPlan{now: early && p.mayTakeTurn(id, own), onlyNode: true}
 	case !brief && p.voteLossReason(id) != "":
 		return snapshotPlan{blocked: p.voteLossReason(id)}
 	case !p.mayTakeTurn(id, own):

@@ -71,7 +71,7 @@ func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalS
 // takeSnapshot writes the local chain snapshot that a plan allows.
 func (m *Coordinator) takeSnapshot(ctx context.Context, local capability.LocalSnapshotter, plan snapshotPlan) error {
 	m.snapshotWait.Store("")
-	if plan.alone {
+	if plan.skipTurn {
 		return local.WriteSnapshot(ctx)
 	}
 	return m.inTurn(ctx, false, func(t *turn) error { return t.snapshot(ctx, local, plan) })
@@ -89,8 +89,8 @@ type turn struct {
 
 // inTurn takes a turn and renews it until work returns. If ctx is canceled, the next manager process finishes the turn.
 func (m *Coordinator) inTurn(ctx context.Context, halted bool, work func(*turn) error) error {
-	m.turns.Lock()
-	defer m.turns.Unlock()
+	m.turnMu.Lock()
+	defer m.turnMu.Unlock()
 	t := &turn{Coordinator: m, proposing: make(chan struct{}, 1)}
 	if err := t.setHalted(ctx, halted); err != nil {
 		return err
@@ -130,7 +130,7 @@ func (t *turn) setHalted(ctx context.Context, halted bool) error {
 // snapshot writes a local chain snapshot. If the plan names a deputy, that member produces in the meantime.
 func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, plan snapshotPlan) error {
 	deputy := plan.handoff
-	slow := local.LocalSnapshots().Takes >= briefSnapshotLimit && !plan.sole // a lone node has nobody to hand over to
+	slow := local.LocalSnapshots().Takes >= briefSnapshotLimit && !plan.onlyNode // a lone node has nobody to hand over to
 	if slow {
 		// The key moves first, so that production is not moved for nothing.
 		if err := t.transferKey(ctx, true); err != nil {

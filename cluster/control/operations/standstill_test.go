@@ -14,7 +14,7 @@ func TestPlanSnapshot(t *testing.T) {
 	wait, now := snapshotPlan{}, snapshotPlan{now: true}
 	last := snapshotPlan{blocked: "no fit standby would be left: c is not alive in gossip"}
 	alone := snapshotPlan{blocked: "no other member can produce meanwhile"}
-	sole := snapshotPlan{now: true, sole: true}
+	sole := snapshotPlan{now: true, onlyNode: true}
 	unserved := snapshotPlan{blocked: "no other node would serve the clients of a while it is unavailable"}
 	ago := func(minutes time.Duration) time.Time { return testNow.Add(-minutes * time.Minute) }
 	longGap := func(w *operationFixture) { w.s.Round.Schedule = append([]string{"us"}, make([]string, 20)...) }
@@ -56,8 +56,8 @@ func TestPlanSnapshot(t *testing.T) {
 		{"not for outages", "a", func(w *operationFixture, o *own) { w.dead("b").dead("c"); o.AcceptDowntime = true }, alone},
 		{"the only relay", "a", func(w *operationFixture, _ *own) { onlyRelay(w) }, unserved},
 		{"with an interval", "a", func(w *operationFixture, o *own) { onlyRelay(w); o.Chosen = true }, sole},
-		{"a month behind", "b", func(w *operationFixture, _ *own) { behind(w, 720*time.Hour, true) }, snapshotPlan{now: true, alone: true}},
-		{"an hour behind", "b", func(w *operationFixture, _ *own) { behind(w, time.Hour, true); onlyBehind(w) }, snapshotPlan{now: true, alone: true}},
+		{"a month behind", "b", func(w *operationFixture, _ *own) { behind(w, 720*time.Hour, true) }, snapshotPlan{now: true, skipTurn: true}},
+		{"an hour behind", "b", func(w *operationFixture, _ *own) { behind(w, time.Hour, true); onlyBehind(w) }, snapshotPlan{now: true, skipTurn: true}},
 		{"behind because of a backup's snapshot", "b", func(w *operationFixture, _ *own) {
 			behind(w, time.Hour, true)
 			onlyBehind(w)

@@ -50,7 +50,7 @@ func (c *stepRunner) observe(j *stepRun) progress {
 		}
 	}
 	j.maxPercent, j.workedAt = max(j.maxPercent, p.percent), n.WorkedAt
-	if p.ended || !j.extends || time.Since(j.began) < min(j.given/4, time.Minute) { // most steps finish sooner
+	if p.ended || !j.extends || time.Since(j.began) < min(j.timeLimit/4, time.Minute) { // most steps finish sooner
 		return p
 	}
 	j.mu.Lock()
@@ -60,8 +60,8 @@ func (c *stepRunner) observe(j *stepRun) progress {
 	}
 	s, _ := c.cluster.View()
 	o, _ := s.Operation(j.op)
-	if needed := c.now().Add(j.given - time.Since(j.advanced)); needed.UnixMilli() > o.Deadline {
-		p.deadline = needed.Add(j.given / 4).UnixMilli() // with a margin, so that few entries are needed
+	if needed := c.now().Add(j.timeLimit - time.Since(j.advanced)); needed.UnixMilli() > o.Deadline {
+		p.deadline = needed.Add(j.timeLimit / 4).UnixMilli() // with a margin, so that few entries are needed
 	}
 	return p
 }

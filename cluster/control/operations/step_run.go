@@ -11,17 +11,17 @@ import (
 
 // stepRun is this member's work on one step of an operation.
 type stepRun struct {
-	op     uint64
-	number int
-	step   string
-	part   fsm.Part
-	roll   *fsm.Roll // of a rolling operation
-	task   *fsm.Task // of a backup operation
-	kind   string
-	cancel context.CancelFunc
-	done   chan struct{}
-	given  time.Duration // time limit of the step
-	until  time.Time     // its initial deadline
+	op        uint64
+	number    int
+	step      string
+	part      fsm.Part
+	roll      *fsm.Roll // of a rolling operation
+	task      *fsm.Task // of a backup operation
+	kind      string
+	cancel    context.CancelFunc
+	done      chan struct{}
+	timeLimit time.Duration // time limit of the step
+	until     time.Time     // its initial deadline
 
 	began      time.Time
 	canceled   bool      // by the controller; used only by Reconcile
@@ -33,10 +33,10 @@ type stepRun struct {
 	// mayDamage means that this step is blamed if the data is damaged when it ends. Used only by the worker goroutine.
 	mayDamage bool
 
-	mu   sync.Mutex
-	now  progress
-	stop context.CancelCauseFunc // cancels the cancelable part of the work; nil until there is one
-	beat func()
+	mu      sync.Mutex
+	current progress
+	stop    context.CancelCauseFunc // cancels the cancelable part of the work; nil until there is one
+	wake    func()
 
 	advanced time.Time // when the run last made progress that extends its limits
 }
@@ -59,26 +59,26 @@ type progress struct {
 func (j *stepRun) progress() progress {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.now
+	return j.current
 }
 
-// say updates the run's progress; it never blocks.
-func (j *stepRun) say(percent int, text string) {
+// report updates the run's progress; it never blocks.
+func (j *stepRun) report(percent int, text string) {
 	j.mu.Lock()
-	changed := j.now.text != text
-	j.now.percent, j.now.text, j.now.cause = min(max(percent, 0), 100), text, ""
+	changed := j.current.text != text
+	j.current.percent, j.current.text, j.current.cause = min(max(percent, 0), 100), text, ""
 	if text == holdsReason {
-		j.now.cause = fsm.CauseHoldsLease
+		j.current.cause = fsm.CauseHoldsLease
 	}
 	j.mu.Unlock()
 	if changed {
-		j.beat()
+		j.wake()
 	}
 }
 
 // reportFirstHalf maps progress to 0-50%. The second half is the health check.
-func (j *stepRun) reportFirstHalf(percent int, text string)  { j.say(percent/2, text) }
-func (j *stepRun) reportSecondHalf(percent int, text string) { j.say(50+percent/2, text) }
+func (j *stepRun) reportFirstHalf(percent int, text string)  { j.report(percent/2, text) }
+func (j *stepRun) reportSecondHalf(percent int, text string) { j.report(50+percent/2, text) }
 
 // cancelable returns a child context that interrupt can cancel without ending the run.
 func (j *stepRun) cancelable(ctx context.Context) context.Context {
@@ -98,30 +98,30 @@ func (j *stepRun) interrupt(cause error) {
 	}
 }
 
-func (j *stepRun) ended(ctx context.Context, text string, err error) {
+func (j *stepRun) setResult(ctx context.Context, text string, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	last := j.now.text
-	j.now = progress{
-		percent: j.now.percent, text: text, ended: true,
-		stored: j.now.stored, remaining: j.now.remaining, damaged: errors.Is(err, ErrDamaged),
+	last := j.current.text
+	j.current = progress{
+		percent: j.current.percent, text: text, ended: true,
+		stored: j.current.stored, remaining: j.current.remaining, damaged: errors.Is(err, ErrDamaged),
 	}
 	switch {
 	case err == nil:
-		j.now.percent, j.now.cause = 100, j.resultCause
+		j.current.percent, j.current.cause = 100, j.resultCause
 		return
 	case ctx.Err() != nil && last != "":
-		j.now.text, j.now.fault = last, j.timeoutFault()+": "+last
+		j.current.text, j.current.fault = last, j.timeoutFault()+": "+last
 	case ctx.Err() != nil:
-		j.now.fault = j.timeoutFault()
+		j.current.fault = j.timeoutFault()
 	default:
-		j.now.text, j.now.fault = last, err.Error()
+		j.current.text, j.current.fault = last, err.Error()
 		var summarizer interface{ Summary() string }
 		if errors.As(err, &summarizer) {
-			j.now.summary = summarizer.Summary()
+			j.current.summary = summarizer.Summary()
 		}
 	}
-	j.now.stored, j.now.cause = nil, j.causeOf(err)
+	j.current.stored, j.current.cause = nil, j.causeOf(err)
 }
 
 // causeOf returns what the error of a step says about the node; "" if nothing.

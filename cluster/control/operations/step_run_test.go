@@ -13,17 +13,17 @@ type longError struct{ error }
 func (longError) Summary() string { return "short" }
 
 func TestProgressIsTyped(t *testing.T) {
-	j := &stepRun{beat: func() {}, resultCause: fsm.CauseNeedsSnapshot}
-	if j.say(0, holdsReason); j.progress().cause != fsm.CauseHoldsLease {
+	j := &stepRun{wake: func() {}, resultCause: fsm.CauseNeedsSnapshot}
+	if j.report(0, holdsReason); j.progress().cause != fsm.CauseHoldsLease {
 		t.Errorf("waiting for the lease: %+v", j.progress())
 	}
-	if j.say(0, "stopping"); j.progress().cause != "" {
+	if j.report(0, "stopping"); j.progress().cause != "" {
 		t.Errorf("after the wait: %+v", j.progress())
 	}
-	if j.ended(t.Context(), "staged", nil); j.progress().cause != fsm.CauseNeedsSnapshot {
+	if j.setResult(t.Context(), "staged", nil); j.progress().cause != fsm.CauseNeedsSnapshot {
 		t.Errorf("done: %+v", j.progress())
 	}
-	j.ended(t.Context(), "", fmt.Errorf("start: %w", longError{errors.New("long")}))
+	j.setResult(t.Context(), "", fmt.Errorf("start: %w", longError{errors.New("long")}))
 	if p := j.progress(); p.cause != "" || p.fault != "start: long" || p.summary != "short" {
 		t.Errorf("failed: %+v", p)
 	}

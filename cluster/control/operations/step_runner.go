@@ -23,7 +23,7 @@ import (
 // and "after " when the work is finished but not reported.
 type stepRunner struct {
 	*Coordinator
-	mine func(*fsm.State) (fsm.Operation, fsm.Part, bool) // this member's part of the current step
+	ownPart func(*fsm.State) (fsm.Operation, fsm.Part, bool) // this member's part of the current step
 
 	run        *stepRun // the current run, or nil; used only by Reconcile
 	reported   progress // the run's last report
@@ -41,7 +41,7 @@ const numbersReportInterval = 30 * time.Second
 const minReportPercent = 5
 
 func newStepRunner(m *Coordinator, mine func(*fsm.State) (fsm.Operation, fsm.Part, bool)) *stepRunner {
-	return &stepRunner{Coordinator: m, mine: mine}
+	return &stepRunner{Coordinator: m, ownPart: mine}
 }
 
 // changed returns a channel that is closed when the run next makes progress.
@@ -50,7 +50,7 @@ func (c *stepRunner) changed() <-chan struct{} {
 	return changed
 }
 
-func (c *stepRunner) beat() { c.progressed.Store(struct{}{}) }
+func (c *stepRunner) wake() { c.progressed.Store(struct{}{}) }
 
 func (c *stepRunner) end() {
 	if c.run != nil {
@@ -82,7 +82,7 @@ func (c *stepRunner) cancelRun() bool {
 func (j *stepRun) at(o fsm.Operation) bool { return j.op == o.ID && j.number == o.Number() }
 
 // part returns this member's next part among the matching operations: the most urgent one, then the oldest.
-func (m *Coordinator) part(s *fsm.State, is func(fsm.Operation) bool, urgency func(step string) int) (fsm.Operation, fsm.Part, bool) {
+func (m *Coordinator) part(s *fsm.State, matches func(fsm.Operation) bool, urgency func(step string) int) (fsm.Operation, fsm.Part, bool) {
 	var found fsm.Operation
 	var part fsm.Part
 	if s.Members[m.id].Incarnation != m.incarnation {
@@ -90,7 +90,7 @@ func (m *Coordinator) part(s *fsm.State, is func(fsm.Operation) bool, urgency fu
 	}
 	for _, o := range s.RunningOperations() {
 		p, ok := o.Current().Part(m.id)
-		if !is(o) || !ok || p.Ended != 0 {
+		if !matches(o) || !ok || p.Ended != 0 {
 			continue
 		}
 		if found.ID == 0 || urgency(o.Current().Name) > urgency(found.Current().Name) {
@@ -103,25 +103,25 @@ func (m *Coordinator) part(s *fsm.State, is func(fsm.Operation) bool, urgency fu
 // start starts a run. Its context expires shortly before the deadline, so that the run can report a specific reason.
 func (c *stepRunner) start(ctx context.Context, o fsm.Operation, part fsm.Part, work func(context.Context, *stepRun) (string, error)) {
 	left := time.UnixMilli(o.Deadline).Sub(c.now())
-	ctx, over := context.WithCancelCause(ctx)
+	ctx, cancelCause := context.WithCancelCause(ctx)
 	s, _ := c.cluster.View()
 	j := &stepRun{
-		op: o.ID, number: o.Number(), step: o.Current().Name, part: part, roll: o.Roll, task: o.Task, kind: o.Kind, cancel: func() { over(ErrOver) }, done: make(chan struct{}), beat: c.beat,
-		given: (time.Duration(o.Deadline-o.Current().Since) * time.Millisecond).Round(time.Second), until: c.now().Add(left),
+		op: o.ID, number: o.Number(), step: o.Current().Name, part: part, roll: o.Roll, task: o.Task, kind: o.Kind, cancel: func() { cancelCause(ErrOver) }, done: make(chan struct{}), wake: c.wake,
+		timeLimit: (time.Duration(o.Deadline-o.Current().Since) * time.Millisecond).Round(time.Second), until: c.now().Add(left),
 		began: time.Now(),
 	}
-	j.extends = !o.Strict && extendable(s) && j.given <= fsm.MaxTask*time.Millisecond/2
+	j.extends = !o.Strict && extendable(s) && j.timeLimit <= fsm.MaxTask*time.Millisecond/2
 	ctx, cancel := j.withLimit(ctx, left-min(left/10, 2*time.Second), context.DeadlineExceeded)
-	j.now.percent = part.Percent
+	j.current.percent = part.Percent
 	c.run, c.reported, c.reportedAt = j, progress{percent: part.Percent, text: part.Text}, time.Time{}
 	go func() {
-		defer c.beat()
+		defer c.wake()
 		defer close(j.done)
-		defer over(nil)
+		defer cancelCause(nil)
 		defer cancel()
 		text, err := work(ctx, j)
 		if ctx.Err() == nil || errors.Is(context.Cause(ctx), context.DeadlineExceeded) { // a cancellation needs no report
-			j.ended(ctx, text, err)
+			j.setResult(ctx, text, err)
 		}
 	}()
 }
@@ -147,19 +147,19 @@ func (c *stepRunner) report(ctx context.Context) (time.Duration, error) {
 	}
 	c.reported, c.reportedAt = p, now
 	if err != nil && p.ended { // either the step is already over, or the state refuses the result
-		j.refused(err)
+		j.markRefused(err)
 	}
 	return 0, err
 }
 
-// refused turns a successful result that the state refused into a failure, so that the operation need not wait for its
-// deadline.
-func (j *stepRun) refused(err error) {
+// markRefused turns a successful result that the state refused into a failure, so that the operation need not wait for
+// its deadline.
+func (j *stepRun) markRefused(err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.now.fault == "" {
-		j.now.fault, j.now.stored, j.now.damaged = "its result was rejected: "+err.Error(), nil, false
-		j.now.remaining = 0
+	if j.current.fault == "" {
+		j.current.fault, j.current.stored, j.current.damaged = "its result was rejected: "+err.Error(), nil, false
+		j.current.remaining = 0
 	}
 }
 
@@ -183,16 +183,16 @@ const stopPollInterval = 200 * time.Millisecond
 // runExclusive runs work that stops the node, as soon as that is allowed. Meanwhile this member reports itself unfit
 // and no other work may touch the node. It first waits for any earlier operation that is still starting the node. The
 // callback runs before every wait.
-func (c *stepRunner) runExclusive(ctx context.Context, j *stepRun, each func(), work func() error) error {
-	for !c.stops.TryLock() {
-		j.say(0, "waits: an earlier operation is still starting the node")
+func (c *stepRunner) runExclusive(ctx context.Context, j *stepRun, onPoll func(), work func() error) error {
+	for !c.stopMu.TryLock() {
+		j.report(0, "waits: an earlier operation is still starting the node")
 		if !control.Sleep(ctx, stopPollInterval) {
 			return ctx.Err()
 		}
 	}
-	defer c.stops.Unlock()
+	defer c.stopMu.Unlock()
 	defer c.lease.SetNodeBusy(false)
-	if err := c.awaitStopAllowed(ctx, j, func() { each(); c.giveUpLease(ctx, j) }); err != nil {
+	if err := c.awaitStopAllowed(ctx, j, func() { onPoll(); c.giveUpLease(ctx, j) }); err != nil {
 		return err
 	}
 	if ctx.Err() != nil {
@@ -208,14 +208,14 @@ func (c *stepRunner) runExclusive(ctx context.Context, j *stepRun, each func(), 
 // awaitStopAllowed returns once the node may be stopped: everything committed so far is applied here, the step is still current, this
 // member does not hold the lease, and its gate is closed. If this member gets the lease before that, the leader moves
 // production away again.
-func (c *stepRunner) awaitStopAllowed(ctx context.Context, j *stepRun, each func()) error {
+func (c *stepRunner) awaitStopAllowed(ctx context.Context, j *stepRun, onPoll func()) error {
 	for {
 		reason := c.stopBlockedReason(ctx, j)
 		if reason == "" {
 			return nil
 		}
-		each()
-		j.say(0, reason)
+		onPoll()
+		j.report(0, reason)
 		if !control.Sleep(ctx, stopPollInterval) {
 			return ctx.Err()
 		}
@@ -233,7 +233,7 @@ func (c *stepRunner) stopBlockedReason(ctx context.Context, j *stepRun) string {
 		return "waits for a leader"
 	}
 	s, _ := c.cluster.View()
-	o, part, _ := c.mine(s)
+	o, part, _ := c.ownPart(s)
 	var g control.GateView
 	if c.gate != nil {
 		g = c.gate.View()
@@ -250,12 +250,12 @@ func (c *stepRunner) stopBlockedReason(ctx context.Context, j *stepRun) string {
 }
 
 // awaitHealthy returns once the node has passed its health check.
-func (c *stepRunner) awaitHealthy(ctx context.Context, say func(percent int, text string)) error {
-	if err := c.updater.Prove(ctx, c.bestOtherHead, c.connected, say); err != nil {
+func (c *stepRunner) awaitHealthy(ctx context.Context, report func(percent int, text string)) error {
+	if err := c.updater.Prove(ctx, c.bestOtherHead, c.connected, report); err != nil {
 		return err
 	}
 	s, _ := c.cluster.View()
-	if o, _, ok := c.mine(s); ok && s.Cluster.NoProducer && blocksStoppedDuring(o, c.node.View(), c.now()) {
+	if o, _, ok := c.ownPart(s); ok && s.Cluster.NoProducer && blocksStoppedDuring(o, c.node.View(), c.now()) {
 		return errBlocksStopped
 	}
 	return nil
@@ -275,7 +275,7 @@ func (c *stepRunner) connected() bool {
 
 // timeoutFault returns the failure message for a run that exceeded its time limit.
 func (j *stepRun) timeoutFault() string {
-	text := fmt.Sprintf("not done within %s", j.given)
+	text := fmt.Sprintf("not done within %s", j.timeLimit)
 	if j.task != nil {
 		return hint.Format(text, "allow more time with --limit or backup.step_limit")
 	}

@@ -24,26 +24,26 @@ type NodeUpdater interface {
 	Resolve(ctx context.Context, u fsm.Upgrade) (sha256 string, err error)
 	// Stage installs a version without switching to it. It returns a summary for the operator: the checksum, the origin
 	// and the version that the binary reports.
-	Stage(ctx context.Context, u fsm.Upgrade, say func(percent int, text string)) (what string, err error)
+	Stage(ctx context.Context, u fsm.Upgrade, report func(percent int, text string)) (summary string, err error)
 	// Ready runs the operator's hook before this node is stopped for an upgrade. If it fails, the node stays up.
 	Ready(ctx context.Context, u fsm.Upgrade) error
 	// Become stops the node, switches to a version (tag) and configuration (hash), and starts the node; "" keeps the
 	// current one. It returns once nodeos' HTTP API responds, and fails if it never does. The node is restarted even if
 	// nothing changes. An unknown version or configuration is rejected before the node is stopped.
-	Become(ctx context.Context, tag, config string, say func(percent int, text string)) error
+	Become(ctx context.Context, tag, config string, report func(percent int, text string)) error
 	// Prove waits for the node to pass its health check: it is running, its head is within 2 slots of the others' best
 	// head, it has p2p peers if any outside the cluster are configured, and 5 consecutive blocks arrived about 500 ms
 	// apart.
-	Prove(ctx context.Context, best func() chain.Slot, peers func() bool, say func(percent int, text string)) error
+	Prove(ctx context.Context, best func() chain.Slot, peers func() bool, report func(percent int, text string)) error
 	// Snapshot makes nodeos write a chain snapshot.
-	Snapshot(ctx context.Context) (what string, err error)
+	Snapshot(ctx context.Context) (summary string, err error)
 	// Arm tells nodeos to pause at a block (pause_at_block). Disarm cancels that with a resume; the node stays paused
 	// without a lease.
 	Arm(ctx context.Context, block uint32) error
 	Disarm(ctx context.Context) error
 	// Triggered reports whether the node sees the protocol feature or table row of an upgrade, and describes the
 	// evidence.
-	Triggered(ctx context.Context, u fsm.Upgrade) (yes bool, what string, err error)
+	Triggered(ctx context.Context, u fsm.Upgrade) (ok bool, evidence string, err error)
 }
 
 // UpdaterView is a snapshot of the local node's version and configuration. It is immutable.
@@ -64,13 +64,13 @@ func (*updaterReporter) Name() string { return "home" }
 
 // Reconcile proposes the report if the state has a different one.
 func (c *updaterReporter) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	runs := runsOf(c.updater.View())
+	runs := reportFor(c.updater.View())
 	if s.Homes[c.id].Runs == runs || s.Members[c.id].Incarnation != c.incarnation {
 		return 0, nil
 	}
 	return 0, control.Propose(ctx, c.cluster, fsm.PutHome{Member: c.id, Runs: runs}, "")
 }
 
-func runsOf(v UpdaterView) fsm.Runs {
+func reportFor(v UpdaterView) fsm.Runs {
 	return fsm.Runs{Tag: v.Runs, Config: v.Config, Offers: v.Offers, Auto: v.Auto && v.Offers != "", Overlaid: v.Overlaid}
 }

@@ -17,7 +17,7 @@ func (w *waits[K]) set(text map[K]string) {
 	w.text = text
 }
 
-func (w *waits[K]) of(key K) string {
+func (w *waits[K]) get(key K) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.text[key]
@@ -31,9 +31,9 @@ func (m *Coordinator) OperationReason(id uint64) string { return reason(m, &m.wa
 // unknown.
 func (m *Coordinator) PlanReason(id string) string { return reason(m, &m.plans, id) }
 
-func reason[K comparable](m *Coordinator, of *waits[K], key K) string {
+func reason[K comparable](m *Coordinator, reasons *waits[K], key K) string {
 	if !m.cluster.IsLeader() {
 		return ""
 	}
-	return of.of(key)
+	return reasons.get(key)
 }
