@@ -29,7 +29,7 @@ now. A pinned backup cannot be removed. Needs the admin role.`,
 		Example: "roundtable backup rm 20261121-033000-1a2b3c4d --yes", ValidArgsFunction: completeBackups,
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		if err := con.confirm("remove backups", func() (string, error) {
-			var what []string
+			var descriptions []string
 			var notFoundErr error // a sweep may have removed some already
 			for _, id := range args {
 				b, err := cl.Backup(cmd.Context(), id)
@@ -39,14 +39,14 @@ now. A pinned backup cannot be removed. Needs the admin role.`,
 				case err != nil:
 					return "", err
 				default:
-					what = append(what, fmt.Sprintf("%s (%s of block %s, made %s)", b.ID, b.Kind, view.HeadBlock(b),
+					descriptions = append(descriptions, fmt.Sprintf("%s (%s of block %s, made %s)", b.ID, b.Kind, view.HeadBlock(b),
 						view.Relative(b.Created, con.now())))
 				}
 			}
-			if len(what) == 0 {
+			if len(descriptions) == 0 {
 				return "", notFoundErr
 			}
-			return "Remove " + strings.Join(what, ", ") + "?", nil
+			return "Remove " + strings.Join(descriptions, ", ") + "?", nil
 		}); err != nil {
 			return err
 		}

@@ -27,14 +27,14 @@ func keepsHistory(h *wire.NodeHistory, b wire.Backup) bool {
 
 // preferKeepingHistory returns the backups that keep the member's history intact, or all backups if none does.
 func preferKeepingHistory(con *console, list []wire.Backup, m wire.Member) []wire.Backup {
-	fitting := slices.DeleteFunc(slices.Clone(list), func(b wire.Backup) bool { return !keepsHistory(m.History, b) })
-	if len(fitting) == 0 {
+	compatible := slices.DeleteFunc(slices.Clone(list), func(b wire.Backup) bool { return !keepsHistory(m.History, b) })
+	if len(compatible) == 0 {
 		return list
 	}
-	if fitting[0].ID != list[0].ID {
+	if compatible[0].ID != list[0].ID {
 		con.err.Line("skipping newer backups: they would shorten the history of %s", m.ID)
 	}
-	return fitting
+	return compatible
 }
 
 // printHistoryImpact prints, even with --yes, how a restore affects any history that the node keeps. It sets

@@ -143,7 +143,7 @@ func (con *console) show(raw []byte, render func(w *term.Printer)) error {
 	if err := json.Compact(&b, raw); err != nil {
 		return err
 	}
-	con.result.held = b.Bytes()
+	con.result.buffered = b.Bytes()
 	return nil
 }
 
@@ -173,8 +173,8 @@ func (con *console) showRecord(raw []byte) error { return writeRecord(con.out, c
 
 // confirm prompts on a terminal and requires --yes otherwise. Call it before changing anything. question is called only
 // if there is a prompt.
-func (con *console) confirm(what string, question func() (string, error)) error {
-	return con.confirmWord(what, func() (text, word string, err error) {
+func (con *console) confirm(action string, question func() (string, error)) error {
+	return con.confirmWord(action, func() (text, word string, err error) {
 		text, err = question()
 		return text, "", err
 	})
@@ -182,12 +182,12 @@ func (con *console) confirm(what string, question func() (string, error)) error 
 
 // confirmWord is like confirm, but if question returns a word, the user must type it. This guards against answering "y"
 // out of habit.
-func (con *console) confirmWord(what string, question func() (text, word string, err error)) error {
+func (con *console) confirmWord(action string, question func() (text, word string, err error)) error {
 	if con.yes {
 		return nil
 	}
 	if term.Columns(con.stdin) == 0 {
-		return exit.Usagef("add --yes", "cannot %s without confirmation, and there is no terminal", what)
+		return exit.Usagef("add --yes", "cannot %s without confirmation, and there is no terminal", action)
 	}
 	if con.beforePrompt != nil {
 		con.beforePrompt()

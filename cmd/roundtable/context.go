@@ -148,7 +148,7 @@ func contextRemoveCommand() *cobra.Command {
 	})
 }
 
-func changeContexts(con *console, name, what string, edit func(*target.Contexts) error) error {
+func changeContexts(con *console, name, outcome string, edit func(*target.Contexts) error) error {
 	all, err := target.LoadContexts(con.environ)
 	if err != nil {
 		return err
@@ -163,7 +163,7 @@ func changeContexts(con *console, name, what string, edit func(*target.Contexts)
 		Context string `json:"context"`
 		Current string `json:"current"`
 	}{name, all.Current}
-	return con.showLine(result, "context %s %s", name, what)
+	return con.showLine(result, "context %s %s", name, outcome)
 }
 
 func contextAddCommand() *cobra.Command {

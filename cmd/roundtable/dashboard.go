@@ -103,10 +103,10 @@ func listenDashboard(ctx context.Context, address string) (net.Listener, error) 
 		return nil, exit.Usagef("such as 127.0.0.1:9085; for remote access, each manager serves the page with a login",
 			"--listen %q is not a loopback address", address)
 	}
-	var on net.ListenConfig
-	l, err := on.Listen(ctx, "tcp", wanted)
+	var lc net.ListenConfig
+	l, err := lc.Listen(ctx, "tcp", wanted)
 	if address == "" && errors.Is(err, syscall.EADDRINUSE) {
-		l, err = on.Listen(ctx, "tcp", "127.0.0.1:0")
+		l, err = lc.Listen(ctx, "tcp", "127.0.0.1:0")
 	}
 	if err != nil {
 		return nil, exit.New(exit.Failed, fmt.Sprintf("the page cannot be served: %v", err),

@@ -62,12 +62,12 @@ type helpPage struct {
 // reflow rewraps text. It first joins lines that were wrapped only for length. Indented lines get a hanging indent at
 // their second column.
 func (p helpPage) reflow(text string) string {
-	const full = 80 // a shorter line was broken on purpose
+	const minWrappedLength = 80 // a shorter line was broken on purpose
 	var lines []string
 	for l := range strings.SplitSeq(text, "\n") {
 		first, _, _ := strings.Cut(l, " ")
 		if n := len(lines) - 1; n >= 0 && l != "" && l[0] != ' ' && lines[n] != "" && lines[n][0] != ' ' &&
-			length(lastLine(lines[n]))+1+length(first) > full {
+			length(lastLine(lines[n]))+1+length(first) > minWrappedLength {
 			lines[n] += "\n" + l
 			continue
 		}

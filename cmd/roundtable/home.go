@@ -113,15 +113,15 @@ sandbox can write there. It needs root, and takes effect at the service's next s
 func serviceOf(home string) (instance.Name, error) {
 	home, err := filepath.Abs(home)
 	name := instance.Of(home)
-	_, noSystemd := os.Stat("/run/systemd/system")
-	_, noHome := os.Stat(home)
+	_, systemdErr := os.Stat("/run/systemd/system")
+	_, homeErr := os.Stat(home)
 	switch {
 	case err != nil:
 	case os.Geteuid() != 0:
 		err = exit.Usagef("run it with sudo", "only root can change services")
 	case home != name.Home():
 		err = exit.Usagef("leave out --home, or use --instance", "no service runs the home %s", home)
-	case noSystemd != nil || noHome != nil:
+	case systemdErr != nil || homeErr != nil:
 		err = exit.New(exit.Failed, "this needs systemd and Roundtable's package",
 			"install the package; or create a home with roundtable init --home DIR, and start it with roundtable run")
 	}

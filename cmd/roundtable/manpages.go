@@ -131,12 +131,12 @@ func roffFlags(flags *pflag.FlagSet) string {
 // roffText formats paragraphs and leaves indented lines unfilled.
 func roffText(text string) string {
 	var b strings.Builder
-	kept := false
+	verbatim := false
 	for line := range strings.Lines(strings.TrimSpace(text)) {
 		line = strings.TrimRight(line, "\n")
-		if indented := strings.HasPrefix(line, " "); indented != kept && line != "" {
-			kept = indented
-			if kept {
+		if indented := strings.HasPrefix(line, " "); indented != verbatim && line != "" {
+			verbatim = indented
+			if verbatim {
 				b.WriteString(".nf\n")
 			} else {
 				b.WriteString(".fi\n")
@@ -148,7 +148,7 @@ func roffText(text string) string {
 		}
 		b.WriteString(roff(line) + "\n")
 	}
-	if kept {
+	if verbatim {
 		b.WriteString(".fi\n")
 	}
 	return strings.TrimSuffix(b.String(), "\n")

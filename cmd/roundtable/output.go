@@ -17,25 +17,25 @@ import (
 // document is a command's machine-readable output. It is held back until the command ends, so that it can include an
 // error: a script that parses stdout gets exactly one JSON or YAML document.
 type document struct {
-	held    []byte // JSON; nil if there is no result
-	printed bool   // already flushed, so an error goes to stderr only
+	buffered []byte // JSON; nil if there is no result
+	printed  bool   // already flushed, so an error goes to stderr only
 }
 
 // finish prints the buffered result, with the failure if there is one. Without a result, the failure is printed as a
 // single record, which is valid both as a whole document and as the end of a stream.
 func (d *document) finish(w io.Writer, format string, failure *wire.Error) error {
 	switch {
-	case d.printed, d.held == nil && failure == nil:
+	case d.printed, d.buffered == nil && failure == nil:
 		return nil
 	case failure == nil:
-		return writeDocument(w, format, d.held)
+		return writeDocument(w, format, d.buffered)
 	}
-	if d.held == nil {
+	if d.buffered == nil {
 		body, _ := json.Marshal(wire.ErrorBody{Error: failure, Operation: failure.Operation}) // cannot fail
 		return writeRecord(w, format, body)
 	}
 	field, _ := json.Marshal(failure)
-	return writeDocument(w, format, withError(d.held, field))
+	return writeDocument(w, format, withError(d.buffered, field))
 }
 
 // withError adds the error to a result if that is a JSON object. A list is left unchanged, since scripts expect uniform
@@ -100,14 +100,14 @@ func toYAML(raw []byte) ([]byte, error) {
 	if err := yaml.Unmarshal(raw, &doc); err != nil {
 		return nil, err
 	}
-	var plain func(n *yaml.Node)
-	plain = func(n *yaml.Node) {
+	var clearStyle func(n *yaml.Node)
+	clearStyle = func(n *yaml.Node) {
 		n.Style = 0
 		for _, c := range n.Content {
-			plain(c)
+			clearStyle(c)
 		}
 	}
-	plain(&doc)
+	clearStyle(&doc)
 	var b bytes.Buffer
 	e := yaml.NewEncoder(&b)
 	e.SetIndent(2)

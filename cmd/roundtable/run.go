@@ -161,7 +161,7 @@ func runManager(parent context.Context, conf *config.Config, o manager.Options) 
 	force, forceStop := context.WithCancel(context.WithoutCancel(parent))
 	defer forceStop()
 	var running atomic.Pointer[manager.Live]
-	bound := func() time.Duration {
+	stopTimeout := func() time.Duration {
 		if live := running.Load(); live != nil {
 			return live.StopBound()
 		}
@@ -173,8 +173,8 @@ func runManager(parent context.Context, conf *config.Config, o manager.Options) 
 	signal.Notify(signals, keeper.SignalStop, syscall.SIGINT, keeper.SignalHurry, keeper.SignalReload)
 	announceStop := sync.OnceFunc(func() {
 		o.Keeper.StopNodeAtExit()
-		systemd.stopping(bound())
-		go systemd.extendStop(closing, extendStopInterval, bound)
+		systemd.stopping(stopTimeout())
+		go systemd.extendStop(closing, extendStopInterval, stopTimeout)
 	})
 	go func() {
 		for s := range signals {

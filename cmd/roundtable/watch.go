@@ -285,8 +285,8 @@ func serveNode(ctx context.Context, notes *term.Printer, w *observe.Watcher, add
 		}
 		_, _ = fmt.Fprintln(out, "ok")
 	})
-	var on net.ListenConfig
-	l, err := on.Listen(ctx, "tcp", address)
+	var lc net.ListenConfig
+	l, err := lc.Listen(ctx, "tcp", address)
 	if err != nil {
 		return nil, exit.New(exit.Failed, fmt.Sprintf("--listen %s: %v", address, err),
 			"such as --listen 127.0.0.1:9099, with a free port")
