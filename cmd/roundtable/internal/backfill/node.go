@@ -195,23 +195,23 @@ func (p *process) Read(b []byte) (int, error) {
 // awaitChainID asks the node for its chain ID; "" if the node exits first or exceeds firstResponseTimeout. A node
 // responds only while its output is being drained, so the output is spooled to a file in dir. That file is returned
 // rewound.
-func (p *process) awaitChainID(ctx context.Context, dir string) (chainID string, printed *os.File, err error) {
+func (p *process) awaitChainID(ctx context.Context, dir string) (chainID string, spool *os.File, err error) {
 	api, err := node.NewClient(node.ClientConfig{Addr: p.http})
 	if err != nil {
 		return "", nil, err
 	}
 	defer api.Close()
-	if printed, err = os.Create(filepath.Join(dir, "start.dmlog")); err != nil {
+	if spool, err = os.Create(filepath.Join(dir, "start.dmlog")); err != nil {
 		return "", nil, err
 	}
 	copied := make(chan error, 1)
 	go func() {
-		_, err := io.Copy(printed, p)
+		_, err := io.Copy(spool, p)
 		copied <- err
 	}()
-	for silent := time.Now(); chainID == "" && len(copied) == 0 && time.Since(silent) < firstResponseTimeout; {
+	for waitStart := time.Now(); chainID == "" && len(copied) == 0 && time.Since(waitStart) < firstResponseTimeout; {
 		if p.read.Load() == 0 { // loading a snapshot has no time limit
-			silent = time.Now()
+			waitStart = time.Now()
 		}
 		if info, err := api.Info(ctx); err == nil {
 			chainID = info.ChainID
@@ -221,12 +221,12 @@ func (p *process) awaitChainID(ctx context.Context, dir string) (chainID string,
 	}
 	_ = p.output.SetReadDeadline(time.Now()) // pipes support deadlines
 	if err = <-copied; err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-		_, err = printed.Seek(0, io.SeekStart)
+		_, err = spool.Seek(0, io.SeekStart)
 	}
 	if err = errors.Join(err, p.output.SetReadDeadline(time.Time{}), context.Cause(ctx)); err != nil {
-		printed.Close()
+		spool.Close()
 	}
-	return chainID, printed, err
+	return chainID, spool, err
 }
 
 func (p *process) kill() {
