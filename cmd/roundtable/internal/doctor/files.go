@@ -107,7 +107,7 @@ func (e *exam) checkAccess(writes, reads []string) {
 	l, who := e.checkFor("permissions", ""), userName()
 	var denied []string
 	var first string
-	try := func(verb string, mode uint32, paths []string) {
+	checkPaths := func(verb string, mode uint32, paths []string) {
 		for _, path := range paths {
 			path = fsutil.NearestExisting(path)
 			err := e.Host.Access(path, mode)
@@ -119,8 +119,8 @@ func (e *exam) checkAccess(writes, reads []string) {
 			}
 		}
 	}
-	try("write to", unix.R_OK|unix.W_OK, writes)
-	try("read", unix.R_OK, reads)
+	checkPaths("write to", unix.R_OK|unix.W_OK, writes)
+	checkPaths("read", unix.R_OK, reads)
 	if len(denied) > 1 {
 		first += fmt.Sprintf(" (and %d more)", len(denied)-1)
 	}

@@ -35,7 +35,7 @@ func (e *exam) checkAddress() {
 		return net.ParseIP(hostOf(address)) != nil && !isLoopback(hostOf(address))
 	})
 	shared := neighbor.Listeners(e.cfg)[:3]
-	private := slices.IndexFunc(shared, func(p neighbor.Listener) bool { return isLoopback(hostOf(p.Address)) })
+	loopback := slices.IndexFunc(shared, func(p neighbor.Listener) bool { return isLoopback(hostOf(p.Address)) })
 	switch {
 	case err != nil:
 		l.failWith(err, fix)
@@ -43,9 +43,9 @@ func (e *exam) checkAddress() {
 		l.warn(fix, "%s; gossip falls back to %s", note, ip)
 	case isLoopback(ip) && remote >= 0:
 		l.fail(fix, "this member advertises %s, which %s cannot reach", ip, hostOf(m.Join[remote]))
-	case !isLoopback(ip) && private >= 0:
+	case !isLoopback(ip) && loopback >= 0:
 		l.fail("listen on 0.0.0.0", "this member advertises %s, but %s listens on loopback only",
-			ip, shared[private].Key)
+			ip, shared[loopback].Key)
 	case ip == hostOf(e.cfg.GossipAddr()):
 		l.ok("this member advertises %s", ip)
 	default:
