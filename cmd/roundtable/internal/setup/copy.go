@@ -22,8 +22,8 @@ func copyHome(host Host, opts Options) error {
 	if opts.Home == "" || opts.ID != "" || opts.Join != "" || opts.Dir != "" || len(opts.Members) > 0 {
 		return exit.Usagef("such as --home /var/lib/roundtable --from /seed", "--from can be combined only with --home")
 	}
-	last := security.InHome("").Key
-	if _, err := os.Stat(filepath.Join(opts.Home, last)); err == nil {
+	memberKey := security.InHome("").Key
+	if _, err := os.Stat(filepath.Join(opts.Home, memberKey)); err == nil {
 		host.printf("nothing to do: %s is a manager's home already", opts.Home)
 		return nil
 	} else if !errors.Is(err, fs.ErrNotExist) {
@@ -33,12 +33,12 @@ func copyHome(host Host, opts Options) error {
 	if err != nil {
 		return err
 	}
-	i := slices.Index(files, last)
+	i := slices.Index(files, memberKey)
 	if i < 0 {
-		return exit.New(exit.Failed, opts.From+" holds no member's home: it has no "+last,
+		return exit.New(exit.Failed, opts.From+" holds no member's home: it has no "+memberKey,
 			"create one with: roundtable init --dir DIR --members ...")
 	}
-	for _, name := range append(slices.Delete(files, i, i+1), last) {
+	for _, name := range append(slices.Delete(files, i, i+1), memberKey) {
 		content, err := textlimit.ReadFile(filepath.Join(opts.From, name))
 		if err != nil {
 			return err

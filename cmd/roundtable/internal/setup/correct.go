@@ -65,8 +65,8 @@ func installPending(ctx context.Context, host Host, opts Options, in Inputs, opt
 		return err
 	}
 	old, _ := readConfig(home) // nil if there is none
-	sameGroup := !firststart.Pending(home) || !opts.hasOptions() || opts.Join == last.Join
-	regenerate := !IsComplete(home) || opts.hasOptions() && (string(options) != last.Options || !sameGroup)
+	sameCluster := !firststart.Pending(home) || !opts.hasOptions() || opts.Join == last.Join
+	regenerate := !IsComplete(home) || opts.hasOptions() && (string(options) != last.Options || !sameCluster)
 	if err := checkCorrection(opts, last, regenerate); err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func installPending(ctx context.Context, host Host, opts Options, in Inputs, opt
 		err = setDataAside(host, home, old)
 	}
 	if err == nil && firststart.Pending(home) && (regenerate || newChain) {
-		err = resetMembership(home, last, sameGroup, regenerate)
+		err = resetMembership(home, last, sameCluster, regenerate)
 	}
 	if err == nil && regenerate {
 		err = regenerateConfig(ctx, host, opts, options)
@@ -224,20 +224,20 @@ func setDataAside(host Host, home string, c *config.Config) error {
 
 // resetMembership resets a home so that it can join or found a cluster again. A founder that is still alone recreates
 // its cluster, because its accounts and chain became permanent when it first started. The CA and the tokens stay.
-func resetMembership(home string, last attempt, sameGroup, regenerate bool) error {
-	group := []string{"raft", "configured.json", "timeline.json", "notified.json"}
+func resetMembership(home string, last attempt, sameCluster, regenerate bool) error {
+	clusterFiles := []string{"raft", "configured.json", "timeline.json", "notified.json"}
 	switch {
-	case !sameGroup:
-		if err := setAside(home, append(group, "tls", "found", "tokens.json", firststart.JoinedFile)...); err != nil {
+	case !sameCluster:
+		if err := setAside(home, append(clusterFiles, "tls", "found", "tokens.json", firststart.JoinedFile)...); err != nil {
 			return err
 		}
 		return updateAttempt(home, func(a *attempt) { a.Tokens = nil })
 	case last.Join != "" || hasOtherMembers(home):
 		return nil
 	case regenerate: // the certificate contains the ID and the address
-		group = append(group, "tls/cert.pem")
+		clusterFiles = append(clusterFiles, "tls/cert.pem")
 	}
-	if err := setAside(home, group...); err != nil {
+	if err := setAside(home, clusterFiles...); err != nil {
 		return err
 	}
 	return permitFounding(home, last.Tokens)

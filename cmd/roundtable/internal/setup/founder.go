@@ -36,7 +36,7 @@ func Found(host Host, opts Options) error {
 	if err := ca.Admit(files, m.id, m.sans(), gossipKey, host.Now()); err != nil {
 		return err
 	}
-	tokens, err := prepareFounding(host, home, opts.TokenDir)
+	printTokens, err := prepareFounding(host, home, opts.TokenDir)
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func Found(host Host, opts Options) error {
 	host.printf("%s is the home of %s, the first member of cluster %s. Others reach it at %s.",
 		home, m.id, m.Cluster, m.advertise)
 	host.printf("The cluster's CA is %s: anyone who has it can add members. Keep a copy of it offline.", files.CAKey)
-	tokens()
+	printTokens()
 	if m.Attached != nil || m.Guided {
 		return nil
 	}

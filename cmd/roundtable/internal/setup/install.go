@@ -54,20 +54,20 @@ func Install(ctx context.Context, host Host, opts Options, in Inputs, stop func(
 			return err
 		}
 	}
-	record, err := fingerprint(opts, in)
+	newFingerprint, err := fingerprint(opts, in)
 	if err != nil {
 		return err
 	}
 	if pending {
-		return installPending(ctx, host, opts, in, record, stop)
+		return installPending(ctx, host, opts, in, newFingerprint, stop)
 	}
 	switch oldFingerprint, err := os.ReadFile(filepath.Join(opts.Home, optionsFile)); {
 	case err != nil:
 		return CheckUnused(opts.Home)
-	case bytes.Equal(oldFingerprint, record), !opts.hasOptions():
+	case bytes.Equal(oldFingerprint, newFingerprint), !opts.hasOptions():
 		return putInputs(ctx, host, opts, in)
 	default:
-		return lateCorrection{host, opts, in, oldFingerprint, record, stop}.apply(ctx)
+		return lateCorrection{host, opts, in, oldFingerprint, newFingerprint, stop}.apply(ctx)
 	}
 }
 
