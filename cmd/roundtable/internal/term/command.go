@@ -82,10 +82,10 @@ type nesting struct {
 	depth int
 }
 
-var apostrophe = regexp.MustCompile(`^[\w.-]+('[a-z]|s')[,;.:]?$`)
+var wordWithApostrophe = regexp.MustCompile(`^[\w.-]+('[a-z]|s')[,;.:]?$`)
 
 func (n *nesting) read(word string) {
-	if n.quote == 0 && apostrophe.MatchString(word) {
+	if n.quote == 0 && wordWithApostrophe.MatchString(word) {
 		return
 	}
 	for _, r := range word {

@@ -41,8 +41,8 @@ func (p *Printer) Rows(header []string, rows [][]any) {
 		return
 	}
 	p.render(names, cells, widths, func(cell string, width int) []string {
-		const rest = "..."
-		return []string{Cut(cell, width-len(rest)) + rest}
+		const ellipsis = "..."
+		return []string{Cut(cell, width-len(ellipsis)) + ellipsis}
 	})
 }
 
