@@ -26,16 +26,16 @@ const configName = "config.toml"
 
 // check makes sure that the edits have exactly the intended effect, and that a manager would accept the result.
 func (p *Plan) check() error {
-	const rewrite = "write its shared settings as [sections], not as inline tables"
+	const rewriteHint = "write its shared settings as [sections], not as inline tables"
 	before, err1 := parseAsWritten(p.config.File(), p.original)
 	after, err2 := parseAsWritten(p.config.File(), p.text)
 	if err := cmp.Or(err1, err2); err != nil {
-		return hint.With(fmt.Errorf("%s cannot be edited: %s", configName, config.Words(err, 1)), rewrite)
+		return hint.With(fmt.Errorf("%s cannot be edited: %s", configName, config.Words(err, 1)), rewriteHint)
 	}
 	for key, want := range p.values {
 		if f, ok := after[key]; !ok || !bytes.Equal(literal(f), want) {
 			return hint.With(fmt.Errorf("editing %s does not change %s", configName, key),
-				"remove the key's ROUNDTABLE_ variable from the service's environment, or "+rewrite)
+				"remove the key's ROUNDTABLE_ variable from the service's environment, or "+rewriteHint)
 		}
 	}
 	for key, f := range before {
@@ -110,7 +110,7 @@ func (p *Plan) Apply(now time.Time) error {
 		return hint.With(fmt.Errorf("%s has changed in the meantime", configName), "repeat the import")
 	}
 	home := p.config.Manager.Home
-	kept := filepath.Join(home, "replaced", now.UTC().Format("import-20060102-150405.000"))
+	copyDir := filepath.Join(home, "replaced", now.UTC().Format("import-20060102-150405.000"))
 	var plain, definitions []string
 	for _, f := range p.files {
 		if filepath.Ext(f.Path) == ".toml" {
@@ -121,7 +121,7 @@ func (p *Plan) Apply(now time.Time) error {
 	}
 	return p.withStagedFiles(func(stagingDir string) error {
 		for _, f := range p.files {
-			if err := p.saveCopy(f.Path, kept); err != nil {
+			if err := p.saveCopy(f.Path, copyDir); err != nil {
 				return fmt.Errorf("nothing was changed, because no copy of %s can be kept: %w", f.Path, err)
 			}
 		}

@@ -118,7 +118,7 @@ func newEncoder(w io.Writer) *json.Encoder {
 const upgradeHint = "run the same version of Roundtable on both hosts"
 
 func readBundle(c *config.Config, r io.Reader) (*bundle, error) {
-	const again = "on the other host, run: roundtable home export | ssh HOST roundtable home import"
+	const retryHint = "on the other host, run: roundtable home export | ssh HOST roundtable home import"
 	text, err := io.ReadAll(io.LimitReader(r, maxExport))
 	if err != nil {
 		return nil, err
@@ -129,11 +129,11 @@ func readBundle(c *config.Config, r io.Reader) (*bundle, error) {
 	block, _ := pem.Decode(text)
 	switch {
 	case len(text) == 0:
-		return nil, hint.New("the input is empty", "fix any errors that the export reported, and "+again)
+		return nil, hint.New("the input is empty", "fix any errors that the export reported, and "+retryHint)
 	case !bytes.Contains(text, []byte(blockType)):
-		return nil, hint.New("the input is not an export", again)
+		return nil, hint.New("the input is not an export", retryHint)
 	case block == nil || block.Type != blockType || block.Headers["Checksum"] != checksum(block):
-		return nil, hint.New("the export is damaged or incomplete", again)
+		return nil, hint.New("the export is damaged or incomplete", retryHint)
 	case block.Headers["Version"] != formatVersion:
 		return nil, hint.New("the export has an unknown format", upgradeHint)
 	}

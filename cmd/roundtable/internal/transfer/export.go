@@ -142,8 +142,8 @@ func (e *exporter) read(path, name string) (file, error) {
 	if err != nil {
 		return file{}, hint.With(err, "the home's owner must be able to read it; install it with: roundtable home put")
 	}
-	if what := e.hostKeys.find(content); what != "" {
-		return file{}, hint.With(fmt.Errorf("%s contains %s, which is never exported", path, what),
+	if description := e.hostKeys.find(content); description != "" {
+		return file{}, hint.With(fmt.Errorf("%s contains %s, which is never exported", path, description),
 			"move that file away, and give each permission a key of its own")
 	}
 	return file{Path: name, Content: content, Executable: info.Mode()&0o100 != 0, Modified: info.ModTime()}, nil

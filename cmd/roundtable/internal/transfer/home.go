@@ -110,11 +110,11 @@ func readHostKeys(c *config.Config) hostKeys {
 		text, _ := textfile.Read(path) // not every member has keys
 		keys.signing = append(keys.signing, publicKeysOf(text)...)
 	}
-	for path, what := range map[string]string{
+	for path, description := range map[string]string{
 		c.TLS.CAKey: "the CA key", c.TLS.Key: "this member's TLS key", c.TLS.GossipKey: "the gossip key",
 	} {
 		if text, _ := textfile.Read(path); withoutSpace(text) != "" {
-			keys.descriptions[withoutSpace(text)] = what
+			keys.descriptions[withoutSpace(text)] = description
 		}
 	}
 	return keys
@@ -133,9 +133,9 @@ func (k hostKeys) find(content []byte) string {
 		return "a block-signing key"
 	}
 	compact := withoutSpace(content)
-	for text, what := range k.descriptions {
+	for text, description := range k.descriptions {
 		if strings.Contains(compact, text) {
-			return what
+			return description
 		}
 	}
 	return ""

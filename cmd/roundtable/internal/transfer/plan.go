@@ -145,8 +145,8 @@ func (p *Plan) warnAboutExtraJobs() {
 func (p *Plan) warnAboutMissingCredentials(b *bundle) {
 	for _, name := range b.Repositories {
 		section := "backup.repositories." + name
-		moved := slices.ContainsFunc(p.Changes, func(c Change) bool { return c.Subject == section+".url" })
-		if moved && !p.Covers(section+".env_file") && !bytes.Contains(p.values[section+".url"], []byte("file://")) {
+		urlChanged := slices.ContainsFunc(p.Changes, func(c Change) bool { return c.Subject == section+".url" })
+		if urlChanged && !p.Covers(section+".env_file") && !bytes.Contains(p.values[section+".url"], []byte("file://")) {
 			p.Warnings = append(p.Warnings, fmt.Sprintf("the repository %s comes without credentials; if it needs any, "+
 				"set its env_file here, or copy the group %s too", name, sharedconf.Credentials.Group()))
 		}

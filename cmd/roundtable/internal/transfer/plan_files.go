@@ -118,10 +118,10 @@ func (p *Plan) definesAJob(path string) bool {
 
 // checkJobsComplete refuses to import a job file without its script, or vice versa.
 func (p *Plan) checkJobsComplete() error {
-	names := func(a, b file) bool { return bytes.Contains(a.Content, []byte("/"+filepath.Base(b.Path))) }
+	refersTo := func(a, b file) bool { return bytes.Contains(a.Content, []byte("/"+filepath.Base(b.Path))) }
 	for _, kept := range p.newer {
 		for _, f := range p.files {
-			if names(kept, f) || names(f, kept) {
+			if refersTo(kept, f) || refersTo(f, kept) {
 				return hint.Withf(fmt.Errorf("%s is newer here, but belongs with %s, which would be imported", kept.Path, f.Path),
 					"compare them with those on %s, touch the right ones, and copy from their host", p.From)
 			}
