@@ -98,16 +98,16 @@ func Plural(n int, noun string) string {
 
 // truncate shortens s to at most limit characters, at a word boundary.
 func truncate(s string, limit int) string {
-	const rest = " ..."
+	const ellipsis = " ..."
 	r := []rune(s)
 	if len(r) <= limit {
 		return s
 	}
-	head := term.Cut(s, limit-len(rest))
+	head := term.Cut(s, limit-len(ellipsis))
 	if i := strings.LastIndexByte(head, ' '); i > 0 && r[len([]rune(head))] != ' ' {
 		head = head[:i]
 	}
-	return strings.TrimRight(head, " :;,") + rest
+	return strings.TrimRight(head, " :;,") + ellipsis
 }
 
 // ShortHash returns enough of a hash to recognize it.

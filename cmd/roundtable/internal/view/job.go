@@ -58,14 +58,14 @@ func jobStatus(j wire.Job) term.Styled {
 
 // JobSummary describes what a job does and when.
 func JobSummary(j wire.Job) string {
-	what := string(j.Kind)
+	summary := string(j.Kind)
 	for i, a := range jobActions(j.Definition) {
 		if i > 0 {
-			what += " +"
+			summary += " +"
 		}
-		what += " " + a.Account + "::" + a.Name
+		summary += " " + a.Account + "::" + a.Name
 	}
-	return what + ", " + j.Schedule
+	return summary + ", " + j.Schedule
 }
 
 func jobActions(d wire.JobDefinition) []wire.JobAction {

@@ -24,15 +24,15 @@ func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert, withH
 	rows := [][]any{}
 	var notes []string
 	for _, m := range list {
-		fits := yesOrRedNo(m.Fit)
+		fitCell := yesOrRedNo(m.Fit)
 		if neverSigns(m) {
-			fits = "-"
+			fitCell = "-"
 		} else if !m.Fit && m.Alive && m.Reason != "" && !hasUnfitAlert(alerts, m.ID) {
 			notes = append(notes, m.ID+" is not fit: "+m.Reason)
 		}
 		head, lag, peers, clock := numericCells(m)
 		rows = append(rows, []any{
-			memberID(m), roleCell(m), nodeState(m), head, lag, peers, clock, fits, finalizerState(m),
+			memberID(m), roleCell(m), nodeState(m), head, lag, peers, clock, fitCell, finalizerState(m),
 		})
 	}
 	header := []string{"member", "role", "node", "head", "lag", "peers", "clock", "fit", "finalizer"}

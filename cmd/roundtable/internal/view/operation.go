@@ -100,8 +100,8 @@ func Operation(w *term.Printer, o wire.Operation) {
 	if o.Why != "" {
 		w.Line("assigned to %s: %s", o.Member, o.Why)
 	}
-	if rest := memberStates(o); rest != "" {
-		w.Line("%s", rest)
+	if states := memberStates(o); states != "" {
+		w.Line("%s", states)
 	}
 	if o.Outcome == fsm.Running && o.Deadline != "" {
 		w.Line("this step times out at %s", DateTime(o.Deadline))
@@ -238,18 +238,18 @@ func resultText(o wire.Operation) string {
 // memberStates groups members by the state that a rolling operation left them in. While the operation runs, only
 // finished members are listed.
 func memberStates(o wire.Operation) string {
-	var rest, down []string
+	var unchanged, down []string
 	for _, id := range o.Members {
 		switch {
 		case o.Outcome == fsm.Running || slices.Contains(o.Done, id) || slices.Contains(o.Undone, id):
 		case mayHaveStopped(o, id):
 			down = append(down, id)
 		default:
-			rest = append(rest, id)
+			unchanged = append(unchanged, id)
 		}
 	}
 	return strings.Join(formatGroups([]group{
-		{"done", o.Done}, {"rolled back", o.Undone}, {"not confirmed running", down}, {"unchanged", rest},
+		{"done", o.Done}, {"rolled back", o.Undone}, {"not confirmed running", down}, {"unchanged", unchanged},
 	}), "; ")
 }
 

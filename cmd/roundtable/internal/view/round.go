@@ -27,11 +27,11 @@ func RoundLine(r wire.Round) string {
 		parts = append(parts, text)
 	}
 	if n := r.Next; n != nil {
-		whose := "next window"
+		label := "next window"
 		if len(r.Producers) > 1 {
-			whose += " of " + n.Producer
+			label += " of " + n.Producer
 		}
-		parts = append(parts, fmt.Sprintf("%s in %s (%s)", whose, countdown(n.Seconds), Clock(n.FirstAt)))
+		parts = append(parts, fmt.Sprintf("%s in %s (%s)", label, countdown(n.Seconds), Clock(n.FirstAt)))
 	}
 	if n := r.Now; n != nil && len(parts) < 2 {
 		parts = append(parts, fmt.Sprintf("now: %s, %d of %d", n.Producer, n.Slot, chain.WindowSlots))

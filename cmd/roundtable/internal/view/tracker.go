@@ -55,10 +55,10 @@ func (t *Tracker) Show(p *term.Progress, o wire.Operation, now time.Time) {
 			t.part(p, partKey{i, part.Member}, step, part, now)
 		}
 	}
-	waits := o.Outcome == fsm.Running && o.Reason != ""
+	waiting := o.Outcome == fsm.Running && o.Reason != ""
 	due := now.Sub(t.wait.at) >= waitReportInterval ||
 		control.WithoutNumbers(o.Reason) != control.WithoutNumbers(t.wait.text)
-	if waits && !p.Live() && o.Reason != t.wait.text && due {
+	if waiting && !p.Live() && o.Reason != t.wait.text && due {
 		p.Keep("              %s", o.Reason)
 		t.wait = report{o.Reason, now}
 	}
