@@ -78,11 +78,11 @@ func (n *Node) endpoints() map[string]handler {
 	set("/v1/chain/compute_transaction", requiredParams, onMain(n.computeTransaction))
 	set("/v1/chain/send_transaction2", requiredParams, onMain(n.sendTransaction))
 
-	p := func(fn func()) func([]byte) response {
+	okAfter := func(fn func()) func([]byte) response {
 		return onMain(func([]byte) response { fn(); return ok201(resultOK) })
 	}
-	set("/v1/producer/pause", noParams, p(n.production.pause))
-	set("/v1/producer/resume", noParams, p(n.production.resume))
+	set("/v1/producer/pause", noParams, okAfter(n.production.pause))
+	set("/v1/producer/resume", noParams, okAfter(n.production.resume))
 	set("/v1/producer/paused", noParams, onMain(func([]byte) response {
 		return ok201(strconv.FormatBool(n.production.isPaused()))
 	}))
@@ -270,13 +270,13 @@ func (n *Node) getAccount(body []byte) response {
 	if !ok {
 		return unknownAccount(q.Name, "get_account")
 	}
-	auth, further := n.chain.sched.auth(q.Name), n.chain.finalizers.permissionsJSON(q.Name)+a.permissionsJSON()
+	auth, extra := n.chain.sched.auth(q.Name), n.chain.finalizers.permissionsJSON(q.Name)+a.permissionsJSON()
 	h := n.chain.head
 	required := strings.TrimSuffix(strings.TrimPrefix(auth.json(), "[0,"), "}]") + `,"accounts":[],"waits":[]}`
 	return ok200(fmt.Sprintf(`{"account_name":"%s","head_block_num":%d,"head_block_time":"%s","privileged":%t,`+
 		`"cpu_limit":{"available":%[5]d,"max":%[5]d,"used":0,"current_used":0},"permissions":[`+
 		`{"perm_name":"active","parent":"owner","required_auth":%s,"linked_actions":[]},{"perm_name":"owner","parent":"","required_auth":%s,"linked_actions":[]}%s]}`,
-		q.Name, h.num, slotTime(h.block.Slot), q.Name == "eosio", h.effects.cpu(q.Name), required, required, further))
+		q.Name, h.num, slotTime(h.block.Slot), q.Name == "eosio", h.effects.cpu(q.Name), required, required, extra))
 }
 
 // largeNumber writes an integer as JSON, quoted if it exceeds 32 bits (fact 74).

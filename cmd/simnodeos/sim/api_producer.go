@@ -106,14 +106,14 @@ func (n *Node) scheduleSnapshot(body []byte) response {
 	if r.End < r.Start {
 		return bad(3170015, "invalid_snapshot_request", "Invalid snapshot request", "End block number should be greater or equal to start block number", 72)
 	}
-	for _, o := range n.snaps.asked {
+	for _, o := range n.snaps.scheduled {
 		if o.same(r) {
 			return bad(3170013, "duplicate_snapshot_request", "Snapshot has been already scheduled with specified parameters", "Duplicate snapshot request", 71)
 		}
 	}
 	r.ID = n.snaps.nextID
 	n.snaps.nextID++
-	n.snaps.asked = append(n.snaps.asked, r)
+	n.snaps.scheduled = append(n.snaps.scheduled, r)
 	return ok201(snapshotJSON(r, ""))
 }
 
@@ -129,9 +129,9 @@ func (n *Node) unscheduleSnapshot(body []byte) response {
 	if json.Unmarshal(body, &q) != nil {
 		q.ID = -1
 	}
-	for i, r := range n.snaps.asked {
+	for i, r := range n.snaps.scheduled {
 		if r.ID == q.ID {
-			n.snaps.asked = append(n.snaps.asked[:i:i], n.snaps.asked[i+1:]...)
+			n.snaps.scheduled = append(n.snaps.scheduled[:i:i], n.snaps.scheduled[i+1:]...)
 			return ok201(snapshotJSON(r, ""))
 		}
 	}
@@ -140,8 +140,8 @@ func (n *Node) unscheduleSnapshot(body []byte) response {
 }
 
 func (n *Node) getSnapshotRequests([]byte) response {
-	parts := make([]string, len(n.snaps.asked))
-	for i, r := range n.snaps.asked {
+	parts := make([]string, len(n.snaps.scheduled))
+	for i, r := range n.snaps.scheduled {
 		parts[i] = snapshotJSON(r, `,"pending_snapshots":[]`)
 	}
 	return ok201(`{"snapshot_requests":[` + strings.Join(parts, ",") + `]}`)

@@ -33,13 +33,13 @@ func (s *httpServer) supportedAPIs(f apiListener) response {
 
 // listenByCategory opens the addresses of http-category-address, in lexical order.
 func (s *httpServer) listenByCategory() error {
-	by := map[string][]string{}
+	byAddress := map[string][]string{}
 	for _, v := range s.node.opts.all("http-category-address") {
 		name, address, _ := strings.Cut(v, ",")
-		by[address] = append(by[address], name)
+		byAddress[address] = append(byAddress[address], name)
 	}
 	var addresses []string
-	for a := range by {
+	for a := range byAddress {
 		addresses = append(addresses, a)
 	}
 	slices.Sort(addresses)
@@ -55,8 +55,8 @@ func (s *httpServer) listenByCategory() error {
 			s.node.log.log(logHTTP, levelError, site{"http_plugin.cpp", 257, "create_beast_server"}, "http service failed to start for %s: Bad address", a)
 			return err
 		}
-		s.serve(l, apiListener{a, s.validate && network == "tcp", by[a]})
-		s.node.logInfo(site{"listener.hpp", 150, "log_listening"}, "start listening on %s for API categories: %s", a, strings.Join(by[a], " "))
+		s.serve(l, apiListener{a, s.validate && network == "tcp", byAddress[a]})
+		s.node.logInfo(site{"listener.hpp", 150, "log_listening"}, "start listening on %s for API categories: %s", a, strings.Join(byAddress[a], " "))
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ var contracts = map[string][]string{
 
 // cooldowns lists the actions that an account must not repeat too soon.
 var cooldowns = map[string]struct {
-	pause   time.Duration
+	period  time.Duration
 	refusal string
 }{
 	"claimrewards": {24 * time.Hour, "already claimed rewards within past day"},
@@ -142,9 +142,9 @@ func (c *controller) refusal(e effects, a action, slot uint32) *chainRefusal {
 	}
 	args := a.arguments()
 	last, called := e.Called[a.name+" "+args.caller]
-	cooldown, limited := cooldowns[a.name]
+	cooldown, hasCooldown := cooldowns[a.name]
 	from, _ := c.account(args.caller)
-	_, receiver := c.account(args.to)
+	_, receiverExists := c.account(args.to)
 	byCaller := slices.ContainsFunc(a.auth, func(l permissionLevel) bool { return l.actor == args.caller })
 	switch {
 	case args.err != nil:
@@ -152,13 +152,13 @@ func (c *controller) refusal(e effects, a action, slot uint32) *chainRefusal {
 	case !byCaller:
 		return &chainRefusal{3090004, "missing_auth_exception", "Missing required authority",
 			"missing authority of " + args.caller}
-	case limited && called && slotStart(slot).Sub(slotStart(last)) <= cooldown.pause:
+	case hasCooldown && called && slotStart(slot).Sub(slotStart(last)) <= cooldown.period:
 		return contractRefusal(cooldown.refusal)
 	case a.name != "transfer":
 		return nil
 	case args.to == args.caller:
 		return contractRefusal("cannot transfer to self")
-	case !receiver:
+	case !receiverExists:
 		return contractRefusal("to account does not exist")
 	case args.amount <= 0:
 		return contractRefusal("must transfer positive quantity")

@@ -115,7 +115,7 @@ func (r *recording) follow(line string) {
 	case kind == "APPLIED_TRANSACTION":
 		trace, _ := hex.DecodeString(args[1])
 		if step, ok := readTrace(trace); ok {
-			r.note(step)
+			r.record(step)
 		}
 	case kind == "ACCEPTED_BLOCK":
 		r.played, r.head = r.played+1, blockNumber(args[0])
@@ -124,8 +124,8 @@ func (r *recording) follow(line string) {
 	}
 }
 
-// note adds a transaction to the history, merging it into the block's last step unless it changes an ABI.
-func (r *recording) note(step recordedStep) {
+// record adds a transaction to the history, merging it into the block's last step unless it changes an ABI.
+func (r *recording) record(step recordedStep) {
 	if last := len(r.history) - 1; last > 0 && r.history[last].block == step.block && step.abis == nil {
 		r.history[last].sequence = step.sequence
 		return

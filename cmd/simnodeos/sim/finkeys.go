@@ -118,7 +118,7 @@ func (f *finalizers) change(edit func(contractState) contractState) error {
 	for _, words := range edit(readContractState(f.file)) {
 		text.WriteString(strings.Join(words, " ") + "\n")
 	}
-	f.read = time.Time{}
+	f.lastRead = time.Time{}
 	fresh := f.file + ".new"
 	// Nodes run by other users must be able to read it, whatever our umask.
 	return errors.Join(os.WriteFile(fresh, []byte(text.String()), 0o644), os.Chmod(fresh, 0o644), os.Rename(fresh, f.file))

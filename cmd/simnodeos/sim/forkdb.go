@@ -66,10 +66,10 @@ func (f finality) extend(parent *node, b *Block) *node {
 }
 
 // reached returns the highest block number that at least quorum producers have reached.
-func (f finality) reached(of map[string]uint32, quorum int) uint32 {
+func (f finality) reached(heights map[string]uint32, quorum int) uint32 {
 	var all []uint32
 	for _, name := range f.names {
-		all = append(all, of[name])
+		all = append(all, heights[name])
 	}
 	slices.Sort(all)
 	return all[len(all)-quorum]

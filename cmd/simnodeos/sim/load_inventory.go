@@ -119,16 +119,16 @@ func (f folders) hasFirstBlock() bool {
 
 // salvageBlocks moves the blocks folder aside, and copies its blocks into a new log, up to the first unreadable one.
 func salvageBlocks(f folders, rule strideRule, aside string) (err error) {
-	from, damage := openBlockLog(f, rule)
+	from, openErr := openBlockLog(f, rule)
 	if from == nil {
-		return damage
+		return openErr
 	}
 	defer func() { err = errors.Join(err, from.close()) }()
 	if err := errors.Join(os.Rename(f.blocks, aside), os.MkdirAll(f.reversible, 0o755)); err != nil {
 		return err
 	}
 	if from.cur == nil {
-		return damage
+		return openErr
 	}
 	to, err := createBlockLog(f, strideRule{}, from.genesis, from.first())
 	for err == nil && to.last() < from.last() {

@@ -301,8 +301,8 @@ func (n *Node) startNetwork() error {
 	nw := &network{
 		clock: n.clock, log: n.log, chain: n.chain, agent: o.get("agent-name"), maxNodes: int(o.num("p2p-max-nodes-per-host")),
 		clients: int(o.num("max-clients")), latency: o.duration("sim-p2p-latency"), loss: o.float("sim-p2p-loss"),
-		ignoreBlocks: o.flag("sim-never-sync"), cycle: o.duration("sim-p2p-reconnect"), cuts: newCuts(),
-		conns: map[int]*peer{}, wanted: map[string]*want{},
+		ignoreBlocks: o.flag("sim-never-sync"), redialInterval: o.duration("sim-p2p-reconnect"), cuts: newCuts(),
+		conns: map[int]*peer{}, wanted: map[string]*wantedPeer{},
 	}
 	nw.ctx, nw.cancel = context.WithCancel(context.Background())
 	n.net, nw.relayed = nw, n.relayed

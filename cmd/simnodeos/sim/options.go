@@ -213,7 +213,7 @@ func (o *options) readConfig() error {
 	for _, s := range o.settings {
 		given[s.name] = true
 	}
-	same := map[string]bool{}
+	atDefault := map[string]bool{}
 	for _, line := range lines {
 		name, value := line.Key, line.Value
 		spec, ok := optionSpecs[name]
@@ -221,14 +221,14 @@ func (o *options) readConfig() error {
 			return initializeError(324, "Unknown option '%s' inside the config file %s", name, o.configFile)
 		}
 		if spec.def != "" && (value == spec.def || spec.def == "1" && value == "true" || spec.def == "0" && value == "false") {
-			same[name] = true
+			atDefault[name] = true
 		}
 		if spec.flag && !isTrue(value) || given[name] && !slices.Contains(additiveOptions, name) {
 			continue // a false flag counts as absent; the command line overrides
 		}
 		o.settings = append(o.settings, setting{name, value, false})
 	}
-	for name := range same {
+	for name := range atDefault {
 		o.redundant = append(o.redundant, name)
 	}
 	slices.Sort(o.redundant)

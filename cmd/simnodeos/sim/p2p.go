@@ -16,42 +16,42 @@ import (
 // network is the p2p layer: it listens, dials and tracks connections. Like nodeos' net threads, its goroutines add
 // blocks to the fork database themselves and then notify the main thread. Safe for concurrent use.
 type network struct {
-	clock        clock
-	log          *logger
-	chain        *controller
-	agent        string
-	address      string // p2p_address in our handshakes, without the node id
-	nodeID       Hash
-	maxNodes     int // per host; 0 means no limit
-	clients      int // max-clients
-	latency      time.Duration
-	loss         float64
-	ignoreBlocks bool // neither accept nor request blocks
-	cycle        time.Duration
-	cuts         *cuts
-	relayed      func(*peer, signedTransaction)
-	mute         atomic.Bool // see watchdogs.go
-	incoming     func()      // tells the main thread that blocks have arrived
-	listeners    []net.Listener
-	ctx          context.Context // done when the network closes
-	cancel       context.CancelFunc
-	wg           sync.WaitGroup
-	closeOnce    sync.Once
+	clock          clock
+	log            *logger
+	chain          *controller
+	agent          string
+	address        string // p2p_address in our handshakes, without the node id
+	nodeID         Hash
+	maxNodes       int // per host; 0 means no limit
+	clients        int // max-clients
+	latency        time.Duration
+	loss           float64
+	ignoreBlocks   bool // neither accept nor request blocks
+	redialInterval time.Duration
+	cuts           *cuts
+	relayed        func(*peer, signedTransaction)
+	mute           atomic.Bool // see watchdogs.go
+	incoming       func()      // tells the main thread that blocks have arrived
+	listeners      []net.Listener
+	ctx            context.Context // done when the network closes
+	cancel         context.CancelFunc
+	wg             sync.WaitGroup
+	closeOnce      sync.Once
 
 	mu     sync.Mutex
-	next   int              // last connection id assigned
-	conns  map[int]*peer    // open connections
-	wanted map[string]*want // peers we connect to, by address
+	next   int                    // last connection id assigned
+	conns  map[int]*peer          // open connections
+	wanted map[string]*wantedPeer // peers we connect to, by address
 	order  []string
 }
 
-// want is a peer that we should be connected to.
-type want struct {
+// wantedPeer is a peer that we should be connected to.
+type wantedPeer struct {
 	address string
 	id      int // of the connection object, which survives reconnects
 	conn    *peer
 	node    Hash // its node id, once known
-	busy    bool // connecting now
+	dialing bool // connecting now
 }
 
 func netSite(line int, fn string) site { return site{"net_plugin.cpp", line, fn} }
@@ -89,17 +89,17 @@ func (n *network) listen(endpoint string) error {
 func (n *network) accept(c net.Conn) {
 	host, _, _ := net.SplitHostPort(c.RemoteAddr().String())
 	n.mu.Lock()
-	same, all := 0, 0
+	fromHost, all := 0, 0
 	for _, p := range n.conns {
 		if p.outgoing == nil {
 			all++
 			if p.host == host {
-				same++
+				fromHost++
 			}
 		}
 	}
 	n.mu.Unlock()
-	if n.maxNodes > 0 && same >= n.maxNodes || n.clients > 0 && all >= n.clients {
+	if n.maxNodes > 0 && fromHost >= n.maxNodes || n.clients > 0 && all >= n.clients {
 		_ = c.Close()
 		return
 	}
@@ -115,7 +115,7 @@ func (n *network) connect(address string) bool {
 		return false
 	}
 	n.next++
-	w := &want{address: address, id: n.next}
+	w := &wantedPeer{address: address, id: n.next}
 	n.wanted[address] = w
 	n.order = append(n.order, address)
 	n.mu.Unlock()
@@ -125,20 +125,20 @@ func (n *network) connect(address string) bool {
 }
 
 // dial makes one connection attempt in the background.
-func (n *network) dial(w *want) {
+func (n *network) dial(w *wantedPeer) {
 	n.mu.Lock()
-	if w.conn != nil || w.busy || n.isClosed() || n.connectedLocked(w.node) {
+	if w.conn != nil || w.dialing || n.isClosed() || n.connectedLocked(w.node) {
 		n.mu.Unlock()
 		return
 	}
-	w.busy = true
+	w.dialing = true
 	n.wg.Add(1)
 	n.mu.Unlock()
 	go func() {
 		defer n.wg.Done()
 		c, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(n.ctx, "tcp", boost.HostPort(w.address))
 		n.mu.Lock()
-		w.busy = false
+		w.dialing = false
 		n.mu.Unlock()
 		if err != nil {
 			n.info(2765, "operator()", "connection failed to %s, %s", w.address, asioError(err))
@@ -166,7 +166,7 @@ func (n *network) run() {
 	n.wg.Add(1) // the caller is the main thread, which also calls close
 	go func() {
 		defer n.wg.Done()
-		cycle := time.NewTicker(n.cycle)
+		cycle := time.NewTicker(n.redialInterval)
 		defer cycle.Stop()
 		beat := time.NewTicker(10 * time.Second)
 		defer beat.Stop()
@@ -195,13 +195,13 @@ func (n *network) monitor() {
 			out++
 		}
 	}
-	var again []*want
+	var wanted []*wantedPeer
 	for _, a := range n.order {
-		again = append(again, n.wanted[a])
+		wanted = append(wanted, n.wanted[a])
 	}
 	n.mu.Unlock()
-	n.info(5008, "connection_monitor", "p2p client connections: %d/%d, peer connections: %d/%d, block producer peers: 0", in, n.clients, out, len(again))
-	for _, w := range again {
+	n.info(5008, "connection_monitor", "p2p client connections: %d/%d, peer connections: %d/%d, block producer peers: 0", in, n.clients, out, len(wanted))
+	for _, w := range wanted {
 		n.dial(w)
 	}
 }

@@ -24,7 +24,7 @@ type peer struct {
 	net      *network
 	id       int
 	conn     net.Conn
-	outgoing *want // nil: the other side connected
+	outgoing *wantedPeer // nil: the other side connected
 	host     string
 	port     string
 
@@ -49,7 +49,7 @@ type delivery struct {
 }
 
 // start creates a peer for an open connection.
-func (n *network) start(c net.Conn, w *want) {
+func (n *network) start(c net.Conn, w *wantedPeer) {
 	host, port, _ := net.SplitHostPort(c.RemoteAddr().String())
 	p := &peer{net: n, conn: c, outgoing: w, host: host, port: port, known: map[Hash]bool{}, wake: make(chan struct{}, 1),
 		done: make(chan struct{}), opened: time.Now()}
@@ -259,7 +259,7 @@ func (p *peer) handle(kind byte, data []byte) error {
 		if err := json.Unmarshal(data, &v); err != nil {
 			return err
 		}
-		if p.net.chain.finalizers.take(v) {
+		if p.net.chain.finalizers.recordVote(v) {
 			p.net.vote(p, v)
 		}
 	case msgTransaction:

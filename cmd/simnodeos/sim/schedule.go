@@ -87,9 +87,9 @@ type schedule struct {
 	auths map[string]authority
 	path  string // from --sim-schedule-file
 
-	mu    sync.Mutex
-	read  time.Time
-	later []change // in slot order
+	mu       sync.Mutex
+	lastRead time.Time
+	changes  []change // in slot order
 }
 
 // change is a schedule that takes effect at a given slot.
@@ -108,16 +108,16 @@ func (s *schedule) at(slot uint32) (names []string, version int) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if time.Since(s.read) > 50*time.Millisecond {
-		s.read, s.later = time.Now(), nil
+	if time.Since(s.lastRead) > 50*time.Millisecond {
+		s.lastRead, s.changes = time.Now(), nil
 		for line := range strings.Lines(readSimFile(s.path)) {
 			from, list, ok := strings.Cut(strings.TrimSpace(line), " ")
 			if n, err := strconv.ParseUint(from, 10, 32); ok && err == nil {
-				s.later = append(s.later, parseChange(uint32(n), list))
+				s.changes = append(s.changes, parseChange(uint32(n), list))
 			}
 		}
 	}
-	for i, c := range s.later {
+	for i, c := range s.changes {
 		if slot >= c.from {
 			names, version = c.names, i+1
 		}
@@ -155,8 +155,8 @@ func (s *schedule) authAt(slot uint32, name string) authority {
 	_, version := s.at(slot)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if version > 0 && version <= len(s.later) {
-		if a, ok := s.later[version-1].auths[name]; ok {
+	if version > 0 && version <= len(s.changes) {
+		if a, ok := s.changes[version-1].auths[name]; ok {
 			return a
 		}
 	}

@@ -150,10 +150,10 @@ func (p *keosdProvider) post(network, addr, host, path, payload string) (int, st
 	if p.timeout >= 0 {
 		deadline = time.Now().Add(p.timeout)
 	}
-	failed := func(what string, err error, at site) error {
+	failed := func(action string, err error, at site) error {
 		p.drop()
 		text := asioError(err)
-		return assertError("!ec: Failed to "+what+": "+text, fmt.Sprintf(`{"message":%q}`, text), at)
+		return assertError("!ec: Failed to "+action+": "+text, fmt.Sprintf(`{"message":%q}`, text), at)
 	}
 	if p.conn == nil {
 		at := clientSite(166, "create_raw_connection")

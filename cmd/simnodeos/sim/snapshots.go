@@ -9,9 +9,9 @@ import (
 
 // snapshots tracks pending and scheduled chain snapshots. Main thread only.
 type snapshots struct {
-	node   *Node
-	asked  []*snapshotRequest
-	nextID int
+	node      *Node
+	scheduled []*snapshotRequest
+	nextID    int
 
 	pending []*pendingSnapshot
 }
@@ -63,7 +63,7 @@ func (s *snapshots) irreversible(n *node) {
 	s.resolvePending(n)
 	head := s.node.chain.head.num
 	var left []*snapshotRequest
-	for _, r := range s.asked {
+	for _, r := range s.scheduled {
 		if head >= r.Start && head <= r.End && (r.Spacing == 0 || (head-r.Start)%r.Spacing == 0) {
 			s.create(func(*node, error) {}) // no caller waits for it
 			if r.Spacing == 0 {
@@ -74,5 +74,5 @@ func (s *snapshots) irreversible(n *node) {
 			left = append(left, r)
 		}
 	}
-	s.asked = left
+	s.scheduled = left
 }

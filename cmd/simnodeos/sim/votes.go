@@ -41,13 +41,13 @@ type finalizers struct {
 	names   []string      // this node's producers
 	timeout time.Duration // production-pause-vote-timeout-ms; 0: never pause
 
-	mu      sync.Mutex
-	read    time.Time
-	state   contractState
-	policy  []finalizerKey
-	votes   map[Hash]map[string]bool // for recent blocks, by voter key
-	order   []Hash
-	tracked map[string]certificate // by key: the newest certificate that includes its vote
+	mu       sync.Mutex
+	lastRead time.Time
+	state    contractState
+	policy   []finalizerKey
+	votes    map[Hash]map[string]bool // for recent blocks, by voter key
+	order    []Hash
+	tracked  map[string]certificate // by key: the newest certificate that includes its vote
 
 	ours, others voterGroup
 }
@@ -64,8 +64,8 @@ func (n *Node) newFinalizers() *finalizers {
 
 // active returns the policy, reading the file at most twice a second. The caller holds f.mu.
 func (f *finalizers) active() []finalizerKey {
-	if now := time.Now(); now.Sub(f.read) > slotDuration {
-		f.read = now
+	if now := time.Now(); now.Sub(f.lastRead) > slotDuration {
+		f.lastRead = now
 		f.state = readContractState(f.file)
 		f.policy = f.state.policy()
 	}
@@ -81,8 +81,8 @@ func (f *finalizers) nameOf(key string) string {
 	return ""
 }
 
-// take records a vote. It returns false for a duplicate or an unknown key.
-func (f *finalizers) take(v vote) bool {
+// recordVote records a vote. It returns false for a duplicate or an unknown key.
+func (f *finalizers) recordVote(v vote) bool {
 	if f == nil {
 		return false
 	}
@@ -125,7 +125,7 @@ func (f *finalizers) applied(n *node) (mine []vote) {
 		return nil // still syncing
 	}
 	for _, k := range policy {
-		if v := (vote{k.key, n.num, n.block.Slot, n.id}); slices.Contains(f.own, k.key) && f.take(v) {
+		if v := (vote{k.key, n.num, n.block.Slot, n.id}); slices.Contains(f.own, k.key) && f.recordVote(v) {
 			mine = append(mine, v)
 		}
 	}

@@ -65,12 +65,12 @@ func (f *finalizers) groupOf(name string) *voterGroup {
 
 // expectVotes records a new head. Only non-empty groups are expected to vote. The caller holds f.mu.
 func (f *finalizers) expectVotes(n *node, now time.Time) {
-	came := now
+	arrived := now
 	if at := slotStart(n.block.Slot); at.Before(now) {
-		came = at
+		arrived = at
 	}
 	for _, k := range f.active() {
-		f.groupOf(k.name).sawBlock(came)
+		f.groupOf(k.name).sawBlock(arrived)
 	}
 }
 

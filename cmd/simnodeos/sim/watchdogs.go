@@ -23,10 +23,10 @@ func (p *peer) isMuted(kind byte) bool {
 
 // simulatedSpace returns the size and free space of the disk or state database in MiB, from a line "WHAT SIZE FREE" in
 // sim-space-file.
-func (o *options) simulatedSpace(what string) (size, free uint64, ok bool) {
+func (o *options) simulatedSpace(resource string) (size, free uint64, ok bool) {
 	if file := o.get("sim-space-file"); file != "" {
 		for line := range strings.Lines(readSimFile(file)) {
-			if n, _ := fmt.Sscanf(line, what+" %d %d", &size, &free); n == 2 {
+			if n, _ := fmt.Sscanf(line, resource+" %d %d", &size, &free); n == 2 {
 				return size, free, true
 			}
 		}
