@@ -157,27 +157,27 @@ func (b Backup) Writable() []string {
 	return slices.DeleteFunc(b.RepositoryNames(), func(name string) bool { return b.Repositories[name].ReadOnly })
 }
 
-func (c *Config) fillBackup(under func(p *string, defaultPath ...string)) {
+func (c *Config) fillBackup(resolve func(p *string, defaultPath ...string)) {
 	b := &c.Backup
-	under(&b.Scratch, "backup", "scratch")
+	resolve(&b.Scratch, "backup", "scratch")
 	for _, p := range []*string{&b.PreHook, &b.PostHook, &b.VolumeDriver, &c.Bootstrap.Script} {
-		under(p)
+		resolve(p)
 	}
 	b.Repositories = maps.Clone(b.Repositories)
 	for name, r := range b.Repositories {
-		under(&r.EnvFile)
-		under(&r.EncryptionKeyFile)
+		resolve(&r.EnvFile)
+		resolve(&r.EncryptionKeyFile)
 		b.Repositories[name] = r
 	}
 	if own := b.Writable(); b.Repository == "" && len(own) > 0 {
 		b.Repository = own[0]
 	}
 	if c.Bootstrap.SnapshotFile() && !strings.Contains(c.Bootstrap.Snapshot, "://") {
-		under(&c.Bootstrap.Snapshot)
+		resolve(&c.Bootstrap.Snapshot)
 	}
 	for _, p := range []*string{&c.Bootstrap.Archive, &c.Bootstrap.Genesis} {
 		if !strings.Contains(*p, "://") { // leave URLs intact, so that their secrets can be found
-			under(p)
+			resolve(p)
 		}
 	}
 }

@@ -307,7 +307,7 @@ func (c *Config) fill() {
 	if len(c.Node.Producers) == 0 {
 		c.Node.Producers = slices.Clone(c.Cluster.Producers)
 	}
-	under := func(p *string, defaultPath ...string) {
+	resolve := func(p *string, defaultPath ...string) {
 		if *p == "" {
 			*p = filepath.Join(defaultPath...)
 		}
@@ -315,30 +315,30 @@ func (c *Config) fill() {
 			*p = filepath.Join(c.Manager.Home, *p)
 		}
 	}
-	under(&c.Node.DataDir, "node", "data")
-	under(&c.Node.ConfigDir, "node", "config")
-	under(&c.Node.ConfigTemplate)
+	resolve(&c.Node.DataDir, "node", "data")
+	resolve(&c.Node.ConfigDir, "node", "config")
+	resolve(&c.Node.ConfigTemplate)
 	if c.Signer.Kind == "file" {
-		under(&c.Signer.KeyFile, "keys")
+		resolve(&c.Signer.KeyFile, "keys")
 	}
-	under(&c.Finalizer.KeyFile)
+	resolve(&c.Finalizer.KeyFile)
 	if c.Finalizer.Account == "" && len(c.Cluster.Producers) == 1 {
 		c.Finalizer.Account = c.Cluster.Producers[0]
 	}
-	under(&c.Upgrade.TokenFile)
-	under(&c.Upgrade.Hook)
+	resolve(&c.Upgrade.TokenFile)
+	resolve(&c.Upgrade.Hook)
 	c.Upgrade.Folders = maps.Clone(c.Upgrade.Folders)
 	for tag, folder := range c.Upgrade.Folders {
-		under(&folder)
+		resolve(&folder)
 		c.Upgrade.Folders[tag] = folder
 	}
-	c.fillBackup(under)
-	c.fillReader(under)
-	under(&c.Jobs.Dir, "jobs.d")
-	under(&c.LastResort.KeyFile)
-	under(&c.Notify.OnEvent)
-	under(&c.Notify.WebhookFile)
-	under(&c.Notify.HeartbeatFile)
+	c.fillBackup(resolve)
+	c.fillReader(resolve)
+	resolve(&c.Jobs.Dir, "jobs.d")
+	resolve(&c.LastResort.KeyFile)
+	resolve(&c.Notify.OnEvent)
+	resolve(&c.Notify.WebhookFile)
+	resolve(&c.Notify.HeartbeatFile)
 	if c.Cluster.NoProducer {
 		c.fillRelay()
 	}
@@ -353,11 +353,11 @@ func (c *Config) fill() {
 			Duration(maxStepTimeout))
 	}
 	if !c.Plain() {
-		under(&c.TLS.CA, "tls", "ca.pem")
-		under(&c.TLS.CAKey, "tls", "ca.key")
-		under(&c.TLS.Cert, "tls", "cert.pem")
-		under(&c.TLS.Key, "tls", "key.pem")
-		under(&c.TLS.GossipKey, "tls", "gossip.key")
+		resolve(&c.TLS.CA, "tls", "ca.pem")
+		resolve(&c.TLS.CAKey, "tls", "ca.key")
+		resolve(&c.TLS.Cert, "tls", "cert.pem")
+		resolve(&c.TLS.Key, "tls", "key.pem")
+		resolve(&c.TLS.GossipKey, "tls", "gossip.key")
 	}
 }
 

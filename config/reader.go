@@ -64,7 +64,7 @@ func (c *Config) ReaderTLS() bool { return c.Reader.TLS && (!c.Plain() || c.Read
 // ReaderAddr returns the advertised host:port for gRPC.
 func (c *Config) ReaderAddr() string { return c.advertisedAddr(c.Reader.Listen) }
 
-func (c *Config) fillReader(under func(p *string, defaultPath ...string)) {
+func (c *Config) fillReader(resolve func(p *string, defaultPath ...string)) {
 	if !c.Manager.Reader {
 		return
 	}
@@ -79,9 +79,9 @@ func (c *Config) fillReader(under func(p *string, defaultPath ...string)) {
 	if r.ChainName == "" {
 		r.ChainName = c.Cluster.Name
 	}
-	under(&r.EnvFile)
-	under(&r.Cert)
-	under(&r.Key)
+	resolve(&r.EnvFile)
+	resolve(&r.Cert)
+	resolve(&r.Key)
 }
 
 func (c *Config) checkReader(found *problems) {

@@ -26,8 +26,8 @@ func (f field) entryFields(name string) []field {
 		return nil
 	}
 	entry := reflect.New(t).Elem()
-	if there := f.value.MapIndex(reflect.ValueOf(name)); there.IsValid() {
-		entry.Set(there)
+	if existing := f.value.MapIndex(reflect.ValueOf(name)); existing.IsValid() {
+		entry.Set(existing)
 	}
 	list := fieldsOf(entry, f.key+"."+name+".")
 	for i := range list {

@@ -373,19 +373,19 @@ func (c *Config) checkFinalizer(found *problems) {
 
 func (c *Config) checkUpgrade(found *problems) {
 	u := c.Upgrade
-	wrong := func(key string, err error) {
+	report := func(key string, err error) {
 		if err != nil {
 			found.add(c, key, versions.Hint(err), "%v", err)
 		}
 	}
 	if u.Source != "" {
-		wrong("upgrade.source", versions.CheckSource(u.Source))
+		report("upgrade.source", versions.CheckSource(u.Source))
 	} else if u.AutoInstall {
 		found.add(c, "upgrade.source",
 			"set the download source, such as github.com/OWNER/REPO, or remove upgrade.auto_install",
 			"is missing: with upgrade.auto_install there is nothing to fetch from")
 	}
-	wrong("upgrade.asset", versions.CheckAsset(u.Asset))
+	report("upgrade.asset", versions.CheckAsset(u.Asset))
 	if u.Binary == "" {
 		found.add(c, "upgrade.binary", "the default is nodeos", "is missing")
 	}
@@ -393,7 +393,7 @@ func (c *Config) checkUpgrade(found *problems) {
 		c.checkReadable(found, "upgrade.token_file", u.TokenFile, true)
 	}
 	for _, tag := range slices.Sorted(maps.Keys(u.Folders)) { // a folder need not exist until it is used
-		wrong("upgrade.folders", versions.CheckTag(tag))
+		report("upgrade.folders", versions.CheckTag(tag))
 		switch {
 		case tag == versions.Genesis:
 			found.add(c, "upgrade.folders", "that version runs node.path, so set that instead",
