@@ -113,7 +113,7 @@ func (s *Sandbox) Remember(ctx context.Context) error {
 // chains returns whole, followed by the newest blocks of each member's chain. With requireAll, an unresponsive node is
 // an error.
 func (s *Sandbox) chains(ctx context.Context, whole []ChainBlock, requireAll bool) ([][]ChainBlock, error) {
-	const end = 100 // blocks; a fork that persists extends to the head
+	const tailLength = 100 // blocks; a fork that persists extends to the head
 	chains := [][]ChainBlock{whole}
 	for _, m := range s.Members {
 		t, err := chainRangeOf(ctx, s.http, m.NodeHTTP())
@@ -126,7 +126,7 @@ func (s *Sandbox) chains(ctx context.Context, whole []ChainBlock, requireAll boo
 		if s.prunes() { // older blocks may vanish while they are read
 			t.First = max(t.First, t.Irreversible)
 		}
-		c, err := readChain(ctx, s.http, m.NodeHTTP(), max(s.firstBlock(), t.Head-min(end, t.Head), t.First), t.Head)
+		c, err := readChain(ctx, s.http, m.NodeHTTP(), max(s.firstBlock(), t.Head-min(tailLength, t.Head), t.First), t.Head)
 		if err != nil {
 			return nil, err
 		}

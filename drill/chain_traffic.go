@@ -46,14 +46,14 @@ func (s *Sandbox) openTraffic() {
 	t.done.Go(func() {
 		tick := time.NewTicker(every)
 		defer tick.Stop()
-		ends := slices.DeleteFunc(s.endpoints(), func(m *Member) bool { return m.isReader() || m.witness })
+		targets := slices.DeleteFunc(s.endpoints(), func(m *Member) bool { return m.isReader() || m.witness })
 		for n := uint64(0); ; n++ {
 			select {
 			case <-ctx.Done():
 				return
 			case <-tick.C:
 			}
-			to := ends[n%uint64(len(ends))]
+			to := targets[n%uint64(len(targets))]
 			t.done.Go(func() { // a hung node must not hold up the others
 				ctx, cancel := context.WithTimeout(ctx, time.Second)
 				defer cancel()

@@ -122,18 +122,18 @@ func (s *Sandbox) Thaw(m *Member, what What) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var all error
-	var still []int
+	var stillFrozen []int
 	for _, pid := range m.frozen {
 		manager := m.process != nil && pid == m.PID() || s.belongsToKeepalived(pid)
 		if manager && what&Manager == 0 || !manager && what&Node == 0 {
-			still = append(still, pid)
+			stillFrozen = append(stillFrozen, pid)
 			continue
 		}
 		if err := syscall.Kill(pid, syscall.SIGCONT); err != nil && !errors.Is(err, syscall.ESRCH) {
 			all = errors.Join(all, fmt.Errorf("drill: thaw %s: pid %d: %w", m.ID, pid, err))
 		}
 	}
-	m.frozen = still
+	m.frozen = stillFrozen
 	return all
 }
 
@@ -196,18 +196,18 @@ func (s *Sandbox) NodeExit(ctx context.Context, m *Member) error {
 }
 
 // control sends a command to simnodeos (--sim-control).
-func (s *Sandbox) control(ctx context.Context, m *Member, what, body string) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, m.NodeHTTP()+"/sim/"+what, strings.NewReader(body))
+func (s *Sandbox) control(ctx context.Context, m *Member, command, body string) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, m.NodeHTTP()+"/sim/"+command, strings.NewReader(body))
 	if err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
 	resp, err := s.http.Do(req)
 	if err != nil {
-		return fmt.Errorf("drill: send %s to %s's node: %w: %w", what, m.ID, ErrNoTarget, err)
+		return fmt.Errorf("drill: send %s to %s's node: %w: %w", command, m.ID, ErrNoTarget, err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode >= 300 {
-		return fmt.Errorf("drill: send %s to %s's node: %s", what, m.ID, resp.Status)
+		return fmt.Errorf("drill: send %s to %s's node: %s", command, m.ID, resp.Status)
 	}
 	return nil
 }

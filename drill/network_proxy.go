@@ -127,10 +127,10 @@ func (w *proxyNetwork) arrivalTime(l link, now time.Time) (at time.Time, lost bo
 func (w *proxyNetwork) waitForArrival(l link, at time.Time, gone <-chan struct{}) bool {
 	timer := time.NewTimer(time.Until(at))
 	defer timer.Stop()
-	late := timer.C
+	due := timer.C
 	for {
 		cut, changed := w.isCut(l)
-		if late == nil && !cut {
+		if due == nil && !cut {
 			return true
 		}
 		select {
@@ -138,8 +138,8 @@ func (w *proxyNetwork) waitForArrival(l link, at time.Time, gone <-chan struct{}
 			return false
 		case <-gone:
 			return false
-		case <-late:
-			late = nil
+		case <-due:
+			due = nil
 		case <-changed:
 		}
 	}

@@ -150,11 +150,11 @@ func (c campaign) runWorker(ctx context.Context, worker int, runs []int) (Report
 			c.scenario.needs(&o)
 		}
 		o.earlyWindow = c.InWindow && o.Producers >= longRoundProducers
-		now := runs
+		batch := runs
 		if c.scenario.fresh || o.earlyWindow {
-			now = runs[:1]
+			batch = runs[:1]
 		}
-		done, r, err := c.runInSandbox(ctx, o, now)
+		done, r, err := c.runInSandbox(ctx, o, batch)
 		all.add(r)
 		if err != nil {
 			return all, err
@@ -202,11 +202,11 @@ func (c campaign) runInSandbox(ctx context.Context, o Options, runs []int) (done
 		return 0, r, err
 	}
 	first := slotAt(time.Now()) + 1
-	var broken error
+	var canceled error
 	for _, run := range runs {
 		d.rand = rand.New(rand.NewPCG(uint64(c.Seed), uint64(run)))
 		e, failed := d.runOnce(ctx, c.scenario)
-		if broken = ctx.Err(); broken != nil {
+		if canceled = ctx.Err(); canceled != nil {
 			break // the completed runs are still checked
 		}
 		done++
@@ -236,5 +236,5 @@ func (c campaign) runInSandbox(ctx context.Context, o Options, runs []int) (done
 		r.Failures = append(r.Failures, err.Error())
 		err = nil
 	}
-	return done, r, errors.Join(err, broken)
+	return done, r, errors.Join(err, canceled)
 }

@@ -86,8 +86,8 @@ func (s *Sandbox) belongsToKeepalived(pid int) bool {
 		return false
 	}
 	own, _ := proc.Default.Link(os.Getpid(), "ns/pid")
-	its, err := proc.Default.Link(pid, "ns/pid")
-	return err == nil && its != own
+	theirs, err := proc.Default.Link(pid, "ns/pid")
+	return err == nil && theirs != own
 }
 
 // freezeKeepalived stops the keepalived processes that descend from a stopped parent. It stops parents first, so that

@@ -21,9 +21,9 @@ func (roundtableSystem) writeConfig(s *Sandbox, m *Member, keyFile string) error
 			return fmt.Errorf("drill: %w", err)
 		}
 	}
-	var first []string
+	var join []string
 	if founder := s.Members[0]; m != founder {
-		first = []string{founder.gossipAddress()}
+		join = []string{founder.gossipAddress()}
 	} else if err := manager.PermitFounding(m.Home); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
@@ -54,7 +54,7 @@ log_level = %q
 name = "sandbox"
 producers = [%q]
 
-%s`, !s.opts.Secure, m.ID, m.Home, m.apiBind(), m.raftBind(), m.gossipBind(), m.advertise(), tomlArray(first),
+%s`, !s.opts.Secure, m.ID, m.Home, m.apiBind(), m.raftBind(), m.gossipBind(), m.advertise(), tomlArray(join),
 		s.opts.LogLevel, role, s.Producer, sections)
 	if err := os.WriteFile(filepath.Join(m.Home, "config.toml"), []byte(config), 0o600); err != nil {
 		return fmt.Errorf("drill: %w", err)

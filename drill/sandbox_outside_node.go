@@ -151,8 +151,8 @@ func (o *outsideNode) run(ctx context.Context, script string) error {
 // pid returns the process that a script started, or 0 if it is not running.
 func (o *outsideNode) pid(name string) int {
 	text, err := os.ReadFile(filepath.Join(o.dir, name+".pid"))
-	pid, bad := strconv.Atoi(strings.TrimSpace(string(text)))
-	if err != nil || bad != nil {
+	pid, parseErr := strconv.Atoi(strings.TrimSpace(string(text)))
+	if err != nil || parseErr != nil {
 		return 0
 	}
 	if alive, err := proc.Default.Alive(pid); err == nil && !alive {
@@ -277,7 +277,7 @@ func (o *outsideNode) signedBlocks(producer string) ([]Signature, error) {
 	if err != nil {
 		return nil, fmt.Errorf("drill: %w", err)
 	}
-	by := map[uint64]Signature{}
+	bySlot := map[uint64]Signature{}
 	lines := bufio.NewScanner(bytes.NewReader(text))
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
@@ -293,12 +293,12 @@ func (o *outsideNode) signedBlocks(producer string) ([]Signature, error) {
 			return nil, fmt.Errorf("drill: %s: %w", lines.Text(), err)
 		}
 		slot := slotAt(at)
-		by[slot] = Signature{
+		bySlot[slot] = Signature{
 			Slot: slot, Num: uint32(num), ID: m[2], Node: outsideNodeName, SignedAt: logged.UTC().Format(time.RFC3339Nano),
 		}
 	}
-	list := make([]Signature, 0, len(by))
-	for _, l := range by {
+	list := make([]Signature, 0, len(bySlot))
+	for _, l := range bySlot {
 		list = append(list, l)
 	}
 	return list, lines.Err()

@@ -77,7 +77,7 @@ var scenarios = append([]scenario{
 	{name: "restart", help: "restart every node in one rolling operation", act: (*drill).restart, planned: true,
 		mustMissNothing: true, skipBaselines: reasonNoOperations},
 	{name: "upgrade", help: "upgrade every node in one rolling operation, and downgrade in the next run",
-		needs: versions, act: (*drill).upgrade, planned: true, mustMissNothing: true,
+		needs: needVersions, act: (*drill).upgrade, planned: true, mustMissNothing: true,
 		skipBaselines: reasonNoOperations},
 	{name: "backup", help: "make a snapshot backup and a data backup of a standby; the latter stops its node",
 		act: (*drill).backup, keepsHolder: true, planned: true, mustMissNothing: true,
@@ -100,7 +100,7 @@ const (
 	reasonSigner       = "their nodeos holds the key itself"
 )
 
-func versions(o *Options) { o.Versions = true }
+func needVersions(o *Options) { o.Versions = true }
 
 // Scenarios returns the names that Run accepts.
 func Scenarios() []string {
@@ -189,13 +189,13 @@ func (d *drill) inject(ctx context.Context, f fault, m *Member) (e Event, err er
 	} else if err != nil {
 		return e, fmt.Errorf("%s: %w", f.name, err)
 	}
-	waited := d.watch(ctx, length)
+	waitErr := d.watch(ctx, length)
 	e.HealedAt = time.Now()
 	if err := injected.undo(d, context.WithoutCancel(ctx), m); err != nil {
 		return e, fmt.Errorf("undo %s: %w", f.name, err)
 	}
 	e.Took = time.Since(e.At)
-	return e, waited
+	return e, waitErr
 }
 
 // logUniform returns a random duration, with every order of magnitude equally likely.

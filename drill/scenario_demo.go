@@ -55,9 +55,9 @@ func (d *drill) awaitFailover(ctx context.Context, what string, m *Member, do fu
 	if err := do(); err != nil {
 		return e, err
 	}
-	taken, cancel := context.WithTimeout(ctx, handoffTimeout)
+	waitCtx, cancel := context.WithTimeout(ctx, handoffTimeout)
 	defer cancel()
-	if err := Poll(taken, 20*time.Millisecond, func(ctx context.Context) error {
+	if err := Poll(waitCtx, 20*time.Millisecond, func(ctx context.Context) error {
 		v, err := d.currentView(ctx)
 		if err != nil {
 			return err
@@ -104,10 +104,10 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 		}
 		r := Report{Scenario: "demo", Fence: "gate", Nodeos: s.opts.Nodeos}
 		first := slotAt(time.Now()) + 1
-		back := o.Holder()
+		firstHolder := o.Holder()
 		for i, what := range []string{"hand production over", "and back"} {
 			printf("%s: POST /cluster/handoff", what)
-			e, err := s.demoHandoff(ctx, d, i, back)
+			e, err := s.demoHandoff(ctx, d, i, firstHolder)
 			if err != nil {
 				return err
 			}
@@ -164,14 +164,14 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 	return annotateOverload(err, machine, startedAt)
 }
 
-func (s *Sandbox) demoHandoff(ctx context.Context, d *drill, run int, back string) (Event, error) {
+func (s *Sandbox) demoHandoff(ctx context.Context, d *drill, run int, firstHolder string) (Event, error) {
 	o, err := d.Overview(ctx)
 	if err != nil {
 		return Event{}, err
 	}
-	to := back
-	if o.Holder() == back {
-		to = d.other(back).ID
+	to := firstHolder
+	if o.Holder() == firstHolder {
+		to = d.other(firstHolder).ID
 	}
 	return d.handTo(ctx, s.Members[run%len(s.Members)], o.Holder(), to)
 }

@@ -56,11 +56,11 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 	}
 	fmt.Fprintf(progress, "both clusters are producing; %d processes keep the cores busy for %s\n", len(load.load),
 		p.Length)
-	var broken error
+	var abortErr error
 	for end := began.Add(p.Length); time.Now().Before(end); {
 		length := min(time.Until(end), cmp.Or(p.Every, time.Minute))
-		if broken = both(func(c *soakCluster) error { return c.watch(ctx, length) }); broken != nil {
-			broken = cmp.Or(ctx.Err(), broken) // an interruption stops both clusters, but is reported once
+		if abortErr = both(func(c *soakCluster) error { return c.watch(ctx, length) }); abortErr != nil {
+			abortErr = cmp.Or(ctx.Err(), abortErr) // an interruption stops both clusters, but is reported once
 			break
 		}
 		for _, c := range pair {
@@ -71,12 +71,12 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 	last := slotAt(time.Now()) - 1
 	err = errors.Join(err, load.stopLoad(), both(func(c *soakCluster) error { return c.finish(ctx, last, used) }))
 	for _, c := range pair {
-		if broken != nil {
+		if abortErr != nil {
 			c.report.Note = fmt.Sprintf("aborted after %s", slotTime(last).Sub(began).Round(time.Second))
 		}
 		reports = append(reports, c.report)
 	}
-	return reports, errors.Join(broken, err)
+	return reports, errors.Join(abortErr, err)
 }
 
 // SoakCounts holds a soak test's counters, other than the slot counts.

@@ -174,7 +174,7 @@ func (d *drill) fill(ctx context.Context, what string, size, free, step int) (Ev
 	if err != nil {
 		return e, err
 	}
-	for stops := false; !stops && free > 0; free -= step {
+	for stopped := false; !stopped && free > 0; free -= step {
 		fresh := m.spaceFile() + ".new"
 		if err := errors.Join(os.WriteFile(fresh, fmt.Appendf(nil, "%s %d %d\n", what, size, free), 0o600),
 			os.Rename(fresh, m.spaceFile())); err != nil {
@@ -184,7 +184,7 @@ func (d *drill) fill(ctx context.Context, what string, size, free, step int) (Ev
 			return e, err
 		}
 		now, err := d.NodePID(m)
-		stops = err != nil || now != pid
+		stopped = err != nil || now != pid
 	}
 	e.Took = time.Since(e.At)
 	if v, err := d.currentView(ctx); err != nil || v.Holder == m.ID {
