@@ -101,7 +101,7 @@ func Doubles(ledger []Signature) []Double {
 			bySlot[s.Slot] = map[key]Signature{}
 		}
 		k := key{s.Node, cmp.Or(s.Digest, ShortID(s.ID))}
-		if _, again := bySlot[s.Slot][k]; !again {
+		if _, seen := bySlot[s.Slot][k]; !seen {
 			bySlot[s.Slot][k] = s // the first time it was signed
 		}
 	}
