@@ -133,7 +133,7 @@ func (c ExpireBackup) apply(s *State, e Entry) error {
 			return o.busyError()
 		}
 	}
-	s.noteSeries(b, e.At)
+	s.recordSeries(b, e.At)
 	b.State, b.Why = BackupExpired, clip(c.Why)
 	s.Backups = withKey(s.Backups, b.ID, b)
 	s.addHistory(e, "backup.expired", b.Member, "%s%s", b.ID, reasonSuffix(c.Why))

@@ -25,8 +25,8 @@ func (r BackupSeries) includes(b Backup) bool {
 	return r.Repository == b.Repository && r.Copies == b.Copies
 }
 
-// noteSeries records an undamaged backup in its series, both when it is stored and when it expires.
-func (s *State) noteSeries(b Backup, at int64) {
+// recordSeries records an undamaged backup in its series, both when it is stored and when it expires.
+func (s *State) recordSeries(b Backup, at int64) {
 	if b.State != BackupDone || !s.useVersion(seriesSince) {
 		return
 	}
@@ -42,9 +42,9 @@ func (s *State) noteSeries(b Backup, at int64) {
 	}
 }
 
-// noteRepositorySize records the size that a sweep measured. The surplus is attributed to the data backups, if any,
+// recordRepositorySize records the size that a sweep measured. The surplus is attributed to the data backups, if any,
 // since snapshots rarely share packs.
-func (s *State) noteRepositorySize(repository string, size int64) {
+func (s *State) recordRepositorySize(repository string, size int64) {
 	for _, b := range s.Backups { // order does not matter for a sum
 		if b.Repository == repository {
 			size -= b.Of.Stored

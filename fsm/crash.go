@@ -28,7 +28,7 @@ func (c NoteCrash) apply(s *State, e Entry) error {
 	if !o.Rolling() || o.Kind == KindRestart || !slices.Contains(o.Roll.Done, c.Member) {
 		return ErrStep.with("operation %d has not changed the node of %q", c.ID, clip(c.Member))
 	}
-	if _, noted := o.Roll.Crashed[c.Member]; noted {
+	if _, recorded := o.Roll.Crashed[c.Member]; recorded {
 		return nil
 	}
 	s.addHistory(e, "operation.fault", c.Member, "%s %d: its node crashed after the change: %s", o.Kind, o.ID, c.Exit)

@@ -14,8 +14,8 @@ const decisionsSince = 9
 
 // A subject is something that later rules look up. Its newest keep operations are retained.
 type subject struct {
-	what, of string
-	keep     int
+	kind, name string
+	keep       int
 }
 
 // maxBackoffFailures is the number of failures after which all backoff delays stop growing.
@@ -23,9 +23,9 @@ const maxBackoffFailures = 8
 
 // subjectsOf returns the subjects that a finished operation affects. Removed members, repositories and plans have none.
 func (s *State) subjectsOf(o Operation) (list []subject) {
-	add := func(applies bool, what, of string, keep int) {
+	add := func(applies bool, kind, name string, keep int) {
 		if applies {
-			list = append(list, subject{what, of, keep})
+			list = append(list, subject{kind, name, keep})
 		}
 	}
 	failed := o.Outcome == Failed || o.Outcome == Expired
@@ -74,11 +74,11 @@ func (s *State) usesRepository(name string) bool {
 // keepDecisions is called after Operations has changed; before is the old list. It keeps the evicted operations that
 // later rules still need.
 func (s *State) keepDecisions(before []Operation) {
-	left := slices.DeleteFunc(slices.Clone(before), func(o Operation) bool { return indexOf(s.Operations, o.ID) >= 0 })
-	if len(left) == 0 || !s.useVersion(decisionsSince) {
+	evicted := slices.DeleteFunc(slices.Clone(before), func(o Operation) bool { return indexOf(s.Operations, o.ID) >= 0 })
+	if len(evicted) == 0 || !s.useVersion(decisionsSince) {
 		return
 	}
-	s.Decisions = slices.Concat(s.Decisions, left)
+	s.Decisions = slices.Concat(s.Decisions, evicted)
 	newer := map[subject]int{}
 	var kept []Operation
 	for _, o := range slices.Backward(s.Remembered()) {
@@ -86,9 +86,9 @@ func (s *State) keepDecisions(before []Operation) {
 			continue
 		}
 		needed := false
-		for _, about := range s.subjectsOf(o) {
-			newer[about]++
-			needed = needed || newer[about] <= about.keep
+		for _, subj := range s.subjectsOf(o) {
+			newer[subj]++
+			needed = needed || newer[subj] <= subj.keep
 		}
 		if needed && indexOf(s.Operations, o.ID) < 0 {
 			kept = append(kept, o)

@@ -35,8 +35,8 @@ func (s *State) evaluateConfig(o Operation, member string) (refused bool) {
 // fixedByRollback reports whether a member's node failed with a rollout's configuration, and then worked with the
 // previous one.
 func (o Operation) fixedByRollback(member string) bool {
-	tried := o.partAt(StepRestart, member)
-	return tried.Ended != 0 && !tried.Has(CauseGivenUp) && slices.Contains(o.Roll.Undone, member)
+	restart := o.partAt(StepRestart, member)
+	return restart.Ended != 0 && !restart.Has(CauseGivenUp) && slices.Contains(o.Roll.Undone, member)
 }
 
 // partAt returns a member's part in the step of that name; the zero Part if it had none.

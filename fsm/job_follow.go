@@ -7,22 +7,22 @@ import (
 
 // followedJobs lists a job, the job that it follows, and so on. In a cycle, the last ID is a duplicate.
 func followedJobs(jobs map[string]Job, id string) []string {
-	line := []string{id}
+	ids := []string{id}
 	for next := jobs[id].Spec.When.Follows; next != ""; next = jobs[next].Spec.When.Follows {
-		if slices.Contains(line, next) {
-			return append(line, next)
+		if slices.Contains(ids, next) {
+			return append(ids, next)
 		}
-		line = append(line, next)
+		ids = append(ids, next)
 	}
-	return line
+	return ids
 }
 
 // checkFollows refuses a job that would trigger itself. The followed job may be missing, since files arrive in any
 // order.
 func (s *State) checkFollows(spec JobSpec) error {
-	line := followedJobs(withKey(s.Jobs, spec.ID, Job{Spec: spec}), spec.ID)
-	if slices.Contains(line[1:], spec.ID) {
-		return ErrJob.with("jobs cannot follow each other in a cycle: %s", strings.Join(line, " follows "))
+	ids := followedJobs(withKey(s.Jobs, spec.ID, Job{Spec: spec}), spec.ID)
+	if slices.Contains(ids[1:], spec.ID) {
+		return ErrJob.with("jobs cannot follow each other in a cycle: %s", strings.Join(ids, " follows "))
 	}
 	return nil
 }

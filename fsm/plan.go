@@ -100,8 +100,8 @@ func (c FirePlan) clipped() Command {
 
 func (p Plan) check(s *State) error {
 	schedules := 0
-	for _, is := range []bool{p.Every != 0, p.Cron != "", p.Blocks != 0} {
-		if is {
+	for _, isSet := range []bool{p.Every != 0, p.Cron != "", p.Blocks != 0} {
+		if isSet {
 			schedules++
 		}
 	}
@@ -267,15 +267,15 @@ func (p Plan) start(c StartOperation, s *State, e Entry) error {
 	if c.Name != p.Name || c.Task == nil || c.Handoff != nil || c.Roll != nil || c.Parent != 0 {
 		return ErrPlan.with("%q can only start a %s", p.ID, p.Name)
 	}
-	asked := *c.Task
-	asked.Backup, asked.Avoid, asked.Plan = "", nil, ""
+	requested := *c.Task
+	requested.Backup, requested.Avoid, requested.Plan = "", nil, ""
 	if p.Task.Limit == 0 {
-		asked.Limit = 0
+		requested.Limit = 0
 	}
 	if p.verifiesOneKind() {
-		asked.Copies = p.Task.Copies
+		requested.Copies = p.Task.Copies
 	}
-	if !sameTask(asked, p.Task) || c.Task.Plan != p.ID {
+	if !sameTask(requested, p.Task) || c.Task.Plan != p.ID {
 		return ErrPlan.with("the task differs from the one in plan %q", p.ID)
 	}
 	return c.start(s, e, p.ID)

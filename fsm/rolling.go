@@ -116,23 +116,23 @@ func (o Operation) Number() int { return len(o.Steps) }
 // Over reports whether the step is finished: all parts have ended, one has failed, or one has succeeded where that is
 // enough. Only the leader knows when its own steps are finished.
 func (s Step) Over() bool {
-	left := 0
+	running := 0
 	for _, p := range s.Parts {
 		switch {
 		case p.Ended == 0:
-			left++
+			running++
 		case s.Name == StepTrigger && p.Fault == "":
 			return true
 		case p.Fault != "" && !opstep.Of(s.Name).AllParts:
 			return true
 		}
 	}
-	return left == 0
+	return running == 0
 }
 
 // Faults lists the step's failures with their members, grouped by message; "" for none.
 func (s Step) Faults() string {
-	var faults, who []string
+	var faults, members []string
 	failed := 0
 	for _, p := range s.Parts {
 		if p.Fault == "" {
@@ -140,18 +140,18 @@ func (s Step) Faults() string {
 		}
 		failed++
 		if i := slices.Index(faults, p.Fault); i >= 0 {
-			who[i] += ", " + p.Member
+			members[i] += ", " + p.Member
 			continue
 		}
-		faults, who = append(faults, p.Fault), append(who, p.Member)
+		faults, members = append(faults, p.Fault), append(members, p.Member)
 	}
 	if s.Name == StepTrigger && failed < len(s.Parts) { // only one member has to see the trigger
 		return ""
 	}
-	for i, of := range who {
-		who[i] = of + ": " + faults[i]
+	for i, names := range members {
+		members[i] = names + ": " + faults[i]
 	}
-	return strings.Join(who, "; ")
+	return strings.Join(members, "; ")
 }
 
 // Part returns a member's part.

@@ -104,8 +104,8 @@ func (u Upgrade) check() error {
 
 // countTriggers counts the conditions that an upgrade waits for after staging.
 func (u Upgrade) countTriggers() (n int) {
-	for _, is := range []bool{u.AtBlock != 0, u.Feature != "", u.Row != nil} {
-		if is {
+	for _, isSet := range []bool{u.AtBlock != 0, u.Feature != "", u.Row != nil} {
+		if isSet {
 			n++
 		}
 	}
@@ -117,9 +117,9 @@ const maxTag = 64
 
 // isVersionTag reports whether text is a valid version tag, which names a folder; node/versions has the same rule.
 func isVersionTag(text string) bool {
-	letter := func(r rune) bool { return r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' }
-	return text != "" && len(text) <= maxTag && letter(rune(text[0])) &&
-		!strings.ContainsFunc(text, func(r rune) bool { return !letter(r) && !strings.ContainsRune("._+-", r) })
+	isAlnum := func(r rune) bool { return r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' }
+	return text != "" && len(text) <= maxTag && isAlnum(rune(text[0])) &&
+		!strings.ContainsFunc(text, func(r rune) bool { return !isAlnum(r) && !strings.ContainsRune("._+-", r) })
 }
 
 // Waits reports whether a queued operation has to wait for others.

@@ -136,7 +136,7 @@ func (s *State) putWindow(e Entry, w Window) error {
 			next[i] = w
 			s.Round.Windows = next
 			s.addWindowToHour(w, o)
-			s.noteMissed(e, w, o.Missed)
+			s.recordMissed(e, w, o.Missed)
 			return nil
 		}
 	}
@@ -146,7 +146,7 @@ func (s *State) putWindow(e Entry, w Window) error {
 	s.Round.Windows = appendBounded(s.Round.Windows, w, maxWindows)
 	slices.SortFunc(s.Round.Windows, func(a, b Window) int { return cmp.Compare(a.First, b.First) })
 	s.addWindowToHour(w, Window{})
-	s.noteMissed(e, w, 0)
+	s.recordMissed(e, w, 0)
 	return nil
 }
 
@@ -192,8 +192,8 @@ func (w Window) event(kind string) Event {
 	}
 }
 
-// noteMissed adds a history line when a window has more missed slots than before.
-func (s *State) noteMissed(e Entry, w Window, before int) {
+// recordMissed adds a history line when a window has more missed slots than before.
+func (s *State) recordMissed(e Entry, w Window, before int) {
 	if w.Missed > before {
 		s.record(e, w.event("round.missed"))
 	}

@@ -12,7 +12,7 @@ func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 		return ErrStep.with("damage can only be reported as a fault of step %q or %q", StepCheck, StepFetch)
 	}
 	if good && step.Name == StepSweep && c.Remaining > 0 {
-		s.noteRepositorySize(t.Repository, c.Remaining)
+		s.recordRepositorySize(t.Repository, c.Remaining)
 	}
 	b, known := s.Backups[t.Backup]
 	readable := known && (b.State == BackupDone || b.State == BackupDamaged)
@@ -29,7 +29,7 @@ func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 		if t.Keep > 0 {
 			b.Expires = b.Ended + t.Keep
 		}
-		s.noteSeries(b, at)
+		s.recordSeries(b, at)
 		s.addHistory(e, "backup.done", b.Member, "%s in %s, up to block %d", b.ID, b.Repository, b.Of.Head)
 	case c.Damaged && readable:
 		b.State, b.Fault, b.Suspect = BackupDamaged, clip(c.Fault), false
