@@ -170,26 +170,26 @@ type level struct {
 }
 
 func (a Authority) satisfiedBy(ctx context.Context, api Caller, key k1.PublicKey, depth int,
-	known map[level]bool) (bool, error) {
+	cache map[level]bool) (bool, error) {
 	weight := a.Weight(key)
 	for _, other := range a.Accounts {
 		if weight >= a.Threshold || depth == 0 {
 			break
 		}
 		l := level{other.Permission.Actor, other.Permission.Name, depth - 1}
-		if _, ok := known[l]; !ok {
+		if _, ok := cache[l]; !ok {
 			account, err := Get(ctx, api, l.actor)
 			if err != nil {
 				return false, err
 			}
-			known[l] = false
+			cache[l] = false
 			if p, ok := account.Permission(l.permission); ok { // some, such as eosio.code, are not listed
-				if known[l], err = p.Authority.satisfiedBy(ctx, api, key, l.depth, known); err != nil {
+				if cache[l], err = p.Authority.satisfiedBy(ctx, api, key, l.depth, cache); err != nil {
 					return false, err
 				}
 			}
 		}
-		if known[l] {
+		if cache[l] {
 			weight += other.Weight
 		}
 	}
