@@ -51,13 +51,13 @@ func NeedsSpring(path string) bool { return Version(path) >= firstSpringVersion 
 
 // HoldsSpring is like NeedsSpring, for a file that may be compressed or archived. It reads only the beginning.
 func HoldsSpring(path string) (spring bool) {
-	const searched = 4 << 20 // bytes of the file
+	const maxSearchBytes = 4 << 20 // bytes of the file
 	f, err := os.Open(path)
 	if err != nil {
 		return false
 	}
 	defer f.Close()
-	plain, err := Decompress(io.LimitReader(f, searched))
+	plain, err := Decompress(io.LimitReader(f, maxSearchBytes))
 	if err != nil {
 		return false
 	}
