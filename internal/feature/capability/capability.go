@@ -36,7 +36,7 @@ type Snapshotter interface {
 	// SnapshotReason returns why the switch to a staged version needs a chain snapshot, or "" if it needs none.
 	SnapshotReason(ctx context.Context, tag string) string
 	// SnapshotBefore makes that snapshot and keeps it for a rollback. It returns a description for the operator.
-	SnapshotBefore(ctx context.Context, tag string) (what string, err error)
+	SnapshotBefore(ctx context.Context, tag string) (summary string, err error)
 }
 
 // LocalSnapshotter is an operations.BackupRunner that keeps chain snapshots from which its node can recover.
