@@ -12,9 +12,9 @@ import (
 // recentSlots is the age beyond which a block or vote is stale.
 const recentSlots = 20
 
-// unansweredSlots is how long blocks must go without a vote before a chain halt is blamed on the missing vote. By
+// unvotedSlots is how long blocks must go without a vote before a chain halt is blamed on the missing vote. By
 // default, nodeos pauses after twice that time.
-const unansweredSlots = 6
+const unvotedSlots = 6
 
 // Sample is what a node knows of the chain's votes at one moment.
 type Sample struct {
@@ -117,7 +117,7 @@ type Watch struct {
 // votes reach some producers too late.
 func (w *Watch) Observe(key string, s Sample) Standing {
 	if w.counts = false; !s.Current() {
-		if w.silent >= unansweredSlots && s.Head == w.last.Head && s.hasQuorumAlone(key) {
+		if w.silent >= unvotedSlots && s.Head == w.last.Head && s.hasQuorumAlone(key) {
 			return Free // the producers have paused for lack of this vote, so the round will never end
 		}
 		return Unknown
