@@ -238,9 +238,9 @@ func (a *attempt) commit(ctx context.Context, r fsm.ReportAttempt) error {
 	r.ID, r.Attempt, r.Order = a.work.Job, a.work.Attempt, a.order+1
 	for first := time.Now(); ctx.Err() == nil; {
 		sent := time.Now()
-		limited, cancel := context.WithTimeout(ctx, schedule.Heartbeat)
+		proposeCtx, cancel := context.WithTimeout(ctx, schedule.Heartbeat)
 		state, _ := a.cfg.Cluster.View()
-		_, err := a.cfg.Cluster.Propose(limited, Understandable(state, r), "")
+		_, err := a.cfg.Cluster.Propose(proposeCtx, Understandable(state, r), "")
 		cancel()
 		state, _ = a.cfg.Cluster.View()
 		piece, current := state.Jobs[r.ID].PieceOf(r.Attempt)

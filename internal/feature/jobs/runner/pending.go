@@ -13,10 +13,10 @@ import (
 type pending struct {
 	last uint32 // the last block of the attempt's range; 0 if it has no blocks
 
-	mu     sync.Mutex
-	latest fsm.ReportAttempt // the newest value of each field; Items holds only items not yet taken
-	dirty  bool
-	state  bool // latest.State has not been taken
+	mu           sync.Mutex
+	latest       fsm.ReportAttempt // the newest value of each field; Items holds only items not yet taken
+	dirty        bool
+	stateChanged bool // latest.State has not been taken
 }
 
 func newPending(job fsm.Job, piece fsm.Piece) *pending {
@@ -39,7 +39,7 @@ func (p *pending) add(r fsm.ReportAttempt) (progress bool, err error) {
 	}
 	newState := r.State != "" && r.State != l.State
 	progress = r.Cursor > l.Cursor || r.Progress > l.Progress || len(r.Items) > 0 || newState
-	p.dirty, p.state = p.dirty || progress || r.Text != "" && r.Text != l.Text, p.state || newState
+	p.dirty, p.stateChanged = p.dirty || progress || r.Text != "" && r.Text != l.Text, p.stateChanged || newState
 	l.Cursor, l.Progress, l.Items = max(l.Cursor, r.Cursor), max(l.Progress, r.Progress), append(l.Items, r.Items...)
 	l.State, l.Text = cmp.Or(r.State, l.State), cmp.Or(r.Text, l.Text)
 	return progress, nil
@@ -63,10 +63,10 @@ func (p *pending) take() (r fsm.ReportAttempt, all bool) {
 		r.Items, p.latest.Items = items[:maxReportItems:maxReportItems], items[maxReportItems:]
 		return r, false
 	}
-	if r = p.latest; !p.state {
+	if r = p.latest; !p.stateChanged {
 		r.State = ""
 	}
-	p.latest.Items, p.dirty, p.state = nil, false, false
+	p.latest.Items, p.dirty, p.stateChanged = nil, false, false
 	return r, true
 }
 

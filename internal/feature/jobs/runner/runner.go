@@ -69,9 +69,9 @@ func (r *Runner) Run(ctx context.Context) {
 		state, changed := r.cfg.Cluster.View()
 		r.dropLogs(known, state.Jobs)
 		known = state.Jobs
-		leaving := cancelGone(launched, state)
+		stopping := cancelGone(launched, state)
 		for id, job := range state.Jobs {
-			if job.Firing == nil || leaving[id] {
+			if job.Firing == nil || stopping[id] {
 				continue
 			}
 			for _, piece := range job.Firing.Pieces {
@@ -111,7 +111,7 @@ func (r *Runner) isMine(p fsm.Piece) bool {
 
 // cancelGone cancels attempts that are no longer in the state. It returns the jobs whose canceled work is still
 // running: their next attempts must wait.
-func cancelGone(launched map[uint64]*running, state *fsm.State) (leaving map[string]bool) {
+func cancelGone(launched map[uint64]*running, state *fsm.State) (stopping map[string]bool) {
 	for id, a := range launched {
 		switch _, current := state.Jobs[a.job].PieceOf(id); {
 		case current:
@@ -119,13 +119,13 @@ func cancelGone(launched map[uint64]*running, state *fsm.State) (leaving map[str
 			delete(launched, id)
 		default:
 			a.cancel()
-			if leaving == nil {
-				leaving = map[string]bool{}
+			if stopping == nil {
+				stopping = map[string]bool{}
 			}
-			leaving[a.job] = true
+			stopping[a.job] = true
 		}
 	}
-	return leaving
+	return stopping
 }
 
 // dropLogs deletes the output of removed jobs. Their folders stay: they hold the user's data.
