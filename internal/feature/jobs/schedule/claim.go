@@ -21,7 +21,7 @@ const (
 //
 // The leader starts runs, and workers claim them. Workers may be connected to different members, so staggered delays
 // order them: the least recently served may claim immediately, and each of the others a little later.
-func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAttempt, again time.Duration) {
+func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAttempt, retryAfter time.Duration) {
 	l := &planner{state: s, at: now, attempts: s.RunningAttempts()}
 	if l.isWorking(worker) {
 		return nil, 0
@@ -34,18 +34,18 @@ func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAtte
 		if !ok || l.limitBlocker(j) != "" {
 			continue
 		}
-		wait := time.Duration(at+l.headStart(j, p, worker)-l.millis()) * time.Millisecond
+		wait := time.Duration(at+l.claimDelay(j, p, worker)-l.millis()) * time.Millisecond
 		if wait <= 0 {
 			start := newStart(j, p, fsm.Runner{Worker: worker})
 			return &start, 0
 		}
-		again = min(cmp.Or(again, wait), wait)
+		retryAfter = min(cmp.Or(retryAfter, wait), wait)
 	}
-	return nil, again
+	return nil, retryAfter
 }
 
-// headStart returns how long a worker must wait for the idle workers ahead of it to claim a piece.
-func (l *planner) headStart(j fsm.Job, p fsm.Piece, worker string) int64 {
+// claimDelay returns how long a worker must wait for the idle workers ahead of it to claim a piece.
+func (l *planner) claimDelay(j fsm.Job, p fsm.Piece, worker string) int64 {
 	var wait int64
 	for _, other := range l.workers(j) {
 		before := cmp.Or(

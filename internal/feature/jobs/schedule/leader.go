@@ -66,11 +66,11 @@ func Lead(ctx context.Context, c Config, since time.Time) {
 	for ctx.Err() == nil {
 		s, changed := c.Cluster.View()
 		now, off := c.Now(), l.clockIsOff() // read once, so that no clock jump can fall between the check and the plan
-		ready, again := l.confirm(ctx, s, now, off)
+		ready, wait := l.confirm(ctx, s, now, off)
 		if ready && len(s.Jobs) > 0 {
-			again = l.reconcile(ctx, s, now, off)
+			wait = l.reconcile(ctx, s, now, off)
 		}
-		timer.Reset(again)
+		timer.Reset(wait)
 		select {
 		case <-ctx.Done():
 		case <-changed:
@@ -122,14 +122,14 @@ func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, off
 	for id, d := range l.proposed {
 		in.reserve(s.Jobs[id], d)
 	}
-	again := maxSleep
+	wait := maxSleep
 	for _, j := range jobsInFairOrder(s) {
 		id := j.Spec.ID
 		if _, busy := l.proposed[id]; busy {
 			continue
 		}
 		if left := l.retries[id].until.Sub(now); left > 0 {
-			again = min(again, left)
+			wait = min(wait, left)
 			continue
 		}
 		d := decision{command: l.watch.abandon(s, j, now)}
@@ -142,13 +142,13 @@ func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, off
 			continue
 		}
 		if d.poll {
-			again = min(again, pollInterval)
+			wait = min(wait, pollInterval)
 		}
 		if d.at > in.millis() {
-			again = min(again, time.UnixMilli(d.at).Sub(now))
+			wait = min(wait, time.UnixMilli(d.at).Sub(now))
 		}
 	}
-	return again
+	return wait
 }
 
 // reserve counts a proposed attempt against the limits.

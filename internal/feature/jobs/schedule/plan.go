@@ -210,13 +210,13 @@ func (l *planner) fireWhenDue(j fsm.Job) decision {
 	if now < fires {
 		return next
 	}
-	skip, follows, err := lateness(j, now)
+	skip, nextDue, err := lateness(j, now)
 	if err != nil {
 		return decision{at: since, wait: err.Error(), stuck: true}
 	}
 	fire := newFire(j)
-	fire.Due, fire.Next = j.Due, follows
-	if fire.Displaced = l.countDisplaced(j, since, follows, skip); l.state.Understood(fire) != nil {
+	fire.Due, fire.Next = j.Due, nextDue
+	if fire.Displaced = l.countDisplaced(j, since, nextDue, skip); l.state.Understood(fire) != nil {
 		fire.Displaced = 0
 	}
 	d := l.start(j, fire, since, 0)
