@@ -46,16 +46,16 @@ func (s *Status) record(e Exit) {
 func Inspect(home string) (Status, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	return ask(ctx, home, request{})
+	return sendRequest(ctx, home, request{})
 }
 
 // Reload replaces the manager of a home with the installed binary, and returns when the new manager is ready.
 func Reload(ctx context.Context, home string) error {
-	_, err := ask(ctx, home, request{Reload: true})
+	_, err := sendRequest(ctx, home, request{Reload: true})
 	return err
 }
 
-func ask(ctx context.Context, home string, r request) (s Status, err error) {
+func sendRequest(ctx context.Context, home string, r request) (s Status, err error) {
 	c, err := new(net.Dialer).DialContext(ctx, "unix", filepath.Join(home, socketName))
 	if err != nil {
 		return s, fmt.Errorf("cannot reach the keeper: %w", err)

@@ -182,9 +182,9 @@ func (k *keeper) relay(text string) {
 		k.manager.ready, k.wasReady = true, true
 		k.answerReload(nil)
 	}
-	stops := slices.Contains(lines, daemon.SdNotifyStopping)
-	k.stopping = k.stopping || stops // the manager may have been signaled directly
-	if ready || stops || slices.Contains(lines, daemon.SdNotifyWatchdog) {
+	stopping := slices.Contains(lines, daemon.SdNotifyStopping)
+	k.stopping = k.stopping || stopping // the manager may have been signaled directly
+	if ready || stopping || slices.Contains(lines, daemon.SdNotifyWatchdog) {
 		k.expectPing()
 	}
 	notify(text)
@@ -266,7 +266,7 @@ func (k *keeper) stopNode() (err error) {
 		return nil
 	}
 	k.Log.Info("stopping the node", "pid", k.node.PID)
-	wait := hang.NewDetector(k.StopLimits, k.node.PID, time.Now())
+	detector := hang.NewDetector(k.StopLimits, k.node.PID, time.Now())
 	for sig := syscall.SIGTERM; ; {
 		k.node.signal(sig)
 		notify(fmt.Sprintf("%s\nSTATUS=stopping the node\nEXTEND_TIMEOUT_USEC=%d",
@@ -280,7 +280,7 @@ func (k *keeper) stopNode() (err error) {
 		if err != nil { // not even SIGKILL terminates it
 			return err
 		}
-		if why := wait.Check(time.Time{}); why != "" {
+		if why := detector.Check(time.Time{}); why != "" {
 			sig, err = syscall.SIGKILL, fmt.Errorf("the node did not stop and was killed: %s", why)
 		}
 	}
