@@ -20,11 +20,11 @@ import (
 // creator's affinity, and nodeos starts its thread pools before its API answers.
 func (m *manager) followCPU(ctx context.Context) {
 	var pinned config.CPUs
-	var run time.Time // start time of the process that pinned applies to
+	var startedAt time.Time // start time of the process that pinned applies to
 	for clock.Sleep(ctx, clock.NextTick(time.Second)) == nil {
 		status, want := m.local.Supervisor.Status(), m.config().Node.CPU
-		if !status.StartedAt.Equal(run) {
-			pinned, run = "", status.StartedAt
+		if !status.StartedAt.Equal(startedAt) {
+			pinned, startedAt = "", status.StartedAt
 		}
 		if status.State != node.StateRunning || want == pinned {
 			continue

@@ -37,13 +37,13 @@ func (m *manager) publicFeature() feature {
 	}
 	server := sync.OnceValue(m.newPublic)
 	m.service.public = server
-	opens := afterNode // closes last, which keeps a reload short
+	openStage := afterNode // closes last, which keeps a reload short
 	if m.cfg.MaySign() {
-		opens = afterLease
+		openStage = afterLease
 	}
 	rejections := new(rejectionLog)
 	return feature{
-		Name: "public api", Stage: opens, CloseTime: publicCloseTimeout, Extension: rejections.extension,
+		Name: "public api", Stage: openStage, CloseTime: publicCloseTimeout, Extension: rejections.extension,
 		Run: func(ctx context.Context) {
 			rejections.follow(ctx, func() map[string]uint64 { return server().Metrics().Requests })
 		},

@@ -98,16 +98,16 @@ func addressTag(address string) uint32 { return crc32.ChecksumIEEE([]byte(addres
 func (m *manager) links(ctx context.Context, watch *linkWatch, started time.Time) *health.Links {
 	ctx, cancel := context.WithTimeout(ctx, reachInterval)
 	defer cancel()
-	runs := func() bool {
+	isRunning := func() bool {
 		view := m.local.View()
 		return view.State == "running" && view.Started.Equal(started)
 	}
-	if !runs() {
+	if !isRunning() {
 		return nil
 	}
 	settings := m.local.Options()
 	connections, err := m.local.Client.Connections(ctx)
-	if err != nil || !runs() {
+	if err != nil || !isRunning() {
 		return nil
 	}
 	s, _ := m.cluster.View()

@@ -147,6 +147,6 @@ func (r *Recovery) Beyond() chain.Slot {
 
 // Go performs the recovery, leaving this member as the only one. It returns the path of the raft folder's backup.
 func (r *Recovery) Go(lost []string) (saved string, err error) {
-	how := fsm.Recovery{By: r.cfg.Manager.ID, Lost: lost, At: r.now().UnixMilli(), Beyond: r.Beyond()}
-	return r.Run(how, r.cfg.RaftAddr(), r.now())
+	recovery := fsm.Recovery{By: r.cfg.Manager.ID, Lost: lost, At: r.now().UnixMilli(), Beyond: r.Beyond()}
+	return r.Run(recovery, r.cfg.RaftAddr(), r.now())
 }

@@ -71,29 +71,29 @@ func (r *reloader) run(ctx context.Context) error {
 		return nil
 	}
 	changes := watch.Files(ctx, r.log, r.started.File())
-	var again <-chan time.Time
+	var retry <-chan time.Time
 	for {
-		if again == nil && r.missing != "" {
-			again = time.After(reloadRetryDelay) // the missing files are not watched
+		if retry == nil && r.missing != "" {
+			retry = time.After(reloadRetryDelay) // the missing files are not watched
 		}
-		last := false
+		isRetry := false
 		select {
 		case _, open := <-changes:
 			if !open {
 				return nil // ctx is done
 			}
-		case <-again:
-			last = true
+		case <-retry:
+			isRetry = true
 		}
-		again = nil
+		retry = nil
 		err := r.reload()
 		switch {
 		case err == nil:
-		case last:
+		case isRetry:
 			r.refuse(err)
-			again = time.After(reloadRetryInterval)
+			retry = time.After(reloadRetryInterval)
 		default:
-			again = time.After(reloadRetryDelay)
+			retry = time.After(reloadRetryDelay)
 		}
 	}
 }

@@ -94,8 +94,8 @@ func (m *manager) requestCertificate(ctx context.Context, request []byte) (secur
 			continue
 		}
 		var c api.Certificate
-		one, cancel := context.WithTimeout(ctx, signRequestTimeout)
-		failed := api.AskMember(one, client, state.Members[id].API, "/cluster/certificate", api.CertificateRequest{CSR: string(request)}, &c)
+		askCtx, cancel := context.WithTimeout(ctx, signRequestTimeout)
+		failed := api.AskMember(askCtx, client, state.Members[id].API, "/cluster/certificate", api.CertificateRequest{CSR: string(request)}, &c)
 		cancel()
 		if failed == nil {
 			return security.Issued{Cert: []byte(c.Certificate), CA: []byte(c.CA)}, nil
