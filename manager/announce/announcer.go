@@ -246,9 +246,9 @@ func (l *loop) start(ctx context.Context, r *receiver, due []notification, now t
 	m, send := compose(l.config.Cluster.Name, l.cfg.Self, now, events, res.dropped), r.send
 	if l.cfg.Snapshot != nil {
 		m.Production = shorten(headline(l.cfg.Snapshot(), l.alerts(), m.Severity != wire.Info), maxHeadline)
-		m.Text, res.says = m.Production+"\n"+m.Text, productionOf(m.Production)
+		m.Text, res.reported = m.Production+"\n"+m.Text, productionOf(m.Production)
 	}
-	r.tracker.log.noteAttempt(due, res.says, now)
+	r.tracker.log.recordAttempt(due, res.reported, now)
 	l.publish(now)
 	l.sending.Go(func() {
 		defer panics.Recover(ctx)

@@ -82,7 +82,7 @@ func (p *plan) addBegins() {
 		case !a.Gone.IsZero() && (!a.expires() || a.isTooBrief(p.in) && !p.log[a.key].Unsure):
 		case alert.Of(a.Alert.Code).Routine && a.expires() && p.followsFailover(a):
 			p.log.put(a.key, entry{Alert: new(a.Alert)}, now) // the failover's message covers the missed slots
-		case p.holds(a, p.causesFor(a), now):
+		case p.suppresses(a, p.causesFor(a), now):
 			a.heldAt = now
 		default:
 			p.beginWithEffects(a, since)
@@ -146,7 +146,7 @@ func (p *plan) addEnds(sending bool) {
 	}
 	for _, a := range gone {
 		logged, since := p.log[a.key].Alert != nil, a.endDueAt()
-		ripe := !now.Before(since) && (sending || p.in.others.isTurn(now, endTurn)) ||
+		isDue := !now.Before(since) && (sending || p.in.others.isTurn(now, endTurn)) ||
 			sending && alert.Of(a.Alert.Code).Outage && now.Sub(a.Gone) >= resolveDelay
 		if !a.BeginSent { // perhaps no other member saw it, so the wait for other senders counts from the alert's start
 			since = a.Began.Add(a.minAge(p.in))
@@ -156,7 +156,7 @@ func (p *plan) addEnds(sending bool) {
 		case a.endListed:
 		case !logged && (causes[a] != nil || (partOfFailover || !a.heldAt.IsZero()) && !p.isReturn(a)):
 			a.Closed = true // the message about its cause is enough
-		case !ripe || !logged && a.isTooBrief(p.in):
+		case !isDue || !logged && a.isTooBrief(p.in):
 		case a.expires():
 			if a.BeginSent {
 				p.log.put(a.key, entry{}, now)

@@ -36,11 +36,11 @@ type Heartbeat struct {
 	counts   meter.Tally
 
 	// The remaining fields are owned by Run.
-	newest   time.Time     // the last accepted call of any member
-	withheld time.Time     // when withholding a due call began
-	unwell   time.Time     // when the cluster was last seen not producing
-	delay    time.Duration // wait for the members ahead of this one
-	logged   bool          // the withholding was logged
+	newest      time.Time     // the last accepted call of any member
+	withheldAt  time.Time     // when withholding a due call began
+	unhealthyAt time.Time     // when the cluster was last seen not producing
+	delay       time.Duration // wait for the members ahead of this one
+	logged      bool          // the withholding was logged
 }
 
 // lastCall describes this member's own calls.
@@ -109,7 +109,7 @@ func (h *Heartbeat) due(s *status.Snapshot, interval time.Duration) bool {
 	h.delay = delay
 	late := now.Sub(h.newest) >= interval+delay
 	if !late {
-		h.withheld = time.Time{}
+		h.withheldAt = time.Time{}
 	}
 	own := h.own.Load()
 	if own.problem == "" {
@@ -126,21 +126,21 @@ func (h *Heartbeat) allowed(s *status.Snapshot) bool {
 		ok, problem = false, "no member can deliver notifications"
 	}
 	if !ok {
-		h.unwell = time.Now()
+		h.unhealthyAt = time.Now()
 	}
 	switch {
 	case ok:
 		if h.logged {
 			h.log.Info("heartbeat resumed")
 		}
-		h.withheld, h.logged = time.Time{}, false
-	case h.withheld.IsZero():
-		h.withheld = time.Now()
-	case !h.logged && time.Since(h.withheld) >= withheldAfter:
+		h.withheldAt, h.logged = time.Time{}, false
+	case h.withheldAt.IsZero():
+		h.withheldAt = time.Now()
+	case !h.logged && time.Since(h.withheldAt) >= withheldAfter:
 		h.logged = true
 		h.log.Warn("heartbeat withheld", logkey.Reason, problem)
 	}
-	return ok && time.Since(h.unwell) >= h.delay // after an outage the members take turns, too
+	return ok && time.Since(h.unhealthyAt) >= h.delay // after an outage the members take turns, too
 }
 
 func (h *Heartbeat) send(ctx context.Context, n config.Notify) {

@@ -63,8 +63,8 @@ func (l sentLog) merge(other sentLog, now time.Time) {
 	}
 }
 
-// tidy deletes old resolved alerts, and corrects timestamps that are in the future.
-func (l sentLog) tidy(now time.Time) {
+// prune deletes old resolved alerts, and corrects timestamps that are in the future.
+func (l sentLog) prune(now time.Time) {
 	for key, e := range l {
 		if e.Time.After(now) {
 			e.Time = now
@@ -83,8 +83,9 @@ type notification struct {
 	since time.Time // when it became due
 }
 
-// noteAttempt records a message's possible effects before it is sent, since it may arrive despite an error or a crash.
-func (l sentLog) noteAttempt(list []notification, says production, now time.Time) {
+// recordAttempt records a message's possible effects before it is sent, since it may arrive despite an error or a
+// crash.
+func (l sentLog) recordAttempt(list []notification, reported production, now time.Time) {
 	for _, n := range list {
 		if n.entry.Alert != nil && l[n.key].Alert == nil {
 			l.put(n.key, entry{Alert: n.entry.Alert, Cause: n.entry.Cause, Unsure: true}, now)
@@ -94,17 +95,17 @@ func (l sentLog) noteAttempt(list []notification, says production, now time.Time
 			l[n.key] = e
 		}
 	}
-	if says == producing && l[productionKey].Production != producing {
+	if reported == producing && l[productionKey].Production != producing {
 		l.put(productionKey, entry{Production: producing}, now)
 	}
 }
 
-// noteDelivery records a message that the receiver has accepted.
-func (l sentLog) noteDelivery(list []notification, says production, now time.Time) {
+// recordDelivery records a message that the receiver has accepted.
+func (l sentLog) recordDelivery(list []notification, reported production, now time.Time) {
 	for _, n := range list {
 		if n.key != "" {
 			l.put(n.key, n.entry, now)
 		}
 	}
-	l.put(productionKey, entry{Production: says}, now)
+	l.put(productionKey, entry{Production: reported}, now)
 }

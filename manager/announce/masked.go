@@ -8,9 +8,9 @@ import (
 	"roundtable/internal/feature/alert"
 )
 
-// holds reports whether to delay an alert because a sent or pending message explains it. An alert that persists is
+// suppresses reports whether to delay an alert because a sent or pending message explains it. An alert that persists is
 // eventually sent, except during an outage, which gets one message at its start and one at its end.
-func (t *tracker) holds(a *trackedAlert, among []*trackedAlert, now time.Time) bool {
+func (t *tracker) suppresses(a *trackedAlert, among []*trackedAlert, now time.Time) bool {
 	cause := causeOf(a, among, now)
 	switch {
 	case cause != nil && (cause.unsent() || alert.Of(cause.Alert.Code).Outage):
@@ -34,8 +34,8 @@ func (t *tracker) followsFailover(a *trackedAlert) bool {
 		a.Began.Sub(t.failoverAt).Abs() < failoverWindow && (a.Alert.Member == t.failedMember || follows)
 }
 
-// mayGoOn reports whether a sent alert may still be active although it has disappeared.
-func mayGoOn(sent wire.Alert, in input) bool {
+// mayPersist reports whether a sent alert may still be active although it has disappeared.
+func mayPersist(sent wire.Alert, in input) bool {
 	return in.startingUp && in.others.count == 0 || in.noLeader && !alert.Of(sent.Code).Outage || masked(sent, in.alerts)
 }
 

@@ -229,8 +229,8 @@ func (m *model) run(i int, heard map[int]receiverReport) {
 	}
 	due := m.loop.findDue(member.receiver, in)
 	if m.loop.maySend(member.receiver, due, in) {
-		member.tracker.log.noteAttempt(due, in.production, now)
-		res := result{sent: due, says: in.production}
+		member.tracker.log.recordAttempt(due, in.production, now)
+		res := result{sent: due, reported: in.production}
 		if m.second < member.failUntil {
 			res.err = os.ErrDeadlineExceeded
 		}

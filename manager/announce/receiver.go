@@ -64,12 +64,12 @@ func (r *receiver) wait(longest time.Duration) time.Duration {
 }
 
 type result struct {
-	to      *receiver
-	sent    []notification
-	says    production
-	dropped uint64 // as reported in the message
-	answer  string
-	err     error
+	to       *receiver
+	sent     []notification
+	reported production
+	dropped  uint64 // as reported in the message
+	answer   string
+	err      error
 }
 
 // done records a result and schedules the retry after a failure.
@@ -78,7 +78,7 @@ func (r *receiver) done(res result, now time.Time) {
 	if res.err == nil {
 		r.failures = 0
 		r.tracker.dropped -= min(r.tracker.dropped, res.dropped)
-		r.tracker.log.noteDelivery(res.sent, res.says, now)
+		r.tracker.log.recordDelivery(res.sent, res.reported, now)
 		return
 	}
 	r.failures++

@@ -83,7 +83,7 @@ func (t *tracker) update(in input) []notification {
 	for _, log := range in.others.logs {
 		t.log.merge(log, in.now)
 	}
-	t.log.tidy(in.now)
+	t.log.prune(in.now)
 	if in.production != t.production {
 		t.production, t.productionSince = in.production, in.now
 	}
@@ -114,10 +114,10 @@ func (t *tracker) readAlerts(in input) {
 	for key, a := range t.alerts {
 		active := observed[key] || slices.Contains(in.others.active, key) && t.log[key].Alert != nil
 		if active {
-			t.noteActive(a, in.now)
+			t.markActive(a, in.now)
 		}
 		a.readLog(t.log[key], observed[key], in.now)
-		if active || a.Gone.IsZero() && t.mayBeOpen(a) && mayGoOn(a.Alert, in) {
+		if active || a.Gone.IsZero() && t.mayBeOpen(a) && mayPersist(a.Alert, in) {
 			continue
 		}
 		if a.Gone = cmp.Or(a.Gone, in.now); t.log[key].Alert == nil && a.mayForget(in) {
@@ -141,7 +141,7 @@ func (t *tracker) observe(current wire.Alert, in input) *trackedAlert {
 		a = &trackedAlert{Alert: current, Began: in.now, key: key}
 		t.alerts[key] = a
 	}
-	t.noteActive(a, in.now)
+	t.markActive(a, in.now)
 	if lowered { // keep the severity, so that the end reaches the same recipients
 		a.loweredAt, current.Severity = cmp.Or(a.loweredAt, in.now), a.Alert.Severity
 	} else {
@@ -159,9 +159,9 @@ func (t *tracker) observe(current wire.Alert, in input) *trackedAlert {
 	return a
 }
 
-// noteActive handles a recurring alert. If its end was due, another member may have sent it unnoticed, so the alert
+// markActive handles a recurring alert. If its end was due, another member may have sent it unnoticed, so the alert
 // becomes a new incident.
-func (t *tracker) noteActive(a *trackedAlert, now time.Time) {
+func (t *tracker) markActive(a *trackedAlert, now time.Time) {
 	if a.Gone.IsZero() {
 		a.activeSince = cmp.Or(a.activeSince, now)
 		return

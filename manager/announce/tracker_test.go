@@ -208,7 +208,7 @@ func TestPlannedWorkIsReportedOnlyIfItIsAbandoned(t *testing.T) {
 func (t *tracker) deliver(in input) []notification {
 	due := t.update(in)
 	if len(due) > 0 {
-		t.log.noteDelivery(due, in.production, in.now)
+		t.log.recordDelivery(due, in.production, in.now)
 	}
 	return due
 }
