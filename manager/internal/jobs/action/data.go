@@ -72,7 +72,7 @@ func (d draft) fill(output []byte) error {
 	if err == nil && len(values) == 1 {
 		// If the action itself has a field named "skip" or "later", the value is action data.
 		if answer, ok := requestedEnding(values[0]); ok &&
-			(len(d.missingData) > 1 || !d.fits(d.missingData[0], values[0])) {
+			(len(d.missingData) > 1 || !d.matchesABI(d.missingData[0], values[0])) {
 			return answer
 		}
 		if len(d.missingData) > 1 {
@@ -93,7 +93,7 @@ func (d draft) fill(output []byte) error {
 	return nil
 }
 
-func (d draft) fits(action int, data []byte) bool {
+func (d draft) matchesABI(action int, data []byte) bool {
 	_, err := d.types[action].Encode(data)
 	return err == nil
 }
