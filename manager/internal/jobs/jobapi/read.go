@@ -25,7 +25,7 @@ func (s *server) show(r *api.Request) (api.Response, error) {
 	j, err := findJob(state, id)
 	if err == nil {
 		v := jobView(state, s.cluster.Peers(), j, s.now())
-		s.addSpanBlocks(r.Context(), j, v.Firing)
+		s.addBlockRange(r.Context(), j, v.Firing)
 		return api.Response{Body: v}, nil
 	}
 	if refused := refusedFilesOf(state, id); len(refused) > 0 {
@@ -36,9 +36,9 @@ func (s *server) show(r *api.Request) (api.Response, error) {
 	return api.Response{}, err
 }
 
-// addSpanBlocks asks the local node for the block range in which a run may have taken effect. On failure, the range
+// addBlockRange asks the local node for the block range in which a run may have taken effect. On failure, the range
 // stays unknown.
-func (s *server) addSpanBlocks(ctx context.Context, j fsm.Job, v *wire.JobFiring) {
+func (s *server) addBlockRange(ctx context.Context, j fsm.Job, v *wire.JobFiring) {
 	if v == nil || v.Span == (wire.JobSpan{}) || s.SpanOfDoubt == nil {
 		return
 	}
