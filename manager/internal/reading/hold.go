@@ -22,7 +22,7 @@ var (
 )
 
 type holdInput struct {
-	now     hold
+	current hold
 	last    wire.Reader // the child's latest status, however old, since exiting clears neither a failure nor the spool
 	backlog int64
 	limit   int64
@@ -31,14 +31,14 @@ type holdInput struct {
 // planHold decides whether the node may run. A size-based hold is released at half the limit, because restarting a
 // large node takes minutes.
 func planHold(in holdInput) hold {
-	exceeds := func(size int64, h hold) bool { return size > in.limit || in.now == h && size > in.limit/2 }
+	exceeds := func(size int64, h hold) bool { return size > in.limit || in.current == h && size > in.limit/2 }
 	switch {
 	case in.last.State == wire.ReaderFailed:
 		return holdFailure
 	case in.last.State == wire.ReaderFinished:
 		return holdStopBlock
-	case in.last.State == wire.ReaderStopping && (in.now == holdFailure || in.now == holdStopBlock):
-		return in.now // wait for the next process's status
+	case in.last.State == wire.ReaderStopping && (in.current == holdFailure || in.current == holdStopBlock):
+		return in.current // wait for the next process's status
 	case exceeds(in.backlog, holdBacklog):
 		return holdBacklog
 	case exceeds(in.last.Spool.Bytes, holdSpool):

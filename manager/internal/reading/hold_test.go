@@ -34,7 +34,7 @@ func TestPlanHold(t *testing.T) {
 		"the stop block was raised":    {holdStopBlock, running, 0, 0, hold{}},
 	} {
 		last := wire.Reader{State: test.state, Spool: wire.ReaderSpool{Bytes: test.spool}}
-		if got := planHold(holdInput{now: test.now, last: last, backlog: test.backlog, limit: 100}); got != test.want {
+		if got := planHold(holdInput{current: test.now, last: last, backlog: test.backlog, limit: 100}); got != test.want {
 			t.Errorf("%s: %q, want %q", name, got.cause, test.want.cause)
 		}
 	}

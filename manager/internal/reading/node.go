@@ -126,14 +126,14 @@ func (r *Reading) logFolderError(err error) {
 func (r *Reading) decideHold() hold {
 	child := r.child.Load()
 	in := holdInput{
-		now: r.hold.Load(), last: child.last, backlog: r.backlog.Load(), limit: int64(r.cfg.Settings().Reader.MaxBacklog),
+		current: r.hold.Load(), last: child.last, backlog: r.backlog.Load(), limit: int64(r.cfg.Settings().Reader.MaxBacklog),
 	}
 	if child.isCurrent(time.Now()) { // the on-disk backlog includes what was read since the last checkpoint
 		in.backlog = child.last.BacklogBytes
 	}
 	next := planHold(in)
 	switch {
-	case next == in.now:
+	case next == in.current:
 		return next
 	case next.cause == "":
 		r.cfg.Log.Info("the node may run again")
