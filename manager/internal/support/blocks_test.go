@@ -14,7 +14,7 @@ import (
 
 // logBlocks logs enough lines about blocks to fill their buffer and their file a little more than once.
 func logBlocks(log *slog.Logger, from int) (next int) {
-	const count = maxShareBytes / 250
+	const count = maxClassBytes / 250
 	nodeos := log.With(logkey.Part, wire.SourceNodeos)
 	for num := from; num < from+count; num++ {
 		nodeos.Info(blockMessage(num))

@@ -26,20 +26,20 @@ import (
 
 // Sizes in bytes.
 const (
-	maxShareBytes = 1 << 20  // per class of lines
+	maxClassBytes = 1 << 20  // per class of lines
 	maxTextBytes  = 24 << 10 // for a message, and for its fields
 	maxPageBytes  = 64 << 10 // stays below the members' response limit, even with one more line and JSON escapes
 	lineOverhead  = 128
 )
 
-// share is a class of lines with its own quota, so that a flood from nodeos does not displace the manager's lines, and
-// nodeos' per-block lines do not displace its rare ones.
-type share struct {
+// lineClass is a class of lines with its own quota, so that a flood from nodeos does not displace the manager's lines,
+// and nodeos' per-block lines do not displace its rare ones.
+type lineClass struct {
 	source string
 	blocks bool
 }
 
-func shareOf(l wire.LogLine) share { return share{l.Source, isAboutBlock(l)} }
+func classOf(l wire.LogLine) lineClass { return lineClass{l.Source, isAboutBlock(l)} }
 
 // isAboutBlock reports whether a line is nodeos' `Produced block` or `Received block`.
 func isAboutBlock(l wire.LogLine) bool {
@@ -56,15 +56,15 @@ type Log struct {
 
 	mu      sync.Mutex
 	lines   []wire.LogLine // by ID, not yet redacted
-	size    map[share]int
-	lost    map[share]int64 // ID of the newest discarded line
+	size    map[lineClass]int
+	lost    map[lineClass]int64 // ID of the newest discarded line
 	newest  int64
 	changed chan struct{} // closed when the next line arrives; nil if nobody is waiting
 }
 
 // NewLog returns an empty log. settings returns the current configuration and must not block.
 func NewLog(settings func() *config.Config) *Log {
-	return &Log{settings: settings, size: map[share]int{}, lost: map[share]int64{}}
+	return &Log{settings: settings, size: map[lineClass]int{}, lost: map[lineClass]int64{}}
 }
 
 func sizeOf(l wire.LogLine) int { return len(l.Message) + len(l.Fields) + lineOverhead }
@@ -75,10 +75,10 @@ func (l *Log) add(line wire.LogLine) {
 	defer l.mu.Unlock()
 	line.ID = max(line.ID, l.newest+1)
 	l.lines, l.newest = append(l.lines, line), line.ID
-	s := shareOf(line)
-	if l.size[s] += sizeOf(line); l.size[s] > maxShareBytes {
+	s := classOf(line)
+	if l.size[s] += sizeOf(line); l.size[s] > maxClassBytes {
 		l.lines = slices.DeleteFunc(l.lines, func(old wire.LogLine) bool { // trim an eighth, so that this is rare
-			if l.size[s] <= maxShareBytes*7/8 || shareOf(old) != s {
+			if l.size[s] <= maxClassBytes*7/8 || classOf(old) != s {
 				return false
 			}
 			l.size[s] -= sizeOf(old)

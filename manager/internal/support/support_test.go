@@ -116,10 +116,10 @@ func TestAFloodCostsASlowReaderOnlyTheLinesOfNodeos(t *testing.T) {
 	log.Info("first")
 	position := l.Page(Query{}).Next
 	log.Warn("second")
-	for range 3 * maxShareBytes / 1000 {
+	for range 3 * maxClassBytes / 1000 {
 		log.With(logkey.Part, "nodeos").Info(strings.Repeat("x", 1000))
 	}
-	if n := len(l.lines); n > maxShareBytes/1000 {
+	if n := len(l.lines); n > maxClassBytes/1000 {
 		t.Errorf("%d lines are kept", n)
 	}
 	if p := l.rawPage(Query{After: position}); !p.Gap || p.Next >= p.Newest {
