@@ -61,7 +61,7 @@ func (n *Node) FollowMaintenance(ctx context.Context, view func() (Duty, <-chan 
 		default:
 			n.log.Info("stopping the node for maintenance")
 			n.halt.held.Store(true)
-			n.orderStop()
+			n.requestStop()
 		}
 		select {
 		case <-changed:
@@ -72,8 +72,8 @@ func (n *Node) FollowMaintenance(ctx context.Context, view func() (Duty, <-chan 
 	}
 }
 
-// orderStop asks the node to stop, without waiting for the result.
-func (n *Node) orderStop() {
+// requestStop asks the node to stop, without waiting for the result.
+func (n *Node) requestStop() {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	_ = n.Supervisor.Stop(ctx) // the request stays in effect
