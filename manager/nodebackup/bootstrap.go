@@ -241,11 +241,11 @@ func (s *starter) boot(ctx context.Context) error {
 	}
 	// The configuration now names a different source.
 	if swap, ok := s.data.Unsettled(); ok && swap.Operation == 0 && swap.Backup != sourceLabel(s.cfg().Bootstrap) {
-		end := s.data.PutBack
+		finish := s.data.PutBack
 		if swap.Up {
-			end = s.data.Settle
+			finish = s.data.Settle
 		}
-		if err := end(); err != nil {
+		if err := finish(); err != nil {
 			return err
 		}
 	}

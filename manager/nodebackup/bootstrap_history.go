@@ -37,7 +37,7 @@ func (s *starter) checkBootBackup(id string) error {
 func (s *starter) install(source startplan.Source, data initialData) error {
 	v, _ := s.survey() // on error, all snapshots are incompatible
 	l, file := v.logs, describeSnapshot(data.snapshot)
-	fits := data.snapshot != "" && !v.failed.has(v.now, data.snapshot) && l.fits(file)
+	fits := data.snapshot != "" && !v.failed.has(v.now, data.snapshot) && l.compatible(file)
 	if l.Kept() && !fits {
 		return bootMismatch(l, data.label)
 	}

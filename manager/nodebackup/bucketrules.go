@@ -80,15 +80,15 @@ func (b *bucketRules) request(repository string) {
 func (b *bucketRules) run(ctx context.Context) {
 	for {
 		b.refresh(ctx)
-		var again <-chan time.Time
+		var recheck <-chan time.Time
 		if len(b.found.Load()) > 0 {
-			again = time.After(b.recheck)
+			recheck = time.After(b.recheck)
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-b.wake:
-		case <-again:
+		case <-recheck:
 		}
 	}
 }

@@ -32,8 +32,8 @@ func (b *backups) check(ctx context.Context, t operations.BackupTask, report pro
 		return "", err
 	}
 	b.repos.rules.request(t.Repository)
-	what, err := b.verify(ctx, t, report)
-	return what, wrapDamaged(err)
+	summary, err := b.verify(ctx, t, report)
+	return summary, wrapDamaged(err)
 }
 
 func (b *backups) verify(ctx context.Context, t operations.BackupTask, report progressFunc) (string, error) {
@@ -51,7 +51,7 @@ func (b *backups) verify(ctx context.Context, t operations.BackupTask, report pr
 }
 
 // trial test-restores a backup into a scratch folder and starts a nodeos on it.
-func (b *backups) trial(ctx context.Context, t operations.BackupTask, report progressFunc) (what string, err error) {
+func (b *backups) trial(ctx context.Context, t operations.BackupTask, report progressFunc) (summary string, err error) {
 	dir := b.trialFolder(t.Backup)
 	data := filepath.Join(dir, "data")
 	if err := os.RemoveAll(dir); err != nil { // an earlier nodeos may have modified it
@@ -66,10 +66,10 @@ func (b *backups) trial(ctx context.Context, t operations.BackupTask, report pro
 		return "", err
 	}
 	err = b.space.guarded(ctx, b.space.trialWork(info, b.cfg().Backup.Scratch), func(ctx context.Context) (err error) {
-		what, err = b.runTrial(ctx, t, info, report)
+		summary, err = b.runTrial(ctx, t, info, report)
 		return err
 	})
-	return what, err
+	return summary, err
 }
 
 // runTrial is the part of a test restore that uses disk space and memory.
@@ -189,13 +189,13 @@ func (b *backups) sweep(
 	if t.Measured != nil {
 		t.Measured(swept.Remaining)
 	}
-	what := fmt.Sprintf("removed %d backups and %d packs, freeing %s",
+	summary := fmt.Sprintf("removed %d backups and %d packs, freeing %s",
 		len(swept.Gone), swept.Packs, meter.FormatSize(swept.Bytes))
 	if swept.Failed > 0 {
-		what += fmt.Sprintf("; %d objects could not be removed, and the next sweep will retry: %s",
+		summary += fmt.Sprintf("; %d objects could not be removed, and the next sweep will retry: %s",
 			swept.Failed, swept.Problem)
 	}
-	return what, nil
+	return summary, nil
 }
 
 // scan implements Runner.Scan.

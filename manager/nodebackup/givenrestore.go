@@ -107,7 +107,7 @@ func (b *backups) fetchGiven(
 		f = describeSnapshot(source.Label(given.Name)) // try the file name
 	}
 	l, _ := readLogs(b.paths) // on error, all snapshots are incompatible
-	if t.KeepHistory && !l.fits(f) && !l.Survives(true, 0, f.Num) {
+	if t.KeepHistory && !l.compatible(f) && !l.Survives(true, 0, f.Num) {
 		return backup.Meta{}, hint.Withf(&mismatchError{fmt.Sprintf("the snapshot of block %d", f.Num), l.History},
 			"with --accept-history-loss, the restore %s", l.Loss())
 	}

@@ -53,14 +53,14 @@ func (l logs) candidate(f node.SnapshotFile) startplan.Snapshot {
 	return s
 }
 
-// fits reports whether nodeos can rebuild its state from a chain snapshot while all logs stay in place.
-func (l logs) fits(f node.SnapshotFile) bool {
+// compatible reports whether nodeos can rebuild its state from a chain snapshot while all logs stay in place.
+func (l logs) compatible(f node.SnapshotFile) bool {
 	return startplan.Fits(l.blockLog(), l.History, l.candidate(f))
 }
 
 // accepts reports whether a backup can be restored without losing history.
 func (l logs) accepts(b fsm.Backup) bool {
-	return !l.Kept() || b.Copies == fsm.CopiesSnapshot && l.fits(node.SnapshotFile{Num: b.Of.Head, ID: b.Of.HeadID})
+	return !l.Kept() || b.Copies == fsm.CopiesSnapshot && l.compatible(node.SnapshotFile{Num: b.Of.Head, ID: b.Of.HeadID})
 }
 
 // mismatchError rejects a source that would shorten the node's history.
@@ -195,7 +195,7 @@ func (s *starter) unusedSnapshotsReason(folder string) string {
 			why = "is compressed or unreadable"
 		case errors.Is(snapshotfile.Verify(path), snapshotfile.ErrIncomplete):
 			why = "is incomplete"
-		case f.Num != 0 && !l.fits(f):
+		case f.Num != 0 && !l.compatible(f):
 			why = fmt.Sprintf("is at block %d, which the logs do not continue", f.Num)
 		default:
 			continue

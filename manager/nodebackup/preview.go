@@ -58,7 +58,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	plan := startplan.Choose(facts)
 	switch from := plan.Source; {
 	case from == startplan.Named && b.Backup == "" && b.SnapshotFile():
-		err = o.file("bootstrap.snapshot", "the chain snapshot", b.Snapshot, checkSnapshotFile)
+		err = o.setFile("bootstrap.snapshot", "the chain snapshot", b.Snapshot, checkSnapshotFile)
 	case from == startplan.Named:
 		o.Text, o.Unseen = "the "+sourceLabel(b), true
 	case from == startplan.LocalSnapshot:
@@ -73,29 +73,29 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	case from == startplan.Latest:
 		o.Text, o.Unseen = "the newest chain snapshot in the repository", true
 	case from == startplan.Archive:
-		err = o.file("bootstrap.archive", "the archive", b.Archive, nil)
+		err = o.setFile("bootstrap.archive", "the archive", b.Archive, nil)
 	case from == startplan.Script:
 		o.Text, o.Unseen = "the output of "+b.Script, true
 		if err = c.CheckProgram(b.Script); err != nil {
 			o.Text, err = "the output of a script", fmt.Errorf("bootstrap.script: %w", err)
 		}
 	case from == startplan.Genesis:
-		o.Genesis, err = b.Genesis, o.file("bootstrap.genesis", "the genesis", b.Genesis, nil)
+		o.Genesis, err = b.Genesis, o.setFile("bootstrap.genesis", "the genesis", b.Genesis, nil)
 	case oneOffArgs.has(optSnapshot):
-		err = o.file("node.args", "the chain snapshot", oneOffArgs.path(optSnapshot), checkSnapshotFile)
+		err = o.setFile("node.args", "the chain snapshot", oneOffArgs.path(optSnapshot), checkSnapshotFile)
 	case oneOffArgs.has(optGenesis):
 		o.Genesis, err = oneOffArgs.path(optGenesis),
-			o.file("node.args", "the genesis", oneOffArgs.path(optGenesis), nil)
+			o.setFile("node.args", "the genesis", oneOffArgs.path(optGenesis), nil)
 	case b.Snapshot != "":
-		err = o.file("bootstrap.snapshot", "the chain snapshot", b.Snapshot, checkSnapshotFile)
+		err = o.setFile("bootstrap.snapshot", "the chain snapshot", b.Snapshot, checkSnapshotFile)
 	default:
 		err = errors.New("the node has no chain data, and [bootstrap] names no source")
 	}
 	return o, err
 }
 
-// file sets the origin to name, a path or URL that comes from the setting key. check may be nil.
-func (o *Origin) file(key, kind, name string, check func(*os.File) error) error {
+// setFile sets the origin to name, a path or URL that comes from the setting key. check may be nil.
+func (o *Origin) setFile(key, kind, name string, check func(*os.File) error) error {
 	if o.Unseen = source.IsURL(name) && key != "bootstrap.genesis"; o.Unseen { // the genesis cannot be a URL
 		o.Text = kind + " " + urlmask.Mask(name)
 		return nil

@@ -54,14 +54,14 @@ func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 	if err != nil {
 		return err
 	}
-	var reported, broken error
+	var reported, parseErr error
 	err = node.RunWorker(ctx, node.WorkerConfig{
 		Path: proc.OwnProgram, Args: []string{"worker"}, Stdin: bytes.NewReader(text), Nice: true,
 		Line: func(text []byte) {
 			l, err := worker.ReadLine(text)
 			switch {
 			case err != nil:
-				broken = err
+				parseErr = err
 			case l.Failed != nil:
 				reported = l.Failed
 			default:
@@ -77,7 +77,7 @@ func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 	case err != nil:
 		return err
 	}
-	return broken
+	return parseErr
 }
 
 // maxStoreOutage is how long a store may be unavailable before a transfer, which can take hours, is abandoned. The
@@ -162,8 +162,8 @@ func (r *repositories) run(
 			break
 		}
 		if j.Source != nil {
-			again := *j.Source
-			again.Fresh, j.Source = false, &again
+			resumed := *j.Source
+			resumed.Fresh, j.Source = false, &resumed
 		}
 		r.log.Warn("a worker was killed, and goes on", logkey.Text, "restarting the worker",
 			"job", j.Do, "backup", j.ID, "try", try, logkey.Err, err)

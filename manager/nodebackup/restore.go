@@ -151,7 +151,7 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backup.Meta) (stateOnly bool, err error) {
 	l, err := readLogs(b.paths)
 	head := node.SnapshotFile{Num: of.Head, ID: cmp.Or(t.Record.Of.HeadID, of.HeadID)}
-	fits := snapshot != "" && l.fits(head)
+	fits := snapshot != "" && l.compatible(head)
 	if !l.Kept() {
 		return err == nil && fits && l.blocks.Last != 0 && !t.ReplaceHistory, nil
 	}

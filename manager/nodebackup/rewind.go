@@ -33,9 +33,9 @@ func planRewind(c node.Contents, snapshots []node.SnapshotFile, first, limit uin
 	return from, nil
 }
 
-// fittingSnapshots lists the chain snapshots compatible with the node's logs, newest first.
-func (v survey) fittingSnapshots() []node.SnapshotFile {
-	list := slices.DeleteFunc(v.snapshots(), func(f node.SnapshotFile) bool { return !v.logs.fits(f) })
+// compatibleSnapshots lists the chain snapshots compatible with the node's logs, newest first.
+func (v survey) compatibleSnapshots() []node.SnapshotFile {
+	list := slices.DeleteFunc(v.snapshots(), func(f node.SnapshotFile) bool { return !v.logs.compatible(f) })
 	slices.SortStableFunc(list, func(a, b node.SnapshotFile) int { return cmp.Compare(b.Num, a.Num) })
 	return list
 }
@@ -75,7 +75,7 @@ func (s *starter) rewindPoint(first, limit uint32) (node.SnapshotFile, error) {
 		return node.SnapshotFile{}, err
 	}
 	l := v.logs
-	snapshot, err := planRewind(l.blocks, v.fittingSnapshots(), first, limit)
+	snapshot, err := planRewind(l.blocks, v.compatibleSnapshots(), first, limit)
 	if err == nil && snapshot.Path == "" && !l.AllowsReplay() {
 		err = &mismatchError{"a replay from block 1", l.History}
 	}

@@ -78,7 +78,7 @@ func TestRewind(t *testing.T) {
 	if _, err := r.runner.Rewind(t.Context(), 2, 1000); err == nil || r.Supervisor.Status().PID != pid {
 		t.Fatalf("to a block that the node lacks: %v", err)
 	}
-	shots := r.survey().fittingSnapshots()
+	shots := r.survey().compatibleSnapshots()
 	from, err := r.runner.Rewind(t.Context(), before.Last, 1000)
 	if err != nil || from != shots[0].Num+1 {
 		t.Fatalf("from block %d: %v; snapshots %+v", from, err, shots)

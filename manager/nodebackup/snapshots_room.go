@@ -50,7 +50,7 @@ func (b *backups) roomProblem(state capability.Snapshots) string {
 // lastSnapshotSize returns the size of the newest local snapshot, or else of the largest known one: the operator's, the
 // bootstrap's, or a backup's. It is 0 if there is none.
 func (b *backups) lastSnapshotSize() int64 {
-	size := b.space.ownSnapshot()
+	size := b.space.ownSnapshotSize()
 	if size > 0 {
 		return size
 	}

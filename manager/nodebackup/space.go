@@ -40,8 +40,8 @@ type diskSpace struct {
 
 // need is the space required in a folder, which may not exist yet.
 type need struct {
-	what, dir string
-	bytes     int64
+	label, dir string
+	bytes      int64
 }
 
 // work is a task's peak resource use. Needs on the same disk add up, and those on a tmpfs also count as memory.
@@ -82,7 +82,7 @@ func (s *shortage) Error() string {
 }
 
 func (s *shortage) details() string {
-	text := fmt.Sprintf("%s are missing for %s: ", meter.FormatSize(s.missing()), s.what)
+	text := fmt.Sprintf("%s are missing for %s: ", meter.FormatSize(s.missing()), s.label)
 	if s.bytes > 0 {
 		text += meter.FormatSize(s.bytes) + " are needed and "
 	}
@@ -101,12 +101,12 @@ func (d diskSpace) check(w work) error {
 		if inMemory(n.dir) {
 			memory, usesMemory = memory+n.bytes, true
 		}
-		names = append(names, n.what)
+		names = append(names, n.label)
 	}
 	if !usesMemory || w.ignoresMemory {
 		return nil
 	}
-	return d.checkMemory(w, need{what: strings.Join(names, " and "), bytes: memory})
+	return d.checkMemory(w, need{label: strings.Join(names, " and "), bytes: memory})
 }
 
 // sumByDisk merges the needs of each disk into one, whose dir is an existing folder.
@@ -114,7 +114,7 @@ func sumByDisk(needs []need) (sums []need) {
 	for _, n := range needs {
 		n.dir = fsutil.NearestExisting(n.dir)
 		if i := slices.IndexFunc(sums, func(sum need) bool { return node.SameDisk(sum.dir, n.dir) }); i >= 0 {
-			sums[i].what += " and " + n.what
+			sums[i].label += " and " + n.label
 			sums[i].bytes += n.bytes
 		} else {
 			sums = append(sums, n)

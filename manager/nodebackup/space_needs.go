@@ -20,7 +20,7 @@ import (
 // estimated shortage is only logged. stateShortageFor determines whether the current state can be kept as well.
 func (d diskSpace) checkStateFrom(snapshot int64, otherWrites ...need) error {
 	s := d.state()
-	bytes, measured := s.builtFrom(snapshot, d.ownSnapshot())
+	bytes, measured := s.builtFrom(snapshot, d.ownSnapshotSize())
 	err := d.checkNewState(s, bytes, otherWrites)
 	mayBeCompressed := s.mode == modeMapped && s.file > 0 // the file system may compress it
 	if err == nil || s.running || measured && !mayBeCompressed {
@@ -86,7 +86,7 @@ func (d diskSpace) checkSecondState(snapshot int64) error {
 	if !nodedata.Exists(d.stateFile()) {
 		return nil
 	}
-	bytes, _ := d.state().builtFrom(snapshot, d.ownSnapshot())
+	bytes, _ := d.state().builtFrom(snapshot, d.ownSnapshotSize())
 	return d.check(work{needs: []need{{"a second state", d.paths.Layout().State, bytes}}, mayUseSwap: true})
 }
 
@@ -132,7 +132,7 @@ func (d diskSpace) trialWork(info backup.Info, dir string) work {
 		advice: "set backup.scratch to a disk with more room, use --member for a larger host, or verify without --trial",
 	}
 	if info.Meta.Kind == fsm.CopiesSnapshot {
-		state, _ := d.state().builtFrom(info.Disk, d.ownSnapshot())
+		state, _ := d.state().builtFrom(info.Disk, d.ownSnapshotSize())
 		w.needs = append(w.needs, need{"the trial's state", dir, state})
 		if !inMemory(dir) { // on a tmpfs it is already counted
 			w.memory = state

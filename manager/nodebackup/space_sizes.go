@@ -130,8 +130,8 @@ func (d diskSpace) rememberSize() error {
 	return durable.Write(d.paths.Journal(stateSizeFile), fmt.Appendln(nil, now))
 }
 
-// ownSnapshot returns the size of the node's newest local snapshot, or 0.
-func (d diskSpace) ownSnapshot() int64 {
+// ownSnapshotSize returns the size of the node's newest local snapshot, or 0.
+func (d diskSpace) ownSnapshotSize() int64 {
 	if list := d.paths.LocalSnapshots(); len(list) > 0 {
 		return list[0].Size
 	}

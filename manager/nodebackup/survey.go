@@ -201,12 +201,12 @@ const assumedAge = 48 * time.Hour
 // initial returns the first source in the configuration that applies.
 func (v survey) initial() startplan.Initial {
 	b, assumedTime := v.bootstrap, v.now.Add(-assumedAge)
-	of := func(kind startplan.Source, made time.Time) startplan.Initial {
+	initialFrom := func(kind startplan.Source, made time.Time) startplan.Initial {
 		return startplan.Initial{
 			Source: kind, Made: made, New: !slices.Contains(v.bootRecord.Applied, bootLabel(kind, b)),
 		}
 	}
-	named, gone := of(startplan.Named, time.Time{}), false
+	named, gone := initialFrom(startplan.Named, time.Time{}), false
 	switch {
 	case b.Backup != "" || !b.SnapshotFile():
 	case source.IsURL(b.Snapshot):
@@ -218,11 +218,11 @@ func (v survey) initial() startplan.Initial {
 	case sourceLabel(b) != "" && (named.New || !gone && !b.Latest):
 		return named
 	case b.Latest:
-		return of(startplan.Latest, assumedTime)
+		return initialFrom(startplan.Latest, assumedTime)
 	case b.Archive != "":
-		return of(startplan.Archive, modTime(b.Archive)) // a URL's content is fixed by its checksum
+		return initialFrom(startplan.Archive, modTime(b.Archive)) // a URL's content is fixed by its checksum
 	case b.Script != "":
-		return of(startplan.Script, assumedTime)
+		return initialFrom(startplan.Script, assumedTime)
 	case b.Genesis != "":
 		return startplan.Initial{Source: startplan.Genesis, New: v.genesisReplaced()}
 	case v.oneOffArgs.has(optSnapshot) || v.oneOffArgs.has(optGenesis):

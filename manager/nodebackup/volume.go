@@ -96,10 +96,10 @@ func (b *backups) release(ctx context.Context, j *journal) {
 }
 
 // markOrphaned records a volume snapshot that has no driver to release it, and reports whether it is new.
-func (b *backups) markOrphaned(image string) bool {
+func (b *backups) markOrphaned(token string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	known := b.orphans[image]
-	b.orphans[image] = true
+	known := b.orphans[token]
+	b.orphans[token] = true
 	return !known
 }
