@@ -240,8 +240,8 @@ func (m *Mover) irreplaceable(dir string, unexpired bool) []file {
 
 // keptFileKinds classifies kept files by path, most valuable first.
 var keptFileKinds = []struct {
-	path *regexp.Regexp
-	what string
+	path  *regexp.Regexp
+	label string
 }{
 	{regexp.MustCompile(`^state-history/|` + historyFile.String()), "state history"},
 	{regexp.MustCompile(`trace_.*\.c?log$`), "traces"},
@@ -265,8 +265,8 @@ func (k *Kept) add(dir string, files []file) {
 		k.Dir = dir
 	}
 	for _, v := range keptFileKinds {
-		if v.what == k.What || slices.ContainsFunc(files, func(f file) bool { return v.path.MatchString(f.rel) }) {
-			k.What = v.what
+		if v.label == k.What || slices.ContainsFunc(files, func(f file) bool { return v.path.MatchString(f.rel) }) {
+			k.What = v.label
 			return
 		}
 	}
@@ -300,13 +300,13 @@ func (m *Mover) Run(ctx context.Context) {
 		default:
 			next = pruneInterval
 		}
-		again := time.NewTimer(next)
+		timer := time.NewTimer(next)
 		select {
-		case <-again.C:
+		case <-timer.C:
 		case <-m.wake:
 		case <-ctx.Done():
 		}
-		if again.Stop(); ctx.Err() != nil {
+		if timer.Stop(); ctx.Err() != nil {
 			return
 		}
 	}
