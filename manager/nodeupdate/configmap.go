@@ -106,8 +106,8 @@ func (u *Updater) FollowMap(ctx context.Context) {
 // firstResponseTimeout is how long the node's first start waits for the API server before reporting the delay.
 const firstResponseTimeout = 5 * time.Second
 
-// awaitMap waits for the API server's first response if the node has never had a configuration.
-func (u *Updater) awaitMap(ctx context.Context) {
+// awaitConfigMap waits for the API server's first response if the node has never had a configuration.
+func (u *Updater) awaitConfigMap(ctx context.Context) {
 	u.mu.Lock()
 	first := u.configs.Adopted == ""
 	u.mu.Unlock()

@@ -64,12 +64,12 @@ func (u *Updater) prove(
 	if err != nil {
 		return err
 	}
-	again := time.NewTicker(peersPollInterval)
-	defer again.Stop()
+	ticker := time.NewTicker(peersPollInterval)
+	defer ticker.Stop()
 	for !peers() {
 		progress(90, "it has no p2p peers yet")
 		select {
-		case <-again.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			return fmt.Errorf("the node has not recovered: it has no p2p peers: %w", ctx.Err())
 		}

@@ -22,7 +22,7 @@ import (
 
 // Program returns what the supervisor starts: the version that `current` points to, with the adopted configuration.
 func (u *Updater) Program(ctx context.Context) (node.Program, error) {
-	u.awaitMap(ctx)
+	u.awaitConfigMap(ctx)
 	u.awaitOverlay(ctx)
 	v, err := u.version(u.inheritedTag())
 	if err != nil {

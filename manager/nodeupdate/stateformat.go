@@ -31,7 +31,7 @@ const (
 // formatTrial is the result of a state compatibility test between two versions.
 type formatTrial struct {
 	from, to string
-	fit      stateCompatibility
+	result   stateCompatibility
 }
 
 // compatibilityOf tests a version's compatibility with the node's state. The last result is cached, so that a switch
@@ -39,7 +39,7 @@ type formatTrial struct {
 func (u *Updater) compatibilityOf(ctx context.Context, tag string) stateCompatibility {
 	from := u.View().Runs
 	if t := u.lastFormatTest.Load(); t != nil && t.from == from && t.to == tag {
-		return t.fit
+		return t.result
 	}
 	fit, err := u.tryFormats(ctx, from, tag)
 	if ctx.Err() != nil {

@@ -131,19 +131,19 @@ func (v *votes) lostReason(l node.Layout, keys []string) (reason string, affecte
 		if reason != "" {
 			continue
 		}
-		what := "has no record of it"
+		problem := "has no record of it"
 		switch {
 		case err != nil:
-			what = "cannot be read: " + err.Error()
+			problem = "cannot be read: " + err.Error()
 		case old.NotFound:
-			what = "was not found by nodeos"
+			problem = "was not found by nodeos"
 		case last[key] != 0:
-			what = "is out of date: its last vote is from " + slotTime(last[key])
+			problem = "is out of date: its last vote is from " + slotTime(last[key])
 		case old.Folder != l.Finalizers && exists(node.Layout{Finalizers: old.Folder}.SafetyFile()):
-			what = "was newly created: finalizers-dir was changed, and the record is in " + old.Folder
+			problem = "was newly created: finalizers-dir was changed, and the record is in " + old.Folder
 		}
 		reason = fmt.Sprintf("its finalizer key %.16s... last voted at %s, but %s %s",
-			key, slotTime(old.Slot), l.SafetyFile(), what)
+			key, slotTime(old.Slot), l.SafetyFile(), problem)
 	}
 	return reason, affected
 }

@@ -45,24 +45,24 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 	defer func() { stop() }()
 	stateTimer := time.NewTimer(clock.NextTick(stateInterval))
 	defer stateTimer.Stop()
-	settled := time.NewTimer(debounceDelay)
-	defer settled.Stop()
-	again := time.NewTicker(recheckInterval)
-	defer again.Stop()
+	debounce := time.NewTimer(debounceDelay)
+	defer debounce.Stop()
+	recheck := time.NewTicker(recheckInterval)
+	defer recheck.Stop()
 	current := false // whether View is up to date, not still replaying the log after a restart
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-changed:
-			settled.Reset(debounceDelay)
+			debounce.Reset(debounceDelay)
 		case <-u.wake:
 			if files := u.files(); !slices.Equal(files, watched) {
 				stop()
 				watched = files
 				changed, stop = u.watch(ctx, watched)
 			}
-			settled.Reset(debounceDelay)
+			debounce.Reset(debounceDelay)
 		case <-stateTimer.C:
 			stateTimer.Reset(clock.NextTick(stateInterval))
 			u.saveVotes(voteSaveSlots)
@@ -74,14 +74,14 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 			u.cluster.Store(&cluster)
 			s, _ = cluster.View()
 			if u.follow(s) || u.hasNewKeys() {
-				settled.Reset(debounceDelay)
+				debounce.Reset(debounceDelay)
 			}
 			u.restartForKeys(ctx, s)
 			u.followSuppliedKeys(ctx, s)
 			u.cleanUp(s)
-		case <-settled.C:
+		case <-debounce.C:
 			u.checkDiskAndChain(ctx)
-		case <-again.C:
+		case <-recheck.C:
 			if u.invalid.Load() || u.removesKeys() { // a disk, mount or registration may change while the files do not
 				u.checkDiskAndChain(ctx)
 			}
