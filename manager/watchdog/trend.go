@@ -23,7 +23,7 @@ const (
 	minSamples     = 25               // two hours, longer than nodeos takes to load its state
 	minSampleGap   = 30 * time.Minute // minimum time between two compared samples
 	maxSampleGap   = time.Hour
-	quietSamples   = 3 // minRate's window: 15 minutes
+	rateSamples    = 3 // minRate's window: 15 minutes
 	burstFactor    = 4 // a rate above this multiple of the lowest rate is a burst, not steady growth
 )
 
@@ -49,7 +49,7 @@ func (t *trend) skip(at time.Time, left uint64) {
 // grows continuously, whereas loading a snapshot or downloading a file causes only a burst.
 func (t *trend) minRate() float64 {
 	recent, lowest := t.samples[len(t.samples)-minSamples:], math.Inf(1)
-	for i, b := range recent[quietSamples:] {
+	for i, b := range recent[rateSamples:] {
 		a := recent[i]
 		lowest = min(lowest, math.Abs(a.left-b.left)/b.at.Sub(a.at).Seconds())
 	}
@@ -76,8 +76,8 @@ func (t *trend) timeUntilFull(left uint64) time.Duration {
 	slices.Sort(rates)
 	const soon = 365 * 24 * time.Hour
 	rate := rates[len(rates)/2]
-	if quiet := t.minRate(); rate > burstFactor*quiet {
-		rate = quiet
+	if lowest := t.minRate(); rate > burstFactor*lowest {
+		rate = lowest
 	}
 	if seconds := float64(left) / rate; rate > 0 && seconds < soon.Seconds() {
 		return max(time.Duration(seconds*float64(time.Second)), time.Second)

@@ -133,7 +133,7 @@ func (w *Watchdog) duty(s *fsm.State) duty {
 	for _, c := range w.Cluster.Candidates() {
 		d.alone = d.alone && (!c.Fit || c.ID == w.ID)
 	}
-	if _, moves := s.HandoffOf(w.ID); moves {
+	if _, handingOff := s.HandoffOf(w.ID); handingOff {
 		d.free = false
 	} else if d.holder {
 		now := chain.SlotAt(w.Now().UnixMilli())
@@ -159,9 +159,9 @@ func hasGap(schedule []string, ours func(string) bool) bool {
 func (w *Watchdog) watchHead(ctx context.Context) {
 	s, _ := w.Cluster.View()
 	l := w.sampleHead(s)
-	behind, still := l.behindFor(), l.haltedFor()
+	behind, haltedFor := l.behindFor(), l.haltedFor()
 	w.updateReport(func(seen *health.Watch) {
-		seen.Behind, seen.Still, seen.Tried, seen.Restarted = int(behind.Seconds()), int(still.Seconds()), 0, false
+		seen.Behind, seen.Still, seen.Tried, seen.Restarted = int(behind.Seconds()), int(haltedFor.Seconds()), 0, false
 		if seen.Stranded, seen.First = l.isStranded(), w.Node.View().Earliest; behind > 0 {
 			seen.Tried, seen.Restarted = w.head.tries, l.now.Sub(w.head.restarted) < minRestartInterval
 		}
@@ -192,8 +192,8 @@ func (w *Watchdog) sampleHead(s *fsm.State) headSample {
 	m := s.Members[w.ID]
 	_, halted := s.Halted(w.ID)
 	_, fork := s.HardFork()
-	o, works := s.Working(w.ID)
-	l.busy = m.Maintenance || halted || fork || works && o.Kind != fsm.KindRestart || w.Node.Shooting() ||
+	o, working := s.Working(w.ID)
+	l.busy = m.Maintenance || halted || fork || working && o.Kind != fsm.KindRestart || w.Node.Shooting() ||
 		peers[w.ID].Report.Working
 	l.forked, l.pruned = peers[w.ID].Report.Forked, prunedByAll(peers, w.ID, v.Head.Num+1)
 	active := func(o fsm.Operation) bool { return !opstep.Of(o.Current().Name).Waits } // an upgrade may wait for weeks
