@@ -181,15 +181,15 @@ func withoutTrailingCommas(text []byte) []byte {
 // jsonProblem describes a JSON error and its position.
 func jsonProblem(text []byte, err error) string {
 	at := int64(len(text)) + 1
-	what := "it ends too early"
+	problem := "it ends too early"
 	var syntax *json.SyntaxError
 	var kind *json.UnmarshalTypeError
 	switch {
 	case errors.As(err, &syntax):
-		at, what = syntax.Offset, syntax.Error()
+		at, problem = syntax.Offset, syntax.Error()
 	case errors.As(err, &kind):
-		at, what = kind.Offset, fmt.Sprintf("%s has the wrong type (%s)", kind.Field, kind.Value)
+		at, problem = kind.Offset, fmt.Sprintf("%s has the wrong type (%s)", kind.Field, kind.Value)
 	}
 	before := text[:min(max(at-1, 0), int64(len(text)))]
-	return fmt.Sprintf("line %d, column %d: %s", bytes.Count(before, []byte("\n"))+1, len(before)-bytes.LastIndexByte(before, '\n'), what)
+	return fmt.Sprintf("line %d, column %d: %s", bytes.Count(before, []byte("\n"))+1, len(before)-bytes.LastIndexByte(before, '\n'), problem)
 }

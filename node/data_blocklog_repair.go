@@ -95,7 +95,7 @@ func alignEnds(log, index *os.File, head logHead, maxLookback int64) (change str
 	if int64(len(missing)) == maxLookback+lost {
 		return "", nil // the log is intact; the index is outdated or belongs to another log
 	}
-	whole := found
+	intact := found
 	// The index no longer marks the end of the last complete block, so search for it. Positions end in zero bytes.
 	for at := min(size, logData+7); !found && lost > 0 && at > max(last, logData-maxBlockSize); at-- {
 		end = at
@@ -107,7 +107,7 @@ func alignEnds(log, index *os.File, head logHead, maxLookback int64) (change str
 		if err := binary.Write(io.NewOffsetWriter(index, 8*entries), binary.LittleEndian, missing); err != nil {
 			return "", err
 		}
-		if whole {
+		if intact {
 			return change, errors.Join(index.Truncate(8*(entries+added)), index.Sync())
 		}
 		return fmt.Sprintf("%s, %d bytes cut off", change, size-end), truncateLog(log, index, head, entries+added, end)

@@ -193,11 +193,11 @@ func (s *Supervisor) idleUntil(ctx context.Context, seq uint64, gone func(contex
 		return
 	}
 	watch, cancel := context.WithCancel(ctx)
-	over := make(chan struct{})
-	go func() { defer close(over); defer cancel(); gone(watch) }()
+	done := make(chan struct{})
+	go func() { defer close(done); defer cancel(); gone(watch) }()
 	s.idle(watch, seq, 0)
 	cancel()
-	<-over
+	<-done
 }
 
 // backOffFullDisk waits longer each time nodeos reports a full disk that Spaces does not show.

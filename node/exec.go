@@ -25,7 +25,7 @@ func startHelper(path string, args, env []string, stdin *os.File, line func([]by
 	if stdin != nil {
 		cmd.Stdin = stdin
 	}
-	c, finished, err := startRead(cmd, []output{{limit: maxLineSize, line: func(b []byte, _ bool) { line(b) }}})
+	c, finished, err := startPiped(cmd, []output{{limit: maxLineSize, line: func(b []byte, _ bool) { line(b) }}})
 	return c, func() { finished(time.Second) }, err
 }
 
@@ -35,10 +35,10 @@ type output struct {
 	line  func(b []byte, cut bool)
 }
 
-// startRead starts cmd and passes its stdout to the first output and its stderr to the last, which may be the same.
+// startPiped starts cmd and passes its stdout to the first output and its stderr to the last, which may be the same.
 // Each output has its own goroutine. Call finish once the child is done: it waits up to the given time for the last
 // lines and reports whether all were read.
-func startRead(cmd *exec.Cmd, outs []output) (c *child.Process, finish func(time.Duration) bool, err error) {
+func startPiped(cmd *exec.Cmd, outs []output) (c *child.Process, finish func(time.Duration) bool, err error) {
 	var ours, theirs []*os.File
 	defer func() {
 		for _, f := range theirs {
@@ -79,7 +79,7 @@ func startRead(cmd *exec.Cmd, outs []output) (c *child.Process, finish func(time
 
 // readLines passes every line of r to take, with its newline unless it was truncated to limit bytes; take must not
 // retain the slice.
-func readLines(r io.Reader, limit int, take func(line []byte, cut bool)) error {
+func readLines(r io.Reader, limit int, onLine func(line []byte, cut bool)) error {
 	in := bufio.NewReaderSize(r, readBufferSize)
 	var kept []byte
 	cut := false
@@ -94,7 +94,7 @@ func readLines(r io.Reader, limit int, take func(line []byte, cut bool)) error {
 			continue
 		}
 		if len(kept) > 0 {
-			take(kept, cut)
+			onLine(kept, cut)
 		}
 		kept, cut = kept[:0], false
 		if err != nil {

@@ -209,7 +209,7 @@ func (c *programCheck) checkLines() {
 // checkForkLines searches Leap's executable for the lines that are logged only on a fork [S13].
 func (c *programCheck) checkForkLines(pid int) {
 	for _, line := range []string{logline.ForkSwitch, logline.NotApplied} {
-		if has, err := programHas(pid, line); err != nil {
+		if has, err := exeContains(pid, line); err != nil {
 			c.warn("it is unknown whether it logs %q: %v", strings.TrimSpace(line), err)
 		} else {
 			c.require(has, line, "to know a block's slot after a fork")

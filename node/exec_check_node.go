@@ -146,9 +146,9 @@ func (n *checkNode) openGate(ctx context.Context) error {
 	}
 	n.gate.Permit(gate.Permit{Epoch: 1, First: 1, Last: chain.Slot(math.MaxUint32)})
 	ctx, cancel := context.WithCancel(ctx)
-	servedSeq := make(chan struct{})
-	go func() { _ = n.gate.Serve(ctx); close(servedSeq) }() // on failure the check reports that no block was signed
-	n.closeGate = func() { cancel(); <-servedSeq }
+	served := make(chan struct{})
+	go func() { _ = n.gate.Serve(ctx); close(served) }() // on failure the check reports that no block was signed
+	n.closeGate = func() { cancel(); <-served }
 	return nil
 }
 
@@ -239,8 +239,8 @@ func (n *checkNode) stop(ctx context.Context) string {
 	return ""
 }
 
-// programHas reports whether a process's executable contains text.
-func programHas(pid int, text string) (bool, error) {
+// exeContains reports whether a process's executable contains text.
+func exeContains(pid int, text string) (bool, error) {
 	f, err := os.Open(proc.Default.Path(pid, "exe"))
 	if err != nil {
 		return false, err

@@ -82,7 +82,7 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 
 	var stderrLines []string // owned by the stderr reader until finish returns
 	tooLong := false         // owned by stdout's reader
-	c, finish, err := startRead(cmd, []output{
+	c, finish, err := startPiped(cmd, []output{
 		{limit: maxWorkerLineSize, line: func(b []byte, cut bool) {
 			switch {
 			case cut:

@@ -94,7 +94,7 @@ func (t *timeParser) event(l *LogLine) (Event, bool) {
 	case strings.HasPrefix(m, "producing, fork database head at:"):
 		e.Kind = EventStaleHead
 		num, id, _ := strings.Cut(strings.TrimPrefix(m, "producing, fork database head at: #"), " id: ")
-		n, ok := digits(num)
+		n, ok := parseDigits(num)
 		e.Block = chain.Block{Num: uint32(n), ID: id}
 		return e, ok && len(id) == 64
 	case l.Func == "maybe_produce_block":
@@ -108,7 +108,7 @@ func (t *timeParser) event(l *LogLine) (Event, bool) {
 	case strings.HasPrefix(m, "Blockchain started; head block is #"):
 		e.Kind = EventChainStarted
 		num, _, _ := strings.Cut(m[len("Blockchain started; head block is #"):], ",")
-		n, ok := digits(num)
+		n, ok := parseDigits(num)
 		e.Block.Num = uint32(n)
 		return e, ok
 	case strings.HasPrefix(m, "start listening on "):
@@ -142,7 +142,7 @@ func (t *timeParser) event(l *LogLine) (Event, bool) {
 		e.Kind = EventReplayProgress
 	case strings.HasPrefix(m, "Snapshot initialization "):
 		e.Kind, e.Reason = EventLoadProgress, strings.TrimSuffix(m[len("Snapshot initialization "):], "% complete")
-		_, ok := digits(e.Reason)
+		_, ok := parseDigits(e.Reason)
 		return e, ok
 	case strings.HasPrefix(m, "Snapshot loaded, "):
 		e.Kind, e.Reason = EventLoadProgress, "100"
@@ -151,7 +151,7 @@ func (t *timeParser) event(l *LogLine) (Event, bool) {
 	case l.Level >= slog.LevelWarn && strings.Contains(m, " double produced block "):
 		e.Kind = EventDoubleProduced
 		who, num, _ := strings.Cut(m, " double produced block ")
-		n, ok := digits(num)
+		n, ok := parseDigits(num)
 		e.Producer, e.Block.Num = who, uint32(n)
 		return e, ok && !strings.Contains(who, " ")
 	case l.Level >= slog.LevelWarn && strings.Contains(strings.ToLower(m), "database dirty flag set"):
@@ -196,7 +196,7 @@ func (t *timeParser) block(m string, e *Event) bool {
 	for end < len(m) && m[end] != ' ' {
 		end++
 	}
-	num, ok := digits(m[:end])
+	num, ok := parseDigits(m[:end])
 	if m = m[end:]; !ok || len(m) < len(" @ ")+stamp+len(signed) || m[:len(" @ ")] != " @ " {
 		return false
 	}
@@ -211,15 +211,15 @@ func (t *timeParser) block(m string, e *Event) bool {
 	}
 	e.Block.Slot, e.Block.Num = chain.SlotAt(milli), uint32(num)
 	e.Producer = producer
-	e.Transactions = number(m, "trxs: ")
-	e.LIB = uint32(number(m, "lib: "))
+	e.Transactions = numberAfter(m, "trxs: ")
+	e.LIB = uint32(numberAfter(m, "lib: "))
 	last := m[strings.LastIndexByte(m, ',')+1:]
-	e.Latency = time.Duration(number(last, "latency: ")) * time.Millisecond
+	e.Latency = time.Duration(numberAfter(last, "latency: ")) * time.Millisecond
 	return true
 }
 
-// number returns the value after name in a list such as `trxs: 0, lib: 54`, or 0.
-func number(list, name string) int {
+// numberAfter returns the value after name in a list such as `trxs: 0, lib: 54`, or 0.
+func numberAfter(list, name string) int {
 	i := strings.Index(list, name)
 	if i < 0 {
 		return 0

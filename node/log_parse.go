@@ -126,7 +126,7 @@ func (t *timeParser) parseWords(s string) (l LogLine, ok bool) {
 	if colon <= 0 || l.Thread == "" {
 		return LogLine{}, false
 	}
-	if l.Line, ok = digits(where[colon+1:]); !ok {
+	if l.Line, ok = parseDigits(where[colon+1:]); !ok {
 		return LogLine{}, false
 	}
 	l.File = where[:colon]
@@ -171,8 +171,8 @@ func skipSpaces(s string) string {
 	return s
 }
 
-// digits parses s as a small decimal number.
-func digits(s string) (int, bool) {
+// parseDigits parses s as a small decimal number.
+func parseDigits(s string) (int, bool) {
 	if s == "" || len(s) > 10 {
 		return 0, false
 	}
@@ -198,8 +198,8 @@ func (t *timeParser) parse(s string) (unixMilli int64, ok bool) {
 	if len(s) != minute+len("01.270") || s[minute+2] != '.' {
 		return 0, false
 	}
-	second, ok1 := digits(s[minute : minute+2])
-	milli, ok2 := digits(s[minute+3:])
+	second, ok1 := parseDigits(s[minute : minute+2])
+	milli, ok2 := parseDigits(s[minute+3:])
 	if !ok1 || !ok2 || second >= 60 {
 		return 0, false
 	}

@@ -85,7 +85,7 @@ func plainLine(s string) (LogLine, bool) {
 	if colon <= 0 || colon == len(where)-1 || l.Thread == "" {
 		return LogLine{}, false
 	}
-	n, ok := digits(where[colon+1:])
+	n, ok := parseDigits(where[colon+1:])
 	if !ok {
 		return LogLine{}, false
 	}

@@ -42,12 +42,12 @@ type Pipeline struct {
 	sidecarQueue chan sidecarLogLine
 	done         chan struct{}
 
-	mu      sync.Mutex // protects the fields below
-	streams map[string]*stream
-	last    []lineBatch
-	held    int    // lines in last
-	next    uint64 // number of lines so far
-	closed  bool
+	mu          sync.Mutex // protects the fields below
+	streams     map[string]*stream
+	recent      []lineBatch
+	recentLines int    // lines in last
+	next        uint64 // number of lines so far
+	closed      bool
 
 	dropped, unknown, truncated, events atomic.Uint64
 	lines                               [len(logLevels)]atomic.Uint64 // by level
@@ -145,17 +145,17 @@ func (p *Pipeline) keep(text string, lines int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.next += uint64(lines)
-	p.held += lines
+	p.recentLines += lines
 	old := 0
-	for old < len(p.last) && p.held-p.last[old].lines >= p.cfg.Lines {
-		p.held -= p.last[old].lines
+	for old < len(p.recent) && p.recentLines-p.recent[old].lines >= p.cfg.Lines {
+		p.recentLines -= p.recent[old].lines
 		old++
 	}
 	var free []byte
-	if old > 0 && cap(p.last[0].text) < 2*len(text)+maxRecentLineSize { // do not pin a large buffer for one line
-		free = p.last[0].text[:0]
+	if old > 0 && cap(p.recent[0].text) < 2*len(text)+maxRecentLineSize { // do not pin a large buffer for one line
+		free = p.recent[0].text[:0]
 	}
-	p.last = append(slices.Delete(p.last, 0, old), lineBatch{append(free, text...), lines})
+	p.recent = append(slices.Delete(p.recent, 0, old), lineBatch{append(free, text...), lines})
 }
 
 // Lines returns the last n lines, oldest first, masked and truncated to 2 KiB each; n <= 0 returns all that are kept.
@@ -177,10 +177,10 @@ func (p *Pipeline) mark() uint64 {
 func (p *Pipeline) since(mark uint64) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	n := int(min(p.next-mark, uint64(min(p.held, p.cfg.Lines))))
+	n := int(min(p.next-mark, uint64(min(p.recentLines, p.cfg.Lines))))
 	lines := make([]string, 0, n)
-	skip := p.held - n
-	for _, part := range p.last {
+	skip := p.recentLines - n
+	for _, part := range p.recent {
 		switch {
 		case skip >= part.lines:
 			skip -= part.lines

@@ -215,14 +215,14 @@ func (m *Monitor) runFast(ctx context.Context) {
 		}
 		timer.Reset(wait)
 		last := time.Now()
-		for again := false; !again; {
-			again, kicked = true, false
+		for due := false; !due; {
+			due, kicked = true, false
 			select {
 			case <-timer.C:
 			case <-changed:
 			case <-m.wakeFast:
 				kicked = true
-				again = time.Since(last) >= m.cfg.Poll/5 // a syncing node logs thousands of blocks per second
+				due = time.Since(last) >= m.cfg.Poll/5 // a syncing node logs thousands of blocks per second
 			case <-ctx.Done():
 				return
 			}
@@ -259,7 +259,7 @@ func (m *Monitor) markDown(stuck bool) {
 }
 
 func (m *Monitor) pollHead(ctx context.Context, f *follower) {
-	answered := m.cfg.ExpectHead()
+	reportHead := m.cfg.ExpectHead()
 	info, err := m.cfg.Client.Info(ctx)
 	if ctx.Err() != nil {
 		return
@@ -268,12 +268,12 @@ func (m *Monitor) pollHead(ctx context.Context, f *follower) {
 		m.markDown(errors.Is(err, context.DeadlineExceeded)) // before Spring 1.1, get_info needs the main thread
 		return
 	}
-	answered(info.Head())
+	reportHead(info.Head())
 	before, _ := m.View()
-	fresh := !before.Running
+	justStarted := !before.Running
 	head, irreversible := info.Head(), len(m.cfg.Producers) == 0 && info.holdsBlocksBack()
 	if irreversible {
-		if before.Irreversible && !fresh {
+		if before.Irreversible && !justStarted {
 			head = before.Head
 		}
 		head = m.newestBlock(ctx, info, head)
@@ -293,7 +293,7 @@ func (m *Monitor) pollHead(ctx context.Context, f *follower) {
 		v.LIBSlot = chain.SlotAt(info.LIBTime.UnixMilli())
 		v.Stalled = v.PausedKnown && !v.Paused && stalled(v.Schedule.Names(), m.cfg.Producers, v.Head.Slot, v.PausedSince, now, m.cfg.StallSlots)
 	})
-	if after, _ := m.View(); fresh || !irreversible && after.Head != m.recheckedHead && after.scheduleOutdated(now) {
+	if after, _ := m.View(); justStarted || !irreversible && after.Head != m.recheckedHead && after.scheduleOutdated(now) {
 		m.recheckedHead = after.Head
 		m.Poke()
 	}
@@ -310,12 +310,12 @@ func (m *Monitor) pollHead(ctx context.Context, f *follower) {
 func (m *Monitor) runSlow(ctx context.Context) {
 	tick := time.NewTicker(m.cfg.Slow)
 	defer tick.Stop()
-	var rare time.Time
+	var lastRarePoll time.Time
 	for {
 		select {
 		case <-tick.C:
 		case <-m.wakeSlow:
-			rare = time.Time{}
+			lastRarePoll = time.Time{}
 		case <-ctx.Done():
 			return
 		}
@@ -326,9 +326,9 @@ func (m *Monitor) runSlow(ctx context.Context) {
 		if !m.pollSlow(ctx) {
 			continue
 		}
-		if now := time.Now(); now.Sub(rare) >= m.cfg.Rare || !v.ScheduleKnown {
+		if now := time.Now(); now.Sub(lastRarePoll) >= m.cfg.Rare || !v.ScheduleKnown {
 			m.pollRare(ctx)
-			rare = now
+			lastRarePoll = now
 		} else if v.Savanna {
 			m.pollVotes(ctx)
 		}
@@ -339,10 +339,10 @@ func (m *Monitor) runSlow(ctx context.Context) {
 // timed out, so further ones are pointless. A timeout while the gate was blocking the main thread does not count
 // against the node.
 func (m *Monitor) queryMainThread(ctx context.Context, call func(context.Context) error) (ok, stuck bool) {
-	asking, cancel := context.WithTimeout(ctx, max(m.cfg.Slow, time.Second))
+	callCtx, cancel := context.WithTimeout(ctx, max(m.cfg.Slow, time.Second))
 	defer cancel()
 	waits := m.cfg.Waits()
-	err := call(asking)
+	err := call(callCtx)
 	stuck = errors.Is(err, context.DeadlineExceeded)
 	if held := stuck && m.cfg.Waits() != waits; !held && ctx.Err() == nil {
 		m.update(func(v *View) { v.Stuck = stuck && (v.Running || v.Stuck) })

@@ -299,10 +299,10 @@ func (s *Supervisor) set(change func(*Status)) Status {
 }
 
 // await waits until the status reflects the order and done returns true.
-func (s *Supervisor) await(ctx context.Context, answers func(Status) bool, done func(Status) (bool, error)) error {
+func (s *Supervisor) await(ctx context.Context, served func(Status) bool, done func(Status) (bool, error)) error {
 	for {
 		st, changed := s.Watch()
-		if answers(st) {
+		if served(st) {
 			if ok, err := done(st); ok || err != nil {
 				return err
 			}

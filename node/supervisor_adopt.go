@@ -69,17 +69,17 @@ func (s *Supervisor) tryAdopt(ctx context.Context, n keeper.Node, o order) error
 		return errors.New("it must stay stopped until its data is replaced")
 	}
 	managed := nodeargs.Managed(s.cfg.ConfigDir, s.cfg.DataDir)
-	own := min(1+len(managed), len(n.Args)) // where the program's own arguments begin
+	argsStart := min(1+len(managed), len(n.Args)) // where the program's own arguments begin
 	if err := s.selectProgram(ctx); err != nil {
 		s.log.Warn("the running node could not be started again now", logkey.Err, err)
-		s.program = Program{Path: n.Path, Args: n.Args[own:], Env: n.Env}
+		s.program = Program{Path: n.Path, Args: n.Args[argsStart:], Env: n.Env}
 	}
 	s.mu.Lock()
-	s.lastArgs = n.Args[own:]
+	s.lastArgs = n.Args[argsStart:]
 	s.mu.Unlock()
 	if s.cfg.Adopt != nil {
 		s.cfg.Adopt(ctx, Kept{
-			Program: s.program, Moved: !slices.Equal(n.Args[1:own], managed),
+			Program: s.program, Moved: !slices.Equal(n.Args[1:argsStart], managed),
 			StartedWith: func(config, logging []byte) bool { return s.setupDigest(config, logging) == n.Setup },
 		})
 	}

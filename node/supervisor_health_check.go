@@ -130,8 +130,8 @@ func Prove(ctx context.Context, cfg ProveConfig) error {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	again := time.NewTicker(time.Second) // time and the best head change without a new view
-	defer again.Stop()
+	ticker := time.NewTicker(time.Second) // time and the best head change without a new view
+	defer ticker.Stop()
 	for last := ""; ; {
 		v, changed := cfg.Monitor.View()
 		var best chain.Block
@@ -150,7 +150,7 @@ func Prove(ctx context.Context, cfg ProveConfig) error {
 		}
 		select {
 		case <-changed:
-		case <-again.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			return fmt.Errorf("node: the node has not recovered: %s: %w", text, ctx.Err())
 		}

@@ -29,16 +29,16 @@ func (s *Supervisor) waitOrRescue(ctx context.Context, exit Exit) bool {
 	if s.cfg.Rescue == nil || exit.damagedAfterRebuild() {
 		return false
 	}
-	again, wait := s.cfg.Rescue(exit)
+	replaced, wait := s.cfg.Rescue(exit)
 	if wait != "" {
 		s.hold(ctx, exit, waitForSpace(func() string {
-			if again, wait = s.cfg.Rescue(exit); again {
+			if replaced, wait = s.cfg.Rescue(exit); replaced {
 				return ""
 			}
 			return wait
 		}))
 	}
-	return again || wait != ""
+	return replaced || wait != ""
 }
 
 // plan is how the next run differs from a normal one.

@@ -52,15 +52,15 @@ func (s *Supervisor) launch(ctx context.Context, o order, p plan) (running, erro
 // run supervises one nodeos process until it has exited, or is left to the keeper.
 func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	mark := s.cfg.Pipeline.mark()
-	ups := s.cfg.Pipeline.httpUps.Load()
+	httpUps := s.cfg.Pipeline.httpUps.Load()
 	begun := time.Now()
-	again := s.Status().LastExit
+	lastExit := s.Status().LastExit
 	s.set(func(st *Status) {
 		st.State, st.servedSeq, st.restart, st.Reason, st.Hint = StateStarting, o.seq, o.restart, "", ""
 		st.Starts++
 		st.StartedAt, st.Next, st.Sidecars = s.cfg.Now(), time.Time{}, nil
 		st.Replaying = slices.Contains(p.args, replayFlag)
-		if again != nil && !again.Asked {
+		if lastExit != nil && !lastExit.Asked {
 			st.Restarts++
 		}
 	})
@@ -81,7 +81,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	s.mu.Unlock()
 	s.recordPID(c.PID())
 
-	forced, asked, up := s.supervise(ctx, c, o, ups)
+	forced, asked, up := s.supervise(ctx, c, o, httpUps)
 	select {
 	case <-c.Done():
 	default:
@@ -298,12 +298,12 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 
 	// Detects a hang during startup or, after SIGTERM, during shutdown.
 	limits := hang.Limits{Still: idleTimeout, Busy: maxBusyFactor * t.StartTimeout, Silent: t.StartLimit}
-	wait := hang.NewDetector(limits, c.PID(), time.Now())
+	detector := hang.NewDetector(limits, c.PID(), time.Now())
 	tick := time.NewTicker(pollInterval(idleTimeout))
 	defer tick.Stop()
-	again := time.NewTicker(s.cfg.TermEvery)
-	again.Stop()
-	defer again.Stop()
+	resendTerm := time.NewTicker(s.cfg.TermEvery)
+	resendTerm.Stop()
+	defer resendTerm.Stop()
 	ctxDone := ctx.Done()
 	defer func() { s.sidecars.stop() }()
 	var delayed <-chan time.Time
@@ -313,8 +313,8 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 		terminating, t = true, s.currentTuning()
 		s.log.Info("stopping the node", "pid", c.PID(), "timeout", t.StopTimeout, "limit", t.StopLimit)
 		_ = c.Signal(syscall.SIGTERM)
-		again.Reset(s.cfg.TermEvery)
-		wait = hang.NewDetector(hang.Limits{Still: t.StopTimeout, Whole: t.StopLimit}, c.PID(), time.Now())
+		resendTerm.Reset(s.cfg.TermEvery)
+		detector = hang.NewDetector(hang.Limits{Still: t.StopTimeout, Whole: t.StopLimit}, c.PID(), time.Now())
 		tick.Reset(pollInterval(t.StopTimeout))
 	}
 	stopSidecars := func() {
@@ -376,19 +376,19 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 			s.log.Info("node is up", "pid", c.PID())
 		case <-tick.C:
 			s.locate(c)
-			why := wait.Check(time.Unix(0, s.cfg.Pipeline.activity.Load()))
+			why := detector.Check(time.Unix(0, s.cfg.Pipeline.activity.Load()))
 			switch {
 			case why == "":
 			case terminating:
 				s.log.Error("node does not stop, killing it", "pid", c.PID(),
-					"after", wait.Elapsed().Round(time.Millisecond), logkey.Reason, why)
+					"after", detector.Elapsed().Round(time.Millisecond), logkey.Reason, why)
 				if forced == "" {
 					forced = CauseStopTimeout
 				}
 				c.Kill()
 			default:
 				s.log.Error("node does not come up, ending it", "pid", c.PID(),
-					"after", wait.Elapsed().Round(time.Millisecond), logkey.Reason, why)
+					"after", detector.Elapsed().Round(time.Millisecond), logkey.Reason, why)
 				forced = CauseStartTimeout
 				terminate()
 			}
@@ -408,7 +408,7 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 			if delayed != nil {
 				stopSidecars()
 			}
-		case <-again.C:
+		case <-resendTerm.C:
 			_ = c.Signal(syscall.SIGTERM)
 		}
 	}
