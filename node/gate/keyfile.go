@@ -32,7 +32,7 @@ func ParseKeys(text []byte) ([]*k1.PrivateKey, error) {
 	for line := range bytes.Lines(text) {
 		number++
 		line, _, _ = bytes.Cut(line, []byte("#"))
-		var here *k1.PrivateKey
+		var lineKey *k1.PrivateKey
 		for _, word := range strings.FieldsFunc(string(line), func(r rune) bool { return strings.ContainsRune(" \t\r\n\"'=:,;[]", r) }) {
 			if slices.Contains(keyLabels, strings.ToLower(word)) {
 				continue
@@ -47,22 +47,22 @@ func ParseKeys(text []byte) ([]*k1.PrivateKey, error) {
 				return nil, fmt.Errorf("line %d: a finalizer key (BLS) belongs in a signature-provider line of the node's config template", number)
 			case err != nil:
 				return nil, fmt.Errorf("line %d: %w", number, err)
-			case here != nil:
+			case lineKey != nil:
 				return nil, fmt.Errorf("line %d: two private keys: write each on a line of its own", number)
 			}
-			here = key
+			lineKey = key
 			keys = append(keys, key)
 		}
-		if n := len(public); here != nil && n > 0 && public[n-1].line == number && public[n-1].key != here.Public() {
-			return nil, fmt.Errorf("line %d: the public key does not match the private key beside it, whose public key is %s", number, here.Public())
+		if n := len(public); lineKey != nil && n > 0 && public[n-1].line == number && public[n-1].key != lineKey.Public() {
+			return nil, fmt.Errorf("line %d: the public key does not match the private key beside it, whose public key is %s", number, lineKey.Public())
 		}
 	}
 	if len(keys) == 0 {
-		what := "no key"
+		found := "no key"
 		if len(public) > 0 {
-			what = "only public keys"
+			found = "only public keys"
 		}
-		return nil, errors.New(what + " in it; put one private key (5... or PVT_K1_...) on a line")
+		return nil, errors.New(found + " in it; put one private key (5... or PVT_K1_...) on a line")
 	}
 	for _, p := range public {
 		if !slices.ContainsFunc(keys, func(k *k1.PrivateKey) bool { return k.Public() == p.key }) {

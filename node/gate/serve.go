@@ -87,7 +87,7 @@ func (g *Gate) Serve(ctx context.Context) error {
 		g.listener = nil
 		g.mu.Unlock()
 	}()
-	room := make(chan struct{}, maxConnections)
+	semaphore := make(chan struct{}, maxConnections)
 	for {
 		c, err := l.AcceptUnix()
 		if err != nil {
@@ -99,9 +99,9 @@ func (g *Gate) Serve(ctx context.Context) error {
 		g.mu.Lock()
 		runs := g.runs
 		g.mu.Unlock()
-		room <- struct{}{} // the wait is bounded by the connection deadlines
+		semaphore <- struct{}{} // the wait is bounded by the connection deadlines
 		wg.Go(func() {
-			defer func() { <-room }()
+			defer func() { <-semaphore }()
 			g.serve(ctx, c, runs)
 		})
 	}

@@ -44,11 +44,11 @@ func programsWithStdout(stdout string, adopted bool) (names []string) {
 			continue
 		}
 		// The kernel appends " (deleted)" to a removed file's name. nodeos may have seen either form.
-		own := []string{filepath.Base(exe), strings.TrimSuffix(filepath.Base(exe), " (deleted)")}
+		candidates := []string{filepath.Base(exe), strings.TrimSuffix(filepath.Base(exe), " (deleted)")}
 		if comm, err := proc.Default.Read(pid, "comm"); adopted && err == nil { // its file may have been renamed since
-			own = append(own, strings.TrimSuffix(string(comm), "\n"))
+			candidates = append(candidates, strings.TrimSuffix(string(comm), "\n"))
 		}
-		for _, name := range own {
+		for _, name := range candidates {
 			if !slices.Contains(names, name) {
 				names = append(names, name)
 			}
