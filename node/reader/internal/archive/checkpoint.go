@@ -152,15 +152,17 @@ func (a *Archive) recover() error {
 			return err
 		}
 		// Any contradiction was reported when the block arrived, and the next block will report it again.
-		if wanted, _ := a.admit(e.Header, e.marks); wanted && a.fitsStop(e) {
+		if wanted, _ := a.admit(e.Header, e.marks); wanted && a.validForStop(e) {
 			_ = a.chain.add(e)
 		}
 		at = a.journal.after(e)
 	}
 }
 
-// fitsStop reports whether an entry is still usable: the stop block may have been raised since it was written.
-func (a *Archive) fitsStop(e *entry) bool { return !e.is(headerOnly) || a.chain.afterStop(e.Number()) }
+// validForStop reports whether an entry is still usable: the stop block may have been raised since it was written.
+func (a *Archive) validForStop(e *entry) bool {
+	return !e.is(headerOnly) || a.chain.afterStop(e.Number())
+}
 
 func (a *Archive) readCheckpoint() (saved checkpoint, err error) {
 	path := filepath.Join(a.config.Dir, checkpointName)
@@ -203,7 +205,7 @@ func (a *Archive) restore(saved checkpoint) error {
 			damaged = append(damaged, err)
 		case err != nil:
 			return err
-		case a.fitsStop(e):
+		case a.validForStop(e):
 			if marks(s[2])&onBranch != 0 && (head == nil || e.Number() > head.Number()) {
 				head = e
 			}

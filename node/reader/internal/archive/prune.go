@@ -147,13 +147,13 @@ func (a *Archive) keepFork(ctx context.Context, s backup.Store, name string, rep
 	case !missing && !dbin.IsBad(err):
 		return err
 	}
-	lost, err := a.readBlockFile(ctx, name)
+	forked, err := a.readBlockFile(ctx, name)
 	if err != nil {
 		return err
 	}
-	data, err := encodeBlocks(lost)
+	data, err := encodeBlocks(forked)
 	if err != nil {
 		return err
 	}
-	return a.putBlockFile(ctx, s, dbin.ForkedBlocks, lost.Header, data)
+	return a.putBlockFile(ctx, s, dbin.ForkedBlocks, forked.Header, data)
 }

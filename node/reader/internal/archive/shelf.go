@@ -147,7 +147,7 @@ func (s *shelf) linger(b *cachedBundle) {
 // hold takes a reference to a bundle. The caller holds s.mu.
 func (s *shelf) hold(base uint32) *cachedBundle {
 	b := s.bundles[base]
-	s.take(b)
+	s.removeIdle(b)
 	b.users++
 	return b
 }
@@ -168,7 +168,7 @@ func (s *shelf) reserve(size int) bool {
 }
 
 // load downloads and unpacks a bundle in the background, and then releases its weight. The caller holds s.mu.
-func (s *shelf) load(base uint32, room *weighted.Weighted, weight int64) {
+func (s *shelf) load(base uint32, limiter *weighted.Weighted, weight int64) {
 	b := &cachedBundle{unpacked: unpacked{dir: s.dir, reserve: s.reserve}, base: base, users: 1,
 		ready: make(chan struct{})}
 	s.bundles[base] = b
@@ -188,7 +188,7 @@ func (s *shelf) load(base uint32, room *weighted.Weighted, weight int64) {
 			s.discard(b)
 		}
 		s.mu.Unlock()
-		room.Release(weight)
+		limiter.Release(weight)
 		close(b.ready)
 		s.releaseBundle(b)
 	})
@@ -217,8 +217,8 @@ func (s *shelf) drop(b *cachedBundle) {
 	}
 }
 
-// take removes a bundle from the idle list, if it is there.
-func (s *shelf) take(b *cachedBundle) {
+// removeIdle removes a bundle from the idle list, if it is there.
+func (s *shelf) removeIdle(b *cachedBundle) {
 	if b.place != nil {
 		s.idle.Remove(b.place)
 		b.place, s.idleSize = nil, s.idleSize-b.size
@@ -226,7 +226,7 @@ func (s *shelf) take(b *cachedBundle) {
 }
 
 func (s *shelf) discard(b *cachedBundle) {
-	s.take(b)
+	s.removeIdle(b)
 	delete(s.bundles, b.base)
 	s.reserved -= b.reserved
 	b.close()

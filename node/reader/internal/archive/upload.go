@@ -66,14 +66,14 @@ func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 		waiting = waiting[:1]
 	}
 	group, failed := errgroup.WithContext(ctx)
-	room := weighted.NewWeighted(transferBytes)
+	limiter := weighted.NewWeighted(transferBytes)
 	// Write a bundle only after all earlier ones are known not to conflict with another chain's bundles.
 	last := make(chan struct{})
 	close(last)
 	lastDone := last
 	for _, b := range waiting {
 		weight := transferWeight(b.size)
-		if err = room.Acquire(failed, weight); err != nil {
+		if err = limiter.Acquire(failed, weight); err != nil {
 			break
 		}
 		previous, cleared := last, make(chan struct{})
@@ -91,7 +91,7 @@ func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 			if err := closeAfter(failed, previousDone, done); err != nil {
 				return err
 			}
-			room.Release(weight)
+			limiter.Release(weight)
 			return nil
 		})
 	}
@@ -207,10 +207,10 @@ func (a *Archive) uploadBlocks(ctx context.Context) (count int, err error) {
 		return 0, err
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	room := weighted.NewWeighted(uploadBytes)
+	limiter := weighted.NewWeighted(uploadBytes)
 	for _, u := range pendingFiles[:min(len(pendingFiles), uploadBatch)] {
 		weight := min(max(int64(u.size), uploadBytes/parallelUploads), uploadBytes)
-		if err = room.Acquire(ctx, weight); err != nil {
+		if err = limiter.Acquire(ctx, weight); err != nil {
 			break
 		}
 		var file bytes.Buffer
@@ -218,7 +218,7 @@ func (a *Archive) uploadBlocks(ctx context.Context) (count int, err error) {
 			break
 		}
 		group.Go(func() error {
-			defer room.Release(weight)
+			defer limiter.Release(weight)
 			return a.uploadBlock(ctx, s, u, file.Bytes())
 		})
 	}
