@@ -154,10 +154,10 @@ func (c *conversion) endOfInput(ctx context.Context, last item) error {
 
 func (c *conversion) write(ctx context.Context, b *block.Block) error {
 	number := b.Number()
-	if gap, ok := c.seen.add(number); ok && gap.within(c.Start, c.Stop) {
+	if gap, ok := c.seen.add(number); ok && gap.overlaps(c.Start, c.Stop) {
 		c.warn("the input skips %s", gap)
 	}
-	s, wanted := &c.summary, span{number, number}.within(c.Start, c.Stop)
+	s, wanted := &c.summary, span{number, number}.overlaps(c.Start, c.Stop)
 	if c.files != nil { // the archive also needs blocks after the stop block, to establish finality
 		if err := c.writeFiles(ctx, b, wanted && s.Blocks == 0); err != nil {
 			return err
@@ -205,7 +205,7 @@ func (c *conversion) gaps() []span {
 	}
 	var wanted []span
 	for _, gap := range gaps {
-		if gap.within(c.Start, c.Stop) {
+		if gap.overlaps(c.Start, c.Stop) {
 			wanted = append(wanted, gap)
 		}
 	}

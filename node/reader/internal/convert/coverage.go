@@ -16,8 +16,8 @@ func (s span) String() string {
 	return fmt.Sprintf("blocks %d to %d", s.first, s.last)
 }
 
-// within reports whether the span overlaps start..stop. A stop of 0 means no limit.
-func (s span) within(start, stop uint32) bool {
+// overlaps reports whether the span overlaps start..stop. A stop of 0 means no limit.
+func (s span) overlaps(start, stop uint32) bool {
 	return s.last >= start && (stop == 0 || s.first <= stop)
 }
 
@@ -55,7 +55,7 @@ func (c *coverage) add(number uint32) (gap span, skipped bool) {
 		}
 		c.all.first = number
 	default:
-		if i := slices.IndexFunc(c.gaps, func(s span) bool { return s.within(number, number) }); i >= 0 {
+		if i := slices.IndexFunc(c.gaps, func(s span) bool { return s.overlaps(number, number) }); i >= 0 {
 			rest := []span{{c.gaps[i].first, number - 1}, {number + 1, c.gaps[i].last}}
 			rest = slices.DeleteFunc(rest, func(s span) bool { return s.first > s.last })
 			c.gaps = slices.Replace(c.gaps, i, i+1, rest...)

@@ -95,11 +95,11 @@ func (f *fileOutput) throttle(ctx context.Context) error {
 
 // finish uploads everything, continuing for a limited time after ctx ends.
 func (f *fileOutput) finish(ctx context.Context) error {
-	limited, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	uploadCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(finalUploadTimeout, cancel) })()
-	if err := errors.Join(f.archive.Sync(), f.archive.Finish(limited)); err != nil {
-		if cause := f.archive.Status().StoreError; limited.Err() != nil && cause != nil {
+	if err := errors.Join(f.archive.Sync(), f.archive.Finish(uploadCtx)); err != nil {
+		if cause := f.archive.Status().StoreError; uploadCtx.Err() != nil && cause != nil {
 			err = cause // more useful than "context canceled"
 		}
 		return f.uploadError(err)
