@@ -52,16 +52,16 @@ func (b *openBlock) reset() {
 }
 
 // unhex decodes a word into scratch space. The result is valid until b.binary is truncated.
-func (b *openBlock) unhex(w *words, what string, word []byte) []byte {
+func (b *openBlock) unhex(w *wordReader, label string, word []byte) []byte {
 	start := len(b.binary)
-	b.binary = w.unhex(b.binary, what, word)
+	b.binary = w.unhex(b.binary, label, word)
 	return b.binary[start:]
 }
 
 // unhexLast decodes a line's only binary field.
-func (b *openBlock) unhexLast(w *words, what string) []byte {
+func (b *openBlock) unhexLast(w *wordReader, label string) []byte {
 	b.binary = b.binary[:0]
-	return b.unhex(w, what, w.last(what))
+	return b.unhex(w, label, w.last(label))
 }
 
 func (d *Decoder) discardBlock() {
@@ -71,7 +71,7 @@ func (d *Decoder) discardBlock() {
 	}
 }
 
-func (d *Decoder) startBlock(w *words) {
+func (d *Decoder) startBlock(w *wordReader) {
 	number := w.uint32("block number")
 	switch {
 	case !d.sawVersion:
@@ -102,7 +102,7 @@ func (d *Decoder) startBlock(w *words) {
 }
 
 // expectOpen reads a block number, which must match the open block's.
-func (d *Decoder) expectOpen(w *words) {
+func (d *Decoder) expectOpen(w *wordReader) {
 	switch number := w.uint32("block number"); {
 	case !d.sawVersion:
 		w.failf("%w", errNoVersion)
@@ -113,7 +113,7 @@ func (d *Decoder) expectOpen(w *words) {
 	}
 }
 
-func (d *Decoder) acceptLegacy(w *words) *block.Block {
+func (d *Decoder) acceptLegacy(w *wordReader) *block.Block {
 	b := &d.open
 	d.expectOpen(w)
 	state := b.unhexLast(w, "block state")
@@ -126,10 +126,10 @@ func (d *Decoder) acceptLegacy(w *words) *block.Block {
 	return d.accept(w, header)
 }
 
-func (d *Decoder) acceptSavanna(w *words) *block.Block {
+func (d *Decoder) acceptSavanna(w *wordReader) *block.Block {
 	b := &d.open
 	b.binary = b.binary[:0]
-	binary := func(what string) []byte { return b.unhex(w, what, w.next(what)) }
+	binary := func(label string) []byte { return b.unhex(w, label, w.next(label)) }
 	var line unpack.Savanna
 	_, line.ID = w.digest("block id")
 	d.expectOpen(w)
@@ -148,7 +148,7 @@ func (d *Decoder) acceptSavanna(w *words) *block.Block {
 }
 
 // accept completes the open block, whose own fields are in its scratch buffer.
-func (d *Decoder) accept(w *words, header block.Header) *block.Block {
+func (d *Decoder) accept(w *wordReader, header block.Header) *block.Block {
 	b := &d.open
 	switch {
 	case header.Number() != b.number || header.Parent.Number() != b.number-1:

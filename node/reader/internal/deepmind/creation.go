@@ -31,7 +31,7 @@ type creation struct {
 }
 
 // readCreation reads: kind action.
-func readCreation(w *words) (c creation) {
+func readCreation(w *wordReader) (c creation) {
 	switch kind := w.next("kind of creation"); string(kind) {
 	case "ROOT":
 		c.kind = createRoot

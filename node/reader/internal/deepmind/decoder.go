@@ -44,7 +44,7 @@ func (d *Decoder) Decode(line []byte) (*block.Block, error) {
 		return nil, nil
 	}
 	line = bytes.TrimSuffix(line, []byte("\r"))
-	w := words{rest: line}
+	w := wordReader{rest: line}
 	kind := w.next("kind")
 	accepted, known := d.dispatch(kind, &w, line)
 	switch {
@@ -62,7 +62,7 @@ func (d *Decoder) Decode(line []byte) (*block.Block, error) {
 func (d *Decoder) Open() (number uint32, open bool) { return d.open.number, d.open.number != 0 }
 
 // dispatch handles a line whose first word has been read. Errors are left in w.
-func (d *Decoder) dispatch(kind []byte, w *words, line []byte) (accepted *block.Block, known bool) {
+func (d *Decoder) dispatch(kind []byte, w *wordReader, line []byte) (accepted *block.Block, known bool) {
 	if d.open.number != 0 {
 		if d.open.input += int64(len(line)); d.open.input > maxBlockSize {
 			w.failf("block %d has more than 2 GiB of lines", d.open.number)
@@ -93,7 +93,7 @@ func (d *Decoder) dispatch(kind []byte, w *words, line []byte) (accepted *block.
 }
 
 // readOperation parses an operation line, and returns false for any other line.
-func (d *Decoder) readOperation(kind []byte, w *words, line []byte) bool {
+func (d *Decoder) readOperation(kind []byte, w *wordReader, line []byte) bool {
 	if bytes.HasPrefix(line, []byte(genesisLine)) {
 		d.discardBlock()
 		d.genesis = genesis{recording: true}

@@ -46,7 +46,7 @@ func (o *transactionOps) reset() {
 }
 
 // add completes the operation whose fields begin at from, with the transaction at the end of the line.
-func (o *transactionOps) add(w *words, kind *transactionKind, action uint32, from int, scratch *protobuf.Writer) {
+func (o *transactionOps) add(w *wordReader, kind *transactionKind, action uint32, from int, scratch *protobuf.Writer) {
 	op := transactionOp{kind: kind, action: action, fields: span{from, len(o.Buf)}}
 	o.Buf = w.unhex(o.Buf, "transaction", w.last("transaction"))
 	op.transaction = span{op.fields.to, len(o.Buf)}
@@ -71,7 +71,7 @@ func (o *transactionOps) write(out *protobuf.Writer, action uint32, json unpack.
 }
 
 // readImplicit reads: CREATE onblock|onerror id transaction.
-func (b *openBlock) readImplicit(w *words) {
+func (b *openBlock) readImplicit(w *wordReader) {
 	if op := w.next("operation"); string(op) != "CREATE" {
 		w.unknown("operation", op)
 	}
@@ -94,7 +94,7 @@ var deferredOperations = enum{
 }
 
 // readDeferred reads: FAILED action, or operation action sender sender-id payer published delay expiry id transaction.
-func (b *openBlock) readDeferred(w *words) {
+func (b *openBlock) readDeferred(w *wordReader) {
 	op := antelope.DTrxOp_Operation(w.enum("operation", deferredOperations))
 	action := w.uint32("action index")
 	if op == antelope.DTrxOp_OPERATION_FAILED {

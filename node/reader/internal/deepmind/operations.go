@@ -24,7 +24,7 @@ func (s span) of(buf []byte) []byte { return buf[s.from:s.to] }
 // TransactionTrace fields. Those that include JSON are encoded after the trace, which may change the ABIs.
 type operations struct {
 	limits    protobuf.Writer
-	plain     protobuf.Writer // features, permissions, RAM corrections and tables
+	encoded   protobuf.Writer // features, permissions, RAM corrections and tables
 	ram       ramOps
 	rows      rowOps
 	deferred  transactionOps
@@ -33,7 +33,7 @@ type operations struct {
 }
 
 // marks are positions in the buffers and lists of operations.
-type marks struct{ plain, rows, creations int }
+type marks struct{ encoded, rows, creations int }
 
 // markFailure records that nodeos has undone the operations so far. Only the resource limits and the first removal of a
 // deferred transaction will be written.
@@ -44,13 +44,13 @@ func (o *operations) markFailure() {
 
 // skipChanges excludes the operations read so far from the output, except RAM and resource limit operations.
 func (o *operations) skipChanges() {
-	o.undone = marks{plain: len(o.plain.Buf), rows: len(o.rows.list), creations: len(o.creations)}
+	o.undone = marks{encoded: len(o.encoded.Buf), rows: len(o.rows.list), creations: len(o.creations)}
 	o.deferred.skip()
 }
 
 func (o *operations) reset() {
 	o.limits.Reset()
-	o.plain.Reset()
+	o.encoded.Reset()
 	o.ram.reset()
 	o.rows.reset()
 	o.deferred.reset()
@@ -59,7 +59,7 @@ func (o *operations) reset() {
 }
 
 // readOperation parses an operation line. It returns false if kind is not an operation.
-func (b *openBlock) readOperation(kind []byte, w *words) bool {
+func (b *openBlock) readOperation(kind []byte, w *wordReader) bool {
 	switch o := &b.pending; string(kind) {
 	case "CREATION_OP":
 		o.creations = append(o.creations, readCreation(w))
@@ -74,21 +74,21 @@ func (b *openBlock) readOperation(kind []byte, w *words) bool {
 	case "DTRX_OP":
 		b.readDeferred(w)
 	case "TBL_OP":
-		readTable(&o.plain, w)
+		readTable(&o.encoded, w)
 	case "PERM_OP":
-		readPermission(&o.plain, w)
+		readPermission(&o.encoded, w)
 	case "FEATURE_OP":
-		readFeature(&o.plain, w)
+		readFeature(&o.encoded, w)
 	case "RAM_CORRECTION_OP":
-		readRAMCorrection(&o.plain, w)
+		readRAMCorrection(&o.encoded, w)
 	default:
 		return false
 	}
 	return true
 }
 
-// change reads INS, UPD or REM.
-func (w *words) change() uint64 {
+// opType reads INS, UPD or REM.
+func (w *wordReader) opType() uint64 {
 	word := w.next("operation")
 	switch string(word) {
 	case "INS":
@@ -102,16 +102,16 @@ func (w *words) change() uint64 {
 	return 0
 }
 
-func (w *words) actionIndex() uint64 { return uint64(w.uint32("action index")) }
+func (w *wordReader) actionIndex() uint64 { return uint64(w.uint32("action index")) }
 
 // readLimit reads: kind INS|UPD json.
-func (b *openBlock) readLimit(w *words) {
+func (b *openBlock) readLimit(w *wordReader) {
 	kind := w.next("kind of limit")
 	out, f := &b.pending.limits, protobuf.Field(field.TransactionTrace_RlimitOps)
 	if string(kind) == "CONFIG" || string(kind) == "STATE" {
 		out, f = &b.limits, field.Block_RlimitOps
 	}
-	op := w.change()
+	op := w.opType()
 	if op == opRemove {
 		w.unknown("operation", []byte("REM"))
 	}
@@ -122,9 +122,9 @@ func (b *openBlock) readLimit(w *words) {
 }
 
 // readTable reads: INS|REM action code scope table payer.
-func readTable(out *protobuf.Writer, w *words) {
+func readTable(out *protobuf.Writer, w *wordReader) {
 	const tableRemove = 2 // a table has no update
-	op := w.change()
+	op := w.opType()
 	switch op {
 	case opUpdate:
 		w.unknown("operation", []byte("UPD"))
@@ -142,8 +142,8 @@ func readTable(out *protobuf.Writer, w *words) {
 }
 
 // readPermission reads: INS|UPD|REM action [id] json.
-func readPermission(out *protobuf.Writer, w *words) {
-	op := w.change()
+func readPermission(out *protobuf.Writer, w *wordReader) {
+	op := w.opType()
 	start := out.Begin(field.TransactionTrace_PermOps)
 	out.Uint(field.PermOp_Operation, op)
 	out.Uint(field.PermOp_ActionIndex, w.actionIndex())
@@ -163,7 +163,7 @@ func readPermission(out *protobuf.Writer, w *words) {
 }
 
 // readFeature reads: ACTIVATE digest json, or PRE_ACTIVATE action digest json.
-func readFeature(out *protobuf.Writer, w *words) {
+func readFeature(out *protobuf.Writer, w *wordReader) {
 	kind := w.next("operation")
 	start := out.Begin(field.TransactionTrace_FeatureOps)
 	out.Bytes(field.FeatureOp_Kind, kind)

@@ -29,7 +29,7 @@ func newEnum(values map[string]int32, prefix string, synonyms enum) enum {
 	return synonyms
 }
 
-func (w *words) enum(what string, values enum) int64 {
+func (w *wordReader) enum(what string, values enum) int64 {
 	word := w.next(what)
 	value, ok := values[string(word)]
 	if !ok {
@@ -45,7 +45,7 @@ type ramOps struct {
 }
 
 // read reads: action key namespace change tag payer usage delta.
-func (o *ramOps) read(w *words) {
+func (o *ramOps) read(w *wordReader) {
 	from := len(o.Buf)
 	start := o.Begin(field.TransactionTrace_RamOps)
 	o.Uint(field.RAMOp_ActionIndex, w.actionIndex())
@@ -98,7 +98,7 @@ func (o *ramOps) write(out *protobuf.Writer, selected ramSelection) {
 }
 
 // readRAMCorrection reads: action id key payer delta.
-func readRAMCorrection(out *protobuf.Writer, w *words) {
+func readRAMCorrection(out *protobuf.Writer, w *wordReader) {
 	w.actionIndex() // the message has no field for it
 	start := out.Begin(field.TransactionTrace_RamCorrectionOps)
 	out.Bytes(field.RAMCorrectionOp_CorrectionId, w.text("correction id"))

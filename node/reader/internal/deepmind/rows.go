@@ -28,9 +28,9 @@ func (o *rowOps) reset() {
 }
 
 // read reads: INS|UPD|REM action payer code scope table key data. In an update, payer and data have the form old:new.
-func (o *rowOps) read(w *words) {
+func (o *rowOps) read(w *wordReader) {
 	row := rowOp{fields: span{from: len(o.Buf)}}
-	op := w.change()
+	op := w.opType()
 	o.Uint(field.DBOp_Operation, op)
 	o.Uint(field.DBOp_ActionIndex, w.actionIndex())
 	switch op {
@@ -63,7 +63,7 @@ func (o *rowOps) read(w *words) {
 	o.list = append(o.list, row)
 }
 
-func (o *rowOps) writeData(w *words, f protobuf.Field, text []byte) span {
+func (o *rowOps) writeData(w *wordReader, f protobuf.Field, text []byte) span {
 	if len(text) == 0 {
 		return span{}
 	}

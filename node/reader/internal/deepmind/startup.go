@@ -26,7 +26,7 @@ type genesis struct {
 	lines     []byte
 }
 
-func (g *genesis) record(w *words, line []byte) {
+func (g *genesis) record(w *wordReader, line []byte) {
 	if len(g.lines)+len(line) > maxGenesisSize {
 		w.failf("too many operations before the first block: the input must begin with nodeos' startup lines")
 		return
@@ -37,7 +37,7 @@ func (g *genesis) record(w *words, line []byte) {
 // replay adds the operations to a block that has just been started.
 func (g *genesis) replay(b *openBlock) error {
 	for line := range bytes.Lines(g.lines) {
-		w := words{rest: bytes.TrimSuffix(line, []byte("\n"))}
+		w := wordReader{rest: bytes.TrimSuffix(line, []byte("\n"))}
 		if kind := w.next("kind"); !b.readOperation(kind, &w) {
 			w.unknown("operation", kind)
 		}
@@ -55,7 +55,7 @@ type dump struct {
 	contracts contracts
 }
 
-func (d *Decoder) readVersion(w *words) {
+func (d *Decoder) readVersion(w *wordReader) {
 	version := w.last("version")
 	if !supported(string(version)) {
 		w.failf("version %.40q is not supported: use Leap 3 to 5 (leap 13 0) or Spring 1.x (spring 1 0), "+
@@ -75,7 +75,7 @@ func supported(version string) bool {
 	return false
 }
 
-func (d *Decoder) readDump(w *words) {
+func (d *Decoder) readDump(w *wordReader) {
 	step := w.next("step")
 	switch {
 	case !d.sawVersion:

@@ -11,7 +11,7 @@ import (
 )
 
 // applyTransaction reads a trace and adds it to the block, with the operations that came before it.
-func (d *Decoder) applyTransaction(w *words) {
+func (d *Decoder) applyTransaction(w *wordReader) {
 	b, t := &d.open, &d.open.trace
 	d.expectOpen(w)
 	r := unpack.NewReader(b.unhexLast(w, "trace"))
@@ -37,7 +37,7 @@ func (d *Decoder) applyTransaction(w *words) {
 	mark := d.abis.startTransaction()
 	d.writeTrace(t, &ops.deferred)
 	ops.rows.write(out, ops.undone.rows, &d.abis)
-	out.Buf = append(out.Buf, ops.plain.Buf[ops.undone.plain:]...)
+	out.Buf = append(out.Buf, ops.encoded.Buf[ops.undone.encoded:]...)
 	ops.ram.write(out, ram)
 	out.Buf = append(out.Buf, ops.limits.Buf...)
 	w.check("creation tree", b.tree.write(out, creations))
