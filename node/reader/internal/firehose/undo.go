@@ -57,7 +57,7 @@ func (f *follower) tooFarAhead(ours block.Header) bool {
 
 // findTip moves the tip from an already undone block to its parent.
 func (f *follower) findTip(ctx context.Context, span block.Span) error {
-	b, err := f.findLost(ctx, span, f.at.tip)
+	b, err := f.findForkedOut(ctx, span, f.at.tip)
 	if err == nil {
 		f.at.retreat(b.Parent)
 		f.undone = false
@@ -85,12 +85,12 @@ func (f *follower) undo(ctx context.Context, span block.Span) error {
 		return errorf(connect.CodeInvalidArgument, "the cursor's block %d was forked out, and a final-only stream "+
 			"cannot undo it: resume without final_blocks_only, or %s", f.at.tip.Number(), f.restartHint())
 	}
-	lost, err := f.lostBlocks(ctx, span)
+	lost, err := f.blocksToUndo(ctx, span)
 	if err != nil {
 		return err
 	}
 	for _, id := range lost {
-		b, err := f.findLost(ctx, span, id)
+		b, err := f.findForkedOut(ctx, span, id)
 		if err != nil {
 			return err
 		}
@@ -102,8 +102,8 @@ func (f *follower) undo(ctx context.Context, span block.Span) error {
 	return nil
 }
 
-// lostBlocks lists the blocks to undo, newest first. It keeps only ids, since a fork can be deep.
-func (f *follower) lostBlocks(ctx context.Context, span block.Span) ([]block.ID, error) {
+// blocksToUndo lists the blocks to undo, newest first. It keeps only ids, since a fork can be deep.
+func (f *follower) blocksToUndo(ctx context.Context, span block.Span) ([]block.ID, error) {
 	if tip := f.at.tip; tip.Number() > span.Head.Number() {
 		// Either the head moved backward, in which case the Source has the tip, or this reader is behind. Waiting is
 		// safe in both cases, even after an error.
@@ -131,7 +131,7 @@ func (f *follower) lostBlocks(ctx context.Context, span block.Span) ([]block.ID,
 			}
 			return nil, errOtherChain(at.final.Number())
 		}
-		b, err := f.findLost(ctx, span, at.tip)
+		b, err := f.findForkedOut(ctx, span, at.tip)
 		if err != nil {
 			return nil, err
 		}
@@ -144,8 +144,8 @@ func (f *follower) lostBlocks(ctx context.Context, span block.Span) ([]block.ID,
 	return lost, nil
 }
 
-// findLost returns a block that must be undone, or an error that tells the client how to continue without it.
-func (f *follower) findLost(ctx context.Context, span block.Span, id block.ID) (*block.Block, error) {
+// findForkedOut returns a block that must be undone, or an error that tells the client how to continue without it.
+func (f *follower) findForkedOut(ctx context.Context, span block.Span, id block.ID) (*block.Block, error) {
 	b, err := f.findAnywhere(ctx, id)
 	switch {
 	case err == nil:
