@@ -115,7 +115,7 @@ func (f Folder) rotate() error {
 // Measure returns the size of the linked piece, and the number of bytes after the checkpoint.
 func (f Folder) Measure() (current, backlog int64, err error) {
 	if current, err = f.size(f.linked()); err == nil {
-		backlog, err = f.after(f.checkpointPosition())
+		backlog, err = f.bytesAfter(f.checkpointPosition())
 	}
 	if err != nil {
 		return 0, 0, fmt.Errorf("measure deep mind: %w", err)
@@ -123,7 +123,7 @@ func (f Folder) Measure() (current, backlog int64, err error) {
 	return current, backlog, nil
 }
 
-func (f Folder) after(at position) (int64, error) {
+func (f Folder) bytesAfter(at position) (int64, error) {
 	numbers, err := f.pieces()
 	if err != nil {
 		return 0, err

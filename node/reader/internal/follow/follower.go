@@ -82,7 +82,7 @@ func (f *Follower) Status() Status {
 		Failure: f.failure.Load(), NeedsRestart: f.needsRestart.Load(),
 	}
 	var err error
-	if s.Backlog, err = f.cfg.Folder.after(*f.reached.Load()); err != nil && s.Failure == nil {
+	if s.Backlog, err = f.cfg.Folder.bytesAfter(*f.reached.Load()); err != nil && s.Failure == nil {
 		s.Failure = diskFailure(position{}, err)
 	}
 	return s
@@ -123,7 +123,7 @@ func isSameFile(path string, before os.FileInfo) bool {
 	return err == nil && os.SameFile(before, now)
 }
 
-func (f *Follower) recovered() {
+func (f *Follower) clearFailure() {
 	f.cfg.Folder.saveFailure(nil)
 	f.failure.Store(nil)
 	f.cfg.Log.Info("reading has resumed")

@@ -195,7 +195,7 @@ func (s *session) confirmRecovery() error {
 	if err := s.checkpoint(); err != nil {
 		return err
 	}
-	s.recovered()
+	s.clearFailure()
 	return nil
 }
 
