@@ -23,7 +23,7 @@ const (
 	minReceiptSize = 7
 )
 
-func identity(w *protobuf.Writer, id block.ID) {
+func writeIdentity(w *protobuf.Writer, id block.ID) {
 	w.Hex(field.Block_Id, id[:])
 	w.Uint(field.Block_Number, uint64(id.Number()))
 	w.Uint(field.Block_Version, blockVersion)
@@ -56,9 +56,9 @@ func signedHeader(w *protobuf.Writer, r *Reader) block.Header {
 	if r.Bool() {
 		keySchedule(w, field.BlockHeader_NewProducersV1, r)
 	}
-	again := *r
+	extensionsCopy := *r
 	extensions(w, field.BlockHeader_HeaderExtensions, r)
-	if err := decodedExtensions(w, &again); err != nil {
+	if err := decodedExtensions(w, &extensionsCopy); err != nil {
 		r.Fail(err)
 	}
 	w.End(start)

@@ -19,7 +19,7 @@ func LegacyBlock(w *protobuf.Writer, state []byte) (block.Header, error) {
 
 	var id block.ID
 	copy(id[:], r.Digest())
-	identity(w, id)
+	writeIdentity(w, id)
 	end := len(w.Buf)
 	signedHeader(w, &r) // discarded: the block repeats the header
 	w.Buf = w.Buf[:end]

@@ -18,7 +18,7 @@ type Savanna struct {
 
 // SavannaBlock appends the fields of a Block, except the traces, the operations and their counts.
 func SavannaBlock(w *protobuf.Writer, s Savanna) (block.Header, error) {
-	identity(w, s.ID)
+	writeIdentity(w, s.ID)
 	signed := NewReader(s.Block)
 	header := signedBlock(w, &signed)
 	header.ID, header.LIB = s.ID, s.LIB
