@@ -222,16 +222,16 @@ func (h *Home) discard(tag string) {
 }
 
 // report receives a step's progress in bytes. The total is 0 if unknown.
-type report func(done, whole int64, text string)
+type report func(done, total int64, text string)
 
 // throttled limits a report to about a hundred calls per step.
 func (r report) throttled() report {
 	var last int64
 	text := ""
-	return func(done, whole int64, t string) {
-		if t != text || done < last || whole > 0 && done >= whole || done-last >= max(whole/200, 256<<10) {
+	return func(done, total int64, t string) {
+		if t != text || done < last || total > 0 && done >= total || done-last >= max(total/200, 256<<10) {
 			last, text = done, t
-			r(done, whole, t)
+			r(done, total, t)
 		}
 	}
 }
@@ -275,11 +275,11 @@ func (h *Home) install(ctx context.Context, req Request, report report) (s Stage
 	if err := h.unpack(ctx, archive, size, staging, req, report); err != nil {
 		return s, err
 	}
-	whole, err := h.complete(ctx, staging, req, &s)
+	dir, err := h.complete(ctx, staging, req, &s)
 	if err != nil {
 		return s, err
 	}
-	if err := h.publish(whole, req.Tag); err != nil {
+	if err := h.publish(dir, req.Tag); err != nil {
 		return s, err
 	}
 	h.discard(req.Tag)
@@ -370,15 +370,15 @@ func (h *Home) writeRun(dir, tag, binary string) error {
 // complete checks the unpacked files and records their origin. It returns the folder that will become the version's
 // folder.
 func (h *Home) complete(ctx context.Context, staging string, req Request, s *Staged) (string, error) {
-	whole := staging
+	dir := staging
 	if _, err := os.Lstat(filepath.Join(staging, runName)); errors.Is(err, fs.ErrNotExist) {
 		entries, err := os.ReadDir(staging)
 		if err != nil || len(entries) != 1 {
 			return "", homeError(staging, errors.Join(err, fmt.Errorf("%d entries", len(entries))))
 		}
-		whole = filepath.Join(staging, entries[0].Name())
+		dir = filepath.Join(staging, entries[0].Name())
 	}
-	v, err := load(whole, req.Tag)
+	v, err := load(dir, req.Tag)
 	if err != nil {
 		return "", err
 	}
@@ -390,13 +390,13 @@ func (h *Home) complete(ctx context.Context, staging string, req Request, s *Sta
 	}
 	text, err := json.MarshalIndent(s, "", "  ")
 	if err == nil {
-		err = durable.Write(filepath.Join(whole, stagedName), append(text, '\n'))
+		err = durable.Write(filepath.Join(dir, stagedName), append(text, '\n'))
 	}
 	if err != nil {
-		return "", homeError(whole, err)
+		return "", homeError(dir, err)
 	}
 	h.step("note where it came from")
-	return whole, nil
+	return dir, nil
 }
 
 // publish moves a complete version into place.
