@@ -141,15 +141,15 @@ func (a *slotTally) recount(b *blocks, final chain.Slot) {
 			continue
 		}
 		if b.covers(w.First) {
-			again := window(w.Producer, w.First, b.marks(w.First))
-			a.total.Signed += again.Signed - w.Signed
-			a.total.Missed += again.Missed - w.Missed
-			again.Provisional = final < w.First.WindowLast()
-			w, a.windows[i] = again, again
+			recounted := window(w.Producer, w.First, b.marks(w.First))
+			a.total.Signed += recounted.Signed - w.Signed
+			a.total.Missed += recounted.Missed - w.Missed
+			recounted.Provisional = final < w.First.WindowLast()
+			w, a.windows[i] = recounted, recounted
 		}
-		more := max(w.Missed-missed, 0)
-		a.open[w.First] += more
-		a.counters.Due, a.counters.Missed = a.counters.Due+more, a.counters.Missed+more
+		added := max(w.Missed-missed, 0)
+		a.open[w.First] += added
+		a.counters.Due, a.counters.Missed = a.counters.Due+added, a.counters.Missed+added
 		if forgotten := i >= maxWindows || b.list[0].Block().Slot > w.First; !w.Provisional || forgotten {
 			a.counters.Due, a.counters.Signed = a.counters.Due+w.Due-a.open[w.First], a.counters.Signed+w.Signed
 			delete(a.open, w.First)
