@@ -12,7 +12,7 @@ import (
 const supportedPath = "/v1/node/get_supported_apis"
 
 // filterSupported filters a node's response to supportedPath down to the allowed paths. Errors pass through unchanged.
-func (s *Server) filterSupported(resp response, open paths) response {
+func (s *Server) filterSupported(resp response, allowed paths) response {
 	if resp.status != http.StatusOK {
 		return resp
 	}
@@ -28,7 +28,7 @@ func (s *Server) filterSupported(resp response, open paths) response {
 		return s.refuse(nodeFailed)
 	}
 	list.APIs = slices.DeleteFunc(list.APIs, func(path string) bool {
-		_, ok := open[path]
+		_, ok := allowed[path]
 		return !ok
 	})
 	text, _ := json.Marshal(list) // never fails
