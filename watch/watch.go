@@ -144,9 +144,9 @@ func fingerprint(path string) string {
 }
 
 func withoutPath(err error) error {
-	var no syscall.Errno
-	if errors.As(err, &no) {
-		return no
+	var errno syscall.Errno
+	if errors.As(err, &errno) {
+		return errno
 	}
 	return err
 }
