@@ -113,7 +113,7 @@ func (o Operation) usesNodeData() bool {
 	return o.Task != nil && (o.Kind == KindBackup || o.Kind == KindRestore)
 }
 
-// writesRepository reports whether an operation writes to a repository. Only one such operation runs at a time.
+// writesRepository reports whether an operation writes to a repository. Only one may write to it at a time.
 func (o Operation) writesRepository() bool {
 	return o.Task != nil && (o.Kind == KindBackup || o.Kind == KindSweep)
 }

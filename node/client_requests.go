@@ -132,7 +132,7 @@ func (p *Producer) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Schedules is the response of get_producer_schedule (recorded in i-three-producers/get_producer_schedule-*.json).
+// Schedules is the response of get_producer_schedule.
 type Schedules struct {
 	Active   Schedule  `json:"active"`
 	Pending  Schedule  `json:"pending"`  // has no producers if no schedule is pending

@@ -13,8 +13,7 @@ import (
 	"time"
 )
 
-// Version is the output of `nodeos --full-version`: v1.2.2-04bdb089edc7e3c3f954e0aab4a7f3cb48635788 (recording
-// a-versions).
+// Version is the output of `nodeos --full-version`: v1.2.2-04bdb089edc7e3c3f954e0aab4a7f3cb48635788.
 type Version struct {
 	Major, Minor, Patch int
 	Pre                 string // "rc1", "" for a release

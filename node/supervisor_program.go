@@ -16,7 +16,7 @@ type Program struct {
 	Tag      string    // the caller's name for this version; opaque here, reported by Status
 	Path     string    // nodeos; looked up in PATH if it contains no slash
 	Args     []string  // after --config-dir, --data-dir, -e, --pause-on-startup; must pass CheckArgs
-	Env      []string  // nil = this process's; JOURNAL_STREAM (fact 4) and ROUNDTABLE_* are removed
+	Env      []string  // nil = this process's; JOURNAL_STREAM (fact 4), NOTIFY_SOCKET and ROUNDTABLE_* are removed
 	Sidecars []Sidecar // started and stopped with nodeos
 	Home     string    // the manager's home; temporary nodes run in or next to it if the temporary folder is noexec
 

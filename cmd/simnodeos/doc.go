@@ -81,7 +81,7 @@
 //	  {"name": "jobs", "key": "EOS...", "links": ["eosio::claimrewards"]}]}]
 //
 // With deep-mind on, and api-accept-transactions and p2p-accept-transactions off, it prints its chain in Spring's
-// format: onblock, the built-in actions (including transfer notifications), eosmechanics::cpu for each synthetic
+// format: onblock, the built-in actions (including transfer notifications), eosmechanics::cpu for each made-up
 // transaction, and fork switches. The output goes to the dmlog appender of logging.json, whose file is reopened on
 // SIGHUP, or to standard output if there is no logging.json.
 //

@@ -224,7 +224,7 @@ func (h *Home) discard(tag string) {
 // report receives a step's progress in bytes. The total is 0 if unknown.
 type report func(done, total int64, text string)
 
-// throttled limits a report to about a hundred calls per step.
+// throttled limits a report to about 200 calls per step.
 func (r report) throttled() report {
 	var last int64
 	text := ""

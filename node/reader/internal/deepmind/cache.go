@@ -36,7 +36,7 @@ type contract struct {
 	round  uint64        // the last round in which it was charged
 }
 
-// newContract returns nil for an empty ABI.
+// newContract returns nil for an empty or oversized ABI.
 func newContract(raw []byte) *contract {
 	if len(raw) == 0 || len(raw) > maxABISize {
 		return nil
