@@ -39,9 +39,10 @@ func ReadEnv(path string) ([]string, error) {
 	}
 	defer f.Close()
 	info, err := f.Stat()
-	switch s, ok := info.Sys().(*syscall.Stat_t); {
-	case err != nil:
+	if err != nil {
 		return nil, problem(BadEnv, err, "%s", path)
+	}
+	switch s, ok := info.Sys().(*syscall.Stat_t); {
 	case !info.Mode().IsRegular():
 		return nil, problem(BadEnv, errors.New("it is not a regular file"), "%s", path)
 	case fileaccess.CheckPrivate(path, info) != nil:
