@@ -84,7 +84,7 @@ func reserveLimit(s *fsm.State) time.Duration { return time.Duration(s.Cluster.S
 // outageSlots is the length beyond which a delay counts as a failure rather than a stall.
 func outageSlots(s *fsm.State) chain.Slot { return chain.Slot(2 * s.Cluster.Slots) }
 
-// noSpareMargin is added to reserveLimit while every healthy voter is needed. A stall of any voter then stops the log,
+// noSpareMargin is added to reserveLimit while every healthy voter is needed. A stall of any of them then stops the log,
 // and a pause causes an election. The margin is small because after a crash, a manager must wait for its old lease to
 // expire.
 const noSpareMargin = 2 * slotTime

@@ -13,7 +13,7 @@ type Outlook struct {
 	Block uint32    // of the next firing, if the schedule is block-based
 	Retry time.Time // when the firing in progress gets its next attempt; zero unless it is backing off
 
-	Waits string    // why nothing starts now; "" if nothing is due or blocked
+	Waits string    // why nothing starts now; "" if nothing is due, or if nothing blocks it
 	Stuck bool      // Waits is a problem, such as having no fit member
 	Since time.Time // when the stuck work was due; zero if unknown
 }
