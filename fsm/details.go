@@ -26,9 +26,9 @@ const (
 	CauseNodeNotStarted      Cause = "node_not_started"
 )
 
-// The causes in a member's part of a step.
+// The causes that a member reports for its part of a step.
 const (
-	CauseHoldsLease    Cause = "holds_lease"    // the member waits for production to move away
+	CauseHoldsLease    Cause = "holds_lease"    // the member is waiting to hand off the lease
 	CauseNeedsSnapshot Cause = "needs_snapshot" // staging found that the switch will take a chain snapshot
 	CauseNewProgram    Cause = "new_program"    // the node was restarted on a new nodeos binary
 	CauseRejected      Cause = "rejected"       // nodeos refused to start with the configuration
@@ -49,8 +49,8 @@ type Details struct {
 	// lease.released, and an ongoing production.withheld.
 	Reason string `json:"reason,omitempty"`
 
-	// round.missed, round.corrected, round.filled: from First to Last, Due counts our slots and Missed those without a
-	// block.
+	// round.missed, round.corrected, round.filled: Due counts our slots from First to Last, and Missed counts those
+	// without a block.
 	First  chain.Slot `json:"first,omitempty"`
 	Last   chain.Slot `json:"last,omitempty"`
 	Due    int        `json:"due,omitempty"`

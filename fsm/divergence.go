@@ -11,7 +11,7 @@ import (
 // repeats [J6]. Version 9.
 type FenceHistory struct {
 	LeaseEnd chain.Slot `json:"lease_end"` // the last slot that the proposer knows to be leased in the lost history
-	Lines    []int64    `json:"lines"`     // times of its recent events, to find where the histories diverged
+	Lines    []int64    `json:"lines"`     // times of that history's recent events, to find the divergence
 	// Ended is the time of the proposer's last entry from that history, in Unix ms; 0: unknown.
 	Ended int64 `json:"ended,omitempty"`
 }
@@ -24,7 +24,7 @@ func (c FenceHistory) apply(s *State, e Entry) error {
 	// The proposer may have missed the last extension.
 	if end := min(c.LeaseEnd, now+MaxLease) + MaxLease; end >= now {
 		s.LostLeaseEnd = max(s.LostLeaseEnd, end)
-		if l := s.Lease; l.Open() { // its range stays, since only the holder knows what it signed [S3]
+		if l := s.Lease; l.Open() { // keep its range: only the holder knows what it signed [S3]
 			release := Release{Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.Last,
 				Reason: "a lease of a lost history may overlap it"}
 			if err := release.apply(s, e); err != nil {
@@ -57,7 +57,7 @@ func (c FenceHistory) lostSpan(s *State, now int64) (lost Unrecorded, marked boo
 	}
 	lost.Until = min(now, c.Ended+maxUnnoticed)
 	// An outage begins at one of our entries. Both histories share that entry if the lost history continued past it,
-	// and ours did not yet have a line of its own, such as a restored host starting.
+	// and the entry predates our first event after the divergence (such as the start of a restored host).
 	if outage := s.Unrecorded; outage.Until != 0 && outage.Since < min(firstOwn, c.Ended) {
 		lost.Since, marked = max(lost.Since, outage.Since), c.Ended <= outage.Until
 	}

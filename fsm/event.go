@@ -32,8 +32,8 @@ func (s *State) addHistory(e Entry, kind, subject, format string, args ...any) {
 	s.record(e, Event{Kind: kind, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
-// record adds a line to the history. Below level 6, an older binary may share the log, so the result must match what it
-// computes: no details, and only recent lines.
+// record adds a line to the history. Below level 6, an older binary may share the log, so the result must match what
+// that binary computes: no details, and only recent lines.
 func (s *State) record(e Entry, line Event) {
 	line.Index, line.At, line.By, line.Actor = e.Index, e.At, clip(e.By), clip(e.Actor)
 	line.Kind, line.Subject, line.Text = clip(line.Kind), clip(line.Subject), clip(line.Text)

@@ -8,9 +8,9 @@ import "slices"
 // evidenceSince is the entry version that introduced this rule.
 const evidenceSince = 8
 
-// evaluateConfig decides and records whether a member refuses the configuration of a rollout that failed on it. It does
-// if nodeos rejects or crashes with only the new configuration, or if the new one has failed twice while the previous
-// one works.
+// evaluateConfig decides and records whether to mark a configuration as refused after its rollout failed on a member.
+// It is refused if nodeos rejects it or crashes with it, but not with the previous one, or if it has failed twice while
+// the previous one works.
 func (s *State) evaluateConfig(o Operation, member string) (refused bool) {
 	config := o.Roll.Configs[member]
 	failedBefore := slices.ContainsFunc(s.Remembered(), func(earlier Operation) bool {

@@ -23,7 +23,7 @@ type Runs struct {
 	Offers string `json:"offers,omitempty"` // hash of a new configuration on disk, awaiting rollout
 	Auto   bool   `json:"auto,omitempty"`   // roll Offers out automatically
 
-	Overlaid uint64 `json:"overlaid,omitempty"` // the overlay revision (Cluster.Overlaid) behind this report
+	Overlaid uint64 `json:"overlaid,omitempty"` // the overlay revision (Cluster.Overlaid) that this report reflects
 }
 
 // PutHome reports the version and configuration of a member's node. Version 3.
@@ -102,8 +102,8 @@ func (s *State) revertDesired(member, kind string, id uint64, r Roll) {
 }
 
 // cleanUpHomes runs after an operation: unfinished members return to their previous version and configuration, and an
-// overlay that failed on a node is reverted. Once one member has passed a hard fork, all stay on the new version. A
-// finished member is also reverted if it crashed later; in a rollout, one crash reverts all members.
+// overlay that failed on a node is reverted. Once one member has completed a hard-fork upgrade, all stay on the new
+// version. A finished member is also reverted if it crashed later; in a rollout, one crash reverts all members.
 func (s *State) cleanUpHomes(e Entry, o Operation) {
 	r, failed := o.Roll, false
 	if o.Kind == KindRestart {

@@ -297,7 +297,7 @@ func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 		f.Failed = f.Failed || p.Failures > j.Spec.Retries && !j.Unsettled() || f.Trigger.Kind == TriggerRemoval
 	}
 	j.advance()
-	for i, next := range f.Pieces { // record when a piece became available, to order the workers
+	for i, next := range f.Pieces { // record when a piece became available; used to order the workers
 		if next.Waiting() && next.Ended == 0 {
 			f.Pieces[i].Ended = e.At
 		}

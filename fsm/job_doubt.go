@@ -66,8 +66,8 @@ func (s *State) markInDoubt(j *Job, e Entry, reason string) {
 }
 
 // markPossibleRepeats marks every firing that the lost members may have run. That includes command and worker jobs:
-// they simply run again, but an action that follows them must not. Attempts may still be running. An earlier unresolved
-// mark is widened.
+// they simply run again, but an action that follows them must not. Attempts may still be running. If an earlier mark is
+// unresolved, its period is extended.
 //
 // A cluster that is held at version 6 cannot store the marks, so it disables the affected actions instead.
 func (s *State) markPossibleRepeats(e Entry, lost Unrecorded) {

@@ -238,7 +238,7 @@ func (c FireJob) apply(s *State, e Entry) error {
 	j.Firing = &Firing{Trigger: t, Started: e.At, Text: c.Skip}
 	s.displace(&j, e.At, t, c.Displaced)
 	canProve := j.NeedsProof() && s.useVersion(proofSince)
-	if canProve && j.Spec.When.After != 0 { // if this firing ends without proof, the next one needs it
+	if canProve && j.Spec.When.After != 0 { // if this firing ends without proof, the next one still needs proof
 		j.Fired = fired
 	}
 	if c.Skip == "" {
