@@ -11,16 +11,18 @@ import (
 	"time"
 )
 
-// Volume is a driver for volume snapshots (ZFS, LVM, a cloud's disks): an operator's executable. With a driver, a data backup stops the node
-// only while the snapshot (the "image") is created, and then reads from that image. The driver is called with absolute
-// paths, from any working directory, with this process's environment without ROUNDTABLE_*:
+// Volume is a driver for volume snapshots (ZFS, LVM, cloud disks), implemented by an executable that the operator
+// provides. With a driver, a data backup stops the node only while the snapshot (the "image") is created, and then
+// reads from that image. The driver is called with absolute paths, from any working directory, and inherits this
+// process's environment except for ROUNDTABLE_*:
 //
 //	PATH take ID DIR   create an image of the folder DIR in its current state, and print the folder where it can be read as the last
 //	                   line of stdout. The same ID again returns the same image, or recreates it if it was not finished
 //	PATH release ID    remove the image and everything created for it; an unknown ID is not an error
 //
-// Exit code 0 means success; otherwise the last lines of stderr give the reason. When its context ends, the driver gets SIGTERM, and SIGKILL
-// ten seconds later; both commands may be called again after that. deploy/volume has a driver that copies, and examples for others.
+// Exit code 0 means success; otherwise the last lines of stderr give the reason. When its context ends, the driver gets
+// SIGTERM, and SIGKILL ten seconds later; both commands may be called again after that. deploy/volume contains a driver
+// that makes a plain copy, and examples of other drivers.
 type Volume struct {
 	Path string
 	Env  []string // added to this process's environment

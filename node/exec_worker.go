@@ -35,7 +35,8 @@ type WorkerConfig struct {
 	// it must not retain the slice. A slow Line blocks the worker's writes. nil = discard.
 	Line func([]byte)
 
-	// Said is like Line, but for stderr; long lines are truncated. If nil, only the last lines are kept, in the error.
+	// Said receives each line of stderr, as Line does for stdout; long lines are truncated. If Said is nil, only the
+	// last lines are kept, for the returned error.
 	Said func([]byte)
 
 	Nice     bool          // run at nice 19 and in the idle I/O class, to use only idle resources

@@ -45,7 +45,7 @@ type Pipeline struct {
 	mu          sync.Mutex // protects the fields below
 	streams     map[string]*stream
 	recent      []lineBatch
-	recentLines int    // lines in last
+	recentLines int    // total number of lines in recent
 	next        uint64 // number of lines so far
 	closed      bool
 

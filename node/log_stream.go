@@ -27,7 +27,7 @@ type stream struct {
 	parsed       LogLine   // the current line
 	counts       tally
 	scratch      []byte                     // reused by consume
-	eventStrings strings.Builder            // backs event strings
+	eventStrings strings.Builder            // storage for the strings in events
 	levels       [len(logLevels)]levelState // by level, for the manager's log
 }
 

@@ -38,8 +38,8 @@ type MonitorConfig struct {
 	// ExpectHead is called before each get_info, and the function it returns receives the reported head. It may be nil.
 	ExpectHead func() func(chain.Block)
 
-	// Waits returns the number of completed signature requests that the gate delayed, which blocks nodeos' main thread.
-	// One delay is shorter than Slow, but several in a row can exceed it. nil = none.
+	// Waits returns the number of completed signature requests that the gate delayed. Such a delay blocks nodeos' main
+	// thread. One delay is shorter than Slow, but several in a row can exceed it. nil = none.
 	Waits func() uint64
 
 	// CaughtUp reports whether the node is known to have caught up since it started. If so, late blocks do not mark it

@@ -29,7 +29,7 @@ type View struct {
 	PausedKnown bool
 	Paused      bool
 	PausedSince time.Time // when Paused got its current value; zero while unknown
-	Stalled     bool      // unpaused, but it missed StallSlots of its slots with no new head (fact 12)
+	Stalled     bool      // unpaused, but missed StallSlots of its slots, and the head has not moved (fact 12)
 	Stuck       bool      // get_info responds, but the main thread timed out
 	Syncing     bool      // the chain has other producers, and the head is an old block that has just arrived
 

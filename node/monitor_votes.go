@@ -15,7 +15,7 @@ import (
 type Votes struct {
 	Key       string     // our finalizer's active public BLS key, found by producer name; "" if not in the policy
 	Next      string     // its key in a pending policy, if different; otherwise ""
-	Own       chain.Slot // newest block it voted for; 0 if none since the node started
+	Own       chain.Slot // newest block our finalizer voted for; 0 if none since the node started
 	Others    chain.Slot // newest block that another finalizer voted for
 	HasOthers bool       // the policy has other finalizers
 }
