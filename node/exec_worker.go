@@ -129,7 +129,7 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 	case tooLong:
 		e.Text = fmt.Sprintf("a line of its output is longer than %d bytes", maxWorkerLineSize)
 	case !all:
-		e.Text = "its output was not read to the end: another process holds the pipe"
+		e.Text = "its output was not read to the end: another process is holding the pipe open"
 	default:
 		return nil
 	}
