@@ -44,7 +44,8 @@ func (c ConfirmLog) apply(s *State, e Entry) error {
 }
 
 // completeUntil returns the time up to which the log is complete: the last confirmation, or a later firing or executed
-// action, since those wait for a confirmation. Other entries prove nothing, because they may follow an unmarked outage.
+// action, since those happen only after a confirmation. Other entries prove nothing, because they may follow an outage
+// that has not been marked.
 func (s *State) completeUntil() int64 {
 	at := s.Continuity.At
 	for _, j := range s.Jobs {

@@ -67,8 +67,8 @@ func (s *State) lastRecorded() int64 {
 	return s.Unrecorded.Since
 }
 
-// earliestOpenLoss returns the earliest time at which a job may have fired without a record, given a new gap starting
-// at since.
+// earliestOpenLoss returns the earliest time at which a job may have fired without a record, considering both earlier
+// unresolved gaps and a new gap that starts at since.
 func earliestOpenLoss(jobs map[string]Job, id string, since int64) int64 {
 	inherited := false // a followed job has a marked firing, but no lost period of its own
 	for _, name := range followedJobs(jobs, id) {
@@ -90,7 +90,7 @@ func (s *State) lostSince(j Job) int64 {
 	if j.Firing != nil {
 		since = min(since, j.Firing.Started)
 	}
-	for _, id := range followedJobs(s.Jobs, j.Spec.ID) { // an earlier loss may still be open
+	for _, id := range followedJobs(s.Jobs, j.Spec.ID) { // an earlier gap may still be unresolved
 		if other := s.Jobs[id]; other.Lost.Until != 0 && (other.MayHaveFired() || j.MayHaveFired()) {
 			since = min(since, other.LostSince)
 		}
@@ -193,7 +193,7 @@ func (c ClearFiring) apply(s *State, e Entry) error {
 	return nil
 }
 
-// clearMark lets the job's firing sign. unproven is true unless blocks have shown that it never ran.
+// clearMark lets the job's firing sign. unproven is true unless a search of the blocks has shown that it never ran.
 func (s *State) clearMark(j *Job, e Entry, unproven bool) {
 	if j.NeedsProof() {
 		j.Unproven = unproven && s.useVersion(unprovenSince)

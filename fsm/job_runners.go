@@ -12,7 +12,7 @@ type Worker struct {
 	Actor  string   `json:"actor,omitempty"`  // its token, from the entry
 	Via    string   `json:"via"`              // the member that it contacted
 	Seen   int64    `json:"seen"`             // Unix ms; renewed about once a minute
-	Served uint64   `json:"served,omitempty"` // index of its last attempt; the lowest is served next
+	Served uint64   `json:"served,omitempty"` // log index of its last attempt; the lowest goes next
 	// Ended is the report that ended its last attempt. It lets the worker resend a report whose response was lost.
 	Ended LastReport `json:"ended,omitzero"`
 }
@@ -24,7 +24,7 @@ type LastReport struct {
 	End     Ending `json:"end"`
 }
 
-// WorkOf returns the job and the piece that a worker is working on. It has at most one attempt at a time.
+// WorkOf returns the job and the piece that a worker is working on. A worker has at most one attempt at a time.
 func (s *State) WorkOf(worker string) (Job, Piece, bool) {
 	for _, j := range s.Jobs {
 		if j.Firing == nil {

@@ -6,7 +6,7 @@ import "fmt"
 // when dead-server cleanup removes a member from raft.
 type Member struct {
 	ID          string `json:"id"`
-	Incarnation string `json:"incarnation"`                 // 32 random hex digits per process, never saved by it [S2]
+	Incarnation string `json:"incarnation"`                 // 32 random hex digits per process, not persisted [S2]
 	Raft        string `json:"raft"`                        // host:port of its raft transport
 	API         string `json:"api"`                         // URL of its API
 	P2P         string `json:"p2p,omitempty"`               // node's host:port, to tell members from other peers [L7]
@@ -128,7 +128,7 @@ func (c PutMember) apply(s *State, e Entry) error {
 		return ErrConfig.with("%q cannot be a member: relays and producers never share a cluster", m.ID).
 			withHint(fmt.Sprintf("set cluster.no_producer = %t in its config.toml", s.Cluster.NoProducer))
 	}
-	if version := max(m.EntryVersion, 1); version < s.Level { // it could not read the log, and its record would keep the others from using that version
+	if version := max(m.EntryVersion, 1); version < s.Level { // it cannot read the log, and its record would keep the others from using that version
 		return ErrTooOld.with("%q supports entry version %d, but the log has version %d", m.ID, version, s.Level)
 	}
 	for _, id := range s.MemberIDs() { // sorted, because the refusal names the first conflict and may be stored
