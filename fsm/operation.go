@@ -16,7 +16,7 @@ type Operation struct {
 	Handoff  *Handoff `json:"handoff,omitempty"`
 	Roll     *Roll    `json:"roll,omitempty"`   // of a rolling operation; version 3
 	Task     *Task    `json:"task,omitempty"`   // of a backup operation (task.go); version 4
-	Parent   uint64   `json:"parent,omitempty"` // the operation that needs this handoff to stop a node; version 3
+	Parent   uint64   `json:"parent,omitempty"` // the operation that needs this handoff before it stops a node; version 3
 	By       string   `json:"by"`               // member that received the request
 	Actor    string   `json:"actor,omitempty"`  // who requested it
 	Started  int64    `json:"started"`          // Unix ms
@@ -65,7 +65,8 @@ const (
 // or in the wrong unit cannot block the next operation forever.
 const MaxStep = 3_600_000
 
-// handoffSteps maps each step to the next. Only an entry that moves the lease leads to start; verify is the last step.
+// handoffSteps maps each step to the next. Only an entry that moves the lease leads to StepStart; StepVerify is the
+// last step.
 var handoffSteps = map[string]string{StepValidate: StepAwait, StepAwait: StepStop, StepStart: StepVerify}
 
 // Handoff is a handoff request and the lease that it started from.
@@ -111,7 +112,7 @@ func (s *State) RunningOperations() []Operation {
 	return running
 }
 
-// HandoffOf returns the running handoff whose source or target is a member.
+// HandoffOf returns the running handoff that has the given member as its source or target.
 func (s *State) HandoffOf(id string) (Operation, bool) {
 	for _, o := range s.RunningOperations() {
 		if o.Handoff != nil && (o.Handoff.From == id || o.Handoff.To == id) {

@@ -50,7 +50,7 @@ func (s *State) PlanRetries(p Plan) int {
 	return p.Tries
 }
 
-// PutPlan adds or changes a plan; a changed plan keeps its run history. Due and DueBlock are the first due time.
+// PutPlan adds or changes a plan; a changed plan keeps its run history. Due or DueBlock says when it first fires.
 // Version 4.
 type PutPlan struct {
 	Plan Plan `json:"plan"`

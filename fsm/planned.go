@@ -18,8 +18,8 @@ type PlannedHandoff struct {
 	Actor string `json:"actor,omitempty"`
 }
 
-// PlanHandoff adds a planned handoff, whose id is HandoffID of this entry's index. Like other plans it is removed by
-// RemovePlan. Version 5.
+// PlanHandoff adds a planned handoff, whose id is derived from this entry's index (see HandoffID). Like other plans, it
+// is removed by RemovePlan. Version 5.
 type PlanHandoff struct {
 	Handoff PlannedHandoff `json:"handoff"`
 }

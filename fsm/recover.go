@@ -25,8 +25,8 @@ type Recovery struct {
 //
 // The lease is fenced by a new released epoch without a holder, covering every slot that the lost members may have
 // signed. So no older lease can be extended or transferred, and the next grant starts after those slots. Actions that
-// the lost members may have sent are marked as possible repeats [J6]. Repeating a recovery only extends the ranges, if
-// Beyond is later.
+// the lost members may have sent are marked as possible repeats [J6]. Repeating a recovery has no effect except to
+// extend the ranges if Beyond is later.
 func (s *State) Recovered(r Recovery) *State {
 	next := *s
 	members, lost := map[string]Member{}, maps.Clone(s.Lost)

@@ -171,8 +171,8 @@ func (r *retention) keepAlarms(lines []int, limit int) {
 	}
 }
 
-// keepPresence keeps a member's lost and back lines from an incident until its return, unless they concern a later
-// loss.
+// keepPresence keeps a member's member.lost and member.back lines, from an incident until the member returns, unless
+// they concern a later loss.
 func (r *retention) keepPresence(incident int, member string) {
 	kept := 0
 	for i := incident; i < len(r.lines) && kept < maxPresenceLines; i++ {

@@ -20,7 +20,7 @@ const (
 const (
 	StepQueued   = "queued"         // leader: waits for another operation
 	StepStage    = "stage"          // members: version is installed and verified
-	StepTrigger  = "await trigger"  // members: any of them sees a block, protocol feature or table row
+	StepTrigger  = "await trigger"  // members: wait for any to see a block, protocol feature or table row
 	StepSnapshot = "chain snapshot" // member: before the first node is stopped
 	StepRestart  = "restart"        // member: stop, start, health check
 	StepSwitch   = "switch"         // member: like restart, with another version
@@ -52,7 +52,8 @@ type Roll struct {
 	Upgrade  *Upgrade          `json:"upgrade,omitempty"`
 	Configs  map[string]string `json:"configs,omitempty"`   // of a rollout: configuration hash for each member
 	TakeOver bool              `json:"take_over,omitempty"` // the member restarted last becomes the producer
-	// OnEvidence makes a rollout refuse a configuration only on evidence against it, not after any failure. Version 8.
+	// OnEvidence makes a rollout mark a configuration as refused only if there is evidence against it, not after every
+	// failure. Version 8.
 	OnEvidence bool `json:"on_evidence,omitempty"`
 	// Downtime lets the operation stop the cluster's only node, even if it holds the lease. Version 8.
 	Downtime bool `json:"downtime,omitempty"`

@@ -27,7 +27,7 @@ type ReportOperation struct {
 }
 
 // CancelOperation ends a rolling operation immediately if no node is stopped, otherwise after the current member.
-// Without EndBy it is refused during a rollback and once a hard fork is armed. Version 3.
+// Without EndBy, it is refused during a rollback or after a hard fork has been armed. Version 3.
 type CancelOperation struct {
 	ID     uint64 `json:"id"`
 	Reason string `json:"reason,omitempty"`
@@ -104,7 +104,8 @@ func (c ReportOperation) apply(s *State, e Entry) error {
 }
 
 // report records a part of the current step. When the step is over, the deadline is extended so that the leader can
-// start the next one. Even if the member's clock is wrong, the deadline never moves earlier, or much later.
+// start the next one. Even if the member's clock is wrong, the deadline never moves earlier, and the extension is
+// bounded.
 func (o *Operation) report(part Part, at int64) {
 	step := o.Current()
 	wasOver := step.Over()

@@ -67,7 +67,7 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 		if err := s.checkStepDeadline(e, StepQueued, o.Deadline); err != nil {
 			return err
 		}
-		o.Deadline = e.At + PlanTime // the requested deadline applied to the queue
+		o.Deadline = e.At + PlanTime // the requested deadline was only for waiting in the queue
 	}
 	o.Steps = []Step{{Name: first, Since: e.At}}
 	return nil
