@@ -134,7 +134,7 @@ func (l *leadership) logLeader(leader string) {
 	l.logged = leader
 }
 
-// responseGracePeriod is how long a request to a leader may continue after another one took over.
+// responseGracePeriod is how long a request to a leader may continue after another member became the leader.
 const responseGracePeriod = 500 * time.Millisecond
 
 // watch calls lost once s.leader has not been the leader for responseGracePeriod. The returned function stops watching.
@@ -269,7 +269,7 @@ func (c *Cluster) Leader() (id, addr string) {
 	return string(i), string(a)
 }
 
-// IsLeader reports whether this member believes it leads. Only a committed entry proves it.
+// IsLeader reports whether this member believes that it is the leader. Only committing an entry would prove it.
 func (c *Cluster) IsLeader() bool {
 	return c.raft.State() == raft.Leader && !c.leadership.steppedDown.Load()
 }

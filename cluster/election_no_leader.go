@@ -21,7 +21,7 @@ func (c *Cluster) diagnoseNoLeader() {
 		s, changed := c.leadership.now.Watch()
 		if s.leader != "" {
 			since, logged = time.Now(), ""
-			c.removed.Store(false) // it was invited again
+			c.removed.Store(false) // this member was invited again
 		}
 		if time.Since(since) >= noLeaderTimeout {
 			err := c.refusal()

@@ -9,15 +9,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// This file has the decision logic for elections that the holder starts [L15]. election.go acts on it.
+// This file contains the decision logic for elections that the holder starts [L15]. election.go acts on the decisions.
 
 // motion proposes to replace the leader of a term, because it is silent or its disk hangs.
 type motion struct {
 	Term uint64 `json:"term"`
 	// HungAt is the leader's last index when it reported a hung disk, or 0 if it reported none.
 	HungAt uint64 `json:"hung_at,omitempty"`
-	// Stand nominates the receiver. It should campaign if it agrees and its log reaches this position, since a majority
-	// would then vote for it. If Stand is nil, the motion is only a poll.
+	// Stand nominates the receiver as a candidate. The receiver should campaign if it agrees and its log reaches this
+	// position, since a majority would then vote for it. If Stand is nil, the motion is only a poll.
 	Stand *position `json:"stand,omitempty"`
 }
 
@@ -66,8 +66,9 @@ func (s motionReply) isNominatedBy(m motion) bool {
 }
 
 // isAheadOfNominee reports whether the holder should campaign because its log is ahead of its nominee's. A leader that
-// recovers just after the nomination may replicate one more entry to the holder alone. With three voters, both then
-// reject the nominee, but the nominee would vote for the holder. With more voters, the nominee may still win.
+// recovers just after the nomination may replicate one more entry to the holder alone. With three voters, that leader
+// and the holder then both reject the nominee, but the nominee would vote for the holder. With more voters, the nominee
+// may still win.
 func (e voterState) isAheadOfNominee(candidate motionReply, term uint64, voters int) bool {
 	return voters == 3 && e.votes && !e.hangs && e.state == raft.Follower && e.term == term+1 &&
 		candidate.Stood && e.log.Term == term && e.log.compare(candidate.Log) > 0
@@ -105,5 +106,5 @@ func canNominateAtOnce(holder motionReply, asked, voters int) bool {
 // hangThreshold is how long a write may be pending before it counts as hung.
 func hangThreshold(leaderLease time.Duration) time.Duration { return leaderLease / 2 }
 
-// minCommitTimeout is the minimum time that a leader gets to commit an extension: 360 ms by default.
+// minCommitTimeout is the minimum time that a leader gets to commit a lease extension: 360 ms by default.
 func minCommitTimeout(leaderLease time.Duration) time.Duration { return leaderLease * 3 / 2 }

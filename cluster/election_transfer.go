@@ -12,8 +12,8 @@ import (
 )
 
 // Raft accepts no entries during a leadership transfer, so a hung transfer stops production. A transfer can hang in two
-// places: while waiting for stuck replication, and while sending the final message to the target. So it starts only if
-// the target responds and has caught up, and the final message has a timeout.
+// places: while waiting for stuck replication, and while sending the final message to the target. So a transfer starts
+// only if the target responds and has caught up, and the final message has a timeout.
 
 // catchUpPollInterval is how often a transfer checks whether its target has caught up.
 const catchUpPollInterval = 5 * time.Millisecond
@@ -121,8 +121,8 @@ func (t *transport) hasStored(id raft.ServerID, term, index uint64) bool {
 // TimeoutNow implements raft.Transport. Raft abandons a transfer after an election timeout, but refuses entries until
 // this call returns.
 //
-// After the target restarts, every pooled stream is stale, so it tries each of them and then a new stream. If the
-// message arrives twice, the target at worst campaigns twice.
+// After the target restarts, every pooled stream is stale, so TimeoutNow tries each of them and then a new stream. If
+// the message arrives twice, the target at worst campaigns twice.
 func (t *transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	timer := time.NewTimer(t.election)
 	defer timer.Stop()

@@ -138,8 +138,8 @@ func (g *gossip) resolveOwnAddress(ctx context.Context) (ip string, port int, no
 	return ip, port, note, err
 }
 
-// readvertiseIfMoved announces this manager's address if it has changed. A memberlist cannot change its address, so it
-// is recreated.
+// readvertiseIfMoved announces this manager's address if it has changed. A memberlist cannot change its address, so a
+// new memberlist is created.
 func (g *gossip) readvertiseIfMoved(ctx context.Context) {
 	ip, port, _, err := g.resolveOwnAddress(ctx)
 	if err != nil || ip == "" || port == 0 || ctx.Err() != nil {
@@ -156,7 +156,7 @@ func (g *gossip) readvertiseIfMoved(ctx context.Context) {
 	g.stopListening()
 	g.mu.Lock()
 	for _, n := range g.nodes {
-		n.Alive = false // the new list does not know it, so join must introduce it
+		n.Alive = false // the new memberlist does not know this node until join contacts it
 	}
 	g.mu.Unlock()
 	if err := g.listen(ip, port); err != nil {

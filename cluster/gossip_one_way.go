@@ -6,16 +6,16 @@ import (
 	"roundtable/clock"
 )
 
-// Raft dials names, but gossip announces one IP address. If that address is wrong, the member is deaf: it takes part in
-// raft and sends its reports, but receives none.
+// Raft dials host names, but gossip announces one IP address. If that address is wrong, the member is "deaf": it takes
+// part in raft and sends its reports, but receives no reports from the others.
 
 const (
 	hearingCheckInterval = time.Second
 	maxSilentChecks      = 5 // checks without a fresh heartbeat
 )
 
-// watchHearing detects whether this member is deaf. While no heartbeats arrive, it periodically resolves its own name
-// again.
+// watchHearing detects whether this member is deaf. While no heartbeats arrive, it periodically resolves its own host
+// name again.
 func (c *Cluster) watchHearing() {
 	unheard, withLeader, leaderless := 0, 0, 0 // counts of checks since the last fresh heartbeat
 	for clock.Sleep(c.ctx, hearingCheckInterval) == nil {

@@ -30,7 +30,7 @@ import (
 // other member still has its log or is silent. If several members have permission by mistake, the one with the lowest
 // id founds the group.
 
-// storedState is what the stores contain about a group.
+// storedState is what the raft stores record about a group.
 type storedState struct {
 	existing bool   // raft has a term, an entry or a snapshot
 	empty    bool   // neither an entry nor a snapshot
@@ -104,7 +104,7 @@ func (c *Cluster) openGroup() (founds bool, err error) {
 			h.group = newGroupID(c.cfg.ID)
 			err = c.stores.Stable.Set(groupKey, []byte(h.group))
 		}
-		if err == nil && h.existing { // raft stopped between its term and its first entry, and would refuse to bootstrap
+		if err == nil && h.existing { // raft saved a term but no entry, so it would refuse to bootstrap
 			err = c.stores.Stable.SetUint64(currentTerm, 0)
 		}
 		if err == nil && h.filling {
@@ -144,7 +144,7 @@ func (c *Cluster) soloConfiguration() raft.Configuration {
 	return raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(c.cfg.ID), Address: raft.ServerAddress(c.streams.advertise)}}}
 }
 
-// revokeFounding revokes the permission once the group exists.
+// revokeFounding revokes the permission to found a group, once the group exists.
 func (c *Cluster) revokeFounding() error {
 	c.log.Info("founded a cluster of one", "raft", c.streams.advertise, "group", c.streams.groupID())
 	if err := c.cfg.Founded(); err != nil {
@@ -153,8 +153,8 @@ func (c *Cluster) revokeFounding() error {
 	return nil
 }
 
-// foundOrJoin founds the group once all expected managers have responded and none is in a group. If one is, it gives up
-// the permission and joins.
+// foundOrJoin founds the group once all expected managers have responded and none is in a group. If any of them is in a
+// group, this member gives up its permission to found one, and joins that group.
 func (c *Cluster) foundOrJoin() {
 	lastLogged := ""
 	timer := time.NewTimer(0)
