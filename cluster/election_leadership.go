@@ -328,7 +328,7 @@ func (c *Cluster) confirmLeader(ctx context.Context, before, to string) error {
 		if s.leader != "" && s.leader != before && !s.leading {
 			if _, err := c.ask(ctx, request{Op: opBarrier}); err == nil {
 				if to != "" && s.leader != to {
-					return fmt.Errorf("%w: %s leads now, not %s", ErrTransfer, s.leader, to)
+					return fmt.Errorf("%w: %s became the leader instead of %s", ErrTransfer, s.leader, to)
 				}
 				return nil
 			}

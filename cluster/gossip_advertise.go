@@ -68,7 +68,7 @@ func (h hosts) advertised(bind, advertise string) (ip string, port int, note str
 	case !found.IsLoopback() || bindHost == host || strings.EqualFold(host, "localhost") || found.Equal(net.ParseIP(bindHost)):
 		return found.String(), port, "", nil
 	default:
-		why = fmt.Sprintf("%s is %s on this machine, probably by /etc/hosts, which no other machine can reach", host, found)
+		why = fmt.Sprintf("%s resolves to %s here (probably via /etc/hosts), which no other machine can reach", host, found)
 	}
 	if last := h.last(host); last != "" {
 		return last, port, why, nil

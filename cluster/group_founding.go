@@ -61,7 +61,7 @@ func (h storedState) mayStart(found bool, join []string) error {
 	}
 	return &ConfigError{
 		"this member has no raft log, nobody to join, and no permission to found a cluster: " +
-			"if it was a member before, it would create a second cluster beside the first",
+			"if it was a member before, it would create a second cluster alongside the first",
 		"to rejoin, name the other members' gossip addresses in manager.join " +
 			"(or invite it again: roundtable members add); to create a new cluster, use a new home: roundtable init",
 	}
