@@ -26,7 +26,7 @@ func TestAdvertisedAddress(t *testing.T) {
 		"the same on every address":        {":9060", "bp1:9060", "127.0.1.1", one, "10.0.0.5", true, false, ""},
 		"the same on one address":          {"10.0.0.6:9060", "bp1:9060", "127.0.1.1", append(one, "10.0.0.6"), "10.0.0.6", true, false, ""},
 		"the same by IPv6":                 {"[::]:9060", "bp1:9060", "::1", []string{"::1", "2001:db8::5"}, "2001:db8::5", true, false, ""},
-		"the same on two networks":         {"0.0.0.0:9060", "bp1:9060", "127.0.1.1", append(one, "192.168.0.5"), "bp1 is 127.0.1.1 on this machine, probably by /etc/hosts", false, true, ""},
+		"the same on two networks":         {"0.0.0.0:9060", "bp1:9060", "127.0.1.1", append(one, "192.168.0.5"), "bp1 resolves to 127.0.1.1 here (probably via /etc/hosts)", false, true, ""},
 		"the same without a network":       {"0.0.0.0:9060", "bp1:9060", "127.0.1.1", []string{"127.0.0.1"}, "/etc/hosts", false, true, ""},
 		"one machine, members by names":    {"127.0.0.3:9060", "m3:9060", "127.0.0.3", one, "127.0.0.3", false, false, ""},
 		"it listens where its name says":   {"m3:9060", "m3:9060", "127.0.0.3", one, "127.0.0.3", false, false, ""},
