@@ -71,7 +71,7 @@ type PutRound struct {
 }
 
 // PutWindow adds the result of a finished window. It replaces an earlier result unless that is final, since a later
-// count reflects more forks.
+// count reflects any fork switches in between.
 type PutWindow struct {
 	Window Window `json:"window"`
 }
@@ -82,8 +82,9 @@ func (PutWindow) Kind() string { return "round.window" }
 
 func (c PutWindow) minVersion() uint32 { return versionIf(5, c.Window.Slots != "") }
 
-// A round up to staleRoundWindows (a minute) old is refused as a delayed proposal. An older one is accepted: it means
-// that the previous proposer's clock was ahead, and the round must not freeze until real time catches up.
+// A round that is up to staleRoundWindows (a minute) behind the stored one is refused as a delayed proposal. An older
+// one is accepted: it means that the previous proposer's clock was ahead, and the round must not freeze until real time
+// catches up.
 const staleRoundWindows = 10
 
 func (c PutRound) apply(s *State, e Entry) error {

@@ -82,7 +82,7 @@ func (s *State) waitsForHandoff(o Operation) bool {
 }
 
 // needsNodes reports whether an operation stops or halts a node, or may do so with its next entry. Including the latter
-// ensures that no turn begins after a planner has found none active.
+// ensures that no turn can begin after an operation's planner has checked that none is active.
 func (o Operation) needsNodes() bool {
 	if o.Task != nil && !o.usesNodeData() {
 		return false

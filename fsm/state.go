@@ -32,7 +32,7 @@ type State struct {
 	Members    map[string]Member `json:"members"`
 	Lease      Lease             `json:"lease"`
 	Past       []Lease           `json:"past"`       // earlier leases, oldest first, bounded
-	After      chain.Block       `json:"after"`      // block that the new holder's chain must contain before it produces; zero: none [L2]
+	After      chain.Block       `json:"after"`      // the new holder must have this block before it produces; zero: none [L2]
 	LastBlock  chain.Block       `json:"last_block"` // last block named by a release or transfer
 	Round      Round             `json:"round"`
 	Operations []Operation       `json:"operations"` // running and finished (bounded), oldest first

@@ -44,7 +44,7 @@ type Task struct {
 	Backup     string   `json:"backup,omitempty"`  // id of the backup to make, restore or verify; a new one needs an id that was never used
 	Trial      bool     `json:"trial,omitempty"`   // for a verification: restore into a scratch folder and start a node
 	Unknown    bool     `json:"unknown,omitempty"` // for a sweep: also delete backups that are not in the catalogue
-	Auto       bool     `json:"auto,omitempty"`    // for a restore: requested by the member for a dirty database
+	Auto       bool     `json:"auto,omitempty"`    // for a restore: the member asked for it because its database is dirty
 	Plan       string   `json:"plan,omitempty"`    // the plan that started it
 	Avoid      []string `json:"avoid,omitempty"`   // members to choose last, because they failed before
 	Keep       int64    `json:"keep,omitempty"`    // for a backup: lifetime in ms from its end; 0: left to retention

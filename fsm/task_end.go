@@ -44,8 +44,8 @@ func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 	return nil
 }
 
-// markSuspect marks the other backups of a repository when one is damaged, since they may share packs. No newer backup
-// references them until they are verified; otherwise the damage would spread to every later backup.
+// markSuspect marks the other backups of a repository as suspect when one is damaged, since they may share packs. No
+// newer backup references them until they are verified; otherwise the damage would spread to every later backup.
 func (s *State) markSuspect(damaged Backup) {
 	for id, b := range s.Backups {
 		if id != damaged.ID && b.Repository == damaged.Repository && b.State == BackupDone && !b.Suspect {

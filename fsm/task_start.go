@@ -33,7 +33,7 @@ func (s *State) startTask(c StartOperation, e Entry, o *Operation) error {
 		if err := checkTaskDeadline(e, StepQueued, o.Deadline); err != nil {
 			return err
 		}
-		o.Deadline = e.At + PlanTime // the requested deadline applied to the queue
+		o.Deadline = e.At + PlanTime // the requested deadline was only for waiting in the queue
 	}
 	if err := checkTaskDeadline(e, first, o.Deadline); err != nil {
 		return err

@@ -55,8 +55,9 @@ func (s *State) advanceTask(o Operation, c TurnOperation, e Entry) error {
 	return nil
 }
 
-// begin repeats the checks by the leader's clock before the first step, since the operation may have been queued for a
-// long time. A backup enters the catalogue before anything is stored, so that no sweep mistakes it for an orphan.
+// begin repeats the start checks before the first step, using the leader's clock, since the operation may have been
+// queued for a long time. A backup enters the catalogue before anything is stored, so that no sweep mistakes it for an
+// orphan.
 func (s *State) begin(o Operation, t Task, e Entry) error {
 	switch o.Kind {
 	case KindBackup:

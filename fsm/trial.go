@@ -15,7 +15,7 @@ type Trial struct {
 	Tag    string `json:"tag,omitempty"`
 	Config string `json:"config,omitempty"`
 
-	Failed bool `json:"failed,omitempty"` // on this or another node; this member is now only a last resort
+	Failed bool `json:"failed,omitempty"` // failed here or on another node; this member is now only a last resort
 }
 
 // EndTrial records that a member's trial is over. Version 10.
@@ -41,9 +41,9 @@ type Verdict struct {
 	Reason string `json:"reason"`
 }
 
-// FailTrial records a verdict in the running operation that waited for the trial. It fails every member's trial,
-// because the change may span several operations, but skips the members that this operation has yet to handle. Version
-// 10.
+// FailTrial records a verdict in the running operation that waited for the trial. It marks every member's trial as
+// failed, because the change may span several operations, but skips the members that this operation has yet to handle.
+// Version 10.
 type FailTrial struct {
 	ID      uint64  `json:"id"`
 	Verdict Verdict `json:"verdict"`
