@@ -39,8 +39,8 @@ type Link struct {
 	Action  string `json:"action"` // "": every action of the contract
 }
 
-// Authority defines who may act for a permission: any of its keys and accounts whose weights reach the threshold
-// together. It converts to node.Authority, so its fields are frozen.
+// Authority defines who may act for a permission: any set of its keys and accounts whose combined weight reaches the
+// threshold. It is convertible to node.Authority, so its fields must not change.
 type Authority struct {
 	Threshold int `json:"threshold"`
 	Keys      []struct {
@@ -162,7 +162,7 @@ func (a Authority) SatisfiedBy(ctx context.Context, api Caller, key k1.PublicKey
 	return a.satisfiedBy(ctx, api, key, maxDepth, map[level]bool{})
 }
 
-// level is the cache key for a permission at a depth. On a mainnet, owner and active may each list dozens of accounts
+// level is the cache key for a permission at a depth. On mainnet, owner and active may each list dozens of accounts
 // that list each other, so each level is looked up only once.
 type level struct {
 	actor, permission string
