@@ -30,7 +30,7 @@ type Span struct {
 	First, Last uint32 // empty if First > Last
 }
 
-// SpanOfDoubt returns the period in which a run may have taken effect unrecorded, with its block numbers.
+// SpanOfDoubt returns the period in which a run may have taken effect without being recorded, and its block range.
 func (s *Sender) SpanOfDoubt(ctx context.Context, job fsm.Job) (Span, error) {
 	info, err := s.cfg.Node.Info(ctx)
 	if err != nil {
@@ -81,7 +81,7 @@ func (s *Sender) blockAt(ctx context.Context, info node.Info, at int64) (low, hi
 // searchSpan tries to prove that a run has not taken effect: its whole span is irreversible, and no block contains a
 // matching action [J6]. It returns why the proof failed, or "".
 func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubtReason string, err error) {
-	var final, seen uint32         // the last block read while irreversible, and the last read at all
+	var final, seen uint32         // the last block read while irreversible, and the highest block read
 	last := uint32(math.MaxUint32) // end of the span; the bound gets looser as the node drops blocks
 	for {
 		info, err := r.cfg.Node.Info(ctx)
@@ -137,8 +137,9 @@ func lastPossibleBlock(info node.Info, at int64) uint32 {
 	return info.LIBNum + uint32(max(at-info.LIBTime.UnixMilli(), 0)/chain.SlotMillis)
 }
 
-// mayHaveAction reports whether a raw block contains a transaction with this contract, action and signer that the raft
-// log does not know. Anyone may have sent it. The data is not compared, since the job's file may have changed.
+// mayHaveAction reports whether a raw block contains a transaction that has this contract, action and signer, and is
+// not recorded in the raft log. Anyone may have sent it. The data is not compared, since the job's file may have
+// changed.
 func (r *run) mayHaveAction(b block, a fsm.ActionSpec) bool {
 	const maxTransaction = 4 * fsm.MaxTransaction // a job's action is near the start of the transaction
 	action, signer := packNames(a.Account, a.Name), packNames(a.Actor, a.Permission)
@@ -182,8 +183,8 @@ func (r *run) rejectsDuplicates(ctx context.Context, info node.Info, d draft, ac
 	return false, err
 }
 
-// ruleOutDuplicate allows a run marked MayRepeat to sign if the chain shows that it is not a duplicate. Otherwise its
-// error ends the attempt.
+// ruleOutDuplicate allows a run marked MayRepeat to sign if the chain shows that it is not a duplicate. Otherwise it
+// returns an error, which ends the attempt.
 func (r *run) ruleOutDuplicate(ctx context.Context, job fsm.Job) error {
 	doubtReason, err := r.searchSpan(ctx, job)
 	if err == nil && doubtReason != "" {
@@ -194,7 +195,7 @@ func (r *run) ruleOutDuplicate(ctx context.Context, job fsm.Job) error {
 	}
 	cmd := fsm.ClearFiring{ID: job.Spec.ID, Attempt: r.attempt.Work.Attempt, Unproven: doubtReason != ""}
 	if state, _ := r.cfg.Cluster.View(); cmd.Unproven && state.Understood(cmd) != nil {
-		if triggersAction(state, job.Spec.ID) { // until the upgrade is finalized, that action would lose the flag
+		if triggersAction(state, job.Spec.ID) { // until the upgrade is finalized, the triggered action would lose the flag
 			return r.inDoubtEnding(job, doubtReason)
 		}
 		cmd.Unproven = false

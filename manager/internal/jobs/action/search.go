@@ -35,7 +35,7 @@ type search struct {
 
 	searched     uint32 // the last block read or skipped
 	time         int64  // timestamp of the last block read, in Unix ms
-	found        bool   // that block contains the transaction
+	found        bool   // the last block read contains the transaction
 	firstMissing uint32 // the first block that the node lacks; after it, only success can be proven
 }
 

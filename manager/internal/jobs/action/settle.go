@@ -12,7 +12,7 @@ import (
 	"roundtable/node"
 )
 
-// expiredError means that a transaction can never take effect, and that the raft log has dropped it.
+// expiredError means that a transaction can never take effect, and has been removed from the raft log.
 type expiredError struct {
 	id    string
 	cause error // why the node last rejected it, if it did

@@ -6,8 +6,9 @@ import (
 	"roundtable/fsm"
 )
 
-// markUnfinalized replaces rule [J7] until an upgrade is finalized and the log's continuity is first confirmed. It
-// returns a copy of the job marked MayRepeat if its run was due before a majority of the managers started.
+// markUnfinalized stands in for rule [J7] until an upgrade has been finalized and the log's continuity has been
+// confirmed for the first time. It returns a copy of the job marked MayRepeat if its run was due before a majority of
+// the managers started.
 func (r *run) markUnfinalized(ctx context.Context, job fsm.Job) (fsm.Job, error) {
 	state, _ := r.cfg.Cluster.View()
 	canReportDoubt := state.Understood(fsm.ReportAttempt{End: fsm.EndInDoubt}) == nil
