@@ -39,7 +39,8 @@ type Executor struct {
 // New returns an executor.
 func New(cfg Config) *Executor { return &Executor{cfg: cfg} }
 
-// ErrChanged means that this member's file is not the cluster's current version, so the attempt must be retried.
+// ErrChanged means that this member's copy of the job file is not the cluster's current version, so the attempt must be
+// retried.
 var ErrChanged = errors.New("the job's file has changed on this member")
 
 // Execute runs a job's program, or its `remove` program, and forwards its reports.

@@ -72,7 +72,8 @@ func start(p plan) (pid int, err error) {
 	return pid, fmt.Errorf("cannot %s: %w", calls[failed.Index].purpose, syscall.Errno(failed.Errno))
 }
 
-// applyLimits sets a waiting child's group, priority and memory limit, and grants it its /proc folder.
+// applyLimits sets a waiting child's process group, priority and memory limit, and grants it access to its own /proc
+// folder.
 //
 // The limit applies to writable private memory. Limiting the address space would break Go and Java programs, which
 // reserve far more than they use.

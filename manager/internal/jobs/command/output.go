@@ -15,7 +15,7 @@ import (
 const (
 	maxLineBytes = 64 << 10 // bytes per line; the rest is dropped
 	maxTailLines = 3        // stderr lines quoted in a failure reason
-	maxTailBytes = 240      // their total size; the cluster state stores 300 bytes of a reason
+	maxTailBytes = 240      // their total size; the cluster state stores up to 300 bytes of a reason
 
 	// After floodSize bytes, output is throttled to floodRate bytes per second, so that it cannot hog the manager's
 	// CPU.
