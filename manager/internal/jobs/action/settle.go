@@ -93,16 +93,16 @@ func (r *run) send(ctx context.Context, d *delivery) {
 	switch {
 	case err == nil:
 		d.refusal = nil
-		r.log("the node has accepted it")
+		r.log("the node has accepted the transaction")
 	case !errors.Is(err, node.ErrDuplicateTransaction) && !errors.Is(err, node.ErrExpiredTransaction):
 		d.refusal = asRefusal(err)
-		r.log("sending it failed: %v", d.refusal)
+		r.log("sending the transaction failed: %v", d.refusal)
 	}
 }
 
 // expire removes an expired, unexecuted transaction from the raft log, then returns an *expiredError.
 func (r *run) expire(ctx context.Context, d *delivery) error {
-	r.log("it has expired: it is not in blocks %d to %d", d.tx.LIB+1, d.searched)
+	r.log("the transaction has expired: it is not in blocks %d to %d", d.tx.LIB+1, d.searched)
 	cmd := fsm.ExpireTransaction{ID: r.attempt.Work.Job, Attempt: r.attempt.Work.Attempt, Tx: d.tx.ID, Searched: d.time}
 	gone := func(f *fsm.Firing) bool { return f.Tx == nil }
 	if _, err := r.propose(ctx, cmd, fsm.ErrJobStale, gone); err != nil {
