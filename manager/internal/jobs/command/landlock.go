@@ -36,7 +36,7 @@ func landlockVersion() (int, error) {
 	case 0:
 		return int(version), nil
 	case unix.ENOSYS:
-		return 0, errors.New("the kernel has no Landlock, which needs Linux 5.13")
+		return 0, errors.New("the kernel has no Landlock, which needs Linux 5.13 or later")
 	case unix.EOPNOTSUPP:
 		return 0, errors.New("the kernel's Landlock is off: add landlock to the lsm= boot parameter")
 	default:

@@ -57,7 +57,7 @@ func (o *output) recordStderr(line []byte, _ bool) error {
 		case strings.HasPrefix(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
 			o.crash = text
 		case strings.HasPrefix(text, "SIGSEGV: "): // Go's runtime does not check every allocation
-			o.crash = text + "; it may have reached its limit, memory in [command]"
+			o.crash = text + "; it may have reached its limit, set by memory in [command]"
 		}
 	}
 	return nil

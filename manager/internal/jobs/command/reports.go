@@ -57,7 +57,7 @@ func (r *reports) parse(text []byte, truncated bool) (w wire.WorkReport, err err
 	case truncated:
 		return w, fmt.Errorf("it is longer than %d KiB", maxLineBytes>>10)
 	case r.result.End != "":
-		return w, fmt.Errorf("it follows the report with %s", r.result.End)
+		return w, fmt.Errorf("it comes after a report that ended the attempt with %s", r.result.End)
 	}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
