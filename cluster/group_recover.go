@@ -25,7 +25,7 @@ var quiet = slog.New(slog.DiscardHandler)
 //
 // Raft has no safe way to do this: all entries in the log count as committed, whether they were or not, and the
 // configuration is reduced to this member. Two things prevent double signing: the fence in fsm.State.Recovered, and the
-// lost members' nodes being shut down, which only the operator can confirm.
+// shutdown of the lost members' nodes, which only the operator can confirm.
 type Recovery struct {
 	dir, id string
 	stores  Stores
@@ -46,7 +46,7 @@ type Found struct {
 	Newest     int64      // Unix ms, the latest timestamp of an entry; 0: none
 	Unsure     []LogEntry // entries after the snapshot: each may or may not have been committed
 	Unfinished bool       // an earlier recovery of this folder was not finished
-	Filling    bool       // it was still refilling a lost log: committed entries may be missing
+	Filling    bool       // the member was still refilling a lost log: committed entries may be missing
 }
 
 // LogEntry is a raft log entry for display.

@@ -12,7 +12,7 @@ import (
 )
 
 // A claim is a manager's statement in gossip that it is in a different group from ours. Anyone with the gossip key,
-// removed members included, can forge one: it only triggers a check over an authenticated stream.
+// including removed members, can forge a claim, so a claim only triggers a check over an authenticated stream.
 type claim struct {
 	id, group string
 	raft      string // claimed raft address

@@ -17,7 +17,7 @@ import (
 const (
 	membershipInterval = 500 * time.Millisecond
 	promotionDelay     = 1500 * time.Millisecond // how long a nonvoter must be alive before it gets a vote
-	maxPromotionLag    = 128                     // how many entries it may lag at that point
+	maxPromotionLag    = 128                     // how many entries it may be behind when promoted
 	// minVoters is the number of voters that the automatic cleanup always keeps.
 	minVoters = 3
 )
@@ -46,7 +46,7 @@ type membershipInput struct {
 	group    string
 	servers  []raft.Server
 	nodes    map[string]Node      // known to gossip, without this member
-	since    map[string]time.Time // when this leader last saw each one's liveness change
+	since    map[string]time.Time // when this leader last saw each member's liveness change
 	removed  map[string]bool      // removed by an operator
 	nonvoter map[string]bool      // an operator revoked their votes
 	applied  uint64
@@ -182,8 +182,8 @@ func serverAt(servers []raft.Server, address string) (raft.Server, bool) {
 }
 
 // removedMembers returns the members that gossip must not bring back: those that are banned, and those that have no
-// record and whose last history line is their removal. A member can return by using an invite or getting a new record.
-// If it is not banned, it can also return once that line drops out of the history (512 lines).
+// member record and whose last history event is their removal. A member can return by using an invite or getting a new
+// record. If it is not banned, it can also return once that event drops out of the history (512 events).
 func removedMembers(s *fsm.State) map[string]bool {
 	removed := map[string]bool{}
 	for _, e := range s.History {

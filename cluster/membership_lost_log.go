@@ -113,7 +113,7 @@ func (c *Cluster) requireProvenLeader(leader string) error {
 }
 
 // Consumer implements raft.Transport. It filters out vote requests while this member is filling, and all requests from
-// another history.
+// members with a different history.
 func (t *transport) Consumer() <-chan raft.RPC {
 	in := t.NetworkTransport.Consumer()
 	t.inflight.Go(func() {
@@ -152,7 +152,7 @@ func (t *transport) denyVote(rpc raft.RPC, reason error) bool {
 		rpc.Respond(&raft.RequestVoteResponse{RPCHeader: t.self, Term: req.Term}, nil)
 	case *raft.RequestPreVoteRequest:
 		rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: t.self, Term: req.Term}, nil)
-	case *raft.TimeoutNowRequest: // it would make this member a candidate at once
+	case *raft.TimeoutNowRequest: // it would make this member a candidate immediately
 		rpc.Respond(nil, reason)
 	default:
 		return false

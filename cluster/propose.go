@@ -109,7 +109,7 @@ func (c *Cluster) deliver(ctx context.Context, idempotent bool, try func(leaderS
 			return 0, giveUp
 		case <-c.ctx.Done():
 			pause.Stop()
-			if unknown != nil { // ErrClosed would promise that it had no effect
+			if unknown != nil { // ErrClosed would imply that the command had no effect
 				return 0, unknown
 			}
 			return 0, ErrClosed

@@ -13,7 +13,7 @@ import (
 //
 // If the command is still unanswered after timeout, and the leader's disk hangs, the holder starts an election. timeout
 // may be zero or negative, since each leader gets at least 1.5 times Config.LeaderLease to respond. No election is
-// started while the lease is fixed.
+// started while a fixed lease is in effect.
 func (c *Cluster) Insist(ctx context.Context, cmd fsm.Command, timeout time.Duration) error {
 	start := time.Now()
 	_, err := c.propose(ctx, cmd, "", true, func(ctx context.Context, s leaderState, e fsm.Entry) (uint64, error) {
@@ -46,9 +46,9 @@ func (l *leadership) awaitOther(ctx context.Context, leader string) bool {
 	}
 }
 
-// watchDisk tries to replace a leader whose disk hangs, from due until ctx ends. It asks the leader about its disk,
-// because a command lost on its way to a healthy leader also goes unanswered. It asks early, so that the answer arrives
-// by due.
+// watchDisk tries to replace a leader whose disk hangs, from the time due until ctx ends. It asks the leader about its
+// disk, because a command lost on its way to a healthy leader also goes unanswered. It asks early, so that the answer
+// arrives by that time.
 func (c *Cluster) watchDisk(ctx context.Context, leader string, due time.Time) {
 	wait := time.Until(due) - hangThreshold(c.cfg.LeaderLease)
 	for ; clock.Sleep(ctx, wait) == nil; wait = voterPollInterval {

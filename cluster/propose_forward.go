@@ -231,7 +231,7 @@ func (c *Cluster) ask(ctx context.Context, req request) (uint64, error) {
 }
 
 func (c *Cluster) askLeader(ctx context.Context, s leaderState, req request) (uint64, error) {
-	if c.rivals.has(s.leader) { // its indexes mean nothing here
+	if c.rivals.has(s.leader) { // its log indexes do not apply to our history
 		return 0, notAppended(errDifferentHistory)
 	}
 	c.count.forwardedOut.Add(1)
@@ -432,7 +432,7 @@ var (
 	errNoLongerNeeded = errors.New("the answer is no longer needed")
 )
 
-// end closes the stream for further requests.
+// end closes the stream, so that no further requests use it.
 func (p *forwardPeer) end(err error) {
 	p.mu.Lock()
 	if p.dead == nil {
