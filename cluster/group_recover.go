@@ -96,7 +96,7 @@ func OpenRecovery(dir, id string) (*Recovery, error) {
 	if !slices.Contains(r.found.Members(), id) {
 		return nil, errors.Join(&ConfigError{fmt.Sprintf("%s is not a member according to the raft log in %s, which lists: %s",
 			id, dir, strings.Join(r.found.Members(), ", ")),
-			"it was removed, or never joined: recover another survivor"}, r.Close())
+			"this member was removed or never joined: run the recovery on another survivor"}, r.Close())
 	}
 	return r, nil
 }

@@ -35,7 +35,7 @@ const (
 	addNonvoter changeKind = "add as nonvoter"
 	promote     changeKind = "promote to voter"
 	demote      changeKind = "demote to nonvoter"
-	resign      changeKind = "give the leadership away" // so that the next leader can revoke its vote
+	resign      changeKind = "transfer the leadership" // so that the next leader can revoke its vote
 	readdress   changeKind = "change the address"
 	remove      changeKind = "remove"
 )

@@ -187,7 +187,7 @@ func (c *Cluster) serve(ctx context.Context, from string, req request) (uint64, 
 			return 0, err
 		}
 		if e.By != from {
-			return 0, fmt.Errorf("%s forwarded an entry of %q", from, e.By)
+			return 0, fmt.Errorf("%s forwarded an entry proposed by %q", from, e.By)
 		}
 		if err := c.checkProposer(from, e.Command); err != nil {
 			return 0, err
