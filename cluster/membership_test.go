@@ -78,7 +78,7 @@ func TestPlanMembership(t *testing.T) {
 		}, ""},
 		"the leader moved":              {func(in *membershipInput) { in.address = "else:1" }, "change the address m1"},
 		"the leader moved onto another": {func(in *membershipInput) { in.address = "m2:1" }, ""},
-		"the leader demoted":            {func(in *membershipInput) { in.nonvoter["m1"] = true }, "give the leadership away m1"},
+		"the leader demoted":            {func(in *membershipInput) { in.nonvoter["m1"] = true }, "transfer the leadership m1"},
 		"the leader alone demoted":      {func(in *membershipInput) { in.nonvoter["m1"] = true; in.servers = in.servers[:1]; in.nodes = nil }, ""},
 		"the leader demoted, no one":    {func(in *membershipInput) { in.nonvoter["m1"] = true; died(in, "m2", time.Minute) }, ""},
 		"too new": {func(in *membershipInput) {
