@@ -91,8 +91,8 @@ type Config struct {
 
 	Recover Recover // "" = RecoverReplay
 	// Rescue is called by Run's goroutine, before any replay, after an exit that the node's data may have caused. It
-	// returns true if it replaced the data, so that the node can start immediately. A non-empty wait says why it cannot
-	// replace the data yet; Rescue is then retried later.
+	// returns true if it replaced the data, so that the node can start immediately. If it cannot replace the data yet,
+	// it returns the reason in wait, and is called again later.
 	Rescue func(e Exit) (again bool, wait string)
 	Statfs func(dir string, st *unix.Statfs_t) error // nil = the real system call
 	Nice   bool                                      // nice 19 and the idle I/O class for nodeos: never for a node that may sign
@@ -102,7 +102,8 @@ type Config struct {
 }
 
 // Supervisor controls one nodeos process. Run does the work; the other methods only submit a request, called an order.
-// All but Status, Watch, Kill and Reload wait until it is carried out. They are safe for concurrent use.
+// All methods except Status, Watch, Kill and Reload wait until the order is carried out. They are safe for concurrent
+// use.
 //
 // The node always starts paused (`--pause-on-startup`), even after a crash; the supervisor never resumes production.
 type Supervisor struct {

@@ -21,7 +21,7 @@ const (
 	CauseDiskFull       Cause = "disk_full"       // also code 0: resource_monitor stopped it (fact 15)
 	CauseOutOfMemory    Cause = "out_of_memory"   // code 0 or 1: chain-state-db-size-mb is too small
 	CauseNoMemory       Cause = "no_memory"       // code 254: the host is out of memory
-	CauseDirty          Cause = "dirty"           // code 2 and its message: replay needed
+	CauseDirty          Cause = "dirty"           // code 2 with the dirty-flag message: replay needed
 	CauseInUse          Cause = "in_use"          // like CauseDirty, but the data is fine: another process has it open (fact 11)
 	CauseManagement     Cause = "management"      // code 5: --print-build-info and the like
 	CauseConfig         Cause = "config_error"    // code 254, with a message about an option
@@ -74,8 +74,8 @@ type Exit struct {
 	held    *HeldError    // why no process was created
 }
 
-// HeldError is returned by Config.Prepare for a node that must not start yet. The supervisor keeps the node down, which does not use up the
-// crash budget, and starts it once the condition clears.
+// HeldError is returned by Config.Prepare for a node that must not start yet. The supervisor keeps the node down,
+// without using up the crash budget, and starts it once the condition clears.
 type HeldError struct {
 	Cause Cause
 	Text  string        // the reason

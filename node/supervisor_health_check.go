@@ -29,8 +29,9 @@ const (
 // their timestamps (fact 29), so two may arrive 0.9 s apart. A missed slot has no effect, since it shifts time and slot
 // equally. The full blocks of a busy chain, which arrive up to twelve slots early, also count.
 //
-// Catch-up blocks from a peer arrive as fast as they can be applied. They are late, and each gains another half second
-// on the pace set by the first, so the third resets the count. So does a fork switch or a stopped node.
+// Catch-up blocks from a peer arrive as fast as they can be applied. They are late, and each one is another half second
+// ahead of the pace set by the first, so the third block resets the count. A fork switch or a stopped node also resets
+// it.
 type Proof struct {
 	Blocks int // required blocks; 0 = 5
 	Peers  int // required p2p peers; 0 = none
@@ -119,7 +120,8 @@ type ProveConfig struct {
 	Progress func(text string)  // receives each new progress message from See; may be nil
 	Now      func() time.Time   // the Monitor's clock; nil = time.Now
 
-	// Counted is like Progress, with the number of blocks that have arrived on time and the number required.
+	// Counted is like Progress, but also receives the number of blocks that have arrived on time and the number
+	// required.
 	Counted func(blocks, required int, text string)
 }
 

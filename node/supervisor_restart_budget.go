@@ -48,7 +48,7 @@ func (b Budget) next(exits []time.Time, now time.Time) (kept []time.Time, pause 
 const maxRebuildDelay = 24 * time.Hour
 
 // afterRebuilds returns the delay after n consecutive rebuilds that did not keep the node up, or 0 if n is within the
-// budget. On a mainnet one rebuild outlasts Window, so Budget.next would never slow such a loop down.
+// budget. On mainnet a single rebuild takes longer than Window, so Budget.next would never slow such a loop down.
 func (b Budget) afterRebuilds(n int, took time.Duration) time.Duration {
 	allowed := max(b.Exits-1, 1) // the first exit came before any rebuild
 	if n < allowed {

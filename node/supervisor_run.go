@@ -283,7 +283,7 @@ func environment(env []string) []string {
 }
 
 // supervise watches a child until it exits, and runs its sidecars while it is up. forced is set if the supervisor
-// killed it; up means that its API came up.
+// killed the child; up means that the child's API came up.
 func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint64) (forced Cause, asked, up bool) {
 	t := s.currentTuning()
 	idleTimeout := t.StartTimeout
