@@ -19,7 +19,7 @@ import (
 
 // Errors returned by Start and Restart. The message describes the exit and includes a hint.
 var (
-	ErrExited    = errors.New("nodeos ended")      // it exited before its API came up; the supervisor may keep trying
+	ErrExited    = errors.New("nodeos exited")     // it exited before its API came up; the supervisor may keep trying
 	ErrFailed    = errors.New("nodeos stays down") // the crash budget is used up
 	ErrClosed    = errors.New("supervisor has shut down")
 	ErrOvertaken = errors.New("a later request superseded this one") // a Stop arrived during a Start, or a Start during a Stop

@@ -71,7 +71,7 @@ func (s *Supervisor) tryAdopt(ctx context.Context, n keeper.Node, o order) error
 	managed := nodeargs.Managed(s.cfg.ConfigDir, s.cfg.DataDir)
 	argsStart := min(1+len(managed), len(n.Args)) // where the program's own arguments begin
 	if err := s.selectProgram(ctx); err != nil {
-		s.log.Warn("the running node could not be started again now", logkey.Err, err)
+		s.log.Warn("the running node cannot be restarted at the moment", logkey.Err, err)
 		s.program = Program{Path: n.Path, Args: n.Args[argsStart:], Env: n.Env}
 	}
 	s.mu.Lock()

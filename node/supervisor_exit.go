@@ -154,12 +154,12 @@ var hints = map[Cause]string{
 	CauseDiskFull: "free space on the file system of nodeos' data, or prune its block log; see the manual, " +
 		"Save disk space",
 	CauseOutOfMemory: "the state database is full: raise chain-state-db-size-mb, " +
-		"with the command that roundtable status gives",
+		"using the command shown by roundtable status",
 	causeOversized: "nodeos never shrinks its state file: add swap, " +
 		"or run roundtable backup restore --snapshot FILE",
 	CauseNoMemory: "the host has no memory left for nodeos: add memory or swap, or use database-map-mode = mapped",
 	CauseDirty:    "the state needs --replay-blockchain or a chain snapshot",
-	CauseInUse: "another nodeos uses this data: the node starts once that process exits; " +
+	CauseInUse: "another nodeos is using this data: the node starts once that process exits; " +
 		"never start a replay while it runs",
 	CauseConfig:    "the config template or node.args is wrong: the message names the option",
 	CausePortInUse: "another process is using that port: stop it, or change node.http or node.p2p",
@@ -168,10 +168,10 @@ var hints = map[Cause]string{
 	CauseCorruptState: "the state is damaged: restore a chain snapshot (roundtable backup restore --snapshot), " +
 		"or start with --replay-blockchain",
 	CauseOtherBuild: "this build of nodeos cannot read the state that another build wrote: " +
-		"it has to start from a chain snapshot, which \"roundtable upgrade TAG --snapshot\" creates; " +
+		"the node has to start from a chain snapshot, which \"roundtable upgrade TAG --snapshot\" creates; " +
 		"or downgrade to the previous version",
 	CauseCorruptBlocks:  "blocks.log or blocks.index is damaged: repair it with spring-util block-log, or restore a backup",
-	CauseTornHistory:    "the state history does not continue at the state's block: rebuild the state from a chain snapshot within it",
+	CauseTornHistory:    "the state history ends before the state's block: rebuild the state from a snapshot that the history covers",
 	CauseReplayRequired: "start with --replay-blockchain, or restore a chain snapshot (roundtable backup restore --snapshot)",
 	CauseReplayRefused:  "blocks.log does not begin at block 1: restore a chain snapshot (roundtable backup restore --snapshot)",
 	CauseBadSnapshot:    "the snapshot is missing, damaged, or of a version that this nodeos cannot read: use another one",
@@ -181,12 +181,12 @@ var hints = map[Cause]string{
 	CauseSIGBUS:         "most likely the file system that holds the state is full",
 	CauseSIGSEGV:        "the state may be damaged: restore a chain snapshot (roundtable backup restore --snapshot), or start with --replay-blockchain",
 	CauseStartTimeout:   "shared_memory.bin may be truncated: start with --replay-blockchain, or raise the start timeout",
-	CauseStopTimeout:    "it had to be killed, so the next start replays; raise node.stop_timeout",
+	CauseStopTimeout:    "nodeos had to be killed, so the next start needs a replay; raise node.stop_timeout",
 	CauseVotesLost:      "put finalizers/safety.dat back where it was, or give the node a new finalizer key; see the manual, Lost record of votes",
 	CauseNoChain:        "run roundtable backup restore --snapshot FILE, or set the chain's genesis in [bootstrap]",
 	CauseNotMounted:     "mount that file system, and restart the service; see the manual, nodeos is down",
-	CauseUnknown:        "this exit is not recognized, so see nodeos' message; if that points to its data, run roundtable backup restore --snapshot FILE",
-	CauseCannotStart:    "check the program's path, permissions and arguments: node.path and node.args, or run.toml of the version",
+	CauseUnknown:        "unknown cause: read nodeos' message; if it points to a problem with the data, run roundtable backup restore --snapshot FILE",
+	CauseCannotStart:    "check the program's path, permissions and arguments: node.path and node.args, or the version's run.toml",
 }
 
 // exitPatterns distinguish the causes of one exit code by the last lines; the first match wins.

@@ -112,7 +112,7 @@ func (s *Supervisor) backOff(ctx context.Context, exit Exit, failure string) {
 	state, reason := StateFailed, exit.String()
 	switch rest := budget.afterRebuilds(rebuilds, exit.rebuilt); {
 	case exit.rebuilt > 0 && rest > 0:
-		wait, reason = rest, fmt.Sprintf("it did not stay up after %d rebuilds, so the next is delayed by %s: %s",
+		wait, reason = rest, fmt.Sprintf("it did not stay up after %d rebuilds, so the next one is delayed by %s: %s",
 			rebuilds, meter.FormatDuration(rest), exit)
 	case failure != "":
 		wait, reason = budget.Max, failure+": "+reason

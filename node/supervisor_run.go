@@ -340,7 +340,7 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 			stopSidecars()
 			return
 		}
-		s.log.Info("the node stops after a delay", "delay", wait)
+		s.log.Info("the node will stop after a delay", "delay", wait)
 		delayed = time.After(wait)
 	}
 	if c.mustStop {
