@@ -57,8 +57,8 @@ func descendants() []int {
 	return all.Descendants(os.Getpid())
 }
 
-// checkUsage fails if there are too many processes or their total memory is too high. The kernel's limit is per
-// process.
+// checkUsage fails if there are too many processes or their total memory is too high. The kernel's memory limit applies
+// only to each process separately.
 func checkUsage(pids []int, memory uint64) error {
 	if len(pids) > maxProcesses {
 		return fmt.Errorf("the command was killed, because it had more than %d processes", maxProcesses)
