@@ -22,12 +22,12 @@ import (
 const (
 	maxPolls        = 4 * fsm.MaxWorkers     // per member; a reconnected worker may leave stale polls
 	renewInterval   = time.Minute            // how often a waiting worker's record is renewed
-	recheckInterval = time.Second            // rechecks the leader and token without a state change
+	recheckInterval = time.Second            // how often the leader and token are rechecked if the state is idle
 	leaderTimeout   = 2 * time.Second        // time without a leader before the worker must try another member
 	electionGrace   = 500 * time.Millisecond // extra wait for a leader; leader transfers are routine
 	raceRetryDelay  = 20 * time.Millisecond  // after a rejected proposal, so that a claim can never flood the log
-	// turnTimeout is how long a claim without ?wait= waits for its turn when work is ready. Otherwise polling workers
-	// would lose out to workers that are not requesting work.
+	// turnTimeout is how long a claim without ?wait= waits for its turn when work is ready. Otherwise a polling worker
+	// would get nothing whenever it was the turn of a worker that is not requesting work.
 	turnTimeout = time.Second
 )
 
@@ -117,7 +117,8 @@ func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Wor
 			_ = clock.Sleep(ctx, electionGrace/10) // the loop checks ctx
 			continue
 		case c.stale(state, s.now()) && (renewed.IsZero() || time.Since(renewed) >= renewInterval):
-			// Rate-limited, or two processes with the same name would overwrite each other forever.
+			// Renewals are rate-limited, or two processes with the same name would overwrite each other's record
+			// forever.
 			if _, err := s.control.Change(ctx, c.PutWorker, ""); err != nil {
 				return nil, err
 			}

@@ -18,7 +18,7 @@ import (
 
 const (
 	logsTimeout = 3 * time.Second // per member; shorter than the client's timeout
-	maxLogJSON  = 768 << 10       // bytes; a member reads at most 1 MiB from another
+	maxLogJSON  = 768 << 10       // bytes; a member reads at most 1 MiB of another member's response
 )
 
 // logs collects the newest matching output from each member, since output is stored only where the job ran.
