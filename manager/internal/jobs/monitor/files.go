@@ -19,8 +19,8 @@ func checkRefusedFiles(state *fsm.State, alerts *status.Alerts) {
 	}
 }
 
-// checkVersions reports members with a different version of the file. A missing file is fine: that is how an operator
-// chooses where a job runs.
+// checkVersions reports members with a different version of the job's file. A missing file is fine: an operator chooses
+// where a job runs by installing its file only on those members.
 func (j job) checkVersions() {
 	var current, outdated []string
 	for _, member := range slices.Sorted(maps.Keys(j.Files)) {

@@ -23,7 +23,8 @@ func (j job) checkRemovals() {
 	var first fsm.Item
 	stuck, problem := 0, ""
 	for _, item := range j.Items {
-		// Removals wait during a long run, or when a slow job has many to do.
+		// A delay does not count while the job is running: removals wait for a long run, or for a slow job's other
+		// removals.
 		late := item.Expires != 0 && age(j.snapshot, item.Expires) > maxRemovalDelay && j.Firing.Running() == 0
 		if item.Failures >= maxRemovalFailures || late && !j.snapshot.Leaderless() {
 			first, stuck = cmp.Or(first, item), stuck+1

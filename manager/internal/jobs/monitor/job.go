@@ -19,7 +19,8 @@ const (
 	// maxPostponement is how far beyond its period a job may keep answering "later". After a manual reward claim, a
 	// daily claim job legitimately does so for a day.
 	maxPostponement = time.Hour
-	// maxPostponedRuns is how many consecutive periodic runs may be postponed until the next one is due.
+	// maxPostponedRuns is how many consecutive periodic runs may be skipped because each was still postponed when the
+	// next became due.
 	maxPostponedRuns = 8
 	// maxFinalityDelay is how long after its expiry a transaction may be unresolved. Without Savanna, a block takes
 	// three minutes to become irreversible.
