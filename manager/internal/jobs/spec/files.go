@@ -15,7 +15,7 @@ const (
 	scanInterval = time.Second
 	// A changed file is accepted after this many identical scans in a row, because a half-written file may still parse.
 	scansToAccept = 2
-	// A bad or missing file is acted on only after more scans. Meanwhile its last good version stays in use.
+	// An invalid or missing file takes effect only after this many scans. Meanwhile its last good version stays in use.
 	scansToReject = 5
 )
 
@@ -152,7 +152,7 @@ func (f *Files) observeFile(name string, r fileContent, accept int) {
 	case s.problem == nil && s.scans == accept:
 		s.fault = nil
 		modified := r.modified
-		if now := time.Now(); modified.After(now) { // otherwise no later change on another member could replace it
+		if now := time.Now(); modified.After(now) { // a future mtime would win over later changes on other members
 			modified = now
 		}
 		f.mu.Lock()
