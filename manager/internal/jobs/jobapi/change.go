@@ -106,7 +106,7 @@ func (s *server) uncheckedError(reason string) error {
 	return &wire.Error{
 		Status: http.StatusServiceUnavailable, Code: wire.CodeJobUnchecked,
 		Message: fmt.Sprintf("%s cannot check the action's key, permission and data: %s", s.self, reason),
-		Hint:    "nothing was changed; ask a member that has the key file and a running node",
+		Hint:    "nothing was changed; use a member that has the key file and a running node",
 	}
 }
 
@@ -184,7 +184,7 @@ func (s *server) settle(r *api.Request) (api.Response, error) {
 		return api.Response{}, err
 	}
 	if body.Firing == 0 || body.Done == nil {
-		return api.Response{}, badInput(`such as {"firing":7,"done":true}`, `"firing" and "done" are required`)
+		return api.Response{}, badInput(`for example: {"firing":7,"done":true}`, `"firing" and "done" are required`)
 	}
 	index, err := s.change(r, body, func(j fsm.Job) (fsm.Command, error) {
 		return fsm.SettleFiring{ID: j.Spec.ID, Firing: body.Firing, Done: *body.Done}, nil
@@ -198,7 +198,7 @@ func (s *server) settle(r *api.Request) (api.Response, error) {
 func (s *server) remove(r *api.Request) (api.Response, error) {
 	text := r.URL.Query().Get("force")
 	if text != "" && text != "true" && text != "false" {
-		return api.Response{}, badInput("such as ?force=true", "force must be true or false, not %.32q", text)
+		return api.Response{}, badInput("for example: ?force=true", "force must be true or false, not %.32q", text)
 	}
 	force := text == "true"
 	index, err := s.change(r, force, func(j fsm.Job) (fsm.Command, error) {
@@ -215,8 +215,8 @@ func (s *server) redo(r *api.Request) (api.Response, error) {
 		return api.Response{}, err
 	}
 	if body.From == 0 || body.To < body.From {
-		return api.Response{}, badInput(`such as {"from":1000,"to":1999}; both blocks are included`,
-			`"from" and "to" must be block numbers in order, not %d and %d`, body.From, body.To)
+		return api.Response{}, badInput(`for example: {"from":1000,"to":1999}; both blocks are included`,
+			`"from" and "to" must be block numbers in ascending order, not %d and %d`, body.From, body.To)
 	}
 	return s.queue(r, body)
 }

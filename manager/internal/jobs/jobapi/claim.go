@@ -77,7 +77,7 @@ func parseClaim(r *api.Request) (claimant, error) {
 	}
 	can := slices.Compact(slices.Sorted(slices.Values(body.Can)))
 	if len(can) == 0 || len(can) > fsm.MaxAbilities {
-		return claimant{}, badInput(`such as "can":["index"], for the jobs with needs = "index"`,
+		return claimant{}, badInput(`for example: "can":["index"], for jobs with needs = "index"`,
 			`"can" must list 1 to %d abilities`, fsm.MaxAbilities)
 	}
 	for _, ability := range can {

@@ -90,7 +90,7 @@ func queryNumber(r *api.Request, name string) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || n == 0 {
-		return 0, badInput("roundtable job show lists them", "%s must be a number from 1, not %.32q", name, text)
+		return 0, badInput("roundtable job show lists them", "%s must be a positive number, not %.32q", name, text)
 	}
 	return n, nil
 }

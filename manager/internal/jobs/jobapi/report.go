@@ -43,12 +43,12 @@ func parseReport(q wire.ReportRequest) (fsm.ReportAttempt, error) {
 		return fsm.ReportAttempt{}, err
 	}
 	if q.Attempt == 0 || q.Order == 0 {
-		return fsm.ReportAttempt{}, badInput(`copy "attempt" from the work, and number its reports 1, 2, 3, ...`,
+		return fsm.ReportAttempt{}, badInput(`copy "attempt" from the claimed work, and number its reports 1, 2, 3, ...`,
 			`"attempt" and "order" are required`)
 	}
 	c, err := runner.Report(q.Report(), "")
 	if err != nil {
-		return c, badInput("nothing was recorded: correct the report, and send it with the same order", "%v", err)
+		return c, badInput("nothing was recorded: correct the report, and resend it with the same order number", "%v", err)
 	}
 	c.ID, c.Attempt, c.Order = q.Job, q.Attempt, q.Order
 	return c, nil
