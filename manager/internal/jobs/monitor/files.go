@@ -32,7 +32,7 @@ func (j job) checkVersions() {
 	}
 	if len(outdated) > 0 {
 		j.add(wire.AlertJobFilesDiffer, "the members have different files for job %s", j.Spec.ID).
-			Detail(": the one on %s is in force; copy it to %s", strings.Join(current, ", "),
+			Detail(": the one on %s is in effect; copy it to %s", strings.Join(current, ", "),
 				strings.Join(outdated, ", "))
 	}
 }
@@ -41,7 +41,7 @@ func (j job) reportMissingFile() {
 	id := j.Spec.ID
 	alert := j.add(wire.AlertJobFileMissing, "no member has the file of job %s", id)
 	if older := slices.Sorted(maps.Keys(j.Files)); len(older) > 0 {
-		alert.Detail(" that was last in force, so it cannot run: restore that %s.toml, "+
+		alert.Detail(" that was last in effect, so it cannot run: restore that %s.toml, "+
 			"or touch the older one on %s to use it", id, strings.Join(older, " or "))
 		return
 	}

@@ -61,7 +61,7 @@ func checkItemLimits(state *fsm.State, alerts *status.Alerts) {
 	}
 	if used := max(float64(count)/fsm.MaxItems, float64(size)/fsm.MaxItemsSize); used > nearlyFullRatio {
 		alerts.Add(wire.AlertJobItemsFull, "the list of the jobs' items is nearly full").
-			Detail(", at %.0f %%: job %s has %d of its %d items; keep them for a shorter time",
+			Detail(", at %.0f %%: job %s has %d of the %d items; keep them for a shorter time",
 				100*used, largest.Spec.ID, len(largest.Items), count).
 			Hint("roundtable job show %s", largest.Spec.ID)
 	}

@@ -177,7 +177,7 @@ func (j job) checkDropped() {
 		Detail(": %s; %d so far, the last %s ago", cause, max(listed, j.Counts.Dropped), ageText(j.snapshot, j.DroppedAt)).
 		SinceAbout(j.DroppedAt)
 	if j.Spec.Kind == fsm.JobAction && j.Lost.Until != 0 {
-		d.Detail("; any that was due during an outage may have been sent: check the chain before you repeat it")
+		d.Detail("; any action that was due during an outage may have been sent: check the chain before you repeat it")
 	}
 }
 
