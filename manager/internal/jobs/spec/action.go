@@ -49,7 +49,7 @@ func readAction(t table) fsm.ActionSpec {
 	for _, part := range a.NotYet {
 		t.refusePrivateKey("not_yet", part)
 		if strings.TrimSpace(part) == "" {
-			t.fail("not_yet", "quote a part of the contract's message", "an empty string would match every rejection")
+			t.fail("not_yet", "quote part of the contract's message", "an empty string would match every rejection")
 		}
 	}
 	a.Data = t.json("data", chainTimeLayout, true)
@@ -68,7 +68,7 @@ func readSigners(t table) (signers []fsm.Signer) {
 		actor, permission, ok := strings.Cut(level, "@")
 		switch {
 		case !ok:
-			t.fail("permission", `such as "myproducer@claim"`, "must be written as ACCOUNT@PERMISSION")
+			t.fail("permission", `for example: "myproducer@claim"`, "must be written as ACCOUNT@PERMISSION")
 		case slices.Contains(levels[:i], level):
 			t.fail("permission", "remove one of them", "names a permission twice")
 		}
@@ -90,7 +90,7 @@ func readSigners(t table) (signers []fsm.Signer) {
 
 func checkName(t table, key, name string) {
 	if !chainname.Valid(name) {
-		t.fail(key, "a name has up to 12 of the characters a-z, 1-5 and '.'", "%q is not a name on the chain",
+		t.fail(key, "a name has up to 12 of the characters a-z, 1-5 and '.'", "%q is not a valid Antelope name",
 			shorten(name))
 	}
 }

@@ -79,7 +79,7 @@ func readFolder(dir string) listing {
 	}
 	if len(names) > maxFiles {
 		return listing{unknown: true, err: &Error{File: name, Cause: fmt.Sprintf("it has %d job files", len(names)),
-			Hint: fmt.Sprintf("a cluster has at most %d jobs; is jobs.dir the right folder?", fsm.MaxJobs)}}
+			Hint: fmt.Sprintf("a cluster can have at most %d jobs; is jobs.dir the right folder?", fsm.MaxJobs)}}
 	}
 	found := listing{files: make(map[string]fileContent, len(names))}
 	for _, name := range names {
@@ -137,7 +137,7 @@ func checkWriters(path, name string, info fs.FileInfo) *Error {
 		cause = fmt.Sprintf("it belongs to user %d", owner.Uid)
 		fix = "chown it to root or the manager's user"
 	case info.Mode()&0o002 != 0, info.Mode()&0o020 != 0 && (!ok || !privateGroup(owner.Uid, owner.Gid)):
-		cause = fmt.Sprintf("other users can write it (mode %04o)", info.Mode().Perm())
+		cause = fmt.Sprintf("other users can write to it (mode %04o)", info.Mode().Perm())
 		fix = "chmod go-w " + hint.Quote(printable(path))
 	default:
 		return nil
