@@ -158,11 +158,11 @@ var ruleCases = []struct {
 	}, "warning job_file_refused: member m2 refused the job file a.toml: evry"},
 	{"a member without the file", func(_ snapshot, j jobState) { delete(j.Files, "m3") }, ""},
 	{"another version", func(_ snapshot, j jobState) { j.Files["m3"] = "old" },
-		"info job_files_differ: the members have different files for job feed: the one on m1, m2 is in force; copy it to m3"},
+		"info job_files_differ: the members have different files for job feed: the one on m1, m2 is in effect; copy it to m3"},
 	{"no file", func(_ snapshot, j jobState) { fail(j); j.Files = nil },
 		"info job_file_missing: no member has the file of job feed"},
 	{"only an older file", func(_ snapshot, j jobState) { j.Files = map[string]string{"m3": "old"} },
-		"info job_file_missing: no member has the file of job feed that was last in force, so it cannot run: " +
+		"info job_file_missing: no member has the file of job feed that was last in effect, so it cannot run: " +
 			"restore that feed.toml, or touch the older one on m3 to use it"},
 
 	{"dropped events", func(_ snapshot, j jobState) { j.Counts.Dropped, j.DroppedAt = 2, ago(time.Minute) },
@@ -171,7 +171,7 @@ var ruleCases = []struct {
 		j.Spec.Kind, j.Lost.Until, j.DroppedAt = fsm.JobAction, ago(time.Hour), ago(time.Minute)
 		j.Displaced = []fsm.Displaced{{At: j.Lost.Until, Count: 1}}
 	}, "warning job_events_dropped: job feed has dropped runs: it could not run them in time; 1 so far, " +
-		"the last 1 min ago; any that was due during an outage may have been sent"},
+		"the last 1 min ago; any action that was due during an outage may have been sent"},
 	{"dropped long ago", func(_ snapshot, j jobState) { j.Counts.Dropped, j.DroppedAt = 2, ago(2*time.Hour) }, ""},
 
 	{"one failed removal", func(_ snapshot, j jobState) {

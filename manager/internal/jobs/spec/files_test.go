@@ -376,7 +376,7 @@ func TestBadFilesAreReportedAndTheOthersGoOn(t *testing.T) {
 		g.must(syscall.Mkfifo(a.path("pipe.toml"), 0o600))
 		g.must(os.Symlink("nowhere", a.path("link.toml")))
 		g.expect("a job.withdraw", "a job.host")
-		a.expectFaults("good.toml.txt: the name", "link.toml: it cannot be read", "open.toml: other users can write it",
+		a.expectFaults("good.toml.txt: the name", "link.toml: it cannot be read", "open.toml: other users can write to it",
 			"pipe.toml: it is not a regular file", "typo.toml: line 1: evrey: unknown key (hint: did you mean every?)")
 		a.expectRuns("good", time.Minute)
 		g.expect()
@@ -418,7 +418,7 @@ func TestAFolderThatOthersCanWriteIsRefused(t *testing.T) {
 		g.must(os.Chmod(a.dir, 0o777))
 		a.write("y.toml", every("1m"))
 		g.expect("a job.withdraw", "a job.host")
-		a.expectFaults("jobs.d/: other users can write it (mode 0777) (hint: chmod go-w ")
+		a.expectFaults("jobs.d/: other users can write to it (mode 0777) (hint: chmod go-w ")
 	})
 }
 
@@ -432,7 +432,7 @@ func TestAFileOfAnotherUserIsRefused(t *testing.T) {
 		a.write("user.toml", every("1m"))
 		g.must(os.Chown(a.path("user.toml"), 1, 1))
 		g.expect("a job.host")
-		a.expectFaults("group.toml: other users can write it", "user.toml: it belongs to user 1")
+		a.expectFaults("group.toml: other users can write to it", "user.toml: it belongs to user 1")
 	})
 }
 
