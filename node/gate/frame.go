@@ -36,7 +36,7 @@ type framer struct {
 	text     []byte
 
 	// exceptions is set if the default logger shares the stream, as in Leap 5. An exception message ends with a
-	// newline, and outsiders can trigger one. Such a message is still untrusted, but does not void the announcement.
+	// newline, and outsiders can trigger such a message. It is still untrusted, but does not void the announcement.
 	exceptions bool
 }
 

@@ -28,7 +28,7 @@ type clockStep int
 
 const (
 	stepPast    clockStep = iota // none
-	stepUnread                   // all in the pipe, plus the next one
+	stepUnread                   // all that are still in the pipe, plus the next one
 	stepWriting                  // the next one: nodeos may have read its clock for it already
 )
 

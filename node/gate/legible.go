@@ -17,8 +17,8 @@ const (
 	// newBlockAge is the maximum age, in slots, at which a block counts as new. A node that is catching up starts no
 	// blocks.
 	newBlockAge = 4
-	// maxUnannouncedRequests limits consecutive requests without an announcement. A garbled line occasionally causes
-	// one.
+	// maxUnannouncedRequests limits consecutive requests without an announcement. A garbled line occasionally causes a
+	// single such request.
 	maxUnannouncedRequests = 3
 	// failureSlots is how many slots a failed signing attempt counts against the node. The failure must expire, because
 	// an unfit member never gets the lease to try again.
@@ -32,13 +32,13 @@ const (
 // lasts as long as the process.
 type logHealth struct {
 	start         string // what is wrong with the newest `Starting block` line
-	timer         string // the same for `Produce block timer`
+	timer         string // what is wrong with the newest `Produce block timer` line
 	unannounced   int    // consecutive requests without a matching announcement
-	stdoutProblem string // what was wrong with the last such request's stdout, if anything
+	stdoutProblem string // what was wrong with the stdout of the last unannounced request, if anything
 
 	failedAt chain.Slot // clock slot when timer or unannounced was last set
 
-	// Since the last `Starting block` line, the clock slots at which nodeos applied its first and last new block.
+	// The clock slots at which nodeos applied its first and last new block since the last `Starting block` line.
 	silentFrom, silentTo chain.Slot
 }
 
