@@ -232,9 +232,9 @@ func (g *Gate) Produced(num uint32, id string, slot chain.Slot) error {
 	case r.Num != num:
 		err = fmt.Errorf("%w: slot %d is block %d, but block %d was signed", ErrMismatch, slot, num, r.Num)
 	case !r.Given:
-		err = fmt.Errorf("%w: slot %d got no signature here", ErrMismatch, slot)
+		err = fmt.Errorf("%w: no signature was issued here for slot %d", ErrMismatch, slot)
 	case r.ID != "" && !chain.SameID(r.ID, id):
-		err = fmt.Errorf("%w: slot %d is block %s, known as %s", ErrMismatch, slot, id, r.ID)
+		err = fmt.Errorf("%w: slot %d is block %s, but the recorded id is %s", ErrMismatch, slot, id, r.ID)
 	}
 	if err != nil {
 		g.count.mismatches.Add(1)

@@ -110,7 +110,7 @@ func (s *KeosdSigner) Refresh(ctx context.Context) error {
 		}
 	}
 	if len(names) == 0 {
-		return unavailableError{fmt.Errorf("%w: %s: its unlocked wallets hold no K1 key; import the producer's "+
+		return unavailableError{fmt.Errorf("%w: %s: its unlocked wallets hold no K1 key; import the producer's key "+
 			"(cleos wallet import) or unlock the wallet that has it", ErrKeosd, s.where)}
 	}
 	slices.Sort(names)

@@ -48,7 +48,7 @@ func ParseKeys(text []byte) ([]*k1.PrivateKey, error) {
 			case err != nil:
 				return nil, fmt.Errorf("line %d: %w", number, err)
 			case lineKey != nil:
-				return nil, fmt.Errorf("line %d: two private keys: write each on a line of its own", number)
+				return nil, fmt.Errorf("line %d: two private keys: put each on its own line", number)
 			}
 			lineKey = key
 			keys = append(keys, key)

@@ -99,9 +99,9 @@ func (l *leapLog) start(message, written string) (logLine, bool) {
 	case l.head.Num == 0 || l.head.Num+1 != num:
 		line.uncertainReason = "the time of the previous block is unknown"
 	case stepped || to < from:
-		line.uncertainReason = "the clock may have been set while nodeos started it"
+		line.uncertainReason = "the clock may have been set while nodeos was starting the block"
 	case chain.SlotAt(to) >= line.slot:
-		line.uncertainReason = fmt.Sprintf("nodeos started it just as slot %d began", line.slot)
+		line.uncertainReason = fmt.Sprintf("nodeos started the block just as slot %d began", line.slot)
 	}
 	return line, true
 }
