@@ -16,7 +16,7 @@ const (
 	lineQueueSize   = 4096    // messages waiting for OnLine
 	drainBatchSize  = 64      // packets the reader consumes before releasing the lock
 	maxDrainPackets = 8192    // packets a request consumes before giving up on a flooded log
-	// readPause delays reading so that packets accumulate. It can block nodeos once, at the start of a burst.
+	// readPause delays reading so that packets accumulate. The pause can block nodeos once, at the start of a burst.
 	readPause = 5 * time.Millisecond
 	// burstWindow is how long the reader skips that pause after a burst: long enough to cover the next block's burst.
 	burstWindow = time.Second
@@ -40,7 +40,7 @@ type run struct {
 
 	delivered chan struct{} // closed when OnLine has received the last line
 
-	adopted bool // an earlier manager started it
+	adopted bool // an earlier manager started this nodeos
 }
 
 // Open creates a packet pipe for a new run of nodeos. The caller passes child to nodeos as stdout and closes its own copy; the gate reads

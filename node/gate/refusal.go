@@ -54,7 +54,7 @@ const (
 	// second. Once a slot has floodThreshold refusals, each response is delayed by floodDelay.
 	floodThreshold = 4
 	floodDelay     = 200 * time.Millisecond
-	// causeWindow is how long lease refusals are attributed to an earlier refusal of another kind.
+	// causeWindow is how long LastRefusal keeps a refusal of another kind as the cause of later lease refusals.
 	causeWindow = time.Minute
 )
 

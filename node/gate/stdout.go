@@ -38,7 +38,7 @@ func pipeName(fd int) string {
 
 // stdoutProblem returns why a request may have reached the gate ahead of its log lines, or "" [S8]. If the requester
 // cannot be inspected, an announcement made in two writes is accepted, since an output filter would usually (but not
-// always) have merged them.
+// always) have merged the two writes.
 func (r *run) stdoutProblem(from stdout) string {
 	switch {
 	case from.target != "" && from.target != r.pipe:
