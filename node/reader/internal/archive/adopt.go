@@ -16,7 +16,7 @@ func (a *Archive) adopt(ctx context.Context, found ranges) error {
 	if len(found) == 0 {
 		return nil
 	}
-	// Where we hold blocks of unknown finality, we must read the bundle to learn which were forked out.
+	// Where we hold blocks of unknown finality, we must read the bundle to learn which are on abandoned forks.
 	var undecided ranges
 	a.mu.Lock()
 	for number := range a.chain.entries {
@@ -44,12 +44,12 @@ func (a *Archive) adopt(ctx context.Context, found ranges) error {
 	return a.Sync()
 }
 
-// maxSkippedBundles is how many bad bundles of a gap are skipped before the rest is accepted unchecked.
+// maxSkippedBundles is how many bad bundles in a gap are skipped before the remaining ones are accepted unchecked.
 const maxSkippedBundles = 4
 
-// adoptRange imports a range, reading only the bundles at its ends. An unreadable bundle in a gap stays missing, since
-// another source may supply it. Outside a gap it is accepted like the unread bundles in between, so that clients get an
-// error for its blocks instead of a stream that starts after them.
+// adoptRange imports a range, reading only the bundles at its ends. An unreadable bundle in a gap is still treated as
+// missing, since another source may supply it. Outside a gap it is accepted just like the unread bundles between the
+// ends, so that clients get an error for its blocks instead of a stream that starts after them.
 func (a *Archive) adoptRange(ctx context.Context, r Range) error {
 	skipsLeft := 0
 	a.mu.Lock()

@@ -13,8 +13,8 @@ import (
 // auditPause is the delay after each page of an audit, so a mainnet's 4,500 pages take about half an hour.
 const auditPause = 200 * time.Millisecond
 
-// Audit runs until ctx ends. It slowly lists the whole store, and later any bundles that a survey only assumed to
-// exist. Missing bundles become gaps, and empty ones become conflicts.
+// Audit runs until ctx ends. It slowly lists the whole store. After that, it lists any bundles that a survey only
+// assumed to exist. Missing bundles become gaps, and empty ones become conflicts.
 func (a *Archive) Audit(ctx context.Context) {
 	for ctx.Err() == nil {
 		_, progressed := a.progress.Watch()
