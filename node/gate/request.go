@@ -50,7 +50,7 @@ func readRequest(r io.Reader) (digest [32]byte, key k1.PublicKey, err error) {
 			if n == 0 && errors.Is(err, io.EOF) {
 				return digest, key, io.EOF
 			}
-			return digest, key, fmt.Errorf("%w: it ends early: %w", errRequest, err)
+			return digest, key, fmt.Errorf("%w: it is truncated: %w", errRequest, err)
 		}
 	}
 	if end > maxHead {
@@ -68,7 +68,7 @@ func readRequest(r io.Reader) (digest [32]byte, key k1.PublicKey, err error) {
 		return digest, key, fmt.Errorf("%w: it is too long", errRequest)
 	}
 	if _, err := io.ReadFull(r, buf[n:start+length]); err != nil {
-		return digest, key, fmt.Errorf("%w: it ends early: %w", errRequest, err)
+		return digest, key, fmt.Errorf("%w: it is truncated: %w", errRequest, err)
 	}
 	return readBody(buf[start : start+length])
 }
@@ -90,7 +90,7 @@ func readHead(head string) (length int, err error) {
 		case "content-length":
 			n, err := strconv.ParseUint(value, 10, 16)
 			if err != nil || n > maxBody || length >= 0 {
-				return 0, fmt.Errorf("%w: its Content-Length must be given once, at most %d", errRequest, maxBody)
+				return 0, fmt.Errorf("%w: its Content-Length must appear only once and be at most %d", errRequest, maxBody)
 			}
 			length = int(n)
 		case "transfer-encoding", "expect", "upgrade":

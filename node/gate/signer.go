@@ -88,7 +88,7 @@ func checkKeyFile(path string, info fs.FileInfo) error {
 			ErrKeyFile, path, info.Mode().Perm(), hint.Quote(path))
 	}
 	if st, ok := info.Sys().(*syscall.Stat_t); ok && st.Uid != 0 && int(st.Uid) != os.Geteuid() {
-		return fmt.Errorf("%w %s: it belongs to user %d, not to this process' user %d; run: chown %d %s",
+		return fmt.Errorf("%w %s: it belongs to user %d, not to this process's user %d; run: chown %d %s",
 			ErrKeyFile, path, st.Uid, os.Geteuid(), os.Geteuid(), hint.Quote(path))
 	}
 	return nil
