@@ -145,7 +145,7 @@ func (a *Archive) admit(h block.Header, m marks) (bool, error) {
 	if m&filled == 0 {
 		if !a.warned && c.start == 0 && len(c.have) > 0 && number < c.have[0].First {
 			a.warned = true
-			a.log.Warn("blocks before the reader's first are not kept; set a start block to keep them",
+			a.log.Warn("blocks before the reader's first block are not kept; set a start block to keep them",
 				"block", number, "first", c.have[0].First)
 		}
 		return c.admit(h)
