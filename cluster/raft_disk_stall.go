@@ -75,7 +75,7 @@ func (d *diskMonitor) pendingFor() time.Duration {
 }
 
 // resetIfFrozen resets the age of pending writes if a late timer shows that this process was frozen: the disk may have
-// finished them long ago.
+// finished those writes long ago.
 func (d *diskMonitor) resetIfFrozen(late time.Duration) {
 	if late > tick {
 		d.resumed.Store(d.now().UnixNano())
@@ -114,8 +114,8 @@ func (d *diskMonitor) writeCanary(ctx context.Context) {
 }
 
 // guardDisk detects stalls and makes a stalled leader transfer its leadership. If raft's main loop hangs too, the
-// process must exit, because its heartbeats prevent an election. A leader stays in place if the others have no majority
-// without it.
+// process must exit, because its heartbeats prevent an election. A leader keeps the leadership if the others have no
+// majority without it.
 func (c *Cluster) guardDisk(ctx context.Context) {
 	every := clock.TickPeriod(tick, c.cfg.StallAfter/2)
 	timer := time.NewTimer(every)
@@ -180,8 +180,8 @@ func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 	mainLoop := make(chan error, 1) // a transfer may also run out of time because no other voter is ready
 	go func() { mainLoop <- c.wait(tctx, c.raft.VerifyLeader) }()
 	s, err := c.firstReady(tctx, c.otherVoters())
-	// Do not queue a transfer behind a hung main loop, or for a voter whose disk is also stalled: it would start just
-	// as the disk recovers.
+	// Do not queue a transfer behind a hung main loop, or to a voter whose disk is also stalled: the transfer would
+	// start just as the disk recovers.
 	hangs := errors.Is(<-mainLoop, context.DeadlineExceeded)
 	if err == nil && !hangs && c.Stalled() {
 		err = c.transferTo(tctx, s)

@@ -17,7 +17,7 @@ const catchUpTimeout = 5 * time.Second
 // logProgress compares this member's applied index with the highest one among the other members.
 type logProgress struct {
 	target uint64    // the index that this member has to reach next
-	since  time.Time // when another member was first seen to have it
+	since  time.Time // when another member was first seen at that index
 }
 
 // lagging adds an observation, and reports whether the log has been behind for longer than catchUpTimeout.

@@ -14,7 +14,7 @@ import (
 
 // Opening a stream takes three round trips, too slow for an election or a leadership transfer. Also, a vote request
 // would be lost on a pooled stream to a member that has restarted. So the streams that the next leader and the holder
-// will need are opened in advance [L15]. They are probed only after a change, and once per keepaliveInterval.
+// will need are opened in advance [L15]. They are probed only when a link changes, and once per keepaliveInterval.
 
 const (
 	// poolSize is the number of raft's streams to one member: for heartbeats, entries and commits.
@@ -41,7 +41,7 @@ func (w streamCheck) due(l link, now time.Time) bool {
 	return l.stream == nil || l != w.link || now.Sub(w.at) >= keepaliveInterval
 }
 
-// needsStreams reports whether either member may suddenly have to lead the other.
+// needsStreams reports whether either member may have to become the other's leader at short notice.
 func needsStreams(a, b raft.Server, holder string) bool {
 	urgent := func(s raft.Server) bool { return s.Suffrage == raft.Voter || string(s.ID) == holder }
 	return a.ID != b.ID && urgent(a) && urgent(b)
@@ -49,7 +49,7 @@ func needsStreams(a, b raft.Server, holder string) bool {
 
 // warmStreams keeps the streams to the other voters and to the holder open.
 func (c *Cluster) warmStreams() {
-	known := map[raft.ServerID]*atomic.Pointer[streamCheck]{} // nil mid-attempt, so dead members block nobody
+	known := map[raft.ServerID]*atomic.Pointer[streamCheck]{} // nil mid-check, so a dead member delays no others
 	for clock.Sleep(c.ctx, clock.NextTick(2*tick)) == nil {
 		state, _ := c.View()
 		wanted := map[raft.ServerID]*atomic.Pointer[streamCheck]{}
