@@ -72,7 +72,7 @@ func (c *Cluster) logProblem() string {
 		return ""
 	}
 	if silence, heard := c.lastContact(); !heard || silence > maxReportAge {
-		return fmt.Sprintf("no leader reaches its raft port since entry %d; check the firewall and the certificates", applied)
+		return fmt.Sprintf("no leader has reached its raft port since entry %d; check the firewall and certificates", applied)
 	}
-	return fmt.Sprintf("it lags at entry %d although the leader reaches it; check its disk and its network", applied)
+	return fmt.Sprintf("it is stuck at entry %d although the leader can reach it; check its disk and network", applied)
 }
