@@ -33,7 +33,7 @@ type checkpoint struct {
 
 	// Explored is set to Archive.origin once the store has been searched for the first block.
 	Explored string `json:"explored,omitempty"`
-	// Conflicts holds that store's conflicts, by object name.
+	// Conflicts holds the conflicts found in the store named by Explored, by object name.
 	Conflicts map[string]savedConflict `json:"conflicts,omitempty"`
 }
 

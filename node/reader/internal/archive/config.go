@@ -60,7 +60,7 @@ type Status struct {
 	// Pending uploads: bundles, one-block files and forked blocks.
 	SpooledFiles int
 	SpooledBytes int64
-	Lag          time.Duration // how long the oldest of them has waited
+	Lag          time.Duration // how long the oldest pending upload has waited
 
 	Uploads        uint64 // files that have reached the store since Open, or were found there
 	UploadFailures uint64 // failed attempts to upload to the store or to search it
@@ -70,6 +70,6 @@ type Status struct {
 	Gaps          []Range  // missing blocks, in ascending order
 	Unchecked     []Range  // blocks whose bundles are assumed to be in the store, but not yet listed
 	Conflicts     []string // files in the store that are damaged or differ from ours, each with the reason
-	FirstConflict string   // the name of one of them
+	FirstConflict string   // the name of one of the conflicting files
 	StopFinal     bool     // the stop block is irreversible; there may still be gaps
 }

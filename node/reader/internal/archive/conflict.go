@@ -26,8 +26,8 @@ var ErrEmpty = fmt.Errorf("%w: it is empty", dbin.ErrDamaged)
 type conflict struct {
 	err         error
 	first, seen time.Time
-	// missingFile names a one-block file whose block must be in the bundle. It is needed once the chain no longer holds
-	// that id.
+	// missingFile names a one-block file whose block must be in the bundle. The name is needed once the chain no longer
+	// holds that block's id.
 	missingFile string
 }
 

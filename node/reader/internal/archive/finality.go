@@ -58,7 +58,7 @@ func (c *chain) finalHeight(h block.Header) uint32 {
 	return min(h.LIB, h.Number(), cmp.Or(c.stop, dbin.MaxNumber))
 }
 
-// finalizedBy returns the highest block proved final by e, a block in a gap, or nil.
+// finalizedBy returns the highest block that e proves final, or nil. e is a block in a gap.
 func (c *chain) finalizedBy(e *entry) *entry {
 	if c.isFinal(e.ID) {
 		return e
@@ -68,7 +68,7 @@ func (c *chain) finalizedBy(e *entry) *entry {
 		return nil
 	}
 	if parent := c.find(e.Parent); parent != nil && !parent.is(filled) && c.finalHeight(parent.Header) == upTo {
-		return nil // already walked for the parent; the walk is long while finality stalls
+		return nil // the ancestors were already walked for the parent; the walk is long while finality stalls
 	}
 	for e != nil && e.Number() > upTo {
 		e = c.find(e.Parent)

@@ -40,7 +40,7 @@ func (c *chain) readyToBundle() (ready ranges) {
 	return ready
 }
 
-// isForkedOut reports whether a different block is final at the entry's height.
+// isForkedOut reports whether the entry is on an abandoned fork: a different block is final at its height.
 func (c *chain) isForkedOut(e *entry) bool { return !e.is(final) && c.have.contains(e.Number()) }
 
 // neededUploads returns the uploads that a block still needs, as the marks inOneBlock and inForked.

@@ -53,8 +53,9 @@ func (a *Archive) ancestor(
 	})
 }
 
-// Join builds a block's bundle from one-block files, and reports whether the store now has that bundle. When two ranges
-// meet inside a bundle, each uploads its part at Finish, and whichever finishes later can join them.
+// Join builds a block's bundle from one-block files, and reports whether the store now has that bundle. When the block
+// ranges of two archives meet inside a bundle, each archive uploads its part at Finish, and whichever finishes later
+// can join the parts.
 func (a *Archive) Join(ctx context.Context, number uint32) (bool, error) {
 	r := bundleOf(number)
 	found, err := a.remote.survey(ctx, Range{r.First, r.Last + 1})
@@ -122,7 +123,7 @@ func (a *Archive) putBundle(ctx context.Context, blocks []*block.Block) error {
 		return err
 	}
 	err = storemark.Create(ctx, s, bundleName(blocks[0].Number()), data)
-	if errors.Is(err, backup.ErrExists) { // the neighboring range joined it concurrently
+	if errors.Is(err, backup.ErrExists) { // the neighboring range's archive joined it concurrently
 		_, err = a.inspect(ctx, blocks[0].Number())
 	}
 	return err

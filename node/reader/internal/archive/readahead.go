@@ -55,9 +55,9 @@ func (s *shelf) prefetchFor(r *readAhead, base uint32) bool {
 	return true
 }
 
-// revoke drops the last prefetched bundle of the client that would hold the most memory afterward, provided that is at
-// least floor bytes. The client's window shrinks too; otherwise a slow client would keep refetching the bundle. The
-// caller holds s.mu.
+// revoke drops the last prefetched bundle of the client that would hold the most memory afterward, provided that client
+// would still hold at least floor bytes. The client's window shrinks too; otherwise a slow client would keep refetching
+// the bundle. The caller holds s.mu.
 func (s *shelf) revoke(floor int) bool {
 	var largest *readAhead
 	for r := range s.streams {

@@ -117,7 +117,7 @@ func (r *remote) reopenOnAccessError(err error) {
 	}
 }
 
-// readMark rereads the store's chain ID marker, which may have been written since.
+// readMark rereads the store's chain ID marker, which may have been written since the last read.
 func (r *remote) readMark(ctx context.Context) error {
 	if err := r.opening.acquire(ctx); err != nil {
 		return err

@@ -38,8 +38,8 @@ type contents struct {
 	first, last block.Header
 }
 
-// search compares the store with the archive and imports missing blocks. It reports whether uploads may begin: nothing
-// is uploaded to a store that has bundles until we have a final block to compare them with.
+// search compares the store with the archive and imports missing blocks. It reports whether uploads may begin. If the
+// store already has bundles, nothing is uploaded until we have a final block to compare them with.
 func (a *Archive) search(ctx context.Context) (ready bool, err error) {
 	v := &a.survey
 	searchDue := !time.Now().Before(v.next)
