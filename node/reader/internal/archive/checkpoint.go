@@ -174,7 +174,7 @@ func (a *Archive) readCheckpoint() (saved checkpoint, err error) {
 		return saved, err
 	}
 	if err := json.Unmarshal(data, &saved); err != nil {
-		return saved, fmt.Errorf("%s is damaged: %w; remove it, and the reader rebuilds it from its blocks and the store",
+		return saved, fmt.Errorf("%s is damaged: %w; remove it, and the reader will rebuild it from its blocks and the store",
 			path, err)
 	}
 	if saved.Version != checkpointVersion {

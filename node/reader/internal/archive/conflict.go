@@ -148,7 +148,7 @@ func (a *Archive) checkBlockFile(name string, data []byte, err error) (found *bl
 			}
 		}
 		if found == nil {
-			return nil, a.recordConflict(name, fmt.Errorf("%w: it does not contain the block in its name",
+			return nil, a.recordConflict(name, fmt.Errorf("%w: it does not contain the block that its name refers to",
 				dbin.ErrDamaged))
 		}
 	}

@@ -93,12 +93,12 @@ func (a *Archive) attempt(ctx context.Context, t task, work func(context.Context
 func (a *Archive) record(t task, err error) {
 	switch before := t.failure.Load(); {
 	case err != nil && before.err == nil:
-		a.log.Warn("the reader cannot save its files and keeps trying", logkey.Err, err, "hint", store.Hint(err))
+		a.log.Warn("the reader cannot save its files and will keep trying", logkey.Err, err, "hint", store.Hint(err))
 		t.failure.Store(failure{err, time.Now(), before.count + 1})
 	case err != nil:
 		t.failure.Store(failure{err, before.since, before.count + 1})
 	case before.err != nil:
-		a.log.Info("the reader saves its files again", "after", time.Since(before.since).Round(time.Second).String())
+		a.log.Info("the reader can save its files again", "after", time.Since(before.since).Round(time.Second).String())
 		t.failure.Store(failure{count: before.count})
 	}
 	a.progress.Store(struct{}{})
