@@ -49,7 +49,8 @@ type Range struct {
 
 var unboundedRange = Range{To: math.MaxUint32}
 
-// resumableRange returns the snapshot blocks from which a log of blocks first to last can resume without a gap.
+// resumableRange returns the range of blocks whose snapshots let a log that holds blocks first to last resume without a
+// gap.
 func resumableRange(first, last uint32) Range { return Range{max(first, 1) - 1, last} }
 
 // Empty reports whether the range has no block.
@@ -62,7 +63,7 @@ func (r Range) intersect(other Range) Range {
 	return Range{max(r.From, other.From), min(r.To, other.To)}
 }
 
-// String returns text to follow "a chain snapshot of".
+// String describes the range, worded to follow "a chain snapshot of".
 func (r Range) String() string { return fmt.Sprintf("a block from %d to %d", max(r.From, 1), r.To) }
 
 // History is the history that a node keeps. The zero value is a node without one. The JSON keys are short because it is
@@ -87,8 +88,8 @@ func (h History) AllowsBackup(snapshot bool, head uint32) bool {
 }
 
 // Survives reports whether the history stays complete after restoring a backup of blocks first to head. A data backup
-// may contain a full block log, which peers then extend, but no state history or traces. Automatic restores use
-// AllowsBackup instead, because they leave the logs in place.
+// may contain a full block log, which the node then extends by syncing, but no state history or traces. Automatic
+// restores use AllowsBackup instead, because they leave the logs in place.
 func (h History) Survives(snapshot bool, first, head uint32) bool {
 	return h.AllowsBackup(snapshot, head) || !snapshot && h.Kinds == BlockLog && first == 1
 }

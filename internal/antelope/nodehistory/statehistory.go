@@ -18,14 +18,15 @@ import (
 // stateHistoryLogs lists the state history plugin's logs and the options that enable them.
 var stateHistoryLogs = []struct {
 	option, name string
-	recreated    bool // nodeos recreates it if a replay begins before Savanna, so it need not reach back that far
+	recreated    bool // nodeos recreates it if a replay begins before Savanna, so it may start later
 }{
 	{"trace-history", "trace_history", false},
 	{"chain-state-history", "chain_state_history", false},
 	{"finality-data-history", "finality_data_history", true},
 }
 
-// readStateHistory returns the snapshot blocks compatible with the named log, including its retained strides.
+// readStateHistory returns the range of blocks whose snapshots are compatible with the named log, including its
+// retained strides.
 func readStateHistory(dirs nodedirs.Dirs, name string) (Range, error) {
 	names, err := list(dirs.RetainedHistory)
 	if err != nil {

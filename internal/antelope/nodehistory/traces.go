@@ -24,7 +24,7 @@ func lastTrace(dir string) (uint32, error) {
 	if err != nil {
 		return 0, err
 	}
-	for _, name := range slices.Backward(names) { // their numbers have a fixed width
+	for _, name := range slices.Backward(names) { // names sort by block, since their numbers are zero-padded
 		if !strings.HasPrefix(name, "trace_index_") || !strings.HasSuffix(name, ".log") {
 			continue
 		}
