@@ -33,7 +33,7 @@ func Block(path string) (num uint32, id string) {
 	switch spring := binary.LittleEndian.Uint32(header) >= firstSpringVersion; {
 	case !spring:
 		num = binary.LittleEndian.Uint32(state)
-	case state[0] == 1: // the state from before Savanna is present
+	case state[0] == 1: // the pre-Savanna block state is present
 		num = binary.LittleEndian.Uint32(state[1:])
 	default:
 		num = binary.BigEndian.Uint32(state[2:])
