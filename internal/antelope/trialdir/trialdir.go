@@ -16,7 +16,7 @@ import (
 
 const (
 	prefix         = ".roundtable-trial-"
-	abandonedAfter = 24 * time.Hour // no trial on an empty chain takes nearly as long
+	abandonedAfter = 24 * time.Hour // far longer than any trial run on an empty chain
 )
 
 // Places returns the usual parent folders for a trial run, best first. home may be empty, or not exist yet.
