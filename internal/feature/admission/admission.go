@@ -56,8 +56,8 @@ const Unreadable = "?"
 // Answer holds the fields of one response of the producer API.
 type Answer map[string]json.RawMessage
 
-// Digest hashes the options of a node started with the given settings. ask returns nil for a route that nodeos does not
-// serve.
+// Digest hashes the options of a node started with the given settings. ask queries the producer API, and returns nil
+// for a route that nodeos does not serve.
 func Digest(settings []nodeargs.Setting, ask func(path string) (Answer, error)) (digest []byte, err error) {
 	answers := map[string]Answer{}
 	for _, path := range []string{listsPath, greylistPath, runtimePath} {
