@@ -97,9 +97,9 @@ func (h History) Survives(snapshot bool, first, head uint32) bool {
 // Needs tells the operator which snapshots are compatible.
 func (h History) Needs() string {
 	if h.Fit.Empty() {
-		return "no chain snapshot fits, because a log cannot be read or the logs have no block in common"
+		return "no chain snapshot is compatible: a log cannot be read or the logs have no block in common"
 	}
-	return "only a chain snapshot of " + h.Fit.String() + " fits"
+	return "only a chain snapshot of " + h.Fit.String() + " is compatible"
 }
 
 // Loss says what happens to the history if all of the node's data is replaced. The text follows "the restore".

@@ -55,7 +55,7 @@ func lastInSlice(path string) (last uint32, err error) {
 		return 0, err
 	}
 	if version := binary.LittleEndian.Uint32(b); version != traceVersion {
-		return 0, fmt.Errorf("%s has the unknown version %d", path, version)
+		return 0, fmt.Errorf("%s has unknown format version %d", path, version)
 	}
 	for b = b[4:]; ; {
 		switch {
