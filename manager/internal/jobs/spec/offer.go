@@ -90,8 +90,8 @@ func (r *syncRound) withdrawFiles(ctx context.Context) {
 }
 
 // putJob offers a file that the state does not list, or that should replace the current version. An older version is
-// offered only once, so members with different files do not flip-flop. The older version stays unused even if the newer
-// one disappears.
+// offered only once, so that the job does not flip-flop between members' different files. The older version stays
+// unused even if the newer one disappears.
 func (r *syncRound) putJob(ctx context.Context, v version) {
 	id, state := v.job.Spec.ID, r.state()
 	job := state.Jobs[id]
@@ -119,7 +119,7 @@ func (r *syncRound) putJob(ctx context.Context, v version) {
 		}
 		return
 	}
-	if s := r.seen[id+extension]; s.scans >= scansToReject { // ignore refusals due to a short run or a starting node
+	if s := r.seen[id+extension]; s.scans >= scansToReject { // ignore brief refusals (a short run, a starting node)
 		if s.refusal == nil || !errors.Is(problem, s.refusal.rule) { // its text may change with every scan
 			s.refusal = problem
 		}
@@ -142,8 +142,8 @@ func (r *syncRound) reinstatesOld(job fsm.Job, v version) bool {
 	return older && (job.Orphaned() || job.HasFile(r.cfg.Member))
 }
 
-// wasTouched reports whether a file was modified after its job was orphaned. It then counts as the newest, even if the
-// lost version has a future timestamp from a wrong clock.
+// wasTouched reports whether a file was modified after its job was orphaned. Such a file counts as the newest version,
+// even if a wrong clock gave the lost version a future timestamp.
 func (r *syncRound) wasTouched(job fsm.Job, v version) bool {
 	before, seen := r.mtimes[v.job.Spec.ID]
 	if !seen || !job.Orphaned() {
