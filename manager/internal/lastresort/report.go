@@ -25,7 +25,7 @@ const (
 type report struct {
 	problem      string // why the switch is not ready, or ""
 	problemSince time.Time
-	missed       int // the highest count among the usable APIs; -1 if none is usable
+	missed       int // the highest missed-round count among the usable APIs; -1 if none is usable
 
 	sent        int       // transactions that an API accepted
 	sentAt      time.Time // time of the last one; zero once the producer is registered again
