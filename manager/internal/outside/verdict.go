@@ -13,8 +13,8 @@ const (
 	alertUnusable  = "outside_unusable"
 )
 
-// disagreementThreshold is how many consecutive samples must be missing from the APIs. A single one may have been
-// orphaned.
+// disagreementThreshold is how many consecutive sampled blocks must be missing from the APIs to raise an alert. A
+// single block may have been orphaned.
 const disagreementThreshold = 3
 
 // verdict summarizes the polls so far.
