@@ -9,7 +9,7 @@ import (
 const (
 	// consoleErrorMarker appears in nodeos' log when it rejects a block because it cannot print a transaction's trace.
 	consoleErrorMarker = "MAX_SIZE_OF_BYTE_ARRAYS"
-	// stuckAfter is how long the reader must go without a block before consoleErrorMarker is blamed.
+	// stuckAfter is how long the reader must go without a block before the log is searched for consoleErrorMarker.
 	stuckAfter = 5 * time.Second
 )
 

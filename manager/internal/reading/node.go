@@ -92,7 +92,7 @@ func (r *Reading) manageNode(n Node) {
 		r.replaying.Store(false)
 	}
 	if state != node.StateRunning {
-		return // no rotation during a replay; the child frees the space that it has read
+		return // no rotation during a replay; the child frees the disk space of what it has read
 	}
 	if segment >= min(maxSegmentSize, int64(r.cfg.Settings().Reader.MaxBacklog)/4) {
 		err := reader.Rotate(r.dir)
