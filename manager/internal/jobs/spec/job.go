@@ -54,14 +54,14 @@ func readJob(id string, root table) Job {
 		}
 	case fsm.JobWorker:
 		s.Needs, s.Removes = readCapability(worker, id), worker.flag("removes")
-		root.refuse("a worker's job runs on no member", "member", "holder")
+		root.refuse("a worker job does not run on a member", "member", "holder")
 	case fsm.JobCommand:
 	}
 	if root.has("range") {
 		s.Range = readRange(blocks)
 	}
 	if s.HasProgram && job.Command.NoReports && (root.has("range") || root.has("items")) {
-		command.fail("reports", "remove it", "a job with [range] or [items] needs its reports")
+		command.fail("reports", "remove it", "a job with [range] or [items] needs reports")
 	}
 	s.Keep = items.millis("keep", 0, time.Second)
 	if s.Params = root.json("params", time.RFC3339Nano, false); s.Params == "{}" {
@@ -86,7 +86,7 @@ func readKind(root table) fsm.JobKind {
 	case root.has("action"):
 		return fsm.JobAction
 	case !root.has("command"):
-		root.fail("", "add a section [action], [command] or [worker]", "it does not say what to do")
+		root.fail("", "add an [action], [command] or [worker] section", "it does not say what to do")
 	}
 	return fsm.JobCommand
 }
@@ -95,7 +95,7 @@ func readAttempts(root table, s *fsm.JobSpec) {
 	s.Member, s.Holder = root.text("member"), root.flag("holder")
 	root.refusePrivateKey("member", s.Member)
 	if s.Member != "" && !memberName.MatchString(s.Member) {
-		root.fail("member", "list them with: roundtable members", "is not the name of a member")
+		root.fail("member", "list them with: roundtable members", "is not a valid member name")
 	}
 	timeout, stall := defaultTimeout, time.Duration(0)
 	if s.HasRange() {
@@ -133,7 +133,7 @@ func readProgram(t table, key string) []string {
 	const example = `["/usr/local/bin/report", "--daily"]`
 	argv := t.stringList(key, example+"; there is no shell to split a string into arguments")
 	if t.has(key) && (len(argv) == 0 || strings.TrimSpace(argv[0]) == "") {
-		t.fail(key, "such as "+key+" = "+example, "names no program")
+		t.fail(key, "for example: "+key+" = "+example, "names no program")
 	} else if len(argv) > 0 {
 		checkPath(t, key, argv[0])
 	}
@@ -154,12 +154,12 @@ func checkPath(t table, key, path string) {
 	case path == "":
 		t.fail(key, "remove the empty string", "has an empty path")
 	case path[0] == '~' || path[0] == '$':
-		t.fail(key, "write the full path", "no shell expands %q", path[:1])
+		t.fail(key, "write the full path", "there is no shell to expand %q", path[:1])
 	}
 }
 
 func readEnv(t table) map[string]string {
-	const example = `such as env = { PAIR = "eosusd" }`
+	const example = `for example: env = { PAIR = "eosusd" }`
 	values, ok := t.values["env"].(map[string]any)
 	if t.has("env") && !ok {
 		t.fail("env", example, "must be a table of strings")
@@ -170,7 +170,7 @@ func readEnv(t table) map[string]string {
 	env := make(map[string]string, len(values))
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if !variableName.MatchString(name) { // do not quote it, since it may be NAME=SECRET
-			t.fail("env", example, "the name of a variable may only have letters, digits and '_'")
+			t.fail("env", example, "a variable name may only contain letters, digits and '_'")
 		}
 		if env[name], ok = values[name].(string); !ok || strings.ContainsRune(env[name], 0) {
 			t.fail("env."+name, "write it in quotes", "must be a string")
@@ -200,7 +200,7 @@ func readRange(t table) fsm.RangeSpec {
 	if r.To != 0 {
 		t.require("from", "1")
 		if r.To < r.From {
-			t.fail("to", "both ends are included; without to, the job follows the chain", "is below from, %d", r.From)
+			t.fail("to", "both ends are included; without to, the job follows the chain", "is less than from (%d)", r.From)
 		}
 	}
 	return r

@@ -29,7 +29,7 @@ func (t table) json(key, timeLayout string, allowList bool) string {
 	}
 	_, isList := value.([]any)
 	if _, ok := value.(map[string]any); !ok && (!isList || !allowList) {
-		t.fail(key, "such as "+key+` = { owner = "alice" }`, "must be a table, or a string containing a JSON object")
+		t.fail(key, "for example: "+key+` = { owner = "alice" }`, "must be a table, or a string containing a JSON object")
 		return ""
 	}
 	var out strings.Builder
@@ -57,7 +57,7 @@ func (t table) jsonValue(path string, value any, timeLayout string) any {
 		t.refusePrivateKey(path, v)
 	case float64:
 		if math.IsNaN(v) || math.IsInf(v, 0) {
-			t.fail(path, "write it as a string, in quotes", "JSON has no such number")
+			t.fail(path, "write it as a string, in quotes", "JSON cannot represent this number")
 		}
 	case time.Time:
 		return v.UTC().Format(timeLayout)

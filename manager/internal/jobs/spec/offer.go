@@ -130,7 +130,7 @@ func (r *syncRound) putJob(ctx context.Context, v version) {
 	}
 }
 
-var errSuperseded = errors.New("it is older than the version that was last in force")
+var errSuperseded = errors.New("it is older than the version that was last in effect")
 
 // reinstatesOld reports whether offering a file would reinstate an older version, as when a host returns after the
 // newer file was lost. A file that replaces the newer one while the manager is running is assumed to be intentional.

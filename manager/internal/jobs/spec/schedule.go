@@ -28,7 +28,7 @@ func readSchedule(root table, s *fsm.JobSpec) {
 	scheduleKeys := slices.DeleteFunc([]string{"every", "cron", "after", "every_blocks", "at_block", "on", "follows"},
 		func(key string) bool { return !root.has(key) })
 	if len(scheduleKeys) > 1 {
-		root.fail(scheduleKeys[1], "keep one of them, or make two jobs", "cannot be combined with %s", scheduleKeys[0])
+		root.fail(scheduleKeys[1], "keep one of them, or create two jobs", "cannot be combined with %s", scheduleKeys[0])
 	}
 	s.When = fsm.JobSchedule{
 		Every: root.millis("every", 0, time.Second), After: root.millis("after", 0, time.Second),
@@ -36,7 +36,7 @@ func readSchedule(root table, s *fsm.JobSpec) {
 		Cron: readCron(root), Zone: readZone(root), On: readEvent(root), Follows: root.text("follows"),
 	}
 	if follows := s.When.Follows; follows == s.ID || follows != "" && !fsm.JobName(follows) {
-		root.fail("follows", `such as follows = "claim" for claim.toml`, "must be the name of another job")
+		root.fail("follows", `for example: follows = "claim" for claim.toml`, "must be the name of another job")
 	}
 	s.Jitter, s.Late = root.millis("jitter", 0, 0), root.millis("late", 0, time.Second)
 	s.CatchUp = root.flag("catch_up")
@@ -58,7 +58,7 @@ func readCron(root table) string {
 		return ""
 	}
 	if _, err := due.Cron(cron, time.UTC, time.Now()); err != nil {
-		root.fail("cron", `such as "30 4 * * *" for 04:30 every day`, "%v", err)
+		root.fail("cron", `for example: "30 4 * * *" for 04:30 every day`, "%v", err)
 	}
 	return cron
 }
@@ -69,7 +69,7 @@ func readZone(root table) string {
 		root.refuse("only applies to cron", "timezone")
 	}
 	if _, err := due.Zone(zone); err != nil {
-		root.fail("timezone", `such as "Europe/Berlin" or "UTC"`, "%q is not a known time zone", shorten(zone))
+		root.fail("timezone", `for example: "Europe/Berlin" or "UTC"`, "%q is not a known time zone", shorten(zone))
 	}
 	if zone == "UTC" {
 		return ""
@@ -85,11 +85,11 @@ func readEvent(root table) string {
 		root.fail("on", `to run after each success of another job, write follows = "NAME"`,
 			"a job event cannot trigger a job")
 	default:
-		hint := `such as "backup.done" or "lease.granted"; roundtable events shows recent ones`
+		hint := `for example: "backup.done" or "lease.granted"; roundtable events shows recent ones`
 		if near := config.Nearest(kind, events); near != "" {
 			hint = "did you mean " + near + "?"
 		}
-		root.fail("on", hint, "%q is not a kind of event", shorten(kind))
+		root.fail("on", hint, "%q is not a known kind of event", shorten(kind))
 	}
 	return kind
 }
