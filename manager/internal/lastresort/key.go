@@ -74,7 +74,7 @@ func (s *Switch) authorizeAt(ctx context.Context, api chainAPI) (*k1.PrivateKey,
 // allowsOnlyUnregprod rejects a key that can help authorize any other action for the account. Witnesses hold this key,
 // and they are often the least protected machines.
 func allowsOnlyUnregprod(a authority.Account, key k1.PublicKey) error {
-	const hint = "give the last resort a permission and a key of its own"
+	const hint = "give the last resort its own permission and key"
 	for _, p := range a.Permissions {
 		if p.Authority.Weight(key) == 0 {
 			continue
