@@ -16,7 +16,7 @@ type hold struct {
 var (
 	holdFailure   = hold{wire.HeldForFailure, "the reader has failed"}
 	holdStopBlock = hold{wire.HeldForStopBlock, "the reader has reached reader.stop_block"}
-	holdBacklog   = hold{wire.HeldForBacklog, "its unread deep mind has exceeded reader.max_backlog"}
+	holdBacklog   = hold{wire.HeldForBacklog, "its unread deep-mind output has exceeded reader.max_backlog"}
 	holdSpool     = hold{wire.HeldForSpool,
 		"the files waiting for upload to the reader's store have exceeded reader.max_backlog"}
 )

@@ -39,7 +39,7 @@ func (r *Reading) Admit(ctx context.Context) error {
 		}
 	}
 	if err := reader.Rotate(r.dir); err != nil {
-		return fmt.Errorf("the deep-mind file: %w", err)
+		return fmt.Errorf("rotate the deep-mind file: %w", err)
 	}
 	r.reloadPending = false
 	return nil
