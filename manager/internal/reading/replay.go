@@ -18,14 +18,14 @@ import (
 	"roundtable/node"
 )
 
-// A replay interrupts the live stream, so it is used only when nothing else fills a gap, and once per gap.
+// A replay interrupts the live stream, so it is used only when nothing else fills a gap, and only once per gap.
 const (
 	// storeFillDelay and peerFillDelay are how long the gaps must stay unchanged before a replay, since the store or
 	// another reader may fill them.
 	storeFillDelay = 10 * time.Second
 	peerFillDelay  = time.Minute
-	// replayRetryDelay is the pause after an attempt. If no replay could be started, an operator may add a snapshot
-	// meanwhile.
+	// replayRetryDelay is the pause after an attempt to replay. If the attempt failed, the pause gives an operator time
+	// to add a snapshot.
 	replayRetryDelay = time.Minute
 )
 
@@ -75,7 +75,7 @@ func (p *replayPlanner) plan(in replayInput) []wire.BlockRange {
 	return gaps
 }
 
-// hadReplay reports whether a gap is the remainder of a replayed one.
+// hadReplay reports whether a gap is what remains of a gap that was already replayed.
 func (p *replayPlanner) hadReplay(gap wire.BlockRange) bool {
 	return slices.ContainsFunc(p.replayed, func(r wire.BlockRange) bool { return r.From <= gap.From && gap.To <= r.To })
 }
@@ -102,7 +102,7 @@ func (r *Reading) replayGaps(ctx context.Context, n Node) {
 	})
 }
 
-// replay starts at the oldest gap that can be replayed. It covers the later gaps, too.
+// replay starts a replay at the oldest gap that can be replayed. That replay covers the later gaps, too.
 func (r *Reading) replay(ctx context.Context, p *replayPlanner, gaps []wire.BlockRange) {
 	var obstacle *string
 	for _, gap := range gaps {
