@@ -32,7 +32,8 @@ func IsSecretName(name string) bool {
 }
 
 // InText returns the candidate secrets in text that contains keys, URLs, NAME=value pairs or JSON: its lines, and any
-// parts that a program may print separately. The raft log refers to them by position, so the list must never change.
+// parts that a program may print separately. The raft log refers to them by position, so the list returned for a given
+// text must never change.
 func InText(text string) (values []string) {
 	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\"',;&=", r) }
 	for line := range strings.Lines(strings.ReplaceAll(text, `\n`, "\n")) {

@@ -8,7 +8,8 @@ import (
 // assignment matches NAME=value with a literal value, as shells and most script languages write it.
 var assignment = regexp.MustCompile(`(?m)(\w+)(?:=| ?= ?["'])([\w+/=.:@?&%~-]+)(?:["'\s;]|$)`)
 
-// InScript returns the values that a script assigns to names such as ROUTING_KEY. A trace or an error may print them.
+// InScript returns the values that a script assigns to names such as ROUTING_KEY. A shell trace or an error message may
+// print them.
 func InScript(file string) (values []string) {
 	text, _ := ReadFile(file) // the file may not exist
 	if !strings.HasPrefix(text, "#!") {
