@@ -28,7 +28,7 @@ import (
 const (
 	maxClassBytes = 1 << 20  // per class of lines
 	maxTextBytes  = 24 << 10 // for a message, and for its fields
-	maxPageBytes  = 64 << 10 // stays below the members' response limit, even with one more line and JSON escapes
+	maxPageBytes  = 64 << 10 // one more line and JSON escapes still fit in a response between members
 	lineOverhead  = 128
 )
 

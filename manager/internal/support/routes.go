@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	memberTimeout = 3 * time.Second // below the client's timeout, so that it learns which member is silent
+	memberTimeout = 3 * time.Second // below the client's timeout, so the client learns which member is not responding
 )
 
 // documents are the responses that go into a bug report, by file name. Job definitions are omitted, since they may

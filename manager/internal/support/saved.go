@@ -28,8 +28,8 @@ func savedFile(home string) string { return filepath.Join(home, "log", "recent.j
 // blocksFile stores nodeos' block lines, which would displace all others from savedFile within an hour.
 func blocksFile(home string) string { return filepath.Join(home, "log", "blocks.jsonl") }
 
-// Load reads the member's secrets, and prepends the lines saved by earlier runs. It returns the ID of the last saved
-// line.
+// Load reads the member's secrets, and prepends the lines saved by earlier manager processes. It returns the ID of the
+// last saved line.
 func (l *Log) Load(home string) (saved int64, err error) {
 	redact.Learn(secretsOf(l.settings()))
 	var lines []wire.LogLine
