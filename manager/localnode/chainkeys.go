@@ -112,7 +112,7 @@ func (n *Node) readChainKeys(ctx context.Context, before chainKeys) (chainKeys, 
 	c := chainKeys{known: true, unregistered: unregistered, keepUntil: map[string]time.Time{}}
 	c.add(health.StageActive, n.ownProducers(s.Active)...)
 	if v, _ := n.Monitor.View(); v.ScheduleKnown && v.Schedule.Version != s.Active.Version {
-		c.add(health.StageActive, n.ownProducers(v.Schedule)...) // fitness checks use this schedule until a refresh
+		c.add(health.StageActive, n.ownProducers(v.Schedule)...) // fitness checks use it until the monitor refreshes
 		n.Monitor.Poke()
 	}
 	c.add(health.StagePending, n.ownProducers(s.Pending)...)

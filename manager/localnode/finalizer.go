@@ -100,12 +100,13 @@ func (f *finalizer) sign(ctx context.Context, key string) (node.Transaction, err
 // systemAccount hosts the system contract.
 const systemAccount = "eosio"
 
-// setupError is a failure that persists until an operator acts. Its message is brief, because it is part of a report.
+// setupError is a failure that persists until an operator acts. Its message is brief, because it is part of the
+// member's health report.
 type setupError string
 
 func (e setupError) Error() string { return string(e) }
 
-// Problems that an operator must fix. %s is the permission.
+// Messages for problems that an operator must fix. %s is the permission.
 const (
 	notLinked    = "%s is not linked to eosio::actfinkey"
 	wrongKey     = "finalizer.key_file does not have the key of %s"
