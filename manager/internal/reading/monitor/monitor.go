@@ -84,7 +84,7 @@ func (s server) fetchStatus(r *api.Request, m fsm.Member) (wire.Reader, error) {
 		return s.ownState(), nil
 	case m.ID == s.self: // it restarted, and its record is stale
 	case r.Forwarded():
-		return wire.Reader{}, errors.New("the request has been forwarded already")
+		return wire.Reader{}, errors.New("the request has already been forwarded")
 	default:
 		if err := r.GetFromMember(m.API, memberTimeout, &list); err != nil {
 			return wire.Reader{}, err

@@ -78,7 +78,7 @@ func (r reader) checkHold() {
 	const text = "the node of reader %s is held"
 	switch r.Held {
 	case wire.HeldForBacklog:
-		r.add(wire.AlertReaderHeld, text).Detail(" until the reader has caught up with its deep mind")
+		r.add(wire.AlertReaderHeld, text).Detail(" until the reader has caught up with the deep-mind output")
 	case wire.HeldForSpool:
 		r.add(wire.AlertReaderHeld, text).Detail(" until the waiting files are uploaded")
 	}
@@ -88,7 +88,7 @@ func (r reader) checkSettings() {
 	switch r.Advice {
 	case wire.AdviceNoConsole:
 		r.add(wire.AlertReaderSetting, "the node of reader %s cannot pass a block").
-			Detail(": a contract has printed more than nodeos can write to deep mind").
+			Detail(": a contract has printed more than nodeos can write to the deep-mind log").
 			Detail("; set console = false under [reader] in its config.toml, and run roundtable reload there")
 	case wire.AdviceOneBlocks:
 		r.add(wire.AlertReaderSetting, "reader %s serves a relayer without one-block files").
@@ -112,7 +112,7 @@ func (r reader) checkLag() {
 
 func (r reader) checkFiles() {
 	if r.Missing > 0 {
-		d := r.add(wire.AlertReaderGap, "reader %s has a gap").Detail(": it lacks %s", count(int(r.Missing), "block"))
+		d := r.add(wire.AlertReaderGap, "reader %s has a gap").Detail(": it is missing %s", count(int(r.Missing), "block"))
 		if r.Replaying {
 			d.Detail(", which its node is replaying").Planned(true)
 		}
