@@ -101,7 +101,7 @@ func (s server) forward(r *api.Request, wait time.Duration, into any) error {
 		return &wire.Error{
 			Status: http.StatusNotImplemented, Code: wire.CodeNotImplemented,
 			Message: fmt.Sprintf("%s runs Roundtable %s, which does not serve its log", id, member.Version),
-			Hint:    "upgrade it, or run on its host: journalctl -u roundtable",
+			Hint:    "upgrade it, or run this on its host: journalctl -u roundtable",
 		}
 	case err != nil:
 		return &wire.Error{
@@ -129,7 +129,7 @@ func parseQuery(r *api.Request) (q Query, err error) {
 	}
 	if since := values.Get("since"); since != "" {
 		if q.Since, err = time.Parse(time.RFC3339, since); err != nil {
-			return invalid("since", "a time in RFC 3339")
+			return invalid("since", "a time in RFC 3339 format")
 		}
 	}
 	if q.Level = values.Get("level"); q.Level != "" && !slices.Contains(levels, q.Level) {
