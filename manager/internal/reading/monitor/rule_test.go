@@ -73,7 +73,7 @@ func TestRule(t *testing.T) {
 		"too much printed": {
 			&health.Reader{State: running, Head: 1000, Advice: wire.AdviceNoConsole}, 0,
 			"warning reader_setting: the node of reader r1 cannot pass a block: " +
-				"a contract has printed more than nodeos can write to deep mind; " +
+				"a contract has printed more than nodeos can write to the deep-mind log; " +
 				"set console = false under [reader] in its config.toml, and run roundtable reload there",
 		},
 		"a relayer": {
@@ -96,11 +96,11 @@ func TestRule(t *testing.T) {
 		},
 		"a gap": {
 			&health.Reader{State: running, Head: 1001, Missing: 1}, 0,
-			"warning reader_gap: reader r1 has a gap: it lacks 1 block",
+			"warning reader_gap: reader r1 has a gap: it is missing 1 block",
 		},
 		"a gap in repair": {
 			&health.Reader{State: running, Head: 2000, Missing: 70, Replaying: true}, 0,
-			"info reader_gap: reader r1 has a gap: it lacks 70 blocks, which its node is replaying",
+			"info reader_gap: reader r1 has a gap: it is missing 70 blocks, which its node is replaying",
 		},
 		"store away": {
 			&health.Reader{State: running, Head: 1000, SpoolSeconds: 600}, 0,
