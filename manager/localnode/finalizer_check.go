@@ -11,14 +11,14 @@ import (
 	"roundtable/node"
 )
 
-// Check verifies everything that Activate needs, without changing the chain. Every problem makes Activate fail, except
-// authority.FinalizerKeyControlsAccount.
+// Check verifies everything that Activate needs, without changing the chain. Every problem that it reports would make
+// Activate fail, except authority.FinalizerKeyControlsAccount.
 func (f *finalizer) Check(ctx context.Context, keys []string) (unregistered []string, problem string, err error) {
 	registered, err := f.registeredKeys(ctx)
 	if err != nil {
 		return nil, "", err
 	}
-	// Without the table, only a dry run can show whether a key is registered.
+	// Without the finkeys table, only a dry run can show whether a key is registered.
 	var candidates []string
 	for _, key := range keys {
 		if registered == nil || registered[key] {
@@ -55,8 +55,8 @@ func (f *finalizer) registeredKeys(ctx context.Context) (map[string]bool, error)
 	return finalizerkey.Registered(ctx, f.client, f.cfg.Account)
 }
 
-// checkContract tries a key that nobody can have registered. A system contract ignores unknown actions, so a successful
-// dry run alone would prove nothing.
+// checkContract verifies that the contract has actfinkey, by trying a key that nobody can have registered. A system
+// contract ignores unknown actions, so a successful dry run alone would prove nothing.
 func (f *finalizer) checkContract(ctx context.Context) error {
 	err := f.Rehearse(ctx, "PUB_BLS_"+strings.Repeat("A", 134))
 	switch {

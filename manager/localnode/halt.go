@@ -32,7 +32,7 @@ func (n *Node) Halt(index uint64) {
 	}
 }
 
-// Duty is this member's status according to the cluster's log.
+// Duty is what the cluster's log currently requires of this member.
 type Duty struct {
 	Maintenance bool
 	Needed      bool // it is producing or about to, or an operation is using its node

@@ -90,8 +90,8 @@ func waitsForData(st node.Status) bool {
 }
 
 // Outlast waits out a host fault. If err, from StartNode or Ended, was caused by the host (such as a killed process or
-// a full disk), it waits for the node to recover and returns nil. The timeout covers only time without a process, so a
-// rebuild does not count. It gives up at the next crash, since each may cost another rebuild.
+// a full disk), it waits for the node to recover and returns nil. The timeout counts only the time in which no process
+// is running, which excludes a rebuild. It gives up at the next crash, since each crash may cost another rebuild.
 func (n *Node) Outlast(ctx context.Context, err error, timeout time.Duration) error {
 	const interval = 100 * time.Millisecond
 	var first *exitError
@@ -202,7 +202,7 @@ func (e *exitError) Error() string { return e.text }
 func (e *exitError) Summary() string { return e.summary }
 
 // Rejected reports whether nodeos itself refused to start, with its configuration as the only known cause. A rejection
-// stops automatic rollouts, but discards a new overlay only if the previous one does not fail the same way.
+// stops automatic rollouts, but a new overlay is discarded only if the previous overlay does not fail in the same way.
 func (e *exitError) Rejected() bool {
 	causes := []node.Cause{
 		node.CauseConfig, node.CauseBadSigner, node.CauseStopBlock, node.CauseNoMemory, node.CauseGenesis, node.CauseUnknown,

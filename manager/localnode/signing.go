@@ -180,7 +180,7 @@ func (n *Node) followKeys(ctx context.Context) {
 		}
 		if f != nil {
 			f.reload(func(key string) bool {
-				ask() // drop a key only on chain data that is newer than the file
+				ask() // drop a key only based on chain data read after the file
 				return expected.mustKeep(key, n.now())
 			})
 		}
