@@ -24,7 +24,8 @@ const (
 )
 
 // archive extracts an archive next to the node's data and returns the folder with the chain data. It writes only
-// regular files and folders inside staging: links, devices and escaping names are rejected, and finalizers/ is skipped.
+// regular files and folders inside staging: links, devices and paths that escape staging are rejected, and finalizers/
+// is skipped.
 func (u *unpacker) archive(ctx context.Context, b config.Bootstrap, staging string) (string, error) {
 	return u.unpackOnce(ctx, b, "bootstrap.archive", b.Archive, b.SHA256, func(t *transfer) (string, error) {
 		if err := os.RemoveAll(staging); err != nil {
@@ -68,7 +69,7 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, reserveSpace func(by
 		switch {
 		case errors.Is(err, io.EOF):
 			return snapshotfile.ReadTrailer(plain)
-		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // names are checked here
+		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // names are checked below
 			return fmt.Errorf("it cannot be read: %w", err)
 		case n > maxArchiveEntries:
 			return fmt.Errorf("it contains more than %d files", maxArchiveEntries)

@@ -104,7 +104,7 @@ func (b *backups) files(wanted func(node.DataFile) bool) (files []string, dir st
 	return files, dir, err
 }
 
-// meta describes the backup from the node's current state. The actual backup may have a later head.
+// meta builds the backup's metadata from the node's current state. The actual backup may have a later head.
 func (b *backups) meta(ctx context.Context, t operations.BackupTask) (backup.Meta, error) {
 	if err := b.node.Answers(ctx); err != nil {
 		return backup.Meta{}, err
@@ -432,7 +432,7 @@ func (b *backups) store(ctx context.Context, t operations.BackupTask, report pro
 	return s, nil
 }
 
-// storedOf converts a backup's description to its catalog form.
+// storedOf converts a backup's description to its catalogue form.
 func storedOf(i backup.Info) fsm.Stored {
 	m := i.Meta
 	return fsm.Stored{
@@ -466,7 +466,7 @@ func (b *backups) dropSnapshot(j *journal) {
 }
 
 // start starts the node and returns once its HTTP API responds. If only the operation's ctx is done, it still waits,
-// because the node must run. If the manager is shutting down, it only requests the start.
+// because the node must not stay down. If the manager is shutting down, it only requests the start.
 func (b *backups) start(ctx context.Context) error {
 	if ctx.Err() == nil || errors.Is(context.Cause(ctx), context.Canceled) {
 		return b.node.StartNode(ctx)
