@@ -61,7 +61,7 @@ func (f *finalizer) checkContract(ctx context.Context) error {
 	err := f.Rehearse(ctx, "PUB_BLS_"+strings.Repeat("A", 134))
 	switch {
 	case err == nil:
-		return setupError("the chain's system contract has no action actfinkey")
+		return setupError("the chain's system contract has no actfinkey action")
 	case errors.Is(err, control.ErrUnregistered):
 		return nil
 	}

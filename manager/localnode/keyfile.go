@@ -124,7 +124,7 @@ func (f *keyFile) saveCopy(r *keyRing) error {
 	}
 	defer clear(text)
 	if err := durable.Write(f.copy, text); err != nil {
-		return fmt.Errorf("a restart would lose the removed key, so restore it: %w", err)
+		return fmt.Errorf("a restart would lose the removed key, so put it back in the key file: %w", err)
 	}
 	f.copied = r.retained
 	return nil
