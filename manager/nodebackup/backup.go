@@ -111,7 +111,7 @@ func (b *backups) meta(ctx context.Context, t operations.BackupTask) (backup.Met
 	}
 	info, err := b.node.Client.Info(ctx)
 	if err != nil {
-		return backup.Meta{}, fmt.Errorf("the node does not report its chain and head: %w", err)
+		return backup.Meta{}, fmt.Errorf("cannot read the node's chain and head: %w", err)
 	}
 	if t.ChainID != "" && info.ChainID != t.ChainID {
 		return backup.Meta{}, fmt.Errorf("the node is on chain %s, but the cluster is on chain %s", info.ChainID, t.ChainID)
@@ -293,7 +293,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 	if err != nil {
 		if errors.Is(context.Cause(ctx), errSnapshotTimeout) {
 			err = hint.With(fmt.Errorf("%w in %s", errSnapshotTimeout, b.cfg().Backup.SnapshotTimeout),
-				"nodeos waits until the block is irreversible; check that the chain advances, or raise backup.snapshot_timeout")
+				"nodeos waits until the block is irreversible; check that the chain is advancing, or raise backup.snapshot_timeout")
 		}
 		// If nodeos finishes the snapshot later, it is kept as a local one.
 		late := b.updateRequest(func(o *snapshotRequest) {
