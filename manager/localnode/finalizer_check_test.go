@@ -118,7 +118,7 @@ func TestCheckFinalizer(t *testing.T) {
 			_ = os.WriteFile(file, []byte(other.Export()), 0o600)
 		}},
 		{name: "no key file", problem: "finalizer.key_file", change: func(_ *finkeyChain, file string) { _ = os.Remove(file) }},
-		{name: "no action", problem: "no action actfinkey", change: func(c *finkeyChain, _ string) {
+		{name: "no action", problem: "no actfinkey action", change: func(c *finkeyChain, _ string) {
 			c.noTable, c.noAction = true, true
 		}},
 		{name: "no link", change: refuse("irrelevant_auth_exception", "irrelevant authority"),
