@@ -12,7 +12,7 @@ import (
 )
 
 // The cluster is bound to the chain of the first node that reports one, and a node on another chain is unfit. An
-// obviously wrong binding is corrected automatically; an operator can change any other.
+// obviously wrong binding is corrected automatically; in other cases an operator can change it.
 
 // defaultChain is the id of the chain that nodeos creates when it has neither data nor a genesis.
 const defaultChain = "8a34ec7df1b8cd06ff4a8abbaa7cc50300823350cadc59ab296cb00d104d2b8f"
@@ -36,7 +36,7 @@ func (c *chainController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 }
 
 // planBinding returns the command that binds the cluster to the chain of a member's node; nil for none. An existing
-// binding is replaced only before the first lease or if it is nodeos' default chain, and only if all nodes agree,
+// binding is replaced only before the first lease or if it is to nodeos' default chain. All nodes must also agree,
 // because an absent member may be the one with the right data.
 func planBinding(s *fsm.State, peers map[string]health.Peer, own string, holder bool) fsm.Command {
 	bound := s.Cluster.ChainID

@@ -100,12 +100,12 @@ func Standing(name string, schedule []string, now chain.Slot) fsm.ProducerRound 
 	return r
 }
 
-// maxLateWindows is how many past windows are still counted: as many as the state stores.
+// maxLateWindows is how many past windows can still be counted: as many as the state stores.
 const maxLateWindows = 32
 
 // planWindow returns the result of our oldest finished window that is missing from the state. Each slot is attributed
 // using the schedule in effect at the time. Slots that the node no longer remembers, or whose producer is unknown, are
-// not counted. After an outage, that excludes the windows more than a round before its end.
+// not counted. After an outage, this excludes windows more than a round before the outage ended.
 func planWindow(s *fsm.State, now chain.Slot, owner func(chain.Slot) (string, bool), signed func(first, last chain.Slot) (int, bool)) (fsm.Window, bool) {
 	if now < countDelaySlots+chain.WindowSlots {
 		return fsm.Window{}, false
@@ -133,8 +133,8 @@ func oldestCountable(now chain.Slot) chain.Slot {
 	return (now - min(now, countDelaySlots+maxLateWindows*chain.WindowSlots)).WindowFirst()
 }
 
-// planGap returns our windows that counting is about to skip: those that are too old, and those before next that the
-// node does not remember. next is 0 if no window is ready.
+// planGap returns the range of our windows that will go uncounted: those that are too old, and those before next that
+// the node does not remember. next is 0 if no window is ready to be counted.
 func planGap(s *fsm.State, now, next chain.Slot, owner func(chain.Slot) (string, bool),
 	signed func(first, last chain.Slot) (int, bool),
 ) (fsm.NoteGap, bool) {

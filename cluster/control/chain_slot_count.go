@@ -25,7 +25,7 @@ type countController struct {
 	*Manager
 	slot      chain.Slot          // slot of the last run that had nothing to propose
 	waiting   time.Time           // when an entry became ready to propose; zero: there is none
-	corrected map[chain.Slot]bool // windows corrected here while older members prevent marking them final
+	corrected map[chain.Slot]bool // windows corrected here while older releases prevent marking them final
 }
 
 func (*countController) Name() string { return "count" }
@@ -61,7 +61,7 @@ func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	}
 	if err := Propose(ctx, c.cluster, entry, ""); err != nil {
 		c.waiting = time.Time{}
-		if Refused(err) { // another member was quicker
+		if Refused(err) { // another member proposed it first
 			return requeueAfter, nil
 		}
 		return requeueAfter, err
@@ -112,7 +112,7 @@ func (k *recentBlocks) has(b chain.Block) bool {
 	return k.blocks[b.Slot].block == b
 }
 
-// ownerOf returns a function that finds the producer of a slot. Old slots are counted only after the chain has halted,
+// ownerOf returns a function that finds the producer of a slot. Old slots need counting only if the chain has halted,
 // so the node's schedule still applies to them; searching for their neighboring blocks would take too long.
 func (c *countController) ownerOf(node NodeView, now chain.Slot) func(chain.Slot) (string, bool) {
 	return func(slot chain.Slot) (string, bool) {

@@ -46,7 +46,7 @@ type Config struct {
 	Service func() (health.Service, string)
 	// Offer returns health.Report.Offer. It may be nil, and must not block.
 	Offer func() *offer.Offer
-	// AwaitTakeover applies if this member founds the cluster: it then starts with production yielded.
+	// AwaitTakeover applies if this member founds the cluster: the cluster then starts with production yielded.
 	AwaitTakeover bool
 	// Outside returns what external chain APIs report. It may be nil, and must not block.
 	Outside func() health.Outside
@@ -122,7 +122,7 @@ type Manager struct {
 	finalizer        Finalizer
 	voteState        voteTracker
 	pauseReason      atomic.Pointer[string] // why nodeos is withholding production; nil if it is not
-	refusal          atomic.Pointer[string] // the newest such reason; nil: there was none
+	refusal          atomic.Pointer[string] // the newest pauseReason; nil: there was none
 	reported         reportedBlocks
 	seenBlocks       recentBlocks
 	tally            tally
@@ -326,7 +326,7 @@ func (m *Manager) StepAside(ctx context.Context) error {
 		default:
 			asked = true
 			if _, err := m.startHandoff(ctx, "", "now", parent, ""); errors.Is(err, fsm.ErrBusy) || errors.Is(err, fsm.ErrEnded) {
-				asked = false // another handoff came first, or the parent ended: retry at the next change
+				asked = false // another handoff started first, or the parent operation ended: retry at the next change
 			} else if err != nil {
 				m.log.Warn("handoff before the stop failed", "err", err)
 				return m.releaseOnStop(ctx, l, "the manager is stopping and there is no fit standby")

@@ -21,8 +21,8 @@ func (m *Manager) Change(ctx context.Context, c fsm.Command, key string) (uint64
 }
 
 // checkPatch performs the checks that the state machine cannot. It rejects a lease too short for this manager's raft
-// timing (an election could then cause a failover), an overlay too long for an entry, and a chain id or producers that
-// conflict with the members' nodes.
+// timing (an election could then cause a failover), a config overlay too long for a raft entry, and a chain id or
+// producers that conflict with the members' nodes.
 func (m *Manager) checkPatch(c fsm.PatchCluster) error {
 	s, _ := m.cluster.View()
 	if c.Producers != nil && len(*c.Producers) > 0 {
