@@ -77,7 +77,7 @@ func wrongChainReason(s *fsm.State, reported string) string {
 		return ""
 	}
 	return fmt.Sprintf("its node is on another chain: %s...%s, the cluster's is %s...%s; "+
-		"if the node is right: roundtable config set chain_id=ID",
+		"if the node's chain is the right one, run: roundtable config set chain_id=ID",
 		reported, note(reported), bound[:min(len(bound), chainDigits)], note(bound))
 }
 
@@ -88,7 +88,7 @@ func checkChainID(s *fsm.State, peers map[string]health.Peer, id string, now cha
 	}
 	if holder := s.Lease.Holder; !vacant(s, now) && !onChain(peers[holder], id) {
 		return Refuse(fsm.ErrConfig, holder+" holds the lease on the current chain",
-			"give its node the data of the new chain first, or stop its manager")
+			"load the new chain's data on its node first, or stop its manager")
 	}
 	for member := range s.Members {
 		if onChain(peers[member], id) {

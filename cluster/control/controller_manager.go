@@ -240,7 +240,7 @@ func (m *Manager) Candidates() []Candidate {
 // Run runs the controllers common to all members until ctx ends, and waits for them.
 func (m *Manager) Run(ctx context.Context) {
 	if !capability.Has[capability.Insister](m.cluster) {
-		m.log.Warn("the cluster has no Insist method: a change of the leader or its hanging disk will cost more slots")
+		m.log.Warn("the cluster has no Insist method: a leader change or a hung disk on the leader will cost more slots")
 	}
 	var wg sync.WaitGroup
 	start := func(c Controller, wakes ...func() <-chan struct{}) {
