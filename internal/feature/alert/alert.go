@@ -20,7 +20,7 @@ const SettingWaits = "setting_waits"
 // NodeStranded is the alert code for a node whose peers probably no longer have the blocks that it needs.
 const NodeStranded = "node_stranded"
 
-// ChoreTime is the time allowed for a reboot, or for the next step of other planned work.
+// ChoreTime is the maintenance allowance: the time allowed for a reboot, or for the next step of other planned work.
 const ChoreTime = 10 * time.Minute
 
 // Type holds the properties shared by all alerts with one code.
@@ -29,16 +29,16 @@ type Type struct {
 	Severity string
 	Meaning  string
 	Grace    Duration // an alert younger than this is one level less severe
-	// Follows lists the codes that can cause this alert. The cause of an outage also explains the outage's
-	// consequences.
+	// Follows lists the codes that can cause this alert. If one of them is an outage, that outage's causes also explain
+	// this alert.
 	Follows []string
 
 	Outage  bool // production has stopped, or is unsafe
 	Silence bool // the alert's member has stopped reporting
 	Routine bool // at info severity, it is part of normal operation
 	Past    bool // it reports an event, and expires instead of being resolved
-	// Chore is set if a step of planned work raises the warning, and a later step clears it. Its notification is
-	// delayed by ChoreTime.
+	// Chore is set for a warning that one step of planned maintenance raises and a later step clears. Its notification
+	// is delayed by ChoreTime.
 	Chore bool
 	// ChoreIfYielded is set if Chore applies, at any severity, while a node outside the cluster is producing.
 	ChoreIfYielded bool `toml:"chore_if_yielded"`
@@ -51,7 +51,7 @@ type Type struct {
 	// Roams is set for a cluster-wide alert that names whichever member currently shows the problem.
 	Roams bool
 
-	Hint     string    // a shell line, in which MEMBER stands for the affected member; a rule may give a better one
+	Hint     string    // a shell command; MEMBER stands for the affected member. A rule may override it
 	OnHost   bool      `toml:"on_host"` // Hint must be run on the affected member's host
 	Link     string    // to a section of the manual, relative to docs
 	Rule     string    // the Prometheus alert that forwards it; defaults to StatusAlert
@@ -74,7 +74,7 @@ func KeyMember(a wire.Alert) string {
 
 // Message is a row in the alert reference.
 type Message struct {
-	Says   []string // parts of the text, with "..." for a gap
+	Says   []string // excerpts of the alert's text, with "..." for omitted words
 	Advice string   // in Markdown
 }
 

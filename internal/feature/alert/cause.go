@@ -8,8 +8,8 @@ import (
 	"roundtable/api/wire"
 )
 
-// Explains reports whether one alert accounts for another. One member's problem never explains another's, and an alert
-// that a member has stopped reporting explains that member's earlier alerts.
+// Explains reports whether one alert accounts for another. One member's problem never explains another's. An alert
+// about a member going silent explains that member's earlier alerts.
 func Explains(cause, effect wire.Alert) bool {
 	switch t := Of(cause.Code); {
 	case !t.Outage && cause.Member != "" && effect.Member != "" && cause.Member != effect.Member:
