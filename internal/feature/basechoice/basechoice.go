@@ -13,8 +13,8 @@ type Candidate struct {
 	Created  int64
 }
 
-// Sort puts the best bases first. The member's own newest backup leads, because its unchanged files need not be read.
-// The rest follow newest first, since newer backups have more blocks. Backups of other kinds come last.
+// Sort puts the best bases first. The member's own newest backup comes first, because its unchanged files need not be
+// read. The rest follow newest first, since newer backups have more blocks. Backups of other kinds come last.
 func Sort[T any](backups []T, describe func(T) Candidate) {
 	slices.SortStableFunc(backups, func(a, b T) int {
 		switch x, y := describe(a), describe(b); {
