@@ -14,8 +14,8 @@ import (
 	"roundtable/fsm"
 )
 
-// Insister is a control.Cluster that follows a leader change immediately, and deposes a leader that commits nothing
-// within the timeout [L15].
+// Insister is a control.Cluster that, while proposing a command, switches to a new leader immediately, and deposes a
+// leader that commits nothing within the timeout [L15].
 type Insister interface {
 	Insist(ctx context.Context, c fsm.Command, timeout time.Duration) error
 }
@@ -60,7 +60,8 @@ type Snapshots struct {
 	AcceptDowntime bool // an operator accepts halting the node although no other node can cover for it
 }
 
-// Age returns the age of the newest snapshot or, without one, how long the node has run. It is 0 without either.
+// Age returns the age of the newest snapshot or, if there is none, how long the node has been up. It is 0 if the node
+// is not up either.
 func (s Snapshots) Age(now time.Time) time.Duration {
 	return now.Sub(cmp.Or(s.Newest, s.Up, now))
 }
