@@ -1,5 +1,5 @@
-// Package downtime carries an operator's consent to stop a node that no other node can cover for, from a request to its
-// operation.
+// Package downtime passes an operator's consent to downtime from a request to its operation. That consent is needed to
+// stop a node that no other node can cover for.
 package downtime
 
 import (
