@@ -30,7 +30,8 @@ type Chain struct {
 }
 
 // MayBegin reports whether a side may grant its first lease now. The side must have seen our latest window stay empty,
-// and that window must fall in one of its rounds. It then fills the next window, so the other side never gets a turn.
+// and that window must fall in one of that side's rounds. The side then produces in the next window, so the other side
+// never gets a turn.
 //
 // Windows that begin before the slot "from" all belong to the old group.
 func MayBegin(side Side, c Chain, from, now chain.Slot) bool {
