@@ -1,5 +1,5 @@
-// Package finalizerkey ties a finalizer key to one host. It owns the file with the host's own key (file.go) and the
-// record of which keys the node may have (standing.go), and reads from the chain whether a key is in use elsewhere
+// Package finalizerkey ties a finalizer key to one host. It manages the file with the host's own key (file.go) and the
+// record of which keys the node may use (standing.go), and reads from the chain whether a key is in use elsewhere
 // (watch.go) or registered (registered.go). It never starts a node, and its errors contain no private key.
 package finalizerkey
 
@@ -82,8 +82,8 @@ func Generated(home string) (p Public, ok bool) {
 	return p, ok
 }
 
-// Dropped returns the previous template's line for a home's generated key, if the next template would leave the node
-// without a key. Earlier releases put that key into the template.
+// Dropped returns the line of the previous template that provides a home's generated key, if the next template would
+// leave the node without a key. Earlier releases put that key into the template.
 func Dropped(home, previous, next string) string {
 	generated, ok := Generated(home)
 	if !ok || generated.Separate || Exists(home) || len(Keys(next)) > 0 || IsRetired(next, generated.Key) {
@@ -201,7 +201,7 @@ func RetireLine(key string) string { return "# retire " + Short(key) }
 // IsRetired reports whether lines of config.ini contain a key's RetireLine.
 func IsRetired(ini, key string) bool { return strings.Contains(ini, RetireLine(key)) }
 
-// EvenIfActive follows a RetireLine to remove a key regardless of its state on the chain.
+// EvenIfActive is appended to a RetireLine to remove a key regardless of its state on the chain.
 const EvenIfActive = "even if active"
 
 // IsGivenUp reports whether lines of config.ini retire a key with EvenIfActive.
