@@ -26,7 +26,8 @@ const (
 	JoinedFile = "joined.json" // the cluster's response, because an invitation works only once
 )
 
-// The manager's log fields and message that let init detect a source with unusable content, which waiting rarely fixes.
+// The manager logs these fields and this message so that init can detect a source with unusable content, which waiting
+// rarely fixes.
 const (
 	DefectKey       = "defect"                           // the field that says what is wrong with the content
 	DefectHintKey   = "defect_hint"                      // the field that says what to do; may be empty
@@ -74,7 +75,7 @@ func StageOf(o wire.Overview) (Stage, wire.Member) {
 	excluded := self.Role == wire.RoleReader || self.NoFailover || unconfirmed
 	works := self.Fit || excluded && self.Node == "running" && self.Head.Num > 0
 	switch {
-	// A node without peers is fit, so that it can restart a chain.
+	// Fitness is not enough: even a node without peers is fit, so that it can restart a chain.
 	case self.Role != wire.RoleWitness && (!works || IsBehind(o, self)):
 		return Syncing, self
 	case self.Suffrage != "voter" && !unconfirmed && !self.Nonvoter:
@@ -89,7 +90,8 @@ func IsBehind(o wire.Overview, m wire.Member) bool {
 	return err != nil || now.Sub(time.UnixMilli(m.Head.Slot.UnixMilli())) > time.Minute
 }
 
-// CheckAddress resolves a lone founder's advertised name, which no other member has tried yet.
+// CheckAddress checks that the founder's advertised name resolves, while it is the only member and no other has tried
+// that name.
 func CheckAddress(ctx context.Context, o wire.Overview) error {
 	if len(o.Members) != 1 {
 		return nil
