@@ -15,7 +15,7 @@ import (
 	"roundtable/internal/feature/jobs/schedule"
 )
 
-// The cluster's needs: the values of wire.Risk.Need.
+// The things that a cluster depends on: the values of wire.Risk.Need.
 const (
 	Majority  = "majority"
 	Standby   = "standby"
@@ -147,8 +147,8 @@ func (l *loss) chooseProducers() {
 	}
 }
 
-// checkFinalizer checks whether our vote would move to another node, which requires the next holder to activate another
-// key.
+// checkFinalizer checks whether our finality voting would continue on another node, which requires the next holder to
+// activate another key.
 func (l *loss) checkFinalizer() {
 	votes, configured := false, false
 	for _, p := range l.Peers {
