@@ -84,7 +84,7 @@ func (r Result) String() string {
 		return fmt.Sprintf("not judged: this machine was overloaded for %d%% of the time (%s)",
 			r.Coverage.Percent(), strings.Join(causes, ", "))
 	case Failed:
-		return "failed: no stall of this machine explains it"
+		return "failed: not explained by any stall of this machine"
 	}
 	return r.Verdict.String()
 }
