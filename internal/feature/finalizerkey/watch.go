@@ -28,7 +28,7 @@ type Sample struct {
 // ReadSample queries the node's votes, since the view's votes may be older than its head.
 func ReadSample(ctx context.Context, c *node.Client, v *node.View, now chain.Slot) (Sample, error) {
 	if !v.Running || !v.ScheduleKnown {
-		return Sample{}, errors.New("the node has not answered yet")
+		return Sample{}, errors.New("the node has not responded yet")
 	}
 	f, err := c.FinalizerInfo(ctx)
 	if errors.Is(err, node.ErrUnknownEndpoint) && !v.Savanna { // Leap has no finalizers
