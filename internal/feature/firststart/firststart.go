@@ -98,7 +98,7 @@ func CheckAddress(ctx context.Context, o wire.Overview) error {
 	}
 	host, _, _ := net.SplitHostPort(o.Members[0].Raft)
 	if _, err := net.DefaultResolver.LookupHost(ctx, host); err != nil {
-		return fmt.Errorf("the name %s, at which other members must reach this one, does not resolve", host)
+		return fmt.Errorf("the name %s, which other members use to reach this one, does not resolve", host)
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func CheckAccounts(ctx context.Context, api *node.Client, accounts []string) err
 		if refusal, ok := errors.AsType[*node.APIError](err); ok && refusal.Name == "account_query_exception" {
 			unknown = append(unknown, account)
 		} else if err != nil {
-			return fmt.Errorf("the account %s cannot be looked up: %w", account, err)
+			return fmt.Errorf("cannot look up account %s: %w", account, err)
 		}
 	}
 	if len(unknown) > 0 {
