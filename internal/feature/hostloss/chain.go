@@ -41,7 +41,7 @@ func (l *loss) checkChain() {
 			"the blocks of %s cannot reach the chain: give each node a p2p peer outside the cluster%s",
 			strings.Join(slices.Sorted(slices.Values(cutOff)), ", "), l.uncountedPeersNote())
 	case len(unknown) > 0:
-		l.add(Chain, Unknown, "the p2p peers of %s are not known to reach the chain", strings.Join(unknown, ", "))
+		l.add(Chain, Unknown, "it is unknown whether the p2p peers of %s reach the chain", strings.Join(unknown, ", "))
 	case single:
 		l.add(Chain, wire.Info, "production depends on a single outside peer")
 	}

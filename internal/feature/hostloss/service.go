@@ -27,12 +27,12 @@ func (l *loss) checkService() {
 	case unique != "": // also the operator's choice
 		l.add(Standby, wire.Info, "no other node offers %s", unique)
 	case !covered:
-		l.add(Standby, wire.Warning, "no other serving node offers as much")
+		l.add(Standby, wire.Warning, "no other serving node offers all that this one does")
 	}
 	switch now, complete := l.outsidePeers(l.lost, ""); {
 	case !served, connected:
 	case !known:
-		l.add(Chain, Unknown, "the p2p peers of the other nodes are not known to reach the chain")
+		l.add(Chain, Unknown, "it is unknown whether the other nodes' p2p peers reach the chain")
 	case now == 0 && complete: // already an outage, whose fix may need a restart
 		l.add(Chain, Unknown, "no node has a p2p peer outside the cluster")
 	default:
