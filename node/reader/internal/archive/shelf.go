@@ -50,7 +50,7 @@ type shelf struct {
 	reserved        int   // memory of all bundles
 	activeDownloads int   // downloads in progress
 	lastSize        int   // size of the most recently unpacked bundle
-	expected        int64 // estimated download size: the largest recent one
+	expected        int64 // estimated download size: that of the largest recent download
 
 	streams   map[*readAhead]bool // clients with prefetched bundles
 	lingering map[*cachedBundle]bool
@@ -206,8 +206,8 @@ func (s *shelf) drop(b *cachedBundle) {
 		return
 	}
 	b.place, s.idleSize = s.idle.PushBack(b), s.idleSize+b.size
-	// Discard an overflow file before the kernel flushes it. But keep a bundle that can never fit in memory; otherwise
-	// each of its blocks would cost a download.
+	// Discard an overflow file before the kernel flushes it to disk. But keep a bundle that can never fit in memory;
+	// otherwise reading each of its blocks would require another download.
 	if b.reserved < b.size && b.size <= s.capacity {
 		s.discard(b)
 	}

@@ -49,8 +49,8 @@ func (a *Archive) Status() Status {
 			s.SpooledBytes += int64(c.finalEntry(number).size)
 		}
 	}
-	// Unwritten bundles count as lag only while writing is failing. Their blocks' age is no guide, since they may have
-	// been reversible for a long time.
+	// Unwritten bundles count as lag only while writing is failing. The age of their blocks is not a useful measure,
+	// since the blocks may have been reversible for a long time.
 	if f := a.packer.failure.Load(); f.err != nil {
 		s.Lag = max(s.Lag, now.Sub(f.since))
 	}

@@ -50,8 +50,8 @@ func (a *Archive) syncWithStore(ctx context.Context) error {
 }
 
 // uploadBundles empties the spool. Uploads start in ascending order, so consumers of the store see a hole only while
-// that bundle is in flight. Uploads release the semaphore in the same order, which limits how many can overtake a slow
-// one.
+// the missing bundle is in flight. Uploads release the semaphore in the same order, which limits how many can overtake
+// a slow one.
 func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 	a.mu.Lock()
 	waiting := slices.DeleteFunc(slices.Clone(a.spool.bundles), func(b spooled) bool {
@@ -62,7 +62,7 @@ func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 	if len(waiting) == 0 {
 		return 0, nil
 	}
-	if !a.survey.uploadsSucceeded { // retry a failing bundle alone, so that it is not left behind
+	if !a.survey.uploadsSucceeded { // retry a failing bundle alone, so that later ones do not overtake it
 		waiting = waiting[:1]
 	}
 	group, failed := errgroup.WithContext(ctx)
@@ -223,7 +223,7 @@ func (a *Archive) uploadBlocks(ctx context.Context) (count int, err error) {
 		})
 	}
 	if errors.Is(err, errBadRecord) {
-		err = nil // that block is a gap now
+		err = nil // the damaged block is now a gap
 	}
 	if err := cmp.Or(group.Wait(), err); err != nil {
 		return 0, err
