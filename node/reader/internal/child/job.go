@@ -7,8 +7,8 @@ import (
 	"roundtable/security"
 )
 
-// Job is one line of JSON on the child's stdin. The manager resends it when the last group of fields changes; the other
-// fields are read only from the first line.
+// Job is one line of JSON on the child's stdin. The manager resends it whenever ChainID or one of the fields after it
+// changes; the other fields are read only from the first line.
 type Job struct {
 	Dir      string // the reader's own folder, HOME/reader
 	Member   string
