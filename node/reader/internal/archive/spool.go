@@ -43,7 +43,7 @@ func (s *spool) search(number uint32) (int, bool) {
 // sizeError returns an error if a bundle is stuck in the spool because of its size.
 func (s *spool) sizeError(base uint32) error {
 	if i, ok := s.search(base); ok && s.bundles[i].size > MaxBundle {
-		return fmt.Errorf("%s has %d MiB, and the reader uploads and serves bundles of at most %d MiB: "+
+		return fmt.Errorf("%s is %d MiB, but the reader only uploads and serves bundles up to %d MiB: "+
 			"move it to %s in the store yourself, and run roundtable reload",
 			s.path(base), s.bundles[i].size>>20, MaxBundle>>20, dbin.Bundles)
 	}
