@@ -211,7 +211,7 @@ func (c *checker) read(ctx context.Context, number, end uint32, lowest bool) err
 		c.problem(Short, first, oldest.Number()-1, fmt.Sprintf("the bundle begins at block %d", oldest.Number()))
 	case c.last.Number() == first-1 && c.last != oldest.Parent:
 		c.problem(BrokenLink, first-1, first,
-			fmt.Sprintf("the parent of block %d is %s, but the bundle before ends with %s", first, oldest.Parent, c.last))
+			fmt.Sprintf("the parent of block %d is %s, but the previous bundle ends with %s", first, oldest.Parent, c.last))
 	}
 	c.last = newest.ID
 	return nil
