@@ -28,10 +28,10 @@ type ID [32]byte
 func ParseID(text string) (ID, error) {
 	var id ID
 	if len(text) != hex.EncodedLen(len(id)) {
-		return ID{}, fmt.Errorf("a block id has 64 hex digits, not %d", len(text))
+		return ID{}, fmt.Errorf("a block id must have 64 hex digits, not %d", len(text))
 	}
 	if _, err := hex.Decode(id[:], []byte(text)); err != nil {
-		return ID{}, fmt.Errorf("a block id has 64 hex digits: %w", err)
+		return ID{}, fmt.Errorf("a block id must have 64 hex digits: %w", err)
 	}
 	return id, nil
 }
