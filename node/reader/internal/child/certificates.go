@@ -47,7 +47,7 @@ func (c *certificates) load() (member *security.CertManager, public *tls.Certifi
 		return c.member, c.public, err
 	case err.Error() != c.problem:
 		c.problem = err.Error()
-		c.log.Warn("cannot reload a certificate: the last one stays in use", logkey.Err, err)
+		c.log.Warn("cannot reload a certificate: keeping the previous one", logkey.Err, err)
 	}
 	c.loaded = time.Now()
 	return c.member, c.public, nil

@@ -32,7 +32,7 @@ func (c *child) listen(ctx context.Context) {
 			return
 		}
 		if c.update(func(s *wire.Reader) { s.ListenError = err.Error() }) {
-			c.log.Error("cannot serve gRPC: reading goes on", logkey.Err, err)
+			c.log.Error("cannot serve gRPC: still reading blocks", logkey.Err, err)
 		}
 		if clock.Sleep(ctx, retryInterval) != nil {
 			return
