@@ -56,8 +56,8 @@ func newAttempt(cfg Config, job fsm.Job, piece fsm.Piece) *attempt {
 
 var errPanicked = errors.New("the member's jobs have stopped because of a bug: see its log")
 
-// run does the work and reports its result. The "manager" context is canceled when the manager stops, and "current"
-// when reports are no longer useful.
+// run does the work and reports its result. The "manager" context is canceled when the manager stops; the "current"
+// context is canceled when reports are no longer useful.
 func (a *attempt) run(manager, current context.Context) {
 	work, stop := context.WithCancelCause(current)
 	defer stop(nil)

@@ -14,7 +14,7 @@ import (
 // Executor does the work of one kind of job. The runner sends the heartbeats and enforces the time limits.
 type Executor interface {
 	// Execute returns once all work has stopped, which must be soon after ctx is canceled. After cancellation, the
-	// runner replaces any result but EndFinal with its own, and appends Text to the timeout's reason.
+	// runner replaces any result other than EndFinal with its own, and appends Text to the reason for the cancellation.
 	Execute(ctx context.Context, a Attempt) Result
 }
 
@@ -30,8 +30,8 @@ type Attempt struct {
 	// result ends the attempt. If Report fails, the executor must stop and return that error.
 	Report func(wire.WorkReport) error
 	// Until returns the deadline for stopping the work, after which the leader may reassign it. Each committed report
-	// extends the deadline. ctx is also canceled then; Until is for work that keeps running while this process is
-	// frozen.
+	// extends the deadline. ctx is also canceled at the deadline; Until is for work that keeps running while this
+	// process is frozen.
 	Until func() time.Time
 }
 

@@ -51,8 +51,8 @@ func (p *pending) empty() bool {
 	return !p.dirty
 }
 
-// take returns the next report, and whether it is the last. Items go first, so the cursor never passes an unlisted
-// item.
+// take returns the next report, and whether it is the last. Items go first, so the cursor never passes an item that has
+// not been reported.
 func (p *pending) take() (r fsm.ReportAttempt, all bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
