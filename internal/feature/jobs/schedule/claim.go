@@ -16,8 +16,8 @@ const (
 	maxTurnWait   = 500     // cap on that wait, since those workers may be gone
 )
 
-// Claimable returns the attempt that a registered worker may start now. If there is none, again is the delay before the
-// next call; 0 means until the state changes.
+// Claimable returns the attempt that a registered worker may start now. If there is none, retryAfter is the delay
+// before the next call; 0 means wait until the state changes.
 //
 // The leader starts runs, and workers claim them. Workers may be connected to different members, so staggered delays
 // order them: the least recently served may claim immediately, and each of the others a little later.

@@ -94,7 +94,7 @@ func lateness(j fsm.Job, now int64) (skip bool, next int64, err error) {
 	return false, next, err
 }
 
-// countDisplaced counts an action's due times in [Job.Due, next) that get no run. since is the time of the first. Due
+// countDisplaced counts an action's due times in [Job.Due, next) that get no run. since is when the first was due. Due
 // times that pass during a firing that succeeds on its first attempt do not count: that is normal without Savanna.
 func (l *planner) countDisplaced(j fsm.Job, since, next int64, skip bool) (count uint64) {
 	const maxCronTimes = 10_000

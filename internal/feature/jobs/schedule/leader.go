@@ -28,7 +28,7 @@ type Config struct {
 	Now     func() time.Time                       // with a monotonic reading; nil: time.Now
 	Log     *slog.Logger                           // nil: none
 
-	FollowedBy func(member string) bool // as cluster.Cluster.FollowedBy; nil: all members follow
+	FollowedBy func(member string) bool // as cluster.Cluster.FollowedBy; nil: all members follow this leader
 }
 
 const (
@@ -43,7 +43,8 @@ const (
 )
 
 // Lead fires jobs and replaces lost attempts until ctx is canceled. It runs only on the leader; "since" is when this
-// member finished applying earlier leaders' entries. Without jobs it only confirms the log's continuity (outage.go).
+// member finished applying earlier leaders' entries. Without jobs, it only checks for cluster outages and records them
+// (outage.go).
 func Lead(ctx context.Context, c Config, since time.Time) {
 	if c.Clock == nil {
 		c.Clock = func() (bool, time.Duration) { return false, 0 }
@@ -91,8 +92,8 @@ type leader struct {
 	answers   chan answer
 	proposals sync.WaitGroup
 
-	continuous   bool      // no outage preceded this term, or it has been recorded in the jobs
-	confirmAfter time.Time // the end of the pause after a failed confirmation
+	continuous   bool      // no outage preceded this term, or the outage has been recorded in the job state
+	confirmAfter time.Time // when to retry a failed ConfirmLog proposal
 }
 
 func (l *leader) clockIsOff() bool {

@@ -79,7 +79,7 @@ const (
 func (l *planner) plan(j fsm.Job) decision {
 	switch {
 	case needsLostLogBound(j) && l.isPastMark(j):
-		// even during a firing; waiting for it would put the next firing in doubt
+		// even during a firing: waiting for it to end would put the next firing in doubt
 		return l.boundLostLog(j)
 	case j.Firing != nil:
 		return l.proceed(j)
@@ -241,7 +241,7 @@ func (l *planner) start(j fsm.Job, fire fsm.FireJob, since int64, needs uint32) 
 	if j.Orphaned() {
 		return stuck(since, reasonOrphaned)
 	}
-	if j.Spec.Kind == fsm.JobAction && fire.MayRepeat(j) { // it must not be skipped for lack of a runner
+	if j.Spec.Kind == fsm.JobAction && fire.MayRepeat(j) { // fire anyway: it must not be skipped for lack of a runner
 		return decision{command: fire, at: since}
 	}
 	on, reason := l.choose(j, "", needs)

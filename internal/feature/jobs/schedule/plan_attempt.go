@@ -38,8 +38,8 @@ func (l *planner) proceed(j fsm.Job) decision {
 	return decision{command: newStart(j, p, *on), starts: true, at: at}
 }
 
-// SkipsDoubt reports whether a job's in-doubt firing is skipped once it is late; skipping can never pay twice. If the
-// job cannot fire, the firing stays in doubt: it blocks nothing, and the job has no alert for dropped firings.
+// SkipsDoubt reports whether a job's in-doubt firing is skipped once it is late; skipping can never repeat a payment.
+// If the job cannot fire, the firing stays in doubt: it blocks nothing, and the job has no alert for dropped firings.
 func SkipsDoubt(s *fsm.State, j fsm.Job) bool {
 	return j.DoubtExpires() && !j.Disabled && !j.Orphaned() && s.Understood(fsm.CancelFiring{InDoubt: true}) == nil
 }

@@ -49,7 +49,7 @@ func (l *planner) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner,
 			control.CompareBool(a == failedOn, b == failedOn),
 			control.CompareBool(MayLackFiles(j, l.peers[a]), MayLackFiles(j, l.peers[b])),
 			control.CompareBool(holdsLease(l.state, a), holdsLease(l.state, b)),
-			control.CompareBool(j.HasFile(b), j.HasFile(a)), // the key is stored next to the file
+			control.CompareBool(j.HasFile(b), j.HasFile(a)), // the job's signing key is stored next to its file
 			control.CompareBool(l.notHeardFrom(a), l.notHeardFrom(b)),
 			cmp.Compare(runningOn(j, a), runningOn(j, b)),
 			control.CompareBool(a <= j.Runner, b <= j.Runner), // round robin

@@ -8,8 +8,8 @@ import (
 	"roundtable/fsm"
 )
 
-// watch times the running attempts, by id. It measures on the leader's monotonic clock, from when this leader first saw
-// each change, because the state's times come from other clocks, and no report can be committed without a leader.
+// watch times the running attempts, by id. It uses the leader's monotonic clock, and counts from when this leader first
+// saw each change: the state's times come from other clocks, and no report can be committed without a leader.
 type watch map[uint64]observedAttempt
 
 type observedAttempt struct {
