@@ -24,7 +24,7 @@ func (a *attempt) prepareFolder() error {
 	}
 	free, err := fsutil.Available(a.dir)
 	if err != nil {
-		return fmt.Errorf("the free space in %s is unknown: %w", a.dir, err)
+		return fmt.Errorf("cannot determine the free space in %s: %w", a.dir, err)
 	}
 	if free < a.work.Space {
 		const mib = 1 << 20

@@ -20,7 +20,7 @@ const (
 )
 
 // ErrNoOutput means that this member has no output for the requested attempt.
-var ErrNoOutput = errors.New("this member has no output of that attempt")
+var ErrNoOutput = errors.New("this member has no output from that attempt")
 
 // Logs is the folder for the output of this member's attempts. It keeps the last 256 KiB of each job's last 16 attempts
 // that printed anything.
