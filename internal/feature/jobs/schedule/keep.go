@@ -20,7 +20,7 @@ func KeepWarning(s *fsm.State, put fsm.PutJob, member string, now time.Time) str
 	}
 	after, _ := s.Apply(fsm.Entry{Index: s.Index + 1, At: now.UnixMilli(), By: member, Command: put})
 	if n := expired(after) - expired(s); n > 0 {
-		return fmt.Sprintf("the new keep setting expires %d of the job's %d items at once",
+		return fmt.Sprintf("the new keep setting expires %d of the job's %d items immediately",
 			n, len(s.Jobs[put.Spec.ID].Items))
 	}
 	return ""

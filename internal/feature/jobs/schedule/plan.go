@@ -119,7 +119,7 @@ func (l *planner) fire(j fsm.Job) decision {
 	case j.Orphaned():
 		return decision{wait: reasonOrphaned, stuck: true}
 	case when.Follows != "" && l.state.Jobs[when.Follows].Revision == 0:
-		return decision{wait: fmt.Sprintf("there is no job %q, which it follows", when.Follows), stuck: true}
+		return decision{wait: fmt.Sprintf("it follows job %q, which does not exist", when.Follows), stuck: true}
 	case needsLostLogBound(j):
 		return l.boundLostLog(j)
 	case r.To != 0 && j.Cursor >= r.To:

@@ -148,9 +148,9 @@ func (l *planner) whyUnavailable(id string) string {
 func (l *planner) limitBlocker(j fsm.Job) string {
 	switch {
 	case l.attempts >= fsm.MaxAttempts:
-		return fmt.Sprintf("%d attempts are running, which is the limit", fsm.MaxAttempts)
+		return fmt.Sprintf("the limit of %d running attempts is reached", fsm.MaxAttempts)
 	case j.Spec.Kind == fsm.JobAction && (j.Firing == nil || j.Firing.Tx == nil) && l.actions >= fsm.MaxTransactions:
-		return fmt.Sprintf("%d actions are under way, which is the limit", fsm.MaxTransactions)
+		return fmt.Sprintf("the limit of %d actions in progress is reached", fsm.MaxTransactions)
 	}
 	return ""
 }
