@@ -16,7 +16,7 @@ func TestKeepWarning(t *testing.T) {
 		{Place: "old", Created: now.Add(-time.Hour).UnixMilli()}, {Place: "new", Created: now.UnixMilli()},
 	}}}
 	for keep, want := range map[time.Duration]string{
-		6 * time.Minute: "the new keep setting expires 1 of the job's 2 items at once",
+		6 * time.Minute: "the new keep setting expires 1 of the job's 2 items immediately",
 		2 * time.Hour:   "",
 	} {
 		spec.Keep = keep.Milliseconds()
