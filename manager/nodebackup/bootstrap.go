@@ -25,7 +25,7 @@ import (
 )
 
 // bootFolder is the subfolder of nodedata.StagingFolder for bootstrap data from an archive or a script. For a backup,
-// its id is appended.
+// the backup's id is appended to the name.
 const bootFolder = "bootstrap"
 
 // The initial and maximum delay between bootstrap attempts.
@@ -135,9 +135,9 @@ func (s *starter) wantsBootstrap() bool {
 	return false
 }
 
-// serveBootstraps performs the pending bootstrap. While the node is held for lack of chain data, it keeps checking,
-// since [bootstrap] may be added or the repository may get its first chain snapshot. It also starts over when the
-// operator removes an unloadable snapshot from [bootstrap].
+// serveBootstraps performs the pending bootstrap. While the node is held for lack of chain data, it keeps checking for
+// a source, since [bootstrap] may be added or the repository may get its first chain snapshot. It also starts over when
+// the operator removes an unloadable snapshot from [bootstrap].
 func (s *starter) serveBootstraps(ctx context.Context) {
 	// A node adopted from an earlier manager may still be using the data to be replaced.
 	if s.startBlocked() && errors.Is(s.node.Supervisor.Stop(ctx), node.ErrClosed) || ctx.Err() != nil {
@@ -161,7 +161,8 @@ func (s *starter) serveBootstraps(ctx context.Context) {
 		if b != tried || triedAt.IsZero() {
 			s.stopIfWithdrawn(ctx, b)
 		}
-		// Only bootstrap.latest can succeed without finding data, so only its retries are delayed.
+		// Only a bootstrap from bootstrap.latest can finish without finding any data, so only that one is retried after
+		// a delay.
 		due := !b.Latest || b != tried || s.now().Sub(triedAt) > maxBootRetryDelay
 		wanted = s.startBlocked() || heldForData(st) && due && s.wantsBootstrap()
 	}
@@ -219,7 +220,7 @@ func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 		log.Error("the node is not started: what it is to begin with could not be put in place",
 			logkey.Text, "cannot install the node's initial data", logkey.Err, err,
 			"again", pause)
-		// A new manager does not know the chain yet.
+		// A manager that has just started does not know the chain yet, so that error raises no alarm at first.
 		if text != reported && (!errors.Is(err, errNoChain) || s.now().Sub(began) > time.Minute) {
 			reported = text
 			s.alarm("bootstrap", fsm.CauseNodeNotStarted, "the node is not started: "+text)

@@ -100,8 +100,8 @@ func (s *starter) bootBackup(ctx context.Context, id string, snapshot bool) (sta
 	return staging, file, err
 }
 
-// hadBackup reports whether the catalog lists a finished backup in a repository, including one awaiting the next sweep.
-// If so, the repository cannot be empty.
+// hadBackup reports whether the catalogue lists a finished backup in a repository, including one awaiting the next
+// sweep. If so, the repository cannot be empty.
 func hadBackup(s *fsm.State, repository string) bool {
 	for _, b := range s.Backups {
 		if b.Repository == repository && (b.State == fsm.BackupDone || b.State == fsm.BackupDamaged || b.Of.Manifest != "") {
@@ -111,7 +111,7 @@ func hadBackup(s *fsm.State, repository string) bool {
 	return false
 }
 
-// repository returns the repository to bootstrap from, preferring another cluster's.
+// repository returns the repository to bootstrap from, preferring a read-only one, which belongs to another cluster.
 func (s *starter) repository() string {
 	b := s.cfg().Backup
 	for _, name := range b.RepositoryNames() {

@@ -24,8 +24,8 @@ const (
 	rulesTimeout         = time.Minute
 )
 
-// bucketRules detects bucket lifecycle rules that would destroy backups. It checks them in the background during each
-// backup and verification, and never delays or fails those.
+// bucketRules detects bucket lifecycle rules that would destroy backups. It checks the rules in the background during
+// each backup and verification, and never delays or fails those operations.
 type bucketRules struct {
 	repos   *repositories
 	recheck time.Duration

@@ -60,7 +60,7 @@ func (s *starter) dirtyReason() (reason string, restore bool) {
 		return "", false
 	}
 	c := s.cfg().Backup
-	if r := s.currentRejection(); r != nil && r.restored { // any other backup would hit the same block log
+	if r := s.currentRejection(); r != nil && r.restored { // any other backup would fail on the same block log
 		return reason, false
 	}
 	return reason, c.AutoRestore != config.RestoreOff && len(c.Repositories) > 0
@@ -111,7 +111,7 @@ func (s *starter) wouldRestore() bool {
 // catalogTimeout is how long a manager that has just started waits for the cluster's state.
 const catalogTimeout = 10 * time.Second
 
-// awaitCatalog waits for the backup catalog, but only if an ideal backup would change the plan.
+// awaitCatalog waits for the backup catalogue, but only if the best possible backup would change the start plan.
 func (s *starter) awaitCatalog(state startplan.State) {
 	v, err := s.survey()
 	if _, unsettled := s.data.Unsettled(); err != nil || unsettled || v.cluster != nil || !v.mayRestore() {

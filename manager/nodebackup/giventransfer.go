@@ -25,11 +25,11 @@ type transfer struct {
 	from    source.Source
 	options source.Options // Room is set by run
 	space   diskSpace
-	needed  int64 // minimum space required, known once an attempt has run out of it
+	needed  int64 // minimum space required, known once an attempt has run out of space
 
 	in   *source.File // nil until the source is open
 	dir  string       // see writeInto
-	left int64        // bytes until the next check
+	left int64        // bytes until the next free-space check
 	used int64
 }
 

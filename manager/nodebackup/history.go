@@ -154,7 +154,7 @@ func isUnlinkable(e node.Exit) bool {
 }
 
 const (
-	historyInterval    = 10 * time.Second // polling interval for the logs while the process is unchanged
+	historyInterval    = 10 * time.Second // how often the logs are polled if the node's status is unchanged
 	startAttemptWindow = 20 * time.Second // each start attempt of a waiting node fails within this time
 )
 
@@ -181,7 +181,7 @@ func (s *starter) reportHistory(ctx context.Context) {
 }
 
 // unusedSnapshotsReason explains why the snapshots in a waiting node's folder are unusable. folder is "" if the node is
-// not waiting.
+// not waiting for a snapshot.
 func (s *starter) unusedSnapshotsReason(folder string) string {
 	if folder == "" {
 		return ""

@@ -96,7 +96,7 @@ func (b *backups) checkNotPruned(j *journal) error {
 	return nil
 }
 
-// dropImage removes an image made without a volume driver. It stays in the journal until it is gone.
+// dropImage removes an image made without a volume driver. The journal lists the image until it has been removed.
 func (b *backups) dropImage(j *journal) error {
 	if j.Image == "" {
 		return nil
