@@ -64,7 +64,7 @@ func readBootRecord(path string) (b bootRecord, err error) {
 		return b, hint.With(err, "the home's owner must be able to read this file")
 	}
 	return b, hint.With(err, "remove bootstrap.snapshot and bootstrap.backup from config.toml, and only then delete "+
-		"this file; otherwise they replace the node's data again")
+		"this file; otherwise they will replace the node's data again")
 }
 
 // markBootApplied records that the node started successfully from a source, so that it is not applied again.

@@ -61,7 +61,7 @@ func (s *starter) install(source startplan.Source, data initialData) error {
 func (s *starter) revertBootstrap(tx nodedata.Tx, swap nodedata.Swap, exit node.Exit) error {
 	s.log.Error("the node does not start from the snapshot and its logs", "from", swap.Backup, logkey.Reason, exit.String())
 	s.failedSnapshots.add(s.now(), []string{swap.Snapshot})
-	s.blockedReason = "nodeos has refused the " + swap.Backup
+	s.blockedReason = "nodeos rejected the " + swap.Backup
 	s.bootMismatch.Store(true)
 	return tx.Revert()
 }

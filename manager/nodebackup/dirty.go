@@ -144,7 +144,7 @@ func (s *starter) stopForRestore(f startplan.Facts) bool {
 	if local.Source == startplan.Nothing || local.Source == startplan.Replay && backup.Preferred { // see recoverPolicy
 		return false
 	}
-	s.log.Warn("the node's database is dirty, and a backup is ready sooner than a local rebuild",
+	s.log.Warn("the node's database is dirty, and restoring a backup is faster than a local rebuild",
 		"backup", backup.ID, "block", backup.Block, "local_block", local.Snapshot.Block)
 	s.restoreFirst.Store(true)
 	ctx, cancel := context.WithCancel(context.Background())

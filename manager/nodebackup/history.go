@@ -196,7 +196,7 @@ func (s *starter) unusedSnapshotsReason(folder string) string {
 		case errors.Is(snapshotfile.Verify(path), snapshotfile.ErrIncomplete):
 			why = "is incomplete"
 		case f.Num != 0 && !l.compatible(f):
-			why = fmt.Sprintf("is at block %d, which the logs do not continue", f.Num)
+			why = fmt.Sprintf("is at block %d, which is not compatible with the logs", f.Num)
 		default:
 			continue
 		}
