@@ -30,11 +30,11 @@ var (
 
 // Only the active finalizer key votes, and only while its member's node runs. When that member is down, the holder
 // activates the key of a live member, preferably its own. No transaction is sent while the active key is voting, so
-// production can move as often as needed. A member that stops intentionally moves the key itself
+// production can move as often as needed. A member that stops intentionally activates another member's key itself
 // (finalizer_planned_stop.go).
 const (
-	downMemberTimeout  = 10 * time.Second // for a member that disappeared without notice; about one restart
-	silentVoterTimeout = time.Minute      // for a member that looks healthy although its votes do not count
+	downMemberTimeout  = 10 * time.Second // for a member that disappeared without notice; about the length of a restart
+	silentVoterTimeout = time.Minute      // for a member that looks healthy although its votes are not counted
 	activationTimeout  = 30 * time.Second // from transaction to new policy; a few seconds while finality works
 	requestTimeout     = 5 * time.Second  // for the requests of one attempt or check
 )
@@ -52,8 +52,8 @@ type finalizerInput struct {
 func planFinalizer(in finalizerInput) string {
 	v, r := in.node.Votes, in.peer.Report
 	whose := "member " + in.member + ", whose key is active, "
-	// A departing manager's key may keep voting, because a reload keeps its node, and detach hands the key to a plain
-	// nodeos.
+	// A departing manager's key may keep voting, because a reload leaves its node running, and detach hands the key to
+	// a plain nodeos.
 	isStopping := r.Finality.Stopping && in.peer.Alive || (r.Leaving || r.Finality.Stopping) && in.silent > 0
 	switch {
 	case !in.holds || !in.node.Healthy || in.node.State != "running":
@@ -133,9 +133,9 @@ func (m *Manager) activate(ctx context.Context, keys []string, reason string) (s
 // controller depends on it.
 type finalizerController struct {
 	*Manager
-	tries   int       // consecutive attempts that did not bring our vote back
+	tries   int       // consecutive attempts after which our finalizer still did not vote
 	next    time.Time // earliest time of the next attempt
-	sent    string    // the key of the last attempt, while it is not active
+	sent    string    // the key of the last attempt, until it becomes active
 	failed  []string  // keys that became active but did not vote, since our last vote
 	repairs int       // finalizerSetup.repairs at the last attempt
 
@@ -150,7 +150,7 @@ func retryAfter(tries int) time.Duration {
 	return backoff.Delay(activationTimeout, time.Hour, tries-1)
 }
 
-// Reconcile activates another key if planFinalizer has a reason.
+// Reconcile activates another key if planFinalizer returns a reason to.
 func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now, n := c.now(), c.node.View()
 	nextRun := c.untilSlot(c.slotNow() + 1)
@@ -211,7 +211,7 @@ func (c *finalizerController) trackActiveKey(s *fsm.State, n NodeView) {
 	}
 }
 
-// timeSinceVote returns how long our finalizer has not voted.
+// timeSinceVote returns how long our finalizer has gone without voting.
 func (m *Manager) timeSinceVote(now time.Time) time.Duration {
 	m.voteState.mu.Lock()
 	defer m.voteState.mu.Unlock()

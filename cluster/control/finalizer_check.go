@@ -81,7 +81,7 @@ func (f *finalizerSetup) setResult(problem string, unregistered health.KeySet) {
 	}
 }
 
-// setOverdue records that a check is overdue. An earlier failure stands until a check passes.
+// setOverdue records that a check is overdue. An earlier failure is kept until a check passes.
 func (f *finalizerSetup) setOverdue(why error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -97,8 +97,8 @@ func (f *finalizerSetup) read() health.Finality {
 	return health.Finality{Check: f.result, Problem: f.problem, Unregistered: f.unregistered}
 }
 
-// unregistered returns the keys that the chain refuses. Unless its own check passed, this member also uses the others'
-// reports.
+// unregistered returns the keys that are not registered on the chain. Unless its own check passed, this member also
+// uses the others' reports.
 func (m *Manager) unregistered(peers map[string]health.Peer) health.KeySet {
 	own := m.voteState.setup.read()
 	if own.Check == health.CheckPassed {

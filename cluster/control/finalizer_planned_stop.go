@@ -14,8 +14,8 @@ import (
 	"roundtable/logkey"
 )
 
-// A new finalizer policy takes effect only through finality, and finality may need the vote of the key that it
-// replaces. So the active key must move before its node stops, because afterward it may be too late.
+// A new finalizer policy takes effect only through finality, and finality may need the vote of the key that is being
+// replaced. So another key must be activated before the active key's node stops; afterward it may be too late.
 
 const (
 	// PassKeyTime bounds PassKey. A new key normally takes about three seconds to become active.
@@ -25,7 +25,7 @@ const (
 	transferResendDelay  = 4 * time.Second        // delay after an accepted transaction had no effect
 	transferRetryDelay   = time.Second            // delay after a refused transaction
 	maxRefusals          = 3                      // refusals before this member gives up
-	// finalityStallTimeout is how long finality may stall before a transfer is abandoned. It outlasts one missed
+	// finalityStallTimeout is how long finality may stall before a transfer is abandoned. It is longer than one missed
 	// window.
 	finalityStallTimeout = 8 * time.Second
 )

@@ -21,7 +21,7 @@ type voteTracker struct {
 	activationError string    // why the last attempt to activate another key failed
 
 	setup   finalizerSetup
-	passing atomic.Int32 // running calls of PassKey for this member
+	passing atomic.Int32 // calls of PassKey in progress for this member
 
 	wentBack atomic.Bool // see finalizer_went_back.go
 	timeline notify.Value[health.Timeline]
@@ -44,7 +44,7 @@ func (m *Manager) finality(n NodeView) health.Finality {
 	f := b.setup.read()
 	f.Key, f.Stopping = health.KeyStart(n.Votes.Key), b.passing.Load() > 0 || m.busy.Load()
 	f.WentBack, f.AwaitsFinal = b.wentBack.Load(), len(n.Finalizers) > 0 && !m.finalSinceStart(n)
-	if f.Check != health.CheckFailed { // otherwise Problem gives the reason, and a report has no room for both
+	if f.Check != health.CheckFailed { // otherwise Problem gives the reason; both would not fit in a report
 		f.Trouble = b.activationError
 	}
 	if checker, ok := m.finalizer.(FinalizerChecker); ok {

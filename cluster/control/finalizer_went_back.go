@@ -58,7 +58,7 @@ type timelineController struct {
 	saved     timeline.Run // the last saved run, which is the only one that may be reported
 	nextSave  chain.Slot
 	failing   bool       // the last save failed
-	safeAfter chain.Slot // while record.WentBack is set, a block after this slot must become final
+	safeAfter chain.Slot // record.WentBack is cleared once a block after this slot is final
 	alarm     string     // pending alarm text
 }
 

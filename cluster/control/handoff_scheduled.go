@@ -13,7 +13,8 @@ import (
 	"roundtable/fsm"
 )
 
-// maxHandoffDelay is how late a planned handoff may start. A later one would surprise the operator and is skipped.
+// maxHandoffDelay is how late a planned handoff may start. After that it is skipped, since it would surprise the
+// operator.
 const maxHandoffDelay = 3 * time.Minute
 
 // scheduledHandoffLeader starts planned handoffs when they are due; it runs only while this member leads.
@@ -24,7 +25,7 @@ type scheduledHandoffLeader struct {
 
 func (*scheduledHandoffLeader) Name() string { return "planned handoffs" }
 
-// Reconcile starts or skips what is due.
+// Reconcile starts or skips the handoffs that are due.
 func (c *scheduledHandoffLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	nextRun, now := resync, c.now()
 	var errs error

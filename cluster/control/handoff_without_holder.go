@@ -9,10 +9,11 @@ import (
 	"roundtable/fsm"
 )
 
-// A handoff normally ends with the holder's transfer. If the holder is gone and no failover replaces it, as in maintenance,
-// the leader grants the lease to the handoff's target instead, once the holder's range is over (fsm.GrantHandoff).
+// A handoff normally ends with the holder's transfer. If the holder is gone and no failover replaces it, as in
+// maintenance, the leader grants the lease to the handoff's target instead, once the holder's leased slots have passed
+// (fsm.GrantHandoff).
 
-// vacancyTimeout is how much longer a handoff's step may take if the leader has to wait for the holder's range to end.
+// vacancyTimeout is how much longer a handoff's step may take if the leader has to wait for the holder's lease to end.
 const vacancyTimeout = (fsm.MaxLease + graceSlots) * chain.SlotMillis * time.Millisecond
 
 // vacant reports whether no member can sign in a slot.

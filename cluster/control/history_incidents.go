@@ -210,8 +210,8 @@ func expectedSince(s *fsm.State, id string, leaderSince time.Time) time.Time {
 	return leaderSince
 }
 
-// planPresence returns the next history line about a member's presence. leaderSince is the result of expectedSince. A
-// flapping member keeps two lines: when it was first lost, and its latest state.
+// planPresence returns the next history line about a member's presence. leaderSince is the result of expectedSince. For
+// a flapping member, the history keeps two lines: when it was first lost, and its latest state.
 func planPresence(last fsm.Event, id string, p health.Peer, leaderSince, now time.Time) (fsm.NoteIncident, bool) {
 	lost, here := last.Kind == fsm.MemberLost, p.Alive && now.Sub(p.Seen) <= Fresh
 	seen := p.Seen
