@@ -67,7 +67,7 @@ func planFinalizer(in finalizerInput) string {
 	case in.silent >= downMemberTimeout && in.member != "" && (!in.peer.Alive || r.Node != "running"):
 		return whose + "is down"
 	case in.silent >= silentVoterTimeout:
-		return "the active key does not vote"
+		return "the active key is not voting"
 	}
 	return ""
 }
@@ -186,7 +186,7 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 	case err != nil:
 		c.voteState.setActivationError(err.Error())
 	case sent == c.sent:
-		c.voteState.setActivationError("the transaction was accepted, but the policy did not change")
+		c.voteState.setActivationError("the transaction was accepted, but the finalizer policy did not change")
 	default:
 		c.voteState.setActivationError("")
 	}
