@@ -45,12 +45,12 @@ type Options struct {
 type Summary struct {
 	Lines, Bytes int64  // size of the decompressed input
 	Blocks       int64  // between Start and Stop, including duplicates and forked blocks
-	First, Last  uint32 // the lowest and the highest of them
-	Final        uint32 // the last irreversible one
+	First, Last  uint32 // the lowest and the highest of those blocks
+	Final        uint32 // the last of those blocks that is irreversible
 
 	Uploaded   uint32 // the last block of the highest bundle in the store
 	Waiting    int    // files that have not reached the store
-	StoreError error  // from the last attempt
+	StoreError error  // from the last upload attempt
 
 	Warnings    []string // only ever appended to
 	Interrupted bool     // the context ended before the input did
@@ -76,7 +76,7 @@ type conversion struct {
 	text    textOutput
 	files   *fileOutput // nil without a store
 	seen    coverage
-	chain   finality // without a store
+	chain   finality // used only without a store
 }
 
 // Run converts until the input ends, the stop block is irreversible or ctx ends. Blocks before an error are still

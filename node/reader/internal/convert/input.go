@@ -101,7 +101,7 @@ func (in *input) decode(r io.Reader) item {
 // tornLine is the incomplete last line of a killed nodeos, joined to the next process's first line.
 type tornLine struct {
 	number    int64 // 0 if none since the last block
-	restarted bool  // a version line has followed; without one, the input is just damaged
+	restarted bool  // a version line came after it; without one, the input is simply damaged
 }
 
 // strip removes a torn line from the start of line. No deep-mind field can contain linePrefix.
