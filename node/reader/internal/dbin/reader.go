@@ -48,7 +48,7 @@ func Bundle(r io.Reader, number uint32) iter.Seq2[*block.Block, error] {
 }
 
 // Blocks yields the blocks of a file, compressed or not, and stops after an error. The checksum is at the end of the
-// file, so only a caller that reads everything knows that it matched.
+// file, so it is verified only if the caller reads everything.
 func (d *Decoder) Blocks(r io.Reader) iter.Seq2[*block.Block, error] {
 	return func(yield func(*block.Block, error) bool) {
 		source := &errorTrackingReader{Reader: r}
