@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// maxABISize is the size of the largest ABI that is parsed. By default, nodeos rejects transactions of half that
-	// size.
+	// maxABISize is the size of the largest ABI that is parsed. By default, nodeos rejects transactions of even half
+	// that size.
 	maxABISize = 2 << 20
 
 	// The other limits apply to an ABI's weight: its raw size plus its memory use when parsed.
