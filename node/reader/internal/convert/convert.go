@@ -163,7 +163,7 @@ func (c *conversion) write(ctx context.Context, b *block.Block) error {
 			return err
 		}
 	} else if err := c.chain.add(b.Header); err != nil {
-		return errorf("convert each chain's deep mind separately", "%s mixes two chains: %w", c.Name, err)
+		return errorf("convert each chain's deep-mind output separately", "%s mixes two chains: %w", c.Name, err)
 	}
 	s.Final = max(s.Final, min(b.LIB, number))
 	if !wanted {
@@ -226,7 +226,7 @@ func (c *conversion) checkResult() error {
 	case seen.last == 0:
 		c.warn("%s contains no accepted blocks", c.Name)
 	case s.Blocks == 0:
-		return errorf("check --start-block and --stop-block", "no block is in the range: %s has %s", c.Name, seen)
+		return errorf("check --start-block and --stop-block", "no block is in the range: %s contains %s", c.Name, seen)
 	case c.Start != 0 && seen.first > max(c.Start, block.First) && c.files == nil:
 		return errorf("start nodeos from an earlier snapshot, or raise --start-block",
 			"%s begins at block %d, after the start block %d", c.Name, seen.first, c.Start)

@@ -112,7 +112,7 @@ func (f *fileOutput) finish(ctx context.Context) error {
 }
 
 func (f *fileOutput) uploadError(err error) error {
-	hint := fmt.Sprintf("the blocks are kept in %s, and the next run with this --work-dir uploads them", f.dir)
+	hint := fmt.Sprintf("the blocks are kept in %s, and the next run with this --work-dir will upload them", f.dir)
 	if errors.Is(err, archive.ErrOtherChain) {
 		hint = "give each chain its own --out, and delete " + f.dir
 	} else if remedy := store.Hint(err); remedy != "" {

@@ -13,9 +13,9 @@ import (
 
 const (
 	noDeepMindHint = "run nodeos with --deep-mind --api-accept-transactions=false --p2p-accept-transactions=false " +
-		"and read its stdout. If it has a logging.json, that needs the logger deep-mind with a dmlog appender"
+		"and read its stdout. If it uses a logging.json, add the logger deep-mind with a dmlog appender"
 	badLineHint = "the input must be nodeos' output from its start, with no line changed or left out. " +
-		"If it is, this nodeos may need a newer Roundtable"
+		"If it already is, this version of nodeos may need a newer Roundtable"
 
 	linePrefix = "DMLOG "
 )
@@ -70,7 +70,7 @@ func (in *input) decode(r io.Reader) item {
 		if err != nil {
 			hint := "check that the input is complete and undamaged"
 			if errors.Is(err, deepmind.ErrNoMemory) {
-				hint += ". If it is, give this command more memory"
+				hint += ". If it is intact, give this command more memory"
 			}
 			next.err = errorf(hint, "cannot read line %d of %s: %w", next.lines+1, in.name, err)
 			return next
