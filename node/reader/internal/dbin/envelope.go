@@ -118,7 +118,7 @@ func parseEnvelope(data []byte) (*block.Block, error) {
 	case number != uint64(b.Number()) || number != uint64(b.Parent.Number())+1:
 		return nil, fmt.Errorf("block %d has the id of block %d and the parent %d", number, b.Number(), b.Parent.Number())
 	case lib > MaxNumber:
-		return nil, fmt.Errorf("block %d has the invalid last irreversible block %d", number, lib)
+		return nil, fmt.Errorf("block %d has an invalid last irreversible block: %d", number, lib)
 	}
 	b.LIB = uint32(lib)
 	b.Time = time.Unix(int64(stamp[fieldSeconds].varint), int64(stamp[fieldNanos].varint)).UTC()

@@ -210,7 +210,7 @@ func readHeader(r io.Reader) error {
 // readBytes fills reusable, and then allocates as the data arrives, so that a damaged length costs little memory.
 func readBytes(r io.Reader, reusable []byte, length uint32) ([]byte, error) {
 	if length > maxMessage {
-		return nil, fmt.Errorf("an entry claims to have %d bytes, and the limit is %d", length, maxMessage)
+		return nil, fmt.Errorf("an entry claims to have %d bytes, but the limit is %d", length, maxMessage)
 	}
 	data := reusable[:0]
 	for len(data) < int(length) {

@@ -44,7 +44,7 @@ func NewWriter(w io.Writer) *Writer {
 // Write adds a block.
 func (w *Writer) Write(b *block.Block) error {
 	if len(b.Payload) > MaxPayload {
-		return fmt.Errorf("block %d has %d bytes, and a file holds at most %d", b.Number(), len(b.Payload), MaxPayload)
+		return fmt.Errorf("block %d has %d bytes, but a file holds at most %d", b.Number(), len(b.Payload), MaxPayload)
 	}
 	at := len(w.pending)
 	head := appendEnvelope(append(w.pending, 0, 0, 0, 0), b)
