@@ -81,7 +81,7 @@ func (d *Decoder) startBlock(w *wordReader) {
 	case number < block.First:
 		w.failf("nodeos does not execute block %d", number)
 	case d.head != 0 && number-1 > d.head:
-		w.failf("block %d follows block %d: lines were lost, and with them any changes of ABIs; "+
+		w.failf("block %d follows block %d: lines were lost, and with them any ABI changes; "+
 			"replay from a snapshot at or before block %[2]d", number, d.head)
 	case number <= d.abis.lastFinalChange:
 		w.failf("block %d replaces an irreversible block: the lines are out of order", number)
