@@ -86,7 +86,7 @@ func readJournal(path string) (*journal, error) {
 	return j, nil
 }
 
-// save writes a journal; op identifies the change in tests.
+// save writes a journal; op names the step for tests.
 func (b *backups) save(j *journal, op string) error {
 	text, _ := json.MarshalIndent(j, "", "  ") // cannot fail
 	if err := durable.Write(b.journalPath(j.Backup, j.Kind), append(text, '\n')); err != nil {

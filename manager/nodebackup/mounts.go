@@ -15,8 +15,8 @@ import (
 	"roundtable/node"
 )
 
-// A folder whose file system is not mounted looks as if an operator had emptied it. A rebuild would then set the good
-// state aside and start a new block log under the mount point.
+// A folder whose file system is not mounted looks as if an operator had emptied it. Without a check, a rebuild would
+// set the good state aside and start a new block log under the mount point.
 
 // mountRecord is HOME/backup/mounts.json: where each folder of chain data was at the node's last start.
 type mountRecord map[string]folderMount

@@ -87,7 +87,7 @@ func (all oneOffs) replay() oneOffs {
 	})
 }
 
-// oneOffFacts determines whether a one-off option applies.
+// oneOffFacts holds the facts that determine whether a one-off option applies.
 type oneOffFacts struct {
 	data            node.Contents
 	replayed        bool // the requested replay was already started once
@@ -170,8 +170,8 @@ func (s *starter) applicableOneOffs(all oneOffs, c node.Contents) (passed oneOff
 	return passed, nil
 }
 
-// forgetReplays clears the record of replay options that the running node no longer has, so that they apply again if
-// re-added.
+// forgetReplays clears the record of replay options that are no longer in the running node's arguments, so that they
+// apply again if re-added.
 func (s *starter) forgetReplays() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

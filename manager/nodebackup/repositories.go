@@ -241,8 +241,8 @@ func (r *repositories) info(ctx context.Context, repository, id string) (info ba
 	return info, err
 }
 
-// list returns a repository's backups and its unusable manifests. If names is true, it returns only IDs. Unless known
-// is true, a missing repository is treated as empty.
+// list returns a repository's backups and its unusable manifests. If names is true, it returns only IDs. A missing
+// repository is treated as empty, unless it is known to have existed.
 func (r *repositories) list(
 	ctx context.Context, repository string, known, names bool, report progressFunc,
 ) (all []backup.Info, unreadable []*worker.Failure, err error) {

@@ -171,7 +171,7 @@ func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backu
 }
 
 // planSpace checks the free space on a fetched backup's destination disks, and reports whether the node's state must be
-// deleted to make room. Deleting is allowed if the state is dirty, or could be rebuilt after a failed restore.
+// deleted to make room. The state may be deleted if it is dirty, or if it could be rebuilt after a failed restore.
 func (b *backups) planSpace(t operations.BackupTask, staging, snapshot string) (dropState bool, err error) {
 	l := b.paths.Layout()
 	if l.Retained == l.Blocks && nodedata.Exists(filepath.Join(staging, "retained")) {
@@ -239,7 +239,7 @@ func (b *backups) startSwapped(ctx context.Context, t operations.BackupTask, j *
 }
 
 // mayDropLog reports whether a restore may continue without the logs after the node failed to start with them. Only a
-// manual restore may drop a history, and only one that is on a different fork than the backup.
+// manual restore may drop a history, and only if the history is on a different fork than the backup.
 func (b *backups) mayDropLog(t operations.BackupTask) bool {
 	last := b.node.Supervisor.Status().LastExit
 	return !b.paths.History().Kept() || !t.Auto && last != nil && isUnlinkable(*last)

@@ -15,8 +15,8 @@ import (
 // A reader recovers missed blocks by having the node replay them: the node's state is rebuilt from an earlier chain
 // snapshot and the block log (see rescue.go). The previous state is set aside, and restored if the replay fails.
 
-// planRewind returns the snapshot from which a replay reaches the block numbered first; an empty path means block 1.
-// snapshots must be compatible with the block log and sorted newest first.
+// planRewind returns the snapshot from which to replay so that block number first is included; an empty path means a
+// replay from block 1. snapshots must be compatible with the block log and sorted newest first.
 func planRewind(c node.Contents, snapshots []node.SnapshotFile, first, limit uint32) (node.SnapshotFile, error) {
 	from, ok := nodedata.NewestBefore(snapshots, first)
 	switch {
