@@ -124,7 +124,7 @@ func (all oneOffs) omitReason(name string, s oneOffFacts) string {
 			return "the node already has chain data"
 		}
 	case optNoHistory:
-		return "no backup holds the state history; delete its folder yourself"
+		return "no backup includes the state history; delete its folder yourself"
 	default:
 		return "nodeos would exit immediately"
 	}

@@ -40,13 +40,13 @@ func (v survey) recoveryBlocker() string {
 	case source == startplan.Nothing && v.logs.Kept():
 		return fmt.Sprintf("it has no source that preserves its %s: %s", v.logs.Kinds, v.logs.Needs())
 	case source == startplan.Nothing:
-		return "it has no chain snapshot, no backup that it would restore, and not all blocks for a replay"
+		return "it has no chain snapshot, no backup that it would restore, and too few blocks for a replay"
 	case source == startplan.Replay && startplan.ReplayTime(behind) > maxUsefulReplay:
 		return "it has no chain snapshot and no backup that it would restore, and a replay of all blocks may take days"
 	case plan.DropLog && behind > peerlogs.Blocks:
-		return fmt.Sprintf("its newest chain snapshot is %d blocks old, and its peers may no longer have those", behind)
+		return fmt.Sprintf("its newest chain snapshot is %d blocks old, and its peers may lack the later blocks", behind)
 	case plan.Snapshot.Block != 0 && startplan.ReplayTime(behind) > maxUsefulReplay:
-		return fmt.Sprintf("its newest chain snapshot is %d blocks old, and a replay of those may take days", behind)
+		return fmt.Sprintf("its newest chain snapshot is %d blocks old, and replaying them may take days", behind)
 	}
 	return ""
 }
@@ -85,7 +85,7 @@ func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
 	if err != nil || v.logs.blocks.Empty() {
 		return "the node has no data to recover yet", err
 	}
-	advice := "roundtable status shows why no snapshot is made; see also node.snapshot_every"
+	advice := "roundtable status shows why no snapshot is being made; see also node.snapshot_every"
 	if c.Node.SnapshotEvery == 0 {
 		advice = "local snapshots are turned off: remove node.snapshot_every from config.toml"
 	}

@@ -208,7 +208,7 @@ func (b *backups) confirmStillDown(ctx context.Context) error {
 		case st.State == node.StateFailed, st.State == node.StateStopped, heldForData(st):
 			return nil
 		case st.State == node.StateRunning, st.State == node.StateStarting && st.Replaying:
-			return fmt.Errorf("%w: its data is left as it is", errNodeRecovered)
+			return fmt.Errorf("%w: its data is left unchanged", errNodeRecovered)
 		}
 		select {
 		case <-changed:

@@ -43,7 +43,7 @@ func (v survey) compatibleSnapshots() []node.SnapshotFile {
 // rewind implements Runner.Rewind.
 func (s *starter) rewind(ctx context.Context, first, limit uint32) (from uint32, err error) {
 	if !s.node.Changing.TryLock() {
-		return 0, errors.New("an operation is in progress on it")
+		return 0, errors.New("an operation is using the node")
 	}
 	defer s.node.Changing.Unlock()
 	snapshot, err := s.rewindPoint(first, limit)
