@@ -29,8 +29,8 @@ func forGossip(a wire.Alert, start int64) health.Alert {
 	}
 }
 
-// addSharedAlerts adds the other members' shared alerts. Hints are commands and gossip is not authenticated, so hints
-// come from the local alert types.
+// addSharedAlerts adds the other members' shared alerts. A hint is a command to run, and gossip is not authenticated,
+// so hints are taken from the local alert types instead.
 func (s *Snapshot) addSharedAlerts(alerts *Alerts) {
 	for _, id := range s.knownMembers() { // without a leader, a restarted member's state may have no members
 		for _, a := range s.Peers[id].Alerts {

@@ -18,7 +18,7 @@ const day = 24 * time.Hour
 type Snapshot struct {
 	Self   string // the local member's ID
 	Now    time.Time
-	Uptime time.Duration // of the local manager
+	Uptime time.Duration // the local manager's uptime
 	State  *fsm.State
 	Peers  map[string]health.Peer // by member ID, including Self
 
@@ -28,7 +28,7 @@ type Snapshot struct {
 	Term      uint64
 	Elections int             // within the last minute
 	Heartbeat time.Duration   // raft's heartbeat timeout
-	Servers   []wire.RaftPeer // of the raft group; empty if unknown
+	Servers   []wire.RaftPeer // the raft group's servers; empty if unknown
 
 	Candidates  []control.Candidate // best first
 	LeaseReason string              // the local lease controller's last decision; ignored unless Leading
@@ -36,7 +36,7 @@ type Snapshot struct {
 	Doubled     uint64              // double-signed blocks that the local member has seen
 	OwnCount    control.OwnCount
 
-	CertificateEnds    time.Time // of the local member; zero without TLS
+	CertificateEnds    time.Time // when the local member's certificate expires; zero without TLS
 	CertificateProblem string    // a problem with that certificate or its renewal
 
 	// MinSlots returns the shortest lease that outlasts an election at the given heartbeat timeout.
@@ -45,9 +45,10 @@ type Snapshot struct {
 	OperationReason func(id uint64) string
 	// Owner returns the producer of a recent slot according to the local node.
 	Owner func(chain.Slot) (producer string, known bool)
-	// Marks returns wire.Window.Slots for one of our windows according to the local node, or "".
+	// Marks returns the local node's view of one of our windows, in the format of wire.Window.Slots, or "".
 	Marks func(first chain.Slot) string
-	// RemoteMarks is Marks according to the member with the given API address, or "" until it has responded.
+	// RemoteMarks is like Marks, but asks the member with the given API address. It returns "" until that member has
+	// responded.
 	RemoteMarks func(api string, first chain.Slot) string
 }
 

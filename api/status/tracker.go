@@ -107,7 +107,7 @@ func (t *Tracker) Evaluate(now time.Time, check func(*Alerts)) []wire.Alert {
 // track records that d was raised at now, and returns its start time.
 func (t *Tracker) track(d *Draft, now int64) int64 {
 	start := d.start
-	if start > now { // for example the end of a restarted holder's range
+	if start > now { // a future time, such as the end of a restarted holder's lease
 		start = 0
 	}
 	key := keyOf(d.alert)
