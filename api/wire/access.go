@@ -32,7 +32,7 @@ type TokenRequest struct {
 	TTL  string `json:"ttl,omitempty"` // default: never expires
 }
 
-// NewToken is the response to POST /cluster/tokens, the only one that contains the secret.
+// NewToken is the response to POST /cluster/tokens. No other response contains the secret.
 type NewToken struct {
 	ID      string `json:"id"`
 	Name    string `json:"name"`

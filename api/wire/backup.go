@@ -29,7 +29,7 @@ type Backup struct {
 	Expires     string          `json:"expires,omitempty"` // if omitted, only the repository's retention applies
 	Pinned      bool            `json:"pinned,omitempty"`
 	Verified    string          `json:"verified,omitempty"` // time of the last successful verification
-	Trial       bool            `json:"trial,omitempty"`    // that verification also ran a node on it
+	Trial       bool            `json:"trial,omitempty"`    // that verification also ran a node on the backup
 	Suspect     bool            `json:"suspect,omitempty"`  // may share damaged data with another backup
 	Fault       string          `json:"fault,omitempty"`    // why it failed, or what is damaged
 	Why         string          `json:"why,omitempty"`      // why it expired
@@ -49,7 +49,7 @@ type BackupStanding struct {
 	Damaged    []string `json:"damaged,omitempty"`   // ids
 	Failed     string   `json:"failed,omitempty"`    // id of a backup that failed after Last
 	Fault      string   `json:"fault,omitempty"`     // why it failed
-	Operation  string   `json:"operation,omitempty"` // its operation
+	Operation  string   `json:"operation,omitempty"` // the failed backup's operation
 }
 
 // BackupPatch is the body of PATCH /cluster/backups/:id. Shortening a backup's retention requires the admin role.
@@ -73,7 +73,7 @@ type BackupRequest struct {
 	Limit      string `json:"limit,omitempty"`      // time limit per step; default: as configured
 	Queue      string `json:"queue,omitempty"`      // how long to wait for another operation; default: do not wait
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that has no substitute
 }
 
 // RestoreRequest is the body of POST /cluster/backups/:id/restore.

@@ -10,7 +10,8 @@ type BlockLookup struct {
 	Member string     `json:"member"`         // the member whose node was queried
 	Calls  int        `json:"calls"`          // requests to that node
 
-	// Estimate replaces Block for a future time, if it was requested. It assumes that no slot is missed until then.
+	// Estimate is a predicted block number, which replaces Block for a future time if an estimate was requested. It
+	// assumes that no slot is missed until then.
 	Estimate uint32 `json:"estimate,omitempty"`
 }
 
@@ -27,7 +28,7 @@ type ChainBlock struct {
 // BlockGap is a run of slots without a block.
 type BlockGap struct {
 	MissedSlots uint64     `json:"missed_slots"`
-	Next        ChainBlock `json:"next"` // the block that ends it
+	Next        ChainBlock `json:"next"` // the first block after the gap
 }
 
 // Values of Error.Code for GET /cluster/blocks.

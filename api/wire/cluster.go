@@ -17,11 +17,11 @@ type Overview struct {
 	Lease       Lease       `json:"lease"`
 	Round       Round       `json:"round"`
 	Members     []Member    `json:"members"`
-	Operations  []Operation `json:"operations"` // running ones only
+	Operations  []Operation `json:"operations"` // running operations only
 
 	Handoffs []Plan `json:"planned_handoffs,omitempty"` // soonest first
 
-	HostLosses []HostLoss `json:"host_losses,omitempty"` // by member; omitted if this member cannot tell
+	HostLosses []HostLoss `json:"host_losses,omitempty"` // by member; omitted if this member cannot determine them
 
 	NoProducer bool     `json:"no_producer,omitempty"` // if true, Lease and Round are empty
 	Serving    []string `json:"serving,omitempty"`     // the relays that are synced and in service
@@ -70,7 +70,7 @@ type ClusterConfig struct {
 	Cluster     string   `json:"cluster"`
 	ChainID     string   `json:"chain_id"`
 	Producers   []string `json:"producers"`
-	Slots       uint64   `json:"slots"`       // the limit of the reserve, or the length of a fixed lease
+	Slots       uint64   `json:"slots"`       // the maximum reserve, or the length of a fixed lease
 	FixedLease  bool     `json:"fixed_lease"` // the lease always extends Slots slots ahead
 	Maintenance bool     `json:"maintenance"`
 	Overlay     string   `json:"overlay"`   // config.ini lines for every node, with private keys masked
@@ -107,7 +107,7 @@ type ConfigPatch struct {
 type ConfigSet struct {
 	Index   uint64        `json:"index"`
 	Config  ClusterConfig `json:"config"`
-	Warning string        `json:"warning,omitempty"` // names the list entries that a new overlay drops
+	Warning string        `json:"warning,omitempty"` // names the list entries that a new overlay removes
 }
 
 // MaintenanceRequest is the body of POST /cluster/maintenance.
@@ -123,7 +123,7 @@ type MaintenanceSet struct {
 	On      bool   `json:"on"`
 	Member  string `json:"member"`
 	Until   string `json:"until,omitempty"`   // when it ends automatically
-	Warning string `json:"warning,omitempty"` // set if stopping the member would stop production or our vote
+	Warning string `json:"warning,omitempty"` // set if stopping the member would halt production or finality votes
 }
 
 // Removed is the response to a DELETE of a member, token or plan.

@@ -8,7 +8,7 @@ type ClusterVersion struct {
 	Finalized bool `json:"finalized"`
 	// Ready is true if the upgrade is not finalized, and every member is alive and supports Newest.
 	Ready       bool            `json:"ready"`
-	Unavailable []string        `json:"unavailable"` // features that require finalizing
+	Unavailable []string        `json:"unavailable"` // features that are unavailable until the upgrade is finalized
 	Members     []MemberProgram `json:"members"`
 }
 
@@ -17,7 +17,7 @@ type MemberProgram struct {
 	ID           string `json:"id"`
 	Version      string `json:"version"`                 // of Roundtable, as last recorded
 	EntryVersion uint32 `json:"entry_version,omitempty"` // the highest that it supports; omitted if unknown
-	Obstacle     string `json:"obstacle,omitempty"`      // why it blocks finalizing
+	Obstacle     string `json:"obstacle,omitempty"`      // why this member prevents finalization
 }
 
 // Finalized is the response to POST /cluster/version/finalize.

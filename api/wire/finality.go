@@ -14,8 +14,9 @@ const FinalityOff = "off"
 // Finality shows our finalizer as the members' nodes see it on the chain. It does not depend on the [finalizer]
 // settings.
 type Finality struct {
-	// State is "active" if the chain's policy has a key of ours, "none" if it has none, "off" without instant finality,
-	// and "unknown" if no running node has reported the policy. The other fields are only set if it is "active".
+	// State is "active" if the chain's finalizer policy contains one of our keys, "none" if it does not, "off" without
+	// instant finality, and "unknown" if no running node has reported the policy. The other fields are only set if
+	// State is "active".
 	State string `json:"state"`
 	// Member is the member with the active key. If empty, either a node outside this cluster votes for us or no node
 	// does.

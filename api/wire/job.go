@@ -24,7 +24,7 @@ const (
 	JobRunning  = "running"  // an attempt is running
 	JobWaiting  = "waiting"  // a run is due, queued or has begun, but no attempt is running
 	JobIdle     = "idle"     // until its next run
-	JobFinished = "finished" // its range is done, or its only block has passed
+	JobFinished = "finished" // its block range is done, or its one scheduled block has passed
 	JobDisabled = "disabled"
 	JobOrphaned = "orphaned" // no member has its file any more
 )
@@ -40,10 +40,10 @@ type Job struct {
 	Actor      string        `json:"actor,omitempty"` // who added it through the API
 
 	FromFile   bool               `json:"from_file"`
-	Members    []string           `json:"members,omitempty"`    // members with the effective version of its file
+	Members    []string           `json:"members,omitempty"`    // members with the job file's current version
 	Outdated   []string           `json:"outdated,omitempty"`   // members that have another version
 	Unconfined []UnconfinedMember `json:"unconfined,omitempty"` // members where its program can read the manager's keys
-	Refused    []RefusedJobFile   `json:"refused,omitempty"`    // files with its name
+	Refused    []RefusedJobFile   `json:"refused,omitempty"`    // unusable files with this job's name
 
 	Next      string `json:"next,omitempty"` // time of the next run, if known
 	NextBlock uint32 `json:"next_block,omitempty"`
@@ -150,7 +150,7 @@ type JobFiring struct {
 	Running     []JobAttempt    `json:"running"`
 	Retry       string          `json:"retry,omitempty"`       // time of the next attempt, during backoff
 	Message     string          `json:"message,omitempty"`     // the last message or error
-	Later       bool            `json:"later,omitempty"`       // its attempts have only answered "later"
+	Later       bool            `json:"later,omitempty"`       // every attempt so far has reported "later"
 	Transaction string          `json:"transaction,omitempty"` // id of the signed transaction, until it is irreversible
 	Expires     string          `json:"expires,omitempty"`     // when that transaction expires
 	Doubt       string          `json:"doubt,omitempty"`       // why an operator must declare its outcome (settle)
@@ -168,7 +168,7 @@ type JobSpan struct {
 // DroppedFirings are one or more runs that never started, because the queue was full or the job had to wait.
 type DroppedFirings struct {
 	Due   string `json:"due"`             // when the first was due
-	Block uint32 `json:"block,omitempty"` // its due block, or the block of the followed job's result
+	Block uint32 `json:"block,omitempty"` // its due block, or the result block of the job that this job follows
 	Count uint64 `json:"count"`
 }
 
@@ -178,7 +178,7 @@ type JobAttempt struct {
 	Member   string `json:"member,omitempty"`
 	Worker   string `json:"worker,omitempty"`
 	Started  string `json:"started"`
-	Advanced string `json:"advanced"` // the last report that showed progress, or the start
+	Advanced string `json:"advanced"` // time of the last reported progress, or of the start
 	Progress uint64 `json:"progress,omitempty"`
 	From     uint32 `json:"from,omitempty"` // the part of the range that it processes
 	To       uint32 `json:"to,omitempty"`
@@ -262,5 +262,5 @@ type JobLog struct {
 // Values of Error.Code for jobs, besides the rules of package fsm.
 const (
 	CodeJobCheck     = "job.check"     // the key, its permission or the data is wrong
-	CodeJobUnchecked = "job.unchecked" // this member cannot check them, or knows no head block
+	CodeJobUnchecked = "job.unchecked" // this member cannot check those, or has no head block
 )

@@ -12,7 +12,7 @@ type Lease struct {
 	LastAt     string      `json:"last_at"`
 	Released   bool        `json:"released"`
 	Slot       chain.Slot  `json:"slot"`               // the current slot, by the responding member's clock
-	SlotsLeft  int64       `json:"slots_left"`         // after Slot; negative if the lease has ended and is not just late
+	SlotsLeft  int64       `json:"slots_left"`         // after Slot; negative if expired, 0 if an extension is just late
 	Reason     string      `json:"reason"`             // why this member holds the lease, or why none does
 	Reserve    *Reserve    `json:"reserve,omitempty"`  // omitted by older managers
 	Outdated   bool        `json:"outdated,omitempty"` // the responding member is cut off; another one may be signing
@@ -38,7 +38,7 @@ type OtherNode struct {
 type Reserve struct {
 	Fixed   bool   `json:"fixed"`
 	Ms      *int64 `json:"ms,omitempty"` // nil if unknown
-	LimitMs int64  `json:"limit_ms"`     // lease.slots, plus two slots without a spare voter
+	LimitMs int64  `json:"limit_ms"`     // lease.slots, plus two slots if there is no spare voter
 	Cause   string `json:"cause"`
 	Reason  string `json:"reason"`           // the cause in words
 	Stalls  int    `json:"stalls,omitempty"` // the holder's stalls in the last day
@@ -47,10 +47,10 @@ type Reserve struct {
 // Values of Reserve.Cause. A newer holder may report others.
 const (
 	ReserveConstant    = "constant"     // one slot, plus the amount by which ClusterConfig.Slots exceeds 4
-	ReserveCommit      = "commit"       // slow commits of extensions
+	ReserveCommit      = "commit"       // lease extensions are slow to commit
 	ReservePause       = "pause"        // pauses of the holder's manager
 	ReserveAlone       = "alone"        // no other member could take over
-	ReserveSwitch      = "switch"       // fixed, by ClusterConfig.FixedLease
+	ReserveSwitch      = "switch"       // fixed, because ClusterConfig.FixedLease is set
 	ReserveOlderMember = "older_member" // fixed, until every member is upgraded and the upgrade is finalized
 	ReserveUnknown     = "unknown"      // there is no holder, or no recent report from it
 )

@@ -10,8 +10,8 @@ const (
 type LogPage struct {
 	Lines  []LogLine `json:"lines"`  // oldest first
 	Next   int64     `json:"next"`   // the parameter "after" for the next page
-	Newest int64     `json:"newest"` // more pages remain until Next reaches this
-	Gap    bool      `json:"gap"`    // lines after the given "after" were already discarded
+	Newest int64     `json:"newest"` // there are more pages until Next reaches this value
+	Gap    bool      `json:"gap"`    // some lines that follow "after" have already been discarded
 }
 
 // LogLine is one message of a manager or its nodeos, without secrets.

@@ -18,8 +18,8 @@ type Member struct {
 	Leader        bool    `json:"leader"`
 	Alive         bool    `json:"alive"`
 	SeenSeconds   float64 `json:"seen_seconds"`        // age of its latest report; -1 if none was received
-	Fit           bool    `json:"fit"`                 // eligible for the lease; for a relay, serving
-	Returning     bool    `json:"returning,omitempty"` // it is serving, but its peers may not be back yet
+	Fit           bool    `json:"fit"`                 // eligible for the lease; for a relay: in service
+	Returning     bool    `json:"returning,omitempty"` // serving again, but its peers may not have reconnected
 	Reason        string  `json:"reason"`              // why it is not fit
 	Node          string  `json:"node"`                // running, starting, stopping, stopped, backoff, failed, none
 	Head          Block   `json:"head"`
@@ -50,7 +50,7 @@ type Member struct {
 	Started       string  `json:"started"`
 	Home          *Home   `json:"home,omitempty"` // omitted until the member reports one
 
-	History *NodeHistory `json:"history,omitempty"` // omitted if its node keeps none
+	History *NodeHistory `json:"history,omitempty"` // omitted if its node keeps no history
 
 	Reader   *ReaderSummary `json:"reader,omitempty"`   // readers only
 	Firehose string         `json:"firehose,omitempty"` // host:port of a reader's gRPC service
@@ -83,7 +83,7 @@ type Home struct {
 	RunsTag    string `json:"runs_tag"`
 	Config     string `json:"config"` // the intended configuration
 	RunsConfig string `json:"runs_config"`
-	Offers     string `json:"offers,omitempty"`  // the configuration on disk, if it needs a rollout
+	Offers     string `json:"offers,omitempty"`  // the configuration on disk, if it awaits a rollout
 	Auto       bool   `json:"auto,omitempty"`    // that rollout starts automatically
 	Refused    string `json:"refused,omitempty"` // a configuration that failed on this member
 
@@ -116,7 +116,7 @@ type Invited struct {
 	ID      string `json:"id"`
 	Join    string `json:"join"` // secret until it is used
 	Expires string `json:"expires"`
-	Confirm string `json:"confirm,omitempty"` // command to run on another member's host to make it a voter, if needed
+	Confirm string `json:"confirm,omitempty"` // if needed, a command to run on another member to make this one a voter
 }
 
 // JoinRequest is the body of POST /cluster/join.
