@@ -102,7 +102,7 @@ func (s *Snapshot) fullestState() (member string, fullest health.Room, advise fu
 func adviseStateSize(d *Draft, size, limit uint64, inArgs []string) {
 	switch next := statesize.Next(size, limit); {
 	case next == 0:
-		d.Detail("; a larger one would not fit into %s of memory: add memory or swap, or use database-map-mode = mapped",
+		d.Detail("; a larger one would not fit in %s of memory: add memory or swap, or use database-map-mode = mapped",
 			meter.FormatSize(int64(limit)<<20))
 	case len(inArgs) > 0:
 		d.Detail("; raise --%s to %d in node.args of %s", statesize.Option, next, strings.Join(inArgs, ", "))
@@ -145,7 +145,7 @@ func (s *Snapshot) checkDataSetAside(alerts *Alerts) {
 		}
 		where := k.Dir
 		if k.Folders > 1 {
-			where = fmt.Sprintf("%d folders, the oldest is %s", k.Folders, k.Dir)
+			where = fmt.Sprintf("%d folders (oldest: %s)", k.Folders, k.Dir)
 		}
 		// Every snapshot restore leaves a block log behind. On a producer that is routine, since nobody reads its old
 		// blocks.
