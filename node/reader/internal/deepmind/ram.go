@@ -99,7 +99,7 @@ func (o *ramOps) write(out *protobuf.Writer, selected ramSelection) {
 
 // readRAMCorrection reads: action id key payer delta.
 func readRAMCorrection(out *protobuf.Writer, w *wordReader) {
-	w.actionIndex() // the message has no field for it
+	w.actionIndex() // the protobuf message has no field for it
 	start := out.Begin(field.TransactionTrace_RamCorrectionOps)
 	out.Bytes(field.RAMCorrectionOp_CorrectionId, w.text("correction id"))
 	out.Bytes(field.RAMCorrectionOp_UniqueKey, w.text("key"))
