@@ -17,7 +17,7 @@ import (
 	pbfirehose "roundtable/node/reader/internal/pb/firehose"
 )
 
-// maxResponse exceeds any block likely to result from 200 MiB deep-mind lines.
+// maxResponse is larger than any block that 200 MiB of deep-mind lines is likely to produce.
 const maxResponse = 1 << 30
 
 // ClientConfig describes a Client.

@@ -29,8 +29,8 @@ type Config struct {
 	// Authorize admits a client by returning nil; the client sees the error message. It is called for every request
 	// except health checks, and again during a stream, so it must be fast. Nil admits everybody.
 	Authorize func(Credentials) error
-	// AskPeers asks other readers for a forked-out block that Source lacks. It returns block.ErrNotFound only if every
-	// reader does. It may be nil.
+	// AskPeers asks other readers for a block on an abandoned fork that Source lacks. It returns block.ErrNotFound only
+	// if every reader does. It may be nil.
 	AskPeers func(context.Context, block.ID) (*block.Block, error)
 	// Restarted means that relayers may have received the Source's blocks from an earlier process.
 	Restarted bool
@@ -59,7 +59,7 @@ type Limits struct {
 const DefaultStreams = 100
 
 const (
-	minCalls        = 128      // concurrent calls to each other service, or Limits.Streams if that is more
+	minCalls        = 128      // limit on concurrent calls to each non-stream service; Limits.Streams if higher
 	maxRequest      = 16 << 10 // one message, after decompression
 	maxRequestBody  = 1 << 20  // all messages of a call; only reflection has several
 	maxHeader       = 16 << 10

@@ -18,7 +18,7 @@ type position struct {
 	start uint32   // 0 if unknown, or irrelevant because that block is final
 	tip   block.ID // zero while the client has no block
 	// final is the newest irreversible block at or below tip; zero if unknown. It identifies the chain. No reader may
-	// undo it, even a reader on a losing fork.
+	// undo it, even a reader that is on an abandoned fork.
 	final block.ID
 }
 
