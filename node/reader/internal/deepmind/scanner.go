@@ -27,7 +27,7 @@ var ErrNoMemory = errors.New("the line does not fit in the available memory")
 
 var (
 	errLongLine  = fmt.Errorf("%w: the line is longer than %d MiB", block.ErrTooLarge, MaxLine>>20)
-	errNoNewline = fmt.Errorf("the line is not deep mind, and has no newline within the limit of %d MiB",
+	errNoNewline = fmt.Errorf("the line is not deep-mind output, and has no newline within the limit of %d MiB",
 		maxOtherLine>>20)
 )
 

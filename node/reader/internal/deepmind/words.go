@@ -87,7 +87,7 @@ func (w *wordReader) nameUntil(separator byte, what string) []byte {
 func (w *wordReader) parseName(what string, word []byte) unpack.Name {
 	name, ok := unpack.ParseName(word)
 	if !ok {
-		w.failf("the %s %.40q is not a name", what, word)
+		w.failf("the %s %.40q is not a valid name", what, word)
 	}
 	return name
 }
