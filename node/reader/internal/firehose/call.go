@@ -126,12 +126,12 @@ func (s *Server) admit(c *call, path string) error {
 		return nil
 	case q == &s.streams:
 		s.refuse(ReasonStreams, c.address)
-		return errorf(connect.CodeResourceExhausted, "this reader already serves its limit of %d streams: "+
+		return errorf(connect.CodeResourceExhausted, "this reader is already at its limit of %d streams: "+
 			"retry later, use another reader, or ask its operator to raise max_streams", q.limit)
 	}
 	s.refuse(ReasonCalls, c.address)
 	return errorf(connect.CodeResourceExhausted,
-		"this reader already serves its limit of %d calls of this kind: make fewer at a time", q.limit)
+		"this reader is already at its limit of %d calls of this kind: make fewer at a time", q.limit)
 }
 
 func (s *Server) finish(c *call) {
@@ -159,7 +159,7 @@ func (s *Server) authorize(c *call) error {
 	case errors.Is(err, ErrNotReady):
 		return errorf(connect.CodeUnavailable, "%w: retry, or use another reader", err)
 	default:
-		return errorf(connect.CodeUnauthenticated, `%w: send a token of the cluster as "authorization: Bearer TOKEN" `+
+		return errorf(connect.CodeUnauthenticated, `%w: send a cluster token as "authorization: Bearer TOKEN" `+
 			`or "x-api-key: TOKEN"; an admin can create one with: roundtable token create`, err)
 	}
 }

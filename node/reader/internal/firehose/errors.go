@@ -23,7 +23,7 @@ func errOtherChain(number uint32) error {
 // errPending means that the client needs blocks before our first, and they may still arrive.
 func errPending(span block.Span) error {
 	if span.Searching {
-		return errorf(connect.CodeUnavailable, "this reader does not know yet which blocks before %d its store has: "+
+		return errorf(connect.CodeUnavailable, "this reader does not yet know which blocks before %d are in its store: "+
 			"retry later, or use another reader", span.First)
 	}
 	return errorf(connect.CodeUnavailable, "this reader has a gap from block %d to %d: start after it, "+

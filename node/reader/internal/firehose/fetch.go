@@ -24,7 +24,7 @@ func (s *Server) fetch(
 	case errors.Is(err, block.ErrNotFound):
 		return s.errNoSuchBlock()
 	case errors.Is(err, block.ErrGap):
-		return errorf(connect.CodeUnavailable, "the block is in a gap of this reader, or its store has not answered "+
+		return errorf(connect.CodeUnavailable, "this reader has a gap at that block, or its store has not answered "+
 			"yet: ask another reader, or retry later")
 	case err != nil:
 		return err
@@ -53,7 +53,7 @@ func (s *Server) lookUp(ctx context.Context, req *pbfirehose.SingleBlockRequest)
 			return nil, errorf(connect.CodeInvalidArgument, "hash is not a block id: %w", err)
 		}
 		if number := ref.BlockHashAndNumber.GetNum(); number != uint64(id.Number()) {
-			return nil, errorf(connect.CodeNotFound, "that hash belongs to block %d, not %d: correct num",
+			return nil, errorf(connect.CodeNotFound, "that hash belongs to block %d, not %d: fix the num field",
 				id.Number(), number)
 		}
 		// Readers send this request to each other, so forwarding it would loop.
@@ -73,7 +73,7 @@ func (s *Server) errNoSuchBlock() error {
 	if span.First == 0 {
 		return errorf(connect.CodeUnavailable, "this reader has no blocks yet: retry later")
 	}
-	return errorf(connect.CodeNotFound, "no such block: this reader has blocks %d to %d, and the forks that it saw",
+	return errorf(connect.CodeNotFound, "no such block: this reader has blocks %d to %d, and the forks it has seen",
 		span.First, span.Head.Number())
 }
 
