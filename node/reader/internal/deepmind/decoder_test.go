@@ -81,7 +81,7 @@ func TestALineThatCannotBeUnderstoodIsAnError(t *testing.T) {
 		"CREATION_OP CALL 0":                           `unknown kind of creation "CALL"`,
 		"CREATION_OP ROOT -1":                          "not a number",
 		"DB_OP PUT 0 a a a a a 00":                     `unknown operation "PUT"`,
-		"DB_OP INS 0 a A a a a 00":                     `the code "A" is not a name`,
+		"DB_OP INS 0 a A a a a 00":                     `the code "A" is not a valid name`,
 		"DB_OP INS 0 a a a a a 0g":                     `the row has "g", which is not a hex digit`,
 		"DB_OP UPD 0 a a a a a 00:00":                  "old payer",
 		"DB_OP UPD 0 a:a a a a a 00":                   "ends before the new row",
