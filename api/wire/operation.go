@@ -53,8 +53,8 @@ type Operation struct {
 	// Progress.
 	Done      []string `json:"done,omitempty"`      // finished members, in order
 	Undone    []string `json:"undone,omitempty"`    // members that were rolled back
-	Fault     string   `json:"fault,omitempty"`     // why it does not continue with the next member
-	Canceling bool     `json:"canceling,omitempty"` // stops after the current member, or once that node is back
+	Fault     string   `json:"fault,omitempty"`     // why it will not proceed to the next member
+	Canceling bool     `json:"canceling,omitempty"` // it will stop after the current member, or once its node is up
 	WayBack   string   `json:"way_back,omitempty"`  // failed upgrade: command to roll back the upgraded nodes
 }
 
@@ -98,7 +98,7 @@ type Started struct {
 	Operation string     `json:"operation"` // empty if it is scheduled for later
 	Details   *Operation `json:"details,omitempty"`
 	Plan      string     `json:"plan,omitempty"`    // the plan that will start it
-	Warning   string     `json:"warning,omitempty"` // set if it restarts a full relay
+	Warning   string     `json:"warning,omitempty"` // set if it restarts a relay whose peer slots are full
 }
 
 // RestartRequest is the body of POST /cluster/restart. It needs either Member or Rolling.
@@ -108,7 +108,7 @@ type RestartRequest struct {
 	Limit   string `json:"limit,omitempty"`   // time limit per member; default: as configured
 	Queue   string `json:"queue,omitempty"`   // how long to wait for another operation; default: fail if one is running
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that has no substitute
 }
 
 // UpgradeRequest is the body of POST /cluster/upgrade. Limit and Queue are as in RestartRequest.
@@ -125,7 +125,7 @@ type UpgradeRequest struct {
 	Limit    string    `json:"limit,omitempty"`
 	Queue    string    `json:"queue,omitempty"`
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that has no substitute
 }
 
 // RolloutRequest is the body of POST /cluster/rollout. Limit and Queue are as in RestartRequest.
@@ -133,5 +133,5 @@ type RolloutRequest struct {
 	Limit string `json:"limit,omitempty"`
 	Queue string `json:"queue,omitempty"`
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that has no substitute
 }

@@ -2,7 +2,7 @@ package wire
 
 import "roundtable/fsm"
 
-// Plan is a recurring backup operation, or a handoff scheduled for one time.
+// Plan is a recurring backup operation, or a one-time scheduled handoff.
 type Plan struct {
 	ID         string `json:"id"`
 	Action     string `json:"action"`         // backup, verify, sweep, handoff
@@ -17,7 +17,7 @@ type Plan struct {
 	Cron       string `json:"cron,omitempty"` // five fields, UTC
 	Blocks     uint32 `json:"blocks,omitempty"`
 	Jitter     string `json:"jitter,omitempty"`
-	Blackout   string `json:"blackout,omitempty"` // margin around our windows, if the schedule allows it
+	Blackout   string `json:"blackout,omitempty"` // time to avoid around our windows, if the schedule allows
 	Missed     string `json:"missed"`             // catch up, skip
 	Late       string `json:"late,omitempty"`     // how late a run may start; default: until the next is due
 	Tries      int    `json:"tries"`              // retries after a failure
@@ -39,7 +39,7 @@ type Plan struct {
 	To   string `json:"to,omitempty"`   // handoff; default: the best standby at that time
 	When string `json:"when,omitempty"` // handoff: safe or now
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that has no substitute
 }
 
 // Values of Plan.Missed.
@@ -69,7 +69,7 @@ type PlanRequest struct {
 	Tries      int    `json:"tries,omitempty"` // default: one retry, on another member; a PlanPatch can set 0
 	Disabled   bool   `json:"disabled,omitempty"`
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that has no substitute
 }
 
 // PlanPatch is the body of PATCH /cluster/plans/:id.

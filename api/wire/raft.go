@@ -10,9 +10,9 @@ type RaftStatus struct {
 	LastIndex     uint64         `json:"last_index"`
 	CommitIndex   uint64         `json:"commit_index"`
 	AppliedIndex  uint64         `json:"applied_index"`
-	LastContactMs int64          `json:"last_contact_ms"` // with the leader; 0 on the leader, -1 if never
+	LastContactMs int64          `json:"last_contact_ms"` // since contact with the leader; 0 on the leader, -1 if never
 	Peers         []RaftPeer     `json:"peers"`
-	LogBytes      int64          `json:"log_bytes"` // of the raft folder
+	LogBytes      int64          `json:"log_bytes"` // size of the raft folder
 	Snapshots     []RaftSnapshot `json:"snapshots"`
 	Stalled       bool           `json:"stalled"` // the disk is unresponsive
 	Elections     uint64         `json:"elections"`

@@ -48,7 +48,8 @@ type Reader struct {
 	StartBlock uint32 `json:"start_block,omitempty"` // as configured
 	StopBlock  uint32 `json:"stop_block,omitempty"`  // as configured
 
-	// LastBundled is the last block of the newest written bundle. LastUploaded is the same for uploads.
+	// LastBundled is the last block of the newest written bundle, and LastUploaded is the last block of the newest
+	// uploaded bundle.
 	LastBundled  uint32 `json:"last_bundled"`
 	LastUploaded uint32 `json:"last_uploaded"`
 
@@ -56,9 +57,9 @@ type Reader struct {
 	StoreError   string       `json:"store_error,omitempty"` // last store error; cleared on success
 	Spool        ReaderSpool  `json:"spool"`
 	Conflicts    []string     `json:"conflicts,omitempty"`  // files in the store that are damaged, or not ours
-	BacklogBytes int64        `json:"backlog_bytes"`        // deep mind output not yet read
+	BacklogBytes int64        `json:"backlog_bytes"`        // deep-mind output not yet read
 	Gaps         []BlockRange `json:"gaps,omitempty"`       // oldest first
-	FillError    string       `json:"fill_error,omitempty"` // of the last attempt to fill a gap from other readers
+	FillError    string       `json:"fill_error,omitempty"` // error from the last attempt to fill a gap from other readers
 
 	FirstConflict string       `json:"first_conflict,omitempty"` // the name of one file in Conflicts
 	Unchecked     []BlockRange `json:"unchecked,omitempty"`      // ranges not yet found in the store
@@ -67,7 +68,7 @@ type Reader struct {
 	ListenError string         `json:"listen_error,omitempty"` // why it is not listening; it keeps reading, and retries
 	TLS         bool           `json:"tls"`
 	Streams     int            `json:"streams"`             // open streams
-	TokenIDs    []string       `json:"token_ids,omitempty"` // IDs of its clients' tokens in the last 8 days
+	TokenIDs    []string       `json:"token_ids,omitempty"` // IDs of the tokens that clients used in the last 8 days
 	Counters    ReaderCounters `json:"counters"`
 }
 
@@ -84,11 +85,11 @@ type BlockRange struct {
 	To   uint32 `json:"to"`
 }
 
-// ReaderCounters count from the start of the reader's process.
+// ReaderCounters holds totals since the reader's process started.
 type ReaderCounters struct {
 	Lines          uint64 `json:"lines"`
 	Bytes          uint64 `json:"bytes"`  // of those lines
-	Blocks         uint64 `json:"blocks"` // decoded, including repeated ones and those of abandoned forks
+	Blocks         uint64 `json:"blocks"` // blocks decoded, including repeats and blocks on abandoned forks
 	Uploads        uint64 `json:"uploads"`
 	UploadFailures uint64 `json:"upload_failures"`
 	Streams        uint64 `json:"streams"`         // opened

@@ -31,7 +31,7 @@ type Round struct {
 	CountedSince string `json:"counted_since,omitempty"`
 	// UnconfirmedSince is set while the cluster has lost the chain: later blocks may exist only on our nodes.
 	UnconfirmedSince string `json:"unconfirmed_since,omitempty"`
-	// ConfirmedUntil is the time of our nodes' newest block that an outside API also has.
+	// ConfirmedUntil is the time of the newest block that both our nodes and an external API have.
 	ConfirmedUntil string `json:"confirmed_until,omitempty"`
 
 	Yielded *Yielded `json:"yielded,omitempty"`

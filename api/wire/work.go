@@ -19,7 +19,7 @@ type Work struct {
 	Remove *WorkItem  `json:"remove,omitempty"` // the expired item
 
 	Params json.RawMessage `json:"params,omitempty"` // from the job's definition
-	State  json.RawMessage `json:"state,omitempty"`  // from the last report that had one
+	State  json.RawMessage `json:"state,omitempty"`  // from the last report that included a state
 	Space  uint64          `json:"space,omitempty"`  // free bytes that the work needs
 	Node   string          `json:"node,omitempty"`   // for a command: the URL of its member's chain API
 }

@@ -8,7 +8,7 @@ type RemoteWorker struct {
 	Can     []string `json:"can"`
 	Actor   string   `json:"actor"`   // its token
 	Via     string   `json:"via"`     // the member that it contacted
-	Seen    string   `json:"seen"`    // renewed about once a minute while it asks for work
+	Seen    string   `json:"seen"`    // last contact; updated about once a minute while it polls for work
 	Working []string `json:"working"` // the jobs of its running attempts
 }
 
