@@ -50,7 +50,7 @@ const httpPort, p2pPort = 8888, 9876
 
 // chooseAddresses decides where the new node listens. Its API is unauthenticated and can pause production, so it stays
 // on loopback. If the old chain API was not on loopback, the public API takes over its address. No address exposes more
-// than before.
+// APIs than it did before.
 func (p *Plan) chooseAddresses(ctx context.Context, ctr *container) (err error) {
 	n := &p.Node
 	if !n.Isolated {

@@ -148,7 +148,7 @@ func (m *move) prepareSwitchBack(ctx context.Context, state State) error {
 	}
 	switch {
 	case refusal != nil && state.Members > 0 && state.holder() == "" && m.r.Step != Attached:
-		return m.fallBack(context.WithoutCancel(ctx), refusal) // an interrupted run left no signer
+		return m.fallBack(context.WithoutCancel(ctx), refusal) // after an interrupted run, neither side signs
 	case refusal != nil || state.holder() == "":
 		return refusal
 	}
@@ -165,7 +165,8 @@ func (m *move) checkSwitchBack(ctx context.Context, state State) error {
 	accounts, keys := slices.Concat(r.Accounts, values(config, "producer-name")), slices.Concat(r.Keys, signingKeys(config))
 	schedules, scheduleErr := query(ctx, m.host, state.NodeAPI, nodeAPI.Schedule)
 	match := compareKeys(schedules, accounts, keys)
-	// Earlier releases recorded any unpaused node as the producer, so their standbys are paused or keyless.
+	// Earlier releases marked every unpaused node as the producer, so a node that they recorded as a standby is paused
+	// or has no key.
 	passive := r.Paused || r.PausedByArgument || startsPaused(config) || len(accounts) == 0 || r.Process.PID == 0
 	switch {
 	case r.Produced && len(match.missingKeys) > 0 && len(keys) > 0:
@@ -314,7 +315,7 @@ func (m *move) removeMember(ctx context.Context) (string, error) {
 	if old, err := m.oldNodes(); err != nil || len(old) == 0 {
 		return "", errors.Join(errors.New("the old node has exited in the meantime"), err)
 	}
-	if !m.votesOutside { // otherwise, activating this key would take the vote from another unmanaged node
+	if !m.votesOutside { // activating this key would deactivate another unmanaged node's finalizer key
 		m.warnAboutFinalizerKey()
 	}
 	return m.cleanUp(ctx, Detached)

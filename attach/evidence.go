@@ -17,7 +17,7 @@ import (
 const (
 	requestTimeout = 3 * time.Second  // for each request to the old node
 	maxHeadDelay   = 10 * time.Second // head lag, on top of one round, that still counts as in sync
-	logTail        = 16 << 20         // bytes of its log that are searched
+	logTail        = 16 << 20         // how many bytes at the end of its log are searched
 )
 
 func (e Endpoint) dial() (*node.Client, error) {
@@ -104,7 +104,7 @@ func (p *Plan) queryChain(ctx context.Context, s *System) (round time.Duration, 
 func lastBlock(
 	ctx context.Context, c *node.Client, head uint32, accounts []string, since time.Time,
 ) (node.BlockInfo, answer) {
-	const stride = chain.WindowSlots / 3 // hits every window that is at least a third full
+	const stride = chain.WindowSlots / 3 // samples every window that is at least a third full
 	for num := int64(head); num > 1; num -= stride {
 		switch block, err := c.BlockInfo(ctx, uint32(num)); {
 		case err != nil:

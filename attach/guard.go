@@ -32,7 +32,7 @@ func (r *Record) installGuard() error {
 	}
 	return asOwner(filepath.Dir(r.Config), func() error {
 		if guarded, _ := r.hasGuardFile(); guarded {
-			return r.writeGuard() // it names the home, which may have moved
+			return r.writeGuard() // the guard file contains the home's path, which may have changed
 		}
 		// Link instead of renaming, because if config.ini were briefly missing, nodeos would start with its defaults.
 		if err := os.Link(r.Config, savedConfigPath(r.Config)); err != nil && !errors.Is(err, fs.ErrExist) {

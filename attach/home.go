@@ -118,8 +118,8 @@ func (r *Record) retire() error {
 	})
 }
 
-// isUnrelatedEntry reports whether an entry in the home is not the manager's: it predates the attach, is a retired
-// home, or is needed by the old node.
+// isUnrelatedEntry reports whether an entry in the home does not belong to the manager: it predates the attach, is a
+// retired home, or is needed by the old node.
 func (r *Record) isUnrelatedEntry(name string) bool {
 	if name == "lost+found" || strings.Contains(name, detachedMarker) || slices.Contains(r.Found, name) {
 		return true
