@@ -75,7 +75,7 @@ func (p *Plan) chooseAddresses(ctx context.Context, ctr *container) (err error) 
 		return nil
 	}
 	p.P2P, err = p.freeAddress(ctx, p2pPort)
-	p.Settings.change("p2p-listen-endpoint: nodeos also listens on %s, node.p2p in config.toml", p.P2P)
+	p.Settings.change("p2p-listen-endpoint: nodeos also listens on %s (node.p2p in config.toml)", p.P2P)
 	return err
 }
 

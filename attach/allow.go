@@ -83,7 +83,7 @@ func (s *System) tryWrite(ctx context.Context, name instance.Name, sandbox []dir
 		_, output, _ := strings.Cut(err.Error(), "\n") // the first line repeats all sandbox options
 		return "", &Problem{
 			fmt.Sprintf("%s cannot write to %s: %s", name.Unit(), dir, strings.TrimSpace(output)),
-			"the service's user must be able to enter each folder above it, and its disk must be writable; " +
+			"the service's user must be able to enter every parent folder, and the disk must be writable; " +
 				"or choose another folder",
 		}
 	}
@@ -105,7 +105,7 @@ func chownFolder(dir string, home fs.FileInfo) (owner uint32, err error) {
 	if err := durable.Walk(dir, func(at string, info fs.FileInfo) error {
 		isForeignFolder := owner != 0 && os.SameFile(info, existing)   // left unchanged
 		if other, _ := ownerOf(info); other != 0 && !isForeignFolder { // its owner could swap in a symlink
-			return &Problem{at + " does not belong to root", "choose a folder below one that root owns"}
+			return &Problem{at + " does not belong to root", "choose a folder whose parent folders belong to root"}
 		}
 		return nil
 	}); err != nil || owner != 0 {

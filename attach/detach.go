@@ -24,18 +24,18 @@ func (r *Record) detachSummary(keep bool) []string {
 		return []string{r.Member + " leaves the cluster.", old + " stays stopped."}
 	case r.Relay:
 		return []string{
-			leaves, starts, "Its ports are closed in between, which takes minutes with a large state.",
+			leaves, starts, "Its ports are closed during the switch, which takes minutes with a large state.",
 			"Any public API that you added stops: point your proxy back at nodeos.",
 		}
 	case keep:
 		return []string{r.Member + " leaves the cluster, which continues to produce.", old + " stays stopped."}
 	case r.Others:
-		return []string{starts, "If it can sign, the cluster must have yielded."}
+		return []string{starts, "If the old node can sign, the cluster must yield production first."}
 	case r.Produced:
 		return []string{
 			"The cluster stops producing after our window.", r.Member + " is stopped.",
 			old + " starts with its old configuration and produces.",
-			"Nobody signs until nodeos has stopped and started, which takes minutes with a large state: " +
+			"No block is signed until nodeos has stopped and started, which takes minutes with a large state: " +
 				"each window that passes costs 12 slots.",
 		}
 	}
@@ -54,7 +54,7 @@ func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, 
 	switch {
 	case err != nil:
 	case r.Step == Detached && r.isRetired():
-		return "", &Problem{r.Home + " was detached already", ""}
+		return "", &Problem{r.Home + " is already detached", ""}
 	case r.Step == Detached, r.Step == Kept && keep:
 		m.oldWorking = true
 		home, err = m.cleanUp(ctx, r.Step)
@@ -143,7 +143,7 @@ func (m *move) prepareSwitchBack(ctx context.Context, state State) error {
 		if err != nil {
 			return err
 		} else if !known {
-			m.Say("production was yielded before, and the chain cannot be read here: make sure that no other node produces for the account")
+			m.Say("production was yielded earlier, and this host cannot query the chain: make sure no other node produces for the account")
 		}
 	}
 	switch {
@@ -173,10 +173,10 @@ func (m *move) checkSwitchBack(ctx context.Context, state State) error {
 		return r.missingKeyError(match)
 	case r.Produced, passive:
 	case scheduleErr != nil || state.Members == 0:
-		m.Say("cannot read which key the chain requires: the old node will start paused")
+		m.Say("cannot determine which key the chain requires: the old node will start paused")
 		r.Paused = true
 	case match.matches:
-		m.Say("the chain now requires the old node's key, and that node is not paused: production goes to it")
+		m.Say("the chain now requires the old node's key, and that node is not paused: it takes over production")
 		m.oldSigns = true
 	}
 	return m.checkOneTimeOptions(ctx)
@@ -214,7 +214,7 @@ func (m *move) handOverAndLeave(ctx context.Context, state State) error {
 		}
 	}
 	if state.Members == 0 && !r.Others && r.Peers {
-		m.Say("if %s is still a member, remove it on another one: roundtable members remove %s", r.Member, r.Member)
+		m.Say("if %s is still a member, remove it from another host: roundtable members remove %s", r.Member, r.Member)
 	}
 	if state.Members <= 1 {
 		return nil
@@ -261,12 +261,12 @@ func (m *move) keepProduction(ctx context.Context) (string, error) {
 	case state.Members == 0:
 		return "", &Problem{"the manager does not answer", "start it first, and check: roundtable status"}
 	case r.Step == Attached && state.yielded():
-		m.Say("production is with a node outside the cluster, and stays there")
+		m.Say("a node outside the cluster is producing, and will continue to")
 	case state.Members == 1:
-		return "", &Problem{"there is no other member that could keep production", "omit --keep-production"}
+		return "", &Problem{"there is no other member that could continue producing", "omit --keep-production"}
 	case r.Step != Attached && m.oldSigns && state.holder() == "" && state.Lease != nil:
 		return "", &Problem{
-			"the cluster is not producing, so there is nothing to keep", "first repeat the attach to finish it",
+			"the cluster is not producing, so there is no production to keep", "first repeat the attach to finish it",
 		}
 	case state.holder() == "" && state.Lease != nil && !r.Relay:
 		m.Say("no member holds the lease, and this command does not change that")
@@ -301,7 +301,7 @@ func (m *move) removeMember(ctx context.Context) (string, error) {
 	}
 	switch {
 	case stateErr != nil && r.Peers && !r.Others && r.hasHome():
-		m.Say("if %s is still a member, remove it on another one: roundtable members remove %s", r.Member, r.Member)
+		m.Say("if %s is still a member, remove it from another host: roundtable members remove %s", r.Member, r.Member)
 	case state.Members > 1:
 		if err := m.leaveCluster(ctx); err != nil && state.Needed && state.holder() != "" {
 			return "", err
@@ -327,7 +327,7 @@ func (m *move) warnAboutFinalizerKey() {
 	config, _ := m.r.oldSettings()
 	for _, provider := range values(config, "signature-provider") {
 		if key, _, _ := strings.Cut(provider, "="); strings.HasPrefix(key, "PUB_BLS_") && m.r.Peers {
-			m.Say("another member may have the active finalizer key: before you stop that member, activate the old node's:")
+			m.Say("another member may have the active finalizer key: before you stop that member, activate the old node's key:")
 			m.Say("  %s", finalizerkey.ActivateCommand(cmp.Or(cmp.Or(m.r.Accounts...), "PRODUCER"), key))
 		}
 	}

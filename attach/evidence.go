@@ -54,7 +54,7 @@ func (p *Plan) queryPaused(ctx context.Context) (paused answer, reason string) {
 	}
 	switch {
 	case n.Has("producer_api_plugin") && len(n.Listeners("producer_ro"))+len(n.Listeners("producer_rw")) > 0:
-		return unknown, "it can be paused through its producer API, whose producer_ro calls do not answer" + reason
+		return unknown, "it can be paused through its producer API, but the producer_ro endpoints do not answer" + reason
 	case n.Edited:
 		return unknown, "its config.ini was changed after it started, and it has no producer API"
 	}

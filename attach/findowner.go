@@ -27,7 +27,7 @@ func (s *System) owner(ctx context.Context, n *running.Node, c *container, o Opt
 	case nodeOwner.Engine == "podman" && nodeOwner.Restart != "no":
 		if help, _ := s.Run(ctx, "podman", "update", "--help"); !strings.Contains(help, "--restart") {
 			err = &Problem{
-				"this podman cannot switch off the restart policy of " + nodeOwner.Name,
+				"this podman cannot disable the restart policy of " + nodeOwner.Name,
 				fmt.Sprintf("specify the commands: --start-command 'podman start %s' "+
 					"--stop-command 'podman stop -t 600 %[1]s'", nodeOwner.Name),
 			}
@@ -101,7 +101,7 @@ func owner(n *running.Node, c *container, start, stop string) (Owner, error) {
 		return Owner{Unit: n.Unit}, nil
 	case c != nil && c.HostConfig.AutoRemove:
 		return Owner{}, &Problem{
-			"the container " + c.Name + " is removed when it stops (--rm): it could not be started again", hint,
+			"the container " + c.Name + " is removed when it stops (--rm): it could not be restarted", hint,
 		}
 	case c != nil:
 		policy := c.HostConfig.RestartPolicy
@@ -115,7 +115,7 @@ func owner(n *running.Node, c *container, start, stop string) (Owner, error) {
 		return Owner{Container: n.Container, Name: strings.TrimPrefix(c.Name, "/"), Engine: n.Engine, Restart: restart}, nil
 	case n.UserUnit != "":
 		return Owner{}, &Problem{
-			n.UserUnit + " belongs to a user's own systemd",
+			n.UserUnit + " belongs to a per-user systemd instance",
 			"specify the commands: --start-command 'systemctl --user --machine=USER@ start " + n.UserUnit +
 				"', and the same with stop",
 		}
