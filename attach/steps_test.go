@@ -440,7 +440,7 @@ func TestKeepProduction(t *testing.T) {
 			w.expect(w.detachHome(fault{}, kept.home, false, false), false, "the cluster may still sign")
 			w.do(func() { w.yieldedAt = w.slot })
 			w.expect(w.detachHome(fault{}, kept.home, false, true), true, "the old node produces")
-			w.expect(w.detachHome(fault{}, kept.home, false, true), false, "was detached already")
+			w.expect(w.detachHome(fault{}, kept.home, false, true), false, "is already detached")
 		})
 	}
 }
@@ -450,7 +450,7 @@ func TestLeavingAfterTheClusterHasYielded(t *testing.T) {
 		model(t, s, 0, func(w *world) {
 			w.expect(w.attach(fault{}), true, "")
 			w.do(func() { w.yieldedAt, w.third = w.slot, true })
-			w.expect(w.detachHome(fault{}, w.home, true, false), true, "production is with a node outside the cluster")
+			w.expect(w.detachHome(fault{}, w.home, true, false), true, "a node outside the cluster is producing")
 		})
 	}
 }
