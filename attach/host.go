@@ -35,7 +35,8 @@ type host interface {
 	Alive(running.Process) (bool, error)
 	terminate(pid int) error
 	managerRunning(home string) (bool, error)
-	// reserve keeps a manager from starting its node on the data, until release is called or this process exits.
+	// reserve prevents a manager from starting its node on the data directory until release is called or this process
+	// exits.
 	reserve(dataDir string) (release func(), err error)
 	dial(Endpoint) (nodeAPI, error)
 }

@@ -15,7 +15,7 @@ type job struct {
 	ended time.Time // valid after done
 }
 
-// launch starts a job. Canceling ctx does not stop it, only job.kill does, because a node must outlive the command that
+// launch starts a job. Only job.kill stops it; canceling ctx does not, because a node must outlive the command that
 // started it.
 func (s *Steps) launch(ctx context.Context, run func(context.Context) error) *job {
 	ctx, kill := context.WithCancel(context.WithoutCancel(ctx))

@@ -176,7 +176,7 @@ func (m *move) managedNodeRunning() (bool, error) {
 	return slices.ContainsFunc(all, func(n running.Node) bool { return n.Managed }), err
 }
 
-// yield makes the cluster give up production, and waits until no member signs. None signs again until a takeover.
+// yield makes the cluster give up production, and waits until no member signs. No member signs again until a takeover.
 func (m *move) yield(ctx context.Context, limit time.Duration) error {
 	return m.pollUntil(ctx, limit, "the cluster to yield", func(ctx context.Context) (string, error) {
 		state, err := m.liveState(ctx)

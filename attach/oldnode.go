@@ -59,7 +59,7 @@ func (m *move) oldNodes() (all []oldNode, err error) {
 // isStray reports whether a node appears to have been launched by the old node's start command, but on different data.
 // That happens with scripts that depend on their working directory or environment. Such a node may still sign.
 func (r *Record) isStray(n *running.Node) bool {
-	const precision = 2 * time.Second // of a process' start time
+	const precision = 2 * time.Second // of a process's start time
 	if n.Managed || n.DataDir == r.Data || n.Started.Before(r.Launched.Add(-precision)) {
 		return false
 	}

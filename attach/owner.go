@@ -90,8 +90,8 @@ func (s *System) stop(ctx context.Context, r *Record, isRunning bool) error {
 	return nil
 }
 
-// setRestart sets a container's restart policy. A container without one is left alone, because older podman versions
-// cannot change the policy.
+// setRestart sets a container's restart policy. A container that had no policy is left alone, because older podman
+// versions cannot change it.
 func (s *System) setRestart(ctx context.Context, o Owner, policy string) error {
 	if o.Restart == "no" {
 		return nil

@@ -21,7 +21,7 @@ func (s *System) checkUnitIsFree(home string) error {
 	}
 }
 
-// The files that attach adds for a home, by path below /etc.
+// The files that attach adds for a home, as paths relative to /etc.
 func dropInFile(home string) string { return instance.Of(home).DropInDir() + "/attached.conf" }
 func tmpfilesFile(home string) string {
 	return "tmpfiles.d/" + instance.Of(home).Service() + "-attached.conf"

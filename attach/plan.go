@@ -61,7 +61,7 @@ type Plan struct {
 
 	keptAPIAddress string // the old API address, if nodeos still serves its original APIs there
 	record         *Record
-	service        map[string]string // files by path below /etc; nil unless systemd runs the manager
+	service        map[string]string // contents by path relative to /etc; nil without systemd
 	unit           service           // the source of those files
 
 	groups     []int // the old node's supplementary groups
@@ -347,8 +347,8 @@ func parseSwitch(value string, fallback bool) bool {
 
 func (p *Plan) round() Round { return Round{Schedule: p.Schedule, Ours: p.Node.All("producer-name")} }
 
-// recheck refuses a plan whose evidence no longer holds. The prompt and the wait for a gap can take arbitrarily long,
-// and a manual failover may happen in the meantime.
+// recheck rejects a plan whose evidence is out of date. The prompt and the wait for a gap between our windows can take
+// arbitrarily long, and a manual failover may happen in the meantime.
 func (p *Plan) recheck(ctx context.Context) error {
 	stale := func(change string) error {
 		return &Problem{change + " since the plan was made", "run the command again for a new plan"}

@@ -33,7 +33,7 @@ type observation struct {
 // productionCheck decides when a side (the old node or the cluster) is confirmed to be producing.
 type productionCheck struct {
 	side         string     // for messages
-	after        chain.Slot // blocks up to this slot may be the other side's
+	after        chain.Slot // blocks up to this slot may have been signed by the other side
 	missedWindow bool       // the previous poll already found a missed window
 	ready        time.Time  // when it became ready
 }
