@@ -36,7 +36,7 @@ func (p *Plan) keepAPIsAt(address string, local bool) {
 		}
 	}
 	if len(kept) == 0 {
-		s.drop("%s is closed: it has no API that may stay there", address)
+		s.drop("%s is closed: none of its APIs can safely stay there", address)
 		return
 	}
 	s.change("%s exposes no new API: http-category-address limits it to %s", address, strings.Join(kept, ", "))

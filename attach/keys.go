@@ -63,7 +63,7 @@ func (p *Plan) chooseSigner(ctx context.Context, keyFile string) error {
 		keosd, err := gate.NewKeosdSigner(ctx, s.Keosd, requestTimeout)
 		if err != nil {
 			return &Problem{
-				"the manager could not sign with the node's keosd: " + err.Error(),
+				"the manager would be unable to sign with the node's keosd: " + err.Error(),
 				"start keosd and unlock its wallet, or pass the producer's private key: --key-file FILE",
 			}
 		}
@@ -135,7 +135,7 @@ func (p *Plan) verify(state State) error {
 			if slices.Contains(p.finalizers, strings.TrimRight(key, "=")) {
 				return &Problem{
 					fmt.Sprintf("the finalizer key %s is also the key of %s, and a paused node still votes", key, member),
-					"give each node its own BLS key, restart the one that you changed, and attach again with a new join string",
+					"give each node its own BLS key, restart the node that you changed, and attach again with a new join string",
 				}
 			}
 		}
@@ -167,7 +167,7 @@ func (p *Plan) checkAccounts(cluster []string) error {
 		if !slices.Contains(own, e.Name) && p.role != roleProducer {
 			return &Problem{
 				fmt.Sprintf("the cluster would also take over %s, which this nodeos does not produce for", e.Name),
-				"stop the node that signs for it, if there is one, and pass --role producer",
+				"stop any node that signs for that account, and pass --role producer",
 			}
 		}
 	}

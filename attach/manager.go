@@ -121,7 +121,7 @@ func (m *move) stopManager(ctx context.Context) error {
 	case err != nil:
 		return err
 	case m.r.isRetired() && remaining != "":
-		return &Problem{"another manager uses " + m.r.Data + " now", "detach that one instead"}
+		return &Problem{"another manager uses " + m.r.Data + " now", "detach that manager instead"}
 	case foreign && remaining != "":
 		return &Problem{m.r.unit() + " does not run the manager in " + m.r.Home, "stop that manager yourself, then try again"}
 	case m.r.isRetired(), foreign: // the unit may run a new member by now

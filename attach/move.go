@@ -161,7 +161,7 @@ func (m *move) describeSigners(ctx context.Context) string {
 	case !m.oldSigns:
 		return productionUnaffected + ". It is stopped."
 	case isRunning && holder != "":
-		return fmt.Sprintf("%s: stop %s at once, or run roundtable yield.", bothCanSign, processList(old))
+		return fmt.Sprintf("%s: stop %s immediately, or run roundtable yield.", bothCanSign, processList(old))
 	case isRunning && m.oldWorking:
 		return fmt.Sprintf("%s: it runs as %s.", onlyOldNodeSigns, processList(old))
 	case isRunning:

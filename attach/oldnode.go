@@ -87,7 +87,7 @@ func processList(nodes []oldNode) string {
 		case n.PID <= 0:
 			all = append(all, "a process in another container")
 		case n.isStray:
-			all = append(all, fmt.Sprintf("pid %d (other data: %s)", n.PID, n.DataDir))
+			all = append(all, fmt.Sprintf("pid %d (other data directory: %s)", n.PID, n.DataDir))
 		default:
 			all = append(all, fmt.Sprintf("pid %d", n.PID))
 		}

@@ -47,7 +47,7 @@ func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
 	if _, err := exec.LookPath(r.Program); err != nil && r.Owner.Container == "" {
 		return &Problem{
 			fmt.Sprintf("the old nodeos does not run (%v)", err),
-			"install the version that the cluster ran as " + r.Program + nodeosFlagHint,
+			"install the cluster's nodeos version as " + r.Program + nodeosFlagHint,
 		}
 	}
 	if i < 0 {

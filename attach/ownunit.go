@@ -16,7 +16,7 @@ func (s *System) checkUnitIsFree(home string) error {
 		return nil
 	}
 	return &Problem{
-		fmt.Sprintf("%s belongs to the manager in %s, which stays as it is", name.Unit(), other),
+		fmt.Sprintf("%s belongs to the manager in %s, and is left unchanged", name.Unit(), other),
 		"give each cluster on this host its own instance: roundtable attach --instance NAME, without --home",
 	}
 }

@@ -68,7 +68,7 @@ func onHost(n *running.Node, path string) string {
 
 func notOnHost(key, path string) error {
 	return &Problem{
-		fmt.Sprintf("%s: %s exists only inside the container or the unit of nodeos, and disappears when that stops",
+		fmt.Sprintf("%s: %s exists only inside nodeos' container or unit, and disappears when it stops",
 			key, path),
 		"move it to a folder on the host first",
 	}

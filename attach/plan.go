@@ -150,7 +150,7 @@ func draftPlan(ctx context.Context, s *System, o Options) (*Plan, error) {
 	case n.Managed:
 		return nil, &Problem{Text: fmt.Sprintf("nodeos, pid %d, already belongs to a roundtable manager", n.PID)}
 	case n.Engine == "kubernetes":
-		return nil, &Problem{"nodeos runs in a pod", "the manager belongs in the pod as well: deploy/kubernetes"}
+		return nil, &Problem{"nodeos runs in a pod", "run the manager in the same pod: see deploy/kubernetes"}
 	}
 	ctr, err := s.containerOf(ctx, n)
 	if err != nil {
@@ -209,7 +209,7 @@ func (p *Plan) readFiles() (layout dataLayout, err error) {
 		return layout, notOnHost("config.ini", config)
 	case statErr == nil:
 		return layout, &Problem{
-			n.ConfigFile + " was set aside by an attach that was interrupted, or another home has this node",
+			n.ConfigFile + " was set aside by an interrupted attach, or this node is attached to another home",
 			"undo that first: roundtable detach --home DIR",
 		}
 	}
@@ -239,7 +239,7 @@ func (p *Plan) checkTemplate(home string) error {
 	built, err := node.Build(settings)
 	var c *node.ConfigError
 	if errors.As(err, &c) {
-		return &Problem{"nodeos' configuration cannot stay as it is: " + c.Key + ": " + c.Text, c.Hint}
+		return &Problem{"nodeos' configuration must be changed: " + c.Key + ": " + c.Text, c.Hint}
 	}
 	p.finalizers = built.BLSKeys
 	return err
@@ -298,7 +298,7 @@ func (p *Plan) planService(ctx context.Context, s *System, o Options, layout dat
 		p.Settings.drop("capabilities (mask %#x), except those that its files and ports need", old.Capabilities)
 	}
 	if slices.Contains(p.unit.writableDirs(), "/") {
-		p.Settings.change("the service's file system is not read-only: nodeos moves files between folders that only share /")
+		p.Settings.change("the service's file system is not read-only: nodeos moves files between folders that share only /")
 	}
 	if err := s.checkUnitIsFree(o.Home); err != nil {
 		return err

@@ -23,7 +23,7 @@ func (p *Plan) Lines() []string {
 	}
 	all = append(all, p.describeKeys())
 	for _, key := range p.finalizers {
-		add("its finalizer key %s... stays with it, and cannot vote while it restarts", finalizerkey.Short(key))
+		add("its finalizer key %s... stays with it, and cannot vote during the restart", finalizerkey.Short(key))
 	}
 	if len(p.finalizers) == 0 && p.evidence.savanna && !p.NoProducer {
 		add("it has no finalizer key, so it cannot vote in place of another member; see the manual, Finalizer keys")
@@ -93,9 +93,9 @@ func (p *Plan) describeStop() string {
 	case !p.record.Produced:
 		return ""
 	case p.evidence.schedules == nil:
-		return ", at once; its windows are unknown, so slots may be missed"
+		return ", immediately; its windows are unknown, so slots may be missed"
 	case !p.inSchedule():
-		return ", at once; none of the slots is ours"
+		return ", immediately; none of the slots is ours"
 	case gap == 0:
 		return "; every slot is ours, so slots are missed until nodeos is back, unless another member takes over"
 	default:

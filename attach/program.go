@@ -64,7 +64,7 @@ func (p *Plan) checkProgram(ctx context.Context) error {
 	if err != nil {
 		text := fmt.Sprintf("%s does not run on this host: %v", p.Program, err)
 		if p.Node.Container != "" {
-			text = "nodeos is only in the container, and the manager starts it on this host"
+			text = "nodeos exists only in the container, but the manager must run it on the host"
 		}
 		name := strings.TrimSpace("nodeos " + p.info.Version)
 		return &Problem{text, "install " + name + " here, or specify its path: --nodeos PATH"}
@@ -72,7 +72,7 @@ func (p *Plan) checkProgram(ctx context.Context) error {
 	if got := releaseVersion(out); p.info.Version != "" && got != releaseVersion(p.info.Version) {
 		return &Problem{
 			fmt.Sprintf("%s is version %s, but the running node is %s", p.Program, got, p.info.Version),
-			"only the version that wrote the state is sure to read it: install that one, or first restart the old node with this one",
+			"only the version that wrote the state is sure to read it: install it, or first restart the old node with this binary",
 		}
 	}
 	return nil

@@ -42,7 +42,7 @@ type productionCheck struct {
 // missed one of our windows.
 func (p *productionCheck) evaluate(s observation) (result, missing string, err error) {
 	if s.signed > p.after {
-		return fmt.Sprintf("%s produces: it signed the block of %s", p.side, slotTime(s.signed)), "", nil
+		return fmt.Sprintf("%s produces: it signed the block at %s", p.side, slotTime(s.signed)), "", nil
 	}
 	if s.missing != "" {
 		p.ready = time.Time{}
@@ -98,7 +98,7 @@ func (m *move) checkThirdNode(ctx context.Context, state State) (known bool, err
 		return known, nil
 	}
 	// That block may be from the old node, before it was stopped. Watch our next window to find out.
-	m.Say("a node outside of the cluster signed the block of %s: watching our next window", slotTime(block))
+	m.Say("a node outside of the cluster signed the block at %s: watching our next window", slotTime(block))
 	since = max(block.WindowLast(), m.slot())
 	wait := time.Duration(m.round.slots())*chain.SlotMillis*time.Millisecond + startTimeout
 	return true, m.pollUntil(ctx, wait, "our next window", func(ctx context.Context) (string, error) {
@@ -109,7 +109,7 @@ func (m *move) checkThirdNode(ctx context.Context, state State) (known bool, err
 		switch block, known := m.latestOwnBlock(ctx, state.NodeAPI, since); {
 		case block != 0:
 			return "", &Problem{
-				fmt.Sprintf("another node produces for %s: it signed the block of %s", strings.Join(m.round.Ours, ", "), slotTime(block)),
+				fmt.Sprintf("another node produces for %s: it signed the block at %s", strings.Join(m.round.Ours, ", "), slotTime(block)),
 				"stop or pause that node, then repeat the command",
 			}
 		case !known || !halfElapsed:
