@@ -89,7 +89,7 @@ func (w *world) checkSuccess(name string, o outcome, began chain.Slot) {
 		return
 	}
 	next, _ := w.slot.Next(w.schedule, func(name string) bool { return name == account })
-	signed := w.newest(side) > began && strings.Contains(o.messages, "it signed the block of")
+	signed := w.newest(side) > began && strings.Contains(o.messages, "it signed the block at")
 	ready := strings.Contains(o.messages, "is ready, but has signed no block yet") && (next > w.slot+24 || name != "attach")
 	if !signed && !ready && w.Node != "slow" {
 		w.violate("%s succeeded without seeing a block", name)
@@ -273,9 +273,9 @@ func TestDetachAdvisesToMoveOnlyAVoteThatAMemberHas(t *testing.T) {
 func TestNoSlotIsLost(t *testing.T) {
 	for phase := time.Duration(0); phase < 18*time.Second; phase += 1250 * time.Millisecond {
 		model(t, setup{}, phase, func(w *world) {
-			w.expect(w.attach(fault{}), true, "the cluster produces: it signed the block of")
+			w.expect(w.attach(fault{}), true, "the cluster produces: it signed the block at")
 			time.Sleep(phase)
-			w.expect(w.detach(fault{}), true, "the old node produces: it signed the block of")
+			w.expect(w.detach(fault{}), true, "the old node produces: it signed the block at")
 			w.do(func() {
 				for i, b := range w.blocks[4:] { // after the old node's first start
 					if b.slot != w.blocks[i+3].slot+1 {
