@@ -9,7 +9,7 @@ import (
 	"roundtable/internal/feature/leaseanswer"
 )
 
-// usesAnswers reports whether this member relies on the leader's answers to extend its lease [S16].
+// usesAnswers reports whether this member learns of its lease extensions from the leader's answers [S16].
 func (m *Manager) usesAnswers(s *fsm.State) bool {
 	return leaseanswer.InUse(s) && !s.FixedLease() && capability.Has[capability.AnswerKeeper](m.cluster)
 }

@@ -10,8 +10,8 @@ import (
 
 // On a chain without other producers, only the members' nodes have the newest blocks, and those blocks are final. After
 // all members have stopped, the first node to be ready may be one that stopped early. If it produced, the chain would
-// split permanently. The state has our last final block (lease_final_block.go). This file covers the few blocks that no
-// entry could record, because they were signed after the last extension, or before the first lease [L17].
+// split permanently. The state records our last final block (lease_final_block.go). This file covers the few blocks
+// that no entry could record, because they were signed after the last extension, or before the first lease [L17].
 
 // unrecordedBlocksReason returns why a node with this head must not produce yet, or "". If a lease was never released,
 // its holder may have signed every slot in it. Only the holder's node, or the node of a member that outlived the lease,

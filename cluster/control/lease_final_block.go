@@ -154,7 +154,7 @@ func (m *Manager) forked(s *fsm.State, n NodeView) bool {
 	case n.Head.Num == 0:
 		return false
 	case n.Head.Num < final.Num:
-		noRoom := n.Head.Slot+chain.Slot(final.Num-n.Head.Num) > final.Slot // too few slots for the blocks in between
+		noRoom := n.Head.Slot+chain.Slot(final.Num-n.Head.Num) > final.Slot // too few slots remain for the missing blocks
 		// A peer can forge the notice in nodeos' log, so it counts only if the node is also far behind.
 		return noRoom || n.Head.Slot+chain.WindowSlots < final.Slot && m.now().Sub(n.ForkedAt) < forkNoticeTTL
 	}

@@ -23,8 +23,8 @@ const (
 )
 
 // planLeaderPlacement decides whether a leader that holds the lease transfers the leadership. to is "" if any voter
-// will do, in which case the nearest is chosen. The leader stays unless the other voters form a majority, since losing
-// it would stop the cluster anyway.
+// will do, in which case the nearest is chosen. The leader keeps the leadership if the other voters do not form a
+// majority, since losing it would then stop the cluster anyway.
 func planLeaderPlacement(s *fsm.State, peers map[string]health.Peer, self string, now time.Time) (to string, ok bool) {
 	if handoff, _ := handoffInProgress(s); handoff || s.FixedLease() {
 		return "", false
@@ -58,7 +58,7 @@ func ableToCommit(m fsm.Member, p health.Peer, now time.Time) bool {
 	return p.Alive && now.Sub(p.Seen) <= Fresh && r.Incarnation == m.Incarnation && !r.Stalled && r.LogProblem == ""
 }
 
-// ableToLead reports whether a voter would keep the leadership.
+// ableToLead reports whether a voter could take the leadership and keep it.
 func ableToLead(m fsm.Member, p health.Peer, now time.Time) bool {
 	r := p.Report
 	return ableToCommit(m, p, now) && !r.Leaving && r.DeafAt == "" && abs(r.OffsetMs) <= maxOffset.Milliseconds()

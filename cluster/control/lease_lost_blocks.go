@@ -13,9 +13,9 @@ import (
 	"roundtable/internal/feature/slotloss"
 )
 
-// A holder can look healthy, and even sign, while its blocks reach the chain late or never. So lost blocks move the
-// lease, whatever the cause [L18]. This needs other producers, because otherwise the holder's blocks are the only
-// chain.
+// A holder can look healthy, and even sign, while its blocks reach the chain late or never. So lost blocks trigger a
+// failover, whatever the cause [L18]. This applies only if there are other producers, because otherwise the holder's
+// blocks are the only chain.
 
 // deliveryTimeout is how long a block may take to reach the other nodes, from its slot's time or its signing, whichever
 // is later.
@@ -60,7 +60,7 @@ func damagedWindows(s *fsm.State) (list []fsm.Window) {
 	return list
 }
 
-// recentLosses returns each member's worst loss of slots in a single damaged window.
+// recentLosses returns the most slots that each member lost in any one of the damagedWindows.
 func recentLosses(s *fsm.State) map[string]int {
 	lost := map[string]int{}
 	for _, w := range damagedWindows(s) {
@@ -71,8 +71,8 @@ func recentLosses(s *fsm.State) map[string]int {
 	return lost
 }
 
-// faultIsShared reports whether the leases that lost slots outnumber the members. Fewer such leases may be explained by
-// separate, temporary faults.
+// faultIsShared reports whether all members seem to share the fault: the leases that lost slots outnumber the members.
+// Fewer such leases may be explained by separate, temporary faults.
 func faultIsShared(s *fsm.State) bool {
 	damaged, losers := damagedWindows(s), map[uint64]bool{} // by epoch
 	for _, l := range append(slices.Clip(s.Past), s.Lease) {
@@ -85,13 +85,13 @@ func faultIsShared(s *fsm.State) bool {
 
 // planStepDown returns why the holder should release the lease between two windows, or "". It sums the holder's losses
 // since the last window without a miss; see delivery.punctual. If the fault is shared, the lease moves only to a member
-// whose worst loss is smaller than the holder's, so it soon settles.
+// whose worst loss is smaller than the holder's, so it soon stops moving.
 func planStepDown(s *fsm.State, successors []string, now chain.Slot, punctual []chain.Slot) string {
 	if handoff, _ := handoffInProgress(s); handoff || ourSlotWithin(s, now, resumeLeadSlots) ||
 		now < s.Lease.First+countDelaySlots {
 		return ""
 	}
-	tenure := s.Lease // include earlier leases that came straight back for lack of a fit successor
+	tenure := s.Lease // include earlier leases that it regained for lack of a fit successor
 	for i := len(s.Past) - 1; i >= 0 && s.Past[i].Incarnation == tenure.Incarnation && s.Past[i].Last+1 == tenure.First; i-- {
 		tenure.First = s.Past[i].First
 	}
@@ -117,7 +117,7 @@ func mayStayOnOwnFork(s *fsm.State, successors []string, head, now chain.Slot) b
 	if !ours(s, head) || ourSlotWithin(s, now, 2*resumeLeadSlots) {
 		return false
 	}
-	earlier := *s // its head's window was counted on that fork
+	earlier := *s // skip the head's window, which was counted on that fork
 	earlier.Round.Windows = slices.DeleteFunc(slices.Clone(s.Round.Windows), func(w fsm.Window) bool {
 		return w.First == head.WindowFirst()
 	})
@@ -179,7 +179,7 @@ func (d *delivery) planUndelivered(s *fsm.State, peers map[string]health.Peer, n
 	b := d.sent[i]
 	missing := slices.DeleteFunc(slices.Clone(d.followers), func(id string) bool {
 		p := peers[id]
-		outdated := p.Seen.Before(b.due) || p.Report.At < b.due.UnixMilli() // it may have been read late
+		outdated := p.Seen.Before(b.due) || p.Report.At < b.due.UnixMilli() // the report may have been read late
 		onRivalFork := p.Report.Head.Num >= b.Num                           // if so, it may have our block too
 		return !p.Alive || !p.Report.Fit || outdated || onRivalFork
 	})
@@ -195,7 +195,7 @@ func (d *delivery) planUndelivered(s *fsm.State, peers map[string]health.Peer, n
 	return fmt.Sprintf("its blocks since #%d have not reached the other nodes", b.Num)
 }
 
-// releasesInWindows counts the leases that were given up within the damaged windows.
+// releasesInWindows counts the leases that were released within the damagedWindows.
 func releasesInWindows(s *fsm.State) (n int) {
 	for _, w := range damagedWindows(s) {
 		for _, l := range s.Past {

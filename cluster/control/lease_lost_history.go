@@ -10,7 +10,7 @@ import (
 )
 
 // A log that was restored from a VM snapshot is missing the leases that were granted since. No grant may overlap them,
-// not even a takeover, because an operator can vouch for an outside node, but not for one of our members that is
+// not even a takeover: an operator can confirm that an outside node has stopped, but cannot override a member that is
 // signing [S15].
 
 // lostLeaseReason returns why a lease that is missing from the log may still be active, or "".
@@ -42,8 +42,8 @@ func unloggedSlot(s *fsm.State, r health.Report) chain.Slot {
 }
 
 // silentSigner returns a silent member that may be signing, if no running manager outlived the last lease. The log may
-// then be an old copy. Any lease missing from it was committed before the last of these managers started, so it ends by
-// the returned slot.
+// then be an old copy. Any lease missing from the log was committed before the last of the running managers started, so
+// it ends by the returned slot.
 func silentSigner(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (id string, until chain.Slot) {
 	for _, other := range s.MemberIDs() {
 		switch m, r := s.Members[other], peers[other].Report; {

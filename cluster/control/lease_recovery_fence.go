@@ -11,9 +11,9 @@ import (
 )
 
 // This file fences a recovered cluster from the group that it replaced (docs/design/cluster.md, "Recovery"). A group
-// that was powered off and starts without one of its members cannot know whether that member was recovered meanwhile.
-// So it may resume freely only within resumeSlots. After that, the two sides take turns (package fence), or an operator
-// decides.
+// that was powered off and starts without one of its members cannot know whether a recovery was run on that member
+// meanwhile. So it may resume freely only within resumeSlots. After that, the two sides take turns (package fence), or
+// an operator decides.
 
 // resumeSlots is how long after its last lease a restarted group may resume without one of its members: 45 seconds. Both
 // sides of the fence rely on it, so it is not configurable.
