@@ -34,7 +34,7 @@ func unrecordedBlocksReason(s *fsm.State, peers map[string]health.Peer, head cha
 		}
 	}
 	return fmt.Sprintf("%[1]s could sign until %[2]s, so its node may have final blocks that the others lack; "+
-		"start %[1]s, or give those blocks up: roundtable takeover", l.Holder, chain.Clock(l.Last.UnixMilli()))
+		"start %[1]s, or to abandon those blocks, run: roundtable takeover", l.Holder, chain.Clock(l.Last.UnixMilli()))
 }
 
 // keepsFailing reports whether a member's node still cannot start coldStartSlots after its manager started. An

@@ -53,7 +53,7 @@ func behindStateReason(s *fsm.State, id string, r health.Report, now chain.Slot)
 	if problem == "" || restoredByOperator(s, id) {
 		return ""
 	}
-	return problem + ": start a node with newer data; to give those blocks up, as in an agreed rollback: " +
+	return problem + ": start a node with newer data; to abandon those blocks, as in an agreed rollback, run: " +
 		"roundtable handoff " + id
 }
 

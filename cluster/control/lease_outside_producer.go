@@ -70,7 +70,7 @@ func (m *Manager) foreignUnknownReason(s *fsm.State, n NodeView) string {
 		return fmt.Sprintf("its node is %d blocks behind its p2p peers", n.Behind)
 	}
 	if from := m.firstOwnSlot(s, max(now-min(now, roundSlots(n.Schedule)), l.Last+1), now); n.Unseen >= from {
-		return fmt.Sprintf("its node has not received the chain's last round yet: our window of %s is missing",
+		return fmt.Sprintf("its node has not received the chain's last round yet: our window at %s is missing",
 			chain.Clock(from.WindowFirst().UnixMilli()))
 	}
 	return m.turnWaitReason(s, n, now)
@@ -103,7 +103,7 @@ func Elsewhere(s *fsm.State, peers map[string]health.Peer, now chain.Slot) strin
 		return ""
 	}
 	stamp := func(slot chain.Slot) string { return time.UnixMilli(slot.UnixMilli()).UTC().Format("15:04:05") }
-	return fmt.Sprintf("another node produces for %s since %s: its newest block is %d of %s UTC; stop the other node first, then: roundtable takeover "+
+	return fmt.Sprintf("another node produces for %s since %s: its newest block is %d at %s UTC; stop the other node first, then: roundtable takeover "+
 		"(or wait until %s, a whole round without such a block)", f.Producer, stamp(f.Since), f.Num, stamp(f.Slot), stamp(f.Until))
 }
 

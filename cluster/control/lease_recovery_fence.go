@@ -42,7 +42,7 @@ func survivorWaitReason(s *fsm.State, now chain.Slot) string {
 	if !s.Lease.Fenced() || now >= RecoveredFrom(s) {
 		return ""
 	}
-	return fmt.Sprintf("after the recovery, production starts automatically once a window of ours has stayed empty, "+
+	return fmt.Sprintf("after the recovery, production starts automatically once one of our windows has stayed empty, "+
 		"at %s at the earliest",
 		chain.Clock(RecoveredFrom(s).UnixMilli()))
 }
@@ -54,7 +54,7 @@ func supersededReason(s *fsm.State, peers map[string]health.Peer, now chain.Slot
 		return ""
 	}
 	return fmt.Sprintf("the cluster was down and restarted without %[1]s, where `roundtable recover` may have been run; "+
-		"start %[1]s, or make sure that nobody ran it there, then: roundtable takeover", strings.Join(missing, ", "))
+		"start %[1]s, or make sure that nobody ran it there, then run: roundtable takeover", strings.Join(missing, ", "))
 }
 
 // possibleSurvivors returns the members on which a recovery may have been run long enough ago for them to be signing. A
@@ -102,7 +102,7 @@ func (m *Manager) turnWaitReason(s *fsm.State, n NodeView, now chain.Slot) strin
 	if _, _, seen := m.seenBlocks.foreign(s); !seen && fence.MayBegin(side, m.fenceView(s, n), s.Lease.Last+resumeSlots, now) {
 		return ""
 	}
-	return why + ", so it waits for up to two empty windows of ours; if you have ruled that out: roundtable takeover"
+	return why + ", so it waits for up to two of our windows to stay empty; if that is ruled out: roundtable takeover"
 }
 
 // fenceView returns the local node's chain for package fence. Where others produce, only a later block shows that a
