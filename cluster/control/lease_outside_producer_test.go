@@ -90,7 +90,7 @@ func TestMemberWaitsUntilItKnowsTheLastRound(t *testing.T) {
 		want   string
 	}{
 		{name: "the first lease, all is seen", now: 500},
-		{name: "the first lease, most of the last round is not", now: 500, unseen: 490, want: "our window of 00:03:54 UTC is missing"},
+		{name: "the first lease, most of the last round is not", now: 500, unseen: 490, want: "our window at 00:03:54 UTC is missing"},
 		{name: "older blocks do not matter", now: 500, unseen: 463},
 		{name: "the first lease, the node syncs", now: 500, behind: 7, want: "7 blocks behind"},
 		{name: "the first lease, the node met only members", now: 500, alone: true, want: "no p2p peer outside"},
