@@ -45,7 +45,7 @@ type Record struct {
 	Home     string `json:"home"`
 	Founded  bool   `json:"founded"`  // this member founded the cluster
 	Produced bool   `json:"produced"` // the old node signed its account's scheduled slots
-	Paused   bool   `json:"paused"`   // it was paused through its API, which a restart would undo
+	Paused   bool   `json:"paused"`   // it was paused through its API, and a restart would unpause it
 
 	PID    int    `json:"pid"` // of the old node
 	Config string `json:"config"`
@@ -53,7 +53,7 @@ type Record struct {
 
 	Owner   Owner    `json:"owner"`
 	Manager Manager  `json:"manager"`
-	Files   []string `json:"files"`  // created outside the home
+	Files   []string `json:"files"`  // files that attach created outside the home
 	Others  bool     `json:"others"` // the member has left, and the remaining members might produce
 
 	// Earlier releases did not record the fields below, so empty may mean unknown.
@@ -78,7 +78,7 @@ type Record struct {
 	Image   string `json:"image,omitempty"`   // the version of nodeos in its container
 
 	OldSeen  time.Time       `json:"old_seen,omitzero"` // when the old node was last seen running
-	Ending   running.Process `json:"ending,omitzero"`   // its process at OldSeen
+	Ending   running.Process `json:"ending,omitzero"`   // the old node's process as of OldSeen
 	Launched time.Time       `json:"launched,omitzero"` // earliest time its start command may have run
 	Peers    bool            `json:"peers,omitempty"`   // the cluster had other members when last checked
 	APIs     []string        `json:"apis,omitempty"`    // the other members' URLs, after detach --keep-production
@@ -132,8 +132,8 @@ func ReadRecord(home string) (*Record, error) {
 	return &r, nil
 }
 
-// write records the next step. Root keeps ownership of the file, which proves to a later run that the home's owner has
-// not changed it.
+// write records the next step. The file stays owned by root, which proves to a later run that the home's owner has not
+// changed it.
 func (r *Record) write(step Step) error {
 	r.Step = step
 	text, err := json.MarshalIndent(r, "", "  ")

@@ -25,9 +25,9 @@ import (
 // trialTimeout limits a trial run of nodeos, which takes a second or two on an idle machine.
 const trialTimeout = 90 * time.Second
 
-// trialRun has nodeos itself check the generated configuration. nodeos starts on an empty chain in a temporary folder,
-// with the manager's future user and sandbox, and is stopped as soon as its API answers. The live folders are only
-// tested for access.
+// trialRun lets nodeos itself check the generated configuration. nodeos starts on an empty chain in a temporary folder,
+// with the user and sandbox that the manager will have, and is stopped as soon as its API answers. The live folders are
+// only tested for access.
 func (p *Plan) trialRun(ctx context.Context, s *System) error {
 	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
@@ -118,7 +118,7 @@ func (p *Plan) makeTrialDir() (string, error) {
 		parent = filepath.Dir(parent)
 	}
 	fallbacks := trialdir.Places("")
-	if p.service != nil { // the unit hides all the usual places
+	if p.service != nil { // the unit hides all the usual temporary folders
 		fallbacks = []string{"/opt"}
 	}
 	return trialdir.Make(append([]string{fsutil.NearestExisting(parent)}, fallbacks...)...)

@@ -68,8 +68,8 @@ func isNumber(text string) bool {
 	return err == nil
 }
 
-// namesExternalResource reports whether an option names a folder, socket, port or peer. It goes by the name's suffix,
-// to cover other nodeos builds too.
+// namesExternalResource reports whether an option names a folder, socket, port or peer. It matches on the name's
+// suffix, so that it also covers other nodeos builds.
 func namesExternalResource(key string) bool {
 	endings := []string{"-dir", "-path", "-address", "-endpoint", "-peer"}
 	return slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(key, ending) })

@@ -39,7 +39,7 @@ type evidence struct {
 	paused             answer
 	schedules          *node.Schedules // nil if its chain API did not answer
 	inSync             bool            // its head block is at most a round old
-	savanna            bool            // nodeos pauses itself when votes are missing
+	savanna            bool            // Savanna is active, so nodeos pauses itself if votes are missing
 	signed             answer          // one of its accounts produced a block in the last round
 	signedHere         answer          // its log shows that it produced (yes) or received (no) that block
 	logShowsProduction bool            // its log shows it producing in the last round, for any account
@@ -183,8 +183,8 @@ func hasKey(producer node.Producer, keys []string) bool {
 	return listed && producer.SignableWith(keys)
 }
 
-// chooseKind decides whether the node becomes a relay. A non-producing node does, unless it has a key and is joining a
-// cluster; then it defaults to a standby.
+// chooseKind decides whether the node becomes a relay. A non-producing node becomes one, unless it has a key and is
+// joining a cluster, in which case it defaults to a standby.
 func (p *Plan) chooseKind(o Options) error {
 	s := p.Settings
 	signs := len(p.evidence.accounts)+len(o.Producers) > 0 || p.evidence.logShowsProduction || o.KeyFile != ""

@@ -26,7 +26,7 @@ type State struct {
 	Finalizers map[string][]string // the public BLS keys of the other members, by member
 	Needed     bool                // the other members have no quorum without this one
 	APIs       []string            // the URLs of the other members
-	NodeAPI    Endpoint            // of this member's node
+	NodeAPI    Endpoint            // the API of this member's node
 	Lease      *Lease              // nil if not reported
 
 	VotesOutside bool // one of our on-chain finalizer keys is not held by any member
@@ -36,7 +36,7 @@ type State struct {
 type Lease struct {
 	Holder  string     // the member that may sign now, if any
 	Fit     bool       // the holder's node is fit to produce
-	Yielded chain.Slot // the first slot left to a node outside the cluster; 0 if not yielded
+	Yielded chain.Slot // the first slot yielded to a node outside the cluster; 0 if not yielded
 	Signed  chain.Slot // the newest slot that a member was seen to sign, or 0
 }
 
@@ -57,8 +57,8 @@ type Cluster interface {
 	Remove(ctx context.Context) error   // removes this member from the cluster
 }
 
-// Steps executes or reverts a plan. Canceling the context aborts a run only until the old node or the cluster is
-// changed. After that the run finishes, because stopping halfway would leave no signer.
+// Steps executes or reverts a plan. Canceling the context aborts a run only if neither the old node nor the cluster has
+// been changed yet. After that the run finishes, because stopping halfway would leave neither side signing.
 type Steps struct {
 	System  *System
 	Cluster Cluster

@@ -135,7 +135,7 @@ func (v service) sandbox() (all []directive) {
 		writable = append([]string{nodedirs.Resolve(v.home)}, writable...)
 	}
 	for _, dir := range writable {
-		// The dash lets the manager start, and vote, while the folder is missing.
+		// The "-" prefix lets the manager start, and vote in raft, even if the folder is missing.
 		all = append(all, directive{"ReadWritePaths", quoted("-" + dir)})
 	}
 	return all
@@ -153,7 +153,7 @@ func (v service) volatileDirs() (all []string) {
 	return all
 }
 
-// files returns the drop-in and the tmpfiles configuration, by path below /etc.
+// files returns the drop-in and the tmpfiles configuration, keyed by path relative to /etc.
 func (v service) files() map[string]string {
 	var unit, tmpfiles strings.Builder
 	unit.WriteString("# roundtable attach: nodeos' data stays where it was and keeps its owner.\n")
@@ -181,8 +181,8 @@ func (v service) files() map[string]string {
 	return map[string]string{dropInFile(v.home): escaped(unit.String()), tmpfilesFile(v.home): escaped(tmpfiles.String())}
 }
 
-// mountUnits names the mounts that hold the data. If mounted after the service started, they would stay hidden or
-// read-only.
+// mountUnits returns the mount units that hold the data. If they were mounted after the service started, they would
+// stay hidden or read-only.
 func (v service) mountUnits() (units []string) {
 	for _, dir := range v.writableDirs() {
 		point, _ := v.proc.Mount(dir)

@@ -18,8 +18,8 @@ import (
 	"roundtable/internal/lib/child"
 )
 
-// An operator's command line runs as root only if it has to, and never if that would run a program that another user
-// can change.
+// An operator's command line runs as root only if it has to, and never if root would then execute a program that
+// another user can modify.
 
 var (
 	// userSwitch matches the start of a command that runs its arguments as another user.
@@ -120,7 +120,8 @@ func loginEnv(uid int) string {
 	return fmt.Sprintf("export HOME=%s USER=%s LOGNAME=%[2]s; ", shellQuoted(account.HomeDir), shellQuoted(account.Username))
 }
 
-// withoutSwitchTo strips a leading su, sudo or runuser that switches to uid, which that user could not run.
+// withoutSwitchTo strips a leading su, sudo or runuser that switches to uid, because that user could not run the tool
+// itself.
 func withoutSwitchTo(uid int, line string) string {
 	name := regexp.QuoteMeta(userName(uid))
 	line = regexp.MustCompile(`^\s*(runuser|sudo)\s+-u\s+`+name+`\s+(--\s+)?`).ReplaceAllString(line, "")
@@ -144,8 +145,8 @@ func needsRoot(line, dir string) bool {
 	return search(line, 0)
 }
 
-// userWritableFile returns a file that a non-root user can change and that the command line would run, take
-// instructions from or overwrite with the caller's rights. It returns "" if it finds none.
+// userWritableFile returns a file that a non-root user can modify and that the command line would execute, read
+// instructions from, or overwrite with the caller's privileges. It returns "" if it finds none.
 func (r *Record) userWritableFile(c shellCommand) string {
 	dir := c.dir
 	for _, command := range commandEnd.Split(c.line, -1) {
@@ -179,8 +180,8 @@ func (r *Record) switchesToUser(command string) bool {
 	return userSwitch.MatchString(command) && regexp.MustCompile(`[\s=](`+user+`)([\s:]|$)`).MatchString(command)
 }
 
-// executedFiles returns the words of a command that name a program. For a root tool, any file counts, since it may hold
-// instructions.
+// executedFiles returns the words of a command that name a program. If the command matches rootTool, any file counts,
+// since it may contain instructions.
 func executedFiles(words []string, dir string, isTool bool) (files []string) {
 	for i, word := range words {
 		info, err := os.Stat(nodedirs.Under(dir, word))

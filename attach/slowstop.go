@@ -35,8 +35,8 @@ func (m *move) probe(ctx context.Context, e Endpoint) error {
 }
 
 // takeOverEarly gives production to another member while the old node is still exiting. nodeos closes its listener only
-// after its main loop, which signs, has exited for good. So a refused connection proves that it has stopped signing; a
-// timeout does not. The guard file keeps a new nodeos from starting.
+// after its main loop, which does the signing, has exited. So a refused connection proves that it has stopped signing;
+// a timeout does not. The guard file keeps a new nodeos from starting.
 func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 	if e.api.Address == "" {
 		return nil

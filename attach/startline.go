@@ -106,8 +106,8 @@ var (
 	pathWord      = regexp.MustCompile(`[\w@+.-]*[/.][\w@+./-]+`)
 )
 
-// candidates returns the files that a word may name. An apparently absolute path may have followed a variable, as in
-// $DIR/env.
+// candidates returns the files that a word may name. A path that looks absolute may be the remainder after a variable,
+// as in $DIR/env.
 func candidates(word string, dirs []string) (files []string) {
 	if filepath.IsAbs(word) {
 		files = append(files, word)
