@@ -122,7 +122,7 @@ func ReadRecord(home string) (*Record, error) {
 	var r Record
 	if err := json.Unmarshal(text, &r); err != nil || r.Version != 1 {
 		return nil, &Problem{
-			path + " is damaged, or from a later version", "restore a copy, or use the version of roundtable that wrote it",
+			path + " is damaged, or from a newer version", "restore a copy, or use the version of roundtable that wrote it",
 		}
 	}
 	r.Home = home // it may have been moved

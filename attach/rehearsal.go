@@ -53,7 +53,7 @@ func (p *Plan) trialRun(ctx context.Context, s *System) error {
 		return &Problem{
 			fmt.Sprintf("nodeos does not start %s with the generated configuration (%v%s):\n%s",
 				where, err, trialdir.Note(dir), failureLines(output)),
-			"correct that in " + p.Node.ConfigFile + " or on this host, and run the command again",
+			"fix the cause in " + p.Node.ConfigFile + " or on this host, and run the command again",
 		}
 	}
 	if !p.NoProducer {

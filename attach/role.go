@@ -59,7 +59,7 @@ type verdict struct {
 func (e evidence) evaluate() verdict {
 	switch {
 	case len(e.accounts) == 0 && e.logShowsProduction:
-		return verdict{why: "its log shows that it produces, but its config.ini no longer names a producer"}
+		return verdict{why: "its log shows that it is producing, but its config.ini no longer names a producer"}
 	case len(e.accounts) == 0:
 		return verdict{produces: no, why: "it has no producer-name"}
 	case e.paused == unknown:
@@ -97,7 +97,7 @@ func (e evidence) outsideSchedule() verdict {
 	absent := strings.Join(e.accounts, ", ") + " is not in the schedule"
 	switch {
 	case e.edited || !e.inSync || e.registered == unknown:
-		return verdict{why: absent + ", and its registered key could not be compared", hasNoSlots: true}
+		return verdict{why: absent + ", and its registered key could not be checked", hasNoSlots: true}
 	case e.registered == no:
 		return verdict{produces: no, why: absent + ", and is registered with another key"}
 	}
@@ -127,10 +127,10 @@ func (v verdict) applyRole(role string) (verdict, error) {
 	claimed := answerOf(role == roleProducer)
 	switch {
 	case role != "" && role != roleProducer && role != roleStandby:
-		return v, &Problem{fmt.Sprintf("--role %q is not a role", role), "pass --role producer or --role standby"}
+		return v, &Problem{fmt.Sprintf("--role %q is not a valid role", role), "pass --role producer or --role standby"}
 	case role == "" && v.produces == unknown && !v.hasNoSlots:
 		return v, &Problem{
-			"cannot tell whether this nodeos is the one that produces: " + v.why,
+			"cannot tell whether this nodeos is the active producer: " + v.why,
 			"fix that, or pass --role producer if no other node signs for the account, or --role standby if one does",
 		}
 	case role == "":
@@ -139,12 +139,12 @@ func (v verdict) applyRole(role string) (verdict, error) {
 		return verdict{produces: claimed, why: "--role " + role}, nil
 	case v.produces == no && claimed == yes:
 		return v, &Problem{
-			"--role producer contradicts the node: " + v.why,
+			"--role producer contradicts the node's state: " + v.why,
 			"omit --role; once no other node signs, start production with: roundtable takeover",
 		}
 	case v.produces == yes && claimed == no:
 		return v, &Problem{
-			"--role standby contradicts the node: it has the account's key and is not paused",
+			"--role standby contradicts the node's state: it has the account's key and is not paused",
 			"omit --role, or pause the node first",
 		}
 	}

@@ -142,7 +142,7 @@ func (m *move) prepare(ctx context.Context, p *Plan, createHome func() error) er
 		return err
 	}
 	if r.Produced || r.Founded && !r.Relay && state.holder() == "" {
-		m.Say("the cluster leaves production to nodeos, pid %d, until it has exited", r.PID)
+		m.Say("the cluster leaves production to nodeos, pid %d, until that process exits", r.PID)
 		if err := m.yield(ctx, startTimeout); err != nil {
 			return err
 		}
@@ -201,7 +201,7 @@ func (m *move) checkSinceInterruption(ctx context.Context) error {
 		if err = cmp.Or(err, ctx.Err()); err == nil && !known && state.Node != "failed" {
 			return &Problem{
 				"cannot tell whether another node has taken over production in the meantime: " + state.Reason,
-				"if none has: roundtable takeover; then repeat the command",
+				"if none has, run: roundtable takeover; then repeat the command",
 			}
 		}
 		return err
@@ -229,7 +229,7 @@ func (m *move) toClusterOrRollBack(ctx context.Context) error {
 // rollBack undoes a failed attach. It keeps the home, so that the command can be repeated.
 func (m *move) rollBack(ctx context.Context, reason error) error {
 	hint := "repeat the command to try again, or undo the rest: roundtable detach"
-	m.Say("that failed, rolling back to the old node: %v", reason)
+	m.Say("attach failed, rolling back to the old node: %v", reason)
 	state, _ := m.state(ctx)
 	leaves := state.Needed && !m.yielded && (!m.oldSigns || m.oldNodeUntouched())
 	if leaves { // stopping the manager would cost the others their quorum

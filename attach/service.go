@@ -262,7 +262,7 @@ func (s *System) checkPersistent(ctx context.Context, unit string, dirs []string
 		inRuntime := func(name string) bool { return nodedirs.Within(nodedirs.Resolve(dir), filepath.Join("/run", name)) }
 		switch problem := fmt.Sprintf("systemd deletes %s when %s stops, but nodeos uses it", dir, unit); {
 		case slices.ContainsFunc(runtime, inRuntime):
-			return &Problem{problem, "add RuntimeDirectoryPreserve=yes with systemctl edit " + unit + "; that needs no restart"}
+			return &Problem{problem, "add RuntimeDirectoryPreserve=yes with systemctl edit " + unit + "; no restart is needed"}
 		case strings.Contains(dir, "/systemd-private-"):
 			return &Problem{problem, "the unit has PrivateTmp=yes: give nodeos a path outside /tmp first"}
 		}

@@ -61,8 +61,8 @@ func (r *Record) checkCommands() error {
 	} {
 		if program := c.missingProgram(); program != "" {
 			return &Problem{
-				fmt.Sprintf("`%s` cannot run: there is no %s", c.line, program),
-				"correct the command; after an attach, it is in " + filepath.Join(r.Home, RecordName),
+				fmt.Sprintf("`%s` cannot run: %s does not exist", c.line, program),
+				"correct the command; after an attach, it is stored in " + filepath.Join(r.Home, RecordName),
 			}
 		}
 		if os.Geteuid() == 0 && !r.runsAsRoot(c) && needsRoot(withoutSwitchTo(r.Manager.UID, c.line), c.dir) {

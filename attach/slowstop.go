@@ -73,7 +73,7 @@ func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 		}
 	}
 	e.tookOver = true
-	e.Say("the old node has stopped signing: the cluster takes over while it writes its state")
+	e.Say("the old node has stopped signing: the cluster takes over while that node writes its state")
 	return nil
 }
 

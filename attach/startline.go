@@ -47,9 +47,9 @@ func (m *move) checkOneTimeOptions(ctx context.Context) error {
 		var problem string
 		switch {
 		case mentioned && (used || r.Process.PID == 0): // earlier releases did not record what was used
-			problem = fmt.Sprintf("the old node would be started with --%s again: it is in %s", o.name, where)
+			problem = fmt.Sprintf("the old node would be started with --%s again: the option is set in %s", o.name, where)
 		case used && o.destroys && !slices.Contains(r.OneStartInFiles, o.name):
-			problem = fmt.Sprintf("the old node ran with --%s, and attach could not find where that came from", o.name)
+			problem = fmt.Sprintf("the old node ran with --%s, and attach could not find where it is set", o.name)
 		case mentioned:
 			m.Say("note: %s mentions --%s, which the old node did not run with", where, o.name)
 		}

@@ -41,7 +41,7 @@ func (c *oldNodeStart) step(ctx context.Context) (missing string, err error) {
 		c.mustStop = !c.oldSigns || !c.canStartManager() // otherwise fallBack stops it
 		return "", &Problem{
 			fmt.Sprintf("the start command started a node on the wrong data: %s instead of %s", processList(old[i:i+1]), r.Data),
-			"make the command independent of its folder and environment, then try again",
+			"make the command independent of its working directory and environment, then try again",
 		}
 	}
 	if len(old) == 0 {
@@ -212,7 +212,7 @@ func (c *oldNodeStart) resume(ctx context.Context) error {
 
 func (r *Record) missingKeyError(s keyMatch) error {
 	return &Problem{
-		"the old node could not sign: the chain requires " + strings.Join(s.missingKeys, ", ") +
+		"the old node would be unable to sign: the chain requires " + strings.Join(s.missingKeys, ", ") +
 			", and it has no such key",
 		"add the key as a signature-provider to " + savedConfigPath(r.Config) + "; or leave production with the other members: " +
 			"roundtable detach --keep-production",
@@ -223,7 +223,7 @@ func (r *Record) missingKeyError(s keyMatch) error {
 func (c *oldNodeStart) awaitStandby(ctx context.Context, n *running.Node) (missing string, err error) {
 	r := c.r
 	errCanSign := &Problem{
-		"the old node was a standby, but has started with the producer's key and is not paused: it was stopped again",
+		"the old node was a standby, but has started with the producer's key and is not paused: it has been stopped",
 		"configure it with pause-on-startup, then repeat the command",
 	}
 	if c.start != nil && r.Paused && len(n.Settings) > 0 && !startsPaused(n.Settings) { // catch it before it can sign
@@ -233,7 +233,7 @@ func (c *oldNodeStart) awaitStandby(ctx context.Context, n *running.Node) (missi
 	info, schedules, err := c.readChain(ctx)
 	if noAPI(err) {
 		if c.since(c.pidSince) < appearTimeout {
-			return "it has only just started", nil
+			return "it has just started", nil
 		}
 		c.Say("the old node has been running for %s as pid %d; it has no API for further checks",
 			meter.FormatDuration(appearTimeout), n.PID)
@@ -252,8 +252,8 @@ func (c *oldNodeStart) awaitStandby(ctx context.Context, n *running.Node) (missi
 		return "", errCanSign
 	}
 	if c.since(c.pidSince) < minReadyTime {
-		return "it has only just started", nil
+		return "it has just started", nil
 	}
-	c.Say("the old node is ready: it answers with block %d, and signs nothing", info.HeadNum)
+	c.Say("the old node is ready: it is at block %d, and is not signing", info.HeadNum)
 	return "", nil
 }
