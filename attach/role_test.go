@@ -126,7 +126,7 @@ func TestRoleNeverOverrulesEvidence(t *testing.T) {
 	m.options.Role = roleProducer
 	m.refuses("contradicts", "it is paused")
 	m.options.Role = "primary"
-	m.refuses("not a role")
+	m.refuses("not a valid role")
 }
 
 // TestProducerAPIOnItsOwnAddress: the pause flag is read where producer_ro is served, not at the chain API.
