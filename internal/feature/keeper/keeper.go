@@ -57,7 +57,7 @@ type keeper struct {
 	stopping    bool
 	delays      backoff.Backoff
 	restart     <-chan time.Time
-	pingTimeout <-chan time.Time // fires if the manager sends no sign of life
+	pingTimeout <-chan time.Time // fires if the manager misses its watchdog ping
 	reload      chan<- Status    // the reload request awaiting the next manager
 	status      Status
 }
@@ -214,7 +214,7 @@ func (k *keeper) managerExited() (code int, final bool) {
 	// A failed start is worth retrying only while a node is running.
 	cannotStart := !m.ready && (!k.wasReady || signal == 0 && (k.node == nil || code == exitUsage))
 	switch {
-	case signal == SignalStop: // before it could handle signals
+	case signal == SignalStop: // it was signaled before it had installed its handlers
 		return 0, true
 	case k.stopping, m.gaveUp, cannotStart:
 		if signal != 0 {

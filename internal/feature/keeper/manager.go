@@ -26,7 +26,7 @@ type managerProcess struct {
 	ready, gaveUp, reloading bool
 }
 
-// installedProgram returns this program's path, whose file an upgrade replaces. It may be a symlink.
+// installedProgram returns the path of this program's binary, which an upgrade replaces. It may be a symlink.
 func installedProgram() (string, error) {
 	path, _ := exec.LookPath(os.Args[0])
 	named, _ := os.Stat(path)
@@ -93,7 +93,7 @@ func (m *managerProcess) incoming() <-chan message {
 	return m.messages
 }
 
-// checkInstalled asks the installed binary whether it can take over, with this keeper and the configuration on disk.
+// checkInstalled asks the installed binary whether it can run under this keeper, with the configuration on disk.
 func (k *keeper) checkInstalled() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
