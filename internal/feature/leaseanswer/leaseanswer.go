@@ -10,7 +10,7 @@ const sinceVersion = 9
 // InUse reports whether leaders include the lease in their responses.
 func InUse(s *fsm.State) bool { return s.EntryVersion() >= sinceVersion }
 
-// IsNewer reports whether an answer replaces an earlier one. Answers can arrive in any order.
+// IsNewer reports whether a leader's answer supersedes an earlier one. Answers can arrive in any order.
 func IsNewer(answer, earlier fsm.Lease) bool {
 	return answer.Epoch > earlier.Epoch || answer.Epoch == earlier.Epoch && answer.Last > earlier.Last
 }
