@@ -17,7 +17,7 @@ type Offer struct {
 	Features Features `json:"f,omitempty"`
 
 	FirstBlock   uint32 `json:"b,omitempty"` // the oldest block that it has; 0: unknown
-	FirstHistory uint32 `json:"h,omitempty"` // the same for its state history and traces
+	FirstHistory uint32 `json:"h,omitempty"` // the oldest block in its state history and traces
 	Retains      uint32 `json:"r,omitempty"` // how many blocks it keeps; 0: all
 }
 
@@ -106,8 +106,8 @@ func (o *Offer) missingBlocks(other *Offer) string {
 // KeepsHistory reports whether the offer includes state history or traces.
 func (o *Offer) KeepsHistory() bool { return o.Features&historyFeatures != 0 }
 
-// lacksArchive reports whether one log has the whole chain and another is known not to, given their first blocks. A
-// later first block only shows when a node was set up, and guarantees nothing.
+// lacksArchive reports whether one log has the whole chain and another is known not to, given their first blocks. A log
+// that starts later is not compared: its first block only reflects when the node was set up, and guarantees nothing.
 func lacksArchive(own, other uint32) bool {
 	return own != 0 && own <= secondBlock && other > secondBlock
 }
