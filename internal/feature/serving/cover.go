@@ -1,5 +1,6 @@
-// Package serving implements the rule for members that serve clients: a running node leaves service only in favor of a
-// better member. Requests, health checks, planned stops and the question "what if this host dies?" all use it.
+// Package serving implements the rule for members that serve clients: a running node is taken out of service only if a
+// better member can take its traffic. Requests, health checks, planned stops and the host-loss analysis all use this
+// rule.
 //
 // cover.go decides which member can stand in for which, sync.go whether a node is still catching up, and judge.go
 // whether a member serves now. Only nodes on the cluster's chain count (chain.go).
@@ -16,8 +17,8 @@ import (
 // MaxHeadAge is the age, in slots, beyond which a head is stale. It allows for five consecutive absent producers.
 const MaxHeadAge chain.Slot = 60
 
-// InService reports whether a member serves clients, and is not about to stop. Only relays report that. A member of a
-// cluster with a producer is in service while it is fit.
+// InService reports whether a member serves clients, and is not about to stop. Only relays report a service state. A
+// member of a cluster with a producer is in service while it is fit.
 func InService(p health.Peer) bool {
 	if p.Report.Service == "" {
 		return p.Alive && p.Report.Fit && !p.Report.Leaving
@@ -25,14 +26,14 @@ func InService(p health.Peer) bool {
 	return p.Serves() && !p.Report.Leaving
 }
 
-// Covers reports whether a member can stand in for another one now: it is in service, offers at least as much, and is
-// not far behind.
+// Covers reports whether a member can stand in for another one now: it is in service, has all the same capabilities,
+// and is not far behind.
 func Covers(p health.Peer, other health.Report) bool {
 	return InService(p) && other.Offer.Missing(p.Report.Offer) == "" && p.Report.Head.Slot+MaxHeadAge >= other.Head.Slot
 }
 
-// Unique names something that a relay offers, and that no other relay would offer even if all of them were in service.
-// It returns "" if some relay offers as much, or if there is no other.
+// Unique returns a capability of the given relay that no other relay has, counting relays that are out of service. It
+// returns "" if another relay has all of its capabilities, or if there is no other relay.
 func Unique(s *fsm.State, peers map[string]health.Peer, id string) string {
 	var missing []string
 	for _, other := range s.MemberIDs() {

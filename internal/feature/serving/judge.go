@@ -28,8 +28,8 @@ type Input struct {
 	Node Node
 	// Received is the newest block in the node's log. A busy node logs a block long before its API shows it.
 	Received uint32
-	// Stuck is how long the node's main thread has neither answered nor applied a block. Mute is how long the node has
-	// answered no request, whether get_info or a client's.
+	// Stuck is how long the node's main thread has neither responded nor applied a block. Mute is how long the node has
+	// not responded to any request, whether our get_info or a client's.
 	Stuck, Mute time.Duration
 
 	Offer  *offer.Offer

@@ -11,7 +11,8 @@ const (
 	maxLiveHeadAge = 6 * time.Second
 	// minGain is how much a node must reduce its lag behind the wall clock to count as catching up.
 	minGain = 2 * time.Second
-	// steadyTime is how long a node with an old head must fail to reduce its lag before the chain is blamed instead.
+	// steadyTime is how long a node with an old head must fail to reduce its lag before the lag is attributed to the
+	// chain instead of the node.
 	steadyTime = 5 * time.Second
 	// resyncHeadAge is the head age at which a node that was already synced must catch up again.
 	resyncHeadAge = 10 * time.Minute
