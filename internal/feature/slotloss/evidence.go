@@ -2,8 +2,8 @@ package slotloss
 
 import "roundtable/chain"
 
-// The interfaces of package control are released and cannot be extended with these methods. Without them, a missed slot
-// is logged with less explanation.
+// The interfaces in package control have been released, so these methods cannot be added to them. Without these
+// methods, a missed slot is logged with less explanation.
 
 // Signer is a control.Gate that remembers what it has signed.
 type Signer interface {

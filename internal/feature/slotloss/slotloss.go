@@ -11,9 +11,9 @@ import (
 const (
 	// Tolerated is how many missed slots are accepted as a transient glitch.
 	Tolerated = 3
-	// Forks with an adjacent producer no longer count as random once they cause misses in this many consecutive
-	// windows, or cost more than this many slots. If forks hit three rounds in ten, eight in a row happen about once a
-	// month.
+	// Forks with an adjacent producer no longer count as random once they cause misses in maxSeriesWindows consecutive
+	// windows, or cost more than maxSeriesSlots. If forks occur in three rounds out of ten, eight in a row happen about
+	// once a month.
 	maxSeriesWindows = 8
 	maxSeriesSlots   = 2 * chain.WindowSlots
 )
