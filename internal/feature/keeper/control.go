@@ -63,7 +63,7 @@ func sendRequest(ctx context.Context, home string, r request) (s Status, err err
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	if err := errors.Join(json.NewEncoder(c).Encode(r), json.NewDecoder(c).Decode(&s)); err != nil {
-		return s, fmt.Errorf("no answer from the keeper: %w", cmp.Or(ctx.Err(), err))
+		return s, fmt.Errorf("no response from the keeper: %w", cmp.Or(ctx.Err(), err))
 	}
 	if s.Error != "" {
 		return s, errors.New(s.Error)

@@ -226,7 +226,7 @@ func (k *keeper) managerExited() (code int, final bool) {
 		return 0, false
 	}
 	k.status.record(Exit{code, signal})
-	k.answerReload(fmt.Errorf("the new manager failed (%w), and is being started again", m.Wait()))
+	k.answerReload(fmt.Errorf("the new manager failed (%w) and is being restarted", m.Wait()))
 	var delay time.Duration
 	if time.Since(m.started) > stableAfter {
 		k.delays.Reset()
@@ -234,7 +234,7 @@ func (k *keeper) managerExited() (code int, final bool) {
 		delay = k.delays.Next()
 	}
 	k.Log.Error("the manager has ended, starting another", logkey.Err, m.Wait(), "in", delay, "node_runs", k.node != nil)
-	notify("STATUS=the manager has ended and is being started again")
+	notify("STATUS=the manager has ended and is being restarted")
 	k.restart = time.After(delay)
 	return 0, false
 }

@@ -37,7 +37,7 @@ func reopen(fd int) (int, error) {
 func startNode(m message) (*keptNode, error) {
 	if m.Node == nil || len(m.fds) != 2 {
 		closeAll(m.fds)
-		return nil, errors.New("the keeper did not get a program and two pipes")
+		return nil, errors.New("the keeper did not receive a program and two pipes")
 	}
 	stdout, stderr := os.NewFile(uintptr(m.fds[0]), "stdout"), os.NewFile(uintptr(m.fds[1]), "stderr")
 	defer stdout.Close()
