@@ -45,7 +45,7 @@ const (
 )
 
 var featureNames = []string{
-	"a way to send transactions", "read-only transactions", "transaction retry", "the status of transactions",
+	"a way to send transactions", "read-only transactions", "transaction retry", "transaction status queries",
 	"account queries", "the trace API", "state history of traces", "state history of tables",
 	"state history of finality data", "a chain API served directly by nodeos",
 }
