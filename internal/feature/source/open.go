@@ -52,7 +52,7 @@ func (s Source) Open(ctx context.Context, o Options) (*File, error) {
 	have, _, err := download.Sum(ctx, f.File, o.Report)
 	if err == nil && have != s.sha256 {
 		err = hint.Withf(fmt.Errorf("it has SHA-256 %s, not %s", have, s.sha256),
-			"check the sha256 in the %s, which must be of the file before unpacking, or get the file again", o.SumBy)
+			"check the sha256 in the %s, which must match the file before unpacking, or get the file again", o.SumBy)
 	}
 	if err == nil {
 		_, err = f.Seek(0, io.SeekStart)
