@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// retention is long enough for a weekly script.
+// retention is long enough to cover a token that only a weekly script uses.
 const retention = 8 * 24 * time.Hour
 
 // Log is safe for concurrent use. Its zero value is empty.
