@@ -70,7 +70,8 @@ func Failovers(s *fsm.State, since int64) (list []Failover) {
 	return list
 }
 
-// Pending reports whether a node has yet to finish either part of the trial period that follows a change.
+// Pending reports whether a changed node is still on trial: it has yet to run for upgrade.min_ready without a crash, or
+// to sign a window.
 func Pending(own health.Stability) bool { return own.Unproven || own.Untried }
 
 // SharesHoldersRisk returns the members that would probably fail in the same way as the holder, if the holder's upgrade
