@@ -22,7 +22,7 @@ type Cluster interface {
 // SetCluster is control.Manager.SetCluster for a cluster that implements Insister [L15] and AnswerKeeper [S16].
 func SetCluster(m *control.Manager, c Cluster) { m.SetCluster(c) }
 
-// OpenCluster is cluster.Open with all rules on.
+// OpenCluster is cluster.Open, but requires the options that enable all rules.
 func OpenCluster(ctx context.Context, c cluster.Config) (*cluster.Cluster, error) {
 	err := capability.Require("cluster.Config", map[string]bool{
 		"Admit":       c.Admit != nil,               // the leader bounds each lease [L6]
@@ -36,7 +36,8 @@ func OpenCluster(ctx context.Context, c cluster.Config) (*cluster.Cluster, error
 	return cluster.Open(ctx, c)
 }
 
-// NewControl is control.NewManager with all rules on. Connect the cluster with SetCluster.
+// NewControl is control.NewManager, but requires the options that enable all rules. Connect the cluster with
+// SetCluster.
 func NewControl(c control.Config) (*control.Manager, error) {
 	activates := c.Finalizer != nil
 	err := capability.Require("control.Config", map[string]bool{
@@ -54,7 +55,7 @@ func NewControl(c control.Config) (*control.Manager, error) {
 	return control.NewManager(c), nil
 }
 
-// NewOperations is operations.New with all rules on.
+// NewOperations is operations.New, but requires the options that enable all rules.
 func NewOperations(c operations.Config) (*operations.Coordinator, error) {
 	snapshots := capability.Has[capability.Snapshotter](c.Updater)
 	err := capability.Require("operations.Config", map[string]bool{
