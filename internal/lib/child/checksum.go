@@ -43,7 +43,7 @@ func (c *Checksums) Of(name string) string {
 			return known.sum
 		}
 	}
-	hash := crc32.NewIEEE() // startup waits for this, and it only has to tell releases apart
+	hash := crc32.NewIEEE() // fast, since startup waits for it; it only has to tell releases apart
 	if _, err := io.Copy(hash, f); err != nil {
 		return ""
 	}
