@@ -57,7 +57,8 @@ const (
 	minTicksPerSecond = 5 // out of 100; a busy machine may not grant more
 )
 
-// Since compares w with an earlier workload. advances means that data was processed; busy, only that CPU time was used.
+// Since compares w with an earlier workload. advances means that data was processed; busy means only that CPU time was
+// used.
 func (w Workload) Since(before Workload, d time.Duration) (advances, busy bool) {
 	var ticks, pages uint64
 	for pid, now := range w {
