@@ -24,7 +24,7 @@ type secretSource struct {
 // refreshTimeout is how long Refresh waits for a hung disk.
 const refreshTimeout = time.Second
 
-// Follow sets the function that reads the member's secrets, and calls it immediately.
+// Follow registers the function that reads the member's secrets, and calls it immediately.
 func Follow(read func() []string) {
 	source.Store(&secretSource{read, make(chan struct{}, 1)})
 	Refresh()
