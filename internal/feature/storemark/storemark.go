@@ -38,7 +38,7 @@ func Check(ctx context.Context, s backup.Store, chainID string) (marked bool, er
 	case err != nil:
 		return false, err
 	case json.Unmarshal(data, &m) != nil || m.ChainID == "":
-		return false, fmt.Errorf("%s in the store is damaged; delete it, and the blocks are checked instead", Name)
+		return false, fmt.Errorf("%s in the store is damaged; delete it to have the blocks checked instead", Name)
 	case chainID != "" && m.ChainID != chainID:
 		return true, fmt.Errorf("%w: %s names chain %.64q, and ours is %s; give each chain a store of its own",
 			ErrOtherChain, Name, m.ChainID, chainID)
