@@ -244,7 +244,7 @@ func (r *Runner) Program(ctx context.Context) (node.Program, error) { return r.s
 // Recover is the supervisor's policy for a dirty database.
 func (r *Runner) Recover() node.Recover { return r.starter.recoverPolicy() }
 
-// Dirty returns a reason if the node cannot start because nodeos found its database dirty. That requires that the node
+// Dirty returns a reason if the node cannot start because nodeos found its database dirty. It does so only if the node
 // stays down, no other process has its data open, and neither its program nor its configuration is at fault.
 func (r *Runner) Dirty() (reason string, restore bool) { return r.starter.dirtyReason() }
 

@@ -213,7 +213,7 @@ func (b *backups) withIdleTimeout(
 }
 
 // awaitRequested waits until any earlier request is finished, so that two snapshots are never confused. The caller
-// holds Shooting.
+// holds the snapshot lock, Shooting.
 func (b *backups) awaitRequested(ctx context.Context) error {
 	ctx, cancel := b.withIdleTimeout(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotTimeout)
 	defer cancel()

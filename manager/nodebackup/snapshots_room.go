@@ -11,8 +11,9 @@ import (
 	"roundtable/manager/nodebackup/internal/nodedata"
 )
 
-// makeRoomForSnapshot ensures that a new snapshot leaves the node enough free space, removing old ones if necessary,
-// but never the newest. If that would not free enough, it removes none, unless the node itself is short of space.
+// makeRoomForSnapshot ensures that a new snapshot leaves the node enough free space, removing old snapshots if
+// necessary, but never the newest. If removing them would not free enough, it removes none, unless the node itself is
+// short of space.
 func (b *backups) makeRoomForSnapshot() error {
 	for n := len(b.paths.LocalSnapshots()); ; n-- {
 		err := b.space.checkSnapshot(b.lastSnapshotSize())

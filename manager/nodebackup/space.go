@@ -55,8 +55,9 @@ type work struct {
 }
 
 const (
-	// marginDivisor sets the fraction of a disk that optional work leaves free above nodeos' threshold. With less free,
-	// the watchdog hands off production. The margin also protects the raft log on a disk that nodeos does not use.
+	// marginDivisor sets the fraction of a disk that optional work leaves free above nodeos' threshold. With less free
+	// space than that, the watchdog hands off production. The margin also protects the raft log on a disk that nodeos
+	// does not use.
 	marginDivisor = 100
 	maxBytes      = 1 << 60 // so that sums of sizes do not overflow
 	guardInterval = 250 * time.Millisecond
@@ -180,7 +181,7 @@ func (d diskSpace) guarded(ctx context.Context, w work, run func(context.Context
 	if err := d.check(w); err != nil {
 		return err
 	}
-	w.needs, w.memory = slices.Clone(w.needs), min(w.memory, 1) // from now on, the measurements include the usage
+	w.needs, w.memory = slices.Clone(w.needs), min(w.memory, 1) // from now on, measured free space reflects the usage
 	for i := range w.needs {
 		w.needs[i].bytes = 0
 	}
@@ -226,8 +227,8 @@ func (d diskSpace) available(dir string) (int64, error) {
 	return int64(min(free, maxBytes)) - max(minFreeBytes, d.reserve(dir)), err
 }
 
-// unknownThreshold reports whether the operator has set nodeos' free-space threshold, but no config.ini shows it
-// because the node was never started.
+// unknownThreshold reports whether the operator has set nodeos' free-space threshold, but there is no config.ini to
+// read it from, because the node was never started.
 func (d diskSpace) unknownThreshold() bool {
 	c := d.paths.Config().Node
 	if nodedata.Exists(filepath.Join(c.ConfigDir, "config.ini")) {

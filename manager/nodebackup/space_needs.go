@@ -16,8 +16,9 @@ import (
 // The requirements of each kind of work, for the checks in space.go.
 
 // checkStateFrom returns an error if the state built from a snapshot of this size would not fit even in place of the
-// current state, if any. otherWrites lists other pending writes. If the node is down, trying costs nothing, so an
-// estimated shortage is only logged. stateShortageFor determines whether the current state can be kept as well.
+// current state, if any. otherWrites lists other pending writes. If the node is down, trying costs nothing, so a
+// shortage that is only an estimate is logged instead of returned. stateShortageFor determines whether the current
+// state can be kept as well.
 func (d diskSpace) checkStateFrom(snapshot int64, otherWrites ...need) error {
 	s := d.state()
 	bytes, measured := s.builtFrom(snapshot, d.ownSnapshotSize())
@@ -104,7 +105,8 @@ func (d diskSpace) stateShortageFor(snapshot int64) string {
 		"free some space, or delete the unusable state")
 }
 
-// checkStop returns an error if the node lacks the space to write its state, so that stopping would leave it dirty.
+// checkStop returns an error if the node lacks the space to write its state, in which case stopping would leave the
+// state dirty.
 func (d diskSpace) checkStop() error {
 	if d.state().unwritten() == 0 {
 		return nil
@@ -141,8 +143,8 @@ func (d diskSpace) trialWork(info backup.Info, dir string) work {
 	return w
 }
 
-// trialMode returns the map mode for a test restore. It uses mapped_private if the real node does so to reduce disk
-// writes, except on a tmpfs, where nodeos refuses it. It never uses heap or locked, which allocate all of
+// trialMode returns the map mode for a test restore. It uses mapped_private if the real node uses that mode to reduce
+// disk writes, except on a tmpfs, where nodeos refuses it. It never uses heap or locked, which allocate all of
 // chain-state-db-size-mb.
 func (d diskSpace) trialMode(dir string) mapMode {
 	if d.state().mode == modePrivate && !inMemory(dir) {
