@@ -25,7 +25,7 @@ var (
 )
 
 // expendable reports whether a file can be deleted without loss, now or soon. reproducible means that the folder's data
-// was just fetched from a backup or peers.
+// was just fetched from a backup or peers, and can be fetched again.
 func (m *Mover) expendable(f file, reproducible bool) (now, soon bool) {
 	folder, name := filepath.Split(f.rel)
 	for _, top := range []string{discardedFolder + "/", "blocks/", "state/"} {
@@ -43,7 +43,7 @@ func (m *Mover) expendable(f file, reproducible bool) (now, soon bool) {
 		return true, false
 	case block == nil:
 		return f.info.Size() == 0, false
-	case folder != "": // an archive belongs to the operator
+	case folder != "": // archived blocks belong to the operator
 		return false, false
 	}
 	log := filepath.Join(filepath.Dir(f.path), block[1]+".log")
@@ -166,7 +166,7 @@ func (m *Mover) settledAside(name string) (at time.Time, ok bool) {
 	return at, err == nil && (!unsettled || filepath.Base(s.Aside) != name)
 }
 
-// droppable is like settledAside, but ok also means that the folder's expendable files may be deleted. They may not
+// droppable is like settledAside, but ok also means that the folder's expendable files may be deleted. They are kept
 // while another swap is uncommitted, because the blocks that supersede them could still be discarded.
 func (m *Mover) droppable(dir string) (at time.Time, ok bool) {
 	name := filepath.Base(dir)
