@@ -87,7 +87,7 @@ func (s *shortage) details() string {
 	if s.bytes > 0 {
 		text += meter.FormatSize(s.bytes) + " are needed and "
 	}
-	return text + fmt.Sprintf("%s must be left for nodeos, but %s are free in %s",
+	return text + fmt.Sprintf("%s must be left for nodeos, but only %s are free in %s",
 		meter.FormatSize(s.keep), meter.FormatSize(s.free), cmp.Or(s.dir, "memory"))
 }
 

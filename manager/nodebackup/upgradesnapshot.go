@@ -36,7 +36,7 @@ func (b *backups) keepForUpgrade(
 		return f, nil
 	}
 	if f.Path, err = b.data.LinkForUpgrade(f.Path, order.From, order.To, !order.Existing); err != nil {
-		return f, fmt.Errorf("keeping the chain snapshot: %w", err)
+		return f, fmt.Errorf("cannot keep the chain snapshot: %w", err)
 	}
 	b.log.Info("chain snapshot kept for a rollback", "version", order.From, "file", f.Path)
 	return f, nil

@@ -54,7 +54,7 @@ func (b *backups) checkVolumeSnapshot(folder string) error {
 		}
 	}
 	if err != nil {
-		return hint.With(fmt.Errorf("the volume snapshot in %s does not have all of the node's data: %w", folder, err),
+		return hint.With(fmt.Errorf("the volume snapshot in %s does not contain all of the node's data: %w", folder, err),
 			"the driver must snapshot every volume that holds blocks or state")
 	}
 	return nil
