@@ -23,7 +23,7 @@ type relayers struct {
 	open atomic.Int64
 
 	mu          sync.Mutex
-	disconnects map[uint32]time.Time // last disconnect time, by final block
+	disconnects map[uint32]time.Time // time of the last disconnect, keyed by the final block at that time
 }
 
 // recordDisconnect records that a disconnected relayer was sent every block up to final.

@@ -127,7 +127,7 @@ func (f *follower) blocksToUndo(ctx context.Context, span block.Span) ([]block.I
 		}
 		if at.tip.Number() <= at.final.Number() {
 			if at.final.Number() > span.Final.Number() {
-				return nil, errIdle // our branch is the losing fork, so wait for the switch
+				return nil, errIdle // our branch will be abandoned, so wait for the fork switch
 			}
 			return nil, errOtherChain(at.final.Number())
 		}
