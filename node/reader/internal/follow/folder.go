@@ -15,7 +15,8 @@ import (
 
 const pieceExtension = ".dmlog"
 
-// Folder is the path of the folder that holds the pieces: numbered files of deep-mind output.
+// Folder is the path of the folder that holds the rotated deep-mind log. Each numbered file of that log is called a
+// piece.
 type Folder string
 
 // In returns the Folder of a reader whose files are in dir.
@@ -30,7 +31,7 @@ func (f Folder) piece(number uint64) string { return f.path(pieceName(number)) }
 
 func pieceName(number uint64) string { return fmt.Sprintf("%010d%s", number, pieceExtension) }
 
-// pieceNumber returns 0 for a name that is not a piece's.
+// pieceNumber returns the number in a piece's file name, or 0 for any other name.
 func pieceNumber(name string) uint64 {
 	number, err := strconv.ParseUint(strings.TrimSuffix(name, pieceExtension), 10, 63)
 	if err != nil || pieceName(number) != name {
@@ -74,7 +75,7 @@ func (f Folder) linked() uint64 {
 }
 
 // Rotate creates the next piece and points the link to it. It never reuses a piece, not even an empty one, because
-// after a power loss the checkpoint may point beyond its end.
+// after a power loss the checkpoint may point beyond that piece's end.
 func (f Folder) Rotate() error {
 	if err := f.rotate(); err != nil {
 		return fmt.Errorf("rotate deep mind: %w", err)
@@ -112,7 +113,7 @@ func (f Folder) rotate() error {
 	return durable.Sync(string(f))
 }
 
-// Measure returns the size of the linked piece, and the number of bytes after the checkpoint.
+// Measure returns the size of the current piece, and the number of bytes after the checkpoint.
 func (f Folder) Measure() (current, backlog int64, err error) {
 	if current, err = f.size(f.linked()); err == nil {
 		backlog, err = f.bytesAfter(f.checkpointPosition())

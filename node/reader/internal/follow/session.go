@@ -47,7 +47,7 @@ func (s *session) run(ctx context.Context) (err error) {
 		}
 		return s.cfg.Sink.Sync() // needed for any blocks after the last checkpoint
 	}
-	// Sync, because the operator may delete the input for the blocks before the failure.
+	// Sync, because the operator may delete the input that the blocks before the failure came from.
 	return errors.Join(err, s.cfg.Sink.Sync())
 }
 
