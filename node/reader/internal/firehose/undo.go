@@ -82,7 +82,7 @@ func (f *follower) onBranch(ctx context.Context, span block.Span, id block.ID) (
 // undo undoes the client's blocks that are not on the head's branch.
 func (f *follower) undo(ctx context.Context, span block.Span) error {
 	if f.finalOnly {
-		return errorf(connect.CodeInvalidArgument, "the cursor's block %d was forked out, and a final-only stream "+
+		return errorf(connect.CodeInvalidArgument, "the cursor's block %d is on an abandoned fork, and a final-only stream "+
 			"cannot undo it: resume without final_blocks_only, or %s", f.at.tip.Number(), f.restartHint())
 	}
 	lost, err := f.blocksToUndo(ctx, span)
@@ -155,8 +155,8 @@ func (f *follower) findForkedOut(ctx context.Context, span block.Span, id block.
 	}
 	code, where := connect.CodeNotFound, "no reader here has it"
 	if !errors.Is(err, block.ErrNotFound) {
-		f.log.Debug("cannot look for a lost block", logkey.Err, err)
-		code, where = connect.CodeUnavailable, "the store or another reader, which may have it, does not answer"
+		f.log.Debug("cannot search for a block to undo", logkey.Err, err)
+		code, where = connect.CodeUnavailable, "the store or a reader that may have it is not responding"
 	}
 	err = errorf(code, "block %d (%s) must be undone, but %s: resume on the reader that sent it, or %s",
 		id.Number(), id, where, f.restartHint())
