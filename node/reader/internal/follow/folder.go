@@ -78,7 +78,7 @@ func (f Folder) linked() uint64 {
 // after a power loss the checkpoint may point beyond that piece's end.
 func (f Folder) Rotate() error {
 	if err := f.rotate(); err != nil {
-		return fmt.Errorf("rotate deep mind: %w", err)
+		return fmt.Errorf("rotate the deep-mind log: %w", err)
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (f Folder) Measure() (current, backlog int64, err error) {
 		backlog, err = f.bytesAfter(f.checkpointPosition())
 	}
 	if err != nil {
-		return 0, 0, fmt.Errorf("measure deep mind: %w", err)
+		return 0, 0, fmt.Errorf("get the size of the deep-mind log: %w", err)
 	}
 	return current, backlog, nil
 }

@@ -98,7 +98,7 @@ func (s *session) examinePiece(ctx context.Context, complete bool) error {
 
 // skipPiece skips the rest of the piece. Later lines are useless too, because the lost ones may have changed an ABI.
 func (s *session) skipPiece(reason string) error {
-	s.cfg.Log.Warn("skipping deep mind until nodeos starts again",
+	s.cfg.Log.Warn("skipping deep-mind output until nodeos starts again",
 		"file", s.cfg.Folder.piece(s.at.Piece), "line", s.at.Line+1, logkey.Reason, reason)
 	s.at, s.decoder, s.torn, s.midBlock = position{Piece: s.at.Piece + 1}, nil, false, false
 	return s.checkpoint()
@@ -108,7 +108,7 @@ func (s *session) skipPiece(reason string) error {
 func (s *session) readPiece(ctx context.Context) error {
 	piece, err := s.cfg.Folder.open(s.at)
 	if errors.Is(err, errShort) {
-		return s.skipPiece("it is shorter than at the last checkpoint, as after a power loss")
+		return s.skipPiece("it is shorter than at the last checkpoint, which can happen after a power loss")
 	}
 	if err != nil {
 		return err
@@ -125,7 +125,7 @@ func (s *session) readPiece(ctx context.Context) error {
 		case !errors.Is(err, io.EOF):
 			err = badLine(piece.file.Name(), s.at, err)
 		case piece.zeros:
-			return s.skipPiece("it contains zeros, as after a power loss")
+			return s.skipPiece("it contains zeros, which can happen after a power loss")
 		case complete:
 			s.at, s.torn = position{Piece: s.at.Piece + 1}, len(lines.Rest()) > 0
 			s.midBlock = s.midBlock || s.torn
@@ -218,7 +218,7 @@ func (s *session) checkpoint() error {
 		err = errors.Join(err, s.cfg.Folder.punchHole(s.at))
 	}
 	if err != nil {
-		s.cfg.Log.Warn("cannot free the space of deep mind that has been read", logkey.Err, err)
+		s.cfg.Log.Warn("cannot free the space used by processed deep-mind output", logkey.Err, err)
 	}
 	return nil
 }

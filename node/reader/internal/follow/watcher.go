@@ -30,7 +30,7 @@ func watchFolder(folder Folder, log *slog.Logger) *watcher {
 		}
 		_ = inotify.Close()
 	}
-	log.Warn("inotify is not available: polling for deep mind instead", logkey.Err, err,
+	log.Warn("inotify is not available: polling the deep-mind log instead", logkey.Err, err,
 		"hint", "raise the sysctl fs.inotify.max_user_instances")
 	return &watcher{}
 }
