@@ -39,7 +39,7 @@ func LegacyBlock(w *protobuf.Writer, state []byte) (block.Header, error) {
 	header := signedBlock(w, &r)
 	header.ID, header.LIB = id, lib
 
-	// Leap 5 ends here. Leap 3 and 4 add "validated", and Spring adds that and an optional digest.
+	// Leap 5's block state ends here. Leap 3 and 4 add "validated", and Spring adds that and an optional digest.
 	if r.Len() > 0 {
 		r.Bool() // omitted because it is true for a live block and false for the same block in a replay
 	}
