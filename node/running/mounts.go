@@ -7,7 +7,7 @@ import (
 	"roundtable/internal/antelope/nodedirs"
 )
 
-// mapping translates paths in a process's mount namespace to host paths; nil if they are the same.
+// mapping translates paths in a process's mount namespace to host paths. It is nil if no translation is needed.
 type mapping []struct{ inner, outer string } // outer is "" if there is no host path
 
 // mounts builds a process's mapping by comparing its mounts with ours.
