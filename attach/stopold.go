@@ -120,7 +120,7 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 	return processList(old) + " is still using the data", nil
 }
 
-// terminateOrphans sends SIGTERM to child processes that outlived the old node. Stop scripts miss them.
+// terminateOrphans sends SIGTERM to child processes that outlived the old node, because stop scripts miss them.
 func (e *oldNodeStop) terminateOrphans(orphans []oldNode) {
 	if e.orphaned = cmp.Or(e.orphaned, e.Now()); e.signaled || e.since(e.orphaned) < orphanGracePeriod {
 		return

@@ -17,7 +17,7 @@ const (
 )
 
 // toCluster stops the old node and, if it was the producer, lets the cluster take over. If lastResort is true, any
-// member's node is enough; otherwise this member's node must be ready too.
+// member's node being ready is enough; otherwise this member's node must be ready too.
 func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 	m.earlyTakeover = m.oldSigns && !lastResort
 	err := m.stopOld(ctx)
@@ -31,7 +31,7 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 		return err
 	}
 	t := &takeover{move: m, lastResort: lastResort}
-	// No limit is needed while the node is starting, because the manager aborts a hung start.
+	// No time limit is needed while the node is starting, because the manager aborts a hung start.
 	isStarting := func() bool { state, _ := m.state(ctx); return state.Node == "starting" }
 	if err := m.pollWhile(ctx, readyTimeout, "the cluster", t.step, isStarting); err != nil {
 		if _, broken := errors.AsType[*Problem](err); t.result != "" && !broken { // this member's node is merely slow

@@ -26,7 +26,7 @@ type tuner struct {
 	cpu        string // node.cpu
 }
 
-// carryOver keeps a setting if systemd runs the manager. Otherwise it is left to the operator's command.
+// carryOver keeps a setting if systemd runs the manager. Otherwise the operator's start command must apply it.
 func (t *tuner) carryOver(setting string, directives ...directive) {
 	if !t.systemd {
 		t.settings.drop("%s; set it in --manager-start if nodeos needs it", setting)
@@ -146,7 +146,7 @@ var (
 	runtimeVariables = []string{
 		"LD_", "GLIBC_TUNABLES=", "MALLOC_", "TCMALLOC_", "MIMALLOC_", "HUGETLB_", "OPENSSL_", "SSL_CERT_", "TZ=",
 	}
-	// sessionVariables describe a login or a service manager, and are not worth a line in the plan.
+	// sessionVariables are set by a login session or a service manager, and are not worth listing in the plan.
 	sessionVariables = []string{
 		"_=", "COLORTERM=", "DBUS_", "DISPLAY=", "EDITOR=", "HOME=", "HOSTNAME=", "INVOCATION_ID=", "JOURNAL_STREAM=", "LANG=",
 		"LANGUAGE=", "LC_", "LESS", "LOGNAME=", "LS_COLORS=", "MAIL=", "MEMORY_PRESSURE_", "MOTD_SHOWN=", "NOTIFY_SOCKET=",
@@ -158,7 +158,7 @@ var (
 
 // planEnvironment keeps the variables that affect nodeos and lists the others by name only. If inherits is true, the
 // manager gets this process's environment. A container's variables are not kept, since they refer to libraries inside
-// it.
+// the container.
 func (p *Plan) planEnvironment(inherits bool) {
 	var inherited, lost []string
 	if inherits {

@@ -18,8 +18,8 @@ import (
 	"roundtable/node"
 )
 
-// In earlier releases, attached.json belonged to the home's owner, who can also replace a root-owned file. Root acts on
-// such a record only with that user's privileges, or where root-owned files confirm it.
+// In earlier releases, attached.json belonged to the home's owner. That user can also replace a root-owned file in the
+// home. Root acts on such a record only with that user's privileges, or where root-owned files confirm its content.
 
 // markUntrusted marks a record as untrusted, and attributes it to the owner of its file, or else of its home.
 func (r *Record) markUntrusted(file fs.FileInfo) error {
@@ -57,8 +57,8 @@ func (s *System) validateRecord(ctx context.Context, r *Record) error {
 	}
 	unverified := s.unconfirmedReason(ctx, r)
 	if unverified == "" {
-		// Detach removes the files that confirm the record, and may have to be repeated. So a record without command
-		// lines stays trusted.
+		// Detach removes the files that confirm the record, and may have to be repeated. So a confirmed record is
+		// treated as trusted from now on, unless it contains command lines.
 		r.untrusted = r.Owner.Start+r.Owner.Stop+r.Manager.Start+r.Manager.Stop != ""
 		return nil
 	}

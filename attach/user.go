@@ -41,8 +41,8 @@ func asUserWithGroups(uid, gid int, groups []int, do func() error) (err error) {
 	return do()
 }
 
-// asOwner runs do as the owner of dir. If the path crosses a non-root user's symlink, do runs as that user, who
-// controls the target.
+// asOwner runs do as the owner of dir. If the path passes through a non-root user's symlink, do runs as that user
+// instead, since that user controls where the link points.
 func asOwner(dir string, do func() error) error {
 	uid, gid, err := controllerOf(dir)
 	if err != nil {
