@@ -79,7 +79,7 @@ type Options struct {
 	Now        func() time.Time // nil: time.Now
 	Parallel   int              // concurrent segments and pack transfers; 0: up to 4 segments, 8 packs
 	PackBytes  int              // target size of a pack; 0: 16 MiB, which is the maximum
-	Cache      string           // local folder that speeds up resuming after a kill; optional, may be lost
+	Cache      string           // optional local folder that speeds up resuming after a kill; safe to lose
 	Reserve    int64            // bytes that a restore leaves free on its disk
 
 	// Manifests maps backup IDs to independently known manifest checksums (Info.Manifest). Any use of a backup whose
@@ -92,7 +92,7 @@ type Meta struct {
 	Kind        string `json:"kind"` // snapshot or data
 	Cluster     string `json:"cluster,omitempty"`
 	ChainID     string `json:"chain_id,omitempty"`
-	Member      string `json:"member,omitempty"` // the files' owner; inode numbers are comparable only within one member
+	Member      string `json:"member,omitempty"` // the source member; inode numbers are comparable only within one member
 	NodeVersion string `json:"node_version,omitempty"`
 	First       uint32 `json:"first,omitempty"` // first block in the block log
 	Head        uint32 `json:"head,omitempty"`
@@ -130,7 +130,7 @@ type Info struct {
 	Size     int64    `json:"size"`   // bytes in all files, including holes
 	Data     int64    `json:"data"`   // Size without the holes
 	Disk     int64    `json:"disk"`   // upper bound on the bytes that a restore writes, in whole pages
-	Stored   int64    `json:"stored"` // size of its own objects in the repository
+	Stored   int64    `json:"stored"` // size of the objects that this backup added to the repository
 	Bases    []string `json:"bases,omitempty"`
 	Manifest string   `json:"manifest,omitempty"` // checksum of the manifest, in hex; empty for Source.Ahead
 }
@@ -144,9 +144,9 @@ type Progress struct {
 	Text    string `json:"text,omitempty"`
 }
 
-// Keep tells a sweep which backups to keep and which to drop. An ID in both lists is kept. A backup in neither is
-// unknown: its manifest is never deleted, and if it has none, its objects are deleted only once all are older than
-// Grace.
+// Keep tells a sweep which backups to keep and which to drop. An ID in both lists is kept. A backup in neither list is
+// unknown, and its manifest is never deleted. If it has no manifest, its objects are deleted only once all are older
+// than Grace.
 type Keep struct {
 	Keep  []string      `json:"keep,omitempty"`  // finished, damaged and running backups
 	Drop  []string      `json:"drop,omitempty"`  // failed and expired ones
@@ -162,7 +162,7 @@ type Swept struct {
 	Remaining int64    `json:"remaining"`         // total size of the objects that are left
 	Failed    int      `json:"failed"`            // objects that could not be deleted: the next sweep tries again
 	Problem   string   `json:"problem,omitempty"` // the error of the first failed deletion
-	Gone      []string `json:"gone,omitempty"`    // sorted IDs from Keep.Drop that are gone, except for shared packs
+	Gone      []string `json:"gone,omitempty"`    // sorted IDs from Keep.Drop now fully deleted, except for shared packs
 }
 
 // validID checks that an ID is usable in an object name.

@@ -53,9 +53,9 @@ func (b *base) has(e entry) bool {
 	return !e.hole() && int(e.pack) < len(b.unusable) && !b.unusable[e.pack]
 }
 
-// dropSparsePacks excludes packs that are less than half used by the base, so that their segments are stored again. A
-// pack is kept while any backup refers to one of its segments. Writes to the state file are scattered, so otherwise
-// almost no pack would be deleted, and a restore would have to read them all.
+// dropSparsePacks excludes packs of which the base uses less than half, so that their segments are stored again. A pack
+// is kept while any backup refers to one of its segments, and writes to the state file are scattered. Without this
+// step, almost no pack would ever be deleted, and a restore would have to read them all.
 func (b *base) dropSparsePacks(ctx context.Context) error {
 	needed := make([]int64, len(b.m.Packs)) // bytes
 	for from := int64(0); from < b.m.Entries; from += tableEntries {
@@ -75,8 +75,8 @@ func (b *base) dropSparsePacks(ctx context.Context) error {
 	return nil
 }
 
-// bases loads the backups that the new one may refer to: first its own Source.Ahead run, then the best of the others.
-// Damaged ones are skipped.
+// bases loads the backups that the new one may refer to: first its own Source.Ahead run, then the best of Source.Bases.
+// Damaged backups are skipped.
 func (r *Repository) bases(ctx context.Context, id string, src Source, present map[string]int64) ([]*base, error) {
 	var own, others []*base
 	load := func(prefix, baseID string) (*base, error) {
@@ -130,8 +130,8 @@ func (r *Repository) bases(ctx context.Context, id string, src Source, present m
 	return own, nil
 }
 
-// checkSameChain returns ErrChain if the repository holds another chain's backups. All its backups belong to one chain,
-// so it checks only one.
+// checkSameChain returns ErrChain if the repository holds another chain's backups. All backups in a repository belong
+// to the same chain, so checking one is enough.
 func (r *Repository) checkSameChain(ctx context.Context, chainID string) error {
 	for object, err := range r.store.List(ctx, manifestsPrefix) {
 		if err != nil {
@@ -177,7 +177,7 @@ func matches(bases []*base, f *sourceFile) []match {
 			of = i // it was renamed when the log was rotated
 		}
 		if name, ok := activeLogName(path.Base(f.Path)); of == nil && ok {
-			for _, folder := range []string{path.Dir(f.Path), path.Dir(path.Dir(f.Path))} { // base from another member
+			for _, folder := range []string{path.Dir(f.Path), path.Dir(path.Dir(f.Path))} { // if another member made the base
 				if of == nil {
 					of = b.byPath[path.Join(folder, name)]
 				}
@@ -227,7 +227,7 @@ func (s *resumeIndex) find(of sum) (entry, packRef, bool) {
 }
 
 // loadResumeIndex indexes the packs of earlier runs, and returns the highest pack number in use. An unreadable pack is
-// left for the sweep.
+// left for the sweep to delete.
 func (r *Repository) loadResumeIndex(
 	ctx context.Context, id string, present map[string]int64, known map[uint32]record,
 ) (*resumeIndex, uint32, error) {
