@@ -58,7 +58,7 @@ func (m *move) stopOld(ctx context.Context) error {
 		return e.stop.annotate(err)
 	}
 	if len(old) > 0 {
-		m.Say("it has ended after %s", meter.FormatDuration(m.since(e.began)))
+		m.Say("the old node has ended after %s", meter.FormatDuration(m.since(e.began)))
 	}
 	if m.start != nil {
 		m.start.kill() // it may be about to start another nodeos
@@ -108,7 +108,7 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 		e.oldNodeServing(ctx, &e.head) {
 		return "", &Problem{
 			fmt.Sprintf("%s did not stop the old node: it is still running as %s", e.r.Owner, processList(old)),
-			"check how it is stopped, and that no supervisor starts it again; then repeat the command",
+			"check how it is stopped, and that no supervisor restarts it; then repeat the command",
 		}
 	}
 	if err := e.takeOverEarly(ctx, old); err != nil {
@@ -136,7 +136,7 @@ func (m *move) terminateOlder(nodes []oldNode, before time.Time) (count int) {
 			count++
 			m.Say("pid %d has outlived the old node: sending it SIGTERM", n.PID)
 			if err := m.host.terminate(n.PID); err != nil {
-				m.Say("that failed: %v", err)
+				m.Say("sending the signal failed: %v", err)
 			}
 		}
 	}

@@ -108,7 +108,7 @@ func (c *converter) convert(text string) error {
 	if c.s.Keys != "" && c.s.Keosd != "" {
 		return &Problem{
 			"config.ini has both a block-signing private key and a keosd",
-			"Roundtable signs with one of them: remove the signature-provider lines that are not used",
+			"Roundtable can use only one: remove the signature-provider lines that are not used",
 		}
 	}
 	return nil
@@ -201,8 +201,8 @@ func (c *converter) convertProvider(value, line string) error {
 		return c.key(secret)
 	}
 	return &Problem{
-		"a signature-provider in config.ini has a form that Roundtable does not know",
-		"it takes PUBLIC=KEY:PRIVATE and PUBLIC=KEOSD:URL",
+		"a signature-provider in config.ini has a format that Roundtable does not support",
+		"the supported formats are PUBLIC=KEY:PRIVATE and PUBLIC=KEOSD:URL",
 	}
 }
 
@@ -217,7 +217,7 @@ func (c *converter) keosd(public, url string) error {
 		url, c.s.reads = "unix://"+hostPath, append(c.s.reads, hostPath)
 	}
 	if c.s.Keosd != "" && c.s.Keosd != url {
-		return &Problem{"config.ini names more than one keosd", "Roundtable signs with one: import all keys into it"}
+		return &Problem{"config.ini names more than one keosd", "Roundtable can use only one: import all keys into it"}
 	}
 	c.s.Keosd, c.s.keosdKeys = url, append(c.s.keosdKeys, canonicalKey(public))
 	c.s.change("signature-provider of %s: signer.url in config.toml, the same keosd", public)

@@ -133,7 +133,7 @@ func (t *takeover) checkOld() (missing string, err error) {
 		t.mustYieldNow = true
 		return "", &Problem{"the old node was started again: " + processList(old), hint}
 	}
-	return processList(old) + " uses the data", nil
+	return processList(old) + " is using the data", nil
 }
 
 // takeOverProduction takes over as soon as that is safe, and waits for confirmation that the cluster is producing.
@@ -197,7 +197,7 @@ func (m *move) fallBack(ctx context.Context, reason error) error {
 	if !m.oldSigns || !m.canStartManager() {
 		return reason
 	}
-	m.Say("that failed, going back to the cluster: %v", reason)
+	m.Say("the old node failed to take over, falling back to the cluster: %v", reason)
 	m.switchBegun = true
 	if err := m.toCluster(ctx, true); err != nil {
 		return errors.Join(reason, fmt.Errorf("the cluster did not take over either: %w", err))

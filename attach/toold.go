@@ -88,7 +88,7 @@ func (m *move) ensureYield(ctx context.Context) error {
 
 var errNoYield = &Problem{
 	"the old node must not start, because the cluster may still sign",
-	"run roundtable yield on another member, or stop all of them; then: roundtable detach --confirm-no-signer",
+	"run roundtable yield on another member, or stop all members; then run: roundtable detach --confirm-no-signer",
 }
 
 // noMemberCanSign reports whether the cluster cannot sign because this is its only member and is stopped.

@@ -33,7 +33,7 @@ func (t *tuner) carryOver(setting string, directives ...directive) {
 		return
 	}
 	t.directives = append(t.directives, directives...)
-	t.settings.change("%s: now in %s, for the manager too", setting, t.instance.Unit())
+	t.settings.change("%s: now set in %s, so it also applies to the manager", setting, t.instance.Unit())
 }
 
 // serviceLimits are the resource limits of roundtable.service, by their names in /proc. Those with a directive are
@@ -77,7 +77,7 @@ func (t *tuner) tune(old, base running.Tuning) {
 		t.carryOver("OOM score adjustment "+score, directive{"OOMScoreAdjust", score})
 	}
 	if old.Umask != "" && old.Umask != base.Umask {
-		drop("umask %s: new files, such as snapshots, are made with %s", old.Umask, base.Umask)
+		drop("umask %s: new files, such as snapshots, are created with %s", old.Umask, base.Umask)
 	}
 	for _, other := range []struct{ what, old, base string }{
 		{"CPU scheduling policy", old.Scheduler, base.Scheduler},
@@ -216,7 +216,7 @@ func (t *tuner) log(old running.Tuning) {
 	t.settings.change("nodeos' log: now part of the manager's log, with a different line prefix; " +
 		"see the manual, The lines of nodeos")
 	if filepath.IsAbs(old.Log) && !nodedirs.Within(old.Log, "/dev") {
-		t.settings.drop("the log file %s, which stops growing", old.Log)
+		t.settings.drop("the log file %s, which will no longer be written", old.Log)
 	}
 }
 

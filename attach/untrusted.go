@@ -81,7 +81,7 @@ func (s *System) unconfirmedReason(ctx context.Context, r *Record) string {
 	}
 	switch {
 	case !r.userControls(r.Data) && !r.userControls(filepath.Join(r.Data, node.LockName)):
-		return fmt.Sprintf("names the data folder %q, which is not that user's", r.Data)
+		return fmt.Sprintf("names the data folder %q, which that user does not own", r.Data)
 	case !r.userControls(filepath.Dir(r.Config)) && !r.namedIn(r.Config, guardMark):
 		return fmt.Sprintf("names the file %q, which attach has not replaced", r.Config)
 	case o.Unit != "" && (o.Unit != filepath.Base(o.Unit) || !r.namedIn(s.dropIn(o.Unit), "the manager in ")):
