@@ -16,7 +16,7 @@ import (
 type segmentRef struct {
 	entry
 	file    uint32 // index in the manifest
-	segment uint32 // of the file
+	segment uint32 // index within the file
 }
 
 // check is one pass over a backup, pack by pack. It reads each pack once and keeps a bounded number of entries in
@@ -35,7 +35,7 @@ type check struct {
 	loaded [][]entry // cached tables, if there are few
 	mu     sync.Mutex
 	damage *Damage
-	names  [2]map[string]bool // of damaged objects and files
+	names  [2]map[string]bool // names of the damaged objects and files
 }
 
 // checker holds the state of one goroutine of a check.
@@ -111,8 +111,8 @@ func (c *check) count(ctx context.Context) ([]int64, error) {
 	return counts, err
 }
 
-// read reads all packs, in batches with a bounded number of segments. A pack that exceeds the bound is read more than
-// once.
+// read reads all packs, in batches with a bounded number of segments. A pack with more segments than that is read more
+// than once.
 func (c *check) read(ctx context.Context, counts []int64) error {
 	pass := int64(c.r.pass)
 	for from := 0; from < len(counts); {

@@ -52,7 +52,7 @@ func activeLogName(name string) (string, bool) {
 
 func inFolder(p, folder string) bool { return strings.Contains("/"+p, "/"+folder+"/") }
 
-// isTransient reports whether name is a lock, socket or unfinished file, all useless in a backup.
+// isTransient reports whether name is a lock, a socket or an unfinished file, none of which belongs in a backup.
 func isTransient(name string) bool {
 	if name == "LOCK" || name == "lost+found" || strings.HasPrefix(name, Marker) || strings.HasPrefix(name, "."+Marker) {
 		return true

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Readback verifies the checksums of the packs and tables written by a pending or committed backup. For objects
-// from other backups, or already verified by Source.ReadBack, it only checks that they exist and have the right size.
+// Readback verifies the checksums of the packs and tables written by a pending or committed backup. For objects from
+// other backups, and those already verified by Source.ReadBack, it only checks that they exist and have the right size.
 // It returns a *Damage or ErrNoBackup.
 func (r *Repository) Readback(ctx context.Context, id string, report func(Progress)) error {
 	m, err := r.find(ctx, id, pendingPrefix, manifestsPrefix)

@@ -17,7 +17,7 @@ const (
 	maxNames    = 16 << 20 // bytes of all paths together
 	maxPacks    = 1 << 19  // 8 TiB
 	maxTables   = 1 << 10
-	maxOrigins  = 1 << 13 // other backups that it refers to
+	maxOrigins  = 1 << 13 // other backups that a manifest refers to
 	maxManifest = 1 << 28 // bytes of JSON
 	maxValue    = 64 << 10
 	maxWindow   = 8 << 20 // the zstd window
@@ -115,7 +115,7 @@ func (d *manifestDecoder) read(m *manifest) error {
 		default:
 			err = fmt.Errorf("unknown field %.40q", key)
 		}
-		if m.Version > formatVersion { // the version comes first, and may explain any other error
+		if m.Version > formatVersion { // the version comes first; a newer one may explain any other error
 			return fmt.Errorf("%w: it has format version %d, and this release supports up to %d",
 				ErrNewer, m.Version, formatVersion)
 		}

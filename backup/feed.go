@@ -143,7 +143,7 @@ func (w *writer) sendRest(ctx context.Context, k *fileWork, all []match, from in
 }
 
 // reusePrefix reuses a file's first segments from a base. It still reads segments that the base cannot supply, that
-// border a hole (which may have moved), or that are no longer zeros.
+// border a hole (which may have moved), or that were all zeros in the base but now contain data.
 func (w *writer) reusePrefix(ctx context.Context, k *fileWork, all []match, m match, kept int64) error {
 	return walkExtents(k.open, k.Shift, 0, kept, k.Size, func(p extentKind, at, count int64) error {
 		switch p {

@@ -85,8 +85,8 @@ func Image(ctx context.Context, src Source, folder string, report func(Progress)
 	return nil
 }
 
-// link creates a hard link and syncs it: the latest writes may still be cached, and the size given in Source.Sizes must
-// be on disk.
+// link creates a hard link and syncs the file. The latest writes may still be cached, and the number of bytes given in
+// Source.Sizes must be on disk.
 func link(from, to string) error {
 	from, err := filepath.EvalSymlinks(from) // otherwise the hard link would point to the symlink
 	if err != nil {

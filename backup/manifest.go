@@ -27,7 +27,7 @@ type manifest struct {
 	Packs      []packRef `json:"packs"`
 	Tables     []packRef `json:"tables"`
 
-	name   string // of the object it was read from
+	name   string // name of the object that it was read from
 	object sum    // that object's checksum
 	bytes  int64  // that object's size
 }
@@ -38,7 +38,7 @@ type file struct {
 	Dir   bool        `json:"dir,omitempty"`
 	Mode  uint32      `json:"mode"`            // permissions
 	MTime int64       `json:"mtime"`           // Unix ns
-	CTime int64       `json:"ctime,omitempty"` // Unix ns; 0 if too recent to reveal a later write
+	CTime int64       `json:"ctime,omitempty"` // Unix ns; 0 if so recent that a later write might not change it
 	Inode uint64      `json:"inode,omitempty"`
 	Size  int64       `json:"size,omitempty"`
 	Shift segmentSize `json:"shift,omitempty"` // determines the segment size
@@ -149,7 +149,7 @@ func validPath(p string) error {
 }
 
 // isVoteRecord reports whether name is a finalizer's vote record, which backups and restores never touch. A finalizer
-// with an outdated record votes twice.
+// with an outdated record would vote twice.
 func isVoteRecord(name string) bool { return name == "finalizers" || name == "safety.dat" }
 
 // info describes the manifest's backup.

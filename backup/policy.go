@@ -100,7 +100,8 @@ type period struct {
 	count, latest int
 }
 
-// first reports whether this is the newest backup in its period, and the period is among the latest n with a backup.
+// first reports whether this is the newest backup in its period, and whether that period is among the latest n that
+// have a backup.
 func (p *period) first(n, key int) bool {
 	if p.count > 0 && p.latest == key {
 		return false

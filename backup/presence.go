@@ -8,7 +8,8 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// errVanished differs from ErrNoRepository, which may mean that no backup was ever made.
+// errVanished means that an open repository has disappeared, whereas ErrNoRepository may mean that no backup was ever
+// made.
 var errVanished = hint.New("the repository has disappeared from its store",
 	"check that its disk is mounted, and try again")
 
@@ -54,7 +55,7 @@ func (s presentStore) List(ctx context.Context, prefix string) iter.Seq2[Object,
 }
 
 // unconfirmed returns the repository without presentStore, whose checks cost up to three round trips per lookup. Use it
-// only where missing an object merely causes repeated work.
+// only where wrongly treating an object as missing merely causes repeated work.
 func (r *Repository) unconfirmed() *Repository {
 	quick := *r
 	if present, ok := r.store.(presentStore); ok {
