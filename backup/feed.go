@@ -310,7 +310,7 @@ func (k *fileWork) checkUnchanged(ahead bool) error {
 	}
 	changed := func(how string) error {
 		return hint.With(fmt.Errorf("%w: %s %s", ErrChanged, k.diskPath, how),
-			"stop the node, or whatever else writes there")
+			"stop the node, or any other process that writes to the file")
 	}
 	switch {
 	case current.Inode != k.Inode:

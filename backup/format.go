@@ -113,9 +113,9 @@ func (f format) checkKeys(k keys) error {
 		return hint.With(fmt.Errorf("%w: the repository is not encrypted, but a key is configured", ErrKey),
 			"remove the key, or use an empty store for a new, encrypted repository")
 	case !k.encrypted():
-		return fmt.Errorf("%w: the repository is encrypted, and no key is configured", ErrKey)
+		return fmt.Errorf("%w: the repository is encrypted, but no key is configured", ErrKey)
 	case len(k.identities) == 0:
-		return fmt.Errorf("%w: the repository is encrypted, and only recipients are configured, no key", ErrKey)
+		return fmt.Errorf("%w: the repository is encrypted, but only recipients are configured, not a key", ErrKey)
 	}
 	id, err := k.open(bytes.Clone(f.check))
 	if err != nil || string(id) != f.id {
