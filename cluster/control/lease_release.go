@@ -35,14 +35,14 @@ type releaseInput struct {
 	owner        func(chain.Slot) (string, bool) // producer of a slot; false if unknown
 	resumed      chain.Slot                      // first slot of this epoch in which the node was unpaused, or 0
 	clock        time.Duration                   // persistent clock offset from the median; 0: none
-	cutOff       string                          // why the node is cut off, if another member is fit; else ""
+	cutOff       string                          // why the node is cut off; "" unless another member is fit
 	inTransfer   bool                            // a handoff closed the gate and its transfer is in progress
 	pauseReason  string                          // why nodeos stays paused despite the lease; "" if it is not paused
 	final        string                          // a member whose node has newer final blocks; "" for none
 	at           time.Time
 	logLag       time.Duration // see logLag
 	long         bool          // see longLease
-	outcome      string        // why lost blocks call for a release [L18]; "" if none are lost
+	outcome      string        // why lost blocks require a release [L18]; "" if none are lost
 	hasSuccessor bool          // a successor is available that has not just released the lease
 	excused      chain.Slot    // newest slot that passed without a lease, or during a process stall
 }
@@ -65,10 +65,10 @@ func planRelease(in releaseInput) string {
 		return "its raft log does not advance" // timed right after a block, to give the successor the most time
 	case in.cutOff != "":
 		return in.cutOff
-	// An unhealthy node is given cutOffTimeout unless one of our slots is coming up.
+	// An unhealthy node is given cutOffTimeout to recover, unless one of our slots is coming up.
 	case in.node.State != "running" || !in.node.Healthy && ourSlotWithin(in.state, in.now, resumeLeadSlots):
 		return "node not healthy: " + in.node.Reason
-	case in.pauseReason != "": // release only if some other member is not cut off
+	case in.pauseReason != "": // release only if another member still sees blocks become final
 		if in.final != "" {
 			return fmt.Sprintf("nodeos does not produce: %s, while %s sees blocks become final", in.pauseReason, in.final)
 		}
@@ -108,7 +108,7 @@ func hasFreshSuccessor(s *fsm.State, successors []string, now time.Time) bool {
 	return len(successors) > 0
 }
 
-// refusalSuffix returns the reason that nodeos gave for the silent slots, if any.
+// refusalSuffix returns the reason that nodeos gave for the unsigned slots, if any.
 func refusalSuffix(in releaseInput) string {
 	r := in.node.Refused
 	if r.Reason == "" || chain.SlotAt(r.At.UnixMilli())+silentSlots < in.now {
@@ -238,7 +238,7 @@ func (m *Manager) Release(ctx context.Context, l fsm.Lease, reason string) error
 	return nil
 }
 
-// release closes the gate for the epoch and proposes to release the rest of the range.
+// release closes the gate for the epoch and proposes to release the rest of the lease.
 func (m *Manager) release(ctx context.Context, l fsm.Lease, reason string) error {
 	rec := m.gate.Close(l.Epoch)
 	signed, block := lastPossiblySigned(l, rec, m.slotNow())

@@ -8,9 +8,9 @@ import (
 	"roundtable/fsm"
 )
 
-// The reserve is one slot [L12]. Until every member supports the leader's answers, the holder must also ride out stalls
-// of its own disk. It then uses the second longest delay of the last day as its reserve, since the longest may be a
-// fluke.
+// The reserve is one slot [L12]. Until every member supports the leader's answers (lease_answer.go), the holder must
+// also ride out stalls of its own disk. It then uses the second longest delay of the last day as its reserve, since the
+// longest may be a fluke.
 
 // stallThreshold is the shortest delay that costs slots if the lease has no reserve.
 const stallThreshold = 700 * time.Millisecond
@@ -102,7 +102,7 @@ func planReserve(s *fsm.State, day delaySummary, hasSuccessor, answered bool) (t
 	switch {
 	case !hasSuccessor:
 		return reserveLimit(s), health.ReserveAlone
-	case answered: // each slot configured above the default adds one to the reserve
+	case answered: // each configured slot above the default adds one slot to the reserve
 		return slotTime + max(0, reserveLimit(s)-fsm.DefaultSlots*slotTime), health.ReserveConstant
 	}
 	return min(day.second.length, reserveLimit(s)), day.second.cause

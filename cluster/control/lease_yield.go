@@ -19,9 +19,9 @@ func (m *Manager) Yield(ctx context.Context, reason, key string) (uint64, error)
 	return m.cluster.Propose(ctx, fsm.Yield{From: planYield(s, m.slotNow()), Reason: reason}, key)
 }
 
-// planYield returns the first slot that the other node may sign. It follows our current window, or the next window if
-// that begins too soon for the other node. If no member is signing, it is the next slot. The state machine moves it
-// past any slots already granted.
+// planYield returns the first slot that the other node may sign. That slot follows our current window, or our next
+// window if that one begins too soon for the other node to take over. If no member is signing, it is the next slot. The
+// state machine moves it past any slots already granted.
 func planYield(s *fsm.State, now chain.Slot) chain.Slot {
 	switch {
 	case !s.Lease.Open():

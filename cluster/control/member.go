@@ -60,7 +60,7 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 		s, _ = c.cluster.View()
 	}
 	want := c.record
-	want.EntryVersion = min(want.EntryVersion, s.VersionInUse()) // allow a downgrade until an operator finalizes
+	want.EntryVersion = min(want.EntryVersion, s.VersionInUse()) // allow a downgrade until an upgrade is finalized
 	if c.node != nil {
 		n := c.node.View()
 		// A node that is down keeps its last version, which is used to choose a backup for it.
@@ -95,7 +95,7 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	var refused *fsm.Refusal
 	switch {
 	case !errors.As(err, &refused) || c.onFatal == nil:
-	case errors.Is(err, fsm.ErrTooOld) && want.EntryVersion < c.record.EntryVersion: // just finalized, so retry
+	case errors.Is(err, fsm.ErrTooOld) && want.EntryVersion < c.record.EntryVersion: // upgrade just finalized: retry
 	case errors.Is(err, fsm.ErrFinalizer), errors.Is(err, fsm.ErrTooOld), errors.Is(err, fsm.ErrConfig):
 		c.onFatal(hint.With(fmt.Errorf("this member's record is refused: %w", err), refused.Hint))
 	case want.Reader && errors.Is(err, fsm.ErrNotYet):
@@ -128,7 +128,7 @@ func (c *memberController) applySettings(ctx context.Context, start, state Setti
 	if c.keepSettings == nil || c.saved != nil && *c.saved == now {
 		return proposed, nil
 	}
-	c.saved = &now // at worst, a failed save undoes an operator's change after a restart
+	c.saved = &now // if the save fails, a restart may at worst undo an operator's change
 	if err := c.keepSettings(now); err != nil {
 		c.log.Warn("saving this member's settings failed", "err", err)
 	}

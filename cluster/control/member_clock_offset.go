@@ -22,7 +22,7 @@ const (
 type clocks struct {
 	mu         sync.Mutex
 	members    map[string]*memberClock
-	wrongSince time.Time // when the clock became wrong; zero: it is right
+	wrongSince time.Time // when this clock went out of tolerance; zero: it is correct
 }
 
 type memberClock struct {
@@ -75,8 +75,8 @@ type peerClock struct {
 }
 
 // ahead returns how far this clock is ahead of the median of all live members' clocks. It is 0 with fewer than three
-// clocks, since none can then be called wrong. apart is the difference between the clocks if there are exactly two,
-// otherwise 0. k.mu is held.
+// clocks, since there is then no way to tell which is wrong. apart is the difference between the clocks if there are
+// exactly two, otherwise 0. k.mu is held.
 func (k *clocks) ahead() (ahead, apart time.Duration) {
 	offsets := []time.Duration{0}
 	for _, m := range k.members {
@@ -92,7 +92,7 @@ func (k *clocks) ahead() (ahead, apart time.Duration) {
 	return -offsets[len(offsets)/2], 0
 }
 
-// status returns ahead's results, and whether this clock has been off long enough to give up a role.
+// status returns ahead's results, and whether this clock has been off long enough for the member to give up a role.
 func (k *clocks) status(now time.Time) (ahead, apart time.Duration, wrong bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -37,9 +37,9 @@ const (
 // that an operator requested, and allows members that are nofailover or in maintenance.
 //
 // Members that gave up the lease recently come last, the most recent at the very end. Otherwise a member with an
-// unresponsive signer, which looks fit to the others, would keep getting the lease back. Before them come members whose
-// node may soon run out of space or is due for a backup or restore, which cannot run on the holder. While the holder is
-// on trial with a new version or configuration, members without that change are preferred above all.
+// unresponsive signer, which looks fit to the others, would keep getting the lease back. Just before them come members
+// whose node may soon run out of space or is due for a backup or restore, which cannot run on the holder. While the
+// holder is on trial with a new version or configuration, members without that change are preferred over all others.
 func Rank(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool) []Candidate {
 	return rankBy(s, peers, now, planned, Unfit, "")
 }

@@ -8,7 +8,8 @@ import (
 	"roundtable/fsm"
 )
 
-// A node and its gate read their accounts from config.toml, so those files must change before the cluster's list does.
+// A node and its gate read their accounts from config.toml, so each member's file must change before the cluster's list
+// of producers does.
 
 // missingAccount reports whether a member is known not to sign for an account.
 func missingAccount(s *fsm.State, id, account string) bool {

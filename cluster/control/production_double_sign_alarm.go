@@ -13,7 +13,7 @@ import (
 )
 
 // suspectSlots is how long one of our blocks may be outside all known lease ranges before it raises an alarm: a lagging
-// member sees the block before the grant.
+// member may see the block before it applies the grant.
 const suspectSlots = 8
 
 // watchController reads our producers' blocks from the local node's API. It compares each with the leases, with what

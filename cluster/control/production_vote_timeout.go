@@ -37,7 +37,7 @@ type voteTimeoutInput struct {
 	limited bool // nodeos is scheduled to pause at a block; a resume would cancel that
 }
 
-// planVoteTimeout decides whether to resume a node that may produce. withheld is the reason to leave it paused, or "".
+// planVoteTimeout decides whether to resume a node that may produce. pauseReason is why it stays paused, or "".
 func planVoteTimeout(in voteTimeoutInput) (resume bool, pauseReason string) {
 	n := in.node
 	refused := n.Refused.At.After(in.resumed) // a refusal from before the last resume does not count
@@ -79,7 +79,7 @@ func ourSlotWithin(s *fsm.State, now, within chain.Slot) bool {
 	return false
 }
 
-// Withheld returns why nodeos has rightly paused itself although this member holds the lease, or "".
+// Withheld returns nodeos' valid reason for pausing itself although this member holds the lease, or "".
 func (m *Manager) Withheld() string {
 	if r := m.pauseReason.Load(); r != nil {
 		return *r
@@ -98,7 +98,7 @@ func (m *Manager) skippedSlotReason() string {
 // setPauseReason records why nodeos is not producing although it is allowed to; nil clears the reason.
 func (m *Manager) setPauseReason(why *string) {
 	if why != nil && *why != unexplainedPause {
-		m.refusal.Store(why) // withheld may change before incidentController reads it
+		m.refusal.Store(why) // pauseReason may change before incidentController reads it
 	}
 	m.pauseReason.Store(why)
 }
