@@ -97,9 +97,9 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	case !errors.As(err, &refused) || c.onFatal == nil:
 	case errors.Is(err, fsm.ErrTooOld) && want.EntryVersion < c.record.EntryVersion: // upgrade just finalized: retry
 	case errors.Is(err, fsm.ErrFinalizer), errors.Is(err, fsm.ErrTooOld), errors.Is(err, fsm.ErrConfig):
-		c.onFatal(hint.With(fmt.Errorf("this member's record is refused: %w", err), refused.Hint))
+		c.onFatal(hint.With(fmt.Errorf("this member's record was rejected: %w", err), refused.Hint))
 	case want.Reader && errors.Is(err, fsm.ErrNotYet):
-		c.onFatal(hint.With(fmt.Errorf("this cluster cannot have a reader yet: %w", err), refused.Hint))
+		c.onFatal(hint.With(fmt.Errorf("this cluster does not support readers yet: %w", err), refused.Hint))
 	}
 	return 0, err
 }

@@ -206,7 +206,7 @@ func notReadyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now
 	case r.DisagreesWith != "":
 		return "its history contradicts that of " + r.DisagreesWith
 	case r.Incarnation != m.Incarnation:
-		return "was restarted and has not joined again yet"
+		return "was restarted and has not rejoined yet"
 	case r.Sealed != "":
 		return "gate sealed: " + r.Sealed
 	case r.Chain != "" && s.Cluster.ChainID != "" && !strings.HasPrefix(s.Cluster.ChainID, r.Chain):
