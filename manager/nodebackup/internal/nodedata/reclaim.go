@@ -41,7 +41,8 @@ const (
 	upgradeGrace     = 24 * time.Hour
 )
 
-// ExpireUpgradeSnapshots removes old pre-upgrade snapshots. The latest is kept until it has a replacement.
+// ExpireUpgradeSnapshots removes old pre-upgrade snapshots. The latest is kept until a newer local snapshot can replace
+// it.
 func (m *Mover) ExpireUpgradeSnapshots() {
 	folders := m.paths.UpgradeFolders()
 	if len(folders) == 0 {

@@ -11,9 +11,9 @@ import (
 	"roundtable/node"
 )
 
-// A node that is configured to delete old blocks would soon have deleted a set-aside log anyway, so that log expires
-// once the node is past its end. A log that exceeds the limit, for example because it predates the setting, may be the
-// only copy.
+// A node that is configured to delete old blocks would soon have deleted those of a set-aside log anyway, so that log
+// expires once the node is past its end. A log that exceeds the node's block limit, for example because it predates the
+// setting, may be the only copy.
 
 // blockLimit returns the maximum number of blocks that the node keeps. It returns false if the node keeps or archives
 // them all.
