@@ -78,7 +78,8 @@ func (f Facts) fromThisHost() Plan {
 	}
 	keepsLog := func(s Snapshot) bool { return !s.Tried && Fits(f.Log, f.History, s) }
 	best := usable[0]
-	// A log that ends before the node's own snapshot was truncated or replaced, perhaps to leave that snapshot's fork.
+	// A log that ends before the node's own snapshot must have been truncated or replaced, perhaps to get off that
+	// snapshot's fork.
 	pastLogEnd := best.Own && f.Log.Last != 0 && best.Block > f.Log.Last
 	switch i := slices.IndexFunc(usable, keepsLog); {
 	case (best.Tried || pastLogEnd) && i >= 0: // blame the log only after all snapshots have failed
@@ -140,7 +141,7 @@ func (f Facts) prefersInitialTo(other Plan, made time.Time) bool {
 	switch {
 	case other.Source == Nothing, other.Source == Restore && (f.Backup.Late || source == Latest):
 		return true
-	case f.History.Kept(): // the other source is known to preserve it
+	case f.History.Kept(): // the other source is known to preserve the history
 		return false
 	case f.WritesHistory: // the operator has chosen where that history begins
 		return true

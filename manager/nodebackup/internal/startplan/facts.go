@@ -47,7 +47,7 @@ type Snapshot struct {
 	Path      string
 	Block     uint32 // 0 if unknown
 	Made      time.Time
-	Own       bool // the node made it, or has run from it
+	Own       bool // the node made it, or has started from it
 	OtherFork bool // the block log has a different block at that number
 	Tried     bool // nodeos failed to load it against the block log, which may be at fault
 }
