@@ -25,10 +25,10 @@ func (u *Updater) inheritedTag() string {
 	return ""
 }
 
-// Adopt is Prepare for a node that is already running, and writes none of nodeos' files. Even with the same adopted
-// configuration, a freshly started node may differ from the running one, because config.toml, run.toml or Roundtable
-// itself may have changed. The member then reports a pending rollout. untrustedReason is why the node must not sign
-// until that rollout, or "".
+// Adopt is the counterpart of Prepare for a node that is already running, and writes none of nodeos' files. Even with
+// the same adopted configuration, a freshly started node may differ from the running one, because config.toml, run.toml
+// or Roundtable itself may have changed. The member then reports a pending rollout. untrustedReason is why the node
+// must not sign until that rollout, or "".
 func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason string) {
 	defer u.checkDisk()
 	settings, err := u.settingsFor(ctx, k.Program)
@@ -55,7 +55,7 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason strin
 	u.Node.Provide(providedKeys(ini, func(_, provider string) bool { return provider == "KEOSD:unix://"+settings.Socket }))
 	u.Node.IgnoreStdout(settings.Leap5)
 	u.publishView(func(v *operations.UpdaterView) { v.Runs = cmp.Or(u.starting.Tag, u.configs.Started) })
-	u.observeStart(program{}) // the file may have been replaced
+	u.observeStart(program{}) // the program on disk may have been replaced
 	switch {
 	case k.Moved:
 		return "it runs in different folders"

@@ -35,8 +35,8 @@ type suppliedKeys struct {
 	problem  string    // why the node runs without a key, if an operator should be told
 }
 
-// inheritKeys accepts, unchecked, the keys that the node had under an earlier release, or before attach, which stops
-// the nodeos that was using them. It is called before anything runs.
+// inheritKeys accepts without a check the keys that the node had under an earlier release, or before attach (which
+// stops the nodeos that was using them). It is called before anything runs.
 func (u *Updater) inheritKeys() {
 	c := u.Config()
 	if u.configs.Started != "" || u.configs.Worked != "" {
@@ -114,8 +114,8 @@ func (u *Updater) missingKeys(keys []string) []string {
 	return slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(u.supplied.written, key) })
 }
 
-// followSuppliedKeys watches the keys that the node does not have yet, and gives it those that no other node is using.
-// It includes keys that are waiting for a rollout, so that the rollout needs no second restart.
+// followSuppliedKeys watches the keys that the node does not have yet, and gives the node those that no other node is
+// using. It also watches keys that are waiting for a rollout, so that no second restart is needed after the rollout.
 func (u *Updater) followSuppliedKeys(ctx context.Context, s *fsm.State) {
 	u.mu.Lock()
 	wanted := slices.Concat(finalizerkey.Keys(u.adopted.Template), u.supplied.offered)
@@ -212,7 +212,8 @@ func (u *Updater) restartForSuppliedKeys(ctx context.Context, s *fsm.State) {
 }
 
 // planKeyRestart reports whether to restart the node now for a key that has become usable. A node that is producing or
-// may vote waits for a rollout instead, which hands off those duties first, unless no member could take them over.
+// may vote waits for a rollout instead, which hands off those duties first. It does not wait if no other member could
+// take them over.
 func (u *Updater) planKeyRestart(s *fsm.State) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
