@@ -251,7 +251,7 @@ func (u *Updater) AllowFinalizer() ([]string, error) {
 		if sampleErr != nil || !sample.CanConfirm(key, u.standing(key)) {
 			return nil, &fsm.Refusal{
 				Rule:    fsm.ErrFinalizer.Rule,
-				Message: fmt.Sprintf("this node cannot see whether another one votes with %s...", finalizerkey.Short(key)),
+				Message: fmt.Sprintf("this node cannot see whether another node votes with %s...", finalizerkey.Short(key)),
 				Hint:    "run this again once roundtable status shows that the node is in sync",
 			}
 		}

@@ -24,7 +24,7 @@ func (u *Updater) checkConfig(ctx context.Context, v version, conf configuration
 	}
 	trial, err := u.dryRun(v, conf)
 	if plugin := customPlugin(trial); plugin != "" {
-		return "configuration not checked (a trial cannot isolate " + plugin + ")", nil
+		return "configuration not checked (a dry run cannot isolate " + plugin + ")", nil
 	}
 	if err == nil {
 		err = trial.Run(ctx)
