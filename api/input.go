@@ -62,8 +62,8 @@ func (r *Request) Decode(v any) error {
 	return checkFieldNames(body, v)
 }
 
-// fromBrowser reports whether a request has a header that browsers add. An empty form must be accepted from curl and
-// wget, which label even an empty body as a form, but from a browser it may be a cross-site request.
+// fromBrowser reports whether a request has a header that browsers add. curl and wget label even an empty body as a
+// form, so an empty form must be accepted from them. From a browser, it may be a cross-site request.
 func fromBrowser(r *http.Request) bool {
 	return slices.ContainsFunc([]string{"Origin", "Sec-Fetch-Site", "Referer", "Cookie"}, func(name string) bool {
 		return r.Header.Get(name) != ""

@@ -19,7 +19,8 @@ import (
 type Authority interface {
 	// Sign issues a member's certificate. It returns security.ErrNoCA if this member does not have the CA's key.
 	Sign(request []byte, member string) (security.Issued, error)
-	// Gossip returns what a new member needs to find the others: the gossip key file's contents and their addresses.
+	// Gossip returns what a new member needs to find the others: the gossip key file's contents and the members'
+	// addresses.
 	Gossip() (key string, addresses []string)
 	// Alarm adds an event to the history without blocking.
 	Alarm(name, subject, text string)
@@ -110,8 +111,8 @@ func (s *Server) checkJoin(body wire.JoinRequest) (fsm.UseInvite, error) {
 }
 
 // joinCommands returns the commands that admit a member. A member that was invited with a token is recorded as a
-// nonvoter before it gets a certificate, and stays one when it registers itself. A leader of any version then withholds
-// its vote until an operator on a member's host promotes it.
+// nonvoter before it gets a certificate, and remains a nonvoter when it registers itself. As a result, no leader,
+// whatever its version, makes the member a voter until an operator promotes it from a member's host.
 func (s *Server) joinCommands(use fsm.UseInvite) []fsm.Command {
 	if !s.state().Invites[use.ID].ByToken() {
 		return []fsm.Command{use}

@@ -134,8 +134,8 @@ func (s *Server) postYield(r *Request) (Response, error) {
 	return Response{Body: v}, nil
 }
 
-// releaseTimeout is how long a holder may take after its last slot to release the lease. After that it is considered
-// unreachable, and it cannot sign anyway.
+// releaseTimeout is how long a holder may take after its last slot to release the lease. After that, the holder is
+// considered unreachable; it can no longer sign in any case.
 const releaseTimeout = 2 * time.Second
 
 // awaitYield waits until no member can sign.

@@ -14,8 +14,8 @@ import (
 	"roundtable/security"
 )
 
-// Rates per second, and bursts, for one client. An authenticated client is limited by its identity and an anonymous one
-// by its address, so an outsider behind an operator's proxy does not use up the operator's quota.
+// Rate limits (per second) and burst sizes for one client. An authenticated client is limited by its identity and an
+// anonymous client by its address, so an outsider behind an operator's proxy does not use up the operator's quota.
 const (
 	readRate, readBurst           = 10_000, 2_000
 	changeRate, changeBurst       = 20, 40
@@ -175,8 +175,8 @@ var refusalReasons = []string{
 	security.ReasonForeign, security.ReasonPredecessor, security.ReasonOther,
 }
 
-// Refuse counts a refusal, such as "foreign_certificate" from the TLS handshake. Each reason is a time series, so it
-// must come from a small fixed set. It is safe for concurrent use.
+// Refuse counts a refused request under a reason, such as "foreign_certificate" from the TLS handshake. Each reason
+// creates a time series, so reasons must come from a small fixed set. It is safe for concurrent use.
 func (s *Server) Refuse(reason string) { s.refusals.Add(reason, 1) }
 
 // Refused returns the number of refused requests since this manager started, by reason.

@@ -84,7 +84,8 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	c.totals.collect(v, out)
 }
 
-// alerts uses the last evaluation, which is at most a second old, because reevaluating could block on the disk.
+// alerts writes the alert metrics. It uses the last evaluation, which is at most a second old, because reevaluating
+// could block on the disk.
 func (c *collector) alerts(out metrics.Writer) { collectAlerts(c.server.status.LatestAlerts(), out) }
 
 func collectAlerts(alerts []wire.Alert, out metrics.Writer) {

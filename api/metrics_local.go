@@ -43,7 +43,7 @@ var NodeStates = []string{"stopped", "starting", "running", "stopping", "backoff
 // LocalGate is the state of the gate. Counts are since this manager started.
 type LocalGate struct {
 	Open        bool
-	Sealed      string // why it is closed until the manager restarts, or ""
+	Sealed      string // why the gate is closed until the manager restarts, or ""
 	Signatures  uint64
 	Refused     map[string]uint64 // by reason
 	Mismatches  uint64

@@ -29,7 +29,7 @@ type slotCounters struct {
 	due, signed, missed, recovered int
 }
 
-// addedWindow is a window's newest count, and how much of it was added to the counters.
+// addedWindow holds a window's latest slot counts, and how much of each has been added to the counters.
 type addedWindow struct {
 	newest                         fsm.Window
 	due, signed, missed, recovered int

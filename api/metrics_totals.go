@@ -14,7 +14,7 @@ import (
 )
 
 // totals accumulates what the state keeps only temporarily: finished windows, finished operations and history events.
-// It ignores what happened before this manager started, which a restart would otherwise count twice.
+// It ignores anything from before this manager started, which would otherwise be counted again after a restart.
 type totals struct {
 	since int64 // Unix ms
 
@@ -28,7 +28,7 @@ type totals struct {
 	seconds  map[string]float64 // total duration by kind
 }
 
-// The series for these label values start at 0, because rate() misses the event that creates a series.
+// The series for these label values are initialized to 0, because rate() misses the event that creates a series.
 var (
 	operationKinds = []string{
 		fsm.KindHandoff, fsm.KindRestart, fsm.KindUpgrade, fsm.KindRollout,
