@@ -25,7 +25,7 @@ func (r *Request) idempotencyKey(body any) (string, error) {
 	case len(given) == 0 || len(given) == 1 && given[0] == "":
 		return "", nil
 	case len(given) > 1:
-		return "", badInput(hint, "there are %d Idempotency-Keys", len(given))
+		return "", badInput(hint, "the request has %d Idempotency-Key headers", len(given))
 	case len(given[0]) > maxKeyLength:
 		return "", badInput(hint, "the Idempotency-Key has %d characters; the limit is %d", len(given[0]), maxKeyLength)
 	case strings.ContainsFunc(given[0], func(c rune) bool { return c > unicode.MaxASCII || !unicode.IsPrint(c) }):

@@ -70,7 +70,7 @@ func (s *Server) byToken(header []string) (Identity, error) {
 	t, known := s.state().Tokens[id]
 	switch {
 	case !known && s.isCatchingUp():
-		return Identity{}, unavailable(wire.CodeStarting, "this manager has just started and does not know all tokens yet",
+		return Identity{}, unavailable(wire.CodeStarting, "this manager has just started and has not loaded all tokens yet",
 			"retry in a second, or try another member")
 	case subtle.ConstantTimeCompare([]byte(security.HashToken(secret)), []byte(t.Hash)) != 1 || !known:
 		return Identity{}, unauthenticated(reasonBadToken, "this member does not recognize the token")
@@ -132,12 +132,12 @@ func authorize(c Identity, required wire.Role) error {
 	case required == wire.Peer && c.Member != "", required == wire.Host && c.OnHost, hasRole(c.Role, required):
 		return nil
 	case c.Role == wire.None:
-		return unauthenticated(reasonNoToken, "this needs a token")
+		return unauthenticated(reasonNoToken, "this request needs a token")
 	case required == wire.Peer:
 		return forbidden("this needs another member's certificate; you are "+c.Actor,
 			"this endpoint is only for calls between managers")
 	case required == wire.Host:
-		return forbidden("this must be run on a manager's own machine, as root or as its user; you are "+c.Actor,
+		return forbidden("this must be run on the manager's host, as root or the manager's user; you are "+c.Actor,
 			"run the command on that host, without --server and without a token")
 	}
 	return forbidden(fmt.Sprintf("this needs the role %s; %s has %s", required, c.Actor, c.Role),

@@ -31,10 +31,10 @@ func (r *Request) Decode(v any) error {
 	switch {
 	case errors.As(err, &tooLarge):
 		return reject(reasonTooLarge, newError(http.StatusRequestEntityTooLarge, wire.CodeTooLarge,
-			fmt.Sprintf("the body has more than %d bytes", tooLarge.Limit), "requests to this API are small: "+fieldsHint(v)))
+			fmt.Sprintf("the body exceeds %d bytes", tooLarge.Limit), "requests to this API are small: "+fieldsHint(v)))
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return newError(http.StatusRequestTimeout, wire.CodeTooSlow,
-			fmt.Sprintf("the request did not arrive within %s", readTimeout), "send it again, all at once")
+			fmt.Sprintf("the request did not arrive within %s", readTimeout), "send it again without pauses")
 	case err != nil:
 		return badInput("send the request again", "the body could not be read: %v", err)
 	case !utf8.Valid(body):
@@ -42,7 +42,7 @@ func (r *Request) Decode(v any) error {
 	case len(bytes.TrimSpace(body)) == 0:
 		return nil
 	case bytes.Equal(bytes.TrimSpace(body), []byte("null")):
-		return badInput("send a JSON object, {} at least; "+fieldsHint(v), "the body is null")
+		return badInput("send a JSON object, even if it is only {}; "+fieldsHint(v), "the body is null")
 	}
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.DisallowUnknownFields()
@@ -57,7 +57,7 @@ func (r *Request) Decode(v any) error {
 	case err != nil:
 		return badInput(fieldsHint(v), "the body is not a valid JSON object: %v", err)
 	case len(bytes.TrimSpace(body[d.InputOffset():])) > 0:
-		return badInput("send one JSON object", "something follows the JSON object")
+		return badInput("send one JSON object", "the body has extra data after the JSON object")
 	}
 	return checkFieldNames(body, v)
 }

@@ -32,7 +32,7 @@ const (
 )
 
 var errNoTLS = conflict(wire.CodeJoinPlain, "this cluster has no CA, so no member can join it",
-	"a cluster without TLS is for one machine: create all its homes at once with roundtable init")
+	"a cluster without TLS is limited to one machine: create all its homes together with roundtable init")
 
 // postJoin admits a client that has an invite. A log entry consumes the invite, so only one of two clients with the
 // same invite is admitted. The certificate is signed before the entry is proposed and returned after it commits, so
@@ -93,7 +93,7 @@ func (s *Server) checkJoin(body wire.JoinRequest) (fsm.UseInvite, error) {
 	case s.cfg.Authority == nil:
 		return use, errNoTLS
 	case err != nil:
-		return use, badInput("it is in the join string that roundtable members add prints", `"invite" is malformed`)
+		return use, badInput("use the invite in the join string from roundtable members add", `"invite" is malformed`)
 	}
 	if err := checkID("id", body.ID); err != nil {
 		return use, err

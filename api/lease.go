@@ -90,10 +90,10 @@ func (s *Server) scheduleHandoff(r *Request, body wire.HandoffRequest) (Response
 		return Response{}, badInput("such as "+now.Add(time.Hour).Format(time.RFC3339),
 			`"at" must be an RFC 3339 time with a zone, not %.40q`, body.At)
 	case !at.After(now):
-		return Response{}, badInput("it is now "+now.Format(time.RFC3339)+"; omit it to start immediately",
+		return Response{}, badInput("it is now "+now.Format(time.RFC3339)+"; omit the field to start immediately",
 			`"at" is in the past: %s`, text)
 	case at.Sub(now) > maxHandoffAhead:
-		return Response{}, badInput("at most a year", `"at" is too far away: %s`, text)
+		return Response{}, badInput("the limit is one year", `"at" is too far in the future: %s`, text)
 	}
 	handoff := fsm.PlannedHandoff{To: body.To, When: body.When, At: at.UnixMilli()}
 	index, err := r.propose(body, fsm.PlanHandoff{Handoff: handoff})

@@ -111,7 +111,7 @@ func (s *Server) throttleFailure(r *http.Request, err error) error {
 }
 
 func rateLimited(limit int, what, client string) error {
-	message := fmt.Sprintf("at most %d %s a second are allowed from %s", limit, what, client)
+	message := fmt.Sprintf("at most %d %s per second are allowed from %s", limit, what, client)
 	return reject(reasonRate, newError(http.StatusTooManyRequests, wire.CodeRateLimited, message, "retry in a second"))
 }
 
