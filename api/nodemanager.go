@@ -73,8 +73,8 @@ func (s *Server) getStartCommand(*Request) (Response, error) {
 	return Response{Body: "Command:\n" + s.cfg.Command()}, nil
 }
 
-// resetFinalizer lets this member's node vote without its record of past votes. It requires access to the host, the
-// only place where an operator can know whether the key has voted elsewhere.
+// resetFinalizer lets this member's node vote without its record of past votes. It requires access to the host, because
+// only there can an operator tell whether the key has voted elsewhere.
 func (s *Server) resetFinalizer(*Request) (Response, error) {
 	if s.cfg.ResetFinalizer == nil {
 		return Response{}, s.errNoNode()
@@ -95,13 +95,13 @@ func (s *Server) errNoNode() error {
 // pendingCommand describes what to wait for after a command has started.
 type pendingCommand struct {
 	operation uint64                         // must succeed; 0 if there is none
-	done      func(*fsm.State) (bool, error) // polled after that until it returns true; may be nil
+	done      func(*fsm.State) (bool, error) // then polled until it returns true; may be nil
 	undo      fsm.Command                    // proposed if the operation fails; may be nil
 	timeout   time.Duration                  // defaults to maxWait
 }
 
 const (
-	resumeTimeout    = 3 * time.Minute // for production to move here; longer than any round
+	resumeTimeout    = 3 * time.Minute // for production to move to this member; longer than any round
 	nodePollInterval = 100 * time.Millisecond
 )
 
@@ -145,7 +145,7 @@ func parseSync(r *Request) (time.Duration, error) {
 }
 
 // acceptsDowntime reports whether a command may stop this member's node when no other node can cover for it. On a
-// relay, the command itself counts as consent. A producer would miss slots, which the caller must accept explicitly.
+// relay, sending the command implies consent. A producer would miss slots, so there the caller must consent explicitly.
 func acceptsDowntime(r *Request) (bool, error) {
 	return parseBoolParam(r, "accept_downtime", r.server.self().Relay,
 		"allows stopping a node that no other node can cover for")
@@ -218,7 +218,7 @@ func (s *Server) moveProductionAway(r *Request) (uint64, error) {
 	return s.startSafeHandoff(r, "")
 }
 
-// pauseProduction moves production off this member, until it is resumed on any member.
+// pauseProduction moves production off this member, and keeps it off until production is resumed on any member.
 func (s *Server) pauseProduction(r *Request) (c pendingCommand, err error) {
 	if c.operation, err = s.moveProductionAway(r); err != nil {
 		return c, err

@@ -12,7 +12,7 @@ import (
 	"roundtable/fsm"
 )
 
-// operationView returns an operation's view, including the reason it is blocked. Only the leader knows that reason.
+// operationView returns the API view of an operation, including why it is blocked. Only the leader knows that reason.
 func (s *Server) operationView(state *fsm.State, o fsm.Operation) wire.Operation {
 	v := status.LiveOperation(state, o, s.cfg.Cluster.Peers(), s.cfg.Now())
 	if o.Outcome == fsm.Running && v.Reason == "" {

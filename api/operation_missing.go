@@ -21,7 +21,7 @@ func errNoOperations() error {
 		"the program that embeds it must set api.Config.Operations to a running operations.Coordinator")
 }
 
-// Cancel only proposes an entry, so it works without a running coordinator. Handoffs need it, too.
+// Cancel only proposes an entry, so it works without a running coordinator. It is also needed to cancel handoffs.
 func (m missingOperations) Cancel(ctx context.Context, id uint64, key string) (uint64, error) {
 	if c, ok := m.cluster.(control.Cluster); ok {
 		return operations.New(operations.Config{Cluster: c}).Cancel(ctx, id, key)

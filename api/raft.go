@@ -84,8 +84,8 @@ func (s *Server) postTransfer(r *Request) (Response, error) {
 	return Response{Body: moved}, err
 }
 
-// retransferReason returns why a new leader will transfer the leadership again [L14], or "". With fewer than three
-// voters, the others are not a majority.
+// retransferReason returns why a new leader will transfer the leadership again [L14], or "". It keeps the leadership if
+// there are fewer than three voters, since the other voters are then not a majority.
 func retransferReason(state *fsm.State, leader string, voters int) string {
 	if state.FixedLease() || !state.Lease.Open() || state.Lease.Holder != leader || voters < 3 {
 		return ""

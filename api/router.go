@@ -178,7 +178,7 @@ func (rt Route) checkInput(r *Request) error {
 	if rt.Body || r.ContentLength == 0 {
 		return nil
 	}
-	// A mutating request may always have the body {}, so that a caller need not know which routes have fields.
+	// A mutating request may always send {} as its body, so that a caller need not know which routes have fields.
 	body, err := io.ReadAll(r.Body)
 	if err != nil || len(body) > 0 && (rt.Method == http.MethodGet || !emptyObjectPattern.Match(body)) {
 		return badInput("send it without a body", "%s %s takes no body", r.Method, rt.Path)

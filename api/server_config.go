@@ -49,7 +49,7 @@ type Control interface {
 	Candidates() []control.Candidate
 	LeaseReason() string
 	Doubled() uint64
-	// Marks returns wire.Window.Slots for one of our windows, according to the local node.
+	// Marks returns the per-slot marks (wire.Window.Slots) for one of our windows, according to the local node.
 	Marks(first chain.Slot) string
 	// Owner returns the producer of a recent slot, according to the local node.
 	Owner(slot chain.Slot) (producer string, known bool)
@@ -95,7 +95,7 @@ type Config struct {
 	// Status is the result of NewEvaluator for this Config, if the caller needs it too. If nil, New creates one.
 	Status *status.Evaluator
 
-	// The next four are nil on a member without a node.
+	// The next four fields are nil on a member without a node.
 
 	// Local returns the state of the local node and gate. It must not block.
 	Local func() Local
@@ -120,7 +120,7 @@ type Config struct {
 	// Dropped returns the entries of the local node's list options that an overlay would drop; nil without a node.
 	Dropped func(overlay string) []string
 
-	// The next four are nil on a cluster without TLS, which no member can join over the API.
+	// The next four fields are nil in a cluster without TLS, which no member can join over the API.
 
 	// CAs returns the fingerprints (security.Fingerprint) of the trusted CAs, for join strings.
 	CAs func() []string
