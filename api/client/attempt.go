@@ -27,7 +27,7 @@ var (
 	// ErrLater is returned by Worker.Do, wrapped or not, for work that cannot be done yet.
 	ErrLater = errors.New("not yet")
 	// ErrAttemptLost is the cancellation cause of Worker.Do's context when the cluster has refused a report, or has
-	// gone so long without accepting one that it may soon reassign the work.
+	// accepted no report for so long that it may soon reassign the work.
 	ErrAttemptLost = errors.New("the attempt is lost")
 
 	errReportTimeout = fmt.Errorf("%w: no member has accepted a report in time", ErrAttemptLost)
@@ -112,7 +112,8 @@ func (c *Client) runAttempt(ctx context.Context, work wire.Work, do func(context
 		err = r.finish(reporting, a, result)
 	}
 	if rejection, ok := errors.AsType[*Error](err); ok && rejection.Code != fsm.ErrAttempt.Rule {
-		// The attempt is still running. Without this, the job would only show that its worker stopped reporting.
+		// The cluster still considers the attempt running. Without this error report, the job would only show that its
+		// worker stopped reporting.
 		_ = r.send(reporting, wire.WorkReport{Error: "a report was refused: " + rejection.Message})
 	}
 	if err != nil {
