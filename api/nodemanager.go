@@ -89,7 +89,7 @@ func (s *Server) self() fsm.Member { return s.state().Members[s.cfg.Self] }
 func (s *Server) node() *LocalNode { return cmp.Or(s.cfg.Local().Node, &LocalNode{}) }
 
 func (s *Server) errNoNode() error {
-	return conflict(fsm.ErrAsked.Rule, s.cfg.Self+" is a witness: it has no node", "use a member that has one")
+	return conflict(fsm.ErrAsked.Rule, s.cfg.Self+" is a witness: it has no node", "use a member that has a node")
 }
 
 // pendingCommand describes what to wait for after a command has started.
@@ -138,7 +138,7 @@ func (s *Server) commandRoute(name string, start func(*Request) (pendingCommand,
 
 // parseSync returns how long the client waits, according to ?sync=.
 func parseSync(r *Request) (time.Duration, error) {
-	if sync, err := parseBoolParam(r, "sync", false, "waits until it is done"); !sync {
+	if sync, err := parseBoolParam(r, "sync", false, "waits until the command is done"); !sync {
 		return 0, err
 	}
 	return maxWait, nil
@@ -164,7 +164,7 @@ func parseBoolParam(r *Request, name string, fallback bool, effect string) (bool
 func (s *Server) awaitCommand(r *Request, c pendingCommand, wait time.Duration) error {
 	ctx, cancel := context.WithTimeout(r.Context(), cmp.Or(c.timeout, wait))
 	defer cancel()
-	unfinished := unavailable(wire.CodeTimeout, "it has not finished yet",
+	unfinished := unavailable(wire.CodeTimeout, "the command has not finished yet",
 		"it is still running: see /cluster/operations")
 	if c.operation != 0 {
 		switch o, ended := s.awaitOperation(ctx, c.operation, wait); {
@@ -210,7 +210,7 @@ func (s *Server) moveProductionAway(r *Request) (uint64, error) {
 	case running && o.Handoff.From == s.cfg.Self:
 		return o.ID, nil
 	case running:
-		return 0, conflict(fsm.ErrBusy.Rule, fmt.Sprintf("handoff %d is bringing production here", o.ID),
+		return 0, conflict(fsm.ErrBusy.Rule, fmt.Sprintf("handoff %d is moving production here", o.ID),
 			"retry after it has ended")
 	case !s.isHolder(state):
 		return 0, nil
@@ -229,7 +229,7 @@ func (s *Server) pauseProduction(r *Request) (c pendingCommand, err error) {
 	}
 	c.done = func(state *fsm.State) (bool, error) {
 		if s.isHolder(state) {
-			return false, conflict(fsm.ErrHandoff.Rule, "production came back to "+s.cfg.Self, "see: roundtable status")
+			return false, conflict(fsm.ErrHandoff.Rule, "production moved back to "+s.cfg.Self, "see: roundtable status")
 		}
 		return true, nil
 	}
@@ -259,7 +259,7 @@ func (s *Server) resumeProduction(r *Request) (c pendingCommand, err error) {
 	c.timeout = resumeTimeout
 	c.done = func(state *fsm.State) (bool, error) {
 		if l := state.Lease; l.Open() && l.Holder != s.cfg.Self {
-			return false, conflict(fsm.ErrHandoff.Rule, "production went to "+l.Holder, "retry to move it here")
+			return false, conflict(fsm.ErrHandoff.Rule, "production moved to "+l.Holder, "retry to move it here")
 		}
 		return s.isHolder(state), nil
 	}
@@ -306,7 +306,7 @@ func (s *Server) resumeNode(r *Request) (c pendingCommand, err error) {
 		n := s.node()
 		if (n.State == "failed" || n.State == "backoff") && n.Starts > starts {
 			return false, conflict(operations.ErrRestart.Rule, "the node failed to start",
-				"see the reason in: roundtable status")
+				"for the reason, see: roundtable status")
 		}
 		return n.State == "running", nil
 	}

@@ -89,7 +89,7 @@ func findOperation(state *fsm.State, text string) (fsm.Operation, error) {
 	o, ok := state.Operation(id)
 	if err != nil || !ok {
 		e := notFound(fsm.ErrOperation, "operation", text)
-		e.Hint = "list them with: roundtable operations (old ones are forgotten)"
+		e.Hint = "list them with: roundtable operations (old operations are not kept)"
 		return o, e
 	}
 	return o, nil

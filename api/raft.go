@@ -37,7 +37,7 @@ func (s *Server) getRaft(r *Request) (Response, error) {
 			if id == s.cfg.Self {
 				list[i].Raft = &own
 			} else if state.Members[id].API == "" {
-				list[i].Error = "not asked: its API address is not known here yet; run roundtable raft on its host"
+				list[i].Error = "not queried: its API address is not known yet; run roundtable raft on its host"
 			} else if list[i].Raft, err = s.remoteRaft(r, state.Members[id].API); err != nil {
 				list[i].Error = err.Error()
 			}

@@ -163,7 +163,7 @@ func operationError(o fsm.Operation) *wire.Error {
 	}
 	e := newError(http.StatusConflict, "operation."+string(o.Outcome),
 		fmt.Sprintf("%s %s %s%s: %s", o.Kind, id, o.Outcome, step, o.Reason),
-		"see: roundtable status, and: roundtable operations "+id)
+		"see: roundtable status and roundtable operations "+id)
 	e.Operation = id
 	return e
 }

@@ -29,7 +29,7 @@ func (s *Server) postRestart(r *Request) (Response, error) {
 		return Response{}, err
 	}
 	if (body.Member != "") == body.Rolling {
-		return Response{}, badInput(`{"member":"m2"} restarts one node, {"rolling":true} all of them, one at a time`,
+		return Response{}, badInput(`{"member":"m2"} restarts one node, {"rolling":true} restarts all nodes in turn`,
 			`one of "member" and "rolling" must be given`)
 	}
 	limit, queue, err := parseTimeouts(body.Limit, body.Queue, maxLimit)
@@ -111,24 +111,24 @@ var (
 func checkUpgrade(state *fsm.State, u wire.UpgradeRequest) error {
 	switch {
 	case !tagPattern.MatchString(u.Tag):
-		return badInput("a version looks like v1.2.2: at most 64 letters, digits and . _ + -, a letter or digit first",
+		return badInput("such as v1.2.2: at most 64 letters, digits and . _ + -, starting with a letter or digit",
 			`"tag" must be a version, not %.64q`, u.Tag)
 	case u.SHA256 != "" && !sha256Pattern.MatchString(u.SHA256):
 		return badInput("the checksum of the download: sha256sum FILE", `"sha256" must be 64 hex digits`)
 	case countTrue(u.AtBlock != 0, u.Feature != "", u.Row != nil) > 1:
-		return badInput("an upgrade waits for one of them, or starts immediately",
+		return badInput("an upgrade waits for a single condition, or starts immediately",
 			`only one of "at_block", "feature" and "row" may be given`)
 	case u.HardFork && u.AtBlock == 0:
 		return badInput(`give "at_block": the block at which all nodes stop and are switched`,
 			"a hard fork needs a block number")
 	case u.Undo != "" && u.Undo != wire.UndoMember && u.Undo != wire.UndoAll:
-		return badInput(`"member" rolls back the member that failed, "all" also those already upgraded`,
+		return badInput(`"member" rolls back the member that failed, "all" also rolls back the members already upgraded`,
 			`"undo" must be "member" or "all", not %.32q`, u.Undo)
 	case u.HardFork && u.Undo == wire.UndoAll:
 		return badInput("the old version cannot follow the chain past the fork",
 			`a hard fork does not allow "undo":"all"`)
 	case u.HardFork && u.Snapshot:
-		return badInput("each member takes one automatically if the new version needs it",
+		return badInput("each member takes a snapshot automatically if the new version needs one",
 			`a hard fork does not allow "snapshot"`)
 	case u.Row != nil && (u.Row.Code == "" || u.Row.Table == "" || u.Row.Field == ""):
 		return badInput(`such as {"code":"eosio","scope":"eosio","table":"global","key":"","field":"flag","value":"1"}`,
@@ -136,7 +136,7 @@ func checkUpgrade(state *fsm.State, u wire.UpgradeRequest) error {
 	}
 	for _, text := range []string{u.Feature, format.Row(u.Row)} {
 		if len(text) > maxTrigger || strings.ContainsFunc(text, unicode.IsControl) {
-			return badInput("names on a chain are short and printable",
+			return badInput("on-chain names are short and contain only printable characters",
 				`"feature" or "row" has control characters or is too long: %d bytes, at most %d`, len(text), maxTrigger)
 		}
 	}
