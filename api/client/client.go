@@ -18,14 +18,14 @@ type Config struct {
 	// Servers are API addresses in order of preference: https://HOST:PORT, http://HOST:PORT or unix:///PATH.
 	// An address without a scheme is https if TLS has RootCAs, otherwise http.
 	Servers []string
-	// Token is sent over https and to loopback addresses. A socket needs none, and with any other address New returns
-	// ErrCleartext.
+	// Token is sent over https and to loopback addresses. A socket needs no token. If a token is set and a server has
+	// any other kind of address, New returns ErrCleartext.
 	Token string
 	// TLS is used for https; put the cluster's CA in RootCAs. nil means TLS 1.3 with the system's roots.
 	TLS *tls.Config
 	// Transport, if set, carries the requests to http and https servers. TLS and KeepAlive do not apply to it.
 	Transport http.RoundTripper
-	// KeepAlive reuses connections, which suits frequent polling. Call Close to release them.
+	// KeepAlive reuses connections, which is useful for frequent polling. Call Close to release them.
 	KeepAlive bool
 	// Timeout limits one attempt at one server. The default is 4 s for a read and 15 s for a change.
 	Timeout time.Duration

@@ -30,7 +30,7 @@ func (c *Client) Job(ctx context.Context, id string, opts ...Option) (wire.Job, 
 }
 
 // AddJob adds a job. If a job of the same name was added through the API, AddJob replaces it but keeps its stored
-// state. The responding member checks an action's key against the chain, so it needs a node and the key file.
+// state. The responding member checks an action's key against the chain, so that member needs a node and the key file.
 func (c *Client) AddJob(ctx context.Context, req wire.JobRequest, opts ...Option) (wire.JobSet, error) {
 	return call[wire.JobSet](ctx, c, http.MethodPost, "/cluster/jobs", req, opts)
 }
@@ -55,7 +55,7 @@ func (c *Client) RunJob(ctx context.Context, id string, wait time.Duration, opts
 	return call[wire.JobRun](ctx, c, http.MethodPost, withWait(jobPath(id)+"/run", wait), nil, opts)
 }
 
-// RedoJob is RunJob for blocks behind the job's cursor. The cursor does not move.
+// RedoJob is like RunJob, but for blocks that the job's cursor has already passed. The cursor does not move.
 func (c *Client) RedoJob(
 	ctx context.Context, id string, req wire.RedoRequest, wait time.Duration, opts ...Option,
 ) (wire.JobRun, error) {

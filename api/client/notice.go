@@ -10,7 +10,7 @@ type NoticeKind int
 
 // The kinds of Notice.
 const (
-	// NoticeHedged means that Others have not answered a change yet, so it is also sent to Server.
+	// NoticeHedged means that Others have not answered a change request yet, so the request is also sent to Server.
 	NoticeHedged NoticeKind = iota + 1
 	// NoticeAbandoned means that the call returns Server's 503 although Others may still apply the change.
 	NoticeAbandoned

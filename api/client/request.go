@@ -27,7 +27,7 @@ const (
 	readTimeout   = 4 * time.Second  // a server answers a read from memory
 	changeTimeout = 15 * time.Second // a server allows 10 s for the commit
 
-	// Without a response for this long, the request also goes to the next server.
+	// If there is no response within this delay, the request is also sent to the next server.
 	readHedgeDelay   = 300 * time.Millisecond
 	changeHedgeDelay = 500 * time.Millisecond
 	yieldHedgeDelay  = 10 * time.Second // the server waits for the end of the production window

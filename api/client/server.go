@@ -25,7 +25,7 @@ func (s Server) String() string { return cmp.Or(s.Member, s.URL) }
 // Local reports whether s is the socket of a manager on this machine.
 func (s Server) Local() bool { return strings.HasPrefix(s.URL, "unix://") }
 
-// endpoint is a Server with the means to reach it. It is immutable once it is in a Client's list.
+// endpoint is a Server with its transport and credentials. It is immutable once it is in a Client's list.
 type endpoint struct {
 	Server
 	transport http.RoundTripper

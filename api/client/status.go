@@ -62,8 +62,8 @@ func withLimit(path string, query url.Values, limit int) string {
 	return withQuery(path, query)
 }
 
-// Health runs a health check, such as live, ready or holder, on the first configured server. No other member answers in
-// its place. If the check fails, reason explains why; an error means that the result is unknown.
+// Health runs a health check, such as live, ready or holder, on the first configured server. It never falls back to
+// another member. If the check fails, reason explains why; an error means that the result is unknown.
 func (c *Client) Health(ctx context.Context, check string, opts ...Option) (ok bool, reason string, err error) {
 	resp, err := c.direct(c.first).Do(ctx, http.MethodGet, "/health/"+url.PathEscape(check), nil, opts...)
 	if err != nil {

@@ -32,7 +32,7 @@ func (c *Client) Claim(
 		return wire.Work{}, false, err
 	}
 	if err := resp.Decode(&work); err != nil {
-		c.move(resp.Server.URL, false) // demote it; a hedged long poll would never answer soon enough to displace it
+		c.move(resp.Server.URL, false) // demote it explicitly: a hedged long poll is too slow to displace it
 		return wire.Work{}, false, err
 	}
 	return work, true, nil
@@ -47,7 +47,7 @@ func (c *Client) Report(ctx context.Context, req wire.ReportRequest, opts ...Opt
 // Worker describes a remote worker for Client.Work.
 type Worker struct {
 	Name string   // no other worker may use it
-	Can  []string // its capabilities; it gets work from jobs that need one of them
+	Can  []string // its capabilities; it gets work from jobs that require one of them
 
 	// Do performs one attempt. Returning nil means that all work is done, up to block To. An error that matches
 	// ErrLater retries the work without an alarm; any other fails the attempt.
