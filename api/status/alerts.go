@@ -15,7 +15,7 @@ type AlertType struct {
 	Severity string        // wire.Critical, wire.Warning or wire.Info
 	Grace    time.Duration // an alert younger than this is one level less severe
 	Link     string        // a section of the manual, relative to docs/
-	Hint     string        // the default command to run
+	Hint     string        // the command to suggest to the operator by default
 }
 
 // unknownType applies to undeclared codes, such as an alarm raised by a newer version.
@@ -35,8 +35,8 @@ type Alerts struct {
 }
 
 // Add raises an alert. The formatted text is its summary: what is wrong, without details. Alerts with the same code,
-// member and subject count as one alert over time, so an evaluation should add at most one of them.
-// An undeclared code is a warning.
+// member and subject are treated as the same alert across evaluations, so an evaluation should add at most one of them.
+// An undeclared code has the severity warning.
 func (a *Alerts) Add(code, format string, args ...any) *Draft {
 	t, declared := a.types[code]
 	if builtin := alert.Of(code); !declared && builtin.Code != "" {

@@ -41,12 +41,12 @@ func Catalogue(state *fsm.State) []fsm.Backup {
 // BackupSummary summarizes the backups of one kind in one repository.
 type BackupSummary struct {
 	wire.BackupStanding
-	Newest     fsm.Backup              // the newest good backup; zero if there is none
-	VerifiedAt int64                   // Verified in Unix ms
+	Newest     fsm.Backup              // the newest valid backup; zero if there is none
+	VerifiedAt int64                   // the Verified field as Unix ms
 	States     map[fsm.BackupState]int // the number of backups in each state
 
 	failedOperation uint64
-	oldest          int64 // when the oldest good backup ended, in Unix ms
+	oldest          int64 // when the oldest valid backup finished, in Unix ms
 	trackedSince    int64 // fsm.BackupSeries.Since; 0 if unknown
 }
 
@@ -107,7 +107,7 @@ func hasVerifyPlan(state *fsm.State, repository, kind string) bool {
 	return false
 }
 
-// add must be called with the newest backup first.
+// add adds a backup to the summary. Backups must be added newest first.
 func (s *BackupSummary) add(b fsm.Backup, now int64) {
 	s.States[b.State]++
 	s.Stored += b.Of.Stored
