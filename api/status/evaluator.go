@@ -29,8 +29,8 @@ type Rule struct {
 	Check func(*Snapshot, *Alerts)
 }
 
-// Evaluator applies alert rules to snapshots of a cluster. A manager has one, so that the API and the notifications
-// agree on when an alert started and how severe it is. It is safe for concurrent use.
+// Evaluator applies alert rules to snapshots of a cluster. A manager has a single Evaluator, so that the API and the
+// notifications agree on when an alert started and how severe it is. It is safe for concurrent use.
 type Evaluator struct {
 	read    func() *Snapshot
 	rules   []Rule
@@ -145,8 +145,8 @@ func (e *Evaluator) CachedAlerts() []wire.Alert {
 	return e.cached
 }
 
-// Run evaluates the alerts every second until ctx is done. Otherwise an alert would appear to start when it is first
-// requested.
+// Run evaluates the alerts every second until ctx is done. Otherwise an alert would appear to start when a client first
+// asks for the alerts.
 func (e *Evaluator) Run(ctx context.Context) {
 	for clock.Sleep(ctx, clock.NextTick(evaluateInterval)) == nil {
 		e.CachedAlerts()

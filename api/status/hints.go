@@ -29,7 +29,7 @@ func (s *Snapshot) makeHintsSafe(alerts *Alerts) {
 			d.Hint("roundtable history --kind alarm").onHost = false
 		case begins(hintTakeover) && s.otherNode().Seen:
 			d.Hint(hintLease)
-		case strings.Contains(d.alert.Hint, " --yes") && s.hasIrreplaceableNode(): // --yes would accept its downtime
+		case strings.Contains(d.alert.Hint, " --yes") && s.hasIrreplaceableNode(): // --yes would accept that node's downtime
 			d.alert.Hint = strings.ReplaceAll(d.alert.Hint, " --yes", "")
 		}
 	}

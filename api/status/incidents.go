@@ -67,7 +67,7 @@ func incidents(history []fsm.Event, now int64) []*incident {
 	return slices.DeleteFunc(list, func(i *incident) bool { return i.routine && i.missed == 0 })
 }
 
-// extendOverVacancy attributes the slots between a release and a much later grant to that grant's incident.
+// extendOverVacancy attributes the slots between a lease release and a much later grant to that grant's incident.
 func (i *incident) extendOverVacancy(released fsm.Event) {
 	if i.Kind != "lease.granted" || released.At == 0 || released.At >= i.blameFrom {
 		return
@@ -174,7 +174,7 @@ func mergeMemberOutages(list []*incident) []*incident {
 // addMissedSlots attributes missed slots to the incidents that explain them. The rest become incidents of their own.
 func addMissedSlots(list []*incident, history []fsm.Event) []*incident {
 	var counts []fsm.Event
-	latest := map[chain.Slot]int{} // missed slots by the range's first slot; each recount is another event
+	latest := map[chain.Slot]int{} // latest missed count, by the range's first slot; a recount is a new event
 	for _, e := range history {
 		if e.Kind != "round.missed" && e.Kind != "round.corrected" && e.Kind != "round.filled" {
 			continue
@@ -210,8 +210,8 @@ func addMissedSlots(list []*incident, history []fsm.Event) []*incident {
 	return list
 }
 
-// explainedSlots returns how many of the slots between start and end the incident could have cost. A grant explains
-// earlier misses, because it follows the problem that it fixes; a handoff does not.
+// explainedSlots returns how many of the slots between start and end the incident could have cost. A grant can explain
+// slots missed before it, because it follows the problem that it fixes; a handoff cannot.
 func (i *incident) explainedSlots(start, end int64) int {
 	if i.blameTo == 0 || start > i.blameTo || end < i.blameFrom {
 		return 0

@@ -27,8 +27,8 @@ func (l *lastHeard) record(s *Snapshot, current []wire.Alert) {
 	}
 }
 
-// reraise raises the remembered alerts of silent members. They are never critical, since production does not depend on
-// those members.
+// reraise raises the remembered alerts of members that have stopped reporting. These alerts are never critical, since
+// production does not depend on those members.
 func (l *lastHeard) reraise(s *Snapshot, alerts *Alerts) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

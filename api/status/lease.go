@@ -58,7 +58,7 @@ func (s *Snapshot) Lease() wire.Lease {
 	return view
 }
 
-// LeaseDetails is Lease with the candidates, the past leases and the node outside the cluster.
+// LeaseDetails is like Lease, but adds the candidates, the past leases and any evidence of a node outside the cluster.
 func (s *Snapshot) LeaseDetails() wire.Lease {
 	l := s.Lease()
 	l.OtherNode = new(s.otherNode())
@@ -109,7 +109,7 @@ func (s *Snapshot) leaseReason() string {
 	return s.inferredReason()
 }
 
-// maxGrantTime is the longest a new lease takes to grant after the old one ends, including an election.
+// maxGrantTime is the longest that it takes to grant a new lease after the old one ends, including an election.
 const maxGrantTime = 3 * time.Second
 
 // inferredReason explains a vacant lease without the leader's help.

@@ -9,7 +9,7 @@ import (
 
 const handoffSteps = 5
 
-// taskWeights is each step's percentage of a backup task, roughly proportional to its duration.
+// taskWeights holds each step's share of a backup task in percent, roughly proportional to the step's duration.
 var taskWeights = map[string]map[string]int{
 	fsm.KindBackup:  {fsm.StepPrepare: 40, fsm.StepCopy: 20, fsm.StepStore: 40, fsm.StepSnapshot: 60},
 	fsm.KindRestore: {fsm.StepFetch: 80, fsm.StepReplace: 20},

@@ -22,7 +22,7 @@ func (s *Snapshot) otherNode() wire.OtherNode {
 	return other
 }
 
-// watchesChain reports whether a member would see an outside node's blocks.
+// watchesChain reports whether a member would see blocks signed by a node outside the cluster.
 func (s *Snapshot) watchesChain(id string) bool {
 	p := s.Peers[id]
 	return p.Alive && p.Report.Node == "running" && p.Report.Unsure == ""

@@ -18,7 +18,7 @@ const maxWindows = 32
 // Round returns the production round according to the local clock.
 func (s *Snapshot) Round() wire.Round { return s.round(s.hours()) }
 
-// RoundDetails is Round with the hourly totals.
+// RoundDetails is like Round, but adds the hourly totals.
 func (s *Snapshot) RoundDetails() wire.Round {
 	hours := s.hours()
 	r := s.round(hours)
@@ -102,8 +102,8 @@ func (s *Snapshot) windowOwner(first chain.Slot) string {
 	return schedule[first.Owner(len(schedule))]
 }
 
-// currentWindow returns our window in progress, or nil. The outcome of a window's last slots is known only after it
-// ends, so it stays current into the next window, until it is counted.
+// currentWindow returns our window in progress, or nil. The outcome of a window's last slots is known only after the
+// window ends, so it is still returned during the next window, until it has been counted.
 func (s *Snapshot) currentWindow() *wire.Window {
 	if len(s.State.Round.Schedule) == 0 {
 		return nil

@@ -77,8 +77,8 @@ func (s *Snapshot) total(hours []fsm.Hour, period time.Duration) (t wire.Total) 
 	return t
 }
 
-// countedSince returns when slot counting began, in Unix ms; 0 if nothing is counted yet, or if the counts span every
-// total's whole period.
+// countedSince returns when slot counting began, in Unix ms; 0 if nothing is counted yet, or if the counts already
+// cover the longest reported period (a month).
 func (s *Snapshot) countedSince(hours []fsm.Hour) int64 {
 	first := s.State.Lease
 	if len(s.State.Past) > 0 {

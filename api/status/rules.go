@@ -9,8 +9,8 @@ import (
 // recentPeriod is how long a one-off event raises an alert. After that it appears only in the history.
 const recentPeriod = time.Hour
 
-// checkBuiltin runs the built-in rules. Their order ranks alerts of equal severity: double signing, lost production,
-// risks to production at the next failure, and the rest.
+// checkBuiltin runs the built-in rules. Their order determines how alerts of equal severity are ranked: double signing
+// first, then lost production, risks to production at the next failure, and the rest.
 func (s *Snapshot) checkBuiltin(alerts *Alerts, headTimes *lastHeadTimes) {
 	rollout := operations.StatusOfRollout(s.State, s.Peers, s.Now)
 	producing := !s.NoProducer()
