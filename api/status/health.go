@@ -50,19 +50,19 @@ func (s *Snapshot) Health(check string) (problem string, known bool) {
 		conditions = []condition{
 			joined,
 			{report.Fit, "the node is not healthy: " + cmp.Or(report.Reason, "its state is not known yet")},
-			{!s.staleAndAlone(report.Head), "the head is old, and there is no other node to compare it with"},
+			{!s.staleAndAlone(report.Head), "the head block is old, and there is no other node to compare it with"},
 			{m.Lag <= maxSyncedLag, "the head is behind"},
 		}
 	case "holder":
 		conditions = []condition{joined, {holds, "this member does not hold the lease"},
-			{s.State.Lease.Last >= s.slot(), "the extension of its lease is late"}} // only one member may pass at a time
+			{s.State.Lease.Last >= s.slot(), "its lease extension is late"}} // only one member may pass at a time
 	case "standby":
 		conditions = []condition{joined, {!holds, "this member holds the lease"}, {m.Fit, "not fit: " + m.Reason}}
 	case "leader":
 		conditions = []condition{{s.Leading, "this member is not the raft leader"}}
 	case "yielded":
 		yielded := !s.Leaderless() && s.State.Yielded != nil && !s.Held()
-		conditions = []condition{{yielded, "the cluster is not known to have yielded"}}
+		conditions = []condition{{yielded, "the cluster is not known to have yielded production"}}
 	default:
 		return "", false
 	}

@@ -100,9 +100,9 @@ func (s *Snapshot) leaseReason() string {
 	case s.State.Yielded != nil:
 		return control.Away(s.State)
 	case s.Peers[s.Self].Report.DisagreesWith != "":
-		return "this member's history contradicts that of " + s.Peers[s.Self].Report.DisagreesWith
+		return "this member's history conflicts with the history of " + s.Peers[s.Self].Report.DisagreesWith
 	case s.quorumLost(): // the other members may be signing under a lease unknown here
-		return "a new lease needs a quorum; if the other members still reach each other, one of them may be signing"
+		return "a new lease needs a quorum; if the other members can still reach each other, one of them may be signing"
 	case s.stateIsStale():
 		return "this member's raft log does not advance, so ask another member"
 	}
@@ -133,8 +133,8 @@ func (s *Snapshot) inferredReason() string {
 	case s.age(s.State.Lease.Last.UnixMilli()) <= maxGrantTime:
 		return "the leader is about to grant it"
 	}
-	return "a member looks fit from here, but the leader has not granted it; " +
-		"if that lasts, ask the leader for its reason, or replace it: roundtable leader transfer"
+	return "a member looks fit from here, but the leader has not granted the lease; " +
+		"if this persists, ask the leader why, or change the leader: roundtable leader transfer"
 }
 
 // holderSilent reports whether the lease is held by another member whose reports have stopped.

@@ -57,7 +57,7 @@ func (s *Snapshot) Reserve() wire.Reserve {
 func (s *Snapshot) reserveReason(holder string, cause health.ReserveCause) string {
 	switch cause {
 	case health.ReserveConstant:
-		return "the setting slots fixes it while a standby can take over"
+		return "it is set by the slots setting as long as a standby can take over"
 	case health.ReserveCommit:
 		return "it covers the second slowest commit of the last day"
 	case health.ReservePause:

@@ -27,7 +27,7 @@ const hintCheckConfig = "roundtable config check"
 var configProblems = []configProblem{
 	{
 		health.ConfigInvalid, "alarm.config", fsm.CauseConfigInvalid, "config.toml",
-		"has an invalid config.toml, and its manager will not start with it", hintCheckConfig,
+		"has an invalid config.toml, so its manager would fail to start", hintCheckConfig,
 	},
 	{
 		health.BackupFileMissing, "alarm.backup", fsm.CauseBackupFileMissing, "backup files",

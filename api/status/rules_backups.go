@@ -35,14 +35,14 @@ func (s *Snapshot) checkBackups(alerts *Alerts) (reported []uint64) {
 		for _, id := range b.Damaged {
 			alerts.Add(wire.AlertBackupDamaged, "backup %s in repository %s is damaged", id, b.Repository).
 				Detail(": %s; it cannot be restored", s.State.Backups[id].Fault).
-				Detail("; make a new one: %s; then drop this one: roundtable backup rm %s", create, id).
+				Detail("; create a new backup: %s; then remove this one: roundtable backup rm %s", create, id).
 				Subject(id).Hint("roundtable backup show %s", id)
 		}
 		if b.Failed == "" {
 			continue
 		}
 		reported = append(reported, b.failedOperation)
-		noun, lastGood := "backup of the data", "there is no good one"
+		noun, lastGood := "data backup", "there is no good backup"
 		if b.Kind == fsm.CopiesSnapshot {
 			noun = "chain snapshot"
 		}
