@@ -29,7 +29,7 @@ func (s *Snapshot) checkFinality(alerts *Alerts) {
 		return
 	}
 	owner := s.finalizerKeyOwner(f.Key)
-	// f.Trouble comes first, because notifications are truncated.
+	// Put f.Trouble first, because long notifications are truncated.
 	d := alerts.Add(wire.AlertFinalizerSilent, "our finalizer has not voted for %s", secondsText(f.Silent)).
 		optionalDetail(", and the cluster could not make another key active: ", f.Trouble).
 		Detail("; the active key %s... %s", f.Key, s.keyOwnerText(owner)).

@@ -59,8 +59,8 @@ func (s *Snapshot) Vitals() (ok bool, problem string) {
 	return true, ""
 }
 
-// lostToNeighbors reports whether a producer's latest window missed only slots at its edges, as adjacent producers
-// routinely cause.
+// lostToNeighbors reports whether a producer's latest window missed slots only at its start or end, which the adjacent
+// producers routinely cause.
 func (s *Snapshot) lostToNeighbors(latest fsm.Window) bool {
 	var series slotloss.Series
 	for _, w := range s.windows() {

@@ -44,8 +44,8 @@ func (s *Snapshot) checkLogs(alerts *Alerts) {
 	}
 }
 
-// knownMembers includes the servers in raft's configuration, because the state may be empty after a restart without a
-// leader.
+// knownMembers returns the ids of the members and of the servers in raft's configuration, because the state may be
+// empty after a restart without a leader.
 func (s *Snapshot) knownMembers() []string {
 	ids := s.State.MemberIDs()
 	for _, server := range s.Servers {

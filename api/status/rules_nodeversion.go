@@ -69,7 +69,7 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 }
 
 // adviseUpgrade suggests the command that upgrades all nodes to tag. Members do not report their installed versions, so
-// it also names those that may lack this one, such as a new host.
+// it also names the members that may lack this version, such as a new host.
 func (s *Snapshot) adviseUpgrade(d *Draft, tag string, last fsm.Operation) {
 	d.Hint("roundtable upgrade %s --yes --wait", tag)
 	maybeMissing := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool {
@@ -104,7 +104,8 @@ func rollbackCommand(s *fsm.State) (command string, upgrade uint64) {
 	return fmt.Sprintf("roundtable upgrade %s --members %s --yes --wait", tag, strings.Join(members, ",")), upgrade
 }
 
-// shouldRollBack reports whether an upgrade's version has failed on a node, or the upgrade failed with UndoAll set.
+// shouldRollBack reports whether the version that an upgrade installed has failed on a node, or the upgrade failed with
+// UndoAll set.
 func shouldRollBack(s *fsm.State, o fsm.Operation) bool {
 	if o.Roll.Upgrade.HardFork || s.LeavesCrashedVersion(*o.Roll, o.Roll.Done[0]) {
 		return false

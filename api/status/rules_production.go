@@ -61,7 +61,7 @@ func (s *Snapshot) addQuorumLost(alerts *Alerts) {
 	d.Detail("; only if the majority is lost for good: roundtable recover")
 }
 
-// addYielded reports that a node outside the cluster is producing. It becomes a warning if that node misses our
+// addYielded reports that a node outside the cluster is producing. The alert becomes a warning if that node misses our
 // windows.
 func (s *Snapshot) addYielded(alerts *Alerts) {
 	const advice = "; stop that node before you take production back"

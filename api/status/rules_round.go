@@ -20,7 +20,7 @@ const (
 	burstSlots          = 24               // more misses within burstPeriod are critical; a failover costs fewer
 	missedWarningPeriod = 15 * time.Minute // after the last missed slot, the alert is a warning for this long
 
-	refusalOutOfRange = "out_of_range" // a gate's reason for a slot beyond its lease
+	refusalOutOfRange = "out_of_range" // the gate's reason for refusing a slot beyond its lease
 	refusalNoLease    = "no_lease"     // this and refusalClosed are normal when the holder changes, so they are ignored
 	refusalClosed     = "closed"
 )
@@ -108,7 +108,8 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 	}
 }
 
-// slotsIfNeighbors returns a window's slots, or "" if the chain has no other producer to explain a loss at its edges.
+// slotsIfNeighbors returns a window's slot marks, or "" if the chain has no other producer that could have caused
+// misses at the start or end of the window.
 func (s *Snapshot) slotsIfNeighbors(w fsm.Window) string {
 	if chain.Gapless(s.State.Round.Schedule, s.State.Cluster.Ours) {
 		return ""
@@ -139,9 +140,9 @@ func (s *Snapshot) refusalDuring(start int64) *wire.GateRefusal {
 	return r
 }
 
-// explainMisses describes the incident that cost the most slots in the windows that start from first to last, or
-// returns "". A gate refusal in the last window takes precedence over a routine holder change. cause is short enough
-// for a headline.
+// explainMisses describes the incident that cost the most slots in the windows whose start times are between first and
+// last, or returns "". A gate refusal in the last window takes precedence over a routine holder change. cause is short
+// enough for a headline.
 func (s *Snapshot) explainMisses(history []*incident, missed int, first, last int64) (cause, detail string) {
 	worst := &incident{routine: true}
 	for _, i := range history {

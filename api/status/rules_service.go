@@ -95,8 +95,8 @@ func (s *Snapshot) checkPeerCapacity(alerts *Alerts) {
 	}
 }
 
-// RestartRisk returns a warning if one of these members is a full relay, and otherwise "". If members is empty, it
-// checks all members.
+// RestartRisk returns a warning if one of these members is a relay that has reached its peer limit, and otherwise "".
+// If members is empty, it checks all members.
 func (s *Snapshot) RestartRisk(members ...string) string {
 	var full []string
 	for _, id := range s.State.MemberIDs() {
