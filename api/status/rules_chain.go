@@ -67,13 +67,13 @@ func (s *Snapshot) isolationCause(isolation health.Isolation) string {
 	case !healthy && mostPeers >= nodes:
 		return "our nodes are still syncing, or none is healthy"
 	case outside.Running:
-		return "outside APIs show that it is running, so we are cut off; " + advice
+		return "outside APIs show that the chain is running, so we are cut off; " + advice
 	case outside.Halted:
-		return "outside APIs get no blocks either, so it has probably halted"
+		return "outside APIs get no blocks either, so the chain has probably halted"
 	case mostPeers < nodes:
 		return "our nodes seem to have no peers but each other; " + advice
 	}
-	return "our peers are cut off too, our nodes reject its blocks, or it has halted"
+	return "our peers are cut off too, our nodes reject the chain's blocks, or the chain has halted"
 }
 
 // unconfirmedFrom returns the first slot whose block may exist only on our nodes; 0 while they follow the chain. The

@@ -26,11 +26,11 @@ func (s *Snapshot) checkCertificate(alerts *Alerts) {
 	case ends.IsZero():
 	case left <= 0:
 		add(" expired at " + timeText(ends.UnixMilli())).
-			Detail(", the other members reject it; renewing it needs the CA key as tls/ca.key on its host").
+			Detail(", so the other members reject it; renewal needs the CA key as tls/ca.key on its host").
 			Since(ends.UnixMilli()).Severity(wire.Critical)
 	case left < certificateWarningTime:
 		d := add(" expires in "+meter.FormatDuration(left)).
-			Detail(": %s", cmp.Or(problem, "it was not renewed yet, see its log"))
+			Detail(": %s", cmp.Or(problem, "it has not been renewed yet; see the member's log"))
 		if left < certificateCriticalTime {
 			d.Severity(wire.Critical)
 		}
@@ -103,7 +103,7 @@ func (s *Snapshot) checkNodeConfigs(alerts *Alerts, rollout operations.RolloutSt
 // checkMaintenance reports settings that an operator may forget to undo. Maintenance of the whole cluster disables
 // failover, so it has no grace period.
 func (s *Snapshot) checkMaintenance(alerts *Alerts) {
-	const handoffOnly = ": only a planned handoff moves the lease there"
+	const handoffOnly = ": only a planned handoff can make it the holder"
 	inMaintenance := func(e fsm.Event) bool { return e.Details().Maintenance }
 	paused := func(e fsm.Event) bool { return e.Details().Paused }
 	if c := s.State.Cluster; c.Maintenance {
@@ -122,7 +122,7 @@ func (s *Snapshot) checkMaintenance(alerts *Alerts) {
 		if m.Paused {
 			alerts.Add(wire.AlertMaintenance, "member %s is paused", id).Detail(handoffOnly).
 				Member(id).Subject("production").SinceAbout(s.enabledSince("member.set", id, paused)).
-				Detail("; to end that, POST /v1/safely_resume_production to the member that should produce").Hint("")
+				Detail("; to resume, POST /v1/safely_resume_production to the member that should produce").Hint("")
 		}
 	}
 }

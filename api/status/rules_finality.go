@@ -31,9 +31,9 @@ func (s *Snapshot) checkFinality(alerts *Alerts) {
 	owner := s.finalizerKeyOwner(f.Key)
 	// Put f.Trouble first, because long notifications are truncated.
 	d := alerts.Add(wire.AlertFinalizerSilent, "our finalizer has not voted for %s", secondsText(f.Silent)).
-		optionalDetail(", and the cluster could not make another key active: ", f.Trouble).
+		optionalDetail(", and the cluster could not activate another key: ", f.Trouble).
 		Detail("; the active key %s... %s", f.Key, s.keyOwnerText(owner)).
-		Detail("; this costs no slot, but we are not voting").Member(owner).SinceAbout(s.secondsAgo(f.Silent))
+		Detail("; this costs no slots, but we are not voting").Member(owner).SinceAbout(s.secondsAgo(f.Silent))
 	if id, key := s.replacementFinalizer(owner); id != "" {
 		d.Detail("; the key of member %s can be activated", id).
 			Hint("%s", finalizerkey.ActivateCommand(s.finalizerAccount(), key))
@@ -49,7 +49,7 @@ func (s *Snapshot) checkVMRestores(alerts *Alerts) {
 		d := alerts.Add(wire.AlertFinalizerWentBack, "member %s went back in time, and so did its safety.dat", id).
 			Detail(": its node may contradict its earlier votes until a newer block is final").Member(id)
 		if s.finalizerKeyOwner(s.finality().Key) == id {
-			d.Detail("; its key is already the active one")
+			d.Detail("; its key is already active")
 		} else {
 			d.Detail("; the cluster does not activate its key before then, and neither should you")
 		}
@@ -76,8 +76,8 @@ func (s *Snapshot) checkFinalizerSetup(alerts *Alerts) {
 	if len(overprivileged) > 0 {
 		alerts.Add(wire.AlertFinalizerKeyExposed, "finalizer.key_file has a key that controls the account %s",
 			s.finalizerAccount()).
-			Detail(" (seen by %s): whoever reads it can act as owner or active", strings.Join(overprivileged, ", ")).
-			Detail("; give the permission for actfinkey a key of its own")
+			Detail(" (seen by %s): anyone who reads it can act as owner or active", strings.Join(overprivileged, ", ")).
+			Detail("; give the actfinkey permission a key of its own")
 	}
 	var problems []string
 	for _, problem := range slices.Sorted(maps.Keys(seenBy)) {
@@ -160,7 +160,7 @@ func (s *Snapshot) ownFinalizerText(keyStart string) string {
 	owner := s.finalizerKeyOwner(keyStart)
 	text := "our active finalizer key " + s.keyOwnerText(owner)
 	if owner != "" && !s.nodeRunning(owner) {
-		text += ": bring it back, since no other key can become active without finality"
+		text += ": bring that node back, since no other key can become active without finality"
 	}
 	return text
 }

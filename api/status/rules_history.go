@@ -19,7 +19,7 @@ func (s *Snapshot) checkNodeHistories(alerts *Alerts) {
 		case h.Bootstrap:
 			d.Detail("; the source in [bootstrap] does not fit: configure one that does, or remove it")
 		case h.Fit.Empty() && !h.Rejected:
-			d.Detail("; repair the logs, a block log with spring-util block-log")
+			d.Detail("; repair the logs; for a block log, use spring-util block-log")
 		case !h.Fit.Empty():
 			d.Detail("; put one into %s, as an uncompressed .bin file", h.Folder)
 		}

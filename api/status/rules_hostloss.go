@@ -99,6 +99,6 @@ func (s *Snapshot) checkCAKey(alerts *Alerts) {
 	if s.Peers[s.Self].Report.Reach != nil && len(s.State.Members) > 0 &&
 		!slices.ContainsFunc(s.State.MemberIDs(), mayHaveIt) {
 		alerts.Add("ca_key_missing", "no member has the CA key").
-			Detail(": nobody can join, and no certificate is renewed; install your copy as tls/ca.key, or replace the CA")
+			Detail(": nobody can join, and certificates are not renewed; install your copy as tls/ca.key, or replace the CA")
 	}
 }

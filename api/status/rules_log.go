@@ -75,7 +75,7 @@ func (s *Snapshot) checkHistories(alerts *Alerts) {
 	}
 	d := alerts.Add(wire.AlertHistoriesDiffer, "members %s and %s have conflicting raft histories",
 		min(id, other), max(id, other)).
-		Detail(", as happens when hosts are restored from VM snapshots; the history that has a majority wins")
+		Detail(", as happens when hosts are restored from VM snapshots; the majority's history wins")
 	if !s.Leaderless() || s.anotherMemberProducing() {
 		d.Severity(wire.Warning).Detail(", once %s can reach the raft port of %s", id, other)
 		return

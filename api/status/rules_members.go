@@ -88,7 +88,7 @@ func (s *Snapshot) checkMargin(alerts *Alerts, members []wire.Member, down []str
 		voters++
 		switch {
 		case s.logProblem(m.ID) != "":
-			state, planned = "are alive and keep up with the raft log", false
+			state, planned = "are alive and keeping up with the raft log", false
 		case !slices.Contains(down, m.ID):
 			working++
 		}
@@ -146,7 +146,7 @@ func (s *Snapshot) suggestRepair(id string, d *Draft) {
 	case r.Problems&health.NodeOutdated != 0:
 		d.Hint(hintRollout)
 	case !s.onOurChain(r) && s.allNodesOn(r.Chain): // for example after a test chain was reset
-		d.Detail("; all running nodes agree on that chain").Hint("roundtable config set chain_id=ID")
+		d.Detail("; all running nodes are on that chain").Hint("roundtable config set chain_id=ID")
 	case slices.ContainsFunc(r.Watch.Rooms, func(room health.Room) bool { return room.Exhausted }): // see state_full
 	case r.Node == "failed" && crashedWithNewBinary(r.Stability):
 		d.Detail("; it has crashed since its nodeos was replaced, so install the previous package first").

@@ -54,10 +54,10 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 		}
 		d.Detail("; roll back to the previous one").Hint("%s", command)
 	case !hasDifferentValues(tags) && slices.ContainsFunc(s.State.MemberIDs(), failedTrial):
-		d.Detail("; the new one has failed, so restart once every host has the previous one again").
+		d.Detail("; the new version has failed, so reinstall the previous one on every host, then restart").
 			Hint("roundtable restart --rolling --wait")
 	case !hasDifferentValues(tags):
-		d.Detail("; install the same one on every host first").Hint("roundtable restart --rolling --wait")
+		d.Detail("; install the same version on every host first").Hint("roundtable restart --rolling --wait")
 	case last.ID != 0 && last.Crashed() && shouldRollBack(s.State, last): // previous version unknown on a member
 		other := slices.IndexFunc(tags, func(tag string) bool { return tag != last.Roll.Upgrade.Tag })
 		d.Detail("; %s has crashed", last.Roll.Upgrade.Tag).Hint("roundtable upgrade %s --yes --wait", tags[other])

@@ -82,7 +82,7 @@ func (s *Snapshot) addYielded(alerts *Alerts) {
 	d := alerts.Add(wire.AlertProducedOutside, "production is with a node outside of this cluster since %s",
 		timeText(from)).Since(from)
 	if first, ok := control.Neglected(s.State, s.Peers, s.slot()); ok {
-		d.Detail(", and it signed nothing in our window of %s", timeText(first.UnixMilli())).
+		d.Detail(", and it signed nothing in our window at %s", timeText(first.UnixMilli())).
 			Detail(": start it, or stop it and take production back").Hint(hintTakeover).Severity(wire.Warning)
 		return
 	}

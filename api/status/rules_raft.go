@@ -54,7 +54,7 @@ func (s *Snapshot) checkElections(alerts *Alerts) bool {
 				farthest, rtt.Milliseconds(), s.Heartbeat, s.Elections).
 			Detail(". Set raft.heartbeat and raft.election to %s and lease.slots to %d in config.toml of every member",
 				heartbeat, slots).
-			Detail(", reload each one, then: roundtable config set slots=%d", slots)
+			Detail(", reload each member, then run: roundtable config set slots=%d", slots)
 	case flapping:
 		d := alerts.Add(wire.AlertLeaderFlapping, "the raft leader keeps changing: %d elections within a minute",
 			s.Elections)
@@ -124,7 +124,7 @@ func (s *Snapshot) checkSize(alerts *Alerts) {
 	case members == 2 && len(s.voters()) == 2:
 		alerts.Add(wire.AlertTwoMembers, "there are only two members, and neither is a majority without the other").
 			Detail(": the loss or restart of either one stops production").
-			Detail("; add a third one, a small witness without a node will do")
+			Detail("; add a third member; a small witness without a node is enough")
 	}
 }
 

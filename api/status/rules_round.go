@@ -95,10 +95,10 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 			rtt.Milliseconds(), s.Heartbeat)
 	}
 	if atStart > 0 {
-		d.Detail("; %d at the start of a window, as when the previous producer is late", atStart)
+		d.Detail("; %d at the start of a window, as happens when the previous producer is late", atStart)
 	}
 	if atEnd > 0 {
-		d.Detail("; %d at the end of a window, as when the next producer gets our blocks late", atEnd)
+		d.Detail("; %d at the end of a window, as happens when the next producer gets our blocks late", atEnd)
 	}
 	switch {
 	case !urgent:
@@ -169,6 +169,6 @@ func (s *Snapshot) explainMisses(history []*incident, missed int, first, last in
 func (s *Snapshot) checkCounting(alerts *Alerts) {
 	if first, ok := s.UncountedSince(); ok {
 		alerts.Add(wire.AlertSlotsNotCounted, "our slots have not been counted since %s", timeText(first.UnixMilli())).
-			Detail(": how many were missed is unknown").Since(first.UnixMilli())
+			Detail(": the number of missed slots is unknown").Since(first.UnixMilli())
 	}
 }

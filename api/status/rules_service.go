@@ -76,7 +76,7 @@ func (s *Snapshot) checkOldHeads(alerts *Alerts) {
 	}
 }
 
-const fullRelayRisk = "after a restart, other peers may take your producers' connections; set max-clients = 0"
+const fullRelayRisk = "after a restart, other peers may take your producers' connection slots; set max-clients = 0"
 
 // reachedPeerLimit returns a relay's max-clients if it has reached that limit, and otherwise 0.
 func (s *Snapshot) reachedPeerLimit(id string) int {

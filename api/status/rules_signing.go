@@ -59,7 +59,7 @@ func (s *Snapshot) checkSigningKeys(alerts *Alerts) {
 			case !known:
 			case state == health.KeyRetained:
 				alerts.Add(wire.AlertSigningKeyRetained, "%s was removed from the key file of member %s", k.Public, id).
-					Detail(", which keeps it %s", retentionText(k)).Member(id).Subject(k.Public)
+					Detail(", which keeps it in memory %s", retentionText(k)).Member(id).Subject(k.Public)
 			case k.Wanted&r.Unmet == 0:
 			case state == health.KeyLoaded:
 				causes = append(causes, "its nodeos needs a restart to use "+k.Public)
@@ -70,7 +70,7 @@ func (s *Snapshot) checkSigningKeys(alerts *Alerts) {
 		if r.Unmet != 0 && r.Unmet&health.StageActive == 0 {
 			d := alerts.Add(wire.AlertSigningKeyMissing, "member %s cannot sign with the key that the chain will want (%s)",
 				id, strings.Join(r.Unmet.Names(), ", ")).
-				Detail(": %s", cmp.Or(strings.Join(causes, "; "), "it has too few of the keys")).Member(id)
+				Detail(": %s", cmp.Or(strings.Join(causes, "; "), "it has too few of the required keys")).Member(id)
 			if !covered {
 				d.Severity(wire.Critical)
 			}
@@ -84,7 +84,7 @@ func (s *Snapshot) checkSigningKeys(alerts *Alerts) {
 
 func retentionText(k health.SigningKey) string {
 	if k.Wanted == 0 {
-		return "until the chain has shown that it is not needed"
+		return "until the chain shows that it is no longer needed"
 	}
 	return "as long as the chain requires it (" + strings.Join(k.Wanted.Names(), ", ") + ")"
 }
