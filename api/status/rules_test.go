@@ -80,7 +80,7 @@ func TestProductionAlerts(t *testing.T) {
 		},
 		"yielded to a node that misses our window": func(f *fixture) {
 			yield(f, slotNow-50)
-			f.want("warning" + outside + ", and it signed nothing in our window of 2026-11-21 11:59:")
+			f.want("warning" + outside + ", and it signed nothing in our window at 2026-11-21 11:59:")
 		},
 		"holder unfit": func(f *fixture) {
 			f.unfit("disk stalled", "a")
@@ -292,9 +292,9 @@ func TestFinalityAlerts(t *testing.T) {
 			finality(f, health.Finality{Key: silent.Key, Silent: 40, Trouble: "no CPU"}, nodes...)
 			f.report(func(r *health.Report) { r.Node = "starting" }, "c")
 			f.want("warning finalizer_silent: our finalizer has not voted for 40 s, " + // notifications cut the rest
-				"and the cluster could not make another key active: no CPU; " +
+				"and the cluster could not activate another key: no CPU; " +
 				"the active key " + silent.Key + "... belongs to member c, whose node is starting; " +
-				"this costs no slot, but we are not voting; the key of member a can be activated")
+				"this costs no slots, but we are not voting; the key of member a can be activated")
 		},
 		"an unregistered key comes with its command": func(f *fixture) {
 			finality(f, health.Finality{Unregistered: health.KeySet("").With(key("a")).With(key("b"))}, nodes...)
@@ -325,7 +325,7 @@ func TestFinalityAlerts(t *testing.T) {
 		},
 		"the member that votes went back in time": func(f *fixture) {
 			finality(f, health.Finality{Key: silent.Key, WentBack: true}, "c")
-			f.want("warning finalizer_went_back: member c*already the active one")
+			f.want("warning finalizer_went_back: member c*already active")
 		},
 		"setup check": func(f *fixture) {
 			finality(f, health.Finality{Check: health.CheckPassed}, nodes...)
@@ -492,9 +492,9 @@ func TestSettingAlerts(t *testing.T) {
 			f.CertificateEnds = now.Add(60 * day)
 			f.want()
 			f.CertificateEnds = now.Add(19 * day)
-			f.want("warning" + prefix + " expires in 19 d: it was not renewed yet")
+			f.want("warning" + prefix + " expires in 19 d: it has not been renewed yet")
 			f.CertificateEnds = now.Add(-time.Hour)
-			f.want("critical" + prefix + " expired at 2026-11-21 11:00:00Z, the other members reject it*certificate renew")
+			f.want("critical" + prefix + " expired at 2026-11-21 11:00:00Z, so the other members reject it*certificate renew")
 			f.CertificateEnds, f.CertificateProblem = now.Add(day), "no CA key"
 			f.want("critical" + prefix + " expires in 1 d: no CA key")
 			f.CertificateEnds = now.Add(60 * day)
