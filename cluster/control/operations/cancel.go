@@ -17,8 +17,8 @@ var ErrLate = &fsm.Refusal{
 	Rule: "operation.late", Message: "the operation has gone too far to be canceled", Hint: "wait until it ends or times out, then undo it with another operation",
 }
 
-// cancelGrace is how long a canceled operation waits for a member to bring its node back. After that, the member
-// continues without the operation.
+// cancelGrace is how long a canceled operation waits for a member to bring its node back up. After that, the operation
+// ends and the member continues on its own.
 const cancelGrace = 30 * time.Second
 
 // Cancel ends an operation: immediately if it has not stopped a node, otherwise within cancelGrace. It returns ErrLate
@@ -28,7 +28,7 @@ func (m *Coordinator) Cancel(ctx context.Context, id uint64, _ string) (uint64, 
 	for {
 		s, _ := m.cluster.View()
 		o, ok := s.Operation(id)
-		if !ok { // this member may lag
+		if !ok { // this member's state may be behind
 			if err := m.cluster.Barrier(ctx); err != nil {
 				return 0, err
 			}

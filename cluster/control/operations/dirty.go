@@ -101,7 +101,7 @@ type nodeLogs struct {
 	prefers func(older, newest fsm.Backup) bool // see backupChooser; may be nil
 }
 
-// noBackup is the only reason from planDirty that waiting cannot resolve.
+// noBackup is the only reason returned by planDirty that does not resolve itself with time.
 const noBackup = "there is no backup of this chain to restore from"
 
 // raiseOnce raises an alarm that the node will not be restored, unless it has already raised the same one.

@@ -14,8 +14,8 @@ import (
 )
 
 // In a cluster with one node, nothing can stand in for that node. An operator may accept the downtime for an operation,
-// which is then planned as if there were no holder. The same consent allows stopping a relay that offers something no
-// other relay does (serving.go).
+// which is then planned as if there were no holder. The same consent allows stopping a relay with a capability that no
+// other relay has (serving.go).
 
 // snapshotConsentHint explains how to enable local chain snapshots on an irreplaceable member, and what they cost.
 func snapshotConsentHint(m fsm.Member) string {
@@ -71,7 +71,8 @@ func (m *Coordinator) admit(ctx context.Context, check func(*fsm.State) error) e
 	})
 }
 
-// admitRoll refuses a rolling operation that cannot run, and marks one that may interrupt an irreplaceable node.
+// admitRoll refuses a rolling operation that cannot run, and sets roll.Downtime if it may interrupt an irreplaceable
+// node.
 func (m *Coordinator) admitRoll(ctx context.Context, roll *fsm.Roll, refusal *fsm.Refusal) error {
 	return m.admit(ctx, func(s *fsm.State) error {
 		roll.Downtime = false

@@ -40,7 +40,7 @@ func (c *rollingMember) Reconcile(ctx context.Context, s *fsm.State) (time.Durat
 	case !ok:
 		return 0, c.disarm(ctx, s)
 	case !c.now().Before(time.UnixMilli(o.Deadline)):
-		return 0, nil // the leader decides
+		return 0, nil // past the deadline: the leader decides what happens
 	case c.hold(o.Current().Name):
 		return control.HoldWait, nil
 	}
@@ -296,8 +296,8 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 // armPollInterval is how often the scheduled pause is checked; it must be much shorter than the time between blocks.
 const armPollInterval = 50 * time.Millisecond
 
-// awaitForkBlock returns when the node has reached the block of the hard fork. It schedules the pause at that block
-// again after every restart or resume, since both cancel it.
+// awaitForkBlock returns when the node has reached the block of the hard fork. It reschedules the pause at that block
+// after every restart or resume, since both cancel the pause.
 func (c *rollingMember) awaitForkBlock(ctx context.Context, j *stepRun) error {
 	at := j.roll.Upgrade.AtBlock
 	armedFor, failed := struct{ run, resumes uint64 }{}, ""
@@ -321,7 +321,7 @@ func (c *rollingMember) awaitForkBlock(ctx context.Context, j *stepRun) error {
 }
 
 // releaseLeaseAtFork releases the lease at the block of the hard fork. The leader learns of new heads with a delay, so
-// this member may get the lease after the block.
+// this member may still be granted the lease after that block.
 func (c *rollingMember) releaseLeaseAtFork(ctx context.Context, j *stepRun) {
 	if s, _ := c.cluster.View(); c.lease.Holds(s.Lease) {
 		if err := c.lease.Release(ctx, s.Lease, fmt.Sprintf("the hard fork at block %d", j.roll.Upgrade.AtBlock)); err != nil {

@@ -23,8 +23,8 @@ type UpgradeSnapshot struct {
 }
 
 // needsSnapshot prefixes a member's staging result if its switch will take a chain snapshot, so that the planner allows
-// time for it. It stands in for fsm.CauseNeedsSnapshot while any member is older than entry version 6, so its wording
-// must not change.
+// time for it. It stands in for fsm.CauseNeedsSnapshot while any member's entry version is below 6, so its wording must
+// not change.
 const needsSnapshot = "needs a chain snapshot"
 
 // errLimit is the cancellation cause when a member takes longer than the operation's limit.
@@ -106,8 +106,8 @@ func (c *rollingMember) snapshotBeforeSwitch(ctx context.Context, j *stepRun, ta
 	}
 }
 
-// snapshotAttempts is the number of attempts once another member has switched, since failing then would leave mixed
-// versions.
+// snapshotAttempts is how often a snapshot is tried once another member has switched, since failing then would leave
+// the members on different versions.
 const snapshotAttempts = 5
 
 // withinLimit runs work under the operation's per-member time limit. The step's own deadline also includes any time

@@ -21,8 +21,8 @@ import (
 // taskMember performs this member's steps of backup operations. They can take hours, so they run in parallel with
 // rolling operations.
 //
-// While this member holds the lease, steps with heavy reads or writes are stopped. They resume if production moves
-// on soon; otherwise the leader fails them (unavailable.go).
+// While this member holds the lease, steps with heavy reads or writes are stopped. They resume if production soon moves
+// to another member; otherwise the leader fails them (unavailable.go).
 type taskMember struct {
 	*stepRunner
 	cleanup        *cleanupRun // the running cleanup, or nil; used only by Reconcile
@@ -370,8 +370,8 @@ func (c *taskMember) sweep(ctx context.Context, j *stepRun, t BackupTask, s *fsm
 	return what, err
 }
 
-// CatalogueReserve is the room that a scan leaves in the catalogue for new backups, since those that it adds are
-// pinned. With less room, the catalogue counts as nearly full.
+// CatalogueReserve is the room that a scan leaves in the catalogue for new backups, since the backups that a scan adds
+// are pinned. With less room, the catalogue counts as nearly full.
 const CatalogueReserve = 64
 
 // scan adds the repository's unknown backups to the catalogue, newest first, while there is room and the state accepts

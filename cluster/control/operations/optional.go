@@ -12,9 +12,10 @@ import (
 )
 
 // Routine snapshots and scheduled backups are optional, since nobody is waiting for them. So they must never interrupt
-// our finalizer vote, or halt the last fit standby while another one is broken. They wait, or run on another member.
+// our finalizer's voting, or halt the last fit standby while another one is broken. Instead they wait, or run on
+// another member.
 
-// hasActiveKey reports whether a member's node casts our vote, according to its report.
+// hasActiveKey reports whether a member's node has our active finalizer key, according to its report.
 func (p *planView) hasActiveKey(id string) bool {
 	active := p.peers[id].Report.Finality.Key
 	return slices.ContainsFunc(p.state.Members[id].Finalizers, func(key string) bool { return health.KeyStart(key) == active })

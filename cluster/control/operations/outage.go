@@ -21,7 +21,7 @@ func (p *planView) outage() bool {
 
 func (p *planView) leaseLongVacant() bool { return p.slot() > p.state.Lease.Last+outageSlots }
 
-// noneIsFit reports whether no member could sign. Only reports show that, so a leader without them cannot tell.
+// noneIsFit reports whether no member could sign. It returns false if the leader has no reports to judge by.
 func (p *planView) noneIsFit() bool {
 	heard := false
 	for id, m := range p.state.Members {
@@ -36,8 +36,8 @@ func (p *planView) noneIsFit() bool {
 }
 
 // nothingToProtect reports whether an operator's request may proceed without a holder, because no member is fit or none
-// gets the lease. An operation started before the outage waits as usual: the outage may be temporary, and is not worth
-// a rebuild or the loss of the last good node.
+// is being granted the lease. An operation started before the outage waits as usual: the outage may be temporary, and
+// does not justify a rebuild or the loss of the last good node.
 func (p *planView) nothingToProtect() bool {
 	l := p.state.Lease
 	askedSince := p.requested || p.op.Actor != "" && chain.SlotAt(p.op.Started) > l.Last
