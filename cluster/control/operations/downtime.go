@@ -49,7 +49,7 @@ func (m *Coordinator) askForDowntime(ctx context.Context, s *fsm.State, members 
 		cost = "nothing is served"
 	}
 	return control.Refuse(downtime.ErrUnconfirmed,
-		fmt.Sprintf("%s while %s is unavailable, which on a main net takes minutes", cost, id),
+		fmt.Sprintf("%s while %s is unavailable, which on mainnet takes minutes", cost, id),
 		"to accept that, add --yes "+apiConsentHint("accept_downtime"))
 }
 

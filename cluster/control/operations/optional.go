@@ -40,7 +40,7 @@ func (p *planView) voteLossReason(id string) string {
 	case sender.Check != health.CheckPassed:
 		return "its finalizer key is the active one, and no working [finalizer] section can switch it"
 	case !slices.ContainsFunc(p.state.MemberIDs(), canVote):
-		return "its finalizer key is the active one, and no other running node has a registered key that it can use"
+		return "its finalizer key is the active one, and no other running node has a usable registered key"
 	}
 	return ""
 }
