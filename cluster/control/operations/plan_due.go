@@ -30,7 +30,7 @@ func NextDue(p fsm.Plan, after time.Time) (time.Time, error) {
 }
 
 // Closest returns the shortest gap between two due times of a cron expression, capped at a day. It checks at most
-// 24h/least due times, and at most a year ahead.
+// 24h/least due times, and at most a year ahead; least is the shortest gap allowed.
 func Closest(cron string, after time.Time, least time.Duration) (time.Duration, error) {
 	closest := 24 * time.Hour
 	due, err := NextDue(fsm.Plan{Cron: cron}, after)
@@ -45,7 +45,7 @@ func Closest(cron string, after time.Time, least time.Duration) (time.Duration, 
 	return closest, err
 }
 
-// PlanError reports why a plan can never be due. It wraps a refusal with the rule of fsm.ErrPlan.
+// PlanError reports why a plan can never be due. It wraps a refusal that has the same rule as fsm.ErrPlan.
 type PlanError struct{ Problem string }
 
 func (e *PlanError) Error() string { return e.Unwrap().Error() }

@@ -101,7 +101,8 @@ func (in fireInput) start() (*fsm.StartOperation, string) {
 	if other, waits := in.state.WaitsFor(fsm.Operation{Kind: p.Name, Task: &t}); waits {
 		return nil, fmt.Sprintf("%s %d must finish first", other.Kind, other.ID)
 	}
-	// Fall back to a member that has failed if no other standby is available. Only a retry prefers the holder.
+	// If no other standby is available, fall back to a member that failed earlier. Only a retry prefers the holder to
+	// such a member.
 	member, _, reason := in.choose(p.Name, t)
 	if len(t.Avoid) > 0 && (reason != "" || member == in.holder && in.retry == nil) {
 		t.Avoid = nil

@@ -66,7 +66,7 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 			return control.HoldWait, errs
 		}
 		errs = errors.Join(errs, c.fire(ctx, *fire, now))
-		s, _ = c.cluster.View() // the next plan must see this operation, or it is refused and backs off
+		s, _ = c.cluster.View() // the next plan must see this operation, or it would be refused and back off
 	}
 	return firePollInterval, errs
 }

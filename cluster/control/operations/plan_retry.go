@@ -50,7 +50,8 @@ func (in fireInput) planRetry(last fsm.Operation) (*fsm.FirePlan, string) {
 }
 
 // defaultRetryBlocker returns why a default retry must wait, or "". Such a retry never runs on the same member, and
-// waits while the failed run has left a node unhealthy. A silent member does not block it, since the cause is unknown.
+// waits while the failed run has left a node unhealthy. A silent member does not block the retry, since its node's
+// condition is unknown.
 func (in fireInput) defaultRetryBlocker(last fsm.Operation, next fsm.Task) string {
 	failed := last.Task.Member
 	if id, _, _ := in.choose(in.plan.Name, next); id == failed {

@@ -11,9 +11,9 @@ import (
 	"roundtable/fsm"
 )
 
-// notReady waits for the problem that prevents stopping the next node to clear. If the cause is a finished member that
-// has become unfit, that member is rolled back after the deadline. If its node needs a restore, the operation fails
-// immediately, since the restore would have to wait for it.
+// notReady waits until the problem that prevents stopping the next node has cleared. If the cause is an already
+// finished member that has become unfit, that member is rolled back after the deadline. If its node needs a restore,
+// the operation fails immediately, since the restore would have to wait for the operation to end.
 func (p *rollPlan) notReady(reason, culprit string) decision {
 	d := p.waitUntil(p.planDeadline(), reason)
 	if slices.Contains(p.roll.Done, culprit) && p.alive(culprit) && p.peers[culprit].Report.Problems&health.NodeDamaged != 0 {
@@ -63,8 +63,8 @@ func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit st
 	return "", ""
 }
 
-// needsNoHolder reports whether no node here has to produce: the cluster has no producer, production was given to a
-// node outside it, an operator has accepted the downtime, or production has stopped anyway.
+// needsNoHolder reports whether no node here has to produce: the cluster has no producer, production was yielded to an
+// outside node, an operator has accepted the downtime, or production has stopped anyway.
 func (p *planView) needsNoHolder() bool {
 	return p.state.Cluster.NoProducer || p.downtimeAccepted || p.state.Yielded != nil && p.holder == "" || p.nothingToProtect()
 }

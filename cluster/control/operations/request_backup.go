@@ -25,7 +25,7 @@ type BackupRequest struct {
 	Repository string        // defaults to the first of BackupRunner.Repositories, or the cluster's only one
 	Keep       time.Duration // lifetime; 0 leaves it to the retention policy
 	Limit      time.Duration // for each step; 0 uses the configured limit
-	Queue      time.Duration // how long it may wait for another operation; 0 refuses it instead
+	Queue      time.Duration // how long it may queue behind another operation; 0: refuse instead
 }
 
 // RestoreRequest asks to replace the data of a member's node with a backup.
@@ -130,7 +130,8 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 	return m.cluster.Propose(ctx, m.withStrictLimit(limit, m.newTask(kind, t, queue)), key)
 }
 
-// checkTask refuses a backup operation that cannot start, and marks one that may interrupt an irreplaceable node.
+// checkTask refuses a backup operation that cannot start, and sets t.Downtime if it may interrupt an irreplaceable
+// node.
 func (m *Coordinator) checkTask(ctx context.Context, s *fsm.State, kind string, t *fsm.Task, mayQueue bool) error {
 	t.Downtime = kind == fsm.KindRestore && s.Cluster.NoProducer // a restore implies consent to stop the node
 	onlyProducer := t.Given && s.OnlyNode() == t.Member && m.lease.Holds(s.Lease)

@@ -63,7 +63,7 @@ func (m *Coordinator) firstDue(s *fsm.State, p fsm.Plan) (int64, uint32, error) 
 		}
 		return 0, head + min(p.Blocks, 1<<32-1-head), nil
 	case p.Every <= 0 && p.Cron == "":
-		return 0, 0, nil // the state returns the proper refusal
+		return 0, 0, nil // the state machine rejects this with the proper error
 	}
 	due, err := NextDue(p, m.now())
 	if err != nil {

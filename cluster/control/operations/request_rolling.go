@@ -29,7 +29,7 @@ const rollHint = "see: roundtable status"
 type RestartRequest struct {
 	Member string        // "" means all members with a node, one at a time, the holder last
 	Limit  time.Duration // for each node, from stopping to the health check; 0 uses the configured limit
-	Queue  time.Duration // how long it may wait for another operation; 0 refuses it instead
+	Queue  time.Duration // how long it may queue behind another operation; 0: refuse instead
 }
 
 // UpgradeRequest requests a different version of nodeos.
@@ -91,7 +91,7 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 var cannotPauseRE = regexp.MustCompile(`^v?[15]\.0\.\d`)
 
 // restartableMembers returns the members for an operation on all nodes, omitting readers that keep their node stopped.
-// If there are no such readers it returns nil, which lets the state choose.
+// If there are no such readers it returns nil, and the state machine selects the members.
 func restartableMembers(s *fsm.State, peers map[string]health.Peer) []string {
 	ids := s.MemberIDs()
 	if !slices.ContainsFunc(ids, func(id string) bool { return isReaderWithStoppedNode(peers[id]) }) {

@@ -31,7 +31,7 @@ type snapshotRestores struct {
 
 	mu     sync.Mutex
 	local  fsm.Operation           // the last local restore; see editPart
-	cancel context.CancelCauseFunc // cancels its run; nil before the first
+	cancel context.CancelCauseFunc // cancels the local restore; nil before the first one
 }
 
 func newSnapshotRestores(m *Coordinator) *snapshotRestores {
@@ -171,7 +171,7 @@ func (c *snapshotRestores) restore(ctx context.Context) error {
 		}
 	}
 	if resumed {
-		c.stopMu.Lock() // this process is new, and has no lease
+		c.stopMu.Lock() // this process has just started, so it has no lease
 	} else if err := c.awaitFreeNode(limitCtx); err != nil {
 		return err
 	}
@@ -218,7 +218,7 @@ func (c *snapshotRestores) withDeadline(ctx context.Context) (_ context.Context,
 	return ctx, func() { cancel(ErrOver); checks.Wait() }
 }
 
-// awaitFreeNode locks c.stops once the node may be stopped. If the majority is back by then, the normal rules apply.
+// awaitFreeNode locks c.stopMu once the node may be stopped. If the majority is back by then, the normal rules apply.
 func (c *snapshotRestores) awaitFreeNode(ctx context.Context) error {
 	for ctx.Err() == nil {
 		majority := c.upToDate(ctx)
