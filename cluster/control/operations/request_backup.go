@@ -157,7 +157,7 @@ func (m *Coordinator) checkTask(ctx context.Context, s *fsm.State, kind string, 
 
 // noDefaultRepository returns the refusal for a request that names no repository, when none or several are configured.
 func noDefaultRepository(known []string) error {
-	message := "several backup repositories are configured, and the request names none"
+	message := "several backup repositories are configured, but the request does not specify one"
 	if len(known) == 0 {
 		message = "no backup repository is configured"
 	}
@@ -167,7 +167,7 @@ func noDefaultRepository(known []string) error {
 // repositoryHint is the hint if no repository, or an unknown one, was named.
 func repositoryHint(known []string) string {
 	if len(known) == 0 {
-		return "add a section [backup.repositories.NAME] to config.toml on each member; see backups.md in the manual"
+		return "add a [backup.repositories.NAME] section to config.toml on each member; see backups.md in the manual"
 	}
 	return "use --repository with one of: " + strings.Join(known, ", ")
 }

@@ -72,7 +72,7 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 		for _, id := range s.MemberIDs() {
 			if version := s.Members[id].Node; cannotPauseRE.MatchString(version) {
 				return 0, control.Refuse(ErrUpgrade, fmt.Sprintf("nodeos %s on %s cannot stop at a block", version, id),
-					"that needs Spring 1.1 or later; upgrade before the fork, without --hard-fork")
+					"this requires Spring 1.1 or later; upgrade before the fork, without --hard-fork")
 			}
 		}
 		if named {
@@ -115,7 +115,7 @@ func (m *Coordinator) resolve(ctx context.Context, u fsm.Upgrade) string {
 	defer cancel()
 	sum, err := m.updater.Resolve(ctx, u)
 	if err != nil {
-		m.log.Warn("the source gives no checksum for this version: each member relies on its own source", "version", u.Tag, logkey.Err, err)
+		m.log.Warn("the source has no checksum for this version: each member relies on its own source", "version", u.Tag, logkey.Err, err)
 		return ""
 	}
 	return sum
