@@ -34,7 +34,7 @@ func (r *Repository) Prove(ctx context.Context, ids []string, visit func(id stri
 	})
 }
 
-// largeManifest is the number of files and packs (about 10 MiB) from which manifests are loaded one at a time.
+// largeManifest is the threshold, in files plus packs (about 10 MiB), at which manifests are loaded one at a time.
 const largeManifest = 1 << 17
 
 // prove checks one backup. sizes lists all packs, tables and manifests.

@@ -35,7 +35,7 @@ type storedPack struct {
 }
 
 // readBackEarly verifies the packs passed to add, and records the intact ones in a journal. A pack that fails for any
-// reason, or finds the queue full, is left to Readback, so uploads are never delayed. Calling wait stops the
+// reason, or arrives when the queue is full, is left to Readback, so uploads are never delayed. Calling wait stops the
 // verification.
 func (w *writer) readBackEarly(ctx context.Context) (add func(storedPack), wait func()) {
 	if !w.src.ReadBack || w.r.streamer == nil || w.r.cache == "" {
@@ -120,8 +120,8 @@ func (r *Repository) verifyStream(ctx context.Context, checkers chan *checker, p
 	return nil
 }
 
-// verifiedPacks is the journal of packs read back during a backup's upload. For a large state it would take hundreds of
-// megabytes, so only the record offsets are kept in memory. The zero value is empty.
+// verifiedPacks is the journal of packs read back during a backup's upload. For a large state the journal takes
+// hundreds of megabytes, so only the record offsets are kept in memory. The zero value is empty.
 type verifiedPacks struct {
 	file    *os.File
 	records map[uint32]fileRange // by the pack's number

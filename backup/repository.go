@@ -26,11 +26,11 @@ type Repository struct {
 	now       func() time.Time
 	parallel  int // segments compressed at a time
 	transfers int // packs uploaded or downloaded at a time
-	pack      int // bytes
+	pack      int // target pack size, in bytes
 	cache     string
 	pass      int                 // how many entries a check holds in memory
 	reading   *semaphore.Weighted // limits the bytes of manifests being parsed
-	fetching  *semaphore.Weighted // the same for downloads
+	fetching  *semaphore.Weighted // limits the bytes of manifests being downloaded
 	reserve   int64
 
 	manifests map[string]string // see Options

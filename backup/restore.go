@@ -47,7 +47,7 @@ func (r *Repository) Restore(ctx context.Context, id, dir string, report func(Pr
 	return m.info(), nil
 }
 
-// Restored reports whether Restore created a folder, from which backup, and whether it finished.
+// Restored reports whether a folder was created by Restore, from which backup, and whether the restore finished.
 func Restored(dir string) (id string, done, ok bool) {
 	m, err := readMark(dir)
 	return m.Backup, m.Done, err == nil

@@ -71,8 +71,8 @@ func (k keys) open(object []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("decrypt: %w", err)
 	}
-	// The plaintext overwrites ciphertext that was already consumed, which is longer. That saves a second pack-sized
-	// buffer.
+	// The plaintext overwrites ciphertext that was already consumed, and always fits because it is shorter. That saves
+	// a second pack-sized buffer.
 	for n := 0; ; {
 		more, err := r.Read(object[n : len(object)-source.Len()])
 		n += more

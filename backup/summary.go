@@ -18,7 +18,7 @@ import (
 type summary struct {
 	Version    int    `json:"version"`
 	Repository string `json:"repository"`
-	Size       int64  `json:"manifest_size"` // of the manifest's object
+	Size       int64  `json:"manifest_size"` // size of the stored manifest
 	Info       Info   `json:"info"`          // Bases is not stored; it is derived from the runs
 	Packs      []run  `json:"packs"`
 	Tables     []run  `json:"tables"`
@@ -36,7 +36,7 @@ type run struct {
 
 const (
 	summaryMagic = "RTSUMM1\n"
-	maxSummary   = 1 << 18 // for both the JSON and the object; if exceeded, the manifest is read
+	maxSummary   = 1 << 18 // limits both the JSON and the object; if exceeded, the manifest is read
 
 	// maxRequests is how many small requests run concurrently. A remote store takes tens of milliseconds for each.
 	maxRequests = 32

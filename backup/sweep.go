@@ -30,7 +30,7 @@ type sweep struct {
 	items     []item               // sorted
 	roots     map[string][]string  // ID -> prefixes under which it has a manifest, including pending and ahead
 	newest    map[string]time.Time // ID -> when its newest object was written
-	sizes     map[string]int64     // of the roots and summaries, by name
+	sizes     map[string]int64     // sizes of the manifests and summaries, by object name
 	summaries map[string]bool      // IDs that have a summary
 
 	mu        sync.Mutex // guards the fields below, and item.needed
@@ -171,8 +171,8 @@ func (s *sweep) list(ctx context.Context) error {
 		return err
 	}
 	slices.SortFunc(s.items, item.compare)
-	// Manifests move through these prefixes in this order, so none is missed. A summary is written after its manifest,
-	// so a summary listed without a manifest is a leftover.
+	// A manifest moves from ahead/ to pending/ to manifests/, so listing in that order misses none. A summary is
+	// written after its manifest, so a summary listed without a manifest is a leftover.
 	for _, prefix := range []string{summariesPrefix, aheadPrefix, pendingPrefix, manifestsPrefix} {
 		for o, err := range s.r.store.List(ctx, prefix) {
 			if err != nil {
