@@ -111,7 +111,7 @@ func (m *Memory) set(name string, body []byte) {
 	m.objects[name] = object{slices.Clone(body), at}
 }
 
-// begin counts an operation; done reports whether it should take effect.
+// begin counts an operation, and reports whether it should take effect.
 func (m *Memory) begin(ctx context.Context, operation, name string) (done bool, err error) {
 	m.mu.Lock()
 	hook := m.hook
