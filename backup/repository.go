@@ -63,7 +63,7 @@ func Init(ctx context.Context, s Store, o Options) (*Repository, error) {
 			return nil, fmt.Errorf("create the repository: %w", ErrExists)
 		}
 		return nil, hint.Withf(fmt.Errorf("create the repository: %w: it contains %.200q", ErrNotEmpty, object.Name),
-			"use an empty bucket, folder or prefix; if a repository was here, its object %q was lost", formatName)
+			"use an empty bucket, folder or prefix; if a repository was here, its %q object was lost", formatName)
 	}
 	f, err := newFormat(r.keys)
 	if err != nil {

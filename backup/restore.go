@@ -164,12 +164,12 @@ func prepareFolder(dir string, want mark) (resuming bool, err error) {
 	have.Done = false
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return false, hint.With(ErrFolder, "restore into a new one")
+		return false, hint.With(ErrFolder, "restore into a new folder")
 	case err != nil:
 		return false, fmt.Errorf("%w, and its %s cannot be read: %w", ErrFolder, Marker, err)
 	case have != want:
 		return false, hint.With(fmt.Errorf("%w: it holds a restore of backup %.100s", ErrFolder, have.Backup),
-			"restore into a new one")
+			"restore into a new folder")
 	}
 	return true, nil
 }

@@ -70,7 +70,7 @@ func walk(src Source, log *slog.Logger) ([]*sourceFile, error) {
 func (w *walker) folder(p, diskPath string, info fs.FileInfo) error {
 	s, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
-		return fmt.Errorf("the system has no device and inode number for %s", diskPath)
+		return fmt.Errorf("cannot get the device and inode number for %s", diskPath)
 	}
 	id := fileID{s.Dev, s.Ino}
 	if w.ancestors[id] {
@@ -177,7 +177,7 @@ func (w *walker) add(p, diskPath string, info fs.FileInfo) error {
 func fromFileInfo(info fs.FileInfo) (*sourceFile, error) {
 	s, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
-		return nil, fmt.Errorf("the system has no device and inode number for %s", info.Name())
+		return nil, fmt.Errorf("cannot get the device and inode number for %s", info.Name())
 	}
 	f := &sourceFile{file: file{Dir: info.IsDir(), Mode: uint32(info.Mode().Perm()), MTime: s.Mtim.Nano(),
 		CTime: s.Ctim.Nano(), Inode: s.Ino}, blocks: s.Blocks * 512}
