@@ -63,7 +63,8 @@ func (s *Server) ServeAgent(ctx context.Context, l net.Listener, role string) er
 const fullWeight = "up 100%" // a bare "up" would leave a weight of 0 in place
 
 // agentLine returns the response for HAProxy. Before its node stops, a member reports weight 0, so that it keeps its
-// connections but gets no new ones. "drain" would need a later "ready", which would also undo an operator's drain.
+// connections but gets no new ones. Sending "drain" instead would require a later "ready", which would also cancel a
+// drain that an operator had set.
 func (s *Server) agentLine(check string) string {
 	problem, _ := s.healthProblem(check)
 	reason := " #" + strings.Join(strings.Fields(problem), " ")

@@ -20,7 +20,7 @@ import (
 	"roundtable/fsm"
 )
 
-// planView returns a plan's view, including the reason a due run has not started. Only the leader knows that reason.
+// planView returns the API view of a plan, including why a due run has not started. Only the leader knows that reason.
 func (b *backups) planView(state *fsm.State, p fsm.Plan) wire.Plan {
 	v := status.Plan(state, p)
 	v.Waits = b.cfg.Operations.PlanReason(p.ID)

@@ -18,7 +18,8 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// majorityTimeout is how long a restore waits for a majority before proceeding without one. It spans several elections.
+// majorityTimeout is how long a restore waits for a majority before proceeding without one. It is long enough for
+// several elections.
 const majorityTimeout = 4 * time.Second
 
 // restoreSnapshot restores this member's node from a file or URL. It needs the admin role, because it can make the

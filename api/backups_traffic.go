@@ -12,7 +12,8 @@ import (
 
 const month = 30 * 24 * time.Hour
 
-// repositorySizeSince is the entry version from which a summary's size includes the packs of expired backups.
+// repositorySizeSince is the first entry version in which a backup summary's stored size includes the packs of expired
+// backups.
 const repositorySizeSince = 11
 
 // monthlyDownload estimates the bytes that a verify plan reads in a month, at current backup sizes. It is 0 for other
@@ -46,7 +47,8 @@ func monthlyDownload(state *fsm.State, p fsm.Plan, now time.Time) int64 {
 	return int64(bytes)
 }
 
-// runsPerMonth averages over a plan's next runs, since a cron schedule can be uneven.
+// runsPerMonth returns how often a plan runs in a month. It averages over the upcoming runs, since a cron schedule can
+// be uneven.
 func runsPerMonth(p fsm.Plan, now time.Time) float64 {
 	const maxRuns = 2000
 	if every := max(p.Every, int64(p.Blocks)*chain.SlotMillis); every > 0 {

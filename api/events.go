@@ -146,8 +146,8 @@ type eventStream struct {
 	alerts     []alertKey // nil until first sent
 }
 
-// These types hold the fields whose change triggers an event. A lease extension, or a new number in an alert's text,
-// does not.
+// These types hold the fields that trigger an event when they change. A lease extension, or a changed number in an
+// alert's text, triggers no event.
 type (
 	leaseKey struct {
 		epoch    uint64
@@ -261,7 +261,7 @@ func (e *eventStream) addAlerts() {
 	}
 }
 
-// event queues one event. Only history events have an id, since only they can be resumed.
+// event queues one event. Only history events have an id, since a client can resume a stream only from those.
 func (e *eventStream) event(name, id string, data any) {
 	b, err := json.Marshal(data)
 	if err != nil {

@@ -31,9 +31,9 @@ type Route struct {
 	Method string    // GET (which also serves HEAD), POST, PUT, PATCH or DELETE
 	Path   string    // a segment :name matches any value, which Request.PathValue returns
 	Role   wire.Role // the minimum role; required, so a public route must specify wire.None
-	Peers  bool      // members may always call it on a client's behalf; see Request.GetFromMember
+	Peers  bool      // other members may always call it for a client; see Request.GetFromMember
 	Query  []string  // the accepted parameters
-	Body   bool      // it accepts a JSON object; see Request.Decode
+	Body   bool      // the route accepts a JSON object; see Request.Decode
 	Handle Handler
 
 	stream func(http.ResponseWriter, *Request) error // instead of Handle, for a route that writes its own response

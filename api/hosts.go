@@ -10,8 +10,8 @@ import (
 	"roundtable/fsm"
 )
 
-// otherMemberAtHost returns the other member that a host belongs to, or "". A host shared by several members belongs to
-// none.
+// otherMemberAtHost returns the id of another member that uses host, or "". A host that is shared by several members is
+// not attributed to any of them.
 func otherMemberAtHost(host, member string, members map[string]fsm.Member) string {
 	var owners []string
 	for id, m := range members {
