@@ -39,7 +39,7 @@ func (b *backups) restoreSelf(kind, parameter string) Handler {
 		query := r.URL.Query()
 		if tag := query.Get("backupTag"); tag != "" && tag != "default" {
 			return Response{}, badInput("specify the backup with backupName",
-				"backups have no tags, so there is no %.64q", tag)
+				"backups have no tags, so the tag %.64q does not exist", tag)
 		}
 		backup, err := b.findOfKind(kind, query.Get(parameter))
 		if err != nil {

@@ -42,7 +42,7 @@ func (b *backups) parseTask(repository, member, keep, limit, queue string) (d ta
 }
 
 func badBackupKind(kind string) error {
-	return badInput("data is blocks and state, and stops the node briefly; snapshot is a chain snapshot, and does not",
+	return badInput("data (blocks and state) stops the node briefly; snapshot (a chain snapshot) keeps it running",
 		`"kind" must be data or snapshot, not %.32q`, kind)
 }
 

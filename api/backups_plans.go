@@ -65,7 +65,7 @@ func findPlan(state *fsm.State, id string) (fsm.Plan, error) {
 	p, ok := state.Plans[id]
 	switch _, isHandoff := state.Handoffs[id]; {
 	case isHandoff:
-		return p, badInput("remove it, and plan another one: roundtable plan rm "+id,
+		return p, badInput("remove it and schedule a new handoff: roundtable plan rm "+id,
 			"%s is a planned handoff: it cannot be changed or run", id)
 	case !ok:
 		return p, notFound(fsm.ErrNoPlan, "plan", id)
@@ -197,20 +197,20 @@ func checkPlanFields(q wire.PlanRequest) error {
 	case q.Action != fsm.KindBackup && q.Action != fsm.KindVerify && q.Action != fsm.KindSweep:
 		return badInput("a restore cannot be planned", `"action" must be backup, verify or sweep, not %.32q`, q.Action)
 	case q.Action == fsm.KindSweep && (q.Kind != "" || q.Keep != ""):
-		return badInput("omit them", `"kind" and "keep" are for backups, not for a %s`, q.Action)
+		return badInput("omit them", `"kind" and "keep" are for backups, not for a %s plan`, q.Action)
 	case q.Action == fsm.KindVerify && q.Keep != "":
 		return badInput("omit it", `"keep" is for backups, not for a verify plan`)
 	case (q.Action == fsm.KindBackup || q.Kind != "") && !slices.Contains(backupKinds, q.Kind):
 		return badBackupKind(q.Kind)
 	case q.Trial && q.Action != fsm.KindVerify, q.Unknown && q.Action != fsm.KindSweep:
-		return badInput("omit it", `"trial" is for a verify, "unknown" for a sweep, not for a %s`, q.Action)
+		return badInput("omit it", `"trial" is for verify plans and "unknown" for sweep plans; this is a %s plan`, q.Action)
 	case countTrue(q.Every != "", q.Cron != "", q.Blocks != 0) != 1:
 		return badInput(`such as "every":"24h", "cron":"30 3 * * *" (UTC), or "blocks":172800`,
 			`one of "every", "cron" and "blocks" must be given`)
 	case len(q.Cron) > maxCron || strings.ContainsFunc(q.Cron, unicode.IsControl):
 		return badInput("five fields, such as 30 3 * * *", `"cron" is too long, or has control characters`)
 	case q.Missed != "" && q.Missed != wire.CatchUp && q.Missed != wire.SkipLate:
-		return badInput(`"catch up" runs once for all missed times, "skip" waits for the next time`,
+		return badInput(`"catch up" runs once to cover all missed runs; "skip" waits for the next scheduled run`,
 			`"missed" must be "catch up" or "skip", not %.32q`, q.Missed)
 	case q.Tries < 0 || q.Tries > maxTries:
 		return badInput("the number of retries after a failure", `"tries" must be a number from 0 to %d`, maxTries)
@@ -272,7 +272,7 @@ func checkSchedule(p fsm.Plan, now time.Time) (err error) {
 	}
 	tooOften := interval > 0 && interval < minDataInterval || p.Blocks > 0 && p.Blocks < minDataBlocks
 	if p.Name == fsm.KindBackup && p.Task.Copies == fsm.CopiesData && tooOften {
-		return badInput(`each one stops a node, so 24h is usual; for frequent backups use "kind":"snapshot"`,
+		return badInput(`each data backup stops a node, so 24h is usual; for frequent backups use "kind":"snapshot"`,
 			`a data backup must not run more often than "every":"%s", or "blocks":%d`,
 			format.Length(minDataInterval.Milliseconds()), minDataBlocks)
 	}

@@ -25,7 +25,7 @@ func (s *Server) postFinalize(r *Request) (Response, error) {
 			return snap.State.Index, nil
 		case !v.Ready:
 			return 0, control.Refuse(fsm.ErrNotYet, status.Obstacles(v),
-				"nothing was changed; every member must run the new version, so upgrade or start it, or remove it if it is lost")
+				"nothing was changed; every member must run the new version: upgrade or start each one, or remove lost members")
 		}
 		c := fsm.FinalizeUpgrade{Version: v.Newest, Members: map[string]string{}}
 		for id, m := range snap.State.Members {

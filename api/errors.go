@@ -72,7 +72,7 @@ var clusterErrors = []struct {
 	{context.Canceled, http.StatusServiceUnavailable, wire.CodeTimeout, unknownOutcomeHint},
 	{cluster.ErrUnknownMember, http.StatusNotFound, fsm.ErrMember.Rule, fsm.ErrMember.Hint},
 	{cluster.ErrQuorum, http.StatusConflict, wire.CodeMemberQuorum,
-		"nothing was changed; start the members that are down first, or add one"},
+		"nothing was changed; first start the members that are down, or add a member"},
 	{cluster.ErrTransfer, http.StatusConflict, wire.CodeLeaderTransfer,
 		"the raft leader has not changed; check roundtable raft --all, then try again or choose another member"},
 }

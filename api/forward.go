@@ -88,7 +88,7 @@ func getWithin(ctx context.Context, timeout time.Duration, cfg *Config, api, pat
 	}
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxMemberResponse+1))
 	if err == nil && len(text) > maxMemberResponse {
-		err = fmt.Errorf("its response has more than %d bytes", maxMemberResponse)
+		err = fmt.Errorf("its response is larger than %d bytes", maxMemberResponse)
 	}
 	return text, err
 }
