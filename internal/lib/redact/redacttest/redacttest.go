@@ -1,4 +1,4 @@
-// Package redacttest keeps a new field from escaping redact.Fields, which selects fields by name.
+// Package redacttest ensures that redact.Fields, which selects fields by name, does not miss a new field.
 package redacttest
 
 import (
