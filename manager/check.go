@@ -84,8 +84,8 @@ func (v *Verdict) setError(err error) {
 	}
 }
 
-// CheckJobs checks a home's job files, plus the added jobs, which have no file. If api is nil, actions are not checked.
-// No signature is sent to the API.
+// CheckJobs checks a home's job files, plus the jobs that were added through the API and have no file. If api is nil,
+// actions are not checked. No signature is sent to the chain API.
 func CheckJobs(ctx context.Context, c *config.Config, api *node.Client, blockKeys []string, added []fsm.JobSpec) []Verdict {
 	files, refused := spec.Read(c.Jobs.Dir)
 	var all []Verdict

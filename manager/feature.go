@@ -24,7 +24,7 @@ type feature struct {
 	Stage     stage
 	CloseTime time.Duration
 
-	// The next three may return early if they have nothing to do.
+	// The next three loops may return early if they have nothing to do.
 
 	// RunWithNode runs on a member with a node, from before the cluster opens until the node is told to stop.
 	RunWithNode func(context.Context)
@@ -36,7 +36,8 @@ type feature struct {
 	// Report sets the callbacks that feed this member's gossip reports, each wrapped by guarded. It is called once,
 	// after the node has opened.
 	Report func(*control.Config, *guard)
-	// Expose does the same for the API's built-in routes and metrics, after the cluster has opened.
+	// Expose sets the callbacks that feed the API's built-in routes and metrics. It is called after the cluster has
+	// opened.
 	Expose func(*api.Config, *guard)
 	// Extension returns the feature's own routes, alerts and metrics. It is called once, after the cluster has opened.
 	Extension func(api.Config) api.Extension
@@ -67,7 +68,8 @@ func (m *manager) listFeatures() []feature {
 		Run:  func(ctx context.Context) { m.operations.Run(ctx) },
 		Lead: func(ctx context.Context, since time.Time) { m.operations.Lead(ctx, since) },
 	}
-	// These two share state with the node's startup code, which could not be trusted after a panic.
+	// These two are essential because they share state with the node's startup code, and that state could not be
+	// trusted after a panic.
 	nodeData := feature{
 		Name: "node data", Essential: true, RunWithNode: func(ctx context.Context) { m.local.backup.Run(ctx) },
 	}

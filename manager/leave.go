@@ -79,7 +79,7 @@ func (m *manager) warnOfLostMajority(context.Context) error {
 }
 
 // stopDelay returns how long the node keeps running after this member reports "not ready". It is 0 unless production
-// has definitely moved elsewhere, because slots may depend on the node's restart.
+// has definitely moved elsewhere, because delaying the node's restart could otherwise cost slots.
 func (m *manager) stopDelay() time.Duration {
 	if !m.mayDelay.Load() || m.service.drained.Load() || !m.announcesNodeStop() {
 		return 0
@@ -99,7 +99,7 @@ func (m *manager) leave(ctx context.Context) error {
 		return nil
 	}
 	drainedAt := time.Now()
-	if !m.record().Relay { // a relay's readiness follows its service, which may resume
+	if !m.record().Relay { // a relay's readiness follows its service state, and it may return to service
 		m.server.Drain()
 	}
 	bounded, cancel := context.WithTimeout(ctx, leaseCloseTimeout)
