@@ -32,7 +32,7 @@ func CheckFields(t *testing.T, of reflect.Type) {
 		case f.Type.Kind() != reflect.String:
 			CheckFields(t, f.Type)
 		case !redact.IsProse(f.Name) && !slices.Contains(dataFields, f.Name):
-			t.Errorf("%s.%s is not classified: add it to proseFields if it can quote others, or else to dataFields", of, f.Name)
+			t.Errorf("%s.%s is not classified: add it to proseFields if it can quote output, or else to dataFields", of, f.Name)
 		}
 	}
 }
