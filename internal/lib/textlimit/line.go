@@ -10,7 +10,7 @@ import (
 const MaxLine = 64 << 10
 
 // ErrLongLine means that a line exceeds MaxLine.
-var ErrLongLine = fmt.Errorf("the line is longer than %d KiB, the limit", MaxLine>>10)
+var ErrLongLine = fmt.Errorf("the line is longer than the limit of %d KiB", MaxLine>>10)
 
 // ReadLine returns the first line of r with its newline, or the partial line and an error. It may read past the line.
 func ReadLine(r io.Reader) (string, error) {

@@ -14,7 +14,7 @@ import (
 const MaxSize = 16 << 20
 
 // ErrTooLarge means that the input exceeds MaxSize.
-var ErrTooLarge = hint.New(fmt.Sprintf("it is larger than %d MiB, the limit of a text file", MaxSize>>20),
+var ErrTooLarge = hint.New(fmt.Sprintf("it is larger than %d MiB, the limit for a text file", MaxSize>>20),
 	"check that this is the right file")
 
 // ReadFile is os.ReadFile up to MaxSize.
