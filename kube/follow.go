@@ -60,7 +60,7 @@ func (p Pod) Follow(ctx context.Context, m ConfigMap, report func(text []byte, e
 }
 
 // errGone means that the server no longer has the changes since the requested version (HTTP 410).
-var errGone = errors.New("the version is too old")
+var errGone = errors.New("the resource version is too old")
 
 // follow lists and then watches until something fails. listed reports whether the list succeeded. A nil error means
 // that the ConfigMap must be listed again.
@@ -107,7 +107,7 @@ func (m ConfigMap) report(o object, report func([]byte, error)) {
 	}
 	if !ok {
 		have := slices.Sorted(maps.Keys(o.Data))
-		report(nil, &Error{"there is no " + m.String(), fmt.Sprintf("it has %q", have)})
+		report(nil, &Error{"there is no " + m.String(), fmt.Sprintf("its keys are %q", have)})
 		return
 	}
 	report(text, nil)

@@ -92,5 +92,5 @@ func (m ConfigMap) statusError(status int, detail string) error {
 		return &Error{"the API server does not serve ConfigMaps (404): " + detail,
 			"does KUBERNETES_SERVICE_HOST point to the API server?"}
 	}
-	return &Error{fmt.Sprintf("the API server answers with %d: %s", status, detail), ""}
+	return &Error{fmt.Sprintf("the API server returned status %d: %s", status, detail), ""}
 }
