@@ -153,7 +153,7 @@ func JobPaths(c *config.Config) (reads, writes []string) {
 func (v *Verdict) checkCommand(c *config.Config, job spec.Job, all []fsm.JobSpec) {
 	program, err := jobs.CheckCommand(c, job, all)
 	if err != nil {
-		v.Problem, v.Hint = err.Error(), "fix that, or correct [command] in "+job.Spec.ID+".toml"
+		v.Problem, v.Hint = err.Error(), "fix the problem, or correct [command] in "+job.Spec.ID+".toml"
 		return
 	}
 	v.Passed = "it can run " + program
