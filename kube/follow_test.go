@@ -83,7 +83,7 @@ func TestFollow(t *testing.T) {
 	put("three")
 	f.until("three")
 	s.Put(map[string]string{"nodeos.ini": "secret"})
-	if got := f.until("there is no key config.ini of ConfigMap prod/nodeos"); !strings.Contains(got, `it has ["nodeos.ini"]`) || strings.Contains(got, "secret") {
+	if got := f.until("there is no key config.ini of ConfigMap prod/nodeos"); !strings.Contains(got, `its keys are ["nodeos.ini"]`) || strings.Contains(got, "secret") {
 		t.Error(got)
 	}
 	s.Compact()
