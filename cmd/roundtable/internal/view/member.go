@@ -18,8 +18,8 @@ import (
 // Members prints one line per member, including its host, followed by why any member is unfit.
 func Members(w *term.Printer, list []wire.Member) { memberTable(w, list, nil, true) }
 
-// memberTable prints the member table, omitting reasons that an alert already covers. Without the host column, it fits
-// in 80 columns.
+// memberTable prints the member table, omitting reasons that an alert already covers. Without the host column, the
+// table fits in 80 columns.
 func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert, withHosts bool) {
 	rows := [][]any{}
 	var notes []string
@@ -46,7 +46,7 @@ func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert, withH
 		w.Table(header, rows)
 	} else {
 		header = append(header, "host")
-		for _, optional := range []string{"head", "peers", "clock"} { // optional here, since status shows them
+		for _, optional := range []string{"head", "peers", "clock"} { // status also shows these
 			header[slices.Index(header, optional)] += "?"
 		}
 		for i, m := range list {
@@ -90,7 +90,7 @@ func headLine(m wire.Member) string {
 	return "unknown"
 }
 
-// Versions prints each member's versions and the settings that the operator has made for it.
+// Versions prints each member's versions and its operator settings.
 func Versions(w *term.Printer, list []wire.Member) {
 	rows := [][]any{}
 	for _, m := range list {

@@ -275,7 +275,7 @@ func formatGroups(groups []group) (texts []string) {
 	return texts
 }
 
-// Rollout prints a warning unless every node runs the overlay.
+// Rollout prints a warning unless the overlay has been applied on every node.
 func Rollout(w *term.Printer, c wire.ClusterConfig) {
 	switch r := c.Rollout; {
 	case r != nil && r.Discarded != "":

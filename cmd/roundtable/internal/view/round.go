@@ -47,7 +47,8 @@ func RoundLine(r wire.Round) string {
 	return strings.Join(parts, "; ")
 }
 
-// oursLabel names our producer only if the cluster has several.
+// oursLabel returns the label for our window. It includes the producer's name only if the cluster has several
+// producers.
 func oursLabel(r wire.Round, producer string) string {
 	if len(r.Producers) > 1 {
 		return "ours (" + producer + ")"
@@ -238,7 +239,8 @@ func missedCell(n int) any {
 	return n
 }
 
-// Totals prints the sums of the hourly totals since from, grouping hours that format identically with layout.
+// Totals prints the hourly totals from the given time on. Hours whose times are equal when formatted with layout are
+// summed into one row.
 func Totals(w *term.Printer, unit, layout string, from time.Time, hours []wire.Total) {
 	var list []wire.Total
 	for _, t := range hours {

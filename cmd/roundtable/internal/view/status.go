@@ -148,7 +148,8 @@ func operationLine(o wire.Operation) string {
 	return fmt.Sprintf("%s %s, %s: %s, %sfor %.1f s", o.Kind, o.ID, Purpose(o), Activity(o), percent, o.Seconds)
 }
 
-// leaseRefusals are the gate refusals seen in every outage or holder change, so they do not indicate a cause.
+// leaseRefusals are the gate refusals that occur in every outage or holder change, and so do not explain why slots were
+// missed.
 var leaseRefusals = []string{gate.ReasonNoLease, gate.ReasonClosed, gate.ReasonOutOfRange}
 
 // printSigning prints the gate's last refusal if slots were missed, and a line for each signing key.

@@ -16,7 +16,8 @@ import (
 // ReportEvery is how often progress is printed if the output is not a terminal.
 const ReportEvery = 5 * time.Second
 
-// waitReportInterval is how often a wait reason is reprinted, outside a terminal, if only its numbers change.
+// waitReportInterval is how often the reason for a wait is reprinted if only the numbers in it change. It applies when
+// the output is not a terminal.
 const waitReportInterval = 30 * time.Second
 
 // Tracker prints one operation's progress from its successive states. The zero value is ready to use.
