@@ -93,7 +93,7 @@ func JobNext(j wire.Job, now time.Time) string {
 	case d.Follows != "":
 		return "after " + d.Follows
 	case d.After != "" && j.Firing != nil:
-		return "after this one"
+		return "after the current run"
 	case d.Every != "" || d.Cron != "" || d.After != "" || d.EveryBlocks != 0 || d.AtBlock != 0:
 		return "unknown"
 	case d.Range != nil:
@@ -148,7 +148,7 @@ func jobState(w *term.Printer, j wire.Job) {
 			times, blocks := SpanOfDoubt(f.Span)
 			field("due", times)
 			field("blocks", blocks)
-			field("settle it", "look for its action in that whole span, then: roundtable job settle "+j.ID+
+			field("settle it", "look for its action in that whole range, then run: roundtable job settle "+j.ID+
 				" --done, or --not-done")
 		}
 		if f.Transaction != "" {
@@ -159,7 +159,7 @@ func jobState(w *term.Printer, j wire.Job) {
 	case j.Cursor != 0:
 		field("cursor", fmt.Sprintf("done up to block %d", j.Cursor))
 	case j.Definition.Range != nil:
-		field("cursor", "no block is done yet")
+		field("cursor", "no block has been processed yet")
 	}
 	field("state", string(j.State))
 	counts := fmt.Sprintf("%d done, %d failed, %d skipped", j.Counts.Done, j.Counts.Failed, j.Counts.Skipped)
@@ -206,7 +206,7 @@ func jobSettings(w *term.Printer, d wire.JobDefinition) {
 	}
 	field("params", string(d.Params))
 	if r := d.Range; r != nil {
-		from, to := "the block at its first run", "following the chain"
+		from, to := "the current block at its first run", "following the chain"
 		if r.From != 0 {
 			from = fmt.Sprintf("block %d", r.From)
 		}
@@ -251,7 +251,7 @@ func jobSource(w *term.Printer, j wire.Job) {
 		field("added by", OrDash(j.Actor))
 	case len(j.Members) == 0:
 		field("file",
-			term.Red.Paint("none is in force; repair or restore it, or remove the job: roundtable job remove "+j.ID))
+			term.Red.Paint("none is active; repair or restore it, or remove the job: roundtable job remove "+j.ID))
 	default:
 		field("file", "on "+strings.Join(j.Members, ", "))
 	}

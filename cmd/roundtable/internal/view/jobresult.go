@@ -115,7 +115,7 @@ func JobFailure(id string, r wire.JobResult) error {
 func JobLogs(w, notes *term.Printer, logs []wire.JobLog) {
 	for _, l := range logs {
 		if l.Problem != "" {
-			notes.Line("the output on %s is not known: %s", l.Member, l.Problem)
+			notes.Line("the output on %s is unavailable: %s", l.Member, l.Problem)
 		}
 	}
 	i := slices.IndexFunc(logs, hasOutput)

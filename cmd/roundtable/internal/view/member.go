@@ -82,7 +82,7 @@ func hasHead(m wire.Member) bool { return m.Alive && m.Node == "running" && m.He
 func headLine(m wire.Member) string {
 	switch {
 	case hasHead(m):
-		return fmt.Sprintf("block %d, %s behind the best; irreversible up to %d; %s",
+		return fmt.Sprintf("block %d, %s behind the best head; irreversible up to %d; %s",
 			m.Head.Num, Plural(int(m.Lag), "slot"), m.LIB, Plural(m.Peers, "peer"))
 	case m.Head.Num > 0:
 		return fmt.Sprintf("unknown; last seen at block %d", m.Head.Num)

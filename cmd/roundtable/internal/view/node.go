@@ -61,7 +61,7 @@ func Node(w *term.Printer, s observe.Status) {
 	if f := s.Finalizer; f != nil && f.Votes && f.LastAt == "" {
 		w.Para("", "votes     ", "unknown: none seen yet")
 	} else if f != nil {
-		w.Para("", "votes     ", fmt.Sprintf("%s, with the key %s...; last for a block of %s",
+		w.Para("", "votes     ", fmt.Sprintf("%s, with the key %s...; last vote for the block at %s",
 			map[bool]string{true: "yes", false: "no"}[f.Votes], f.Key[:min(len(f.Key), 16)], Clock(f.LastAt)))
 	}
 	if d := s.DB; d != nil {

@@ -282,7 +282,7 @@ func Rollout(w *term.Printer, c wire.ClusterConfig) {
 		w.Line("%s", term.Yellow.Paint("the last overlay failed and was discarded; see: roundtable operations "+r.Discarded))
 	case r != nil && r.State == operations.RolloutApplied:
 	case r != nil && (r.State == operations.RolloutBlocked || r.State == operations.RolloutFailed):
-		w.Line("%s", term.Yellow.Paint("not every node runs its configuration: "+r.Reason+"; see: roundtable rollout --help"))
+		w.Line("%s", term.Yellow.Paint("some nodes run an outdated config: "+r.Reason+"; see: roundtable rollout --help"))
 	case len(c.Waiting) > 0:
 		w.Line("%s", term.Yellow.Paint("a rollout of the configuration is due on "+strings.Join(c.Waiting, ", ")+
 			"; see: roundtable operations"))

@@ -12,7 +12,7 @@ func OtherNode(w *term.Printer, other *wire.OtherNode) {
 	signed, voted := "unknown: this manager is too old to tell", "unknown"
 	if other != nil {
 		signed = "unknown: no block from it was seen in the last round"
-		voted = "unknown: no vote was seen from a key that no member has"
+		voted = "unknown: no vote was seen from a key outside the cluster"
 		if at := other.SignedAt; at != "" {
 			signed = fmt.Sprintf("%s (block %d at %s)", Relative(at, w.Now()), other.Block, Clock(at))
 		}

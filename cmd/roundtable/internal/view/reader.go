@@ -23,7 +23,7 @@ var holdReasons = map[string]string{
 }
 
 var readerAdvice = map[string]string{
-	wire.AdviceNoConsole: "a contract has printed too much: set reader.console = false, and run roundtable reload",
+	wire.AdviceNoConsole: "a contract printed too much output: set reader.console = false, and run roundtable reload",
 	wire.AdviceOneBlocks: "a relayer is connected, and needs reader.one_blocks = true",
 }
 
@@ -120,7 +120,7 @@ func readerNode(r wire.Reader) any {
 	case r.Replaying:
 		return term.Yellow.Paint("replaying blocks to fill a gap")
 	case r.NeedsNodeRestart:
-		return term.Yellow.Paint("will be restarted, because lines were lost")
+		return term.Yellow.Paint("will be restarted, because deep-mind lines were lost")
 	}
 	return ""
 }

@@ -123,7 +123,7 @@ func holder(l wire.Lease, now string) string {
 
 // outsideNodeText describes who signs while production is yielded.
 func outsideNodeText(y *wire.Yielded) string {
-	return "none: a node outside of this cluster produces from " + DateTime(y.FromAt) + " on"
+	return "none: a node outside this cluster produces from " + DateTime(y.FromAt) + " on"
 }
 
 func jobsLine(s wire.JobSummary) string {
