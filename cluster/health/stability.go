@@ -1,12 +1,12 @@
 package health
 
 // Stability describes how stable a node has been with its current version, configuration and binary. The zero value
-// means that they have long been unchanged, or that the member runs an older release. Times are Unix ms by the member's
-// clock.
+// means that these have not changed for a long time, or that the member's release predates this type. Times are Unix ms
+// by the member's clock.
 type Stability struct {
 	// Unproven is set until the node has run for upgrade.min_ready without a crash.
 	Unproven bool `json:"u,omitempty"`
-	// ReadyAt is when that period will end, or recently ended; 0 while the node is not running.
+	// ReadyAt is when the min_ready period will end, or recently ended; 0 while the node is not running.
 	ReadyAt int64 `json:"r,omitempty"`
 	// Untried is set until the node has signed a window. A standby may stay untried indefinitely.
 	Untried bool `json:"w,omitempty"`
@@ -16,7 +16,7 @@ type Stability struct {
 	Program uint32 `json:"g,omitempty"`
 	// Checks is set if the member validates a replaced binary when a restart or rollout begins.
 	Checks bool `json:"k,omitempty"`
-	// CheckedFor is the last operation for which it ran that check, and Refusal is why the check failed.
+	// CheckedFor is the last operation for which the binary was validated, and Refusal is why validation failed.
 	CheckedFor uint64 `json:"o,omitempty"`
 	Refusal    string `json:"f,omitempty"`
 
@@ -24,8 +24,8 @@ type Stability struct {
 	EndedAt int64 `json:"x,omitempty"`
 	// CrashedAt is the time of a recent crash: the node failed by itself, or its host repeatedly killed it.
 	CrashedAt int64  `json:"c,omitempty"`
-	Exit      string `json:"e,omitempty"` // how it exited
-	Early     bool   `json:"y,omitempty"` // this version and configuration had never been proven
+	Exit      string `json:"e,omitempty"` // how the crashed node exited
+	Early     bool   `json:"y,omitempty"` // it crashed before this version and configuration were ever proven
 	ChangedAt int64  `json:"b,omitempty"` // when the setup that crashed was introduced
 }
 

@@ -9,7 +9,7 @@ type Timeline struct {
 	Last  chain.Slot `json:"l,omitempty"`
 
 	Peer    string     `json:"p,omitempty"` // one of the other members
-	PeerRan chain.Slot `json:"e,omitempty"` // the end of that member's previous run, as reported to the sender
+	PeerRan chain.Slot `json:"e,omitempty"` // when Peer's previous run ended, as Peer reported to the sender
 }
 
 // MayTakeVote reports whether the member's safety.dat allows its key to become the active one.

@@ -11,7 +11,7 @@ type Watch struct {
 	Behind    int    `json:"b,omitempty"` // how long the node has been stalled while other nodes advance; else 0
 	Tried     int    `json:"t,omitempty"` // how many times its peers have been reconnected during the stall
 	Restarted bool   `json:"r,omitempty"` // the node was also restarted because of the stall
-	Still     int    `json:"s,omitempty"` // how long no member's node has received a block, if over the limit
+	Still     int    `json:"s,omitempty"` // time since any member's node received a block, if over the limit
 	Stranded  bool   `json:"o,omitempty"` // its peers have probably pruned its next block
 	First     uint32 `json:"e,omitempty"` // the oldest block that the node has; 0: unknown
 	Rooms     []Room `json:"m,omitempty"` // storage that is running out of space, worst first
@@ -32,11 +32,11 @@ func (r Report) History() nodehistory.History {
 	return h
 }
 
-// Kept describes old node data that may exist nowhere else, so only an operator removes it.
+// Kept describes old node data that is retained because it may be the only copy. Only an operator removes it.
 type Kept struct {
-	Folders int    `json:"n"` // 0: there is none
+	Folders int    `json:"n"` // 0: no data is retained
 	Dir     string `json:"d"` // the oldest folder
-	What    string `json:"w"` // the most valuable thing in any of them, such as "state history"
+	What    string `json:"w"` // the most valuable data in any of the folders, such as "state history"
 	MiB     int64  `json:"s"` // total size
 }
 
@@ -51,7 +51,7 @@ type Room struct {
 	Left  uint64 `json:"l"`           // space left before nodeos stops
 	Size  uint64 `json:"s"`           // total size
 	Full  int64  `json:"f,omitempty"` // seconds until full, based on the last few hours; 0 if unknown
-	Tight bool   `json:"t,omitempty"` // so little is left that another member should produce
+	Tight bool   `json:"t,omitempty"` // so little space is left that another member should produce
 
 	// The remaining fields apply only to the state database.
 
