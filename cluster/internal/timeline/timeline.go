@@ -1,8 +1,9 @@
 // Package timeline lets a member notice that its host was restored from a VM snapshot.
 //
-// A member records when it is running, and reports only times that it has saved. So if another member heard from it at
-// a time that falls into a gap in the record, the record must be an old copy. A restart, a power loss or a full disk
-// cannot produce such evidence, and a new home has no gaps. The package does no I/O and reads no clock.
+// A member records the periods in which it is running, and reports only times that it has already saved to disk. So if
+// another member heard from it at a time that falls into a gap in the record, the record must be an old copy. A
+// restart, a power loss or a full disk cannot produce such evidence, and a new home has no gaps. The package does no
+// I/O and reads no clock.
 package timeline
 
 import (
@@ -28,14 +29,14 @@ type Run struct {
 // Heard is what another member has reported about its runs.
 type Heard struct {
 	Run    Run        `json:"run"`              // its newest run
-	Before chain.Slot `json:"before,omitempty"` // the end of the previous one
+	Before chain.Slot `json:"before,omitempty"` // when its previous run ended
 }
 
 // Record holds a member's own runs and those of the others. A new home starts with the zero value.
 type Record struct {
 	Runs  []Run            `json:"runs,omitempty"` // oldest first
 	Heard map[string]Heard `json:"heard,omitempty"`
-	// WentBack is set from the detection of a rollback of this host until the danger has passed.
+	// WentBack is set when a rollback of this host is detected, and stays set until the danger has passed.
 	WentBack bool `json:"went_back,omitempty"`
 
 	running bool // this process started the newest run
@@ -86,7 +87,7 @@ func (r *Record) Lacks(slot, margin chain.Slot) bool {
 	return false
 }
 
-// MarkWentBack sets WentBack. It discards the older runs, so that their gaps do not trigger it again.
+// MarkWentBack sets WentBack. It discards the older runs, so that their gaps do not trigger another detection.
 func (r *Record) MarkWentBack() {
 	r.WentBack, r.Runs = true, []Run{r.Newest()}
 }
