@@ -124,11 +124,11 @@ func patchBackup(cl *client.Client, patch wire.BackupPatch) backupSender {
 type backupEdit struct {
 	send    backupSender
 	applied func(wire.Backup) bool   // true if a batch can skip the backup, as when a command is rerun
-	result  func(wire.Backup) string // follows "backup ID" in the output
+	result  func(wire.Backup) string // the text after "backup ID" in the output
 }
 
-// run edits the backups one by one, and continues past any that are rejected. JSON and YAML output is one response, or
-// a list if there are several IDs.
+// run edits the backups one by one, and continues if an edit is rejected. JSON and YAML output is one response, or a
+// list if there are several IDs.
 func (e backupEdit) run(ctx context.Context, con *console, cl *client.Client, ids []string) error {
 	known := map[string]wire.Backup{}
 	if len(ids) > 1 {

@@ -55,7 +55,7 @@ func localHome(cl *client.Client) string {
 	return ""
 }
 
-// withClusterName makes a command print its home's cluster name first. Commands built with remote already do so.
+// withClusterName makes a command first print the name of its home's cluster. Commands built with remote already do so.
 func withClusterName(cmd *cobra.Command) *cobra.Command {
 	cmd.PreRun = func(cmd *cobra.Command, _ []string) { printClusterOf(machineOf(cmd), homeOf(cmd)) }
 	return cmd
