@@ -89,7 +89,7 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 	defer done()
 	if r, err := attach.ReadRecord(home); err == nil && r.Step != attach.Preparing {
 		if dry {
-			con.printf("An attach was interrupted at the step %q; run without --dry-run to resume it.", r.Step)
+			con.printf("An attach was interrupted at step %q; run without --dry-run to resume it.", r.Step)
 			return nil
 		}
 		printClusterOf(con.machine, home)
@@ -158,7 +158,7 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 		})
 	}, home, plan.Node.DataDir)
 	if err == nil {
-		con.out.Line("nodeos belongs to the cluster now: roundtable status%s. To undo it: roundtable detach%[1]s",
+		con.out.Line("nodeos now belongs to the cluster: roundtable status%s. To undo it: roundtable detach%[1]s",
 			instance.Flag(home))
 	}
 	return err
@@ -170,7 +170,7 @@ func checkHomeForAttach(home string) error {
 		return setup.CheckUnused(home)
 	}
 	return exit.New(exit.Failed, home+" is a manager's home already: nothing was changed",
-		"if init made it by mistake, run systemctl disable --now "+instance.Of(home).Service()+
+		"if init created it by mistake, run systemctl disable --now "+instance.Of(home).Service()+
 			", move the home's contents aside, and run this command again; to join, first get a new invitation on "+
 			"another member's host (members remove ID if it is listed, then members add ID); "+
 			"for a second cluster on this host, add --instance NAME")

@@ -86,7 +86,7 @@ it may have other credentials, and systemd may deny it access to a folder.`,
 func selectRepositories(home string, from directRepository, args []string) (list []namedRepository, missing, err error) {
 	if from.url != "" {
 		if len(args) > 0 {
-			return nil, nil, exit.Usagef("use only one", "both a repository name and --url are given")
+			return nil, nil, exit.Usagef("use only one", "a repository name cannot be combined with --url")
 		}
 		return []namedRepository{{name: "", flags: from}}, nil, nil
 	}
@@ -105,11 +105,11 @@ func selectRepositories(home string, from directRepository, args []string) (list
 	case len(list) > 0:
 		return list, c.Missing(), nil
 	case len(args) > 0:
-		return nil, nil, exit.Usagef("there are: "+view.OrDash(strings.Join(c.Backup.RepositoryNames(), ", ")),
+		return nil, nil, exit.Usagef("available: "+view.OrDash(strings.Join(c.Backup.RepositoryNames(), ", ")),
 			"no repository %q in the config.toml of %s", args[0], home)
 	}
 	return nil, nil, exit.New(exit.Failed, "the config.toml of "+home+" defines no repository",
-		"add a section [backup.repositories.NAME] with its url: docs/reference/config.md")
+		"add a [backup.repositories.NAME] section with a url; see docs/reference/config.md")
 }
 
 type namedRepository struct {

@@ -93,7 +93,7 @@ letting it expire sooner needs the admin role.`,
 		when := expires
 		switch _, err := time.Parse(time.RFC3339, expires); {
 		case expires == "":
-			return exit.Usagef("such as --expires 90d", "nothing to set")
+			return exit.Usagef("for example: --expires 90d", "nothing to set")
 		case expires == "retention":
 			when = ""
 		case err != nil:

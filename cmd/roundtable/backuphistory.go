@@ -57,12 +57,12 @@ func printHistoryImpact(
 	keeps := strings.Join(h.Keeps, ", ")
 	if keepsHistory(h, b) && b.Kind == fsm.CopiesData {
 		req.AcceptHistoryLoss = true // older managers require this for every data backup
-		con.err.Line("the backup has the blocks from 1 to %d, so %s keeps a full block log; the restore %s",
+		con.err.Line("the backup contains blocks 1 to %d, so %s keeps a full block log; the restore %s",
 			b.Head, m.ID, h.Loss)
 		return false, nil
 	}
 	if keepsHistory(h, b) && !req.ReplaceHistory {
-		con.err.Line("the snapshot fits the history of %s (%s), so only the state is replaced; "+
+		con.err.Line("the snapshot matches the history of %s (%s), so only the state is replaced; "+
 			"if the node turns out to be on another fork, the restore %s", m.ID, keeps, h.Loss)
 		return true, nil
 	}

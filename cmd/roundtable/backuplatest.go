@@ -29,7 +29,7 @@ func resolveBackup(ctx context.Context, con *console, cl *client.Client, id, mem
 	list = slices.DeleteFunc(list, func(b wire.Backup) bool { return b.State != fsm.BackupDone || b.Suspect })
 	if len(list) == 0 {
 		return "", exit.New(exit.Failed, "the cluster has no record of a good backup",
-			"see: roundtable backup list; to find those in a repository: roundtable backup scan").Because(fsm.ErrNoBackup.Rule)
+			"see: roundtable backup list; to find backups in a repository: roundtable backup scan").Because(fsm.ErrNoBackup.Rule)
 	}
 	b := list[0] // the newest
 	if member != "" {
@@ -48,7 +48,7 @@ func newestReadable(con *console, list []wire.Backup, m wire.Member) wire.Backup
 	i := slices.IndexFunc(list, func(b wire.Backup) bool { return nodeformat.Reads(m.NodeVersion, b.Kind, b.NodeVersion) })
 	switch {
 	case i < 0:
-		con.err.Line("warning: the nodeos of %s (%s) is not known to read any of the backups",
+		con.err.Line("warning: the nodeos of %s (%s) is not known to support any of the backups",
 			m.ID, cmp.Or(m.NodeVersion, "version unknown"))
 	case i > 0:
 		con.err.Line("skipping newer backups: nodeos %s on %s may be unable to read them", m.NodeVersion, m.ID)

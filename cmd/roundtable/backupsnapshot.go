@@ -31,13 +31,13 @@ func restoreArgs(cmd *cobra.Command, args []string) error {
 	}
 	switch {
 	case snapshot && len(args) > 0:
-		return exit.Usagef(advice, "a backup's ID cannot be combined with --snapshot")
+		return exit.Usagef(advice, "a backup ID cannot be combined with --snapshot")
 	case snapshot:
 		return nil
 	case len(args) == 1 && source.IsURL(args[0]):
-		return exit.Usagef(advice, "a URL is not a backup's ID")
+		return exit.Usagef(advice, "a URL is not a backup ID")
 	case len(args) == 1 && (strings.Contains(args[0], "/") || strings.Contains(args[0], ".bin")):
-		return exit.Usagef(advice, "a file is not a backup's ID")
+		return exit.Usagef(advice, "a file is not a backup ID")
 	}
 	return cobra.ExactArgs(1)(cmd, args)
 }
@@ -72,8 +72,8 @@ func restoreSnapshot(cmd *cobra.Command, con *console, cl *client.Client, member
 	con.beforePrompt() // print the cluster's name; the single-member client does not
 	if err := con.confirm("replace the data of a node", func() (string, error) {
 		return fmt.Sprintf("Replace the state of %s's node with the snapshot %s? The node is stopped meanwhile. "+
-			"A block log that does not fit is moved aside. So is the current state, or it is deleted if there is no "+
-			"room for two and it can be rebuilt.", member, from), nil
+			"An incompatible block log is moved aside. The current state is moved aside too, or deleted if there is no "+
+			"room for both states and it can be rebuilt.", member, from), nil
 	}); err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ func printSnapshotHistoryImpact(con *console, m wire.Member, req wire.SnapshotRe
 	case req.AcceptHistoryLoss:
 		con.err.Line("warning: unless the snapshot fits, this restore shortens the history of %s (%s): it %s", m.ID, keeps, h.Loss)
 	default:
-		con.err.Line("the snapshot must fit the history of %s (%s), and then replaces only the state; "+
+		con.err.Line("the snapshot must match the history of %s (%s), and then replaces only the state; "+
 			"if the node turns out to be on another fork, the restore %s", m.ID, keeps, h.Loss)
 	}
 }

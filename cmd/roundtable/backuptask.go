@@ -62,18 +62,18 @@ checks for free space, then downloads and verifies the backup. It then stops the
 data aside and starts the node from the backup. If the node does not come back, the old data is put
 back. The holder cannot be restored: hand production over first.
 
-If the node keeps state history, traces, or a relay's full block log, a snapshot that fits these logs
+If the node keeps state history, traces, or a relay's full block log, a snapshot matching these logs
 replaces only the state. Any other backup shortens them, and the command says so first.
 
 The ID "latest" means the newest good backup that the member's nodeos is known to read: a data backup
-of the same version, or a snapshot of the same or an earlier one. Backups that fit those logs
+of the same version, or a snapshot of the same or an earlier one. Backups matching those logs
 come first. Needs the operate role. Prints the operation's ID and returns; --wait waits for the
 operation to finish.
 
 With --snapshot in place of an ID, the node starts from a chain snapshot in a file or at a URL, which
 may be compressed. This needs no repository, and a holder hands production over by itself. Run it on
 the member's host, where it also works without a majority, or use --member and an admin token. The
-file is on the member's host, and is only read. A snapshot that does not fit those logs is
+file is on the member's host, and is only read. A snapshot that does not match those logs is
 refused without --accept-history-loss.
 
 With --url, the command reads a repository directly, without a manager. It restores to the folder
@@ -89,7 +89,7 @@ named by --to, which a node can then use as its data folder.`,
 			return restoreSnapshot(cmd, con, cl, req.Member, snapshotReq)
 		case (from.url != "") != (folder != ""):
 			return exit.Usagef("give both to read the repository directly, or neither and --member ID to restore a member",
-				"--url and --to go together")
+				"--url and --to must be used together")
 		case from.url == "" && req.Member == "":
 			return exit.Usagef("add --member ID: the node that gets the backup", "specify the member to restore")
 		}

@@ -100,14 +100,14 @@ func printCertificate(w *term.Printer, v certificateView, now time.Time) {
 	w.Line("member    %s", v.Member)
 	w.Para("", "hosts     ", strings.Join(v.Hosts, ", "))
 	w.Line("until     %s (%s)", view.DateTime(v.NotAfter), view.Relative(v.NotAfter, now))
-	w.Line("renewed   %s (%s), by the running manager", view.DateTime(v.RenewAt), view.Relative(v.RenewAt, now))
+	w.Line("renews    %s (%s), by the running manager", view.DateTime(v.RenewAt), view.Relative(v.RenewAt, now))
 	w.Line("serial    %s", v.Serial)
 	for _, ca := range v.CAs {
 		role := "trusted"
 		if ca.Fingerprint == v.Issuer {
-			role = "signed it"
+			role = "issuer"
 			if v.CAKey {
-				role = "signed it, its key is here"
+				role = "issuer, key on this host"
 			}
 		}
 		w.Line("CA        %s, %s, until %s", ca.Name, role, view.DateTime(ca.NotAfter))

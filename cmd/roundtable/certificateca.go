@@ -64,7 +64,7 @@ If the CA key is lost, begin on any member. In place of step 2, copy its tls/ca.
 				if err := f.UseCA(); err != nil {
 					return err
 				}
-				con.out.Line("the next CA signs now; renew the certificates of all members, this one's first")
+				con.out.Line("the next CA now signs; renew every member's certificate, starting with this one")
 				return nil
 			}),
 		step("forget", "Stop trusting the old CA, once every member has a certificate from the new one",
