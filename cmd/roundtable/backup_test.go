@@ -476,7 +476,7 @@ func TestBackupCheck(t *testing.T) {
 		t.Errorf("a hook that is not there: exit %d: %s%s", code, out, errs)
 	}
 	if code, _, errs = command("backup", "check", "far", "--home", home); code != exit.Usage ||
-		!strings.Contains(errs, "hint: there are: near") {
+		!strings.Contains(errs, "hint: available: near") {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 }
