@@ -9,8 +9,8 @@ import (
 	"roundtable/node/k1"
 )
 
-// account is an entry of "sim_accounts" in genesis.json. Its owner and active keys are the block signing keys if it is
-// a producer, and otherwise the genesis key.
+// account is an entry of "sim_accounts" in genesis.json. A producer's owner and active keys are its block signing keys;
+// other accounts use the genesis key.
 type account struct {
 	Name        string       `json:"name"`
 	Balance     int64        `json:"balance"` // in 0.0001 SYS
@@ -68,7 +68,7 @@ func (c *controller) authorize(t transaction, dry bool) *chainRefusal {
 	return nil
 }
 
-// authorizeAction authorizes one action, and records the signers that it needed in used.
+// authorizeAction authorizes one action, and adds the keys that the action needed to used.
 func (c *controller) authorizeAction(a action, signers []k1.PublicKey, used map[k1.PublicKey]bool, dry bool) *chainRefusal {
 	for _, l := range a.auth {
 		actor, exists := c.account(l.actor)

@@ -137,7 +137,7 @@ func validJSON(s string) bool {
 	return json.Valid([]byte(s)) || !strings.ContainsAny(s, "{}[]\"")
 }
 
-// blockRef returns the requested block, or the error response of recordings 10, 12 and 84 in testdata/http. line and
+// blockRef returns the requested block, or an error response as in recordings 10, 12 and 84 in testdata/http. line and
 // method are the source location reported for an unknown block.
 func (n *Node) blockRef(body []byte, line int, method string) (*Block, *response) {
 	var request struct {
@@ -178,7 +178,7 @@ func firstSignature(b *Block) string {
 
 func refPrefix(id Hash) uint32 { return binary.LittleEndian.Uint32(id[8:12]) }
 
-// getBlock shows a made-up transaction as nodeos shows a deferred one: by its id alone.
+// getBlock lists a synthetic transaction by its id only, as nodeos does for a deferred transaction.
 func (n *Node) getBlock(body []byte) response {
 	return n.blockWith(body, func(id Hash, s *signedTransaction) string {
 		if s == nil {
@@ -203,7 +203,7 @@ func (s signedTransaction) fields() string {
 		signatures, quoteJSON(s.Packed))
 }
 
-// blockWith responds with a block. format is passed nil for a made-up transaction.
+// blockWith responds with a block. format is passed nil for a synthetic transaction.
 func (n *Node) blockWith(body []byte, format func(Hash, *signedTransaction) string) response {
 	b, bad := n.blockRef(body, 1966, "get_raw_block")
 	if bad != nil {

@@ -89,7 +89,7 @@ func (h *Header) Digest(savanna bool) Hash {
 	return Hash(sha256.Sum256(h.pack()))
 }
 
-// Block is a header with its signatures and made-up transactions. It is immutable once signed.
+// Block is a header with its signatures and synthetic transactions. It is immutable once signed.
 type Block struct {
 	Header
 	Sigs []string `json:"signatures"`

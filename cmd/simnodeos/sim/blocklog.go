@@ -48,9 +48,9 @@ func (o *options) strides() strideRule {
 	return r
 }
 
-// logFile is one file of blocks with its index.
+// logFile is one block file with its index.
 type logFile struct {
-	path        string // of the file of blocks
+	path        string // path of the block file
 	file, index *os.File
 	first, last uint32 // last = first - 1 when empty
 	origin      uint32 // first block in the index; less than first in a pruned log
@@ -138,7 +138,7 @@ func logError(message, data string, line int) error {
 
 func indexPath(log string) string { return log[:len(log)-len(".log")] + ".index" }
 
-// openLogFile opens a file of blocks and its index; they must agree on the last block.
+// openLogFile opens a block file and its index; they must agree on the last block.
 func openLogFile(path string) (*logFile, json.RawMessage, error) {
 	file, err := os.OpenFile(path, os.O_RDWR, 0o644)
 	if err != nil {
@@ -256,7 +256,8 @@ func (l *logFile) append(b *Block) error {
 	if l.pruned {
 		buf = binary.LittleEndian.AppendUint32(buf, l.count()+1)
 	}
-	// Write in nodeos' order: on a full disk, the index lists a block that is torn in the log.
+	// Write in the same order as nodeos, so that on a full disk the index lists a block that is only partly written to
+	// the log.
 	if _, err := l.index.Write(binary.LittleEndian.AppendUint64(nil, uint64(l.end))); err != nil {
 		return err
 	}

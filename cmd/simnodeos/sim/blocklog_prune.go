@@ -69,7 +69,7 @@ func (l *blockLog) vacuum() error {
 
 func (l *logFile) count() uint32 { return l.last + 1 - l.first }
 
-// prune frees the pages of all blocks but the newest ones.
+// prune frees the disk pages of all but the newest retain blocks.
 func (l *logFile) prune(retain uint32) error {
 	l.first = l.last + 1 - min(l.count(), retain)
 	if _, err := l.file.WriteAt(binary.LittleEndian.AppendUint32(nil, l.count()), l.end); err != nil || l.count() == 0 {

@@ -14,7 +14,7 @@ import (
 )
 
 // The built-in contracts imitate just enough of the real ones to test jobs: their actions' fields, and the errors that
-// a job must expect.
+// a job must handle.
 
 const (
 	tokenAccount = "eosio.token"
@@ -56,7 +56,7 @@ type effects struct {
 	Recent   map[Hash]int64    `json:"recent,omitempty"`   // transactions that have not expired, with their expiry
 }
 
-// with returns the effects after a transaction in a slot.
+// with returns the effects after applying transaction t in the given slot.
 func (e effects) with(t transaction, slot uint32) effects {
 	next := effects{map[string]int64{}, map[string]uint32{}, map[Hash]int64{t.id: t.expires.Unix()}}
 	maps.Copy(next.Balances, e.Balances)
@@ -82,7 +82,7 @@ func (e effects) with(t transaction, slot uint32) effects {
 	return next
 }
 
-// after returns the effects after a block. Its producer has already validated the transactions.
+// after returns the effects after applying block b. Its producer has already validated the transactions.
 func (e effects) after(b *Block) effects {
 	for _, s := range b.Sent {
 		if t, err := s.unpack(); err == nil {
@@ -94,7 +94,7 @@ func (e effects) after(b *Block) effects {
 
 // arguments holds the relevant fields of a built-in action.
 type arguments struct {
-	caller string // the account that must authorize it
+	caller string // the account that must authorize the action
 	to     string
 	amount int64
 	symbol uint64
@@ -117,7 +117,7 @@ func (a action) arguments() (args arguments) {
 	return args
 }
 
-// execute returns the effects after a transaction, or the reason for rejecting it in that slot.
+// execute returns the effects after applying a transaction, or the reason for rejecting it in that slot.
 func (c *controller) execute(e effects, t transaction, slot uint32) (effects, *chainRefusal) {
 	switch _, duplicate := e.Recent[t.id]; {
 	case t.expires.Before(slotStart(slot)):
@@ -199,7 +199,7 @@ func (s signedTransaction) actionsJSON() string {
 	return strings.Join(actions, ",")
 }
 
-// packABI returns the binary ABI of a built-in contract; nil for another account.
+// packABI returns the binary ABI of a built-in contract, or nil for any other account.
 func packABI(account string) []byte {
 	structs := contracts[account]
 	if structs == nil {

@@ -27,7 +27,7 @@ type controller struct {
 	dirs    folders
 
 	forks *forkDB
-	head  *node  // last applied block; differs from forks' best head while blocks are waiting
+	head  *node  // last applied block; differs from the fork database's best head while blocks are pending
 	limit uint32 // no block above this height is applied (pause_at_block); 0: none
 
 	arrived arrivals // only with leap
@@ -45,8 +45,8 @@ type controller struct {
 	// Called on the main thread:
 	info     func()       // head or irreversible block changed
 	lib      func(*node)  // a block became irreversible
-	accepted func(*node)  // a block was applied, other than one just produced here
-	voted    func([]vote) // for the new head
+	accepted func(*node)  // a block was applied, unless this node just produced it
+	voted    func([]vote) // votes were cast for the new head
 }
 
 var logApplied = site{"controller.cpp", 3616, "log_applied"}
@@ -120,7 +120,7 @@ func (c *controller) blockAt(num uint32) *Block {
 	return nil
 }
 
-// lookUp returns the block with an id, or the one at a height, preferring the head's branch; nil if there is none.
+// lookUp finds a block by id or by height, preferring the head's branch. It returns nil if there is none.
 func (c *controller) lookUp(idOrHeight string) *Block {
 	var id Hash
 	if id.UnmarshalText([]byte(idOrHeight)) == nil {

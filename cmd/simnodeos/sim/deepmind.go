@@ -13,7 +13,7 @@ import (
 type tracer interface {
 	// start returns what nodeos prints when it starts at a head block.
 	start(head uint32) ([]byte, error)
-	// block returns the lines of a block that is being applied.
+	// block returns the deep-mind lines for a block that is being applied.
 	block(n *node, parent *Block) ([]byte, error)
 	// switchFork returns what nodeos prints before it leaves a branch.
 	switchFork(from, to Hash) []byte
@@ -72,7 +72,8 @@ func (d *deepMind) block(n, parent *node) {
 	d.print(lines, err)
 }
 
-// print writes each line with a separate call, as nodeos does, so that a follower sees incomplete blocks.
+// print writes each line with a separate call, as nodeos does, so that a process tailing the log can see incomplete
+// blocks.
 func (d *deepMind) print(lines []byte, err error) {
 	if err != nil {
 		d.log.raw("sim-deep-mind: " + err.Error() + "\n")
@@ -91,7 +92,7 @@ func (n *Node) tearDeepMind([]byte) response {
 	return ok200(resultOK)
 }
 
-// appendABIDump appends the lines that follow the version line. sequence is the last action's number.
+// appendABIDump appends the lines that follow the version line. sequence is the last action's sequence number.
 func appendABIDump(out []byte, head uint32, sequence uint64, abis map[string][]byte) []byte {
 	out = fmt.Appendf(out, "DMLOG ABIDUMP START %d %d\n", head, sequence)
 	for _, account := range slices.Sorted(maps.Keys(abis)) {
