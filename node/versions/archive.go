@@ -147,7 +147,7 @@ type limitedReaderAt struct {
 // ReadAt implements io.ReaderAt.
 func (m *limitedReaderAt) ReadAt(p []byte, at int64) (int, error) {
 	if m.left -= int64(len(p)); m.left < 0 {
-		return 0, refuse("the index of the .zip has more than %d MiB", maxZipIndex>>20)
+		return 0, refuse("the index of the .zip is larger than %d MiB", maxZipIndex>>20)
 	}
 	return m.ReaderAt.ReadAt(p, at)
 }

@@ -20,7 +20,7 @@ func parseSum(s string) (string, error) {
 		return "", nil
 	}
 	if !sumRE.MatchString(sum) {
-		return "", problem(ErrChecksum, "it has 64 hex digits: sha256sum FILE", "%.80q is not a SHA-256", s)
+		return "", problem(ErrChecksum, "expected 64 hex digits: sha256sum FILE", "%.80q is not a SHA-256", s)
 	}
 	return strings.ToLower(sum), nil
 }

@@ -27,7 +27,7 @@ func (h *Home) client(req Request) (*download.Client, error) {
 			cfg.Origin = download.Origin(p.url)
 			if ip := net.ParseIP(p.url.Hostname()); p.url.Scheme != "https" && p.url.Hostname() != "localhost" && (ip == nil || !ip.IsLoopback()) {
 				return nil, problem(ErrSource, "use https://, or remove the token",
-					"the token is not sent to %s, where anyone could read it", cfg.Origin)
+					"refusing to send the token to %s unencrypted: anyone could read it", cfg.Origin)
 			}
 		}
 	}

@@ -69,7 +69,7 @@ var (
 
 const (
 	runKeys  = "its keys are name, [node] binary, args, config, and [[sidecar]] name, binary, args, env"
-	pathHint = "a path without a leading slash stays in the version's folder, links included; write an absolute path to name a file elsewhere"
+	pathHint = "a relative path must stay in the version's folder, even through links; use an absolute path for a file elsewhere"
 )
 
 // parseRun parses a run.toml without reading other files. name is for messages.
@@ -127,7 +127,7 @@ func parseRun(name string, text []byte) (runFile, error) {
 		}
 		for k, v := range s.Env {
 			if !envRE.MatchString(k) || strings.ContainsRune(v, 0) {
-				return bad("sidecar "+s.Name+": env", "a variable's name has letters, digits and _ only", "%.40q is not a valid variable", k)
+				return bad("sidecar "+s.Name+": env", "use only letters, digits and _ in variable names", "%.40q is not a valid variable", k)
 			}
 		}
 	}
@@ -183,7 +183,7 @@ func load(dir, tag string) (Version, error) {
 			"%s: name = %q: the folder is %s", name, r.Name, tag)
 	}
 	if r.Node.Binary == "" && tag != Genesis {
-		return v, problem(ErrRunFile, "binary = \"nodeos\" is the file nodeos beside run.toml; only genesis uses config.toml's node.path", "%s: node.binary: is missing", name)
+		return v, problem(ErrRunFile, "binary = \"nodeos\" means the nodeos next to run.toml; only genesis uses config.toml's node.path", "%s: node.binary: is missing", name)
 	}
 	v.Args = r.Node.Args
 	if r.Node.Binary != "" {

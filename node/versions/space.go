@@ -24,7 +24,7 @@ func (h *Home) checkSpace(what string, need int64) error {
 	}
 	if want := uint64(max(need, 0)) + max(reserve, h.cfg.Reserved(h.dir)); have < want {
 		return problem(ErrNoSpace, "free some space there, or remove versions that are no longer needed",
-			"%s needs %s of space in %s, and %s are free",
+			"%s needs %s of space in %s, but only %s are free",
 			what, formatSize(want), h.dir, formatSize(have))
 	}
 	return nil

@@ -157,7 +157,7 @@ func (h *Home) checkInstalled(ctx context.Context, req Request) (Staged, error) 
 	}
 	if want != "" && s.SHA256 != "" && want != s.SHA256 {
 		return s, problem(ErrChecksum,
-			"if the new one is right, remove the version and stage it again: rm -r "+hint.Quote(v.Dir),
+			"if the new checksum is right, remove the version and stage it again: rm -r "+hint.Quote(v.Dir),
 			"version %s was installed from an asset with SHA-256 %s, but %s was requested", req.Tag, s.SHA256, want)
 	}
 	s.How, s.Unchecked = HowFolder, want != "" && s.SHA256 == ""
@@ -207,9 +207,9 @@ func (h *Home) queryVersion(ctx context.Context, binary, tag string) (string, er
 	case err != nil && errors.Is(ctx.Err(), context.Canceled):
 		return "", ctx.Err()
 	case err != nil:
-		return "", problem(ErrBinary, "is it for this machine ("+h.cfg.OS+"/"+h.cfg.Arch+"), with its libraries installed? Try: "+binary+" --version", "%s of version %s cannot say its version", binary, tag).Because(err)
+		return "", problem(ErrBinary, "is it for this machine ("+h.cfg.OS+"/"+h.cfg.Arch+"), with its libraries installed? Try: "+binary+" --version", "%s of version %s reported no version", binary, tag).Because(err)
 	case tag != Genesis && !sameVersion(reported, tag):
-		return reported, problem(ErrLies, mismatchHint(reported, tag), "%s of version %s says that it is %.80q", binary, tag,
+		return reported, problem(ErrLies, mismatchHint(reported, tag), "%s of version %s reports version %.80q", binary, tag,
 			reported)
 	}
 	return strings.TrimSpace(reported), nil

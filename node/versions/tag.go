@@ -49,7 +49,7 @@ func mismatchHint(reported, tag string) string {
 	if reported = strings.TrimSpace(reported); numbersRE.FindString(normalizeVersion(reported)) != numbersRE.FindString(normalizeVersion(tag)) || CheckTag(reported) != nil {
 		return "the asset does not match that tag: check the source"
 	}
-	return "if it is the one that you want, call the version " + reported + "; a build of your own can be " + reported + "+NAME"
+	return "if this is the build you want, use the tag " + reported + "; you can tag your own build " + reported + "+NAME"
 }
 
 // expandPlaceholders replaces the placeholders in a source, an asset's pattern or the like: {tag}, {version} (the tag
