@@ -240,7 +240,7 @@ func TestBadArchives(t *testing.T) {
 		"its run.toml is broken": {tarOf(t, n, reg("run.toml", []byte("[x]\n"))), "", ErrRunFile, []string{"unknown key"}},
 		"its run.toml is another's": {tarOf(t, n, reg("run.toml", []byte("name = \"v1\"\n[node]\nbinary = \"nodeos\"\n"))), "", ErrRunFile,
 			[]string{`name = "v1"`}},
-		"its run.toml leads out": {tarOf(t, n, reg("run.toml", []byte("[node]\nbinary = \"../genesis/run.toml\"\n"))), "", ErrRunFile, []string{"stays in"}},
+		"its run.toml leads out": {tarOf(t, n, reg("run.toml", []byte("[node]\nbinary = \"../genesis/run.toml\"\n"))), "", ErrRunFile, []string{"must stay in"}},
 		"its run.toml is a link": {tarOf(t, n, sym("run.toml", "nodeos")), "", ErrRunFile, []string{"run.toml:2"}},
 	}
 	for name, tc := range cases {

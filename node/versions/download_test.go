@@ -497,7 +497,7 @@ func TestNoSecrets(t *testing.T) {
 		}
 	}
 	_, err := home(t).Stage(t.Context(), Request{Tag: "v1.2.2", Source: "http://example.org/x", SHA256: sumOf(nil), TokenFile: token}, nil)
-	wantKind(t, err, ErrSource, "is not sent", "https://")
+	wantKind(t, err, ErrSource, "refusing to send", "https://")
 	for _, bad := range []string{"", "two\nlines", "sp ace"} {
 		write(t, token, []byte(bad), 0o600)
 		_, err := home(t).Stage(t.Context(), Request{Tag: "v1.2.2", Source: "https://example.org/x", SHA256: sumOf(nil), TokenFile: token}, nil)
