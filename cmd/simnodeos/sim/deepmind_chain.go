@@ -180,7 +180,7 @@ func packReceiptHeader(p *tx.Packer) {
 	p.Len(receiptNetWords)
 }
 
-// packSignedBlock packs a block. The receipt of a made-up transaction has only its id.
+// packSignedBlock packs a block. The receipt of a synthetic transaction contains only its id.
 func packSignedBlock(b *Block) ([]byte, error) {
 	var p tx.Packer
 	p.Raw(b.pack())
@@ -264,7 +264,8 @@ func (t chainTracer) packProposerPolicy(slot uint32) []byte {
 	return bytesOf(&p)
 }
 
-// packFinalizerPolicy lists no finalizers: their file can change independently of the chain, so replays would differ.
+// packFinalizerPolicy packs a policy with no finalizers. The --sim-finalizers file can change independently of the
+// chain, so listing them would make replays differ.
 func packFinalizerPolicy() []byte {
 	var p tx.Packer
 	p.Uint32(1) // generation

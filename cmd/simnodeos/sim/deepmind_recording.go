@@ -32,7 +32,7 @@ type recording struct {
 // recordedStep holds the changes made by an ABI dump or a transaction.
 type recordedStep struct {
 	block    uint32
-	sequence uint64 // of its last action
+	sequence uint64 // global sequence number of its last action
 	abis     map[string][]byte
 }
 
@@ -93,7 +93,7 @@ func (r *recording) readTo(num uint32, keep bool) (lines []byte, err error) {
 	return lines, nil
 }
 
-// follow updates the state needed for a later ABI dump. It ignores malformed lines, since tests may play them on
+// follow updates the state needed for a later ABI dump. It ignores malformed lines, since tests may include them on
 // purpose.
 func (r *recording) follow(line string) {
 	words := append(strings.SplitN(strings.TrimSpace(line), " ", 5), "", "", "", "")

@@ -17,8 +17,8 @@ var featuresTable string
 // feature is a protocol feature; digests in hex.
 type feature struct {
 	name, digest string
-	enabled      string // its text in the log
-	description  string // digest
+	enabled      string // how the log line says that it is enabled
+	description  string // digest of the description
 	needs        []string
 }
 

@@ -23,14 +23,14 @@ type safetyFile struct {
 	path    string
 	own     []string
 	always  bool
-	records map[string][]byte // by key, as 96 bytes
+	records map[string][]byte // keyed by the 96-byte form of the key
 }
 
 const (
 	safetyMagic  = 0x5AFE11115AFE1111
 	safetyHead   = 24
 	safetyKey    = 96
-	safetyRecord = 2*(32+4+32) + 4 // last vote and lock: id, slot, digest; the time of another branch
+	safetyRecord = 2*(32+4+32) + 4 // last vote and lock (id, slot, digest), then time of last vote on another branch
 )
 
 func (n *Node) finalizerKeys() (keys []string) {

@@ -81,7 +81,7 @@ func (c contractState) refusal(name, key string) string {
 	return ""
 }
 
-// due reports whether a line is a proposal that takes effect with that certified block.
+// due reports whether a line is a proposal that takes effect once the given block is certified.
 func due(words []string, certified uint32) bool {
 	if words[0] != "+proposed" || len(words) != 4 {
 		return false

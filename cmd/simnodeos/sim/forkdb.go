@@ -19,7 +19,7 @@ type node struct {
 
 	certified uint32 // newest block that a certificate on this branch covers
 
-	effects effects // of the transactions up to this block
+	effects effects // cumulative effects of the transactions up to this block
 
 	lastProduced map[string]uint32 // producer -> its last block on this branch
 	lastImplied  map[string]uint32 // producer -> the block that it last proposed as irreversible

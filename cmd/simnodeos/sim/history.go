@@ -65,7 +65,8 @@ const (
 	historyRefuse historyStep = "refuse"
 )
 
-// stepFor enforces that a log has the parent of every block except the first (fact 69).
+// stepFor decides what a log does with a block. The log must contain the parent of every block except its first (fact
+// 69).
 func (b branch) stepFor(id, parent Hash) historyStep {
 	switch {
 	case b.has(id):

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// What --sim-leap needs to behave as Leap v5.0.3: see docs/design/standin.md.
+// Support for --sim-leap, which imitates Leap v5.0.3. See docs/design/standin.md.
 
 const (
 	leapVersion = "v5.0.3"

@@ -7,8 +7,8 @@ import (
 	"os"
 )
 
-// This file carries out a startPlan, in two steps. Between them the node opens deep mind and the state history, which
-// receive the replayed blocks.
+// This file carries out a startPlan, in two steps. Between them the node opens the deep-mind log and the state history,
+// which receive the replayed blocks.
 
 // The manager reads startup progress from these two log lines.
 var (

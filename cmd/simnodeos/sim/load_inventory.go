@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 )
 
-// takeInventory reads the startup inputs, and fails if any is invalid on its own (N3). It leaves the block log open in
+// takeInventory reads the startup inputs, and fails if any single one is invalid (N3). It leaves the block log open in
 // n.chain.disk. Opening may prune or remove the log, so that step is skipped if the state already prevents startup.
 func (n *Node) takeInventory() (inventory, error) {
 	o, f := n.opts, n.dirs
@@ -62,8 +62,8 @@ func readOptional[T any](path string) *T {
 	return &v
 }
 
-// peekState returns the state's header, or nil if there is no state. A damaged header is returned empty, for openState
-// to handle.
+// peekState returns the state's header, or nil if there is no state. If the header is damaged, it returns an empty one,
+// and leaves the problem to openState.
 func (f folders) peekState() *stateHead {
 	if !f.exists(f.memory()) {
 		return nil

@@ -23,7 +23,7 @@ type inventory struct {
 	keepsUndo  bool // replayed blocks can be undone like any others
 	leap       bool
 	stateMiB   int64
-	firstBlock uint32 // of a new chain
+	firstBlock uint32 // number of a new chain's first block
 }
 
 // A logExtent describes a block log. In an empty one, last is first - 1.
@@ -124,7 +124,7 @@ func (in inventory) source() stateSource {
 	return fromGenesis
 }
 
-// chain returns the genesis that takes precedence (N2).
+// chain returns the genesis from the input with the highest precedence (N2).
 func (in inventory) chain() json.RawMessage {
 	switch {
 	case in.snapshot != nil:
@@ -170,7 +170,7 @@ func (in inventory) conflict() error {
 	return nil
 }
 
-// stoppedAt returns the head at the last clean shutdown, which Leap keeps with the reversible blocks.
+// stoppedAt returns the head at the last clean shutdown. Leap stores it with the reversible blocks.
 func (in inventory) stoppedAt() *savedHead {
 	switch {
 	case !in.leap:
