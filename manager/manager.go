@@ -156,7 +156,7 @@ type manager struct {
 	// beforeNodeOutage moves the node's finalizer duty or clients to other members before the node stalls or stops.
 	beforeNodeOutage func(context.Context)
 	transferKeyOnce  sync.Once
-	mayDelay         atomic.Bool // the cluster is open, and the node does not stop with this manager
+	mayDelay         atomic.Bool // the cluster is open, and the shutdown has not applied the stop delay yet
 
 	shared atomic.Pointer[sharedconf.Summary] // for this member's report
 }

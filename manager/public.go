@@ -37,7 +37,7 @@ func (m *manager) publicFeature() feature {
 	}
 	server := sync.OnceValue(m.newPublic)
 	m.service.public = server
-	openStage := afterNode // closes last, which keeps a reload short
+	openStage := afterNode // it then closes last, which keeps the outage of a reload short
 	if m.cfg.MaySign() {
 		openStage = afterLease
 	}
@@ -159,7 +159,8 @@ func (m *manager) publicMetrics(s *publicapi.Server) *api.PublicAPI {
 }
 
 // substitutes returns the members that may answer a request on this member's behalf. If the node is only being shielded
-// while it produces, it still serves other requests, so a substitute only has to match it on this path.
+// from load while it produces, it still serves other requests, so a substitute only has to offer the same service for
+// this path.
 func (m *manager) substitutes(path string, producing bool) []offer.Substitute {
 	others := m.otherMembers(m.service.verdict.Load().chain)
 	if len(others) == 0 {

@@ -19,11 +19,11 @@ import (
 
 const (
 	maxReportedPeers = 2 // maximum outside peers in a report
-	// manyPeers exceeds both the producers per relay and the relays per producer, so some of that many peers must lead
-	// to the rest of the chain.
+	// manyPeers exceeds both the number of producers per relay and of relays per producer, so a node with that many
+	// peers must have one that leads to the rest of the chain.
 	manyPeers = 5
-	// fullHoldTime is how long a node still counts as full after a connection frees up. Refused peers redial within
-	// that time.
+	// fullHoldTime is how long a node still counts as full (at max-clients) after a connection frees up. Refused peers
+	// redial within that time.
 	fullHoldTime = peerReconnectTimeout
 )
 
@@ -141,7 +141,7 @@ func (in linkInput) answerAt(address string) answer {
 }
 
 // clients returns the number of incoming connections and the configured limit (0 if unset). nodeos' default limit
-// applies on a relay started by an older manager, but needs no warning, because a restart lifts it.
+// applies on a relay started by an older manager, but needs no warning, because restarting the node removes that limit.
 func (in linkInput) clients() (count, limit int) {
 	for _, c := range in.connections {
 		if c.Peer == "" && c.Open { // with or without a handshake, as nodeos counts them

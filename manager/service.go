@@ -42,14 +42,14 @@ type service struct {
 	verdict   notify.Value[verdict]
 	returned  atomic.Bool // load balancers and peers have reconnected; see followReturn
 	drained   atomic.Bool // clients were sent to other members before the node stalls or stops
-	leaving   atomic.Bool // likewise, for the manager's shutdown
+	leaving   atomic.Bool // like drained, but for the manager's shutdown
 	mustLeave atomic.Bool // stay out of service even if no other member can take the clients
 }
 
 // verdict extends serving.Verdict with facts that only the manager knows.
 type verdict struct {
 	serving.Verdict
-	yielding     bool   // the node is kept free for production
+	yielding     bool   // the node is shielded from clients so that it can produce
 	onOtherChain bool   // the node is on another chain
 	chain        string // the chain ID that clients expect; "" if unknown
 }
@@ -120,7 +120,7 @@ func (m *manager) openService(ctx context.Context) (func(context.Context) error,
 	w := &serviceWatcher{manager: m, markFile: filepath.Join(m.cfg.Manager.Home, syncMarkFile)}
 	text, err := os.ReadFile(w.markFile)
 	if err == nil && json.Unmarshal(text, &w.saved) == nil && w.saved.At.Before(m.opts.Now()) {
-		w.judge.Sync.Mark = w.saved.Mark // otherwise the node must prove again that it is synced
+		w.judge.Sync.Mark = w.saved.Mark // without a saved mark, the node must prove again that it is synced
 	}
 	w.chain = w.saved.Chain
 	w.sample()
