@@ -217,7 +217,7 @@ func (m *manager) checkConfig(context.Context) error {
 	}
 	if c.Node.Fence == "pause" && c.MaySign() {
 		return hint.New(`manager: node.fence = "pause" is not available in this version`,
-			`use "gate", which is also the safer one: the key then stays with the manager`)
+			`use "gate", which is also safer, because the key stays with the manager`)
 	}
 	if err := checkAdvertised(c.RaftAddr()); err != nil {
 		return err

@@ -70,7 +70,7 @@ func (m *manager) checkProgram(s *status.Snapshot, alerts *status.Alerts) {
 		Detail(detail, cmp.Or(path, m.local.Supervisor.Status().Path)).
 		Member(s.Self).Shared()
 	if refusal := m.local.update.Stability().Refusal; differs && refusal != "" {
-		alert.Detail("; that program has failed its check, so first install the previous one, or correct this: %s",
+		alert.Detail("; the new binary has failed its check, so first reinstall the previous one, or fix this problem: %s",
 			refusal)
 	}
 	failed := func(id string) bool {
@@ -79,7 +79,7 @@ func (m *manager) checkProgram(s *status.Snapshot, alerts *status.Alerts) {
 		return t.Failed && o.Kind == fsm.KindRestart
 	}
 	if differs && !failed(s.Self) && slices.ContainsFunc(s.State.MemberIDs(), failed) {
-		alert.Detail("; a new program has failed on other members, so first install the previous one on every host")
+		alert.Detail("; a new binary has failed on other members, so first reinstall the previous one on every host")
 	}
 }
 
