@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	maxHeadAge     = 10 * time.Second // an absent producer leaves a gap of 6 s
+	maxHeadAge     = 10 * time.Second // one absent producer causes a normal gap of 6 s
 	maxLIBAge      = 30 * time.Second // without instant finality, the LIB advances only once per window
 	finalizerGrace = 15 * time.Second // a restarted node resumes voting within this time
 	maxHeadLead    = time.Second      // a block's time can be half a second ahead of the clock
