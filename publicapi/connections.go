@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// extraConnections is how many connections may exceed the limit, so that health checks are accepted even when all
-// others are busy.
+// extraConnections is how many connections are allowed beyond the limit, so that health checks are accepted even when
+// all other connections are busy.
 const extraConnections = 64
 
 // connections enforces the connection limit without locking out new clients. A connection is busy while its request is

@@ -17,7 +17,7 @@ type Condition struct {
 
 const notSynced = "the node is not synced yet"
 
-// pollInterval is how soon changed settings apply.
+// pollInterval is how often the settings are checked for changes.
 const pollInterval = time.Second
 
 // watch keeps the gate and the settings up to date until ctx is done.

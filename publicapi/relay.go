@@ -34,7 +34,7 @@ type relay struct {
 	server    *Server
 	transport *http.Transport
 	permits   chan struct{} // semaphore for requests to the local node
-	queuedAt  atomic.Int64  // when the last request to get a permit was queued, in Unix ns
+	queuedAt  atomic.Int64  // when the request that last got a permit joined the queue, in Unix ns
 	active    atomic.Int64  // requests in progress at the node, including unread responses
 
 	mu       sync.Mutex
