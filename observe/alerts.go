@@ -35,12 +35,12 @@ const (
 var alertTypes = []status.AlertType{
 	critical(alertNodeSilent, "is it running, and is this its http-server-address? (see journalctl -u nodeos)"),
 	critical(alertNodeStuck, "check its disk and its log; nodeos also hangs if its log cannot be written"),
-	critical(alertHeadOld, "if the block number grows, it is syncing; if not, check its peers"),
+	critical(alertHeadOld, "if the block number is rising, it is syncing; if not, check its peers"),
 	critical(alertNoPeers, "check p2p-peer-address in its config.ini, and the firewall"),
 	warning(wire.AlertSlotsMissed, "its log has the reason: grep -E 'Not producing|Dropped|Block not produced'"),
 	warning(wire.AlertNotScheduled, "does it have enough votes, and is it registered with a key?"),
 	warning(wire.AlertFinalizerSilent,
-		"which node has the active finalizer key? It must run, with that key in its config.ini"),
+		"which node has the active finalizer key? It must be running, with that key in its config.ini"),
 	warning(wire.AlertFinalityStands,
 		"are more than a third of the finalizers or producers down, or is this node cut off from them?"),
 	warning(wire.AlertStateFull, "raise chain-state-db-size-mb and restart it: it stops when the database is full"),
@@ -113,14 +113,14 @@ func (w *Watcher) checkProduction(alerts *status.Alerts, v *node.View, now time.
 	case len(missed) > 0:
 		d := alerts.Add(wire.AlertSlotsMissed, "%s", strings.Join(missed, "; "))
 		if paused {
-			d.Detail("; its production is paused, which is right only if another node should produce").
+			d.Detail("; its production is paused, which is correct only if another node should be producing").
 				Detail("; resume it only once no other node can sign")
 		} else if ordinary {
-			d.Detail(", as any producer does now and then").Severity(wire.Info)
+			d.Detail(", which happens to every producer occasionally").Severity(wire.Info)
 		}
 	case paused && len(scheduled) > 0:
 		alerts.Add(alertProductionPaused, "its production is paused").
-			Detail(": another node signs for %s", strings.Join(scheduled, ", "))
+			Detail(": another node is signing for %s", strings.Join(scheduled, ", "))
 	}
 	if v.ScheduleKnown && v.Lag(now) <= maxHeadAge && len(unscheduled) > 0 { // a stale head has a stale schedule
 		alerts.Add(wire.AlertNotScheduled, "%s is not in the schedule", strings.Join(unscheduled, ", "))
@@ -129,7 +129,7 @@ func (w *Watcher) checkProduction(alerts *status.Alerts, v *node.View, now time.
 
 func (w *Watcher) checkFinality(alerts *status.Alerts, v *node.View, now time.Time) {
 	if silent := now.Sub(w.silentSince); !w.silentSince.IsZero() && silent >= finalizerGrace {
-		alerts.Add(wire.AlertFinalizerSilent, "the finalizer of our producer has not voted for %s, while others do",
+		alerts.Add(wire.AlertFinalizerSilent, "our producer's finalizer has not voted for %s, but others have",
 			meter.FormatDuration(silent)).Since(w.silentSince.UnixMilli())
 	}
 	if age := now.Sub(v.LIBAt); v.Lag(now) <= maxHeadAge && !v.LIBAt.IsZero() && v.LIB > 1 && age >= maxLIBAge {
@@ -140,7 +140,7 @@ func (w *Watcher) checkFinality(alerts *status.Alerts, v *node.View, now time.Ti
 
 func checkHost(alerts *status.Alerts, v *node.View, now time.Time) {
 	if free := v.DB.Free * 100 / max(v.DB.Size, 1); v.DB.Size > 0 && free < minFreePercent {
-		alerts.Add(wire.AlertStateFull, "%d %% of its state database is free", free)
+		alerts.Add(wire.AlertStateFull, "only %d %% of its state database is free", free)
 	}
 	if lead := -v.Lag(now); lead > maxHeadLead {
 		alerts.Add(alertClockBehind, "this machine's clock is %s behind the newest block", meter.FormatDuration(lead))

@@ -75,7 +75,7 @@ var endpoints = []endpoint{
 	{"paused", "producer_api_plugin", "whether production is paused", errorOf((*node.Client).Paused)},
 	{"peers", "net_api_plugin", "its peers", errorOf((*node.Client).Connections)},
 	{"size", "db_size_api_plugin", "how full its state database is", errorOf((*node.Client).DBSize)},
-	{"schedule", "chain_api_plugin", "who produces", errorOf((*node.Client).Schedule)},
+	{"schedule", "chain_api_plugin", "the producer schedule", errorOf((*node.Client).Schedule)},
 }
 
 // errorOf drops the result of a client's method.
@@ -152,7 +152,7 @@ func (w *Watcher) Complete() error {
 		return nil
 	case !w.probed, missing(v.PausedKnown, "paused"), missing(v.PeersKnown, "peers"),
 		missing(v.ScheduleKnown, "schedule"), missing(v.DB.Size > 0, "size"):
-		return errors.New("it has not answered everything yet")
+		return errors.New("it has not answered all queries yet")
 	case len(w.cfg.Producers) > 0 && w.blocks.newest() < v.Head.Num:
 		return fmt.Errorf("only blocks up to %d have been read, the head is %d", w.blocks.newest(), v.Head.Num)
 	}
