@@ -29,7 +29,7 @@ var (
 	wrongMethod = &refusal{http.StatusMethodNotAllowed, "method", "use GET or POST"}
 	tooLarge    = &refusal{http.StatusRequestEntityTooLarge, "too_large", "the request is larger than this server accepts"}
 	badBody     = &refusal{http.StatusBadRequest, "bad_body", "the request's body could not be read"}
-	busy        = &refusal{http.StatusServiceUnavailable, "busy", "too many large requests are under way, try again"}
+	busy        = &refusal{http.StatusServiceUnavailable, "busy", "too many large requests are in progress, try again"}
 	closed      = &refusal{http.StatusServiceUnavailable, "closed", "no node is synced and ready, try again"}
 	clientGone  = &refusal{http.StatusBadGateway, "gone", "the client disconnected"}
 	timeout     = &refusal{http.StatusGatewayTimeout, "timeout", "the node did not answer in time" + maybeAccepted}
@@ -46,7 +46,7 @@ var outcomes = []string{
 	badBody.outcome, busy.outcome, closed.outcome, clientGone.outcome, timeout.outcome, nodeFailed.outcome,
 }
 
-var errBusy = errors.New("too many large requests are under way")
+var errBusy = errors.New("too many large requests are in progress")
 
 // bodyRefusal maps a readBody error to a refusal.
 func bodyRefusal(err error) *refusal {
