@@ -147,7 +147,7 @@ func (con *console) show(raw []byte, render func(w *term.Printer)) error {
 	return nil
 }
 
-// flush prints the result immediately, for a command that keeps running after it has one.
+// flush prints the result immediately, for a command that keeps running after producing its result.
 func (con *console) flush() error {
 	err := con.result.finish(con.out, con.format, nil)
 	con.result.printed = true

@@ -11,8 +11,9 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// loadServiceEnvironment loads the environment of a home's service into this process, so that both use the same
-// configuration, credentials and proxy. When running as root, call it before switching to the home's owner.
+// loadServiceEnvironment loads the environment of a home's service into this process, so that the command uses the same
+// configuration, credentials and proxy as the service. When running as root, call it before switching to the home's
+// owner.
 func (m machine) loadServiceEnvironment(home string) doctor.Environment {
 	home, err := filepath.Abs(home)
 	if err != nil {
