@@ -99,7 +99,7 @@ func checkOwnConfig(ctx context.Context, c *config.Config) error {
 	return &config.Problem{
 		File: c.File(), Key: "manager.id", Value: c.Manager.ID,
 		Message: fmt.Sprintf("this is the home of member %q", id),
-		Hint:    "put this member's own config.toml back; to copy settings, use home export and home import",
+		Hint:    "restore this member's own config.toml; to copy settings, use home export and home import",
 	}
 }
 
@@ -142,10 +142,10 @@ func configWarnings(c *config.Config, envErr error) (warnings []configProblem) {
 // skippedChecks lists the checks that this command or user cannot run. envErr is as in configWarnings.
 func skippedChecks(c *config.Config, envErr error) (checks []string) {
 	if ownedByAnotherUser(c.Manager.Home) {
-		checks = append(checks, "whether the home's owner can read the files; for that, run this as root on a file in the home")
+		checks = append(checks, "whether the home's owner can read the files; to check, run this as root on a file in the home")
 	}
 	if envErr != nil && !errors.Is(envErr, instance.ErrExport) {
-		checks = append(checks, fmt.Sprintf("the service's environment file (%v); for that, run this as root", envErr))
+		checks = append(checks, fmt.Sprintf("the service's environment file (%v); to check it, run this as root", envErr))
 	}
 	if source := doctor.UncheckedBootstrap(c); source != "" {
 		checks = append(checks, source+

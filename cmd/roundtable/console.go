@@ -83,7 +83,7 @@ func local(cmd *cobra.Command, f localFunc) *cobra.Command {
 	})
 }
 
-func outputWriteError(err error) error { return fmt.Errorf("the output was not written: %w", err) }
+func outputWriteError(err error) error { return fmt.Errorf("cannot write the output: %w", err) }
 
 // interactive is like local, for a command without machine-readable output.
 func interactive(cmd *cobra.Command, f localFunc) *cobra.Command {

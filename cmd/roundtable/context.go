@@ -96,7 +96,7 @@ func contextShowCommand() *cobra.Command {
 			name = args[0]
 		}
 		if name == "" {
-			return exit.Usagef("make one current with: roundtable context use NAME", "no context is current")
+			return exit.Usagef("select one with: roundtable context use NAME", "no context is current")
 		}
 		if _, err := all.Get(name); err != nil {
 			return err
@@ -229,7 +229,7 @@ func otherServers(ctx context.Context, cl *client.Client) (more []string) {
 func newContext(name string, p target.Profile, stdin io.Reader) (_ target.Profile, err error) {
 	switch {
 	case !contextName.MatchString(name):
-		return p, exit.Usagef("letters, digits, dots, dashes and underscores", "%q is not a valid context name", name)
+		return p, exit.Usagef("use letters, digits, dots, dashes and underscores", "%q is not a valid context name", name)
 	case len(p.Servers) > 0 == (p.Home != ""):
 		return p, exit.Usagef("--server https://HOST:9080,... or --home DIR",
 			"a context needs its servers, or the home of a manager on this machine")

@@ -100,7 +100,7 @@ func listenDashboard(ctx context.Context, address string) (net.Listener, error) 
 	wanted := cmp.Or(address, dashboardAddress)
 	host, _, err := net.SplitHostPort(wanted)
 	if err != nil || !isLoopbackHost(host) {
-		return nil, exit.Usagef("such as 127.0.0.1:9085; for remote access, each manager serves the page with a login",
+		return nil, exit.Usagef("for example, 127.0.0.1:9085; for remote access, each manager serves the page with a login",
 			"--listen %q is not a loopback address", address)
 	}
 	var lc net.ListenConfig
@@ -109,7 +109,7 @@ func listenDashboard(ctx context.Context, address string) (net.Listener, error) 
 		l, err = lc.Listen(ctx, "tcp", "127.0.0.1:0")
 	}
 	if err != nil {
-		return nil, exit.New(exit.Failed, fmt.Sprintf("the page cannot be served: %v", err),
+		return nil, exit.New(exit.Failed, fmt.Sprintf("cannot serve the page: %v", err),
 			"choose another port; --listen 127.0.0.1:0 picks a free one")
 	}
 	return l, nil

@@ -52,7 +52,7 @@ deleted. The command is safe to rerun if interrupted.`,
 	f.BoolVar(&o.allowOneStart, "allow-one-start-options", false,
 		"start the old node even if an option meant for a single start, such as --delete-all-blocks, may apply again")
 	f.StringVar(&o.nodeos, "nodeos", "",
-		"the `PATH` of the nodeos that the old node starts, if it has changed since attach")
+		"the `PATH` of the nodeos that the old node runs, if it has changed since attach")
 	return c
 }
 
@@ -64,7 +64,7 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 	r, err := attach.ReadRecord(home)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		hint := "for another home: roundtable detach --home DIR, or --instance NAME"
+		hint := "to select another home: roundtable detach --home DIR, or --instance NAME"
 		if setup.IsComplete(home) {
 			hint = "its manager was set up by roundtable init; to take it out of its cluster: roundtable members remove ID; " +
 				"to go back to plain nodeos, see \"Go back to plain nodeos\" in the manual"

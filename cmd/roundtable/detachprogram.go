@@ -21,7 +21,7 @@ func checkOldProgram(ctx context.Context, steps *attach.Steps, r attach.Record, 
 			return err
 		}
 	case r.Program == "" && r.Owner.Container != "":
-		steps.Say(unchecked + "the release that attached the container did not record it")
+		steps.Say(unchecked + "the release that attached the container did not record its binary")
 		return nil
 	case r.Program == "": // earlier releases recorded the path only in config.toml
 		c, err := loadConfig(r.Home)
@@ -30,7 +30,7 @@ func checkOldProgram(ctx context.Context, steps *attach.Steps, r attach.Record, 
 			return nil
 		}
 		r.Program = c.Node.Path
-		steps.Say("the old node is assumed to start %s; if it starts another nodeos, add --nodeos PATH", r.Program)
+		steps.Say("the old node is assumed to run %s; if it runs another nodeos, add --nodeos PATH", r.Program)
 	}
 	err = steps.CheckOldProgram(ctx, &r)
 	if problem, ok := errors.AsType[*attach.Problem](err); ok && o.keep { // the old node will stay stopped for now

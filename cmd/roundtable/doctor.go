@@ -53,7 +53,7 @@ not be made. The "deletion" check, which tests whether a bucket frees space, nev
 		}
 		if chainAPI != "" {
 			if o.ChainAPI, err = node.NewRemoteClient(chainAPI, chainAPITimeout); err != nil {
-				return exit.Usagef("such as --chain-api https://api.example.org", "--chain-api is not an http or https URL")
+				return exit.Usagef("for example: --chain-api https://api.example.org", "--chain-api is not an http or https URL")
 			}
 			defer o.ChainAPI.Close()
 		}
@@ -72,7 +72,7 @@ not be made. The "deletion" check, which tests whether a bucket frees space, nev
 		return showReport(con, report, strict, quiet)
 	})
 	f := cmd.Flags()
-	f.StringVar(&chainAPI, "chain-api", "", "`URL` of an API of the chain, to check keys while the node is not in sync")
+	f.StringVar(&chainAPI, "chain-api", "", "`URL` of a chain API, to check keys while the node is not in sync")
 	f.BoolVar(&strict, "strict", false, "exit with 1 unless every check was made and passed")
 	f.BoolVarP(&quiet, "quiet", "q", false,
 		"print only warnings and failures, and with --strict what was not checked")
@@ -125,7 +125,7 @@ func diagnoseAccess(v repositoryCheck, readOnly bool) doctor.Check {
 	case len(v.Unused) > 0:
 		return doctor.Check{
 			Status: doctor.Warning, Fix: "correct or remove them",
-			Detail: "these variables of its env_file have no effect: " + strings.Join(v.Unused, ", "),
+			Detail: "these variables in its env_file have no effect: " + strings.Join(v.Unused, ", "),
 		}
 	}
 	access := "written, read and listed"

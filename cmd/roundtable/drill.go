@@ -21,7 +21,7 @@ import (
 var errDrill = errors.New("the drill did not pass")
 
 // stallHelp explains how machine stalls affect the verdict.
-const stallHelp = `Slots missed during a measured stall of this machine are excused, and the excuses are counted. If one
+const stallHelp = `Slots missed during a measured stall of this machine are excused, and counted. If an excuse
 is needed although stalls covered more than half of the slots, the missed slots cannot be judged, and
 the exit code is 5. A slot that was signed twice is never excused.`
 
@@ -184,19 +184,19 @@ func markNotJudged(err error) error {
 func checkDrill(names []string, p drill.Plan) error {
 	for _, name := range names {
 		if !slices.Contains(drill.Scenarios(), name) {
-			return exit.Usagef("there are: "+strings.Join(drill.Scenarios(), ", ")+"; or all", "no scenario %q", name)
+			return exit.Usagef("available: "+strings.Join(drill.Scenarios(), ", ")+"; or all", "no scenario %q", name)
 		}
 	}
 	switch {
 	case p.Runs < 1:
-		return exit.Usagef("the number of runs, at least 1", "--runs %d is too low", p.Runs)
+		return exit.Usagef("use at least 1 run", "--runs %d is too low", p.Runs)
 	case p.Only < 0 || p.Only > p.Runs:
-		return exit.Usagef("the number of a run, with the --runs and --seed of that drill",
+		return exit.Usagef("give a run number, along with the original drill's --runs and --seed",
 			"--only %d is outside the %d runs", p.Only, p.Runs)
 	case p.Length < 0 || p.Longest < 0:
-		return exit.Usagef("such as 5s", "a fault cannot last %s", min(p.Length, p.Longest))
+		return exit.Usagef("use a duration such as 5s", "a fault cannot last %s", min(p.Length, p.Longest))
 	case p.Baselines && (p.Sandbox.FullBlocks || p.Sandbox.Witnesses > 0):
-		return exit.Usagef("leave --baselines out", "the baselines have neither full blocks nor witnesses")
+		return exit.Usagef("omit --baselines", "the baselines support neither full blocks nor witnesses")
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func refusalHint(e *client.Error, uncertain bool) string {
 		return "is this the API of a roundtable manager?"
 	case e.Status == http.StatusUnauthorized:
 		return "give a token with --token-file FILE, ROUNDTABLE_TOKEN or a context (roundtable context add); " +
-			"on a manager's own machine --home DIR needs none"
+			"on a manager's own host, --home DIR needs no token"
 	case e.Status == http.StatusForbidden:
 		return cmp.Or(e.Hint, "an admin can create a token: roundtable token create NAME --role ROLE")
 	case e.Code == wire.CodeNoLeader && uncertain:
@@ -87,9 +87,9 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error 
 			message = e.Member + "'s manager did not answer; " + mayHaveAppliedHint
 		}
 		return exit.New(exit.Unreachable, message,
-			"run this on the host of "+strings.Join(names, " or ")+", or name one with --server URL and give a token")
+			"run this on the host of "+strings.Join(names, " or ")+", or select one with --server URL and give a token")
 	}
-	hint := "check that the manager is running, or name another member with --server URL, " +
+	hint := "check that the manager is running, or select another member with --server URL, " +
 		"ROUNDTABLE_SERVER or a context (roundtable context add)"
 	switch {
 	case uncertain:
@@ -101,9 +101,9 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error 
 	case errors.Is(e, http.ErrSchemeMismatch):
 		hint = "that port does not use TLS: is it http:// (a sandbox), or another program's port?"
 	case errors.Is(e, fs.ErrPermission):
-		hint = "only the manager's user may use the socket: run this as that user, or name a --server and give a token"
+		hint = "only the manager's user may use the socket: run this as that user, or use --server with a token"
 	case errors.Is(e, syscall.ENOENT):
-		hint = "no manager is running with that home; name any member with --server URL, or a context"
+		hint = "no manager is running with that home; select any member with --server URL, or a context"
 	}
 	return exit.New(exit.Unreachable, e.Error(), hint)
 }
@@ -113,7 +113,7 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error 
 func explainUnconfirmed(err error, check string) error {
 	if !errors.As(err, new(*client.UnreachableError)) &&
 		(errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)) {
-		return exit.New(exit.Timeout, "no manager answered in time: whether the change took effect is not known",
+		return exit.New(exit.Timeout, "no manager answered in time: the change may or may not have taken effect",
 			"check with: "+check).Because(wire.CodeUnknownOutcome)
 	}
 	return err
