@@ -63,8 +63,8 @@ type sink struct {
 	files []string // output files of its dmlog appenders
 }
 
-// logger writes nodeos' log. Each record takes two write(2) calls: the text, then the newline. As in nodeos, a reader
-// that stops reading blocks the logging thread. A closed reader is ignored until the process exits (fact 13).
+// logger writes nodeos' log. Each record takes two write(2) calls: the text, then the newline. As in nodeos, the
+// logging thread blocks if the log's reader stops reading. A closed pipe is ignored until the process exits (fact 13).
 type logger struct {
 	clock    clock
 	journal  bool

@@ -43,7 +43,7 @@ type Node struct {
 	info     atomic.Pointer[chainInfo]
 	produced atomic.Int64  // blocks
 	ending   chan struct{} // closed when the main loop has ended
-	failure  error         // what ended the main loop, nil for a plain quit
+	failure  error         // the error that ended the main loop; nil for a normal exit
 }
 
 // Main runs the stand-in as a process and returns its exit code.

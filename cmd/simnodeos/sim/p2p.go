@@ -48,7 +48,7 @@ type network struct {
 // wantedPeer is a peer that we should be connected to.
 type wantedPeer struct {
 	address string
-	id      int // of the connection object, which survives reconnects
+	id      int // id of the connection object, which survives reconnects
 	conn    *peer
 	node    Hash // its node id, once known
 	dialing bool // connecting now

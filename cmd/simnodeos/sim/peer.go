@@ -93,7 +93,7 @@ func (p *peer) lastHandshake() Handshake {
 
 func (p *peer) ready() bool { return p.lastHandshake().NodeID != Hash{} }
 
-// markKnown records that the peer has (or is being sent) a block. It returns false if that was already known.
+// markKnown records that the peer has (or is being sent) a block. It returns false if the block was already marked.
 func (p *peer) markKnown(id Hash) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -43,17 +43,17 @@ type situation struct {
 	ours      bool
 	authority authority
 	hasKey    bool
-	highest   position // its highest block produced or applied by this node (B16)
+	highest   position // the producer's highest block that this node produced or applied (B16)
 }
 
 type plannedAction int
 
 const (
 	actionFollow    plannedAction = iota // the node will not sign the slot
-	actionProduce                        // it begins a block
-	actionWait                           // it will sign the slot, but may not begin yet (B3)
-	actionHold                           // it has reached pause_at_block (B22)
-	actionTerminate                      // it has reached terminate-at-block (B23)
+	actionProduce                        // the node starts a block
+	actionWait                           // the node will sign the slot, but may not start yet (B3)
+	actionHold                           // the node has reached pause_at_block (B22)
+	actionTerminate                      // the node has reached terminate-at-block (B23)
 )
 
 // plan is a decision about the next slot.
@@ -81,7 +81,7 @@ func (s situation) slot() uint32 {
 	return max(s.head.slot+1, nextSlot(s.now))
 }
 
-// dueTime is when the block of a slot is signed (B2).
+// dueTime returns when a slot's block is due to be signed (B2).
 func (r productionRules) dueTime(slot uint32) time.Time {
 	return slotStart(slot).Add(-r.offset * time.Duration(slot%chain.WindowSlots+1) / chain.WindowSlots)
 }

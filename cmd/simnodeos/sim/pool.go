@@ -67,7 +67,7 @@ func (n *Node) admit(t transaction, from *peer, dry bool) *chainRefusal {
 
 // hasRefBlock reports whether the transaction's reference block is on this chain, or is too old to check.
 func (c *controller) hasRefBlock(t transaction) bool {
-	back := uint32(uint16(c.head.num) - t.refNum) // the reference has only the lower bits
+	back := uint32(uint16(c.head.num) - t.refNum) // the reference holds only the low 16 bits of the number
 	if back >= c.head.num {
 		return false
 	}

@@ -21,7 +21,7 @@ type production struct {
 	stale     bool                // B14
 	producing bool                // the node "counts as producing", so received blocks wait (B19)
 	failed    bool                // the last step dropped a block
-	highest   map[string]position // for each of our producers (B16)
+	highest   map[string]position // highest block of each of our producers (B16)
 
 	draft *draft    // the block in progress, if any
 	wake  time.Time // when step is due, by the node's clock; zero for never
@@ -85,7 +85,7 @@ func (p *production) step() {
 	if p.failed {
 		p.log.failed(err)
 	}
-	if p.failed && !p.rules.leap { // Leap tries again at once (B27)
+	if p.failed && !p.rules.leap { // Leap retries immediately (B27)
 		p.wake = slotStart(p.situation().slot())
 		p.log.waitingAfterFailure(p.wake)
 	} else {
@@ -94,7 +94,7 @@ func (p *production) step() {
 	p.log.returned(d.num(), err == nil) // logged after the start of the next block (B7)
 }
 
-// planNextSlot plans the next slot and acts on the plan. For prompted, see announcesUnsigned.
+// planNextSlot plans the next slot and acts on the plan. See announcesUnsigned for the meaning of prompted.
 func (p *production) planNextSlot(prompted bool) {
 	s := p.situation()
 	next := s.plan()
@@ -176,5 +176,5 @@ func (p *production) resume() {
 	p.planNextSlot(true)
 }
 
-// isPaused answers /v1/producer/paused (fact 25).
+// isPaused returns the response to /v1/producer/paused (fact 25).
 func (p *production) isPaused() bool { return p.paused || p.node.chain.finalizers.missing().any() }

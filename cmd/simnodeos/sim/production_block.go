@@ -23,7 +23,7 @@ type draft struct {
 
 func (d *draft) num() uint32 { return d.parent.num + 1 }
 
-// finish signs a block, publishes it and makes it the head, in the order of B8.
+// finish signs a block, publishes it and makes it the head, in the order given by B8.
 func (p *production) finish(d *draft) error {
 	c := p.node.chain
 	b := p.assemble(d)
@@ -86,8 +86,8 @@ func (p *production) sign(b *Block, auth authority) (err error) {
 	})
 }
 
-// madeUpTransactions returns the ids for one block. Unless the rate is 0 there is at least one, so that the blocks of
-// two nodes differ (fact 32).
+// madeUpTransactions returns the transaction ids for one block. Unless the rate is 0 there is at least one, so that two
+// nodes never produce identical blocks (fact 32).
 func madeUpTransactions(perSecond float64) []Hash {
 	if perSecond <= 0 {
 		return nil

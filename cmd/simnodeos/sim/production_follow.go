@@ -1,11 +1,11 @@
 package sim
 
-// When and how production applies received blocks.
+// This file determines when and how production applies received blocks.
 
 // blocksArrived is called after peers have put new blocks into the fork database.
 func (p *production) blocksArrived() {
 	switch {
-	case !p.started: // start applies them
+	case !p.started: // production.start will apply them
 	case !p.producing:
 		if p.catchUp() {
 			p.planNextSlot(true)
@@ -31,7 +31,7 @@ func (c *controller) headLacksIrreversible() bool {
 	return c.forks.ancestor(c.head, best.lib) != c.forks.ancestor(best, best.lib)
 }
 
-// catchUp applies the waiting blocks, and reports whether they require a START line (B17, B29).
+// catchUp applies the pending blocks, and reports whether a START line must be logged as a result (B17, B29).
 func (p *production) catchUp() bool {
 	c := p.node.chain
 	if !c.leap {
@@ -52,7 +52,7 @@ func (p *production) catchUp() bool {
 	return len(blocks) > 0
 }
 
-// moveHead advances the head towards target as far as B22 and B23 allow, and reports whether it moved.
+// moveHead advances the head toward target as far as B22 and B23 allow, and reports whether it moved.
 func (p *production) moveHead(target *node) bool {
 	c := p.node.chain
 	before := c.head
