@@ -25,7 +25,7 @@ const (
 const (
 	maxHandOverTries = 3
 	newHolderGrace   = 5 * time.Second  // a member that became the holder this recently keeps production
-	newLeaderGrace   = 10 * time.Second // a new leader fails no operation until all members could report
+	newLeaderGrace   = 10 * time.Second // a new leader waits this long for reports before failing an operation
 	// armBlocks is how many blocks in advance the nodes are told to pause at a hard fork. From then on no other
 	// operation starts.
 	armBlocks = 600
@@ -216,7 +216,8 @@ func (p *rollPlan) planRunningStep() decision {
 			unfinished = append(unfinished, part.Member)
 		}
 	}
-	// The member got the lease just as its step began, so it waits until production has moved on.
+	// The member was granted the lease just as its step began, so it waits until production has moved to another
+	// member.
 	if len(unfinished) == 1 && unfinished[0] == p.holder && opstep.Of(p.step.Name).RollsOne() {
 		if failed, _ := p.failedHandoffTargets(); len(failed) < maxHandOverTries {
 			if to := p.successor(failed, nil); to != "" {
@@ -265,7 +266,7 @@ func (p *rollPlan) next() decision {
 	if p.holder == "" && !p.needsNoHolder() {
 		return p.waitUntil(p.planDeadline(), "nobody holds the lease")
 	}
-	// The operation would fail at that member later, so do not stop any other node.
+	// The operation would fail later at a member that is not alive, so do not stop any other node.
 	if i := slices.IndexFunc(left, func(id string) bool { return !p.alive(id) }); i >= 0 {
 		return p.waitUntil(p.planDeadline(), left[i]+" "+p.absenceReason(left[i]))
 	}

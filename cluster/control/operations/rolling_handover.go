@@ -21,7 +21,7 @@ func (p *planView) child() (fsm.Operation, bool) {
 }
 
 // isOwnHandoff reports whether the planner started a handoff (leader.go). Handoffs by an operator or a stopping manager
-// have an actor or the timing "now".
+// have an actor, or have When set to "now".
 func (p *rollPlan) isOwnHandoff(o fsm.Operation) bool {
 	return o.Parent == p.op.ID && o.Handoff != nil && o.Handoff.When == plannerHandoffTiming && o.Actor == ""
 }

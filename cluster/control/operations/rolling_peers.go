@@ -13,7 +13,7 @@ import (
 const peerReportTimeout = 10 * time.Second
 
 // peersBlocker returns why a finished member's p2p peers block stopping the next node, or "". Passing the health check
-// does not show that its peers work, because it also gets blocks from the other members. blamed is set if its new
+// does not show that its peers work, because its node also gets blocks from the other members. blamed is set if its new
 // configuration is the cause.
 func (p *rollPlan) peersBlocker(id string) (reason string, blamed bool) {
 	switch r := p.peers[id].Report.Reach; {

@@ -12,7 +12,7 @@ type programChecker interface {
 }
 
 // afterProgramChecks starts a restart or a rollout once every new nodeos binary has passed its check, so that no node
-// stops for an operation that cannot finish. If a check takes too long, the member's own step does it instead.
+// stops for an operation that cannot finish. If a check takes too long, it is left to the member's own restart step.
 func (p *rollPlan) afterProgramChecks() decision {
 	if p.outage() {
 		return p.next()

@@ -38,8 +38,8 @@ func (p *rollPlan) crashOf(id string) string {
 }
 
 // earlierFailureReason returns why a rollout must stop because an earlier one failed, or "". Either its overlay has
-// since been discarded, or the rollout is automatic and another member's configuration was refused, so its own files
-// may contain the same mistake.
+// since been discarded, or the rollout is automatic and another member's configuration was rejected, so this rollout's
+// files may contain the same mistake.
 func (p *rollPlan) earlierFailureReason() string {
 	if p.op.Kind != fsm.KindRollout {
 		return ""
@@ -75,7 +75,7 @@ func (p *rollPlan) awaitedRevert() string {
 }
 
 // revertFailed reports whether a member's last restart since its last rollout failed. Its previous configuration may be
-// lost, which must not make every upgrade fail.
+// lost, and that must not make every later upgrade fail.
 func revertFailed(s *fsm.State, id string) bool {
 	for _, o := range slices.Backward(s.Operations) {
 		if o.Rolling() && o.Kind != fsm.KindUpgrade && o.Outcome != fsm.Running && slices.Contains(o.Roll.Members, id) {
@@ -89,7 +89,7 @@ func revertFailed(s *fsm.State, id string) bool {
 // crashes are only in the reports.
 func (p *rollPlan) recordCrash() (d decision, ok bool) {
 	for _, id := range p.roll.Done {
-		if p.op.Kind == fsm.KindRestart { // a restart has nothing to roll back, so a verdict is enough
+		if p.op.Kind == fsm.KindRestart { // nothing to roll back in a restart, so only record a verdict
 			if d, ok := p.recordVerdict(id, p.crashFault()); ok && p.crashOf(id) != "" {
 				return d, true
 			}
@@ -157,7 +157,7 @@ func (p *rollPlan) mayFixHalt() bool {
 // worthProtecting reports whether the operation would change a good node, and so should wait for another node to prove
 // stable. Waiting gains nothing if the target is itself broken, or if the chain has halted.
 func (p *rollPlan) worthProtecting(target string) bool {
-	reported := p.peers[target].Report // any running node is good, so that a brief overload does not end the wait
+	reported := p.peers[target].Report // any running node counts as good, so a brief overload does not end the wait
 	good := reported.Node == "running" && !p.down(target) && !reported.Stability.Failing()
 	return p.changes(target) && p.state.Members[target].TakesTransactions() && good && !p.mayFixHalt()
 }
@@ -187,7 +187,7 @@ func (p *rollPlan) provingNode(target string) (first string) {
 	return first
 }
 
-// mayFailOver reports whether no operator has excluded a member from failovers.
+// mayFailOver reports whether a member may take over in a failover, that is, no operator has excluded it.
 func mayFailOver(m fsm.Member) bool { return !m.NoFailover && !m.Maintenance && !m.Paused }
 
 // awaitStability returns the decision for a target that has to wait for another node to prove stable.

@@ -10,8 +10,8 @@ import (
 	"roundtable/internal/feature/trial"
 )
 
-// A standby cannot show what a change does to production. So there is a trial, in which an upgraded or reconfigured
-// node signs a window while the last unchanged one stands by. It happens in the step "hand over".
+// A standby cannot show how a change affects production. So there is a trial, in which an upgraded or reconfigured node
+// signs a window while the last unchanged one stands by. The trial takes place in the "hand over" step.
 
 const (
 	// trialRounds is how many rounds of the schedule a node gets to sign a window, including the handoff.
@@ -20,7 +20,7 @@ const (
 	leaseLossReportTimeout = 5 * time.Second
 )
 
-// needsWindow reports whether another node must sign a window before the target's may be changed.
+// needsWindow reports whether another node must sign a window before the target's node may be changed.
 func (p *rollPlan) needsWindow(target string) bool {
 	if !p.worthProtecting(target) || p.needsNoHolder() || !trial.InSchedule(p.state) || !p.signedBefore(target) {
 		return false
@@ -50,7 +50,7 @@ func (p *rollPlan) signedBefore(target string) bool {
 	})
 }
 
-// awaitWindow gives production to a changed node, and waits for its window.
+// awaitWindow hands production to a changed node, and waits for it to sign a window.
 func (p *rollPlan) awaitWindow(target string) decision {
 	if reason, culprit := p.stopBlocker(target, p.roll.Done); reason != "" {
 		return p.notReady(reason, culprit)
@@ -82,7 +82,8 @@ func (p *planView) windowDeadline() int64 {
 	return began + int64(trialRounds*len(p.state.Round.Schedule)*chain.WindowSlots*chain.SlotMillis)
 }
 
-// spared returns the member whose node stays unchanged while production is handed over; "" if there is none.
+// spared returns the member whose node is kept unchanged as a fallback while production is handed over; "" if there is
+// none.
 func (p *rollPlan) spared() string {
 	if p.step.Name != fsm.StepHandOver || p.roll.Fault != "" {
 		return ""
@@ -167,7 +168,7 @@ func (p *rollPlan) blame(id, fault string) decision {
 	if ok {
 		return d
 	}
-	p.roll.Verdict = &d.verdict.Verdict // before entry version 10, each run derives it again
+	p.roll.Verdict = &d.verdict.Verdict // not stored before entry version 10, so derived on each run
 	return p.undo(p.roll.Verdict.Reason)
 }
 
@@ -219,7 +220,7 @@ func (p *planView) trialUpdate(id string) fsm.Command {
 	runsChange := runs.Tag == t.Tag && runs.Config == t.Config &&
 		(reported.ChangedAt <= o.Ended || o.Kind == fsm.KindUpgrade && recent)
 	crashed := (reported.Early || t.Failed) && reported.CrashedAt > t.Since && runsChange
-	// A standby may not get a window for months. By then, a crash is not the fault of its last change.
+	// A standby may not get to sign a window for months. By then, a crash cannot be blamed on its last change.
 	awaitsWindow := reported.Untried && trial.InSchedule(p.state) && recent
 	switch {
 	case crashed && listed && o.Kind != fsm.KindRestart && slices.Contains(o.Roll.Done, id) && o.Roll.Crashed[id] == "":

@@ -52,7 +52,7 @@ func (p *rollPlan) undo(fault string) decision {
 	if p.previousVersionUnknown(target) {
 		return p.finish(fsm.Failed, cmp.Or(fault, p.summary())+"; not rolled back: the previous version of "+target+" is unknown")
 	}
-	if len(first) == 0 { // its node is healthy, so wait until it is safe to stop
+	if len(first) == 0 { // the target's node is healthy, so wait until it is safe to stop
 		if reason, _ := p.stopBlocker(target, p.roll.Undone); reason != "" {
 			d := p.waitUntil(p.planDeadline(), reason)
 			if d.finish != nil {

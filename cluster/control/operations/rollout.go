@@ -36,7 +36,7 @@ const (
 type rolloutController struct {
 	*Coordinator
 	offers map[string]string
-	since  time.Time // when the offers last changed
+	since  time.Time // when the pending configurations last changed
 }
 
 func (*rolloutController) Name() string { return "rollout" }

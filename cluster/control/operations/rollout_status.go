@@ -14,9 +14,9 @@ import (
 // The values of RolloutStatus.State.
 const (
 	RolloutApplied = "applied" // every node runs its member's configuration with the cluster's overlay
-	RolloutDue     = "due"     // a rollout is expected to start by itself
+	RolloutDue     = "due"     // a rollout is expected to start automatically
 	RolloutRunning = "running"
-	RolloutBlocked = "blocked" // a node is missing its configuration, and no rollout is expected soon
+	RolloutBlocked = "blocked" // a node is not running its configuration, and no rollout is expected soon
 	RolloutFailed  = "failed"  // like blocked, but because the last rollout failed or was canceled
 )
 

@@ -12,7 +12,8 @@ import (
 )
 
 // These rules keep an operation from cutting off a relay's clients. One relay covers for another if it offers at least
-// the same APIs and history. What no other relay offers is unique, and interrupting it needs the operator's consent.
+// the same APIs and history. A capability that no other relay has is "unique", and interrupting it needs the operator's
+// consent.
 
 // serviceLossReason explains why stopping a member would leave its clients without service, or returns "".
 func (p *planView) serviceLossReason(id string) string {
@@ -37,7 +38,7 @@ func (p *planView) awaitedRelay(id string) string {
 }
 
 // substitutes returns the live members that would cover for a relay, and that no operation has taken out of service.
-// Once the loss of what only this relay offers is accepted, any serving member will do.
+// Once the loss of the relay's unique capability is accepted, any serving member qualifies.
 func (p *planView) substitutes(id string) (others []health.Peer) {
 	anyWillDo := p.acceptsLoss(id) && p.uniqueService(id) != ""
 	for _, other := range p.state.MemberIDs() {
@@ -50,7 +51,7 @@ func (p *planView) substitutes(id string) (others []health.Peer) {
 	return others
 }
 
-// uniqueService describes what only this member offers, or returns "".
+// uniqueService describes a capability that only this member has, or returns "".
 func (p *planView) uniqueService(id string) string { return serving.Unique(p.state, p.peers, id) }
 
 // acceptsLoss reports whether this relay may be stopped even though it offers something unique. Consent is checked when
@@ -98,7 +99,7 @@ func (p *planView) firstUnique(members []string) string {
 }
 
 // withoutUnique drops from an automatic rollout the relays that need an operator's consent, so that they do not hold up
-// the others. If only such relays are left, they stay, and the rollout's refusal says why.
+// the others. If only such relays are left, they are kept, so that the rollout is refused with an explanation.
 func withoutUnique(s *fsm.State, peers map[string]health.Peer, offers map[string]string) map[string]string {
 	covered := maps.Clone(offers)
 	maps.DeleteFunc(covered, func(id, _ string) bool { return peers[id].Serves() && serving.Unique(s, peers, id) != "" })
@@ -112,7 +113,7 @@ func withoutUnique(s *fsm.State, peers map[string]health.Peer, offers map[string
 // is not refused. A longer outage has another cause, which the operation's result then names.
 const reopenTimeout = 10 * time.Second
 
-// closedRelay returns the operation's most recent part on a relay that is not serving again yet.
+// closedRelay returns the operation's most recent fsm.Part whose member is a relay that has not resumed serving.
 func (p *planView) closedRelay() (last fsm.Part, found bool) {
 	for _, step := range p.op.Steps {
 		for _, part := range step.Parts {
