@@ -121,7 +121,7 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 	case s.Cluster.Maintenance:
 		return blocked("maintenance is on")
 	case p.at.Before(RolloutAfter(s, id)):
-		return blocked("the configuration of %s changes so often that its next rollout waits until %s", id,
+		return blocked("the configuration of %s changes too often: its next rollout is delayed until %s", id,
 			RolloutAfter(s, id).UTC().Format("15:04:05 UTC"))
 	case postponed(s, id, runs.Offers, p.at):
 		return blocked("rollout %d already tried this configuration, so it is not retried automatically now", last.ID)
