@@ -42,7 +42,7 @@ type configuration struct {
 	// Revision is incremented to force a restart for a change outside this struct, such as node.p2p: see Updater.Adopt.
 	Revision int `json:"revision,omitempty"`
 
-	from string // names the template's source in messages; "" is node.config_template
+	from string // names the template's source in messages; "" means node.config_template
 }
 
 // hash identifies a configuration by 16 hex digits. Members with the same hash have the same configuration, whatever

@@ -43,7 +43,8 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 
 // fallbackConfig returns the configuration to try for a node that cannot start, or "". It picks the on-disk
 // configuration if that was written while the node could not start, or if the adopted one has never worked. It picks
-// the adopted one if another member's key prevented the start. It never picks one that has failed here before.
+// the adopted one again if the start was prevented by a finalizer key shared with another member. It never picks a
+// configuration that has failed here before.
 func (u *Updater) fallbackConfig(st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -61,7 +61,7 @@ func (u *Updater) Clash(s *fsm.State) bool {
 }
 
 // stopForKey stops a node that must not vote with its key, because another member also has the key or the vote record
-// is lost. Prepare then refuses to start the node, giving the reason, until that is resolved.
+// is lost. Until that is resolved, Prepare refuses to start the node and reports why.
 func (u *Updater) stopForKey(ctx context.Context) {
 	u.mu.Lock()
 	keys := u.Finalizers()

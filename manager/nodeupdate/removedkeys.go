@@ -16,13 +16,13 @@ import (
 // A configuration that omits one of the node's finalizer keys is rejected, unless the chain shows that the key is not
 // registered, or the operator has retired it and the chain shows that it is not active.
 
-// keyFileVersion is the lowest raft entry version at which all releases read finalizerkey.File.
+// keyFileVersion is the lowest raft entry version that guarantees that every member's release reads finalizerkey.File.
 const keyFileVersion = 9
 
 // removedKeys tracks the check of removed keys. Updater.mu guards it.
 type removedKeys struct {
 	missing    []string        // keys missing from the configuration on disk
-	registered map[string]bool // according to the chain; absent if unknown
+	registered map[string]bool // by key, according to the chain; absent if unknown
 	active     map[string]bool // likewise: whether they are in the active or the pending policy
 }
 

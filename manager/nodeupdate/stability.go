@@ -36,7 +36,7 @@ const (
 
 // runRecord records the node's runs. A setup is a version plus a configuration; its program is tracked separately.
 type runRecord struct {
-	Setup    string    `json:"setup"`              // from the last start
+	Setup    string    `json:"setup"`              // the setup at the last start
 	Proven   string    `json:"proven"`             // the last setup that ran for upgrade.min_ready without a crash
 	ProvenAt time.Time `json:"proven_at,omitzero"` // zero for the first setup, which counts as proven
 
@@ -44,15 +44,15 @@ type runRecord struct {
 	ProvenProgram program `json:"proven_program,omitzero"` // the program that Proven ran
 	ExePath       string  `json:"exe_path,omitempty"`      // executable of the last node that was up
 
-	// Tried is the last setup that signed a window, or was exempt. Untried is set while the node runs a different
-	// setup.
+	// Tried is the last setup that signed a window of blocks, or was exempt from doing so. Untried is set while the
+	// node runs a different setup.
 	Tried        string  `json:"tried,omitempty"`
 	TriedProgram program `json:"tried_program,omitzero"`
 	Untried      bool    `json:"untried,omitempty"`
 
 	// The remaining fields describe Setup.
 	Began        time.Time `json:"began,omitzero"`
-	NewProgramAt time.Time `json:"new_program_at,omitzero"` // Began, if only the program changed
+	NewProgramAt time.Time `json:"new_program_at,omitzero"` // equals Began if only the program changed
 	Ended        time.Time `json:"ended,omitzero"`          // the last unrequested exit
 	Crashed      time.Time `json:"crashed,omitzero"`
 	Exit         string    `json:"exit,omitempty"`   // exit status of that crash
@@ -91,7 +91,8 @@ func (r *runRecord) start(setup string, p program, now time.Time) {
 	}
 }
 
-// end records an unrequested exit. A single kill is not blamed on the setup, but repeated kills, as from OOM, are.
+// end records an unrequested exit. A single kill is not blamed on the setup, but repeated kills are, such as those by
+// the OOM killer.
 func (r *runRecord) end(exit node.Exit) {
 	if !exit.External() || exit.At.Sub(r.Ended) < crashReportWindow {
 		exit.Detail = "" // keep reports small
@@ -222,8 +223,8 @@ func (u *Updater) observeRun() runRecord {
 	return *r
 }
 
-// recordProduction records whether the node has signed a window since it started. A failover resets that, unless the
-// node is already proven.
+// recordProduction records whether the node has signed a window since it started. A failover resets that record, unless
+// the node is already proven.
 func (u *Updater) recordProduction(r *runRecord, started time.Time, waived bool) {
 	s, known := u.State()
 	if !r.Untried && r.proven() || !known && !waived {
