@@ -132,11 +132,11 @@ type built struct {
 func (c configuration) build(settings node.Settings, v version) (built, error) {
 	// A key in the overlay would appear in the cluster's log and in every API response that includes the configuration.
 	if key := privateKeyOption(c.Overlay); key != "" {
-		return built{}, &node.ConfigError{Key: key, Text: "is in the cluster's overlay, which anyone can read", Hint: "keys belong in each member's own node.config_template; treat this one as compromised"}
+		return built{}, &node.ConfigError{Key: key, Text: "is in the cluster's overlay, which anyone can read", Hint: "keys belong in each member's own node.config_template; treat this key as compromised"}
 	}
 	// A key in a version would be the same on all members, and two nodes that share a key cast conflicting votes.
 	if key := privateKeyOption(v.Overlay); key != "" {
-		return built{}, &node.ConfigError{Key: key, Text: "is in the config of run.toml, version " + v.Tag + ", which is the same for all members", Hint: "keys belong in each member's own node.config_template; treat this one as compromised"}
+		return built{}, &node.ConfigError{Key: key, Text: "is in the config of run.toml, version " + v.Tag + ", which is the same for all members", Hint: "keys belong in each member's own node.config_template; treat this key as compromised"}
 	}
 	buildLogging := node.BuildLogging
 	if settings.Leap5 {

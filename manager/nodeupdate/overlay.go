@@ -35,7 +35,7 @@ func checkOverlay(lines string, sendsTransactions bool) error {
 	case err != nil:
 		return refuse(reason(err), "")
 	case slices.ContainsFunc(all, func(s node.Setting) bool { return s.Key == "finalizers-dir" }):
-		return refuse("finalizers-dir would make every node lose the record of its votes", "without it a node may vote against itself; to move one node's record, stop the node, move the folder, and name it in that node's own node.config_template")
+		return refuse("finalizers-dir would make every node lose the record of its votes", "without it a node may vote against itself; to move one node's record, stop the node, move the folder, and set it in that node's own node.config_template")
 	case len(b.Replaced) > 0:
 		return refuse(b.Replaced[0]+" is set by the managers", "each manager takes it from its config.toml or from the cluster's settings: roundtable config get")
 	}

@@ -77,7 +77,7 @@ func (u *Updater) prove(
 	if problem := u.Node.GateProblem(); problem != "" {
 		return fmt.Errorf("the node runs, but %w: %s", node.ErrGateUnsupported, problem)
 	}
-	progress(100, "it is back")
+	progress(100, "it has recovered")
 	return nil
 }
 

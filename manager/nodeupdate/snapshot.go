@@ -47,7 +47,7 @@ func (u *Updater) SnapshotBefore(ctx context.Context, tag string) (summary strin
 	case errors.Is(obstacle, errNodeDown):
 		return "no chain snapshot: " + obstacle.Error(), nil
 	default:
-		return "", hint.Withf(fmt.Errorf("%w, so nodeos cannot finish one", obstacle),
+		return "", hint.Withf(fmt.Errorf("%w, so nodeos cannot finish a snapshot", obstacle),
 			"put a snapshot of this chain into %s, with the name that nodeos gave it", u.Node.Supervisor.Layout().Snapshots)
 	}
 	kept, err := u.KeepSnapshot(ctx, order)

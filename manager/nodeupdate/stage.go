@@ -112,9 +112,9 @@ func (u *Updater) runPrechecks(ctx context.Context, v version, conf configuratio
 func stagedText(s versions.Staged) string {
 	reported := s.Version
 	if reported == "" {
-		reported = "what node.path says"
+		reported = "the version of node.path"
 	}
-	text := fmt.Sprintf("%s says %s (%s)", s.Tag, reported, s.How)
+	text := fmt.Sprintf("%s reports %s (%s)", s.Tag, reported, s.How)
 	switch {
 	case s.Unchecked:
 		text += ", sha256 not checked: the folder was created manually"
