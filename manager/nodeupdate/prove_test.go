@@ -79,7 +79,7 @@ func TestTheNodeOfAMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := strings.Join(told, "\n")
-	for _, want := range []string{"54 block 3 of 5", "it has no p2p peers yet", "100 it is back"} {
+	for _, want := range []string{"54 block 3 of 5", "it has no p2p peers yet", "100 it has recovered"} {
 		if !strings.Contains(all, want) {
 			t.Errorf("it did not say %q:\n%s", want, all)
 		}
@@ -248,7 +248,7 @@ func TestStage(t *testing.T) {
 	r.File("elsewhere/run.toml", "[node]\nbinary = \"nodeos\"\n")
 	h := noderig.Must[*Updater](t)(r.openHome())
 	for _, c := range []struct{ tag, want string }{
-		{"v1.9.0", "v1.9.0 says v1.9.0 (folder)"}, {"genesis", "genesis says what node.path says"},
+		{"v1.9.0", "v1.9.0 reports v1.9.0 (folder)"}, {"genesis", "genesis reports the version of node.path"},
 	} {
 		what, err := h.Stage(t.Context(), fsm.Upgrade{Tag: c.tag}, quiet)
 		if err != nil || !strings.HasPrefix(what, c.want) {
@@ -272,7 +272,7 @@ func TestStage(t *testing.T) {
 	if v := h.View(); v.Auto || v.Limit != 0 || !before.Auto || before.Limit == 0 {
 		t.Errorf("before %+v, after %+v", before, v)
 	}
-	if what, err := h.Stage(t.Context(), fsm.Upgrade{Tag: "v1.9.4"}, quiet); err != nil || what != "v1.9.4 says v1.9.4 (folder)" {
+	if what, err := h.Stage(t.Context(), fsm.Upgrade{Tag: "v1.9.4"}, quiet); err != nil || what != "v1.9.4 reports v1.9.4 (folder)" {
 		t.Errorf("a folder elsewhere: %q %v", what, err)
 	}
 	if what, err := h.Stage(t.Context(), fsm.Upgrade{Tag: "v1.9.4", SHA256: strings.Repeat("0", 64)}, quiet); err != nil ||
