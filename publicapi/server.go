@@ -46,7 +46,7 @@ type Settings struct {
 	Credentials bool          // whether web pages may send cookies
 	MaxAge      time.Duration // how long a browser may cache a preflight; 0 leaves it to the browser
 	MaxBody     int64         // request body limit in bytes; 0 means 2 MiB
-	Connections int           // how many are served at a time; new ones replace idle ones
+	Connections int           // how many connections are served at a time; new ones replace idle ones
 	Timeout     time.Duration // for the node to respond, and for the client to read the response
 	Cache       int64         // bytes of cached responses; 0 disables the cache
 
