@@ -20,8 +20,8 @@ type Config struct {
 	Member string   // this member's id
 	Hosts  []string // this member's names and addresses; a certificate that lacks one is renewed immediately
 	Renew  bool     // renew automatically; if false, only reload changed files
-	// Ask has another member sign a request when this member lacks the CA's key. It is nil if there are no other
-	// members.
+	// Ask sends a request to another member for signing when this member lacks the CA's key. It is nil if there are no
+	// other members.
 	Ask func(ctx context.Context, request []byte) (Issued, error)
 	Now func() time.Time
 	Log *slog.Logger

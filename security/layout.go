@@ -11,9 +11,9 @@ import (
 	"roundtable/internal/lib/textlimit"
 )
 
-// Found founds a cluster: it creates the CA and gossip key in the founder's home, and returns the CA and the gossip key
-// file's content. Like Admit, it replaces nothing: it reuses the files of an interrupted attempt, and fails if they are
-// inconsistent.
+// Found sets up a new cluster's credentials: it creates the CA and gossip key in the founder's home, and returns the CA
+// and the gossip key file's content. Like Admit, it replaces nothing: it reuses the files of an interrupted attempt,
+// and fails if they are inconsistent.
 func Found(f Files, cluster string, now time.Time) (ca *CA, gossipKey []byte, err error) {
 	if ca, err = f.loadOrCreateCA(cluster, now); err != nil {
 		return nil, nil, err

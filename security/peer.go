@@ -78,8 +78,8 @@ func Peer(s *tls.ConnectionState) string {
 
 var errPredecessor = errors.New("security: the certificate is older than its member: another machine had the id before")
 
-// Know sets the function that returns a member's admission time (Unix ms) under its latest invite, or 0 if it joined
-// without one.
+// Know sets the function that looks up when a member was admitted by its latest invite (Unix ms). The function returns
+// 0 for a member that joined without an invite.
 func (k *CertManager) Know(admitted func(member string) int64) { k.admittedAt.Store(&admitted) }
 
 func (k *CertManager) admitted(member string) int64 {

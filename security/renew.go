@@ -10,8 +10,8 @@ import (
 	"roundtable/internal/lib/backoff"
 )
 
-// A certificate is renewed when a third of its lifetime is left. Jitter advances that by up to a thirtieth of the
-// lifetime.
+// A certificate is renewed when a third of its lifetime is left. Jitter makes the renewal earlier by up to a thirtieth
+// of the lifetime.
 const (
 	renewDivisor  = 3
 	spreadDivisor = 30

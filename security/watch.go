@@ -13,7 +13,7 @@ var errNotRenewed = errors.New("security: tls.renew is off")
 
 const (
 	reloadGrace    = 2 * time.Second // how long inconsistent files are tolerated before they are reported
-	reloadInterval = time.Minute     // retry interval after that, since a certificate may become valid later
+	reloadInterval = time.Minute     // retry interval after reloadGrace, since a certificate may become valid later
 )
 
 // Run reloads the files when they change and renews the certificate when it is due, until ctx is done.
