@@ -36,7 +36,7 @@ const (
 )
 
 // ErrNoCA is returned if this member does not have the CA's key.
-var ErrNoCA = errors.New("security: the key of the cluster's CA is not here")
+var ErrNoCA = errors.New("security: this member does not have the cluster's CA key")
 
 // NewCA generates a cluster's CA.
 func NewCA(cluster string, now time.Time) (*CA, error) {
@@ -165,7 +165,7 @@ func ParseCertificates(text []byte) ([]*x509.Certificate, error) {
 	var list []*x509.Certificate
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != certBlock {
-			return nil, fmt.Errorf("a %s is in a file that must hold only certificates", strings.ToLower(block.Type))
+			return nil, fmt.Errorf("found a %s in a file that must contain only certificates", strings.ToLower(block.Type))
 		}
 		c, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
@@ -174,7 +174,7 @@ func ParseCertificates(text []byte) ([]*x509.Certificate, error) {
 		list = append(list, c)
 	}
 	if len(list) == 0 {
-		return nil, errors.New("it holds no certificate (PEM)")
+		return nil, errors.New("it contains no certificate (PEM)")
 	}
 	return list, nil
 }
@@ -200,7 +200,7 @@ func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
 		}
 		return nil, errors.New("it is not an ECDSA key on P-256")
 	}
-	return nil, errors.New("it holds no private key (PEM)")
+	return nil, errors.New("it contains no private key (PEM)")
 }
 
 // splitHosts separates hosts into names and addresses, without duplicates. A member ID that is not a valid host name is

@@ -196,7 +196,7 @@ func (k *CertManager) Reload() error {
 		return nil
 	}
 	if err := m.check(k.cfg.Member, k.cfg.Now()); err != nil {
-		return fmt.Errorf("the changed certificate files are not used: %w", err)
+		return fmt.Errorf("the changed certificate files were rejected: %w", err)
 	}
 	k.loaded.Store(m)
 	k.log.Info("tls: certificates read", "serial", m.info().Serial, "until", m.leaf().NotAfter.UTC().Format(time.RFC3339), "cas", len(m.cas))

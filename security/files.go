@@ -148,7 +148,7 @@ func verify(chain []*x509.Certificate, pool *x509.CertPool, usage x509.ExtKeyUsa
 	}
 	leaf := chain[0]
 	if _, ok := p256(leaf.PublicKey); !ok || len(leaf.Raw) > maxCertificate {
-		return fmt.Errorf("security: not a member's certificate (%d bytes, %s): one has at most %d bytes and an ECDSA key on P-256", len(leaf.Raw), leaf.PublicKeyAlgorithm, maxCertificate)
+		return fmt.Errorf("security: not a member's certificate (%d bytes, %s): expected at most %d bytes and an ECDSA P-256 key", len(leaf.Raw), leaf.PublicKeyAlgorithm, maxCertificate)
 	}
 	_, err := leaf.Verify(x509.VerifyOptions{Roots: pool, KeyUsages: []x509.ExtKeyUsage{usage}, CurrentTime: now})
 	return err

@@ -50,11 +50,11 @@ func ParseJoin(text string) (Join, error) {
 	}
 	b, err := base64.RawURLEncoding.DecodeString(rest)
 	if err != nil || len(b) < joinSumSize {
-		return j, fmt.Errorf("%w: it was not copied whole", ErrJoin)
+		return j, fmt.Errorf("%w: it was not copied in full", ErrJoin)
 	}
 	b, sum := b[:len(b)-joinSumSize], b[len(b)-joinSumSize:]
 	if want := sha256.Sum256(b); string(sum) != string(want[:joinSumSize]) {
-		return j, fmt.Errorf("%w: it was not copied whole", ErrJoin)
+		return j, fmt.Errorf("%w: it was not copied in full", ErrJoin)
 	}
 	if err := json.Unmarshal(b, &j); err != nil {
 		return Join{}, fmt.Errorf("%w: %s", ErrJoin, "it is from another version of roundtable")

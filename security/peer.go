@@ -105,7 +105,7 @@ func verifyServer(s tls.ConnectionState, member string, pool *x509.CertPool, now
 		return err
 	}
 	if actual := Peer(&s); member != "" && actual != member {
-		return fmt.Errorf("security: this is %q, not %q", actual, member)
+		return fmt.Errorf("security: the peer is %q, not %q", actual, member)
 	}
 	return nil
 }

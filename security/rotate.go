@@ -102,7 +102,7 @@ func (f Files) ForgetCAs() (gone []string, err error) {
 	issuer := m.info().Issuer
 	i := slices.IndexFunc(m.cas, func(c *x509.Certificate) bool { return Fingerprint(c) == issuer })
 	if i < 0 {
-		return nil, errors.New("security: this member's certificate is from none of the trusted CAs")
+		return nil, errors.New("security: this member's certificate is not from any trusted CA")
 	}
 	if ca, _, err := f.ca(); err == nil && Fingerprint(ca.cert) != issuer {
 		return nil, errors.New("security: this member's certificate is not from the current CA: renew it first")
