@@ -202,7 +202,7 @@ func TestInitBadInput(t *testing.T) {
 			"--dir", "H", "--members", "m1", "--demo-chain", "--key-file", keyFile(t, 0o600),
 		}, all...), exit.Usage, "generates its own key"},
 		"a demo of one":     {append([]string{"--home", "H", "--demo-chain"}, founder...), exit.Usage, "--demo-chain goes with --dir"},
-		"no join string":    {[]string{"--home", "H", "--join", "rtj1_x", "--advertise", "h"}, exit.Usage, "not copied whole"},
+		"no join string":    {[]string{"--home", "H", "--join", "rtj1_x", "--advertise", "h"}, exit.Usage, "not copied in full"},
 		"a join and a name": {[]string{"--home", "H", "--join", "rtj1_x", "--cluster", "c"}, exit.Usage, "from the cluster"},
 	} {
 		dir := t.TempDir()
