@@ -25,7 +25,7 @@ type productionLog struct {
 	leap      bool
 	savanna   bool
 	startForm string // --sim-start-line
-	failing   int    // transactions per block (B25)
+	failing   int    // failing transactions logged per block (B25)
 }
 
 func newProductionLog(n *Node) productionLog {

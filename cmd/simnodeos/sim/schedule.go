@@ -96,7 +96,7 @@ type schedule struct {
 type change struct {
 	from  uint32
 	names []string
-	auths map[string]authority // only for producers whose keys the line specifies
+	auths map[string]authority // only for producers whose keys the change specifies
 }
 
 // at returns the schedule for a slot, and its version. All nodes read the same file, so they agree without a contract.

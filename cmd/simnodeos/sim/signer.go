@@ -242,7 +242,7 @@ func newSigners(specs []string, timeoutMillis int64) (signers, string, *chainErr
 	return s, "", nil
 }
 
-// sign asks every relevant provider in turn and checks who signed.
+// sign requests a signature from each provider of the authority's keys, and verifies the signing keys.
 func (s signers) sign(auth authority, digest Hash) ([]string, error) {
 	var sigs []string
 	var keys []k1.PublicKey

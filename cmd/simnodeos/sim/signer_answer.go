@@ -8,7 +8,7 @@ import (
 	"roundtable/node/k1"
 )
 
-// This file turns a signer's answer into a signature, or into the exception that nodeos logs for that answer in the
+// This file turns a signer's response into a signature, or into the exception that nodeos logs for that response in the
 // recording e-signature-provider.
 
 // read parses the response. Any status other than 404 and 500 counts as success.
@@ -55,7 +55,7 @@ func parseSignatureBody(body string) (string, error) {
 	if _, err := k1.ParseSignature(text); err == nil {
 		return text, nil
 	}
-	if strings.Contains(text, "_") { // every malformed signature gets the first entry of the one recorded error
+	if strings.Contains(text, "_") { // all malformed signatures reuse the first entry of the only recorded error
 		return "", newError(8, "out_of_range_exception", "Out of Range", "read datastream of length 6 over by -5",
 			`{"method":"read","len":6,"over":-5}`, site{"datastream.cpp", 6, "throw_datastream_range_error"})
 	}
@@ -66,7 +66,7 @@ func parseSignatureBody(body string) (string, error) {
 	return "", err
 }
 
-// looseString casts an answer to a string as leniently as nodeos does. If it cannot, kind is the answer's type.
+// looseString casts a response to a string as leniently as nodeos does. If it cannot, kind is the response's type.
 func looseString(body string) (text, kind string) {
 	body = strings.TrimSpace(body)
 	switch {

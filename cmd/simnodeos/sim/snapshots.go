@@ -28,12 +28,14 @@ func (r *snapshotRequest) same(o *snapshotRequest) bool {
 	return r.Spacing == o.Spacing && r.Start == o.Start && r.End == o.End
 }
 
-// errSnapshotExists is nodeos' error if the block already has a finished snapshot (from its source, not recorded).
+// errSnapshotExists is nodeos' error if the block already has a finished snapshot. It is taken from nodeos' source, not
+// from a recording.
 type errSnapshotExists string
 
 func (e errSnapshotExists) Error() string { return "snapshot named " + string(e) + " already exists" }
 
-// errForkedOut is nodeos' error if another block of that height becomes irreversible (from its source, not recorded).
+// errForkedOut is nodeos' error if another block at that height becomes irreversible. It is taken from nodeos' source,
+// not from a recording.
 var errForkedOut = errors.New("the block was forked out")
 
 // write creates the file as .incomplete-*, then renames it to .pending-*. Leftovers of either are never deleted (fact

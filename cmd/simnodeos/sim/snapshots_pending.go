@@ -13,7 +13,7 @@ type pendingSnapshot struct {
 	answers []snapshotAnswer
 }
 
-// create snapshots the head (B31). It answers immediately only on failure.
+// create takes a snapshot of the head (B31). It calls answer immediately only on failure.
 func (s *snapshots) create(answer snapshotAnswer) {
 	head := s.node.chain.head
 	if final := s.node.snapshotPath(head.id, ""); s.node.dirs.exists(final) {

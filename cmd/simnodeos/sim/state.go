@@ -33,8 +33,8 @@ type stateFile struct {
 type stateHead struct {
 	Size    int64           `json:"size"`
 	Runs    int64           `json:"runs"`
-	Sum     uint32          `json:"sum"`  // of the runs, at the last clean shutdown
-	Head    Hash            `json:"head"` // at the last clean shutdown
+	Sum     uint32          `json:"sum"`  // checksum of the runs at the last clean shutdown
+	Head    Hash            `json:"head"` // head block at the last clean shutdown
 	Genesis json.RawMessage `json:"genesis"`
 	Unborn  bool            `json:"unborn,omitempty"` // startup has never completed with this state
 	Build   string          `json:"build,omitempty"`  // the build that wrote it

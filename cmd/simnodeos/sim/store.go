@@ -78,7 +78,7 @@ type snapshotFile struct {
 	Genesis json.RawMessage `json:"genesis"`
 	Chain   Hash            `json:"chain_id"`
 	Head    savedNode       `json:"head"`
-	Size    int64           `json:"size"` // of the data
+	Size    int64           `json:"size"` // size of the state data
 	Sum     uint32          `json:"sum"`
 	Leap    bool            `json:"leap,omitempty"` // written by Leap, so Leap can read it
 }
@@ -148,7 +148,7 @@ func readSnapshot(path string) (*snapshotFile, error) {
 	}
 	h := crc32.New(castagnoli)
 	if n, err := io.CopyN(h, in, s.Size); err != nil || n != s.Size || h.Sum32() != s.Sum {
-		return nil, bad("Binary snapshot is truncated or damaged", 270) // not recorded
+		return nil, bad("Binary snapshot is truncated or damaged", 270) // this error is not from a recording
 	}
 	return &s, nil
 }

@@ -56,7 +56,7 @@ func (p *peer) handleHandshake(h Handshake) error {
 	return nil
 }
 
-// catchUp resends our handshake to a peer that lags, so that it requests blocks.
+// catchUp resends our handshake to a lagging peer, so that the peer requests blocks.
 func (p *peer) catchUp(h Handshake) {
 	best, _ := p.net.chain.forks.heads()
 	if h.HeadNum < best.num && h.HeadID != best.id && h.Generation > 1 {

@@ -14,7 +14,7 @@ type tableRow struct {
 	Code  string          `json:"code"`
 	Scope string          `json:"scope"`
 	Table string          `json:"table"`
-	Key   string          `json:"key"` // primary, a number or a name
+	Key   string          `json:"key"` // primary key: a number or a name
 	Row   json.RawMessage `json:"row"` // null: only declares the table
 }
 

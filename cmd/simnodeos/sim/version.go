@@ -13,7 +13,7 @@ var (
 	// Version is what --version, get_info and the log show.
 	Version = recordedVersion
 
-	// Args holds space-separated arguments to prepend to the command line, for building in a fault
+	// Args holds space-separated arguments to prepend to the command line, so that a build can have a built-in fault
 	// ("--sim-never-sync").
 	Args = ""
 )
