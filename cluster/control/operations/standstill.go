@@ -27,7 +27,7 @@ func serializeHalts(in planInput, d decision) decision {
 	if len(d.turn.Members) > 0 {
 		id = d.turn.Members[0]
 	}
-	if p.peers[id].Report.Node != "running" { // a node that is down loses nothing
+	if p.peers[id].Report.Node != "running" { // halting a node that is down costs nothing
 		return d
 	}
 	if reason := p.snapshotWaitReason(); reason != "" {
@@ -233,13 +233,13 @@ func (p *planView) mayTakeTurn(id string, own capability.Snapshots) bool {
 		p.state.MayStandStill(id, p.millis()) == nil && p.isNext(id, own.Every) && !p.nearHardFork(own.Takes)
 }
 
-// canLogTurns reports whether a member's turns can go through the log.
+// canLogTurns reports whether a member's turns can be recorded in the raft log.
 func canLogTurns(s *fsm.State, id string) bool {
 	return s.Understood(fsm.SetStandstill{}) == nil && !s.Unconfirmed(id)
 }
 
-// isNext reports whether the members ahead of this one have had their chance. Turns rotate, so that no member starves
-// when snapshots take longer than their interval.
+// isNext reports whether the members ahead of this one have had a chance to take a turn. Turns rotate, so that no
+// member starves when snapshots take longer than their interval.
 func (p *planView) isNext(id string, every time.Duration) bool {
 	ids := p.state.MemberIDs()
 	own, last := slices.Index(ids, id), p.state.Standstill

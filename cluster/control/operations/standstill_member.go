@@ -132,7 +132,7 @@ func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, 
 	deputy := plan.handoff
 	slow := local.LocalSnapshots().Takes >= briefSnapshotLimit && !plan.onlyNode // a lone node has nobody to hand over to
 	if slow {
-		// The key moves first, so that production is not moved for nothing.
+		// Switch the finalizer key first, so that production is not moved for nothing if that fails.
 		if err := t.transferKey(ctx, true); err != nil {
 			return err
 		}

@@ -222,8 +222,8 @@ func (c *stepRunner) awaitStopAllowed(ctx context.Context, j *stepRun, onPoll fu
 	}
 }
 
-// holdsReason is the reported text while the lease delays a step. It stands in for fsm.CauseHoldsLease while any member
-// is older than entry version 6, so its wording must not change.
+// holdsReason is the reported text while the lease delays a step. It stands in for fsm.CauseHoldsLease while any
+// member's entry version is below 6, so its wording must not change.
 const holdsReason = "waits: it holds the lease"
 
 func (c *stepRunner) stopBlockedReason(ctx context.Context, j *stepRun) string {

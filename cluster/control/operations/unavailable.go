@@ -10,8 +10,8 @@ import (
 	"roundtable/internal/feature/opstep"
 )
 
-// An operation must either advance or end. A step's deadline allows for slow work, and may be hours away. The leader
-// gives up much sooner on a member that cannot work at all, by the same rules for every step of every operation.
+// An operation must not get stuck. A step's deadline allows for slow work, and may be hours away, so the leader gives
+// up much sooner on a member that cannot work at all. The same rules apply to every step of every operation.
 
 const (
 	// silenceLimit is how long a member may be silent. A restarted manager is back by then.
@@ -61,7 +61,7 @@ func (p *planView) giveUp() (d decision, ok bool) {
 			continue
 		}
 		var standbySince int64
-		// Among several members, the holder waits for its turn.
+		// In a step with several members, the holder just waits for its turn.
 		if len(p.step.Parts) == 1 && p.step.Name != fsm.StepStage && part.Has(fsm.CauseHoldsLease) {
 			standbySince = p.step.Since
 		}
