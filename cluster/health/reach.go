@@ -26,7 +26,7 @@ type Links struct {
 	Outside []uint32 `json:"o,omitempty"` // identifies up to two of the remaining peers
 
 	Incoming bool `json:"i,omitempty"` // all of its outside peers have dialed in
-	// Unanswered is set along with Incoming if the node dials outside peers, or used to.
+	// Unanswered is set along with Incoming if the node dials outside peers, or used to, but none answers.
 	Unanswered bool `json:"u,omitempty"`
 	// Misdialed is a peer address that replaced a working one in the node's configuration. It is set until a new
 	// address answers.

@@ -17,6 +17,6 @@ const (
 	ReserveConstant ReserveCause = "constant" // one slot, or more if configured
 	ReserveCommit   ReserveCause = "commit"   // extensions have repeatedly taken this long
 	ReservePause    ReserveCause = "pause"    // this manager has repeatedly stalled
-	ReserveAlone    ReserveCause = "alone"    // no other member could take over, so the limit is used
+	ReserveAlone    ReserveCause = "alone"    // no other member could take over, so the maximum reserve is used
 	ReserveUnsteady ReserveCause = "unsteady" // from an older release: a member has recently stalled
 )
