@@ -14,7 +14,8 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// A pasted hint must act on the right cluster, so its commands select the cluster the same way the user did.
+// A command pasted from a hint must act on the right cluster, so hints are rewritten to select the cluster the same way
+// the user did.
 
 // clusterSelector describes how the command line or the environment selects a cluster.
 type clusterSelector struct {
@@ -22,7 +23,7 @@ type clusterSelector struct {
 	words   string // the flags and their values, with a leading space
 	service string // the systemd service of a named local instance, or ""
 
-	root *cobra.Command // for command lookup; reused because cobra never frees a tree, and status --watch would leak
+	root *cobra.Command // reused for lookups: cobra never frees a command tree, so status --watch would leak
 }
 
 func clusterSelectorOf(cmd *cobra.Command) (n clusterSelector) {

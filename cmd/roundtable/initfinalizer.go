@@ -15,7 +15,7 @@ import (
 
 // How long init --start waits for a node to get its finalizer keys.
 const (
-	keyCheckTimeout   = 3 * time.Minute // for the check that no other node uses them, which takes one round
+	keyCheckTimeout   = 3 * time.Minute // for the check that no other node uses the keys (one round)
 	keyRestartTimeout = time.Minute     // for the node to restart after that
 )
 

@@ -95,8 +95,8 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	return err
 }
 
-// keepInstancePorts restores the configured ports of a named instance that has been ready before. assignInstancePorts
-// would otherwise replace them, because they are in use.
+// keepInstancePorts restores the configured ports of a named instance that has been ready before. Otherwise the
+// instance would get the new ports that assignInstancePorts chose because the configured ones are in use.
 func keepInstancePorts(cmd *cobra.Command, o *setup.Options) {
 	if instance.Of(o.Home) == instance.Default || firststart.Pending(o.Home) {
 		return
