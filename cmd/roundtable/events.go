@@ -57,7 +57,7 @@ func parseFilter(from, kind string, now time.Time) (eventFilter, error) {
 	}
 	length, err := duration.Parse(from)
 	if err != nil || length <= 0 {
-		return w, exit.Usagef("such as 1h, 3d, 2026-11-21, 2026-11-21T12:00:00Z, or the id of an event such as 1520.1",
+		return w, exit.Usagef("use 1h, 3d, 2026-11-21, 2026-11-21T12:00:00Z, or an event id such as 1520.1",
 			"--since %q is neither a time nor an event id", from)
 	}
 	w.from = now.Add(-length)

@@ -34,12 +34,12 @@ the node starts automatically.
 This command overrides that check. Use it only if the earlier votes no longer matter, such as after
 a chain reset. Run it on the node's host.
 
-It also restarts the node with a key that the manager has left out because another node has voted
+It also restarts the node with a key that the manager has withheld because another node has voted
 with it, or might. Stop that node for good first, and let this one catch up.`,
 		Example: "roundtable finalizer reset\nroundtable finalizer reset --yes",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		err := con.confirm("reset the finalizer", func() (string, error) {
-			return "A node that votes against itself can help to finalize two chains. " +
+			return "A node that casts conflicting votes can help finalize two chains. " +
 				"Are you sure that no other node has its key, and that the key's earlier votes no longer matter?", nil
 		})
 		if err != nil {
@@ -50,7 +50,7 @@ with it, or might. Stop that node for good first, and let this one catch up.`,
 				w.Line("Nothing to reset: this node's voting record is intact.")
 				return
 			}
-			w.Line("The node starts, and may vote with %s.", strings.Join(v.Keys, ", "))
+			w.Line("The node will start, and may vote with %s.", strings.Join(v.Keys, ", "))
 		})
 	}))
 }
@@ -70,9 +70,9 @@ func warnAboutFinalityVote(con *console, o wire.Overview) {
 	case o.NoProducer, f == nil, f.State == "off", f.State == "none", f.Member != "":
 		return
 	case f.State == "active":
-		con.err.Line("warning: no member has your active finalizer key, so your vote stops with the node that has it")
+		con.err.Line("warning: no member has your active finalizer key, so voting stops when the node that has it stops")
 	default:
-		con.err.Line("warning: it is not known yet whether a member has your active finalizer key")
+		con.err.Line("warning: it is not yet known whether a member has your active finalizer key")
 	}
 	advice := "Give a member a finalizer key: see finalizer.md#finalizer-keys in the manual"
 	for _, m := range o.Members {

@@ -35,7 +35,7 @@ func homePutCommand() *cobra.Command {
 		Args: cobra.RangeArgs(1, 2),
 		Long: `Copies FILE, or stdin for -, into the home. NAME is its path there, or a folder if it ends with a slash;
 by default it keeps its name. Missing folders are created, and a program stays executable. A different
-file of that name moves to the home's folder "replaced".`,
+file of that name moves to the home's "replaced" folder.`,
 		Example: "roundtable home put backup.key\nroundtable home put claim.toml jobs.d/\nroundtable home put - webhook",
 	}, func(cmd *cobra.Command, args []string, con *console) error {
 		source, name := args[0], strings.Join(args[1:], "")
@@ -43,7 +43,7 @@ file of that name moves to the home's folder "replaced".`,
 			name += filepath.Base(source)
 		}
 		if !filepath.IsLocal(name) || filepath.Base(name) == "-" {
-			return exit.Usagef("such as: roundtable home put - tls/ca.key", "%q does not name a file inside the home", name)
+			return exit.Usagef("example: roundtable home put - tls/ca.key", "%q does not name a file inside the home", name)
 		}
 		open, err := prepareInput(con, homeOf(cmd), source)
 		if err != nil {
@@ -58,7 +58,7 @@ file of that name moves to the home's folder "replaced".`,
 		}
 		path := filepath.Join(home, name)
 		if c, _ := loadConfig(home); c != nil && !transfer.InUse(c, path) {
-			return con.showLine(homePath{path}, "%s is in place, but unused until config.toml names it", path)
+			return con.showLine(homePath{path}, "%s is in place, but unused until config.toml refers to it", path)
 		}
 		return con.showLine(homePath{path}, "%s is in place", path)
 	})
@@ -89,8 +89,8 @@ func prepareInput(con *console, home, path string) (setup.Input, error) {
 func homeAllowCommand() *cobra.Command {
 	return atHomeAsRoot(&cobra.Command{
 		Use: "allow DIR", Short: "Let the service write to a folder outside its home", Args: cobra.ExactArgs(1),
-		Long: `Gives a new or empty folder to the home's owner, and opens it in the sandbox of the systemd service. A
-folder with content must belong to that user already. The command succeeds only if a test in that
+		Long: `Gives a new or empty folder to the home's owner, and makes it writable in the service's sandbox. A
+non-empty folder must already belong to that user. The command succeeds only if a test in that
 sandbox can write there. It needs root, and takes effect at the service's next start.`,
 		Example: "roundtable home allow /mnt/backups",
 	}, func(cmd *cobra.Command, args []string, con *console) error {
@@ -120,7 +120,7 @@ func serviceOf(home string) (instance.Name, error) {
 	case os.Geteuid() != 0:
 		err = exit.Usagef("run it with sudo", "only root can change services")
 	case home != name.Home():
-		err = exit.Usagef("leave out --home, or use --instance", "no service runs the home %s", home)
+		err = exit.Usagef("omit --home, or use --instance", "no service runs the home %s", home)
 	case systemdErr != nil || homeErr != nil:
 		err = exit.New(exit.Failed, "this needs systemd and Roundtable's package",
 			"install the package; or create a home with roundtable init --home DIR, and start it with roundtable run")

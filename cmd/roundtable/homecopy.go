@@ -32,7 +32,7 @@ const copySettingsExample = "roundtable home export | ssh bp2 roundtable home im
 func homeExportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "export", Short: "Export the shared settings to stdout", Args: cobra.NoArgs,
-		Long: `Writes the settings of notifications, backups, jobs, the finalizer's switch and the last resort to
+		Long: `Writes the settings for notifications, backups, jobs, finalizer switching and the last resort to
 stdout, with their files, for roundtable home import on another host. The export is encrypted with
 the cluster's gossip key, unless TLS is off. It never contains this member's identity, the CA key,
 or a block-signing or BLS key.`,
@@ -75,7 +75,7 @@ type importResult struct {
 
 func homeImportCommand() *cobra.Command {
 	cmd := atHome(&cobra.Command{
-		Use: "import", Short: "Apply the settings of another member's export",
+		Use: "import", Short: "Apply settings exported by another member",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return exit.Usagef("to import a file, redirect it: < FILE", "the export is read from stdin, not from an argument")
@@ -83,7 +83,7 @@ func homeImportCommand() *cobra.Command {
 			return nil
 		},
 		Long: `Reads an export from stdin, checks the result as config check would, and lists what it changes.
-Replaced files go to the home's folder "replaced". Other settings, comments, and the groups in
+Replaced files go to the home's "replaced" folder. Other settings, comments, and the groups in
 manager.own_settings stay as they are. Nothing outside the home is written.
 
 [finalizer] and [last_resort] need a reload, which keeps nodeos running. The command does that too,
@@ -142,7 +142,7 @@ func (r *importResult) print(w *term.Printer) {
 	}
 	switch {
 	case len(r.Changes) == 0 && len(r.Warnings) > 0:
-		w.Line("nothing was changed, but the settings still differ from those of %s", r.From)
+		w.Line("nothing was changed, but the settings still differ from those on %s", r.From)
 	case len(r.Changes) == 0:
 		w.Line("nothing to change for the settings of %s", r.From)
 	case !r.Written:
@@ -189,7 +189,7 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 		blocker = "it could replace the node's data from [bootstrap]"
 	}
 	if blocker != "" {
-		r.Notes = append(r.Notes, "some settings are waiting for a reload, which was not done because "+blocker+
+		r.Notes = append(r.Notes, "some settings are waiting for a reload, which was skipped because "+blocker+
 			"; when convenient, run: roundtable reload")
 		return nil
 	}

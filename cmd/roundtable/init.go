@@ -23,10 +23,10 @@ func initCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "init",
 		Short: "Set up a member on this host, or only create its home (configuration, certificates, keys)",
-		Long: `With --start, root takes a new host to a running member: the command copies the key, nodeos.ini and
+		Long: `With --start, as root, it sets up and starts a member on a new host: it copies the key, nodeos.ini and
 the snapshot into the home, runs doctor, starts the service, and waits until the node is in sync. On a
 terminal it asks for what is missing. After a failure, run it again with corrected options or files: that
-works until the member has been ready once. A founder that is alone and has never produced still accepts
+works until the member first becomes ready. A founder that is alone and has never produced still accepts
 a different --advertise, different ports, or --join. Nothing signs before "roundtable takeover".
 For a nodeos that is already running, use "roundtable attach" instead.
   roundtable init --start --cluster NAME --producers ACCOUNT

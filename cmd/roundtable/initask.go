@@ -36,7 +36,7 @@ type interview struct {
 func (v interview) ask(question, defaultValue string, check func(answer string) error) string {
 	return v.askUntilValid(v.readShown, question, defaultValue, func(answer string) error {
 		if isJoinString(answer) {
-			return errors.New("that is a join string, which this question does not ask for")
+			return errors.New("that is a join string, but this question asks for something else")
 		}
 		return check(answer)
 	})
@@ -200,14 +200,14 @@ func (v interview) askCluster(o *setup.Options) {
 func (v interview) askInputs(o *setup.Options) (in setup.Inputs, err error) {
 	s, isNew := &o.Start, !o.Witness && !setup.IsComplete(v.home)
 	if isNew && s.Template == "" {
-		s.Template = v.askFile(setup.TemplateFile, "File with your lines of nodeos' config.ini, such as its peers",
+		s.Template = v.askFile(setup.TemplateFile, "File with your own lines for nodeos' config.ini, such as its peers",
 			checkTemplate)
 	}
 	if isNew && s.Snapshot == "" {
 		s.Snapshot = v.askFile(setup.SnapshotFile, "Chain snapshot, a file or an https:// URL", checkSnapshot)
 	}
 	if !o.Signs() && o.KeyFile != "" {
-		return in, exit.Usagef("leave --key-file out", "this member never signs, so it must not have the producer's key")
+		return in, exit.Usagef("omit --key-file", "this member never signs, so it must not have the producer's key")
 	}
 	if err := redact.CheckPath(o.KeyFile); err != nil && o.KeyFile != "" && o.KeyFile != "-" {
 		return in, exit.Usagef("check the file's path", "--key-file: %v", err)

@@ -35,8 +35,8 @@ func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Ov
 		if i < 0 {
 			generated, _ := finalizerkey.Generated(home)
 			for _, key := range uncheckedKeys(o, keys, generated.Key) {
-				con.err.Line("warning: the chain cannot show whether another node has the finalizer key %s... "+
-					"while it is not active. Delete it from any other node", finalizerkey.Short(key))
+				con.err.Line("warning: cannot tell from the chain whether another node has the finalizer key %s... "+
+					"while the key is inactive. Delete it from any other node", finalizerkey.Short(key))
 			}
 			return o, nil
 		}
@@ -46,12 +46,12 @@ func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Ov
 			return o, exit.New(exit.Failed,
 				"another node has voted with the finalizer key "+key+", so this member runs without it",
 				"delete that key's line from your "+finalizerkey.Source(home, keys[i])+
-					" and run this command again, which makes a new key if none is left; "+
+					" and run this command again, which generates a new key if none is left; "+
 					"or stop the other node for good, and run: roundtable finalizer reset"+flag)
 		case waitingSince.IsZero():
 			waitingSince, lastUncheckedAt = con.now(), con.now()
 			con.printf("Waiting for the node to get the finalizer key %s, unless another node votes with it.", key)
-			con.printf("If finality waits for this key, and no other node has it, run: roundtable finalizer reset%s", flag)
+			con.printf("If finality needs this key and no other node has it, run: roundtable finalizer reset%s", flag)
 		case !standing.Usable() && con.now().Sub(waitingSince) < keyCheckTimeout:
 			lastUncheckedAt = con.now()
 		case !standing.Usable(), con.now().Sub(lastUncheckedAt) > keyRestartTimeout:

@@ -29,7 +29,7 @@ func checkInstalledKey(ctx context.Context, con *console, home string) error {
 	}
 	wanted, scheduled, err := keysOnChain(ctx, c.Node.HTTP, c.Node.Producers)
 	if err != nil {
-		con.err.Line("warning: the key file was not compared with the chain: %v", err)
+		con.err.Line("warning: could not check the key file against the chain: %v", err)
 		return nil
 	}
 	isWanted := func(key string) bool { return slices.Contains(wanted, key) }
@@ -38,7 +38,7 @@ func checkInstalledKey(ctx context.Context, con *console, home string) error {
 	}
 	text := fmt.Sprintf("the key file has the private key of %s, but the chain expects %s",
 		strings.Join(file.Keys(), ", "), strings.Join(wanted, ", "))
-	const fix = "run this command again with the right --key-file; to change keys, put both into that file"
+	const fix = "run this command again with the right --key-file; to change keys, put both keys in that file"
 	if scheduled {
 		return exit.New(exit.Failed, text, fix)
 	}

@@ -42,12 +42,12 @@ func adviseAttach(ctx context.Context, m machine, o setup.Options, nodes []runni
 		flags += " --advertise " + o.Advertise
 	}
 	found := fmt.Sprintf("nodeos is already running on this host (pid %d)", nodes[i].PID)
-	advice := "to bring that node in with its data, run this instead: roundtable attach" + flags + instance.Flag(o.Home)
+	advice := "to add that node with its data, run this instead: roundtable attach" + flags + instance.Flag(o.Home)
 	switch address := nodeAddressInUse(ctx, o); {
 	case start && address != "":
 		return exit.New(exit.Failed,
 			found+", and "+address+" is in use: nothing was changed, and no invitation was used",
-			advice+"; for a second node beside it, choose other ports with --http and --p2p")
+			advice+"; to run a second node alongside it, choose other ports with --http and --p2p")
 	case start, address != "":
 		fmt.Fprintf(m.stderr, "note: %s, and init sets up another one; %s\n", found, advice)
 	}

@@ -30,7 +30,7 @@ import (
 // the service.
 func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	if o.Dir != "" || o.From != "" {
-		return exit.Usagef("leave out --dir and --from", "--start is for the member of this host")
+		return exit.Usagef("omit --dir and --from", "--start only sets up a member on this host")
 	}
 	name, err := serviceOf(o.Home)
 	if err != nil {
@@ -141,14 +141,14 @@ func stopForCorrection(ctx context.Context, con *console, home string, stop func
 	if err != nil {
 		return exit.New(exit.Failed,
 			"the member was not stopped, because it is unknown whether production needs its vote: "+err.Error(),
-			"run this command again; if the member still does not answer, make sure that the cluster does not produce "+
-				"or has a majority without it, and first run systemctl stop "+instance.Of(home).Service())
+			"run this command again; if the member still does not answer, make sure that the cluster is not producing "+
+				"or has a majority without it, and before retrying, run systemctl stop "+instance.Of(home).Service())
 	}
 	if s := stateOf(o); s.Needed && s.Lease.Holder != "" && s.Lease.Yielded == 0 {
 		return exit.New(exit.Failed,
 			"the cluster is producing, and has no majority without this member: it was not stopped",
 			"first revoke its vote with roundtable members demote "+o.Member+instance.Flag(home)+
-				"; give it back afterwards with members promote")
+				"; restore the vote afterward with members promote")
 	}
 	con.printf("Stopping the member to apply the correction.")
 	return stop()
@@ -162,7 +162,7 @@ func checkNewHost(ctx context.Context, con *console, doctorOpts doctor.Options) 
 	con.printf("Checking this host.")
 	report := doctor.Examine(ctx, doctorOpts)
 	if report.PrintProblems(con.out, false); report.Failed > 0 {
-		return exit.New(exit.Failed, "the service was not started", "correct what has failed, and run this command again")
+		return exit.New(exit.Failed, "the service was not started", "fix the failed checks, and run this command again")
 	}
 	return nil
 }
