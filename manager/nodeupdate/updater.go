@@ -111,10 +111,10 @@ type Options struct {
 	KeepSnapshot func(context.Context, operations.UpgradeSnapshot) (node.SnapshotFile, error)
 }
 
-// Open adopts the configuration on disk. It omits a cluster overlay that has not been rolled out, which after a power
-// failure would take effect on all members at once. If the configuration failed here before, does not produce a valid
-// config.ini, or has another member's finalizer key, Open uses the last adopted one, or returns an error if there is
-// none. With Options.Successor set, it always keeps the adopted configuration.
+// Open adopts the configuration on disk. It omits a cluster overlay that has not been rolled out, because after a power
+// failure that overlay would take effect on all members at once. If the configuration failed here before, does not
+// produce a valid config.ini, or has another member's finalizer key, Open uses the last adopted one, or returns an
+// error if there is none. With Options.Successor set, it always keeps the adopted configuration.
 func Open(c *config.Config, o Options) (*Updater, error) {
 	u := &Updater{wake: make(chan struct{}, 1), clashed: make(chan struct{}, 1), unrecorded: make(chan struct{}, 1), Options: o, step: func(string) {}}
 	u.conf.Store(c)
@@ -192,7 +192,7 @@ func (u *Updater) open() error {
 	}
 	u.rescueGeneratedKey()
 	local, b, err := u.read(overlay, previous, version{}) // a version's overlay is checked when the node starts
-	// If there is no other configuration, the node does not start.
+	// If there is no previous configuration to fall back on, these checks instead keep the node from starting.
 	if err == nil && previousErr == nil && local.hash() != u.configs.Adopted {
 		err = cmp.Or(u.configs.checkKeys(b.BLSKeys), u.checkRemovedKeys(local))
 	}
@@ -286,7 +286,8 @@ func (u *Updater) publishView(change func(*operations.UpdaterView)) {
 		next.Config = u.configs.Adopted
 	}
 	next.Offers, next.Overlaid = "", u.overlaid
-	// Report it as pending even if it failed here, so that an operator sees that it is still on disk and can retry it.
+	// Report the on-disk configuration as pending even if it failed here, so that an operator sees that it is still
+	// there and can retry it.
 	if u.onDisk != u.configs.Adopted {
 		next.Offers = u.onDisk
 	}

@@ -181,7 +181,8 @@ func (v *votes) markNotFound(keys []string) (known bool, err error) {
 	return true, v.write(next)
 }
 
-// forget discards these keys' votes. If nodeos did not find a key's record, that is tolerated from now on.
+// forget discards these keys' votes. If nodeos did not find a key's record, the missing record is tolerated from now
+// on.
 func (v *votes) forget(keys []string) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
