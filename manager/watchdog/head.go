@@ -78,7 +78,7 @@ func prunedByAll(peers map[string]health.Peer, self string, block uint32) (prune
 
 // headWatcher tracks the actions taken on a stalled head.
 type headWatcher struct {
-	tries     int // reconnects, each after a longer pause
+	tries     int // number of reconnects so far, each after a longer pause
 	last      time.Time
 	restarted time.Time
 }

@@ -21,7 +21,7 @@ const (
 	sampleInterval = 5 * time.Minute
 	sampleWindow   = 6 * time.Hour
 	minSamples     = 25               // two hours, longer than nodeos takes to load its state
-	minSampleGap   = 30 * time.Minute // minimum time between two compared samples
+	minSampleGap   = 30 * time.Minute // minimum time between two samples that are compared
 	maxSampleGap   = time.Hour
 	rateSamples    = 3 // minRate's window: 15 minutes
 	burstFactor    = 4 // a rate above this multiple of the lowest rate is a burst, not steady growth

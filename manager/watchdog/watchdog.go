@@ -45,7 +45,7 @@ type Node interface {
 	Connect(ctx context.Context, addr string) error
 	Disconnect(ctx context.Context, addr string) error
 	Spaces() []node.Space
-	Guard() uint64 // the node stops when the state database has fewer free bytes
+	Guard() uint64 // the node stops when the state database has fewer free bytes than this
 	// Shooting reports whether the node is writing a chain snapshot, which blocks everything else.
 	Shooting() bool
 }
@@ -123,7 +123,7 @@ func (w *Watchdog) Run(ctx context.Context) error {
 // duty describes what production needs from the local node.
 type duty struct {
 	holder    bool
-	free      bool // no slot of ours is near
+	free      bool // none of our slots is coming up soon
 	neverFree bool // the schedule has no gap during which the node is free
 	alone     bool // nobody else could produce
 }
