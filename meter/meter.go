@@ -45,8 +45,8 @@ func (h *Histogram) Observe(d time.Duration) {
 	h.sum.Add(int64(d))
 }
 
-// Distribution is a snapshot of a histogram: Counts[i] is the number of durations <= Bounds[i] and > Bounds[i-1]; Counts has one more element
-// than Bounds, for longer ones.
+// Distribution is a snapshot of a histogram. Counts[i] is the number of durations <= Bounds[i] and > Bounds[i-1].
+// Counts has one more element than Bounds, for longer durations.
 type Distribution struct {
 	Bounds []time.Duration `json:"bounds"`
 	Counts []uint64        `json:"counts"`
@@ -70,8 +70,8 @@ const Other = "other"
 // maxNames limits the names in a Tally, because each becomes a time series.
 const maxNames = 64
 
-// Tally counts events by name. The zero Tally is ready for use, and safe for concurrent use. Names should come from the program and not from
-// requests; their number is limited in any case.
+// Tally counts events by name. The zero Tally is ready for use, and safe for concurrent use. Names should come from the
+// program and not from requests; their number is limited in any case.
 type Tally struct {
 	counts sync.Map // string -> *atomic.Uint64
 	names  atomic.Int64
