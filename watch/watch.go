@@ -30,8 +30,8 @@ const (
 
 // Files reports changed files, using the paths as given. The first message arrives immediately and lists all of them,
 // because earlier changes are unknown. Later messages list the files that have changed, appeared or disappeared;
-// rewriting the same content is not a change. Changes accumulate until the message is received. If a file is seen half
-// written, wait for the next message, or read it again a moment later.
+// rewriting the same content is not a change. Changes accumulate until the message is received. A receiver that finds a
+// file half written should wait for the next message, or read the file again a moment later.
 //
 // The channel is closed when ctx is done and the watch has stopped.
 func Files(ctx context.Context, log *slog.Logger, paths ...string) <-chan []string {
