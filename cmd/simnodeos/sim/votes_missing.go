@@ -8,7 +8,7 @@ import (
 
 // A producer stops while its own finalizers, or all the others, fail to vote on blocks (B15).
 
-// voteGrace is how long a vote also counts for later blocks.
+// voteGrace is how long after a vote new blocks still count as voted on.
 const voteGrace = time.Second
 
 // voterGroup tracks the votes of a group of finalizers.
@@ -37,12 +37,12 @@ func (g *voterGroup) describe(label string) string {
 	return fmt.Sprintf(", %s %s, conflict block %s", label, formatTime(last), formatTime(g.unanswered))
 }
 
-// missingVotes holds the groups whose votes are overdue; the others are nil.
+// missingVotes holds the groups whose votes are overdue. A group that is not overdue is nil.
 type missingVotes struct{ ours, others *voterGroup }
 
 func (m missingVotes) any() bool { return m.ours != nil || m.others != nil }
 
-// describe returns the two parts of the reason in B13. At least one group must be missing.
+// describe returns the two parts of the reason in B13. At least one group must be overdue.
 func (m missingVotes) describe() (reason, times string) {
 	const ours, others = "last producer vote", "other votes"
 	switch {

@@ -54,7 +54,7 @@ type endOfBlocks struct {
 	Head uint32 `json:"head"` // height of the sender's best head
 }
 
-// WriteMessage frames one message. Exported, with WriteHandshake, for tests that play a hostile peer.
+// WriteMessage frames one message. It and WriteHandshake are exported for tests that act as a hostile peer.
 func WriteMessage(w io.Writer, kind byte, v any) error {
 	frame, err := encodeMessage(kind, v)
 	if err != nil {
