@@ -15,7 +15,7 @@ import (
 	"roundtable/textfile"
 )
 
-// checkAccess rejects files that other users can modify and that determine what the manager executes. Anyone who can
+// checkAccess rejects the files that determine what the manager executes if other users can modify them. Anyone who can
 // change config.toml can run any program as the manager's user.
 func (c *Config) checkAccess(found *problems) {
 	paths := [][2]string{{"", c.file}, {"manager.home", c.Manager.Home}}
@@ -31,7 +31,8 @@ func (c *Config) checkAccess(found *problems) {
 	c.checkNotWritable(found, paths...)
 }
 
-// checkNotWritable rejects (key, path) pairs that other users can modify. A shared parent folder is reported once.
+// checkNotWritable takes (key, path) pairs, and rejects each path that other users can modify. A shared parent folder
+// is reported once.
 func (c *Config) checkNotWritable(found *problems, paths ...[2]string) {
 	reported := map[string]bool{}
 	for _, p := range paths {

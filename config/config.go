@@ -36,7 +36,7 @@ type Config struct {
 	LastResort LastResort `toml:"last_resort"`
 
 	file    string          // for messages
-	set     map[string]bool // keys that were given, not defaulted
+	set     map[string]bool // keys that were set explicitly, not defaulted
 	origin  map[string]string
 	environ []string // overrides, kept so that Again can reapply them
 	flags   map[string]string
