@@ -56,7 +56,7 @@ func (c *Config) OpenVolume() error {
 	return nil
 }
 
-const missingProgramHint = "give the path of a program, without arguments; put a command line into a script (chmod +x)"
+const missingProgramHint = "give the path of a program, without arguments; wrap a command line in a script (chmod +x)"
 
 // CheckProgram rejects a hook or other configured program that is missing or that other users can modify.
 func (c *Config) CheckProgram(path string) error {
@@ -92,6 +92,6 @@ func (c *Config) checkTemplate(found *problems) {
 	}
 	var open *security.OpenError
 	if errors.As(security.ClosedToReaders(c.Node.ConfigTemplate), &open) {
-		found.add(c, key, open.Hint, "%v, and a private key is in it", open)
+		found.add(c, key, open.Hint, "%v, and it contains a private key", open)
 	}
 }

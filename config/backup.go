@@ -185,7 +185,7 @@ func (c *Config) fillBackup(resolve func(p *string, defaultPath ...string)) {
 func (c *Config) checkBackup(found *problems) {
 	b := c.Backup
 	if _, ok := b.Repositories[b.Repository]; b.Repository != "" && !ok {
-		hint := "write a section [" + repositoriesKey + "." + b.Repository + "] with its url"
+		hint := "add a section [" + repositoriesKey + "." + b.Repository + "] with its url"
 		if n := Nearest(b.Repository, slices.Sorted(maps.Keys(b.Repositories))); n != "" {
 			hint = "did you mean " + n + "?"
 		}
@@ -252,10 +252,10 @@ func (c *Config) checkStoreURL(found *problems, key, address string) {
 		}
 		found.add(c, key, hint, "has an unsupported URL scheme")
 	case u.Scheme == "file" && (u.Host != "" || !path.IsAbs(u.Path)):
-		found.add(c, key, "write file:// and the full path, which begins with / : file:///var/backups",
+		found.add(c, key, "write file:// followed by the full path, such as file:///var/backups",
 			"does not name a folder")
 	case u.Scheme != "file" && u.Host == "":
-		found.add(c, key, "name the bucket after ://", "does not name a bucket")
+		found.add(c, key, "put the bucket name after ://", "does not name a bucket")
 	default:
 		if err := store.CheckURL(address); err != nil {
 			found.add(c, key, store.Hint(err), "%v", err)
@@ -296,7 +296,7 @@ func (c *Config) Missing() error {
 		}
 		switch {
 		case err != nil:
-			found.add(c, at+"encryption_key_file", "make one with: roundtable backup keygen", "is not an age identity file")
+			found.add(c, at+"encryption_key_file", "create one with: roundtable backup keygen", "is not an age identity file")
 		case mixesKeyTypes(keys, r.Recipients):
 			found.add(c, at+"recipients",
 				"use only post-quantum keys (age1pq1...), or none, here and in encryption_key_file",
@@ -358,7 +358,7 @@ func (c *Config) checkBootstrap(found *problems) {
 	b := c.Bootstrap
 	needs := func(key, value string) {
 		if value != "" && len(c.Backup.Repositories) == 0 {
-			found.add(c, key, "write a section ["+repositoriesKey+".NAME] with its url", "needs a backup repository, and none is configured")
+			found.add(c, key, "add a section ["+repositoriesKey+".NAME] with its url", "needs a backup repository, and none is configured")
 		}
 	}
 	if b.Backup != "" && !backupIDPattern.MatchString(b.Backup) {
@@ -375,7 +375,7 @@ func (c *Config) checkBootstrap(found *problems) {
 		found.add(c, "bootstrap.sha256", "sha256sum FILE shows it: 64 hex digits", "is not a SHA-256 checksum")
 	}
 	if b.SHA256 != "" && b.Archive == "" && !b.SnapshotFile() {
-		found.add(c, "bootstrap.archive", "name the archive, or remove bootstrap.sha256",
+		found.add(c, "bootstrap.archive", "set it to the archive's path or URL, or remove bootstrap.sha256",
 			"is missing, although bootstrap.sha256 is set")
 	}
 	if scheme := c.checkFetchURL(found, "bootstrap.archive", b.Archive, ".tar.zst"); scheme != "" && b.SHA256 == "" {

@@ -37,21 +37,21 @@ func (c *Config) checkConfigMap(found *problems) {
 	n := c.Node
 	if n.ConfigMap == "" {
 		if c.set["node.config_map_key"] {
-			found.add(c, key, "name the ConfigMap, or remove node.config_map_key", "is missing")
+			found.add(c, key, "set it to the ConfigMap's name, or remove node.config_map_key", "is missing")
 		}
 		return
 	}
 	if n.ConfigTemplate != "" {
 		found.add(c, key, "remove one of the two; a finalizer key goes into the home's finalizer-key.ini, which works with both",
-			"node.config_template is set, too: a node has one template")
+			"node.config_template is also set, but a node can have only one template")
 	}
 	if !mapPattern.MatchString(n.ConfigMap) {
-		found.add(c, key, `write "NAME" for one in the pod's namespace, or "NAMESPACE/NAME"`, "is not the name of a ConfigMap")
+		found.add(c, key, `write "NAME" for one in the pod's namespace, or "NAMESPACE/NAME"`, "is not a valid ConfigMap name")
 	}
 	if !keyPattern.MatchString(n.ConfigMapKey) {
 		found.add(c, "node.config_map_key",
-			"the default is config.ini; a key has letters, digits, dots, dashes and underscores",
-			"is not a key of a ConfigMap")
+			"the default is config.ini; a key may contain letters, digits, dots, dashes and underscores",
+			"is not a valid ConfigMap key")
 	}
 	if _, err := kube.Here(); err != nil {
 		found.add(c, key, "this works only in a Kubernetes pod; elsewhere, use node.config_template", "%v", err)

@@ -49,7 +49,7 @@ func (c *Config) checkLastResort(found *problems) {
 		found.add(c, "last_resort.chain_id", "`cleos get info` shows it", "must be 64 hex digits in lower case")
 	}
 	if l.KeyFile == "" {
-		found.add(c, "last_resort.key_file", "name a file with the permission's private key", "is required")
+		found.add(c, "last_resort.key_file", "set it to a file containing the permission's private key", "is required")
 	}
 	c.checkLastResortPermission(found)
 	c.checkAPIs(found, "last_resort.apis", l.APIs)
@@ -60,9 +60,9 @@ func (c *Config) checkLastResortPermission(found *problems) {
 	producer, permission, _ := strings.Cut(c.LastResort.Permission, "@")
 	switch {
 	case !chainname.Valid(producer) || !chainname.Valid(permission):
-		found.add(c, key, "such as myproducer@unregprod", "must be PRODUCER@PERMISSION")
+		found.add(c, key, "for example: myproducer@unregprod", "must be PRODUCER@PERMISSION")
 	case authority.ControlsAccount(permission):
-		found.add(c, key, "create a permission with a key of its own, and link it to eosio::unregprod",
+		found.add(c, key, "create a permission with its own key, and link it to eosio::unregprod",
 			"must not be owner or active")
 	case len(c.Cluster.Producers) > 0 && !slices.Contains(c.Cluster.Producers, producer):
 		found.add(c, key, "a cluster unregisters only its own producer", "%s is not in cluster.producers", producer)
@@ -71,7 +71,7 @@ func (c *Config) checkLastResortPermission(found *problems) {
 
 // checkAPIs checks a list of chain APIs. It never quotes a URL, which may contain a password.
 func (c *Config) checkAPIs(found *problems, key string, apis []string) {
-	const example = `such as ["https://api.example.com", "https://api.example.org"]`
+	const example = `for example: ["https://api.example.com", "https://api.example.org"]`
 	if len(apis) == 0 || len(apis) > maxLastResortAPIs {
 		found.add(c, key, example, "must have 1 to %d URLs", maxLastResortAPIs)
 	}
