@@ -49,7 +49,8 @@ func (m *manager) announcesNodeStop() bool {
 }
 
 // startDraining starts turning clients away for shutdown, unless this member must serve until it exits, and reports
-// whether it did. It does not wait for another relay's peers, because the supervisor could time out and kill the node.
+// whether it did. It does not wait for another relay's peers to reconnect, because the service manager could time out
+// and kill the node.
 func (m *manager) startDraining(ctx context.Context) bool {
 	mustDrain := !m.hasClients() || m.config().StopDelayIsSet() && !m.opts.Keeper.KeepsNode()
 	v := m.service.verdict.Load()

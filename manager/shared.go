@@ -58,8 +58,8 @@ const (
 	maxProbeInterval   = 10 * time.Minute
 )
 
-// credentialProbe distinguishes per-host credentials from stale ones by testing them whenever they differ from another
-// member's. If all members have the same credentials, it sends no requests.
+// credentialProbe distinguishes valid per-host credentials from stale ones by testing them whenever they differ from
+// another member's. If all members have the same credentials, it sends no requests.
 type credentialProbe struct {
 	isRefused func(context.Context) (bool, error) // on error, the previous result stands
 
