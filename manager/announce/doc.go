@@ -4,7 +4,8 @@
 // (the alerts and the history) with that log. Any difference is due to be sent. Nothing is queued, so a failed delivery
 // leaves the difference for the next attempt. A message that may not have arrived is sent again.
 //
-// The live member with the lowest ID sends what is due. The others wait, and send it if the log still lacks it.
+// The live member with the lowest ID sends what is due. The others wait, and send it if the log still does not show it
+// as sent.
 //
 // Nothing in the manager waits for this package: it polls published state and sends in the background.
 //

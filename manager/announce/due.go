@@ -52,7 +52,7 @@ func (p *plan) begin(a *trackedAlert, cause string, since time.Time) *Event {
 	return &p.list[len(p.list)-1].event
 }
 
-// end lists an alert's end, preceded by its start if the receiver may have missed that.
+// end adds an alert's end to the list, preceded by its start if the receiver may have missed that.
 func (p *plan) end(a *trackedAlert, cause string, since time.Time) {
 	if a.unsent() && p.isReturn(a) {
 		p.begin(a, codeFailover, since)
@@ -65,7 +65,7 @@ func (p *plan) end(a *trackedAlert, cause string, since time.Time) {
 	p.list = append(p.list, notification{event: event, key: a.key, since: since})
 }
 
-// addBegins lists the new causes, each with its consequences so far.
+// addBegins adds the new root-cause alerts to the list, each with its consequences so far.
 func (p *plan) addBegins() {
 	now := p.in.now
 	for _, a := range p.sorted {
@@ -132,9 +132,9 @@ func (p *plan) isReturn(a *trackedAlert) bool {
 	return a.Alert.Code == wire.AlertMemberDown && p.followsFailover(a) && !slices.ContainsFunc(p.in.history, removed)
 }
 
-// addEnds lists the alerts that have been resolved long enough, each with its resolved consequences. If a message is
-// going out anyway, it also includes ends still awaiting their turn, and outage ends delayed by flapping, since it will
-// say that we are producing.
+// addEnds adds the alerts that have been resolved long enough, each with its resolved consequences. If a message is
+// going out anyway, it also adds resolutions still waiting for this member's turn, and outage resolutions delayed by
+// flapping, since the message will say that we are producing.
 func (p *plan) addEnds(sending bool) {
 	now := p.in.now
 	gone := slices.DeleteFunc(slices.Clone(p.sorted), func(a *trackedAlert) bool {

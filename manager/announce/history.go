@@ -113,7 +113,8 @@ func (t *tracker) readLine(e fsm.Event, line cursor, in input) {
 }
 
 // presumeQuorumAlert handles a member that reported a lost quorum while alone, and died before the others returned.
-// They never got its log, so they assume that the alert was sent and resolve it, unless a live member has logged it.
+// They never got its notification log, so they assume that the alert was sent and resolve it, unless a live member has
+// logged it.
 func (t *tracker) presumeQuorumAlert(in input) {
 	e := t.quorumLost
 	if e == nil || in.startingUp || in.now.Sub(time.UnixMilli(e.At)) < failoverWindow {
@@ -128,7 +129,7 @@ func (t *tracker) presumeQuorumAlert(in input) {
 	}
 }
 
-// addHistory lists the pending history lines. It holds back lease moves until an outage is over.
+// addHistory adds the pending history lines to the list. It holds back lease moves until an outage is over.
 func (p *plan) addHistory() {
 	outage := p.inOutage(p.in.now)
 	held := map[string]bool{} // the log has one position for each code, so its lines must go out in order

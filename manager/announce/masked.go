@@ -39,13 +39,14 @@ func mayPersist(sent wire.Alert, in input) bool {
 	return in.startingUp && in.others.count == 0 || in.noLeader && !alert.Of(sent.Code).Outage || masked(sent, in.alerts)
 }
 
-// mayBeOpen reports whether any member may have sent an alert's start, and not its end.
+// mayBeOpen reports whether any member may have sent a firing notification for the alert, but no resolved notification.
 func (t *tracker) mayBeOpen(a *trackedAlert) bool {
 	return t.log[a.key].Alert != nil || a.WasDue && !a.Closed
 }
 
-// isLowered reports whether a sent alert is still active, at a severity below the filter's. That happens during planned
-// work, or when a reload restarts its grace period. If it stays low for longer than both combined, it is over.
+// isLowered reports whether a sent alert is still active, but below the notification threshold. That happens during
+// planned work, or when a reload restarts its grace period. If it stays downgraded for longer than the grace period
+// plus alert.ChoreTime, it counts as resolved.
 func (t *tracker) isLowered(current wire.Alert, in input) bool {
 	a, declared := t.alerts[keyOf(current)], alert.Of(current.Code)
 	return a != nil && t.mayBeOpen(a) && declared.Severity != wire.Info && !declared.Routine &&
