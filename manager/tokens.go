@@ -55,7 +55,7 @@ func (m *manager) seedTokens() {
 	home := m.cfg.Manager.Home
 	list, err := readInitialTokens(home)
 	if err != nil {
-		m.log.Error("the first tokens cannot be read; the manager's local socket works without a token", "err", err)
+		m.log.Error("cannot read the initial tokens; the manager's local socket works without a token", "err", err)
 	}
 	if len(list) == 0 {
 		return
@@ -71,7 +71,7 @@ func (m *manager) seedTokens() {
 			m.log.Warn("cannot remove tokens.json", "err", err)
 			return
 		}
-		m.log.Info("the first tokens are in the cluster's state", "tokens", len(list))
+		m.log.Info("the initial tokens are stored in the cluster's state", "tokens", len(list))
 	}()
 	m.stack.push("tokens", time.Second, func(context.Context) error {
 		cancel()
@@ -93,13 +93,13 @@ func (m *manager) proposeTokens(ctx context.Context, list []fsm.Token) bool {
 			list = list[1:]
 			continue
 		case errors.As(err, &refusal):
-			m.log.Error("the first tokens are refused; the manager's local socket works without a token",
+			m.log.Error("the initial tokens were rejected; the manager's local socket works without a token",
 				"err", err, "hint",
 				"move "+tokensFile+" away and create new ones: roundtable token create --home "+hint.Quote(m.cfg.Manager.Home))
 			return false
 		case err.Error() != last && ctx.Err() == nil:
 			last = err.Error()
-			m.log.Info("waiting for the cluster to store the first tokens", "err", err)
+			m.log.Info("waiting for the cluster to store the initial tokens", "err", err)
 		}
 		select {
 		case <-ctx.Done():
