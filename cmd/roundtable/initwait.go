@@ -32,7 +32,7 @@ const (
 type obstacle struct {
 	text    string
 	fix     string        // if empty, the hint points to status
-	timeout time.Duration // how long it may last without progress
+	timeout time.Duration // how long the obstacle may persist without progress
 }
 
 // awaitReady shows a member's progress until it is in sync, is a voter, and has found its producer accounts on chain.

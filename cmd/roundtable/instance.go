@@ -79,8 +79,8 @@ func addInstance(ctx context.Context, name instance.Name) error {
 	return errors.Join(os.Chmod(instance.HomesDir, 0o755), os.Chmod(name.Home(), 0o700), os.Chown(name.Home(), uid, gid))
 }
 
-// assignInstancePorts finds the host's other instances, and picks free ports for a named instance unless flags set
-// them. It ignores a home without a systemd unit, which may be meant for another host.
+// assignInstancePorts finds the host's other instances, and picks free ports for a named instance, except for ports set
+// by flags. It ignores a home without a systemd unit, since such a home may be meant for another host.
 func assignInstancePorts(cmd *cobra.Command, o *setup.Options) error {
 	home, err := filepath.Abs(o.Home)
 	name := instance.Of(home)

@@ -25,8 +25,8 @@ func isJournal(w io.Writer, stream string) bool {
 	return ok && stream == fmt.Sprintf("%d:%d", st.Dev, st.Ino)
 }
 
-// journalHandler prefixes each line with its priority ("<4>"), so that journalctl --priority works. inner writes to the
-// shared line buffer.
+// journalHandler prefixes each line with its priority ("<4>"), so that journalctl --priority works. The inner handler
+// writes to the shared line buffer.
 type journalHandler struct {
 	inner slog.Handler
 	to    *journalWriter

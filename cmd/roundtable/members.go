@@ -144,8 +144,8 @@ role.`,
 	}), shortWaitTimeout))
 }
 
-// warnAboutRemoval warns about what the cluster would lose by removing a member. It omits the majority and the holder,
-// which the cluster itself protects.
+// warnAboutRemoval warns about what the cluster would lose by removing a member. It omits risks to the majority and the
+// holder, because the cluster itself guards against those.
 func warnAboutRemoval(con *console, o wire.Overview, id string) {
 	for _, loss := range o.HostLosses {
 		for _, risk := range loss.Risks {
