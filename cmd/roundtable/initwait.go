@@ -104,7 +104,7 @@ func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wi
 	case firststart.Synced:
 	}
 	if err := firststart.CheckAddress(ctx, o); err != nil {
-		return &obstacle{err.Error(), "correct --advertise, or add the name to the DNS", probableMisconfigTimeout}
+		return &obstacle{err.Error(), "correct --advertise, or add the name to DNS", probableMisconfigTimeout}
 	}
 	if !c.MaySign() {
 		return nil

@@ -23,7 +23,7 @@ for the next lease, and earlier leases.
 
 The holder extends the lease one slot at a time. The reserve is the safety margin by which it
 extends earlier than strictly needed. It is one slot, plus the amount by which the slots setting
-exceeds 4. Without a fit standby, or in maintenance, it is as long as that setting. Each 500 ms of
+exceeds 4. Without a fit standby, or in maintenance, it equals that setting. Each 500 ms of
 reserve adds one slot to the cost of a failure within our window.`,
 		Example: "roundtable lease",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
@@ -44,7 +44,7 @@ the member that answers shows its "own count", or the time at which counting sto
 		Example: "roundtable round\nroundtable round --hours\nroundtable round --hours --since 3d\nroundtable round --days",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		if hours && days || from != "" && !hours && !days {
-			return exit.Usagef("such as: roundtable round --hours --since 3d", "--since goes with one of --hours and --days")
+			return exit.Usagef("example: roundtable round --hours --since 3d", "--since needs just one of --hours and --days")
 		}
 		w, err := parseFilter(from, "", con.now())
 		if err != nil {
@@ -113,7 +113,7 @@ the first --server is asked. The checks are:
 		ok, reason, err := cl.Health(cmd.Context(), role)
 		switch {
 		case refusedWith(err, http.StatusNotFound):
-			return exit.Usagef("the roles are: "+strings.Join(roles, ", "), "--role %q is not known", role)
+			return exit.Usagef("the roles are: "+strings.Join(roles, ", "), "--role %q is not a valid role", role)
 		case err != nil:
 			return err
 		case !ok:

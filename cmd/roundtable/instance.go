@@ -32,7 +32,7 @@ it with --instance NAME. To list the instances, run: roundtable clusters`,
 	cmd.AddCommand(interactive(&cobra.Command{
 		Use: "add NAME", Short: "Create the user and the empty home of an instance", Args: cobra.ExactArgs(1),
 		Long: `Creates the user roundtable-NAME and the home /var/lib/roundtable-instances/NAME, for roundtable init.
-It needs root, starts nothing, and leaves an instance that is in use as it is. roundtable attach does
+It needs root, starts nothing, and does not change an instance that is in use. roundtable attach does
 not need this step.`,
 		Example: "roundtable instance add testnet",
 	}, func(cmd *cobra.Command, args []string, con *console) error {

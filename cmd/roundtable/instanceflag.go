@@ -57,7 +57,7 @@ func selectInstance(cmd *cobra.Command) error {
 	}
 	home := filepath.Join(m.root, name.ConfiguredHome(filepath.Join(m.root, "etc")))
 	if _, err := os.Stat(home); errors.Is(err, fs.ErrNotExist) && cmd.Name() != "attach" { // attach creates the folder
-		return exit.Usagef("roundtable clusters lists them; to create it: roundtable instance add "+text,
+		return exit.Usagef("roundtable clusters lists the instances; to add one: roundtable instance add "+text,
 			"this host has no instance %q", text)
 	}
 	return cmd.Flags().Set("home", home)
@@ -96,7 +96,7 @@ func instanceNote(cmd *cobra.Command, m machine, f *exit.Error) string {
 			return "note: choose one of this host's instances with --instance: " + names + "\n"
 		} else if names == "" && !hasDefaultCluster(m) {
 			return "note: this host has no member yet. For a new node, run: roundtable init --start\n" +
-				"      for a nodeos that runs here: roundtable attach; to try it out: roundtable sandbox\n"
+				"      for a nodeos already running here: roundtable attach; to try it out: roundtable sandbox\n"
 		}
 	}
 	return ""

@@ -140,7 +140,7 @@ file, first delete that file from jobs.d on every member. Needs the admin role.`
 		}
 		send := bind2(cl.RemoveJob, args[0], force)
 		return changeJob(cmd.Context(), con, send, func(w *term.Printer, v wire.Removed) {
-			w.Line("job %s is removed", v.ID)
+			w.Line("job %s was removed", v.ID)
 		})
 	}))
 	cmd.Flags().BoolVar(&force, "force", false,

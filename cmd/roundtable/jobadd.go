@@ -63,7 +63,7 @@ func jobName(cmd *cobra.Command, file string) string {
 func checkJobInput(cmd *cobra.Command, args []string) error {
 	switch name := jobName(cmd, args[0]); {
 	case args[0] == "-" && stringFlag(cmd, "name") == "":
-		return exit.Usagef("such as: roundtable job add - --name claim", "a job from stdin needs --name")
+		return exit.Usagef("example: roundtable job add - --name claim", "a job from stdin needs --name")
 	case args[0] == "-" && stringFlag(cmd, "token-file") == "-":
 		return exit.Usagef("put one of them in a file", "the job and the token cannot both come from stdin")
 	case !fsm.JobName(name):
@@ -96,7 +96,7 @@ func readJobFile(file string, stdin io.Reader) (string, error) {
 		return "", exit.New(exit.Failed, name+" is not UTF-8 text, or is truncated", "save it as UTF-8")
 	}
 	if strings.TrimSpace(string(text)) == "" {
-		return "", exit.New(exit.Failed, name+" is empty", "a job needs a section [action] or [worker]")
+		return "", exit.New(exit.Failed, name+" is empty", "a job needs an [action] or [worker] section")
 	}
 	return string(text), nil
 }

@@ -47,7 +47,7 @@ func jobRedoCommand() *cobra.Command {
 must be behind the job's cursor, which does not move. Needs the operate role.`,
 		Example: "roundtable job redo index --from 1000 --to 2000",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
-		switch hint := "such as --from 1000 --to 2000; the first block is 1"; {
+		switch hint := "for example: --from 1000 --to 2000; the first block is 1"; {
 		case blocks.From == 0 || blocks.To == 0:
 			return exit.Usagef(hint, "--from and --to must both name a block")
 		case blocks.To < blocks.From:
@@ -74,7 +74,7 @@ func withDefaultWait(cmd *cobra.Command) *cobra.Command {
 func requestRun(cmd *cobra.Command, con *console, cl *client.Client, id string, send request[wire.JobRun]) error {
 	noWait, _ := cmd.Flags().GetBool("no-wait")
 	if noWait && shouldWait(cmd) {
-		return exit.Usagef("give one of them", "--wait and --no-wait contradict each other")
+		return exit.Usagef("use only one", "--wait and --no-wait cannot be combined")
 	}
 	w, ctx, stop := newWaiter(cmd, con, cl)
 	defer stop()

@@ -17,7 +17,7 @@ func jobSettleCommand() *cobra.Command {
 	cmd := withYes(remote(&cobra.Command{
 		Use: "settle NAME --done|--not-done", Short: "Say whether an action with an unknown outcome has taken effect",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: firstArg(completeJobs),
-		Long: `Settles a run that waits because the cluster cannot tell whether its action has taken effect:
+		Long: `Settles a run that is held because the cluster cannot tell whether its action has taken effect:
 after a recovery, in a new cluster with older job files, or if no node has the blocks.
 "roundtable job show" gives the time and block range and, if it is known, the transaction. Look
 for the action in that whole range first, for example in a block explorer.

@@ -44,7 +44,7 @@ operate role.`,
 		from, err := parseFilter(since, "", con.now())
 		switch {
 		case err != nil || from.after != wire.Cursor{}:
-			return exit.Usagef("such as 1h or 2026-11-21T12:00:00Z", "--since %q is neither a duration nor a time", since)
+			return exit.Usagef("for example: 1h or 2026-11-21T12:00:00Z", "--since %q is neither a duration nor a time", since)
 		case filter.Last < 1:
 			return exit.Usagef("", "--lines must be 1 or more, not %d", filter.Last)
 		case !slices.Contains([]string{"", "debug", "info", "warn", "error"}, filter.Level):
@@ -94,7 +94,7 @@ func showLog(ctx context.Context, con *console, log *memberLog, cfg *config.Conf
 	}
 	err := log.read(ctx, show)
 	if err != nil && isUnreachable(err) && cfg != nil && cfg.Manager.ID == log.member {
-		con.err.Line("%s's manager does not answer; this is the log that it saved", log.member)
+		con.err.Line("%s's manager does not answer; showing its saved log", log.member)
 		var saved manager.Saved
 		if saved, err = manager.ReadSaved(cfg); err == nil {
 			err = log.readSaved(saved, show)

@@ -34,20 +34,20 @@ without --for removes the time limit. Without arguments, the command shows the c
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		if len(args) == 0 {
 			if stringFlag(cmd, "member") != "" || length != "" {
-				return exit.Usagef("such as: roundtable maintenance on --for 30m", "--member and --for require on or off")
+				return exit.Usagef("example: roundtable maintenance on --for 30m", "--member and --for require on or off")
 			}
 			return get(cmd.Context(), con, cl.Overview, view.Maintenance)
 		}
 		on := args[0] == "on"
 		if !on && args[0] != "off" {
-			return exit.Usagef("such as: roundtable maintenance on", "maintenance is on or off, not %q", args[0])
+			return exit.Usagef("example: roundtable maintenance on", "expected on or off, not %q", args[0])
 		}
 		member, err := memberArg(cmd, args[1:], "member")
 		if err != nil {
 			return err
 		}
 		if length != "" && !on {
-			return exit.Usagef("such as: roundtable maintenance on --for 30m", "--for applies only to maintenance on")
+			return exit.Usagef("example: roundtable maintenance on --for 30m", "--for applies only to maintenance on")
 		}
 		body := wire.MaintenanceRequest{On: &on, Member: member, For: length}
 		return change(cmd.Context(), con, bind(cl.SetMaintenance, body), func(w *term.Printer, v wire.MaintenanceSet) {
@@ -78,7 +78,7 @@ without --for removes the time limit. Without arguments, the command shows the c
 func printRemaining(ctx context.Context, cl *client.Client, w *term.Printer) {
 	o, err := cl.Overview(ctx)
 	if err != nil {
-		w.Line("whether other maintenance remains is unknown (%v); see: roundtable maintenance", err)
+		w.Line("cannot tell whether other maintenance remains (%v); see: roundtable maintenance", err)
 		return
 	}
 	if o.Maintenance {

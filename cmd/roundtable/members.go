@@ -85,7 +85,7 @@ expires after --ttl. --wait waits until the member has joined and is a voter. Ne
 				w.Line("%s", v.Join)
 				if v.Confirm != "" {
 					w.Line("")
-					w.Line("It was invited with a token, so it has no vote until you run this on the host of another member:")
+					w.Line("You used a token, so the new member has no vote until you run this on another member's host:")
 					w.Line("")
 					w.Line("    %s", v.Confirm)
 				}
@@ -170,7 +170,7 @@ func removalPrompt(ctx context.Context, cl *client.Client, id string) (string, e
 	if o.Members[i].Alive {
 		state = "is alive, a " + o.Members[i].Role
 	}
-	return fmt.Sprintf("Remove %s from %s, leaving %s? It %s, and comes back only with a new invitation.", id,
+	return fmt.Sprintf("Remove %s from %s, leaving %s? It %s, and can rejoin only with a new invitation.", id,
 		view.OrDash(o.Cluster), view.Plural(len(o.Members)-1, "member"), state), nil
 }
 
@@ -244,7 +244,7 @@ func awaitMember(cmd *cobra.Command, con *console, cl *client.Client, name, resu
 func suffrageMismatch(ctx context.Context, cl *client.Client, id, want string) string {
 	s, err := cl.Raft(ctx)
 	if err != nil {
-		return "the raft group is not known"
+		return "the raft membership is unknown"
 	}
 	actual := ""
 	if i := slices.IndexFunc(s.Peers, func(p wire.RaftPeer) bool { return p.ID == id }); i >= 0 {
@@ -256,5 +256,5 @@ func suffrageMismatch(ctx context.Context, cl *client.Client, id, want string) s
 	case actual == "":
 		return id + " is not in the raft group"
 	}
-	return id + " is a " + actual + " of the raft group"
+	return id + " is a " + actual + " in the raft group"
 }

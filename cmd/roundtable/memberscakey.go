@@ -24,6 +24,6 @@ func warnIfNoCAKey(w *term.Printer, o wire.Overview, invited, home string) {
 	}
 	w.Line("")
 	w.Para(term.Yellow, "warning: ", invited+" cannot join yet: "+reason+". If every copy is lost, replace the CA "+
-		"(see security.md#ca in the manual), and invite "+invited+" again. Otherwise install yours on a running member:")
+		"(see security.md#ca in the manual), and invite "+invited+" again. Otherwise install your copy on a live member:")
 	w.Raw("    ", "roundtable home put ca.key tls/"+instance.Flag(home))
 }

@@ -42,7 +42,7 @@ responses. The heartbeat is sent even if the cluster is not producing.`,
 			return err
 		}
 		if ownedByAnotherUser(home) { // the test must run with the manager's permissions
-			return exit.New(exit.Failed, home+" belongs to another user, which the manager runs as",
+			return exit.New(exit.Failed, home+" belongs to the manager's user, not to you",
 				"sudo roundtable notify test --home "+hint.Quote(home))
 		}
 		c, err := loadConfigAsOwner(home)
