@@ -123,7 +123,7 @@ func TestExitCodes(t *testing.T) {
 		{"operations 999", exit.Failed, "nothing at this path", "GET /cluster"},
 		{"healthcheck", exit.OK, "", ""},
 		{"health --role holder", exit.Failed, "not holder: this member does not hold", ""},
-		{"health --role happy", exit.Usage, `"happy" is not known`, "live, ready"},
+		{"health --role happy", exit.Usage, `"happy" is not a valid role`, "live, ready"},
 		{"status --server http://127.0.0.1:1", exit.Unreachable, "no manager answered", "--server"},
 		{"status --server ftp://x", exit.Usage, "is not the URL", "https://m1"},
 		{"status --ca /nowhere", exit.Usage, "/nowhere", "--ca"},

@@ -164,9 +164,9 @@ func TestConfirm(t *testing.T) {
 	}{
 		{
 			"m3", "y\n", "Remove m3 from mainnet-eu, leaving 2 members? It is not alive, " +
-				"and comes back only with a new invitation. [y/N] m3 was removed", exit.OK,
+				"and can rejoin only with a new invitation. [y/N] m3 was removed", exit.OK,
 		},
-		{"m2", "n\n", "It is alive, a standby, and comes back only with a new invitation. [y/N] error: nothing was changed", exit.Failed},
+		{"m2", "n\n", "It is alive, a standby, and can rejoin only with a new invitation. [y/N] error: nothing was changed", exit.Failed},
 		{"m2", "\n", "[y/N] error: nothing was changed", exit.Failed},
 		{"m2", "\x04", "[y/N] \nerror: nothing was changed", exit.Failed}, // ^D
 	} {
