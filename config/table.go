@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// A table of tables, such as [backup.repositories.NAME], is a single key whose value is a map of structs. It has one
-// change class, and is compared, adopted and overridden (as TOML, by the environment or a flag) only as a whole. Its
-// content is still validated key by key.
+// A table of tables, such as [backup.repositories.NAME], is a single key whose value is a map of structs. All its
+// entries share one change class (class.go). It is compared, copied by Adopt and overridden (as TOML, by the
+// environment or a flag) only as a whole. Its content is still validated key by key.
 
 // tableOf returns the element type if t is a table of tables.
 func tableOf(t reflect.Type) (reflect.Type, bool) {

@@ -51,7 +51,7 @@ func (r Raft) WorstElection() time.Duration {
 }
 
 // MinSlots returns the lowest lease.slots that outlasts the worst election plus two slots, so that an election cannot
-// move production. The result may exceed the maximum lease.
+// trigger a failover. The result may exceed the maximum lease.
 func (r Raft) MinSlots() int { return int((r.WorstElection()+2*slot)/slot) + 1 }
 
 func (c *Config) validate() error {
