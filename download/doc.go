@@ -1,4 +1,4 @@
-// Package download fetches files that may be as large as a chain, and HTTP documents about them.
+// Package download fetches files that may be as large as a chain's data, and small HTTP documents that describe them.
 //
 // A download resumes after a lost connection, and after a process restart if a checksum is known. Redirects from https
 // to http are refused, and credentials are never sent to another host. A file with a wrong checksum is deleted before
