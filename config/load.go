@@ -112,7 +112,7 @@ func (c *Config) suggest(key string) string {
 		}
 	}
 	if strings.HasPrefix(key, repositoriesKey+".") {
-		return "this key works only in the file; here, set " + repositoriesKey + " as a whole, as TOML"
+		return "this key can be set only in the file; here, set " + repositoriesKey + " as a whole, as TOML"
 	}
 	var keys []string
 	for _, f := range c.fields() {

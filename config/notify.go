@@ -116,7 +116,7 @@ func readSecretURL(file, format string) (*url.URL, error) {
 	case err != nil:
 		return nil, errors.Unwrap(err) // omit the path, which may be a pasted URL
 	case !info.Mode().IsRegular() || info.Size() > maxWebhookFileSize:
-		return nil, fmt.Errorf("%s is not a file with a URL, of at most %d KiB", file, maxWebhookFileSize>>10)
+		return nil, fmt.Errorf("%s is not a file of at most %d KiB containing a URL", file, maxWebhookFileSize>>10)
 	}
 	if err := fileaccess.CheckPrivate(file, info); err != nil {
 		return nil, err

@@ -15,7 +15,7 @@ func (c *Config) checkP2P(found *problems) {
 	switch _, _, rest := options.SplitEndpoint(c.Node.P2P); {
 	case strings.HasPrefix(rest, ":trx"):
 		found.add(c, "node.p2p", "add a second p2p-listen-endpoint with :trx to node.config_template",
-			"is for transactions only, but the other members' nodes get their blocks there")
+			"is for transactions only, but the other members' nodes get their blocks from this address")
 	case !p2pSuffix.MatchString(rest):
 		found.add(c, "node.p2p", "write host:port, such as 0.0.0.0:9876 or 0.0.0.0:9876:blk:10MB/s",
 			"%q after the port is neither :blk nor a rate", rest)

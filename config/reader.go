@@ -108,11 +108,11 @@ func (c *Config) checkReader(found *problems) {
 		}
 	}
 	if len(r.ChainName) > 100 || strings.ContainsFunc(r.ChainName, unicode.IsControl) {
-		found.add(c, "reader.chain_name", "such as eos or wax", "must be up to 100 printable characters")
+		found.add(c, "reader.chain_name", "for example: eos or wax", "must be up to 100 printable characters")
 	}
 	for key, n := range map[string]int{"reader.start_block": r.StartBlock, "reader.stop_block": r.StopBlock} {
 		if n < 0 || int64(n) > math.MaxUint32 {
-			found.add(c, key, "leave it out for no limit", "is not a block number")
+			found.add(c, key, "leave it out for no limit", "is not a valid block number")
 		}
 	}
 	if r.StopBlock > 0 && r.StopBlock < max(r.StartBlock, 2) {
@@ -122,7 +122,7 @@ func (c *Config) checkReader(found *problems) {
 		found.add(c, "reader.max_backlog", "the default is 8GiB", "must be %s or more", Size(minBacklog))
 	}
 	c.checkRange(found, "reader.max_replay", r.MaxReplay, 0, math.MaxInt32,
-		"1000000 blocks are almost six days of a chain")
+		"1000000 blocks cover almost six days")
 	c.checkRange(found, "reader.max_streams", r.MaxStreams, 1, 10_000, "the default is 100")
 }
 
@@ -136,15 +136,15 @@ func (c *Config) checkReaderRole(found *problems) {
 	}
 	if c.PublicAPI.Listen != "" {
 		found.add(c, "public_api.listen", "serve the public API on the other members",
-			"a reader's node takes no transactions")
+			"a reader's node does not accept transactions")
 	}
 	if c.Backup.AutoRestore == RestoreFirst {
-		found.add(c, "backup.auto_restore", "leave it out: a reader replays first", "a restore may skip blocks")
+		found.add(c, "backup.auto_restore", "omit it: a reader tries a replay first", "a restore may skip blocks")
 	}
 	for _, arg := range c.Node.Args {
 		if strings.Contains(arg, "signature-provider") || strings.Contains(arg, "=KEY:") {
 			found.add(c, "node.args", "remove the key, or set manager.reader = false",
-				"names a key, and a reader never signs")
+				"contains a key, but a reader never signs")
 			return
 		}
 	}
@@ -168,7 +168,7 @@ func (c *Config) checkReaderAccess(found *problems) {
 	r := c.Reader
 	switch {
 	case (r.Cert == "") != (r.Key == ""):
-		found.add(c, "reader.cert", "name both, or neither for this member's certificate",
+		found.add(c, "reader.cert", "set both, or neither to use this member's certificate",
 			"must be set together with reader.key")
 	case r.Cert != "" && !r.TLS:
 		found.add(c, "reader.cert", "remove it, or set reader.tls = true", "has no effect without TLS")

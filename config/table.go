@@ -43,7 +43,7 @@ func (c *Config) putTable(f field, v any, origin string, found *problems) {
 	}
 	table, ok := v.(map[string]any)
 	if !ok {
-		bad(f.key, "must be a table", "write a section ["+f.key+".NAME]")
+		bad(f.key, "must be a table", "add a section ["+f.key+".NAME]")
 		return
 	}
 	t, _ := tableOf(f.value.Type())

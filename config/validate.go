@@ -103,35 +103,35 @@ const maxStopDelay = 2 * time.Minute
 func (c *Config) checkManager(found *problems) {
 	m := c.Manager
 	if !idPattern.MatchString(m.ID) {
-		found.add(c, "manager.id", "give each manager its own id: 1 to 63 letters, digits, dots, dashes", "is not an id")
+		found.add(c, "manager.id", "give each manager its own id: 1 to 63 letters, digits, dots, dashes", "is not a valid id")
 	}
 	for _, group := range m.OwnSettings {
 		c.checkOneOf(found, "manager.own_settings", group, sharedconf.Groups()...)
 	}
 	if m.Home == "" {
-		found.add(c, "manager.home", "name the folder for this manager's files", "is missing")
+		found.add(c, "manager.home", "set it to the folder for this manager's files", "is missing")
 	}
 	c.checkOneOf(found, "manager.log_level", m.LogLevel, "debug", "info", "warn", "error")
 	if m.StopDelay < 0 || m.StopDelay.D() > maxStopDelay {
-		found.add(c, "manager.stop_delay", "two or three intervals of your load balancer's check suffice, such as 10s", "must be 0s to %s", maxStopDelay)
+		found.add(c, "manager.stop_delay", "allow two or three load balancer check intervals, such as 10s", "must be 0s to %s", maxStopDelay)
 	}
 	c.checkOneOf(found, "manager.log_format", m.LogFormat, "text", "json")
 	c.checkOneOf(found, "manager.agent_check_role", m.AgentCheckRole,
 		"holder", "standby", "ready", "synced", "leader", "live", "public")
 	if !idPattern.MatchString(c.Cluster.Name) {
-		found.add(c, "cluster.name", "give the cluster a name, the same on all members: 1 to 63 letters, digits, dots, dashes", "is not a name")
+		found.add(c, "cluster.name", "use the same name on all members: 1 to 63 letters, digits, dots, dashes", "is not a valid name")
 	}
 	if c.Cluster.NoProducer {
 		c.checkNoProducer(found)
 	} else if len(c.Cluster.Producers) == 0 {
-		found.add(c, "cluster.producers", "name the producer accounts that this cluster signs for", "is empty")
+		found.add(c, "cluster.producers", "list the producer accounts that this cluster signs for", "is empty")
 	}
 	for _, key := range []string{"cluster.producers", "node.producers"} {
 		f, _ := c.field(key)
 		list, _ := f.value.Interface().([]string)
 		for i, p := range list {
 			if !chainname.Valid(p) {
-				found.add(c, key, "an account is 1 to 12 of the characters a-z, 1-5 and dot", "%q is not an account name", p)
+				found.add(c, key, "an account is 1 to 12 of the characters a-z, 1-5 and dot", "%q is not a valid account name", p)
 			} else if slices.Contains(list[:i], p) {
 				found.add(c, key, "list each producer once", "%q is listed twice", p)
 			}
@@ -174,7 +174,7 @@ func (c *Config) checkAddresses(found *problems) {
 			continue
 		}
 		if other, taken := ports[port]; taken && port != "0" {
-			found.add(c, key, "use a different port for each", "has the port of %s", other)
+			found.add(c, key, "use a different port for each", "uses the same port as %s", other)
 		}
 		ports[port] = key
 		switch {
@@ -209,14 +209,14 @@ func (c *Config) checkTiming(found *problems) {
 	r := c.Raft
 	if r.Heartbeat.D() < minHeartbeat || r.Heartbeat.D() > time.Minute {
 		found.add(c, "raft.heartbeat", "the default is 300ms",
-			"must be 100ms to 1m: a shorter one causes needless elections on a busy machine")
+			"must be 100ms to 1m: a shorter timeout causes needless elections on a busy machine")
 	}
 	if r.Election < r.Heartbeat || r.Election.D() > time.Minute {
-		found.add(c, "raft.election", "set it to the value of raft.heartbeat", "must be raft.heartbeat (%s) to 1m",
+		found.add(c, "raft.election", "set it to the value of raft.heartbeat", "must be between raft.heartbeat (%s) and 1m",
 			r.Heartbeat)
 	}
 	if r.SnapshotThreshold < 16 || r.TrailingLogs < 16 || r.TrailingLogs > 1<<20 || r.SnapshotThreshold > 1<<20 {
-		found.add(c, "raft.snapshot_threshold", "leave raft.snapshot_threshold and raft.trailing_logs out", "it and raft.trailing_logs must be 16 to 1048576")
+		found.add(c, "raft.snapshot_threshold", "omit both keys to use the defaults", "this and raft.trailing_logs must both be between 16 and 1048576")
 	}
 	if n := c.Lease.Slots; n < 1 || n > maxLeaseSlots {
 		found.add(c, "lease.slots", "the default is 4, for raft timeouts of 300ms", "must be 1 to %d", maxLeaseSlots)
@@ -228,7 +228,7 @@ func (c *Config) checkTiming(found *problems) {
 		} else if fastest := (Raft{Heartbeat: Duration(minHeartbeat)}); n >= fastest.MinSlots() {
 			hint += ", or " + shorten
 		}
-		found.add(c, "lease.slots", hint, "%d slots limit the lease to %s; an election (up to %s with raft.election = %s) and 2 slots take %s, so an election could move production",
+		found.add(c, "lease.slots", hint, "%d slots limit the lease to %s; an election (up to %s with raft.election = %s) and 2 slots take %s, so elections could cause a failover",
 			n, time.Duration(n)*slot, r.WorstElection().Round(time.Millisecond), r.Election, (r.WorstElection() + 2*slot).Round(time.Millisecond))
 	}
 }
@@ -289,7 +289,7 @@ func (c *Config) checkNode(found *problems) {
 		found.add(c, "node.crash_window", "the default is 10m", "must be 1s or more")
 	}
 	if err := node.CheckArgs(n.Args); err != nil && !slices.ContainsFunc(n.Args, setsBlockSigner) {
-		found.add(c, "node.args", "roundtable sets this option: use its key in config.toml, or node.config_template",
+		found.add(c, "node.args", "roundtable sets this option: use the matching key in config.toml, or node.config_template",
 			"%v", err)
 	}
 	if !c.MaySign() {
@@ -347,7 +347,7 @@ func (c *Config) checkFinalizer(found *problems) {
 		for _, key := range []string{"finalizer.account", "finalizer.permission"} {
 			if c.set[key] {
 				found.add(c, "finalizer.key_file",
-					"name the file with the private key of that permission, or remove the [finalizer] section",
+					"set it to the file with that permission's private key, or remove the [finalizer] section",
 					"is missing")
 				return
 			}
@@ -357,17 +357,17 @@ func (c *Config) checkFinalizer(found *problems) {
 	c.checkReadable(found, "finalizer.key_file", f.KeyFile, true)
 	switch {
 	case f.Account == "":
-		found.add(c, "finalizer.account", "name the producer whose finalizer keys the members have", "is missing: there are several producers")
+		found.add(c, "finalizer.account", "set it to the producer that owns the finalizer keys", "is missing: there are several producers")
 	case !slices.Contains(c.Cluster.Producers, f.Account):
-		found.add(c, "finalizer.account", "name the producer whose finalizer keys the members have", "%q is not in cluster.producers %q", f.Account, c.Cluster.Producers)
+		found.add(c, "finalizer.account", "set it to the producer that owns the finalizer keys", "%q is not in cluster.producers %q", f.Account, c.Cluster.Producers)
 	}
 	switch {
 	case authority.ControlsAccount(f.Permission): // such a key on every host would invite theft
-		found.add(c, "finalizer.permission", "make one that can do nothing but actfinkey: see the manual, Finalizer keys", "%q may do anything with the account", f.Permission)
+		found.add(c, "finalizer.permission", "create a permission limited to actfinkey: see the manual, Finalizer keys", "%q has full control of the account", f.Permission)
 	case len(f.Permission) > 12 || !chainname.Valid(f.Permission):
 		found.add(c, "finalizer.permission",
 			"write only the permission, without the account: 1 to 12 of the characters a-z, 1-5 and dot",
-			"%q is not the name of a permission", f.Permission)
+			"%q is not a valid permission name", f.Permission)
 	}
 }
 
@@ -383,7 +383,7 @@ func (c *Config) checkUpgrade(found *problems) {
 	} else if u.AutoInstall {
 		found.add(c, "upgrade.source",
 			"set the download source, such as github.com/OWNER/REPO, or remove upgrade.auto_install",
-			"is missing: with upgrade.auto_install there is nothing to fetch from")
+			"is missing: upgrade.auto_install needs a source to download from")
 	}
 	report("upgrade.asset", versions.CheckAsset(u.Asset))
 	if u.Binary == "" {
@@ -396,10 +396,10 @@ func (c *Config) checkUpgrade(found *problems) {
 		report("upgrade.folders", versions.CheckTag(tag))
 		switch {
 		case tag == versions.Genesis:
-			found.add(c, "upgrade.folders", "that version runs node.path, so set that instead",
+			found.add(c, "upgrade.folders", "the initial version uses node.path; set node.path instead",
 				"%s is the name of the initial version", tag)
 		case u.Folders[tag] == "":
-			found.add(c, "upgrade.folders", "name the folder that contains it", "%q has no folder", tag)
+			found.add(c, "upgrade.folders", "specify the folder that contains that version", "%q has no folder", tag)
 		}
 	}
 	c.checkRange(found, "upgrade.connection_retries", u.ConnectionRetries, 0, 1000, "the default is 5")
@@ -415,7 +415,7 @@ func (c *Config) checkUpgrade(found *problems) {
 			"must be more than node.stop_timeout (%s), and at most %s", c.Node.StopTimeout, maxStepTimeout)
 	}
 	if d := u.MinReady.D(); d < 0 || d > maxMinReady {
-		found.add(c, "upgrade.min_ready", "the default is 5m on a main net; 0s turns the wait off",
+		found.add(c, "upgrade.min_ready", "the default is 5m on mainnet; 0s turns the wait off",
 			"must be 0s to %s", maxMinReady)
 	}
 	c.checkOneOf(found, "upgrade.rollout", u.Rollout, RolloutAuto, RolloutManual)
@@ -457,7 +457,7 @@ func (c *Config) checkReadable(found *problems, key, file string, private bool) 
 	case err != nil:
 		found.add(c, key, "it must be readable by the user that runs roundtable"+note, "%v", err)
 	case !info.Mode().IsRegular():
-		found.add(c, key, "name a file", "%s is not a file", file)
+		found.add(c, key, "specify a regular file", "%s is not a file", file)
 	case private:
 		if err := fileaccess.CheckPrivate(file, info); err != nil {
 			message, fix := hint.Split(err)
@@ -468,7 +468,7 @@ func (c *Config) checkReadable(found *problems, key, file string, private bool) 
 
 func (c *Config) checkOneOf(found *problems, key, value string, known ...string) {
 	if !slices.Contains(known, value) {
-		found.add(c, key, "write one of "+strings.Join(known, ", "), "is not known")
+		found.add(c, key, "write one of "+strings.Join(known, ", "), "is not a recognized value")
 	}
 }
 
