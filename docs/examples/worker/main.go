@@ -67,7 +67,7 @@ func store(ctx context.Context, num uint32) error {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("the node answers %s", resp.Status)
+		return fmt.Errorf("the node returned %s", resp.Status)
 	}
 	var b block
 	if err := json.NewDecoder(resp.Body).Decode(&b); err != nil {
