@@ -252,7 +252,7 @@ func (c *Client) Small(ctx context.Context, r Request) (text []byte, err error) 
 		defer resp.Body.Close()
 		text, err = io.ReadAll(io.LimitReader(resp.Body, maxDocumentSize+1))
 		if err == nil && len(text) > maxDocumentSize {
-			err = NewProblem(ErrSource, "check the URL", "%s has more than %d bytes",
+			err = NewProblem(ErrSource, "check the URL", "%s is larger than %d bytes",
 				Shown(r.URL.String()), maxDocumentSize)
 		}
 		return int64(len(text)), err
