@@ -18,7 +18,7 @@ func TestPublicAPI(t *testing.T) {
 	cases := map[string]string{ // keys -> part of the error; "": they are accepted
 		`listen = "127.0.0.1:9999"`:               "",
 		`listen = "9999"`:                         "public_api.listen",
-		`listen = "127.0.0.1:8888"`:               "has the port of",
+		`listen = "127.0.0.1:8888"`:               "uses the same port as",
 		`paths = ["/v1/producer/pause"]`:          "stays private",
 		`paths = ["/v1/chain/../producer/pause"]`: "is not a path",
 		`members = { m2 = "10.0.0.2" }`:           "public_api.members",
