@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	backupDelay     = time.Minute      // how long the second member waits for the first one to send
+	backupDelay     = time.Minute      // how long the second-ranked member waits for the first to send
 	backupDelayStep = 10 * time.Second // added for the third member, and again for all others
 	noLeaderDelay   = 15 * time.Second // added without a leader, since others may have one and send first
 	retryTurn       = 5 * time.Second  // each member's turn when several retry the same receiver
-	endTurn         = 3 * time.Second  // turn for all-clears, whose delays vary with each member's recurrence count
+	endTurn         = 3 * time.Second  // each member's turn for resolved notices, whose delays differ among members
 	promotionDelay  = 5 * time.Second  // a silent member keeps its rank this long, to tolerate gaps in gossip
 )
 
@@ -32,8 +32,8 @@ type receiverReport struct {
 	Active  []string `json:"active,omitempty"` // see tracker.active
 }
 
-// decodeReport parses a member's last report, and tolerates invalid input. Older members share no readable log, so they
-// and this member may both send the same event.
+// decodeReport parses a member's last report, and tolerates invalid input. Members on an older release share no
+// readable log, so they and this member may both send the same event.
 func decodeReport(p health.Peer) (report senderReport) {
 	if !p.Report.Tells || json.Unmarshal(p.Report.Told, &report) == nil {
 		return report

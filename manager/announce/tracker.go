@@ -15,7 +15,7 @@ const (
 	minAlertAge     = 6 * time.Second  // before an alert is sent; some become critical after 5 s
 	resolveDelay    = 30 * time.Second // an alert must be gone this long to be resolved; doubles with each recurrence
 	maxResolveDelay = time.Hour
-	failoverWindow  = 2 * time.Minute // limits suppression by a cause; also the window around a failover
+	failoverWindow  = 2 * time.Minute // how long a cause may suppress an alert; also the window around a failover
 
 	// maxCriticalResolveDelay is short, because a recurrence is not reported while the alert is still open.
 	maxCriticalResolveDelay = 2 * time.Minute
@@ -28,7 +28,7 @@ type trackedAlert struct {
 	Alert       wire.Alert `json:"alert"` // as last seen
 	Began       time.Time  `json:"began"`
 	Gone        time.Time  `json:"gone,omitzero"` // zero while the alert is active
-	BeginSent   bool       `json:"told"`          // according to the log
+	BeginSent   bool       `json:"told"`          // the log shows that its start was sent
 	Closed      bool       `json:"closed"`        // nothing more is to be sent; the alert is kept to detect flapping
 	Recurrences int        `json:"returns"`
 	WasDue      bool       `json:"ours"` // its start was due to be sent, so it must survive a restart
@@ -36,10 +36,10 @@ type trackedAlert struct {
 	key                    string
 	order                  int       // position in the list of alerts, worst first
 	beginListed, endListed bool      // in the message that is being planned
-	activeSince            time.Time // continuously, as far as this process knows
+	activeSince            time.Time // start of its current unbroken activity, as far as this process knows
 	heldAt                 time.Time // when a cause last explained it
 	seenAt                 time.Time // when it last passed the filter
-	loweredAt              time.Time // when its severity fell below the filter's
+	loweredAt              time.Time // when it fell below the notification threshold
 }
 
 // input is the tracker's view of the cluster at one moment.
@@ -142,7 +142,7 @@ func (t *tracker) observe(current wire.Alert, in input) *trackedAlert {
 		t.alerts[key] = a
 	}
 	t.markActive(a, in.now)
-	if lowered { // keep the severity, so that the end reaches the same recipients
+	if lowered { // keep the severity, so that the resolved notification reaches the same recipients
 		a.loweredAt, current.Severity = cmp.Or(a.loweredAt, in.now), a.Alert.Severity
 	} else {
 		a.loweredAt, a.seenAt = time.Time{}, in.now
@@ -159,8 +159,8 @@ func (t *tracker) observe(current wire.Alert, in input) *trackedAlert {
 	return a
 }
 
-// markActive handles a recurring alert. If its end was due, another member may have sent it unnoticed, so the alert
-// becomes a new incident.
+// markActive records that an alert is active, and handles a recurrence. If its end was due, another member may have
+// sent that end without our knowledge, so the alert becomes a new incident.
 func (t *tracker) markActive(a *trackedAlert, now time.Time) {
 	if a.Gone.IsZero() {
 		a.activeSince = cmp.Or(a.activeSince, now)
@@ -181,7 +181,7 @@ func (t *tracker) markActive(a *trackedAlert, now time.Time) {
 // readLog sets BeginSent and Closed from the alert's entry.
 func (a *trackedAlert) readLog(e entry, observed bool, now time.Time) {
 	switch resolved := e.Alert == nil && (a.BeginSent && !a.Closed || e.Time.After(a.Began)); {
-	case observed && (resolved || a.BeginSent && e.Unsure): // we missed a gap, or another member is sending
+	case observed && (resolved || a.BeginSent && e.Unsure): // we missed its end, or another member is sending it
 		a.restart(now)
 	case resolved:
 		a.Closed = true
