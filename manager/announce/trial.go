@@ -19,7 +19,7 @@ type Outcome struct {
 func Try(ctx context.Context, c *config.Config, now time.Time) []Outcome {
 	m := compose(c.Cluster.Name, c.Manager.ID, now, []Event{{
 		State: Trial, Code: "trial", Severity: wire.Info, Member: c.Manager.ID,
-		Text: "a test message from member " + c.Manager.ID + ": nothing has happened",
+		Text: "a test message from member " + c.Manager.ID + ": no action is needed",
 	}}, 0)
 	var list []Outcome
 	if c.Notify.WebhookFile != "" {

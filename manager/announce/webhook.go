@@ -44,7 +44,7 @@ func newPoster() *poster {
 			Proxy: func(r *http.Request) (*url.URL, error) {
 				proxy, err := http.ProxyFromEnvironment(r)
 				if err != nil {
-					return nil, errors.New("the proxy in the environment is not a URL") // the error would quote it
+					return nil, errors.New("the proxy in the environment is not a valid URL") // the error would quote it
 				}
 				return proxy, nil
 			},
