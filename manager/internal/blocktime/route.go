@@ -76,11 +76,11 @@ func parseLookupQuery(query url.Values) (lookupQuery, error) {
 		}
 	}
 	if len(query["at"])+len(query["num"]) != 1 {
-		return bad("such as ?at=2026-01-02T15:04:05Z or ?num=123456", `give either "at" or "num", once`)
+		return bad("for example: ?at=2026-01-02T15:04:05Z or ?num=123456", `give either "at" or "num", once`)
 	}
 	estimate, err := strconv.ParseBool(cmp.Or(query.Get("estimate"), "false"))
 	if err != nil {
-		return bad("such as estimate=true", "estimate must be true or false")
+		return bad("for example: estimate=true", "estimate must be true or false")
 	}
 	if query.Has("num") {
 		num, err := strconv.ParseUint(query.Get("num"), 10, 32)
@@ -99,7 +99,7 @@ func parseLookupQuery(query url.Values) (lookupQuery, error) {
 			return lookupQuery{at: at, estimate: estimate}, nil
 		}
 	}
-	return bad("such as 2026-01-02T15:04:05Z or 2026-01-02; in a URL, write the + of an offset as %2B",
+	return bad("for example: 2026-01-02T15:04:05Z or 2026-01-02; in a URL, write the + of an offset as %2B",
 		"%.40q is not a time", query.Get("at"))
 }
 

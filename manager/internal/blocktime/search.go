@@ -32,7 +32,7 @@ type tooEarlyError struct{ earliest node.BlockInfo }
 func (tooEarlyError) Unwrap() error { return ErrTooEarly }
 
 func (e tooEarlyError) Error() string {
-	return fmt.Sprintf("the node's earliest block is %d, of %s", e.earliest.Num, chain.UTC(e.earliest.Time.UnixMilli()))
+	return fmt.Sprintf("the node's earliest block is %d, from %s", e.earliest.Num, chain.UTC(e.earliest.Time.UnixMilli()))
 }
 
 // Found is the result of Search.
