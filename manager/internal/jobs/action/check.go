@@ -41,7 +41,7 @@ func (s *Sender) Check(ctx context.Context, job fsm.JobSpec) error {
 	case refused.Name == "irrelevant_auth_exception":
 		return &Problem{refused.Error(), "link each permission to its action with: cleos set action permission"}
 	case refused.Name == "missing_auth_exception":
-		return &Problem{refused.Error(), "correct the account in data, or add a permission of the account that is named"}
+		return &Problem{refused.Error(), "correct the account in data, or add a permission of the named account"}
 	case len(d.missingData) == 0: // every contract rejects an action that has no data
 		return fmt.Errorf("%w: %w", ErrRefusedNow, refused)
 	}

@@ -150,7 +150,7 @@ func (d draft) encode() ([]tx.Action, error) {
 	}
 	if size > room {
 		return nil, &Problem{
-			fmt.Sprintf("the data takes %d bytes, and the limit is %d", size, room), "split it over several jobs",
+			fmt.Sprintf("the data takes %d bytes, and the limit is %d", size, room), "split it across several jobs",
 		}
 	}
 	return actions, nil
