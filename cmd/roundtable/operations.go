@@ -95,11 +95,11 @@ func cancelCommand() *cobra.Command {
 A handoff can be canceled until production starts to move. After that, it ends within seconds
 anyway.
 
-Any other operation ends at once if it has no node stopped. Otherwise the member gets 30 seconds to
+Any other operation ends immediately if no node is stopped. Otherwise the member gets 30 seconds to
 bring its node back, and then keeps trying on its own. A restore puts the previous data back. Members
 that are already done stay as they are, and the operation's result lists them.
 
-A hard fork cannot be canceled from 20 blocks before its block until a node has switched.`,
+A hard fork cannot be canceled from 20 blocks before the fork until a node has switched.`,
 		Example:           "roundtable operations cancel 70",
 		ValidArgsFunction: firstArg(completeOperations),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {

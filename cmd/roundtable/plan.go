@@ -73,7 +73,7 @@ repository also has snapshots, a verify plan without --kind reads a data backup 
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		p.ID = args[0]
 		if cmd.Flags().Changed("catch-up") && cmd.Flags().Changed("missed") {
-			return exit.Usagef("leave out --missed", "--catch-up and --missed set the same thing")
+			return exit.Usagef("omit --missed", "--catch-up and --missed set the same thing")
 		}
 		if catchUp {
 			p.Missed = wire.CatchUp
@@ -98,7 +98,7 @@ repository also has snapshots, a verify plan without --kind reads a data backup 
 			case v.MonthlyDownload > 0:
 				w.Line("it downloads about %s a month, at the current backup size", view.Size(v.MonthlyDownload))
 			case v.Plan.Action == fsm.KindVerify:
-				w.Line("its monthly download is not known yet: each run reads a whole backup")
+				w.Line("its monthly download size is not yet known: each run reads a whole backup")
 			}
 		})
 	})
@@ -141,7 +141,7 @@ func warnAboutDefaultRetry(ctx context.Context, con *console, cl *client.Client)
 	status, _ := cl.Overview(ctx) // the request to add the plan will report an unreachable cluster
 	for _, a := range status.Alerts {
 		if a.Code == wire.AlertUpgradeUnfinalized {
-			con.err.Line("warning: finalizing the upgrade may give this plan one retry; add it again afterwards")
+			con.err.Line("warning: finalizing the upgrade may give this plan one retry; add the plan again afterward")
 		}
 	}
 }
@@ -173,7 +173,7 @@ func planRemoveCommand() *cobra.Command {
 			return err
 		}
 		return change(cmd.Context(), con, bind(cl.DeletePlan, args[0]), func(w *term.Printer, v wire.Removed) {
-			w.Line("plan %s is removed", v.ID)
+			w.Line("plan %s was removed", v.ID)
 		})
 	}))
 }
@@ -221,8 +221,8 @@ func checkPlan(p *wire.PlanRequest) error {
 		}
 	}
 	if schedules != 1 {
-		return exit.Usagef(`such as --every 24h, --cron "30 3 * * *", or --blocks 172800`,
-			"one of --every, --cron and --blocks must be given")
+		return exit.Usagef(`for example: --every 24h, --cron "30 3 * * *", or --blocks 172800`,
+			"specify exactly one of --every, --cron and --blocks")
 	}
 	if p.Action != fsm.KindBackup && p.Kind == "" {
 		return nil

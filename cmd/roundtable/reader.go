@@ -58,7 +58,7 @@ running. A member with reader = true does not lose them.`,
 			if cmd.Flags().NFlag() == 0 {
 				return cmd.Help()
 			}
-			return exit.Usagef("name a file, or - for stdin", "there is no input")
+			return exit.Usagef("specify a file, or - for stdin", "there is no input")
 		}
 		if err := f.validate(cmd); err != nil {
 			return err
@@ -94,7 +94,7 @@ func (f *readerFlags) validate(cmd *cobra.Command) error {
 	}
 	switch {
 	case f.out == "" && cmd.Flags().Changed("out"):
-		return exit.Usagef("name a folder or a store's URL", "--out is empty")
+		return exit.Usagef("specify a folder or a store's URL", "--out is empty")
 	case f.json && f.fire:
 		return exit.Usagef("use only one", "--json and --fire both print to stdout")
 	case !suffixPattern.MatchString(f.suffix):
@@ -165,7 +165,7 @@ func openDeepMind(name string, con *console) (in io.ReadCloser, size int64, err 
 	file, _ := con.stdin.(*os.File)
 	if name == "-" {
 		if term.Columns(con.stdin) > 0 {
-			return nil, 0, exit.Usagef("pipe nodeos' stdout into this command, or name a file", "stdin is a terminal")
+			return nil, 0, exit.Usagef("pipe nodeos' stdout into this command, or specify a file", "stdin is a terminal")
 		}
 		in = io.NopCloser(con.stdin)
 	} else {

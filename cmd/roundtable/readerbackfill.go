@@ -27,7 +27,7 @@ func readerPlanCommand() *cobra.Command {
 	var stop uint32
 	cmd := interactive(&cobra.Command{
 		Use: "plan SNAPSHOT...|-", Short: "Divide old blocks into ranges for a backfill", Args: cobra.ArbitraryArgs,
-		Long: `Prints one range of blocks on each line, as JSON. Each begins with the first bundle after a chain
+		Long: `Prints one block range per line, as JSON. Each range begins with the first bundle after a chain
 snapshot, and ends where the next begins. Without --stop-block, the newest snapshot only marks the end of the
 last range.
 
@@ -51,7 +51,7 @@ one per line. Comments and other files, such as checksums, are ignored.`,
 			}
 		}
 		if others := slices.DeleteFunc(slices.Clone(snapshots), backfill.IsSnapshot); len(others) > 0 {
-			con.err.Line("Left out %s without the extension of a snapshot. To use one, write NUMBER=SNAPSHOT.",
+			con.err.Line("Skipped %s without a snapshot file extension. To use one, write NUMBER=SNAPSHOT.",
 				view.Plural(len(others), "name"))
 		}
 		plan, err := backfill.Plan(genesis, snapshots, stop)
@@ -65,7 +65,7 @@ one per line. Comments and other files, such as checksums, are ignored.`,
 				return err
 			}
 		}
-		con.err.Line("%s, with the indexes 0 to %d, for blocks %d to %d.",
+		con.err.Line("%s, with indexes 0 to %d, for blocks %d to %d.",
 			view.Plural(len(plan), "range"), len(plan)-1, plan[0].First, plan[len(plan)-1].Last)
 		return nil
 	})
@@ -80,11 +80,11 @@ func readerBackfillCommand() *cobra.Command {
 	var out, envFile, template string
 	cmd := interactive(&cobra.Command{
 		Use: "backfill PLAN", Short: "Create the bundles for one range of a plan", Args: cobra.ExactArgs(1),
-		Long: `Starts a nodeos from the snapshot of one range in PLAN, which "reader plan" has printed. The node gets
+		Long: `Starts a nodeos from the snapshot of one range in PLAN, the output of "reader plan". The node gets
 the blocks from its peers, and their bundles go to the store. Bundles that are already stored are
-read and checked, not made again. The command exits with 0 only when it has written or read every
+read and checked, not regenerated. The command exits with 0 only when it has written or read every
 bundle of the range, and can be run again after any failure.
-Ranges can run at the same time: on one machine with xargs -P, or on many as an Indexed Job of
+Ranges can run at the same time: on one machine with xargs -P, or on many as an Indexed Job in
 Kubernetes. Each needs enough memory and disk space for the chain state.`,
 		Example: "roundtable reader backfill ranges.jsonl --index 0 --out blocks --peer archive.example.com:9876\n" +
 			"roundtable reader backfill ranges.jsonl --index 7 --out s3://firehose/eos --nodeos-config nodeos.ini",
@@ -94,10 +94,10 @@ Kubernetes. Each needs enough memory and disk space for the chain state.`,
 		}
 		plan, err := textlimit.ReadFile(args[0])
 		if err != nil {
-			return exit.New(exit.Failed, err.Error(), "make the plan with: roundtable reader plan")
+			return exit.New(exit.Failed, err.Error(), "create the plan with: roundtable reader plan")
 		}
 		if count := backfill.Count(plan); cmd.Flags().Changed("ranges") && count != ranges {
-			return exit.Usagef(fmt.Sprintf("run all %d; in Kubernetes, set the Job's completions to that", count),
+			return exit.Usagef(fmt.Sprintf("run all %d; in Kubernetes, set the Job's completions to that number", count),
 				"the plan has %s, but %d are being run", view.Plural(count, "range"), ranges)
 		}
 		if job.Range, err = backfill.Select(plan, index); err != nil {
@@ -106,7 +106,7 @@ Kubernetes. Each needs enough memory and disk space for the chain state.`,
 		if template != "" {
 			text, err := textlimit.ReadFile(template)
 			if err != nil {
-				return exit.New(exit.Failed, err.Error(), "--nodeos-config names a file like nodeos' config.ini")
+				return exit.New(exit.Failed, err.Error(), "--nodeos-config takes a file in the format of nodeos' config.ini")
 			}
 			job.Template = string(text)
 		}
@@ -143,10 +143,10 @@ func runBackfill(ctx context.Context, job backfill.Job, name string, con *consol
 		text := fmt.Sprintf("waiting for block %d, after %s of deep-mind output", first, view.Size(s.Bytes))
 		if s.Last != 0 {
 			done := 100 * int(s.Last-first+1) / int(last-first+1)
-			text = fmt.Sprintf("%s  block %d of %d to %d", term.Bar(done), s.Last, first, last)
+			text = fmt.Sprintf("%s  block %d (range %d to %d)", term.Bar(done), s.Last, first, last)
 		}
 		if s.StoreError != nil {
-			text += "; an upload failed and is retried: " + s.StoreError.Error()
+			text += "; an upload failed and is being retried: " + s.StoreError.Error()
 		}
 		display.Show(name + ": " + text)
 	}
@@ -155,7 +155,7 @@ func runBackfill(ctx context.Context, job backfill.Job, name string, con *consol
 	display.Clear()
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return exit.New(exit.Failed, name+" was interrupted", "run it again: it skips the bundles that are stored")
+		return exit.New(exit.Failed, name+" was interrupted", "run it again: it skips the bundles already stored")
 	case err != nil:
 		return exit.From(exit.Failed, fmt.Errorf("%s: %w", name, err))
 	}

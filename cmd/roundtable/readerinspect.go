@@ -19,7 +19,7 @@ import (
 	"roundtable/node/reader"
 )
 
-const blockFileHint = "name a complete .dbin.zst file from merged-blocks/, one-blocks/ or forked-blocks/"
+const blockFileHint = "specify a complete .dbin.zst file from merged-blocks/, one-blocks/ or forked-blocks/"
 
 func readerPrintCommand() *cobra.Command {
 	var whole bool
@@ -40,7 +40,7 @@ format of that list. --json and --block print whole blocks instead, each as a li
 			numbers = append(numbers, uint32(number))
 		}
 		if whole = whole || len(numbers) > 0; whole && con.format == "yaml" {
-			return exit.Usagef("leave out --output", "whole blocks are printed only as JSON")
+			return exit.Usagef("omit --output", "whole blocks are printed only as JSON")
 		}
 		in := con.stdin
 		if args[0] != "-" {
@@ -92,7 +92,7 @@ func readerCheckCommand() *cobra.Command {
 	var envFile string
 	cmd := local(&cobra.Command{
 		Use: "check STORE", Short: "Find gaps and damaged bundles in a store", Args: cobra.ExactArgs(1),
-		Long: `Reads every bundle in the merged-blocks/ of STORE, which is a folder or a URL, and verifies that the
+		Long: `Reads every bundle under merged-blocks/ in STORE, which is a folder or a URL, and verifies that the
 bundles form one chain. The command changes nothing and needs no manager.
 
 It fails if a bundle is missing or damaged, or if there are no bundles. Blocks before the first
@@ -127,18 +127,18 @@ bundle or after the last one count as missing only if --start-block or --stop-bl
 		case err != nil && ctx.Err() != nil:
 			return exit.New(exit.Failed, "interrupted before the check was complete", "")
 		case store.CodeOf(err) == store.NoBucket && !isURL(args[0]):
-			return exit.New(exit.Failed, "there is no folder "+args[0], "name the folder that contains merged-blocks/")
+			return exit.New(exit.Failed, "there is no folder "+args[0], "specify the folder that contains merged-blocks/")
 		case err != nil:
 			return exit.From(exit.Failed, err)
 		case report.Bundles == 0:
 			return exit.New(exit.Failed, "no bundle was found",
-				"name the folder that contains merged-blocks/. A bundle needs 100 irreversible blocks")
+				"specify the folder that contains merged-blocks/. A bundle needs 100 irreversible blocks")
 		case slices.ContainsFunc(report.Problems, func(p reader.CheckProblem) bool { return p.Kind == "unknown_format" }):
 			return exit.New(exit.Failed, "the store has "+view.Plural(len(report.Problems), "problem"),
 				"keep the files of an unknown format: check that the store is for an Antelope chain, or use a newer Roundtable")
 		case len(report.Problems) > 0:
 			return exit.New(exit.Failed, "the store has "+view.Plural(len(report.Problems), "problem"),
-				"move any bad bundles away. Then copy the missing ones from another store, or make them with: "+
+				"move any bad bundles aside. Then copy the missing ones from another store, or create them with: "+
 					"roundtable reader backfill")
 		}
 		return nil

@@ -47,7 +47,7 @@ func (p *readerProgress) show(s reader.ConvertSummary) {
 	p.printWarnings(s)
 	if s.StoreError != nil && s.StoreError.Error() != p.storeError {
 		p.storeError = s.StoreError.Error()
-		p.display.Keep("warning: an upload failed and is retried: %s", p.storeError)
+		p.display.Keep("warning: an upload failed and is being retried: %s", p.storeError)
 	}
 	if p.quiet || !p.display.Live() && p.con.now().Sub(p.last) < progressLineInterval {
 		return
@@ -91,7 +91,7 @@ func (p *readerProgress) finish(s reader.ConvertSummary, out string) {
 	switch {
 	case out == "" || s.Waiting > 0: // pending uploads are reported by the error
 	case s.Uploaded == 0:
-		p.con.err.Line("No bundle of 100 irreversible blocks is complete: the blocks are in one-blocks/ of %s.", out)
+		p.con.err.Line("No bundle of 100 irreversible blocks is complete: the blocks are under one-blocks/ in %s.", out)
 	case s.Uploaded < s.Last:
 		p.con.err.Line("The bundles in %s reach block %d. Blocks that do not fill a bundle are in one-blocks/.",
 			out, s.Uploaded)

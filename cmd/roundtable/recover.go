@@ -39,7 +39,7 @@ func recoverCommand() *cobra.Command {
 a last resort: if you can bring a majority back, do that instead.
 
 Choose the surviving member with the highest last index (--look shows the index and changes
-nothing). Among equals, choose one that can sign, which a witness or a reader cannot.
+nothing). If there is a tie, choose one that can sign (not a witness or a reader).
 Stop the manager and the node of every other member. Then stop the survivor's manager, and run this
 on its host, naming every other member in --lost, even those that survived too:
 
@@ -53,7 +53,7 @@ may have signed. If the clock is not synchronized, you must confirm that it is r
 
 The recovery keeps a copy of the raft folder, treats every entry in the log as committed, and
 removes the lost members. No member may then sign a slot that a lost member may have signed, and
-no job sends an action that one may have sent. The command is safe to rerun if interrupted.
+no job sends an action that they may have sent. The command is safe to rerun if interrupted.
 
 Afterward, start the survivor's manager. It runs alone, and starts to produce about a minute and one
 to three rounds after the recovery, once a window of your producer has stayed empty.
@@ -154,12 +154,12 @@ func printUncertainJobs(con *console, before, after *fsm.State) {
 	if len(waiting) > 0 {
 		con.out.Line("  3. %s", term.Yellow.Paint(warning+strings.Join(waiting, ", ")+"."))
 		con.out.Line("     None is sent again unless the chain or you confirm it is not a repeat. For each one that")
-		con.out.Line("     `roundtable status` names, look on the chain in the span that `roundtable job show NAME` gives,")
+		con.out.Line("     `roundtable status` names, search the chain over the range that `roundtable job show NAME` gives,")
 		con.out.Line("     and run `roundtable job settle NAME --done`, or `--not-done`.")
 	}
 	if len(disabled) > 0 {
 		con.out.Line("  3. %s", term.Yellow.Paint(warning+strings.Join(disabled, ", ")+"."))
-		con.out.Line("     They are now disabled. Look on the chain before you run `roundtable job enable NAME`.")
+		con.out.Line("     They are now disabled. Check the chain before you run `roundtable job enable NAME`.")
 	}
 }
 
@@ -208,7 +208,7 @@ func printSurvivor(con *console, self string, r *manager.Recovery) {
 	con.out.Line("  members      %s", strings.Join(members, "; "))
 	con.out.Line("  lease        %s", leaseText(s.Lease))
 	if s.LastBlock.Slot != 0 {
-		con.out.Line("  last block   number %d of slot %d, according to the last release or handoff", s.LastBlock.Num, s.LastBlock.Slot)
+		con.out.Line("  last block   number %d in slot %d, according to the last release or handoff", s.LastBlock.Num, s.LastBlock.Slot)
 	}
 	for _, o := range s.RunningOperations() {
 		con.out.Line("  running      %s %d, at step %q", o.Kind, o.ID, o.Current().Name)
@@ -288,7 +288,7 @@ func confirmClock(con *console, checked bool) error {
 	}
 	if term.Columns(con.stdin) == 0 {
 		return exit.Usagef("compare it with another clock, correct it if needed, and add --clock-checked; "+
-			"or have it synchronized (chrony, systemd-timesyncd)", "this machine's clock (%s) is %s", view.Stamp(con.now()), why)
+			"or synchronize it (chrony, systemd-timesyncd)", "this machine's clock (%s) is %s", view.Stamp(con.now()), why)
 	}
 	con.err.Line("")
 	con.err.Line("%s", term.Red.Paint("If this machine's clock is behind, slots may be signed twice. It is "+why+"."))
@@ -318,7 +318,7 @@ func confirmOff(con *console, lost, off []string, relays bool) error {
 	}
 	for _, id := range off {
 		if !slices.Contains(lost, id) {
-			return exit.Usagef("name the same members as --lost", "--confirm-off names %s, which --lost does not", id)
+			return exit.Usagef("list the same members as --lost", "--confirm-off names %s, which --lost does not", id)
 		}
 	}
 	unconfirmedIDs := missing(off)
@@ -349,7 +349,7 @@ func printRecoverySteps(con *console, self, join string, r *manager.Recovery, lo
 	con.out.Line("  Its group is %s: members of the old group cannot connect to it.", r.Found().Group)
 	if !s.Cluster.NoProducer {
 		con.out.Line("  No member signs before slot %d (%s).", first, view.Stamp(time.UnixMilli(first.UnixMilli())))
-		con.out.Line("  It also waits until one of our windows has stayed empty, which can take two more rounds.")
+		con.out.Line("  Signing also waits until one of our windows has stayed empty, which can take two more rounds.")
 	}
 	con.out.Line("Now:")
 	con.out.Line("  1. Start the manager of %s.", self)
@@ -361,15 +361,15 @@ func printRecoverySteps(con *console, self, join string, r *manager.Recovery, lo
 			"(roundtable maintenance off)."))
 	}
 	if s.Cluster.NoProducer {
-		con.out.Line("  2. Once it serves again, bring back %s, one at a time.", strings.Join(lost, ", "))
-		con.out.Line("     If its config.toml has no manager.join, add this first: %s.", join)
-		con.out.Line("     Move HOME/raft aside (nothing else), and start the manager, or reload it if it runs.")
+		con.out.Line("  2. Once it is serving again, bring back %s, one at a time.", strings.Join(lost, ", "))
+		con.out.Line("     If a member's config.toml has no manager.join, add this first: %s.", join)
+		con.out.Line("     Move HOME/raft aside (nothing else), and start the manager, or reload it if it is running.")
 		return
 	}
 	con.out.Line("  2. Once it is back in service, bring back %s. %s", strings.Join(lost, ", "),
 		term.Red.Paint("Switch on one machine at a time, and never run `roundtable takeover` on the old group."))
 	con.out.Line("     On each, stop the manager, move HOME/raft aside (nothing else), and start the manager.")
-	con.out.Line("     If its config.toml has no manager.join, add this first: %s.", join)
+	con.out.Line("     If a member's config.toml has no manager.join, add this first: %s.", join)
 	con.out.Line("     Wait until `roundtable raft` lists it as a voter. " +
 		"Until three members vote, another loss stops the cluster again.")
 }

@@ -42,7 +42,7 @@ and voting. A change to its configuration is left to a rollout, and the command 
 Only a new snapshot or backup in [bootstrap] stops the node and replaces its data.
 
 Nothing is stopped if the installed program refuses config.toml. The command returns when the member
-is as healthy as it was before. A change of the service's environment needs a restart instead.
+is as healthy as it was before. A change to the service's environment needs a restart instead.
 To change nodeos' configuration on all members, use roundtable rollout.`,
 		Example: "roundtable reload --home /var/lib/roundtable",
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
