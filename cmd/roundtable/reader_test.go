@@ -118,7 +118,7 @@ func TestReaderProgressInALog(t *testing.T) {
 		p.show(reader.ConvertSummary{Last: last, Waiting: 2, Warnings: []string{"once"}, StoreError: io.ErrClosedPipe})
 		now = now.Add(time.Second)
 	}
-	want := "warning: once\nwarning: an upload failed and is retried: io: read/write on closed pipe\n" +
+	want := "warning: once\nwarning: an upload failed and is being retried: io: read/write on closed pipe\n" +
 		term.Bar(50) + "  block 10, 4 B read, 2 files to upload\n"
 	if errs.String() != want {
 		t.Errorf("got:\n%swant:\n%s", &errs, want)

@@ -103,7 +103,7 @@ func TestRecoverPrompt(t *testing.T) {
 		{"m2", exit.Failed, []string{"not confirmed: m3"}},
 		{"m2, m3", exit.OK, []string{
 			"m1 of t, raft group ", "lease        epoch 1 of m2, slots 100 to 104", "Recovered: m1 is the only member.",
-			"It is a witness", "The cluster is in maintenance", "one machine at a time", "If its config.toml has no manager.join, add this first",
+			"It is a witness", "The cluster is in maintenance", "one machine at a time", "If a member's config.toml has no manager.join, add this first",
 		}},
 		{"", exit.OK, []string{"epoch 2, from a recovery: without a holder",
 			"m1 is already running without m2, m3: there is nothing to do."}},
