@@ -38,8 +38,8 @@ type File struct {
 	Dir    string // an existing folder dedicated to this download; other contents are deleted
 	Most   int64  // size limit in bytes; 0 means limited only by the disk
 
-	// Room returns an error if the disk lacks space for the missing bytes of a file of the given size. Both are 0 if
-	// unknown.
+	// Room checks the free disk space. It returns an error if the bytes still missing from a file of the given size do
+	// not fit. Both arguments are 0 if unknown.
 	Room func(missing, size int64) error
 	// Report receives the progress in bytes; size is 0 if unknown.
 	Report func(done, size int64, text string)
@@ -49,7 +49,7 @@ type File struct {
 
 // metadata identifies the source of a partial download. It is written before the download's first byte.
 type metadata struct {
-	Source   string `json:"source"` // in display form
+	Source   string `json:"source"` // the URL in display form, without secrets
 	SHA256   string `json:"sha256"`
 	Size     int64  `json:"size,omitempty"`     // total size, 0 if the server does not report it
 	ETag     string `json:"etag,omitempty"`     // strong ETags only
