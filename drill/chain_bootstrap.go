@@ -15,8 +15,8 @@ import (
 	"roundtable/node/tx"
 )
 
-// A real nodeos starts a chain with one producer, eosio, and without instant finality. Transactions set up everything
-// else; they are signed here with the genesis key.
+// A real nodeos starts a chain with one producer, eosio, and without instant finality. Everything else is set up by
+// transactions, which this file signs with the genesis key.
 
 // systemAccount is the privileged account. The genesis key controls it.
 const systemAccount = "eosio"
@@ -26,8 +26,8 @@ const bootstrapTimeout = 60 * time.Second
 
 var systemAuth = []tx.Permission{{Actor: systemAccount, Name: "active"}}
 
-// bootstrap sets the chain's producers and, with instant finality, its finalizers. It talks to the other producers'
-// node, which alone produces until then.
+// bootstrap sets the chain's producers and, with instant finality, its finalizers. It uses the other producers' node,
+// which is the only one producing until then.
 func (s *Sandbox) bootstrap(parent context.Context) error {
 	ctx, cancel := context.WithTimeout(parent, bootstrapTimeout)
 	defer cancel()
@@ -58,8 +58,8 @@ func (s *Sandbox) bootstrap(parent context.Context) error {
 		steps = steps[:1]
 	}
 	for _, step := range steps {
-		// Retry at most once per block, because nodeos blocks accounts whose transactions fail, and on a busy machine
-		// they time out.
+		// Transactions can time out on a busy machine, so retry. Do so at most once per block, because nodeos blocks
+		// accounts whose transactions keep failing.
 		err := Poll(ctx, 500*time.Millisecond, func(ctx context.Context) error {
 			return s.push(ctx, s.others.Member, step.actions...)
 		})
@@ -177,7 +177,7 @@ func (s *Sandbox) finalityActions() ([]tx.Action, error) {
 	return append(actions, permission...), err
 }
 
-// activationPermission names our producer's permission that may activate another finalizer key, and do nothing else.
+// activationPermission is our producer's permission whose only use is to activate another finalizer key.
 const activationPermission = "finkey"
 
 // permitActivation returns the actions that create activationPermission, with its own key.
@@ -201,7 +201,7 @@ func (s *Sandbox) permitActivation() ([]tx.Action, error) {
 	}, errors.Join(err1, err2)
 }
 
-// SetSchedule changes the schedule of a real chain, and waits until the new one is in force.
+// SetSchedule changes the schedule of a real chain, and waits until the new one is active.
 func (s *Sandbox) SetSchedule(ctx context.Context, names []string) error {
 	ctx, cancel := context.WithTimeout(ctx, bootstrapTimeout)
 	defer cancel()
@@ -253,7 +253,7 @@ func (s *Sandbox) featureActive(feature string) func(context.Context) error {
 	}
 }
 
-// finalityActive returns nil once a finalizer policy is in force.
+// finalityActive returns nil once a finalizer policy is active.
 func (s *Sandbox) finalityActive(ctx context.Context) error {
 	_, err := s.activePolicy(ctx)
 	return err

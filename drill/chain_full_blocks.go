@@ -16,7 +16,8 @@ const (
 	fullBlockTxInterval = time.Second / 4
 	fullBlockTxExpiry   = 12 * time.Second
 
-	// minAhead distinguishes full blocks from normal ones, which are signed less than a slot before their slot time.
+	// minAhead is how far ahead of its slot time a block must be signed to count as full. Normal blocks are signed less
+	// than a slot ahead.
 	minAhead = 750 * time.Millisecond
 )
 

@@ -110,8 +110,8 @@ func (s *Sandbox) Remember(ctx context.Context) error {
 	return nil
 }
 
-// chains returns whole, followed by the newest blocks of each member's chain. With requireAll, an unresponsive node is
-// an error.
+// chains returns the given whole chain, followed by the newest blocks of each member's chain. With requireAll, an
+// unresponsive node is an error.
 func (s *Sandbox) chains(ctx context.Context, whole []ChainBlock, requireAll bool) ([][]ChainBlock, error) {
 	const tailLength = 100 // blocks; a fork that persists extends to the head
 	chains := [][]ChainBlock{whole}

@@ -10,8 +10,8 @@ import (
 	"roundtable/drill/replay"
 )
 
-// On a chain with several producers, a round is one pass through the schedule, and the gap is the part of it outside
-// our window.
+// On a chain with several producers, a round is one pass through the schedule, and the gap is the part of the round
+// outside our window.
 
 // windowMargin is the minimum time between a fault and our window: 4 s, in which another member must get ready to sign.
 const windowMargin = 8 // slots
@@ -41,14 +41,14 @@ func (d *drill) randomEventTime(now time.Time, planned bool) time.Time {
 			slots = append(slots, s)
 		}
 	}
-	// A block is built in the slot before its time.
+	// A block is built during the slot before its timestamp.
 	return slotTime(slots[d.rand.IntN(len(slots))] - 1).Add(time.Duration(d.rand.Int64N(int64(500 * time.Millisecond))))
 }
 
-// How long a new sandbox takes to settle, plus a margin. If it takes longer, the run waits a round.
+// How long a new sandbox takes to settle, plus a margin. If it takes longer, the run waits for the next round.
 const (
 	standInStartupTime = 12 * time.Second
-	nodeosStartupTime  = 45 * time.Second // with the bootstrap of its chain
+	nodeosStartupTime  = 45 * time.Second // including its chain's bootstrap
 )
 
 // chooseSchedulePosition puts our producer at the position whose window comes first after the sandbox has settled.

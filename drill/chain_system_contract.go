@@ -20,7 +20,8 @@ const (
 	tokenAccount = "eosio.token"
 	voterAccount = "voter"
 
-	// The token is SYS, with four decimals. The contract elects producers once 150 million are staked and have voted.
+	// The token is SYS, with four decimals. The contract elects producers once 150 million tokens are staked and used
+	// to vote.
 	tokenSymbol = 4 | 'S'<<8 | 'Y'<<16 | 'S'<<24
 	tokenSupply = 1_000_000_000
 	voterStake  = 100_000_000 // for CPU, and again for NET
@@ -142,7 +143,7 @@ func stakeTokens() *batch {
 		p.Name(voterAccount)
 		packTokens(p, voterStake)
 		packTokens(p, voterStake)
-		p.Uint8(1) // the stake becomes the voter's own
+		p.Uint8(1) // transfer the stake to the voter
 	})
 }
 

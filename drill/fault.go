@@ -13,7 +13,7 @@ type fault struct {
 	minLength, maxLength time.Duration // bounds on its duration
 	standInOnly          bool          // only simnodeos can simulate it
 	sandboxOnly          bool          // injected by the manager, only in a sandbox without TLS
-	selfHeals            bool          // the manager recovers from it without the drill
+	selfHeals            bool          // the manager recovers without help from the drill
 	needs                func(*Options)
 	randomize            func(r *rand.Rand) injectedFault
 }
@@ -36,7 +36,7 @@ func fixedFault(do, undo func(d *drill, ctx context.Context, m *Member) error) f
 	return func(*rand.Rand) injectedFault { return injectedFault{inject: do, undo: undo} }
 }
 
-// ifRunning skips a member that is down, as it may be after an earlier fault.
+// ifRunning wraps a fault so that it skips a member that is down, for example after an earlier fault.
 func ifRunning(do func(*drill, context.Context, *Member) error) func(*drill, context.Context, *Member) error {
 	return func(d *drill, ctx context.Context, m *Member) error {
 		if !m.Running() {
