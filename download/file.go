@@ -239,7 +239,7 @@ func (f *fetch) copy(ctx context.Context) error {
 // write appends a body to the existing bytes.
 func (f *fetch) write(body io.Reader, n metadata, have int64) error {
 	tooLong := func(size int64) error {
-		return NewProblem(ErrSource, "is it the right file?", "%s has %d MiB, more than the %d MiB allowed", f.source, size>>20, f.Most>>20)
+		return NewProblem(ErrSource, "is it the right file?", "%s is %d MiB, more than the %d MiB allowed", f.source, size>>20, f.Most>>20)
 	}
 	if f.Most > 0 && n.Size > f.Most {
 		return tooLong(n.Size)
@@ -319,7 +319,7 @@ func (f *fetch) verify(ctx context.Context) (size int64, err error) {
 	sum, size, err := Sum(ctx, file, f.Report)
 	if err == nil && sum != f.SHA256 {
 		f.discard()
-		err = NewProblem(ErrChecksum, "nothing was kept; find out which of the two is right before you try again",
+		err = NewProblem(ErrChecksum, "nothing was kept; find out which checksum is right before you try again",
 			"%s has SHA-256 %s, but should have %s (according to the %s)", f.source, sum, f.SHA256, f.By)
 	}
 	return size, err
