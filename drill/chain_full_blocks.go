@@ -54,6 +54,6 @@ func (r *Report) observeAhead(ledger []Signature, first, last uint64) {
 func (r *Report) requireAhead() {
 	if r.AheadMs.P50 < int(minAhead.Milliseconds()) {
 		r.Failures = append(r.Failures,
-			fmt.Sprintf("the blocks were not full: half of them were signed at most %d ms before their time", r.AheadMs.P50))
+			fmt.Sprintf("the blocks were not full: half of them were signed at most %d ms ahead of time", r.AheadMs.P50))
 	}
 }
