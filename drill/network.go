@@ -151,8 +151,8 @@ func (s *Sandbox) memberAt(ip net.IP) *Member {
 	return nil
 }
 
-// caller returns the member that dialed a connection. It checks the source address first. nodeos cannot be given one,
-// so it falls back to finding the process that owns the other end.
+// caller returns the member that dialed a connection. It checks the source address first. nodeos cannot be configured
+// with a source address, so caller falls back to finding the process that owns the other end.
 func (s *Sandbox) caller(c net.Conn) *Member {
 	remote, ok1 := c.RemoteAddr().(*net.TCPAddr)
 	here, ok2 := c.LocalAddr().(*net.TCPAddr)

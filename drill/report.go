@@ -38,7 +38,7 @@ type Report struct {
 	Namespaces     bool           `json:"namespaces,omitempty"` // the members were in network namespaces, not behind proxies
 	SlotsDue       int            `json:"slots_due"`
 	Missed         Distribution   `json:"missed"`           // Total is for the whole drill; the rest are per event
-	Elsewhere      int            `json:"missed_elsewhere"` // slots missed outside of every event
+	Elsewhere      int            `json:"missed_elsewhere"` // slots missed outside any event
 	Doubled        int            `json:"doubled"`
 	Lost           int            `json:"lost"`  // blocks that were signed, but orphaned
 	Forks          int            `json:"forks"` // pairs of nodes whose final chains differ
@@ -61,7 +61,7 @@ type Report struct {
 	Setup           string      `json:"setup,omitempty"`
 	Limit           *int        `json:"limit,omitempty"`            // slots that one event may miss; nil for no limit
 	CostlyFailovers int         `json:"costly_failovers,omitempty"` // false failovers that cost a slot
-	AheadMs         Spread      `json:"ahead_ms,omitzero"`          // how long before their time the blocks were signed
+	AheadMs         Spread      `json:"ahead_ms,omitzero"`          // how far ahead of their slot times blocks were signed
 	Soak            *SoakCounts `json:"soak,omitempty"`
 
 	stalls              stallRecord
@@ -94,10 +94,10 @@ type Event struct {
 	HolderLed    bool          `json:"holder_led,omitempty"` // From was also the raft leader
 	ReserveMs    *int64        `json:"reserve_ms,omitempty"` // the lease's reserve before the fault; nil if unknown
 	To           string        `json:"to"`
-	Took         time.Duration `json:"took_ns"`              // until the cluster reported completion
-	Harmless     bool          `json:"harmless,omitempty"`   // it must not move production
+	Took         time.Duration `json:"took_ns"`              // time until the cluster reported completion
+	Harmless     bool          `json:"harmless,omitempty"`   // the event must not change the holder
 	Revived      int           `json:"revived,omitempty"`    // managers that exited on purpose and were restarted
-	PreparedAt   time.Time     `json:"prepared_at,omitzero"` // from then on, the drill itself may move production
+	PreparedAt   time.Time     `json:"prepared_at,omitzero"` // from this time on, the drill itself may change the holder
 	HealedAt     time.Time     `json:"healed_at,omitzero"`
 	RecoveredAt  time.Time     `json:"recovered_at,omitzero"`
 	Failure      string        `json:"failure,omitempty"` // why it did not recover
@@ -174,8 +174,8 @@ func (r Report) histogram() string {
 	return strings.Join(parts, ", ")
 }
 
-// writeMissedWithQuorum prints the missed slots excluding the runs that lost quorum, if there were any. No safe system
-// can sign without a quorum.
+// writeMissedWithQuorum prints the missed slots of only the runs that kept their quorum, since no safe system can sign
+// without one. It prints nothing if no run lost its quorum.
 func (r Report) writeMissedWithQuorum(w io.Writer) {
 	kept := map[int]bool{}
 	for _, e := range r.Events {

@@ -20,8 +20,8 @@ const (
 	maxVisibleRuns  = 10
 )
 
-// page builds HTML without templates. They look up methods by name, so the linker would keep every method that the
-// program's libraries export: a quarter of the binary.
+// page builds HTML without templates. Templates look up methods by name, so the linker would keep every method that the
+// program's libraries export, which amounts to a quarter of the binary.
 type page struct{ strings.Builder }
 
 // add appends formatted HTML, escaping string values.

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// storedReport is the JSON form of a report. It adds what is needed to reach the same verdict after reading it back.
-// Without those fields, nothing is excused.
+// storedReport is the JSON form of a report. It adds the fields needed to reach the same verdict when the report is
+// read back. Without them, no missed slot would be excused by a machine stall.
 type storedReport struct {
 	Report
 	Excused     int         `json:"excused"` // the number of Report.Excuses

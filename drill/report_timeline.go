@@ -32,7 +32,7 @@ type Mark struct {
 const maxTimelineSlots = 400
 
 // timeline builds the plot of an event from slot first to last. Its rows are the event's members and any other node
-// that held the lease or signed. tally must have set the event's missed slots.
+// that held the lease or signed. The event's missed slots must already have been set by tally.
 func timeline(e Event, ledger []Signature, chain []ChainBlock, epochs []replay.Epoch, first, last uint64) Timeline {
 	last = min(max(last, first), first+maxTimelineSlots-1)
 	t := Timeline{First: first, Slots: int(last - first + 1)}

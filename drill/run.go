@@ -108,7 +108,7 @@ type drill struct {
 	length        func(randomLength time.Duration) time.Duration // overrides a fault's random length; may be nil
 
 	inWindow       bool // Plan.InWindow
-	faultsInWindow bool // inWindow with an unplanned scenario: production may move mid-window
+	faultsInWindow bool // inWindow with an unplanned scenario, so the holder may change mid-window
 }
 
 // runOnce performs the scenario once and waits until the cluster has recovered.
@@ -123,7 +123,7 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 	}
 	at := d.randomEventTime(time.Now(), s.planned)
 	unsteady, err := d.awaitFault(ctx, s.limits, func(ctx context.Context) error {
-		for at.Before(time.Now()) { // the same position in a later round, so that the seed still determines it
+		for at.Before(time.Now()) { // retry at the same position a round later, so that the seed still determines it
 			at = at.Add(d.roundTime())
 		}
 		return clock.Sleep(ctx, time.Until(at))
@@ -157,8 +157,8 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 	return e, err
 }
 
-// settle waits until every running manager is fit and one of them is producing. That must hold for a while, because a
-// manager may act on a fault, such as by releasing the lease, just after the fault has ended.
+// settle waits until every running manager is fit and one of them is producing. That must remain true for a while,
+// because a manager may react to a fault just after it has ended, for example by releasing the lease.
 func (d *drill) settle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout+d.extraTimeout())
 	defer cancel()
@@ -191,7 +191,7 @@ func (d *drill) revive() error {
 	return err
 }
 
-// watch sleeps, restarting any manager that exits meanwhile.
+// watch sleeps, restarting any manager that exits in the meantime.
 func (d *drill) watch(ctx context.Context, length time.Duration) error {
 	for end := time.Now().Add(length); ; {
 		rest := time.Until(end)
