@@ -83,7 +83,7 @@ func (s *Sandbox) client() *http.Client {
 				return m.namespace.Load().dial(ctx, address)
 			}
 		}
-		return nil, fmt.Errorf("drill: no member has %s", address)
+		return nil, fmt.Errorf("drill: no member listens on %s", address)
 	}
 	return &http.Client{Timeout: 10 * time.Second, Transport: s.credentials(t)}
 }

@@ -215,7 +215,7 @@ func (r Report) writeFigures(w io.Writer) {
 	r.writeExposure(w)
 	r.writeRecoveryTimes(w)
 	if r.AheadMs.Max >= int(minAhead.Milliseconds()) {
-		fmt.Fprintf(w, "%s: blocks were signed ahead of their time: p50 %d ms, max %d ms\n", r.Scenario, r.AheadMs.P50, r.AheadMs.Max)
+		fmt.Fprintf(w, "%s: blocks were signed ahead of time: p50 %d ms, max %d ms\n", r.Scenario, r.AheadMs.P50, r.AheadMs.Max)
 	}
 	var reserves []int
 	for _, e := range r.Events {
@@ -236,7 +236,7 @@ func (r Report) writeFigures(w io.Writer) {
 
 func (r Report) writeFindings(w io.Writer) {
 	if r.Elsewhere > 0 {
-		fmt.Fprintf(w, "%s: %d slots were missed outside of every event\n", r.Scenario, r.Elsewhere)
+		fmt.Fprintf(w, "%s: %d slots were missed outside any event\n", r.Scenario, r.Elsewhere)
 	}
 	for _, d := range r.Doubles {
 		fmt.Fprintf(w, "%s: slot %d was signed twice:\n", r.Scenario, d.Slot)
@@ -251,7 +251,7 @@ func (r Report) writeFindings(w io.Writer) {
 		fmt.Fprintf(w, "%s: failure: %s\n", r.Scenario, f)
 	}
 	for _, b := range r.Broken() {
-		fmt.Fprintf(w, "%s: promise not kept: %s\n", r.Scenario, b)
+		fmt.Fprintf(w, "%s: guarantee violated: %s\n", r.Scenario, b)
 	}
 	for _, line := range r.stallNotes() {
 		fmt.Fprintf(w, "%s: %s\n", r.Scenario, line)

@@ -100,7 +100,7 @@ func (p *page) heading(i int, r Report) {
 		p.add(`, %v ms between the nodes`, r.LatencyMs)
 	}
 	if r.Elsewhere != 0 {
-		p.add(`; %d slots missed outside of every run`, r.Elsewhere)
+		p.add(`; %d slots missed outside any run`, r.Elsewhere)
 	}
 	p.add("</p>\n")
 	if r.Note != "" {
@@ -110,7 +110,7 @@ func (p *page) heading(i int, r Report) {
 		p.add("<p class=\"bad\">%s</p>\n", f)
 	}
 	for _, text := range r.Broken() {
-		p.add("<p class=\"bad\">promise not kept: %s</p>\n", text)
+		p.add("<p class=\"bad\">guarantee violated: %s</p>\n", text)
 	}
 	for _, line := range r.stallNotes() {
 		p.add("<p>%s</p>\n", line)
@@ -151,7 +151,7 @@ func (p *page) run(e Event) {
 	if e.From != "" || e.To != "" {
 		p.add(", %s → %s", e.From, e.To)
 	}
-	p.add(` <span class="soft">at %d ms in the slot; missed %d`, e.PhaseMs, e.Missed)
+	p.add(` <span class="soft">%d ms into the slot; missed %d`, e.PhaseMs, e.Missed)
 	if e.Lost != 0 {
 		p.add(", lost %d", e.Lost)
 	}
