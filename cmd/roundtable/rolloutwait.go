@@ -101,7 +101,7 @@ func (w *rolloutWait) summary(out *term.Printer) {
 }
 
 // followRollout implements operations --follow for a rollout, which may not have started yet. followed is false if
-// there is none to report. list holds the cluster's operations, and any running ones must be rollouts.
+// there is no rollout to report. list holds the cluster's operations, and any running ones must be rollouts.
 func followRollout(ctx context.Context, w waiter, list []wire.Operation) (followed bool, err error) {
 	c, err := w.cl.Settings(ctx)
 	if err != nil {

@@ -186,7 +186,7 @@ func setConfig(cmd *cobra.Command, con *console, cl *client.Client, patch wire.C
 	if v.Config.Rollout == nil {
 		return errNoRolloutStatus
 	}
-	// A revision is the raft log index of its change, so one above v.Index belongs to a later change.
+	// A revision is the raft log index of its change, so a revision above v.Index belongs to a later change.
 	r, err := awaitRollout(ctx, w, min(v.Config.Rollout.Revision, v.Index))
 	if err != nil {
 		return err
