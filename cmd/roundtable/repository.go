@@ -44,10 +44,10 @@ func (f *directRepository) addFlags(cmd *cobra.Command) {
 // validate rejects flags that would have no effect: repository flags without --url, and managerFlags with it.
 func (f *directRepository) validate(cmd *cobra.Command, managerFlags ...string) error {
 	unused, problem, hint := []string{"key-file", "env-file"}, "requires --url",
-		"it applies to direct access; a member's settings are in its config.toml"
+		"this flag applies to direct access; a member's settings are in its config.toml"
 	if f.url != "" {
 		unused, problem, hint = managerFlags, "cannot be combined with --url",
-			"it applies to managers; --url accesses a repository without one"
+			"this flag applies to managers; --url accesses a repository without one"
 	}
 	for _, name := range unused {
 		if cmd.Flags().Changed(name) {
@@ -261,7 +261,7 @@ the key, they cannot be read.`,
 			return exit.New(exit.Failed, err.Error(), hint)
 		}
 		if con.human() {
-			con.err.Line("the key is in %s; its recipient, which is public:", args[0])
+			con.err.Line("the key is in %s; its public key (the age recipient):", args[0])
 		}
 		return con.showLine(struct {
 			File      string `json:"file"`

@@ -33,8 +33,8 @@ finish.`,
 			return err
 		}
 		if (req.Member != "") == req.Rolling {
-			return exit.Usagef("roundtable restart --member ID restarts one node, roundtable restart --rolling all",
-				"one member or --rolling must be given")
+			return exit.Usagef("roundtable restart --member ID restarts one node; --rolling restarts all of them",
+				"specify either one member or --rolling")
 		}
 		return start(cmd, con, cl, bindWithDowntime(con, cl.Restart, &req, &req.AcceptDowntime))
 	}), rollingWaitTimeout)

@@ -71,14 +71,14 @@ func (w *rolloutWait) check(ctx context.Context, p *term.Progress) (pending stri
 		return "", true, rolloutFailure(ctx, w.cl, r.Operation, "")
 	case r.State == operations.RolloutBlocked && time.Since(w.blocked) >= rolloutBlockedTimeout:
 		return "", true, exit.New(exit.Failed, "the configuration is stored, but not every node runs it: "+r.Reason,
-			"remove the cause, or start the rollout yourself: roundtable rollout --wait")
+			"fix the cause, or start the rollout yourself: roundtable rollout --wait")
 	}
 	p.Show(r.Reason)
 	return r.Reason, false, nil
 }
 
 var errNoRolloutStatus = exit.New(exit.Failed,
-	"whether the nodes run the configuration is not known: this manager is too old to report it",
+	"cannot tell whether the nodes run the configuration: this manager is too old to report it",
 	"upgrade Roundtable on it, or see: roundtable operations")
 
 const overlayRestored = "; the previous overlay was restored"

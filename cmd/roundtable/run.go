@@ -43,7 +43,7 @@ SIGTERM or SIGINT stops the manager cleanly: a holder hands production over firs
 stopped. A second signal speeds up the shutdown, but the node is always allowed to finish writing its state.
 SIGHUP is ignored.
 
-This process stays as a small keeper, which is the parent of the manager and the node. If the manager
+This process remains as a small keeper, the parent of the manager and the node. If the manager
 crashes, the node keeps running and a new manager adopts it. See also: roundtable reload.
 
 The exit code is 0 after a clean stop, 1 if the manager could not start or had to give up, and 2 for
@@ -80,7 +80,7 @@ func manageCommand() *cobra.Command {
 	var protocol int
 	var check bool
 	c := &cobra.Command{
-		Use: "manage", Short: "Run the manager of a keeper", Hidden: true, Args: cobra.NoArgs,
+		Use: "manage", Short: "Run a keeper's manager", Hidden: true, Args: cobra.NoArgs,
 		Long: "Runs one manager process. It is started by roundtable run, and exits with it.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if protocol != keeper.Protocol {

@@ -99,10 +99,10 @@ func unknownSetting(key string) error {
 		return exit.Usagef("that is its name in config.toml; the cluster's setting is "+own, "no setting %q", key)
 	}
 	if strings.Contains(key, ".") {
-		return exit.Usagef("a SECTION.KEY is in each member's config.toml; after editing it, run: roundtable reload",
+		return exit.Usagef("SECTION.KEY settings are in each member's config.toml; after editing it, run: roundtable reload",
 			"no setting %q in the cluster", key)
 	}
-	return exit.Usagef("there are: "+strings.Join(settingKeys, ", "), "no setting %q", key)
+	return exit.Usagef("available: "+strings.Join(settingKeys, ", "), "no setting %q", key)
 }
 
 func configSetCommand() *cobra.Command {
@@ -125,7 +125,7 @@ data; at least one node must be on the new chain.
 rollout applies them to one node after another. With --take-over, production moves after a rollout
 to the member whose node was restarted last.
 
-Only a change of the overlay takes time. With --wait, the exit code is 0 once every node runs with
+Only a change to the overlay takes time. With --wait, the exit code is 0 once every node runs with
 the new overlay, and 1 if the rollout fails or cannot start.`,
 		Example: "roundtable config set slots=5\n" +
 			"roundtable config set producers=alice,bob\n" +
@@ -139,7 +139,7 @@ the new overlay, and 1 if the rollout fails or cannot start.`,
 		if cmd.Flags().Changed("overlay") {
 			text, err := readOverlay(overlay, con.stdin)
 			if err != nil {
-				return exit.Usagef("a file with lines of config.ini", "--overlay: %v", err)
+				return exit.Usagef("specify a file of config.ini lines", "--overlay: %v", err)
 			}
 			patch.Overlay, keys = &text, append(keys, "overlay")
 		}
@@ -147,7 +147,7 @@ the new overlay, and 1 if the rollout fails or cannot start.`,
 			patch.TakeOver, keys = &takeOver, append(keys, "take_over")
 		}
 		if len(keys) == 0 {
-			return exit.Usagef("such as: roundtable config set slots=6", "nothing to set")
+			return exit.Usagef("example: roundtable config set slots=6", "nothing to set")
 		}
 		return setConfig(cmd, con, cl, patch, keys)
 	}), rollingWaitTimeout)
@@ -204,18 +204,18 @@ func parseSettings(args []string) (patch wire.ConfigPatch, keys []string, err er
 		keys = append(keys, key)
 		switch {
 		case !ok:
-			return patch, nil, exit.Usagef("such as: roundtable config set slots=6", "%q is not KEY=VALUE", arg)
+			return patch, nil, exit.Usagef("example: roundtable config set slots=6", "%q is not KEY=VALUE", arg)
 		case key == "producers":
 			patch.Producers = new(strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == ' ' }))
 		case key == "slots":
 			n, err := strconv.ParseUint(value, 10, 32)
 			if err != nil {
-				return patch, nil, exit.Usagef("such as slots=6", "slots must be a number, not %q", value)
+				return patch, nil, exit.Usagef("for example: slots=6", "slots must be a number, not %q", value)
 			}
 			patch.Slots = &n
 		case key == "fixed_lease":
 			if value != "true" && value != "false" {
-				return patch, nil, exit.Usagef("such as fixed_lease=true", "fixed_lease must be true or false, not %q", value)
+				return patch, nil, exit.Usagef("example: fixed_lease=true", "fixed_lease must be true or false, not %q", value)
 			}
 			patch.FixedLease = new(value == "true")
 		case key == "overlay":

@@ -189,7 +189,7 @@ func watchStatus(cmd *cobra.Command, con *console) error {
 		}
 		alerts := clusterSelectorOf(cmd).rewriteAlerts(alertsOf(last, localHome(cl)))
 		if err != nil { // add an alert, so that the stale page does not report "ok"
-			text := fmt.Sprintf("this is %s old: %v", view.Age(con.now().Sub(seen)), err)
+			text := fmt.Sprintf("this view is %s old: %v", view.Age(con.now().Sub(seen)), err)
 			alerts, notice = slices.Insert(alerts, 0, wire.Alert{Severity: wire.Critical, Text: text}), ""
 		}
 		err = con.out.Redraw(func(w *term.Printer) {

@@ -130,6 +130,6 @@ func explainMissingArg(cmd *cobra.Command, args []string, err error) error {
 		return err
 	}
 	example, _, _ := strings.Cut(cmd.Example, "\n")
-	return exit.Usagef("such as: "+example+"; see: "+cmd.CommandPath()+" --help", "%s is missing: %s %s", wanted,
+	return exit.Usagef("example: "+example+"; see: "+cmd.CommandPath()+" --help", "%s is missing: %s %s", wanted,
 		cmd.CommandPath(), wanted)
 }

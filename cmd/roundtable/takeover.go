@@ -23,7 +23,7 @@ the gap after its window. Then run this command to start producing immediately. 
 cluster waits until a whole round of the schedule has passed without an outside block. After
 "roundtable yield" or "roundtable init --start", the command is always required.
 
-The prompt shows when the other node last signed and voted. While that is recent, if no member
+The prompt shows when the other node last signed and voted. If that is recent, if no member
 can tell, or after a slot was signed twice, you must type "stopped" rather than "y". --yes skips
 the prompt in all cases.
 
@@ -48,7 +48,7 @@ make sure that nobody ran "roundtable recover" on the missing member.`,
 			return err
 		}
 		return change(cmd.Context(), con, cl.TakeOver, func(w *term.Printer, v wire.TakenOver) {
-			w.Line("%s produces starting at slot %d (%s)", v.Lease.Holder, v.Lease.First, v.Lease.FirstAt)
+			w.Line("%s starts producing at slot %d (%s)", v.Lease.Holder, v.Lease.First, v.Lease.FirstAt)
 		})
 	}))
 }
@@ -56,10 +56,10 @@ make sure that nobody ran "roundtable recover" on the missing member.`,
 // takeoverQuestion requires a typed word rather than "y", unless the other node is known to be inactive. Recent blocks
 // and votes never prevent a takeover, because a node that was just stopped, as instructed, still has them.
 func takeoverQuestion(other *wire.OtherNode) (text, word string) {
-	const risk = "Slots are signed twice if another node still produces, or if a missing member was recovered.\n"
+	const risk = "Slots will be signed twice if another node still produces or a missing member was recovered.\n"
 	switch {
 	case other == nil, other.Blind && !other.Seen:
-		return risk + "The cluster cannot tell whether another node runs.\nIf none can sign any more,", "stopped"
+		return risk + "The cluster cannot tell whether another node is running.\nIf no other node can sign,", "stopped"
 	case other.Seen && other.SignedAt == "" && other.VotedAt == "":
 		return risk + "Another node has signed alongside the cluster before.\nIf you have stopped it since,", "stopped"
 	case other.Seen:
@@ -81,7 +81,7 @@ The command returns when the lease has ended, and prints the first slot that the
 sign. Your slots are missed until that node starts producing.`,
 		Example: "roundtable yield\nroundtable yield --yes --reason back-to-the-old-host",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
-		err := con.confirm("give production away", func() (string, error) {
+		err := con.confirm("yield production", func() (string, error) {
 			return `The cluster will stop producing until you run "roundtable takeover". Is the other node ready to produce?`, nil
 		})
 		if err != nil {

@@ -100,7 +100,7 @@ func parseRow(text string) (wire.TableRow, error) {
 	path, value, ok := strings.Cut(text, "=")
 	parts := strings.Split(path, "/")
 	if !ok || len(parts) != 5 || parts[0] == "" || parts[2] == "" || parts[4] == "" {
-		return wire.TableRow{}, exit.Usagef("such as --row eosio/eosio/global//nodeos=v1.2.3",
+		return wire.TableRow{}, exit.Usagef("for example: --row eosio/eosio/global//nodeos=v1.2.3",
 			"--row %q is not CODE/SCOPE/TABLE/KEY/FIELD=VALUE", text)
 	}
 	return wire.TableRow{Code: parts[0], Scope: parts[1], Table: parts[2], Key: parts[3], Field: parts[4], Value: value}, nil
@@ -133,7 +133,7 @@ func upgradePrompt(ctx context.Context, cl *client.Client, req wire.UpgradeReque
 	case req.Feature != "":
 		when = "when " + req.Feature + " is activated"
 	case row != "":
-		when = "when the table has " + row
+		when = "when the table matches " + row
 	}
 	how := "one after another, the holder last"
 	if req.HardFork {
