@@ -68,7 +68,7 @@ func TestWaitForARollout(t *testing.T) {
 	}
 	old := newFakeAPI(t)
 	old.on("PATCH /cluster/config", wire.ConfigSet{Index: 9})
-	if code, _, errs := set(old); code != exit.Failed || !strings.Contains(errs, "is not known") {
+	if code, _, errs := set(old); code != exit.Failed || !strings.Contains(errs, "cannot tell whether") {
 		t.Errorf("an older manager: exit code %d\n%s", code, errs)
 	}
 	if testing.Short() {

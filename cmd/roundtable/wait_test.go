@@ -182,7 +182,7 @@ func TestUpgradePrompt(t *testing.T) {
 			"one after another, the holder last? [y/N]",
 		"--at-block 500 --hard-fork":    "to v1.3.0, at block 500, all at once; production pauses meanwhile? [y/N]",
 		"--feature SAVANNA":             "to v1.3.0, when SAVANNA is activated, one",
-		"--row eosio/eosio/global//x=1": "to v1.3.0, when the table has eosio/eosio/global//x=1, one",
+		"--row eosio/eosio/global//x=1": "to v1.3.0, when the table matches eosio/eosio/global//x=1, one",
 	} {
 		tty := newTerminal(t, 24, 200).typed(t, "n\n")
 		code, shown := tty.run(nil, append(strings.Fields("upgrade v1.3.0 "+args), "--server", f.URL)...)
