@@ -13,7 +13,7 @@ import (
 
 // The missed-slot limits assume a steady state: the holder is not the raft leader [L14], and has a successor and thus a
 // one-slot reserve [L12]. A healthy cluster on a quiet machine reaches that state by itself, so the drill waits for it
-// before a fault, and fails if it never comes.
+// before a fault, and fails if it is never reached.
 
 const (
 	// steadyReserve is the reserve of a holder with a fit standby.
@@ -53,8 +53,8 @@ func (d *drill) checkSteadyNow(ctx context.Context) error {
 }
 
 // awaitFault calls awaitMoment, which waits for the next suitable moment for a fault. If the fault's limits assume a
-// steady state, it also waits for that. It sets unsteady if machine stalls prevented a steady state: the fault is then
-// injected anyway, but its limit is not enforced.
+// steady state, awaitFault also waits for that state. It sets unsteady if machine stalls prevented a steady state: the
+// fault is then injected anyway, but its limit is not enforced.
 func (d *drill) awaitFault(
 	ctx context.Context, l *limits, awaitMoment func(context.Context) error,
 ) (unsteady bool, err error) {

@@ -17,7 +17,7 @@ import (
 // The baselines, as values of Options.Baseline.
 const (
 	LeaderSigns = "leader"     // the raft leader resumes its node; the others pause theirs
-	Keepalived  = "keepalived" // the installed keepalived does the same; needs Options.Namespaces
+	Keepalived  = "keepalived" // the same, with keepalived choosing; needs Options.Namespaces
 )
 
 // baseline is a conventional failover setup, implemented by the program in test/baseline.

@@ -25,7 +25,8 @@ type system interface {
 	currentView(ctx context.Context, s *Sandbox) (View, error)
 	// settled returns nil if the cluster is healthy: all members are alive, one is producing, and its blocks arrive.
 	settled(ctx context.Context, s *Sandbox) error
-	// handoff moves production to a member as an operator would, and waits until that is done. The request goes to via.
+	// handoff moves production to a member as an operator would, and waits until that is done. The request is sent to
+	// the member via.
 	handoff(ctx context.Context, s *Sandbox, via *Member, to string) error
 }
 
@@ -36,7 +37,7 @@ type View struct {
 	Heads   map[string]uint64 // slot of each live member's head block
 	HeadNum uint32            // the highest head of any member
 
-	reserve apiwire.Reserve // of our lease; zero if unknown
+	reserve apiwire.Reserve // the holder's reserve; zero if unknown
 }
 
 func (s *Sandbox) currentView(ctx context.Context) (View, error) { return s.system.currentView(ctx, s) }
@@ -140,7 +141,8 @@ func (o Overview) checkHealthy(m *Member, gapped bool) error {
 	return nil
 }
 
-// checkAllVote returns nil if every member is a raft voter. Until then, the cluster cannot survive the loss of one.
+// checkAllVote returns nil if every member is a raft voter. Until then, the cluster cannot survive the loss of a
+// member.
 func (s *Sandbox) checkAllVote(ctx context.Context, via string) error {
 	m, err := s.Member(via)
 	if err != nil {

@@ -26,7 +26,7 @@ import (
 
 // Options configure a sandbox.
 type Options struct {
-	Dir        string        // where everything lives; a new temporary folder if empty
+	Dir        string        // root folder; a new temporary folder if empty
 	Managers   int           // default 3
 	Roundtable string        // path of the roundtable binary; default: this program
 	Nodeos     string        // path of nodeos; default: StandIn, which is part of Roundtable
@@ -37,7 +37,7 @@ type Options struct {
 	Keosd      bool          // the drill runs each member's signer, and can slow, hang or kill it
 	Wire       bool          // proxies between the members, so that Cut, SetLatency and SetLoss work
 	Namespaces bool          // like Wire, but in the kernel, with a network namespace for each member; needs root
-	LogLevel   string        // of the managers, default info
+	LogLevel   string        // the managers' log level; default info
 	Env        []string      // NAME=VALUE, added to the managers' environment
 	Baseline   string        // an alternative to run instead of Roundtable: LeaderSigns or Keepalived
 	Secure     bool          // TLS, tokens and encrypted gossip, as in production; rules out clock and disk faults
@@ -53,13 +53,13 @@ type Options struct {
 	Readers int
 
 	Witnesses  int  // additional members that vote and have no node
-	FixedLease bool // the cluster keeps the fixed lease
+	FixedLease bool // use a fixed-length lease instead of the reserve
 	FullBlocks bool // every block is full, so the nodes run ahead of the clock through their window
 
 	// Profile makes the stand-in as large and slow as a mainnet node, scaled down: "mainnet" or "bad-day".
 	Profile string
 
-	needsOthers bool // a node outside of the cluster must follow the chain, even if ours is the only producer
+	needsOthers bool // a node outside the cluster must follow the chain, even if ours is the only producer
 	earlyWindow bool // schedule our producer so that its window comes soon after startup
 }
 
@@ -405,8 +405,8 @@ func (s *Sandbox) overviewOf(ctx context.Context, m *Member) (o Overview, err er
 // Overview is the cluster's status as the cluster itself reports it.
 type Overview struct{ apiwire.Overview }
 
-// Holder returns the member that may sign the current slot, or "". It is also "" until a restarted holder's lease
-// expires, because the lease belongs to its previous process.
+// Holder returns the member that may sign the current slot, or "". After a holder restarts, it returns "" until the old
+// lease expires, because that lease belongs to the previous process.
 func (o Overview) Holder() string {
 	if o.Lease.Epoch == 0 || o.Lease.Released || o.Lease.SlotsLeft < 0 {
 		return ""

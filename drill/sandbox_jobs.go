@@ -31,8 +31,8 @@ func (s *Sandbox) setUpJobs() error {
 	return nil
 }
 
-// The jobs that the sandbox's startup message suggests and that a soak test runs. Only the stand-in's chain has a
-// contract and a key for an action.
+// The jobs that the sandbox's startup message suggests and that a soak test runs. The action job works only on the
+// stand-in's chain, which has the contract and the key that it needs.
 const (
 	exampleAction = `every = "5s"
 
