@@ -81,7 +81,7 @@ type baselinePeer struct {
 // writeConfig writes a member's configuration. In a baseline, nodeos holds the key because there is no gate.
 func (b baseline) writeConfig(s *Sandbox, m *Member, keyFile string) error {
 	if b.kind != LeaderSigns && b.kind != Keepalived {
-		return fmt.Errorf("drill: no baseline %q: choose %s or %s", b.kind, LeaderSigns, Keepalived)
+		return fmt.Errorf("drill: unknown baseline %q: choose %s or %s", b.kind, LeaderSigns, Keepalived)
 	}
 	if b.kind == Keepalived && !s.opts.Namespaces {
 		return errors.New("drill: keepalived runs only in network namespaces (Options.Namespaces)")
@@ -207,7 +207,7 @@ func (b baseline) settled(ctx context.Context, s *Sandbox) error {
 	answers := b.statuses(ctx, s)
 	holder := b.view(answers).Holder
 	if holder == "" {
-		return errors.New("there is not exactly one producing member")
+		return errors.New("expected exactly one producing member")
 	}
 	now := slotAt(time.Now())
 	for _, m := range s.Members {

@@ -60,14 +60,14 @@ func keepalivedVersion(ctx context.Context, o Options) (string, error) {
 func keepalivedNote(version string, p Plan) string {
 	note := "keepalived is version " + version
 	if !p.Sandbox.Namespaces {
-		note += "; it ran in network namespaces and the others did not (--netns runs all in them)"
+		note += "; it ran in network namespaces and the others did not (--netns uses namespaces for all)"
 		if p.Scenario == "mix" && checkDelay() != nil {
 			note += ", so only keepalived had packet loss without latency"
 		}
 	}
 	note += "; freezing the manager stops keepalived and its scripts, and killing the manager also kills nodeos"
 	if p.Scenario == "mix" {
-		note += "; a stalled disk and a slow signer do nothing to either baseline, " +
+		note += "; a stalled disk and a slow signer do not affect either baseline, " +
 			"and a wrong clock affects only their nodeos"
 	}
 	return note

@@ -159,7 +159,7 @@ func (s *Sandbox) checkAllVote(ctx context.Context, via string) error {
 		}
 	}
 	if voters < len(s.voters()) {
-		return fmt.Errorf("%d of %d members vote", voters, len(s.voters()))
+		return fmt.Errorf("only %d of %d members are voters", voters, len(s.voters()))
 	}
 	return nil
 }

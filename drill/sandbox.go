@@ -176,7 +176,7 @@ func (s *Sandbox) chooseChain() error {
 		return errors.New("drill: the system contract needs a real nodeos and several producers")
 	}
 	if s.opts.FullBlocks && s.opts.Baseline != "" {
-		return errors.New("drill: the baselines have no full blocks")
+		return errors.New("drill: the baselines do not support full blocks")
 	}
 	leap := !s.simulated() && node.IsLeap5(context.Background(), node.Program{Path: s.opts.Nodeos})
 	s.opts.Savanna = s.opts.Savanna || s.opts.needsOthers && !leap

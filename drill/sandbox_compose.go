@@ -46,7 +46,7 @@ func (c *Compose) open(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", errNoEngine, err)
 	}
 	if _, err := c.docker(ctx, "image", "inspect", c.Image); err != nil {
-		return fmt.Errorf("drill: there is no image %s (make it with: make image): %w", c.Image, err)
+		return fmt.Errorf("drill: image %s not found (build it with: make image): %w", c.Image, err)
 	}
 	c.tool = []string{"docker", "compose"}
 	if _, err := c.docker(ctx, "compose", "version"); err != nil {

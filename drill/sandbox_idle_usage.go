@@ -66,7 +66,7 @@ func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Dura
 		}
 		keeper, err := proc.Default.Fields(int(s.Members[0].pid.Load()), "status")
 		if err == nil {
-			fmt.Fprintf(w, "a keeper: %s resident, of which %s are not shared\n", keeper["VmRSS"], keeper["RssAnon"])
+			fmt.Fprintf(w, "a keeper: %s resident, of which %s is private\n", keeper["VmRSS"], keeper["RssAnon"])
 		}
 		return err
 	})

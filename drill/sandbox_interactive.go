@@ -86,7 +86,7 @@ func (s *Sandbox) suggestions(holder string) []string {
 	}
 	lines = append(lines, "roundtable backup create --wait")
 	if m, err := s.Member(holder); err == nil {
-		lines = append(lines, fmt.Sprintf("kill -9 %-15d # %s: another one takes over", m.pid.Load(), m.ID))
+		lines = append(lines, fmt.Sprintf("kill -9 %-15d # %s: another member takes over", m.pid.Load(), m.ID))
 	}
 	return lines
 }
@@ -123,7 +123,7 @@ func (s *Sandbox) reportExits(ctx context.Context, w io.Writer, program string) 
 	for {
 		select {
 		case m := <-exited:
-			fmt.Fprintf(w, "%s  %s ended: %s. Start it again in another terminal:\n  %s run --home %s\n",
+			fmt.Fprintf(w, "%s  %s exited: %s. Start it again in another terminal:\n  %s run --home %s\n",
 				time.Now().UTC().Format(time.TimeOnly), m.ID, m.process.cmd.ProcessState, program, shellWord(m.Home))
 		case <-ctx.Done():
 			return
