@@ -24,7 +24,8 @@ func (s *Sandbox) KillMember(ctx context.Context, m *Member) error {
 		return err
 	}
 	pids = append(pids, m.PID())
-	// As in a power loss, no process gets time to react. Killing the keeper first would send SIGTERM to the node.
+	// As in a power loss, no process gets time to react. The keeper is stopped first and killed last, because its death
+	// would send SIGTERM to the node.
 	err = m.process.signal(syscall.SIGSTOP)
 	for _, pid := range slices.Backward(pids) {
 		_ = syscall.Kill(pid, syscall.SIGKILL) // it may have exited

@@ -37,7 +37,7 @@ func (s *Sandbox) profileArgs(m *Member) []string {
 }
 
 // prunes reports whether the members prune their block logs. That requires a node outside the cluster to keep the
-// blocks that they need after a rebuild.
+// blocks that a member needs after rebuilding its state.
 func (s *Sandbox) prunes() bool { return s.profile().Retain > 0 && s.others != nil }
 
 // firstBlock is the number of the block after genesis.
@@ -49,10 +49,10 @@ func (s *Sandbox) extraTimeout() time.Duration {
 	return 2 * time.Duration(len(s.Members)) * (p.Stop + p.Load + p.Write)
 }
 
-// checkRecoverable returns nil once every node has had its first chain snapshot for a while. With a profile, as on
-// mainnet, a node cannot replay the chain from the beginning.
+// checkRecoverable returns nil once every node's first chain snapshot is at least handbackDelay old. Nodes need that
+// snapshot to recover because with a profile, as on mainnet, they cannot replay the chain from the beginning.
 func (s *Sandbox) checkRecoverable() error {
-	const handbackDelay = 15 * time.Second // for production to return to a holder after its snapshot
+	const handbackDelay = 15 * time.Second // time for the lease to return to a holder after its snapshot
 	if s.opts.Profile == "" {
 		return nil
 	}

@@ -21,13 +21,13 @@ type scenario struct {
 	act        func(d *drill, ctx context.Context) (Event, error)
 	pickVictim victim  // the target of its single fault; nil for other scenarios
 	limits     *limits // nil if it may miss any number of slots
-	// keepsHolder means that production must not move; if it does, that is a false failover.
+	// keepsHolder means that the holder must not change; if it does, that is a false failover.
 	keepsHolder     bool
 	planned         bool   // a planned operation, which may start at any moment
 	mustMissNothing bool   // it must miss no slot
 	fresh           bool   // each run gets a new cluster
 	standIn         bool   // it works only with the stand-in
-	loadsMachine    bool   // it causes stalls itself
+	loadsMachine    bool   // it loads the machine, and so causes stalls itself
 	skipBaselines   string // why it is not run on the baselines; "" if it is
 }
 

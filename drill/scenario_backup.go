@@ -60,7 +60,7 @@ func (d *drill) restore(ctx context.Context) (Event, error) {
 	})
 }
 
-// makeBackup makes a backup and checks that the catalog lists it.
+// makeBackup makes a backup and checks that the catalogue lists it.
 func (d *drill) makeBackup(ctx context.Context, kind string) (b apiwire.Backup, err error) {
 	o, err := operate(ctx, d.anyMember(), func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
 		return c.CreateBackup(ctx, apiwire.BackupRequest{Kind: kind})
@@ -78,7 +78,7 @@ func (d *drill) makeBackup(ctx context.Context, kind string) (b apiwire.Backup, 
 	return b, nil
 }
 
-// backupOperation runs an operation that must neither move production nor restart the holder's node.
+// backupOperation runs an operation that must neither change the holder nor restart the holder's node.
 func (d *drill) backupOperation(ctx context.Context, what string,
 	do func(context.Context, View, *Event) error) (Event, error) {
 	return d.operation(ctx, what, backupTimeout, do, func(v View, m *Member, kept bool) error {

@@ -153,7 +153,8 @@ func (d *drill) awaitAlert(ctx context.Context, code string, want bool, limit ti
 	})
 }
 
-// slowElection leaves two voters running, one of which takes longer to vote than the initial election timeout.
+// slowElection kills the leader, leaving two voters, one of which takes longer to vote than the initial election
+// timeout.
 func (d *drill) slowElection(ctx context.Context) (Event, error) {
 	leader, noLeader := d.leader(ctx)
 	holder, noHolder := d.holder(ctx)
