@@ -85,7 +85,7 @@ func (s *Sandbox) NodePID(m *Member) (int, error) {
 func (s *Sandbox) KillWorkers(ctx context.Context, m *Member) error {
 	_, workers, err := s.childrenOf(m)
 	if err == nil && len(workers) == 0 {
-		err = fmt.Errorf("drill: %w: %s has no child process but its node", ErrNoTarget, m.ID)
+		err = fmt.Errorf("drill: %w: %s has no child processes other than its node", ErrNoTarget, m.ID)
 	}
 	for _, pid := range workers {
 		err = errors.Join(err, killPid(ctx, pid))

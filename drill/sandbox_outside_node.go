@@ -178,7 +178,7 @@ func (s *Sandbox) openOutside() error {
 	return Poll(ctx, 200*time.Millisecond, func(ctx context.Context) error {
 		n, err := s.acceptedOutsideBlocks(ctx)
 		if err == nil && n < 12 {
-			err = fmt.Errorf("drill: %d blocks of the operator's node are on the chain", n)
+			err = fmt.Errorf("drill: only %d blocks from the operator's node are on the chain", n)
 		}
 		return err
 	})
@@ -243,7 +243,7 @@ func (s *Sandbox) checkOutsideProduces(ctx context.Context) error {
 	case err != nil:
 		return err
 	case n == 0:
-		return errors.New("no block of the operator's node is in the last round")
+		return errors.New("the operator's node produced no block in the last round")
 	}
 	for _, m := range s.Members {
 		o, err := s.overviewOf(ctx, m)

@@ -18,7 +18,7 @@ func (s *Sandbox) setUpReaders() error {
 	case s.opts.Readers < 0:
 		return fmt.Errorf("drill: the number of readers cannot be %d", s.opts.Readers)
 	case s.opts.Readers > 0 && s.opts.Baseline != "":
-		return errors.New("drill: the baselines have no readers")
+		return errors.New("drill: the baselines do not support readers")
 	}
 	for i := range s.opts.Readers {
 		m := &Member{ID: "r" + strconv.Itoa(i+1)}
@@ -59,7 +59,7 @@ func (s *Sandbox) SettleReaders(ctx context.Context) error {
 			case r.State == apiwire.ReaderFailed:
 				return permanentError{errors.New(r.Error)}
 			case r.State != apiwire.ReaderRunning || r.Listen == "":
-				return fmt.Errorf("it is %s and does not listen", r.State)
+				return fmt.Errorf("it is %s and is not listening", r.State)
 			}
 			if head < 2 { // block 1 is the genesis
 				t, err := chainRangeOf(ctx, s.http, m.NodeHTTP())

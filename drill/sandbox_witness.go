@@ -14,7 +14,7 @@ func (s *Sandbox) setUpWitnesses() error {
 	case s.opts.Witnesses < 0:
 		return fmt.Errorf("drill: the number of witnesses cannot be %d", s.opts.Witnesses)
 	case s.opts.Witnesses > 0 && s.opts.Baseline != "":
-		return errors.New("drill: the baselines have no witnesses")
+		return errors.New("drill: the baselines do not support witnesses")
 	}
 	for i := range s.opts.Witnesses {
 		m := &Member{ID: "w" + strconv.Itoa(i+1), witness: true}

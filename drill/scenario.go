@@ -123,7 +123,7 @@ func Describe() string {
 func scenarioOf(name string) (scenario, error) {
 	i := slices.IndexFunc(scenarios, func(s scenario) bool { return s.name == name })
 	if i < 0 {
-		return scenario{}, fmt.Errorf("drill: no scenario %q: choose from %s", name, strings.Join(Scenarios(), ", "))
+		return scenario{}, fmt.Errorf("drill: unknown scenario %q: choose from %s", name, strings.Join(Scenarios(), ", "))
 	}
 	return scenarios[i], nil
 }

@@ -72,7 +72,7 @@ func (d *drill) makeBackup(ctx context.Context, kind string) (b apiwire.Backup, 
 		return b, err
 	}
 	if b.State != fsm.BackupDone || b.Kind != kind || b.Head == 0 {
-		return b, fmt.Errorf("the operation is done, but the catalog lists %s (a %s up to block %d) as %s",
+		return b, fmt.Errorf("the operation is done, but the catalogue lists %s (a %s up to block %d) as %s",
 			b.ID, b.Kind, b.Head, b.State)
 	}
 	return b, nil
