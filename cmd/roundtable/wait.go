@@ -53,7 +53,7 @@ type waiter struct {
 	timeout time.Duration // 0 means no timeout
 }
 
-// withWaitTimeout applies --timeout. Tests replace it with one that needs no clock.
+// withWaitTimeout applies --timeout. Tests replace it with a version that needs no clock.
 var withWaitTimeout = context.WithTimeout
 
 // newWaiter returns a waiter and its context, which is canceled on Ctrl-C or after the command's --timeout, if any.
