@@ -32,7 +32,7 @@ type Job struct {
 	Console  bool
 
 	Say      func(format string, args ...any)                  // reports a step
-	Progress func(s reader.ConvertSummary, first, last uint32) // covers only the missing blocks
+	Progress func(s reader.ConvertSummary, first, last uint32) // first to last are the missing blocks
 }
 
 // Run backfills the range. It returns nil only after it has written or read all bundles of the range. It can be retried
