@@ -64,8 +64,8 @@ func (e *exam) checkReceivers() {
 	}
 }
 
-// checkCAKeyCopies sees only the copies on members. Keeping the key offline is a valid choice, so this check never
-// affects the exit code.
+// checkCAKeyCopies checks the copies of the CA key, but can see only those on members. Keeping the key offline is a
+// valid choice, so this check never affects the exit code.
 func (e *exam) checkCAKeyCopies() {
 	const fix = "see security.md#ca in the manual"
 	switch l, last := e.checkFor("ca key", ""), hostloss.LastWithCAKey(*e.cluster); {

@@ -145,7 +145,7 @@ func (e *exam) checkCertificate() {
 	}
 }
 
-// maxClockOffset is the offset at which a member becomes unfit.
+// maxClockOffset is the clock offset at which a member becomes unfit.
 const maxClockOffset = chain.SlotMillis * time.Millisecond
 
 func (e *exam) checkClock() {
