@@ -33,7 +33,7 @@ func withWait(cmd *cobra.Command, timeout time.Duration) *cobra.Command {
 	durationVar(cmd.Flags(), &timeout, "timeout", timeout, "how long to wait; the operation continues after a timeout")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		if timeout <= 0 {
-			return exit.Usagef("such as --timeout 30s", "--timeout must be more than 0, not %s", timeout)
+			return exit.Usagef("for example: --timeout 30s", "--timeout must be more than 0, not %s", timeout)
 		}
 		return nil
 	}

@@ -97,7 +97,7 @@ func watchNode(ctx context.Context, con *console, o watchOptions) error {
 	}
 	nodeos, err := node.NewClient(node.ClientConfig{Addr: n.address, Host: n.host})
 	if err != nil {
-		return exit.Usagef("such as http://127.0.0.1:8888", "--node %s: %v", o.node, err)
+		return exit.Usagef("for example: http://127.0.0.1:8888", "--node %s: %v", o.node, err)
 	}
 	defer nodeos.Close()
 	w := observe.New(observe.Config{Node: n.address, Client: nodeos, Producers: n.producers, Now: con.now})
@@ -146,7 +146,7 @@ func findNode(notes *term.Printer, o watchOptions) (f watchedNode, err error) {
 	switch {
 	case len(all) == 1 && o.node == "":
 		if f.address = all[0].HTTP(); f.address == "" {
-			return f, exit.Usagef("such as --node http://127.0.0.1:8888",
+			return f, exit.Usagef("for example: --node http://127.0.0.1:8888",
 				"cannot find the HTTP API of nodeos, pid %d", all[0].PID)
 		}
 	case len(all) > 1 && o.node == "":
@@ -154,7 +154,7 @@ func findNode(notes *term.Printer, o watchOptions) (f watchedNode, err error) {
 		for _, n := range all {
 			list = append(list, fmt.Sprintf("pid %d at %s", n.PID, view.OrDash(n.HTTP())))
 		}
-		return f, exit.Usagef("name one: --node http://HOST:PORT", "several nodeos run here: %s", strings.Join(list, ", "))
+		return f, exit.Usagef("choose one: --node http://HOST:PORT", "several nodeos run here: %s", strings.Join(list, ", "))
 	case f.address == "":
 		f.address = "127.0.0.1:8888"
 		if hidden == 0 {
@@ -173,7 +173,7 @@ func findNode(notes *term.Printer, o watchOptions) (f watchedNode, err error) {
 
 // nodeAddress parses --node.
 func nodeAddress(text string) (string, error) {
-	const hint = "such as http://127.0.0.1:8888 or unix:///PATH"
+	const hint = "for example: http://127.0.0.1:8888 or unix:///PATH"
 	if strings.HasPrefix(text, "unix:///") {
 		return text, nil
 	}
@@ -289,7 +289,7 @@ func serveNode(ctx context.Context, notes *term.Printer, w *observe.Watcher, add
 	l, err := lc.Listen(ctx, "tcp", address)
 	if err != nil {
 		return nil, exit.New(exit.Failed, fmt.Sprintf("--listen %s: %v", address, err),
-			"such as --listen 127.0.0.1:9099, with a free port")
+			"use a free port, such as --listen 127.0.0.1:9099")
 	}
 	notes.Line("metrics are at http://%s/metrics", l.Addr())
 	srv := &http.Server{Handler: mux, ReadTimeout: readTimeout, WriteTimeout: 15 * time.Second, IdleTimeout: time.Minute}

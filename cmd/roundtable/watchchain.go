@@ -29,13 +29,13 @@ func watchChain(ctx context.Context, con *console, o watchOptions) error {
 	}
 	switch {
 	case o.node != "" || o.listen != "":
-		return usageError("--chain-api asks once, and watches no node", "leave out --node and --listen")
+		return usageError("--chain-api runs one query and does not watch a node", "leave out --node and --listen")
 	case len(o.producers) == 0:
-		return usageError("--chain-api needs your account", "such as --producers mybp")
+		return usageError("--chain-api needs your account", "for example: --producers mybp")
 	}
 	api, err := node.NewRemoteClient(o.chainAPI, requestTimeout)
 	if err != nil {
-		return usageError("--chain-api is not a URL", "such as https://api.example.org")
+		return usageError("--chain-api is not a URL", "for example: https://api.example.org")
 	}
 	defer api.Close()
 	r, err := onchain.Ask(ctx, api, o.producers, con.now())
