@@ -101,7 +101,7 @@ func (j Job) writeConfig(ctx context.Context, dir string) error {
 	for _, s := range template {
 		hasPeers = hasPeers || s.Key == "p2p-peer-address"
 		if nodeargs.IsPath(s.Key) && filepath.IsAbs(s.Value) && strings.HasSuffix(s.Key, "-dir") {
-			return hint.With(fmt.Errorf("%s names a folder that all ranges and other nodes would share", s.Key),
+			return hint.With(fmt.Errorf("%s is a folder that all ranges and other nodes would share", s.Key),
 				"remove it from the --nodeos-config file: each range keeps its own folders in --work-dir")
 		}
 	}
@@ -132,7 +132,7 @@ func (j Job) fetch(ctx context.Context, source, dir string) (string, error) {
 	if !strings.Contains(source, "://") {
 		if err := redact.CheckPath(source); err != nil {
 			return "", hint.With(fmt.Errorf("the range's snapshot or genesis: %w", err),
-				"run this where the plan's files are, or plan with URLs")
+				"run this where the plan's files are, or create the plan with URLs")
 		}
 		return filepath.Abs(source)
 	}
@@ -243,7 +243,7 @@ func (p *process) failure() error {
 		how = "on signal " + signal.String()
 	}
 	return hint.With(fmt.Errorf("nodeos exited before the range was complete, %s%s", how, p.logTail()),
-		"correct the cause, and run this range again; the whole log is "+p.log)
+		"fix the cause, and run this range again; the full log is in "+p.log)
 }
 
 // logTail returns the end of the node's log for an error message, since the log file is lost when a container is

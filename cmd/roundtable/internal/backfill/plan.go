@@ -67,7 +67,7 @@ func Plan(genesis string, snapshots []string, stop uint32) ([]Range, error) {
 	}
 	if len(plan) == 0 {
 		return nil, hint.New("these snapshots do not form a range",
-			"name two snapshots that are a bundle apart, or one and a later --stop-block")
+			"give two snapshots at least a bundle apart, or one snapshot and a later --stop-block")
 	}
 	return plan, nil
 }
@@ -88,7 +88,7 @@ func Select(plan []byte, index int) (Range, error) {
 	lines := linesOf(plan)
 	if index < 0 || index >= len(lines) {
 		return Range{}, hint.With(fmt.Errorf("the plan has no range %d", index),
-			fmt.Sprintf("it has %d, and the first is number 0", len(lines)))
+			fmt.Sprintf("the range count is %d, and indexes start at 0", len(lines)))
 	}
 	var r Range
 	decoder := json.NewDecoder(strings.NewReader(lines[index]))
@@ -99,7 +99,7 @@ func Select(plan []byte, index int) (Range, error) {
 	}
 	if err != nil {
 		return Range{}, hint.With(fmt.Errorf("range %d of the plan: %w", index, err),
-			"make the plan with: roundtable reader plan")
+			"create the plan with: roundtable reader plan")
 	}
 	return r, nil
 }

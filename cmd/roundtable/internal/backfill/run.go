@@ -57,11 +57,11 @@ func (j Job) Run(ctx context.Context) error {
 		err = os.MkdirAll(dir, 0o700)
 	}
 	if err != nil {
-		return hint.With(err, "name a folder that this user can write to with --work-dir")
+		return hint.With(err, "set --work-dir to a folder that this user can write to")
 	}
 	lock, err := fsutil.TryLockPath(dir, fsutil.Exclusive)
 	if err != nil {
-		return hint.With(fmt.Errorf("cannot lock %s: %w", dir, err), "is this range running already?")
+		return hint.With(fmt.Errorf("cannot lock %s: %w", dir, err), "is this range already running?")
 	}
 	defer lock.Close()
 	// Discard the state of any earlier attempt, because nodeos would not print those blocks again.
@@ -108,7 +108,7 @@ func (j Job) convert(ctx context.Context, bucket backup.Store, dir, log string, 
 		Progress: func(s reader.ConvertSummary) {
 			if s.First > first { // fail now, rather than at the end of the range
 				cancel(hint.With(fmt.Errorf("the snapshot is from block %d, too late for block %d", s.First-1, first),
-					"plan again, and give its actual block as NUMBER=FILE"))
+					"recreate the plan, giving the snapshot's actual block as NUMBER=FILE"))
 			}
 			if now := n.read.Load(); now != read || s.Waiting > 0 {
 				read, lastProgress = now, time.Now()

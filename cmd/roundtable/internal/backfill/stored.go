@@ -63,7 +63,7 @@ func (j Job) needsChainID(ctx context.Context, s backup.Store) (bool, error) {
 		return false, err
 	}
 	if !marked {
-		j.Say("its bundles are intact and link up; the store does not record their chain")
+		j.Say("its bundles are intact and form one chain; the store does not record which chain")
 		return false, nil
 	}
 	if _, err = s.Get(ctx, j.receiptKey()); errors.Is(err, backup.ErrNotFound) {
