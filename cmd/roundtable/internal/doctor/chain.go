@@ -66,7 +66,7 @@ func (e *exam) checkChain(ctx context.Context) {
 	agreed := ""
 	for _, other := range all[min(1, len(all)):] {
 		if other.id != all[0].id {
-			l.fail("give the node data from the right chain; if it is the cluster that is wrong: roundtable config set "+
+			l.fail("give the node data from the right chain; if the cluster's chain id is wrong: roundtable config set "+
 				"chain_id=ID", "%s has %.64s, but %s has %.64s", all[0].source, all[0].id, other.source, other.id)
 			return
 		}

@@ -52,7 +52,7 @@ func (e *exam) checkReceivers() {
 	const untested = "configured; try it with roundtable notify test"
 	switch l := e.checkFor(notificationsCheck, ""); {
 	case !e.cfg.Notify.Active():
-		l.missing("set notify.webhook_file or notify.on_event", "%s sends alerts to no chat or pager", e.cfg.Manager.ID)
+		l.missing("set notify.webhook_file or notify.on_event", "%s has no chat or pager for alerts", e.cfg.Manager.ID)
 	case !e.skipIfInvalid(l, "notify.webhook_file", "notify.on_event", "notify.format"):
 		l.ok("a receiver is " + untested)
 	}

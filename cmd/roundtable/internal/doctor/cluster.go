@@ -108,7 +108,7 @@ func (e *exam) checkManager() {
 			e.cfg.APISocket())
 	default:
 		if err := manager.CheckRaftFolder(e.cfg); err != nil {
-			l.failWith(err, "see the permissions of "+e.cfg.RaftDir())
+			l.failWith(err, "check the permissions of "+e.cfg.RaftDir())
 			return
 		}
 		l.ok("%s is not running; its home lets it create, join or rejoin cluster %s", e.cfg.Manager.ID, e.cfg.Cluster.Name)
@@ -136,7 +136,7 @@ func (e *exam) checkCertificate() {
 	case problem != nil:
 		l.failWith(problem, fix)
 	case len(uncovered) > 0 && e.cfg.TLS.Renew:
-		l.warn("the running manager gets a new one from a member that has the CA's key",
+		l.warn("the running manager will get a new one from a member that has the CA's key",
 			"it is not valid for %s yet", strings.Join(uncovered, ", "))
 	case len(uncovered) > 0:
 		l.fail("issue a new one", "it is not valid for %s", strings.Join(uncovered, ", "))
@@ -240,7 +240,7 @@ func (e *exam) checkAlerts() {
 		}
 	}
 	if len(e.checks) == before {
-		e.checkFor("cluster", "").ok("%d of %d members are alive, and status has no warning",
+		e.checkFor("cluster", "").ok("%d of %d members are alive, and status has no warnings",
 			e.countAlive(), len(e.cluster.Members))
 	}
 }

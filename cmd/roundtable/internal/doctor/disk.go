@@ -31,7 +31,7 @@ func (e *exam) checkSpace() {
 		spaces = e.start.Spaces(statfs)
 	}
 	if e.cfg.HasNode() && len(spaces) == 0 {
-		l.unknown("the folders of nodeos' data are not known, or cannot be read")
+		l.unknown("nodeos' data folders are unknown or cannot be read")
 	}
 	var seen []string
 	onSeenDisk := func(path string) bool {
@@ -102,6 +102,6 @@ func (e *exam) checkFsync(ctx context.Context) {
 	case samples[len(samples)*3/4] >= maxFsyncLatency:
 		l.warn(fix, "%s in %s; a quarter of the writes take %s or more", measured, dir, maxFsyncLatency)
 	default:
-		l.ok("%s of %d writes (limit %d ms)", measured, len(samples), maxFsyncLatency.Milliseconds())
+		l.ok("%s over %d writes (limit %d ms)", measured, len(samples), maxFsyncLatency.Milliseconds())
 	}
 }
