@@ -15,7 +15,7 @@ import (
 // SoakPlan describes a soak test.
 type SoakPlan struct {
 	Length   time.Duration
-	Every    time.Duration // between progress lines; default a minute
+	Every    time.Duration // interval between progress lines; default one minute
 	Sandbox  Options       // for both clusters; Dir is required, and FixedLease is ignored
 	Progress io.Writer     // nil for none
 }

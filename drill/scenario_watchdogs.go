@@ -13,8 +13,8 @@ import (
 	"roundtable/node"
 )
 
-// Scenarios for manager/watchdog. In each, a node must recover, or production must move away from it in time, without a
-// missed slot.
+// Scenarios for manager/watchdog. In each, a node must recover, or the lease must move to another member in time,
+// without a missed slot.
 var watchdogScenarios = []scenario{
 	stallScenario("silent-peers", "the peers of a standby's node stop sending", (*drill).silentPeers, needMuting),
 	stallScenario("stalled-head", "like silent-peers, but reconnecting does not help",
@@ -36,7 +36,7 @@ func stallScenario(name, help string, act func(*drill, context.Context) (Event, 
 	}
 }
 
-// fullSpaceScenario builds a scenario in which production must move. Only the stand-in can simulate running out of
+// fullSpaceScenario builds a scenario in which the holder must change. Only the stand-in can simulate running out of
 // space.
 func fullSpaceScenario(name, help string, act func(*drill, context.Context) (Event, error)) scenario {
 	return scenario{name: name, help: help, act: act, planned: true, mustMissNothing: true, standIn: true,
@@ -158,8 +158,8 @@ func (d *drill) stateFull(ctx context.Context) (Event, error) {
 	return d.fill(ctx, "state", 10240, 128+110, 3)
 }
 
-// fill reduces the free space of the holder's node by step MiB a second, until the node stops. Production must have
-// moved by then.
+// fill reduces the free space of the holder's node by step MiB per second, until the node stops. Another member must
+// have taken over by then.
 func (d *drill) fill(ctx context.Context, what string, size, free, step int) (Event, error) {
 	e, err := d.beginEvent(ctx, what+" full")
 	if err != nil {

@@ -17,13 +17,13 @@ const (
 // noLimit is the limit of an event that may miss any number of slots.
 const noLimit = -1
 
-// stallRecord records what coincided with machine stalls during a drill.
+// stallRecord records the slots, failovers and runs that coincided with machine stalls during a drill.
 type stallRecord struct {
 	SlotsDue        int      `json:"slots_due"`
 	MissedSlots     []uint64 `json:"missed_slots,omitempty"`
 	CostlyFailovers int      `json:"costly_failovers,omitempty"`
 	RestlessRuns    []int    `json:"restless_runs,omitempty"` // stalls prevented a steady state before the fault
-	Causes          []string `json:"causes,omitempty"`        // the stalls that cover a missed slot
+	Causes          []string `json:"causes,omitempty"`        // the stalls that could have caused a missed slot
 }
 
 func (s *stallRecord) add(part stallRecord) {
@@ -38,7 +38,7 @@ func (s *stallRecord) add(part stallRecord) {
 	}
 }
 
-// covered returns how many of the missed slots the stalls cover.
+// covered returns how many of the missed slots coincided with a stall.
 func (s stallRecord) covered(missed []uint64) (n int) {
 	for _, slot := range missed {
 		if slices.Contains(s.MissedSlots, slot) {
@@ -72,8 +72,8 @@ func (r *Report) recordStalls(stalls []excuse.Stall) {
 	}
 }
 
-// withoutOwnLoad removes the stalls that began while the drill kept the cores busy, so that a fault cannot excuse
-// itself.
+// withoutOwnLoad removes the stalls that began while the drill kept the cores busy, so that the load fault cannot
+// excuse the slots that it costs.
 func withoutOwnLoad(stalls []excuse.Stall, events []Event) []excuse.Stall {
 	return slices.DeleteFunc(slices.Clone(stalls), func(s excuse.Stall) bool {
 		return slices.ContainsFunc(events, func(e Event) bool { return !s.From.Before(e.At) && s.From.Before(e.HealedAt) })
@@ -150,8 +150,8 @@ func (r Report) OK() bool {
 	return r.Doubled == 0 && r.Unrecovered == 0 && r.Forks == 0 && len(r.Outside) == 0 && len(r.Failures) == 0
 }
 
-// Broken lists the limits on missed slots that were exceeded, even allowing for machine stalls: a planned
-// operation or a false failover that cost a slot, or a fault that cost more than its limit. A soak has no such limits.
+// Broken lists the limits on missed slots that were exceeded, even allowing for machine stalls: a planned operation or
+// a false failover that cost a slot, or a fault that cost more than its limit. A soak test has no such limits.
 func (r Report) Broken() []string { return r.overrunsWith(excuse.Failed) }
 
 // Excuses lists the limits that were exceeded only by slots missed during machine stalls. They do not fail the

@@ -109,8 +109,8 @@ func (d *drill) count(r *Report, e evidence, chainErr error) error {
 	return nil
 }
 
-// checkEpochs compares the ledger with the raft logs: only the holder signed, no two epochs share a slot, and
-// production moved only when the drill did something.
+// checkEpochs compares the ledger with the raft logs. It checks that only the holder signed, that no two epochs share a
+// slot, and that the holder changed only when the drill did something.
 func (r *Report) checkEpochs(replayed replay.Result, ledger []Signature, members []string, closing time.Time) {
 	r.Epochs = replayed.Epochs
 	if replayed.Base > 0 {

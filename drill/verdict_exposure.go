@@ -19,7 +19,7 @@ import (
 type exposure struct {
 	// NoStandbyMs is the time during which no member reported a fit standby besides the holder.
 	NoStandbyMs int64 `json:"no_standby_ms"`
-	// VotesMissed counts the blocks whose vote we missed while other finalizers moved on; nil if not measured.
+	// VotesMissed counts the blocks that we did not vote on while other finalizers kept voting; nil if not measured.
 	VotesMissed   *int `json:"votes_missed"`
 	StatesRebuilt int  `json:"states_rebuilt"`
 }

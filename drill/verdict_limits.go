@@ -37,8 +37,8 @@ func (l *limits) limitFor(o Options) int {
 	return l.adaptive
 }
 
-// assumesSteadyState reports whether the limit in a sandbox assumes a short reserve and a holder that is not the raft
-// leader.
+// assumesSteadyState reports whether the limit for these options assumes a short reserve and a holder that is not the
+// raft leader.
 func (l *limits) assumesSteadyState(o Options) bool {
 	return l != nil && !l.holderUnaffected && l.adaptive < l.fixed && !o.FixedLease &&
 		o.Latency <= maxAdaptiveLatency && !o.tooFewForFastFailover()
