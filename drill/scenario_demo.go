@@ -82,7 +82,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 	printf := func(format string, args ...any) {
 		fmt.Fprintf(w, "%5.1fs  %s\n", time.Since(startedAt).Seconds(), fmt.Sprintf(format, args...))
 	}
-	producers := "one producer account on every slot (two a second, no gap)"
+	producers := "one producer account on every slot (two per second, no gap)"
 	if s.hasGaps() {
 		producers = fmt.Sprintf("one of the chain's %d producer accounts", s.opts.Producers)
 	}
@@ -135,7 +135,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 		if err != nil {
 			return err
 		}
-		printf("kill the holder, manager and node, with SIGKILL")
+		printf("kill the holder's manager and node with SIGKILL")
 		e, err := d.killHolder(ctx)
 		if err != nil {
 			return err

@@ -17,7 +17,7 @@ import (
 const perMemberTimeout = 60 * time.Second
 
 // errNoOperations is returned for a baseline.
-var errNoOperations = errors.New("drill: it has no such operation")
+var errNoOperations = errors.New("drill: the baseline has no such operation")
 
 // Begin starts an operation on a member and returns its ID.
 func (s *Sandbox) Begin(ctx context.Context, via *Member, path, body string) (string, error) {

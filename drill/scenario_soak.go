@@ -25,7 +25,7 @@ type SoakPlan struct {
 // time up to that point.
 func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 	if p.Length <= 0 || p.Every < 0 || p.Sandbox.Dir == "" {
-		return nil, errors.New("drill: a soak needs a length and a folder")
+		return nil, errors.New("drill: a soak test needs a length and a folder")
 	}
 	progress := cmp.Or[io.Writer](p.Progress, io.Discard)
 	pair := []*soakCluster{{lease: "adaptive"}, {lease: "fixed"}}

@@ -129,7 +129,7 @@ func (r Report) overruns() (list []overrun) {
 			"%d slots were missed although nothing was done to the cluster", r.Elsewhere)
 	case r.Soak == nil:
 		check(r.CostlyFailovers, r.stalls.CostlyFailovers, 0, false,
-			"production moved %d times unnecessarily, and lost slots", r.CostlyFailovers)
+			"%d false failovers cost slots", r.CostlyFailovers)
 	}
 	return list
 }

@@ -32,7 +32,7 @@ func (r Report) conclude(w io.Writer, what string) error {
 		coveredElsewhere -= covered
 		fmt.Fprintf(w, "  missed         %d by the %s, %s%s", e.Missed, e.title(), limit, duringStall(covered))
 		if e.FirstBlockMs > 0 {
-			fmt.Fprintf(w, "; the next holder's first block came %d ms after it began", e.FirstBlockMs)
+			fmt.Fprintf(w, "; the next holder's first block came %d ms after the event", e.FirstBlockMs)
 		}
 		fmt.Fprintln(w)
 	}
@@ -63,8 +63,8 @@ func (r Report) conclude(w io.Writer, what string) error {
 		fmt.Fprintf(w, "\nNo slot was signed twice. %s could not judge the missed slots: run it on an idle machine.\n", what)
 		return excuse.ErrNotJudged
 	case excuses > 0:
-		fmt.Fprintf(w, "\nNo slot was signed twice. %s passed, but this machine stalled, and %d of the counts "+
-			"needed an excuse.\nRun it on an idle machine for exact counts.\n", what, excuses)
+		fmt.Fprintf(w, "\nNo slot was signed twice. %s passed, but this machine stalled, and %d of the limits "+
+			"were exceeded only because of that.\nRun it on an idle machine for exact counts.\n", what, excuses)
 	default:
 		fmt.Fprintf(w, "\nNo slot was signed twice, and no planned operation missed a slot. %s passed.\n", what)
 	}

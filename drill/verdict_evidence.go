@@ -151,7 +151,7 @@ func (s *Sandbox) Replay() (replay.Result, error) {
 func (d *drill) signatures() ([]Signature, error) {
 	for _, m := range d.Members {
 		if _, err := os.Stat(filepath.Join(m.Home, ledgerFile)); err != nil {
-			return nil, fmt.Errorf("drill: the ledger of %s is gone: %w", m.ID, err)
+			return nil, fmt.Errorf("drill: the ledger of %s is missing: %w", m.ID, err)
 		}
 	}
 	list, err := ReadLedgers(d.Ledgers())
