@@ -192,8 +192,8 @@ func firstDifference(a, b string) string {
 	return fmt.Sprintf("...%s... here, ...%s... there", around(a), around(b))
 }
 
-// run applies entries starting at a base state. It keeps the encoded state at each index in keep, and adds
-// epochs and refusals to r unless it is nil.
+// run applies entries starting at a base state. For each index that is a key of keep, it stores the encoded state
+// there. It adds epochs and refusals to r unless r is nil.
 func run(base baseState, entries map[uint64]raft.Log, last uint64, keep map[uint64]string, r *Result) error {
 	state := base.state
 	for i := base.index; ; i++ {
