@@ -50,8 +50,8 @@ type RemoveToken struct {
 	ID string `json:"id"`
 }
 
-// PutInvite invites a new member. Any ban remains until the invite is used. At the limit, the oldest invites are
-// removed, unused ones first, because used ones record admission times (see Admitted).
+// PutInvite invites a new member. Any ban remains until the invite is used. When the limit on invites is reached, the
+// oldest are removed, unused ones first, because used ones record admission times (see Admitted).
 type PutInvite struct {
 	Invite Invite `json:"invite"`
 }

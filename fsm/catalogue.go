@@ -91,8 +91,8 @@ type Dropped struct {
 // was dropped. known reports whether the catalogue lists or once listed it in any repository; an unknown backup may
 // belong to another cluster.
 //
-// A sweep must use the state from the start of its step, or an earlier one, because a backup that references this one's
-// packs may have started since.
+// A sweep must use the state from the start of its step, or an earlier state, because a new backup that references the
+// condemned backup's packs may have started since.
 func (s *State) Condemned(repository, id string) (condemned, known bool) {
 	if b, ok := s.Backups[id]; ok {
 		return b.Repository == repository && b.failedOrExpired(), true
@@ -142,7 +142,8 @@ func (s *State) BackupRoom() int {
 }
 
 // makeRoom drops the oldest failed or expired backup from a full catalogue, so that a permanently lost repository
-// cannot block the others. If the repository still exists, the next sweep finds the backup in Dropped.
+// cannot block backups to other repositories. If the repository still exists, the next sweep finds the backup in
+// Dropped.
 func (s *State) makeRoom(e Entry) {
 	if id, ok := s.oldestRemovableBackup(); ok && len(s.Backups) >= MaxBackups {
 		s.dropBackup(e, id)

@@ -7,8 +7,8 @@ const (
 	costSince   = 11 // introduced BackupSeries.TestRestored and Retained
 )
 
-// BackupSeries is what the state remembers about the backups of one kind in one repository. Retention often removes a
-// verified backup long before the next verification is due. Version 10.
+// BackupSeries is what the state remembers about the backups of one kind in one repository. It is needed because
+// retention often removes a verified backup long before the next verification is due. Version 10.
 type BackupSeries struct {
 	Repository string `json:"repository"`
 	Copies     string `json:"copies"`
@@ -42,8 +42,8 @@ func (s *State) recordSeries(b Backup, at int64) {
 	}
 }
 
-// recordRepositorySize records the size that a sweep measured. The surplus is attributed to the data backups, if any,
-// since snapshots rarely share packs.
+// recordRepositorySize records the size that a sweep measured. Whatever the catalogue's backups do not account for is
+// attributed to the data backups, if any, since snapshots rarely share packs.
 func (s *State) recordRepositorySize(repository string, size int64) {
 	for _, b := range s.Backups { // order does not matter for a sum
 		if b.Repository == repository {

@@ -20,7 +20,7 @@ type Cluster struct {
 
 	Overlay  string  `json:"overlay,omitempty"`   // config.ini lines for every member's node, applied on top of its own template
 	Overlaid uint64  `json:"overlaid,omitempty"`  // index of the entry that last changed Overlay
-	Proven   *string `json:"proven,omitempty"`    // the previous overlay, until a rollout has brought Overlay to all members
+	Proven   *string `json:"proven,omitempty"`    // the previous overlay, kept until Overlay is rolled out to all members
 	TakeOver bool    `json:"take_over,omitempty"` // after a rollout the member restarted last takes over production
 
 	MaintenanceUntil int64 `json:"maintenance_until,omitempty"` // Unix ms: automatic end; 0: none. Version 5
@@ -43,8 +43,8 @@ func (c Cluster) Version1() Cluster {
 const reserveSince = 6
 
 // FixedLease reports whether the holder keeps the lease Cluster.Slots ahead instead of extending it slot by slot [L11].
-// Either the setting is on, or some member runs an older version, whose grants as leader would race with each
-// extension.
+// That is the case if the setting is on, or if some member runs an older version. As leader, such a member would issue
+// grants that race with each extension.
 func (s *State) FixedLease() bool { return s.Cluster.FixedLease || s.EntryVersion() < reserveSince }
 
 // FixedLeaseMembers returns the sorted ids of the members whose version only supports the fixed lease.

@@ -88,8 +88,9 @@ func (s *State) LastUpgrade(member, tag string) (last Operation, previous string
 	return last, previous, ok
 }
 
-// LeavesCrashedVersion reports whether an upgrade has reverted a member from a version that crashed. If this upgrade
-// then fails, the member is not rolled back to that version, because its node is probably just too damaged to start.
+// LeavesCrashedVersion reports whether an upgrade has moved a member from a version that crashed back to the previous
+// one. If this upgrade then fails, the member is not rolled back to the crashed version, because the likely cause is
+// that its node is too damaged to start.
 func (s *State) LeavesCrashedVersion(r Roll, member string) bool {
 	before := r.Before[member]
 	last, previous, ok := s.LastUpgrade(member, firstNonEmpty(before.Tag, before.Runs.Tag))
