@@ -135,7 +135,7 @@ func checkLogMatching(a, b raftLog) error {
 		case x.Term == y.Term:
 			agreed = true
 		case agreed:
-			return fmt.Errorf("replay: entry %d has term %d in %s but term %d in %s, and later ones agree",
+			return fmt.Errorf("replay: entry %d has term %d in %s but term %d in %s, although later entries agree",
 				i, x.Term, a.dir, y.Term, b.dir)
 		}
 	}
