@@ -133,7 +133,7 @@ func TestReplay(t *testing.T) {
 		{"snapshots everywhere", []raftLog{logOf("m1", h[11:], good), logOf("m2", h[11:], good)}, 11, n, n, 3, ""},
 
 		{"the same entry with other data", []raftLog{logOf("m1", h), logOf("m2", changed), logOf("m3", h)}, 0, 0, 0, 0, "entry 9 of term 1 is not the same in m1 and m2"},
-		{"another term in the middle", []raftLog{logOf("m1", h), logOf("m2", h), logOf("m3", elsewhere)}, 0, 0, 0, 0, "and later ones agree"},
+		{"another term in the middle", []raftLog{logOf("m1", h), logOf("m2", h), logOf("m3", elsewhere)}, 0, 0, 0, 0, "although later entries agree"},
 		{"a hole", []raftLog{logOf("m1", append(slices.Clone(h[:5]), h[6:]...)), logOf("m2", append(slices.Clone(h[:5]), h[6:]...))}, 0, 0, 0, 0, "gaps"},
 		{"an unreadable entry", []raftLog{logOf("m1", garbage)}, 0, 0, 0, 0, "entry 9"},
 		{"a snapshot that is not what the log makes", []raftLog{logOf("m1", h), logOf("m2", h, wrong), logOf("m3", h)}, 0, 0, 0, 0, "the state of m2 at index 11 differs"},
