@@ -223,7 +223,8 @@ type SnapshotRequest struct {
 	Description string `json:"snapshot_description"`
 }
 
-// Wants reports whether nodeos creates a snapshot of this block for the request (Spring's source, snapshot_scheduler.cpp).
+// Wants reports whether this request makes nodeos create a snapshot of the given block (Spring's source,
+// snapshot_scheduler.cpp).
 func (r SnapshotRequest) Wants(num uint32) bool {
 	if r.Spacing == 0 || num < r.Start {
 		return num == r.Start
@@ -322,8 +323,8 @@ func (c *Client) ActivatedFeatures(ctx context.Context) ([]Feature, error) {
 	return answer.Features, err
 }
 
-// TableRows requests rows of a table in the head's state. An empty result is not an error; ErrNoTable means that the account or its table
-// does not exist.
+// TableRows requests rows of a table as of the head block. An empty result is not an error; ErrNoTable means that the
+// account or its table does not exist.
 func (c *Client) TableRows(ctx context.Context, q TableQuery) (r TableRows, err error) {
 	if q.Limit == 0 {
 		q.Limit = 10
@@ -342,8 +343,8 @@ func (c *Client) Paused(ctx context.Context) (paused bool, err error) {
 	return paused, err
 }
 
-// Pause sets the pause flag. It returns before the block in progress is done: nodeos may request one more signature up to half a second later
-// (fact 24).
+// Pause sets the pause flag. It returns before the block in progress is done: nodeos may request one more signature up
+// to half a second later (fact 24).
 func (c *Client) Pause(ctx context.Context) error {
 	return c.read(ctx, "/v1/producer/pause", nil, nil)
 }

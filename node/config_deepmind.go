@@ -14,7 +14,8 @@ import (
 // DeepMind configures a reader's node, which logs everything it executes, never signs and accepts no transactions.
 type DeepMind struct {
 	File string // output path; reopened on each SIGHUP
-	// TiersUp is the result of [TiersUp] for the program. Builds without eos-vm-oc-enable reject that option.
+	// TiersUp is the result of [TiersUp] for the program. Builds that do not support eos-vm-oc-enable reject that
+	// option.
 	TiersUp bool
 	// NoConsole omits contracts' console output from the blocks.
 	NoConsole bool
@@ -84,8 +85,8 @@ func sameValue(have, want string) bool {
 	return strings.EqualFold(have, want)
 }
 
-// WithoutDeepMind removes the options that deep mind controls from config.ini lines that members of all roles share.
-// Invalid input is returned unchanged.
+// WithoutDeepMind removes the options that a reader's deep-mind setup controls. It is for config.ini lines that are
+// shared by members of all roles. Invalid input is returned unchanged.
 func WithoutDeepMind(lines string) string {
 	all, err := ParseINI(lines)
 	if err != nil {

@@ -13,8 +13,8 @@ type Layer struct{ Name, Text string }
 // accumulatingKeys lists the repeatable settings that accumulate across layers instead of being replaced.
 var accumulatingKeys = []string{"plugin", "p2p-peer-address", "signature-provider"}
 
-// Lay merges layers of a config.ini: a later layer replaces all earlier settings with the same key, except plugin, p2p-peer-address and
-// signature-provider, which accumulate. Comments are dropped. A *ConfigError names the layer.
+// Lay merges layers of a config.ini: a later layer replaces all earlier settings with the same key, except plugin,
+// p2p-peer-address and signature-provider, which accumulate. Comments are dropped. A *ConfigError names the layer.
 func Lay(layers ...Layer) (string, error) {
 	var all []Setting
 	for _, l := range layers {

@@ -18,9 +18,9 @@ func isLeap5Version(version []byte) bool {
 	return err == nil && v.Major == 5 && v.Minor == 0
 }
 
-// BuildLeapLogging is [BuildLogging] for Leap 5, which reports its head block through the default logger. The gate needs those
-// lines in order with the block announcements [S13], so both loggers write to stdout. Both also write to stderr, which
-// therefore carries the complete log, so the manager's own log must ignore stdout.
+// BuildLeapLogging is [BuildLogging] for Leap 5, which reports its head block through the default logger. The gate
+// needs those lines in sequence with the block announcements [S13], so both loggers write to stdout. Both also write to
+// stderr, which therefore carries the complete log, so the manager's own log must ignore stdout.
 func BuildLeapLogging(addition []byte) ([]byte, error) {
 	c, err := newLogging(addition, "debug")
 	if err != nil {

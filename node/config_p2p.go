@@ -11,9 +11,9 @@ import (
 )
 
 // p2pEndpoints returns the values of p2p-listen-endpoint and p2p-server-address. They come from the template, except
-// that our address replaces the endpoint with our port, or else the first endpoint. The endpoint keeps its suffix
-// (`0.0.0.0:9876:600KB/s`) unless ours has one. Transaction-only endpoints are skipped, because other members' nodes
-// need blocks. If no endpoint qualifies, ours is appended. If ours is empty, nothing changes.
+// that our address replaces the endpoint that uses the same port, or else the first endpoint. The endpoint keeps its
+// suffix (`0.0.0.0:9876:600KB/s`) unless ours has one. Transaction-only endpoints are skipped, because other members'
+// nodes need blocks. If no endpoint qualifies, ours is appended. If ours is empty, nothing changes.
 func p2pEndpoints(endpoints, addresses []string, ours string) (all, public []string, note string, err error) {
 	if n := max(1, len(sortedUnique(endpoints))); len(addresses) > n {
 		return nil, nil, "", &ConfigError{Key: "p2p-server-address", Text: fmt.Sprintf("%d addresses for %d p2p-listen-endpoint", len(addresses), n), Hint: "nodeos accepts at most one per endpoint"}

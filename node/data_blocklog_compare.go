@@ -53,7 +53,7 @@ func hasUnindexedBlocks(path string) bool {
 	return err != nil || indexed != last || last <= 0 || end-last > maxBlockSize
 }
 
-// Supersedes reports whether another block log, or a stride of one, can be deleted without losing blocks. That is so if
+// Supersedes reports whether another block log, or a stride of one, can be deleted without losing blocks. It can if
 // this layout has the same blocks, or if the log has at most one block or is pruned and therefore expendable. soon is
 // true if this layout lacks only the log's newest blocks, which the node will get from its peers.
 func (l Layout) Supersedes(log string) (now, soon bool) {
@@ -71,7 +71,7 @@ func (l Layout) Supersedes(log string) (now, soon bool) {
 	if c.Last < head.last {
 		return false, true
 	}
-	if c.Pruned { // a pruned log will drop them
+	if c.Pruned { // a pruned log will eventually drop those blocks
 		return false, false
 	}
 	// A block contains its predecessor's ID, so logs that agree on one block agree on all before it.

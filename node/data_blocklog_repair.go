@@ -19,12 +19,12 @@ import (
 const maxTailBlocks = 1000
 
 // maxCleanTailBlocks replaces maxTailBlocks after a clean stop. A full disk interrupts one append, and nodeos then
-// stops cleanly (fact 16). A larger mismatch cannot come from nodeos.
+// stops cleanly (fact 16). A larger mismatch cannot have been caused by nodeos.
 const maxCleanTailBlocks = 2
 
-// JoinBlockLog aligns the ends of blocks.log and blocks.index: it adds positions missing from the index and truncates
-// an incomplete block, which peers will resend. change describes what it did, or is "" if nothing changed. Call it only
-// while no nodeos is using the files.
+// JoinBlockLog repairs a mismatch between the ends of blocks.log and blocks.index: it adds positions missing from the
+// index and truncates an incomplete block, which peers will resend. change describes what it did, or is "" if nothing
+// changed. Call it only while no nodeos is using the files.
 func (l Layout) JoinBlockLog() (change string, err error) {
 	if l.logIsUnwritten() {
 		return "deleted an empty blocks.log", os.Remove(l.log())
