@@ -127,7 +127,7 @@ func checkAcceptsTransactions(ini []Setting, args []string) error {
 		return nil
 	}
 	return &ConfigError{
-		Key: key, Text: "is off, so nodeos would refuse the actfinkey of [finalizer]",
+		Key: key, Text: "is off, so nodeos would refuse the actfinkey transaction that [finalizer] needs",
 		Hint: "remove this setting, or the [finalizer] section of config.toml",
 	}
 }

@@ -251,7 +251,7 @@ func (s Settings) check(template []Setting) error {
 	}
 	if s.SignerMillis < 0 || s.SignerMillis > 2000 {
 		return &ConfigError{Key: "keosd-provider-timeout", Text: fmt.Sprintf("%d ms", s.SignerMillis),
-			Hint: "1 to 2000; without a limit, a stuck signer blocks nodeos' main thread"}
+			Hint: "use 1 to 2000; without a limit, a stuck signer blocks nodeos' main thread"}
 	}
 	deepMind := nodeargs.Parse(s.Args).Has("deep-mind")
 	gossipEnabled := slices.ContainsFunc(template, func(t Setting) bool { return t.Key == "p2p-bp-gossip-endpoint" })
@@ -297,7 +297,7 @@ func (s Settings) check(template []Setting) error {
 				Hint: "remove the line"}
 		case "logconf":
 			return &ConfigError{Key: t.Key, Text: "the manager owns logging.json: " +
-				"the gate reads nodeos' slot lines from it", Hint: "put additions in the logging template"}
+				"the gate needs it to read nodeos' slot lines", Hint: "put additions in the logging template"}
 		}
 	}
 	if s.Fence == FenceGate && len(s.Keys) > 0 {
@@ -307,7 +307,7 @@ func (s Settings) check(template []Setting) error {
 	}
 	switch {
 	case s.Fence != FenceGate && s.Fence != FencePause:
-		return &ConfigError{Key: "fence", Text: string(s.Fence) + " is unknown", Hint: "gate or pause"}
+		return &ConfigError{Key: "fence", Text: string(s.Fence) + " is unknown", Hint: "use gate or pause"}
 	case len(s.Producers) == 0:
 		return nil
 	case deepMind:
@@ -341,7 +341,7 @@ func checkHTTP(key, addr string) error {
 		return &ConfigError{Key: key, Text: fmt.Sprintf("%q is not host:port", addr), Hint: "e.g. 127.0.0.1:8888"}
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return &ConfigError{Key: key, Text: fmt.Sprintf("%q has no valid port", addr), Hint: "1 to 65535"}
+		return &ConfigError{Key: key, Text: fmt.Sprintf("%q has no valid port", addr), Hint: "use a port from 1 to 65535"}
 	}
 	if !onLoopback(host) {
 		return &ConfigError{Key: key, Text: addr + " would let anyone pause and resume this producer", Hint: "use a loopback address"}

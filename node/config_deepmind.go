@@ -35,7 +35,7 @@ func (d DeepMind) options() []deepMindOption {
 		{Setting{Key: "api-accept-transactions", Value: "false"}, "nodeos requires that for deep mind"},
 		{Setting{Key: "p2p-accept-transactions", Value: "false"}, "nodeos requires that for deep mind"},
 		{Setting{Key: "contracts-console", Value: strconv.FormatBool(!d.NoConsole)}, "reader.console controls it"},
-		{Setting{Key: "read-mode", Value: "head"}, "its streams have reversible blocks, and no speculative ones"},
+		{Setting{Key: "read-mode", Value: "head"}, "its streams include reversible blocks, and no speculative ones"},
 		{Setting{Key: tierUpOption, Value: "none"}, "a transaction that tier-up interrupts would be printed twice"},
 	}
 }

@@ -25,7 +25,7 @@ func categoryAddresses(theirs []string, ours string, plugins []string) ([]string
 		name, address, ok := strings.Cut(value, ",")
 		i := slices.IndexFunc(nodeargs.Categories, func(c nodeargs.Category) bool { return c.Name == name })
 		if !ok || i < 0 {
-			return nil, refuse(value, "does not start with a nodeos API category", "such as chain_ro,0.0.0.0:8889")
+			return nil, refuse(value, "does not start with a nodeos API category", "for example: chain_ro,0.0.0.0:8889")
 		}
 		if plugin := "eosio::" + nodeargs.Categories[i].Plugin; !slices.Contains(plugins, plugin) {
 			return nil, refuse(value, "requires its plugin", "add: plugin = "+plugin)
@@ -35,7 +35,7 @@ func categoryAddresses(theirs []string, ours string, plugins []string) ([]string
 		}
 		host, port, err := net.SplitHostPort(address)
 		if err != nil || port == "" {
-			return nil, refuse(value, "has no address", "want HOST:PORT, or the path of a unix socket, which begins with / or ./")
+			return nil, refuse(value, "has no address", "use HOST:PORT, or the path of a unix socket, which begins with / or ./")
 		}
 		if other, taken := hosts[port]; taken && other != host {
 			hint := "use one spelling of the host for each port"

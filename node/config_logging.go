@@ -181,7 +181,7 @@ func withoutTrailingCommas(text []byte) []byte {
 // jsonProblem describes a JSON error and its position.
 func jsonProblem(text []byte, err error) string {
 	at := int64(len(text)) + 1
-	problem := "it ends too early"
+	problem := "unexpected end of file"
 	var syntax *json.SyntaxError
 	var kind *json.UnmarshalTypeError
 	switch {

@@ -40,7 +40,7 @@ func (s Settings) checkProvider(value string, gossipEnabled bool) error {
 	switch {
 	case !ok:
 		return &ConfigError{Key: "signature-provider", Text: "malformed",
-			Hint: "want PUBLIC_KEY=KEY:... ; nodeos would log the whole value"}
+			Hint: "use PUBLIC_KEY=KEY:... ; nodeos would log the whole value"}
 	case p.bls():
 		if p.kind != "KEY" {
 			return &ConfigError{Key: "signature-provider", Text: Mask(p.public) + " must be KEY: nodeos supports no other provider for BLS keys"}
@@ -59,7 +59,7 @@ func (s Settings) checkProvider(value string, gossipEnabled bool) error {
 func (s Settings) checkPeerKey(p provider) error {
 	public, err := k1.ParsePublic(p.public)
 	if err != nil {
-		return &ConfigError{Key: "signature-provider", Text: Mask(p.public) + " is not a public key", Hint: "want EOS... or PUB_K1_..."}
+		return &ConfigError{Key: "signature-provider", Text: Mask(p.public) + " is not a public key", Hint: "use EOS... or PUB_K1_..."}
 	}
 	if private, err := k1.ParsePrivate(p.data); err != nil || private.Public() != public {
 		return &ConfigError{Key: "signature-provider", Text: "the private key does not match " + p.public,
@@ -68,7 +68,7 @@ func (s Settings) checkPeerKey(p provider) error {
 	for _, key := range s.Keys {
 		if signs, err := k1.ParsePublic(key); err == nil && signs == public {
 			return &ConfigError{Key: "signature-provider", Text: p.public + " signs blocks, and is already in [signer]",
-				Hint: "remove the line; for p2p-bp-gossip-endpoint make another key, and register that with regpeerkey"}
+				Hint: "remove the line; for p2p-bp-gossip-endpoint create another key, and register it with regpeerkey"}
 		}
 	}
 	return nil
