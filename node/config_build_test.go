@@ -112,7 +112,7 @@ func TestBuildRefuses(t *testing.T) {
 		"category, no plugin":    {func(s *Settings) { s.Template += "http-category-address = trace_api,127.0.0.1:8889\n" }, "http-category-address", "eosio::trace_api_plugin"},
 		"category, no address":   {func(s *Settings) { s.Template += "http-category-address = chain_ro,nodeos.sock\n" }, "http-category-address", "unix socket"},
 		"category and socket":    {func(s *Settings) { s.Template += "http-category-address = chain_ro,:1\nunix-socket-path = x.sock\n" }, "unix-socket-path", "./x.sock"},
-		"producer key as peer's": {func(s *Settings) { s.Template += gossip + "signature-provider = " + devPub + "=KEY:" + devPriv }, "signature-provider", "make another key"},
+		"producer key as peer's": {func(s *Settings) { s.Template += gossip + "signature-provider = " + devPub + "=KEY:" + devPriv }, "signature-provider", "create another key"},
 		"peer key by keosd": {func(s *Settings) {
 			s.Template += gossip + "signature-provider = " + peerPub + "=KEOSD:http://127.0.0.1:6666"
 		}, "signature-provider", "bypass the gate"},
@@ -345,7 +345,7 @@ func TestBuildLogging(t *testing.T) {
 		}
 	}
 	for bad, want := range map[string]string{
-		"{\n": "line 2, column 1: it ends too early", `{"includes": ["x"]}`: "includes",
+		"{\n": "line 2, column 1: unexpected end of file", `{"includes": ["x"]}`: "includes",
 		"{\n \"loggers\": [}": "line 2, column 14: invalid character '}'", "{\"appenders\":\n  {}}": "line 2, column 3: appenders has the wrong type (object)",
 		`{"appenders": [{"name": "o", "type": "console", "args": {"stream": 0}}]}`:                              "std_error or std_out",
 		`{"appenders": [{"name": "o", "type": "dmlog"}], "loggers": [{"name": "default", "appenders": ["o"]}]}`: "could write to stdout",
