@@ -17,14 +17,14 @@ import (
 // Contents describes the chain data in a data directory, based only on file names and headers; it does not prove that
 // the data is valid.
 type Contents struct {
-	Log         bool           // blocks.log
-	Index       bool           // blocks.index; nodeos does not start without it (fact 18)
+	Log         bool           // blocks.log exists
+	Index       bool           // blocks.index exists; nodeos does not start without it (fact 18)
 	First, Last uint32         // blocks in blocks.log and its retained strides; 0, 0 if none or unknown
 	Unindexed   bool           // blocks.log may contain blocks that First and Last do not include
 	Pruned      bool           // block-log-retain-blocks: the start of the log is gone
-	Memory      bool           // state/shared_memory.bin
-	ChainHead   bool           // state/chain_head.dat
-	ForkDB      bool           // blocks/reversible/fork_db.dat
+	Memory      bool           // the state file, state/shared_memory.bin, exists
+	ChainHead   bool           // state/chain_head.dat exists
+	ForkDB      bool           // blocks/reversible/fork_db.dat exists
 	Snapshots   []SnapshotFile // finished snapshots, sorted by block
 	Leftovers   []string       // paths of snapshots whose block never became irreversible (fact 22)
 	Safety      bool           // finalizers/ is not empty
@@ -167,9 +167,9 @@ func (l Layout) strides() ([]stride, error) {
 }
 
 // logHead is derived from the header of blocks.log and the length of its index. The format comes from Spring's source
-// (libraries/chain/block_log.cpp, fact 72). The header has a four-byte version, whose highest bit means pruned, and
-// from version 2 on the first block's number. The index has eight bytes per block, starting with that block. A pruned
-// log ends with the number of blocks it still has.
+// (libraries/chain/block_log.cpp, fact 72). The header starts with a four-byte version, whose highest bit means pruned.
+// From version 2 on, the first block's number follows. The index has eight bytes per block, starting with that block. A
+// pruned log ends with the number of blocks it still has.
 type logHead struct {
 	first, last uint32 // 0, 0 without blocks
 	headerFirst uint32 // the first block according to the header; set even without an index

@@ -20,7 +20,8 @@ import (
 	"roundtable/meter"
 )
 
-// Space is the free space of a file system and the minimum below which resource_monitor_plugin stops nodeos (fact 15).
+// Space is the free space of a file system, and the minimum (Least) below which resource_monitor_plugin stops nodeos
+// (fact 15).
 type Space struct {
 	Dir               string
 	Size, Free, Least uint64 // bytes
@@ -35,8 +36,8 @@ func (s Space) String() string {
 	return fmt.Sprintf("%s has %s free, and nodeos requires %s", s.Dir, meter.FormatSize(free), meter.FormatSize(least))
 }
 
-// minFreeBytes is the minimum free space if nodeos is configured not to stop on a full disk, since a mapped state would
-// then cause a SIGBUS.
+// minFreeBytes is the minimum free space if nodeos is configured not to stop on a full disk. With a memory-mapped
+// state, a full disk would cause a SIGBUS.
 const minFreeBytes = 64 << 20
 
 // Spaces returns the free space and threshold of each file system that holds node data.

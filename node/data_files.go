@@ -27,10 +27,10 @@ type DataFile struct {
 	Size int64
 }
 
-// Files lists the files a node needs to resume after a stop (fact 18), sorted by name: the block log with its index and retained strides, the
-// fork database, and the whole state directory. The list is complete only after a clean stop (Supervisor.StoppedCleanly), because fork_db.dat
-// and chain_head.dat do not exist while nodeos is running. Immutable and appended files may be backed up before the
-// node stops.
+// Files lists the files a node needs to resume after a stop (fact 18), sorted by name: the block log with its index and
+// retained strides, the fork database, and the whole state directory. The list is complete only after a clean stop
+// (Supervisor.StoppedCleanly), because fork_db.dat and chain_head.dat do not exist while nodeos is running. Immutable
+// and appended files may be backed up before the node stops.
 //
 // An appended file can start over: with blocks-log-stride, a full blocks.log is renamed to a stride and replaced by an
 // empty one. So check a file's size and first bytes before resuming a partial upload.

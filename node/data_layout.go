@@ -24,8 +24,8 @@ type Layout struct {
 // DefaultLayout is nodeos' default layout.
 func DefaultLayout(dataDir string) Layout { return layoutOf(nodedirs.Of("", dataDir, nil)) }
 
-// LayoutOf returns the layout of a nodeos started with this config.ini and these arguments, which take precedence. An unreadable config.ini
-// counts as empty, since nodeos could not start with it anyway.
+// LayoutOf returns the layout of a nodeos started with this config.ini and these arguments, which take precedence. An
+// unreadable config.ini counts as empty, since nodeos could not start with it anyway.
 func LayoutOf(configDir, dataDir string, args []string) Layout {
 	dirs, _ := nodedirs.Load(configDir, dataDir, args)
 	return layoutOf(dirs)

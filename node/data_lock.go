@@ -95,7 +95,7 @@ func (l *Lock) Orphan() int {
 
 // Reap makes sure that an earlier manager's child is dead: it sends SIGTERM, then SIGKILL after stopTimeout without
 // activity, and waits. A nodeos whose manager is gone writes a clean state and then dies of SIGPIPE (fact 13). clean is
-// false if SIGKILL was needed. After an error, no node may be started, because waiting failed.
+// false if SIGKILL was needed. An error means that waiting failed, and no node may then be started.
 func (l *Lock) Reap(ctx context.Context, stopTimeout time.Duration, log *slog.Logger) (clean bool, err error) {
 	l.mu.Lock()
 	child := l.content.Child

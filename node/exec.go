@@ -15,9 +15,10 @@ import (
 	"roundtable/internal/lib/child"
 )
 
-// startHelper starts a process other than nodeos in its own group, which dies with this process. One goroutine passes
-// each line of its stdout and stderr to the line callback. stdin may be nil. Call finish once the child is done: it
-// waits at most a second for the last lines, because a process that left the group may keep the pipe open.
+// startHelper starts a process other than nodeos in its own process group. The child dies with this process. One
+// goroutine passes each line of its stdout and stderr to the line callback. stdin may be nil. Call finish once the
+// child is done: it waits at most a second for the last lines, because a process that left the group may keep the pipe
+// open.
 func startHelper(path string, args, env []string, stdin *os.File, line func([]byte),
 ) (c *child.Process, finish func(), err error) {
 	cmd := exec.Command(path, args...) //nolint:noctx // it is stopped by signaling its group
@@ -77,7 +78,7 @@ func startPiped(cmd *exec.Cmd, outs []output) (c *child.Process, finish func(tim
 	}, nil
 }
 
-// readLines passes every line of r to take, with its newline unless it was truncated to limit bytes; take must not
+// readLines passes every line of r to onLine, with its newline unless it was truncated to limit bytes; onLine must not
 // retain the slice.
 func readLines(r io.Reader, limit int, onLine func(line []byte, cut bool)) error {
 	in := bufio.NewReaderSize(r, readBufferSize)

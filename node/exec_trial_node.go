@@ -38,10 +38,10 @@ const (
 	maxPortAttempts  = 3 // another process may take the port before nodeos binds it
 )
 
-// Trial verifies that a chain can be started from the data in a scratch folder: it starts nodeos without producers, keys or peers, waits
-// until HTTP answers, requests get_info and stops it, which must be a clean exit. This takes as long as nodeos needs, hours for a replay;
-// when ctx ends, nodeos is killed. No process is left when Trial returns. Like any run of nodeos, it modifies the data
-// in Dir/data.
+// Trial verifies that a chain can be started from the data in a scratch folder: it starts nodeos without producers,
+// keys or peers, waits until its HTTP API responds, requests get_info and stops nodeos, which must exit cleanly. This
+// takes as long as nodeos needs, hours for a replay; when ctx ends, nodeos is killed. No process is left when Trial
+// returns. Like any run of nodeos, it modifies the data in Dir/data.
 //
 // An empty p2p-listen-endpoint disables p2p: nodeos then does not listen (Spring's source, net_plugin.cpp; not
 // observed). max-clients = 0 would mean no limit. There are no outgoing connections either. The process has a low
@@ -134,7 +134,8 @@ func (cfg TrialConfig) attempt(ctx context.Context) (info Info, exit *Exit, err 
 	return info, nil, nil
 }
 
-// trialArgs removes arguments that a trial must not have, with their values: the real node's file locations, ports, peers, plugins and keys.
+// trialArgs removes arguments that a trial must not have, with their values: the real node's file locations, ports,
+// peers, plugins and keys.
 func trialArgs(args []string) []string {
 	return nodeargs.Parse(args).Without(func(o nodeargs.Option) bool {
 		return o.Name != "" && forbiddenInTrial(o.Name)
