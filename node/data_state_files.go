@@ -56,7 +56,7 @@ func (l Layout) protectForeignFiles(args []string) ([]string, error) {
 	case foreignIndex < 0:
 		return args, nil
 	case line.Has(hardReplayOption):
-		return nil, fmt.Errorf("%s would delete %s: move that out of the state directory",
+		return nil, fmt.Errorf("%s would delete %s: move it out of the state directory",
 			hardReplayFlag, filepath.Join(l.State, names[foreignIndex]))
 	}
 	for _, name := range names {

@@ -123,7 +123,7 @@ func (cfg TrialConfig) attempt(ctx context.Context) (info Info, exit *Exit, err 
 		return Info{}, s.Status().LastExit, cfg.failureError(ctx, s, err)
 	}
 	if info, err = client.Info(ctx); err != nil {
-		return Info{}, nil, fmt.Errorf("node: %w: it is up but does not answer: %w", ErrTrial, err)
+		return Info{}, nil, fmt.Errorf("node: %w: it is up but does not respond: %w", ErrTrial, err)
 	}
 	if err = s.Stop(ctx); err == nil {
 		err = s.StoppedCleanly()
