@@ -40,8 +40,8 @@ func (a azureAccount) url() (string, error) {
 	return protocol + "://" + a.name + "." + domain, nil
 }
 
-// azureSecrets are the variables that each grant access on their own. If the repository sets one, all are ignored in
-// the process's environment.
+// azureSecrets are the variables that each grant access on their own. If the repository sets any of them, none is read
+// from the process's environment.
 var azureSecrets = []string{
 	"AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN", "AZURE_STORAGE_CONNECTION_STRING", "AZURE_STORAGEBLOB_CONNECTIONSTRING", "AZURE_CLIENT_ID",
 }
@@ -110,7 +110,7 @@ func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCrede
 	if client == "" {
 		return azidentity.NewDefaultAzureCredential(nil)
 	}
-	private := false // true if the cloud is not in Microsoft's known list
+	private := false // true if the authority is not one of Microsoft's known clouds
 	if authority := env.own("AZURE_AUTHORITY_HOST"); authority != "" {
 		o.Cloud = azclouds.Configuration{ActiveDirectoryAuthorityHost: authority}
 		private = !slices.ContainsFunc([]azclouds.Configuration{azclouds.AzurePublic, azclouds.AzureChina, azclouds.AzureGovernment}, func(c azclouds.Configuration) bool {

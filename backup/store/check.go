@@ -15,8 +15,8 @@ import (
 const leftoverAge = time.Hour
 
 // Check tests everything a repository needs: it writes an object, checks that overwriting it is refused, then reads,
-// lists and deletes it. It retries only briefly. It also deletes objects left by earlier checks, for example for lack
-// of delete permission.
+// lists and deletes it. It retries only briefly. It also deletes objects that earlier checks left behind, for example
+// because they lacked delete permission.
 func (b *Bucket) Check(ctx context.Context) error {
 	quick := b.withShortRetries()
 	name, body := backup.CheckAt+rand.Text(), []byte("roundtable was here: "+rand.Text())

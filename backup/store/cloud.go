@@ -38,7 +38,7 @@ func (c *cloud) put(ctx context.Context, name string, body []byte) error {
 	return c.noBucket(c.create(ctx, c.prefix+name, body))
 }
 
-// errNoBucket replaces "not found" for requests that need no existing object.
+// errNoBucket replaces "not found" for requests that need no existing object, where only the bucket can be missing.
 var errNoBucket = errors.New("the bucket does not exist")
 
 func (c *cloud) noBucket(err error) error {

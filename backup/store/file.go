@@ -118,7 +118,7 @@ func (f *folder) write(ctx context.Context, final string, body []byte) (err erro
 			_ = os.Remove(file.Name())
 		}
 	}()
-	_ = fsutil.TryLock(file, fsutil.Exclusive) // if locks are unsupported, sweep goes by the file's age
+	_ = fsutil.TryLock(file, fsutil.Exclusive) // if locks are unsupported, sweep uses the file's age
 	limiter := f.limits.upload()
 	for rest := body; len(rest) > 0; {
 		n := chunkSize(limiter, len(rest))
@@ -147,8 +147,8 @@ func (f *folder) write(ctx context.Context, final string, body []byte) (err erro
 	return durable.Sync(filepath.Dir(final))
 }
 
-// renameNoReplace renames a file without replacing another. Some file systems cannot do that atomically, and some have
-// no hard links.
+// renameNoReplace renames a file, and fails if the new name exists. It falls back to a hard link, because some file
+// systems cannot do such a rename atomically, while others have no hard links.
 func renameNoReplace(from, to string) error {
 	err := unix.Renameat2(unix.AT_FDCWD, from, unix.AT_FDCWD, to, unix.RENAME_NOREPLACE)
 	switch {
@@ -247,7 +247,7 @@ func (f *folder) get(ctx context.Context, name string, limit int64) ([]byte, err
 }
 
 // page lists a folder in two pages, so that a caller who needs only a few names does not wait for millions. Folder
-// listings are unordered, so next holds the first page's names, for the second to skip.
+// listings are unordered, so next holds the first page's names, which the second page skips.
 func (f *folder) page(ctx context.Context, prefix, from string) (objects []backup.Object, next string, err error) {
 	if err := f.checkRoot(); err != nil {
 		return nil, "", err

@@ -18,7 +18,7 @@ import (
 )
 
 // guard is the mechanism that keeps a bucket from replacing an object. A repository depends on this: two processes may
-// create the same repository or backup at once, and a frozen one may resume much later.
+// create the same repository or backup concurrently, and a frozen process may resume much later.
 type guard int32
 
 const (

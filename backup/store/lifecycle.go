@@ -21,7 +21,7 @@ var errRulesHidden = errors.New("the store's API does not show lifecycle rules")
 // lifecycle queries a provider's API about deleted objects. Names and prefixes are relative to the bucket's root.
 type lifecycle interface {
 	// versioned reports whether deleted objects are kept as versions. deleted names a just-deleted object, or is "".
-	// Inspecting it works without permission to read the bucket's settings.
+	// Inspecting that object gives the answer even without permission to read the bucket's settings.
 	versioned(ctx context.Context, prefix, deleted string) (bool, error)
 	expiries(ctx context.Context) ([]expiry, error)
 	suggestRule(prefix string) string
@@ -31,7 +31,7 @@ type lifecycle interface {
 type expiry struct {
 	prefix string
 	days   int
-	// danger is set if the rule may instead delete or archive current objects under the prefix.
+	// danger describes the rule if it may instead delete or archive current objects under the prefix.
 	danger string
 }
 
