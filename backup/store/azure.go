@@ -71,7 +71,7 @@ func (b azureBucket) list(ctx context.Context, prefix, from string) (objects []b
 		return nil, "", withPermission("blobs/read (in a shared access signature: list)", err)
 	}
 	if out.Segment == nil {
-		return nil, "", errors.New("the response is not a list")
+		return nil, "", errors.New("the response is not a valid listing")
 	}
 	for _, o := range out.Segment.BlobItems {
 		if isAzureDirectory(o) {

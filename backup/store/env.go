@@ -47,7 +47,7 @@ func ReadEnv(path string) ([]string, error) {
 		return nil, problem(BadEnv, errors.New("it is not a regular file"), "%s", path)
 	case fileaccess.CheckPrivate(path, info) != nil:
 		return nil, &Problem{
-			Code: BadEnv, Message: path, Hint: "chmod 600 " + hint.Quote(path), Err: errors.New("other users may read it"),
+			Code: BadEnv, Message: path, Hint: "chmod 600 " + hint.Quote(path), Err: errors.New("other users can read it"),
 		}
 	case ok && s.Uid != 0 && int(s.Uid) != os.Geteuid():
 		return nil, &Problem{Code: BadEnv, Message: path, Hint: "chown it to the user that roundtable runs as",

@@ -32,7 +32,7 @@ var (
 	errUnquotedSpace = errors.New("the value continues after a space: put it in quotes, or begin a comment with #")
 	errExpansion     = errors.New("only $NAME and ${NAME} are expanded, and no command is run: " +
 		"write the value itself, in single quotes")
-	errUnset = errors.New("the value names a variable that is not set: if the $ is part of it, put it in single quotes")
+	errUnset = errors.New("the value refers to a variable that is not set: if the $ is literal, use single quotes")
 )
 
 // envParser reads a credentials file.

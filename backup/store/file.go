@@ -374,8 +374,8 @@ func (f *folder) diagnose(err error) diagnosis {
 	}
 	switch {
 	case errors.Is(err, errNoRoot), is(syscall.ENOTDIR):
-		return diagnosis{code: NoBucket, hint: "is the disk mounted? If the folder is new: mkdir -p " +
-			hint.Quote(f.root) + ", or create_dir=true in the URL"}
+		return diagnosis{code: NoBucket, hint: "is the disk mounted? If the folder is new, run mkdir -p " +
+			hint.Quote(f.root) + ", or set create_dir=true in the URL"}
 	case errors.Is(err, durable.ErrForeign):
 		return diagnosis{code: Permission, hint: "root must not write to another user's folder: " +
 			"run the command as the folder's owner"}
@@ -393,7 +393,7 @@ func (f *folder) diagnose(err error) diagnosis {
 		return diagnosis{code: ReadOnly}
 	case errors.Is(err, fs.ErrPermission):
 		return diagnosis{code: Permission,
-			hint: "the user that roundtable runs as must own the folder, or be allowed to write into it"}
+			hint: "the user that roundtable runs as must own the folder, or be allowed to write to it"}
 	case is(syscall.ESTALE, syscall.ETIMEDOUT, syscall.EAGAIN, syscall.EINTR, syscall.EHOSTDOWN, syscall.ENOTCONN):
 		return diagnosis{code: Lost, temporary: true} // a network file system
 	case errors.Is(err, io.ErrUnexpectedEOF), is(syscall.EIO):

@@ -132,7 +132,7 @@ func (b *gcsBucket) list(ctx context.Context, prefix, from string) (objects []ba
 		NextPageToken string
 	}
 	if err := json.NewDecoder(resp.Body).Decode(&page); err != nil {
-		return nil, "", fmt.Errorf("the response is not a list: %w", err)
+		return nil, "", fmt.Errorf("the response is not a valid listing: %w", err)
 	}
 	for _, o := range page.Items {
 		objects = append(objects, backup.Object{Name: o.Name, Size: o.Size, Modified: o.Updated})

@@ -85,7 +85,7 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 	if found := dangerousRules(rules, c.prefix, ours); len(found) > 0 {
 		return deletion.Finding{
 			Effect: deletion.Destroys, Detail: strings.Join(found, "; ") + ", which " + loss,
-			Hint: "let the bucket's rules delete or archive only old versions",
+			Hint: "change the bucket's rules to delete or archive only old versions",
 		}
 	}
 	switch unversioned := versionsErr == nil && !versioned; {
@@ -119,7 +119,7 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 		f.Hint = "add this lifecycle rule to the bucket"
 	}
 	if rulesErr != nil {
-		f.Detail += "; the rules cannot be read, so check also that none deletes or archives current objects"
+		f.Detail += "; the rules cannot be read, so also check that none deletes or archives current objects"
 	}
 	return f
 }
