@@ -28,7 +28,7 @@ func Mask(raw string) string {
 		}
 		return scheme + "://" + hidden
 	}
-	if parameters[u.Scheme] != nil && strings.Contains(u.Host, ":") { // a login containing a /, not a bucket
+	if parameters[u.Scheme] != nil && strings.Contains(u.Host, ":") { // credentials with a /, not a bucket
 		return u.Scheme + "://" + hidden
 	}
 	shown := *u

@@ -15,13 +15,14 @@ const (
 )
 
 // floor is a lower bound on the window size. It keeps delay caused by other traffic from starving a transfer. If
-// yielding does not reduce the delay, the floor holds the rate near the last period's. It probes higher as long as the
-// rate keeps rising. Then it stays lower until the rate has fallen, which shows that our own queue has drained.
+// slowing down does not reduce the delay, the floor holds the rate near that of the last period. It raises the rate as
+// long as throughput keeps rising. Then it lowers the rate until throughput has fallen, which shows that our own queue
+// has drained.
 //
 // All connections to a store share one floor per direction. It is safe for concurrent use.
 type floor struct {
 	// overriddenBy is the other direction's floor, or nil. While that direction yields, this floor is off: both share
-	// one round trip, so each would mistake the other's queue for foreign traffic and rise.
+	// one round trip, so each floor would mistake the other direction's queue for unrelated traffic and rise.
 	overriddenBy *floor
 
 	mu      sync.Mutex

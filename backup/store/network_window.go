@@ -3,8 +3,8 @@ package store
 import "time"
 
 const (
-	// queueTarget is how much delay transfers may add to a link. Raft and blocks wait in the same queue, and a leader
-	// is replaced after 240 ms of silence.
+	// queueTarget is how much delay transfers may add to a link. Raft messages and blocks wait in the same queue, and a
+	// leader is replaced after 240 ms of silence.
 	queueTarget = 25 * time.Millisecond
 	// maxSlack bounds the extra delay that is attributed to jitter or to other traffic.
 	maxSlack = 3 * queueTarget
@@ -37,15 +37,15 @@ type window struct {
 	size    int    // bytes; 0: no limit
 	last    flow   // at the start of this round
 	settled bool   // a queue was seen, so the rate is near the link's capacity
-	shrunk  bool   // in the last round
+	shrunk  bool   // the window shrank in the last round
 
 	rate float64 // bytes per second in the last round
-	// ambientRTT is a round trip that the smallest window did not shorten. Yielding to it would only starve the
-	// transfer.
+	// ambientRTT is a round-trip time that persisted even with the smallest window. Slowing down because of it would
+	// only starve the transfer.
 	ambientRTT time.Duration
 	delayed    int // consecutive rounds with queuing delay
 
-	shortest [2]time.Duration // round trips in the current and the previous period of baseAge
+	shortest [2]time.Duration // shortest round trips in the current and previous baseAge periods
 	period   time.Time        // when the current period began
 }
 
