@@ -36,7 +36,7 @@ const (
 type Job struct {
 	Do         string         `json:"do"`
 	Repository Repository     `json:"repository"`
-	ID         string         `json:"id,omitempty"` // of the backup
+	ID         string         `json:"id,omitempty"` // the backup's ID
 	IDs        []string       `json:"ids,omitempty"`
 	Source     *backup.Source `json:"source,omitempty"`
 	Folder     string         `json:"folder,omitempty"`
@@ -49,7 +49,7 @@ type Job struct {
 	Outage     time.Duration  `json:"outage,omitempty"` // see store.Options
 	Reserve    int64          `json:"reserve,omitempty"`
 
-	// checksums from the cluster's catalog: see backup.Options
+	// manifest checksums from the cluster's catalogue: see backup.Options
 	Manifests map[string]string `json:"manifests,omitempty"`
 }
 
