@@ -61,7 +61,7 @@ var codeDescriptions = map[Code]struct{ text, hint string }{
 	Server:    {"the store reports an internal error", "all retries failed; check the store's log"},
 	NoSpace:   {"no space is left", "free space, raise the quota, or keep fewer backups"},
 	ReadOnly: {"the file system is read-only",
-		"if the service may not write there, run roundtable home allow FOLDER on that host, and restart the service; " +
+		"if the service cannot write there, run roundtable home allow FOLDER on that host, and restart the service; " +
 			"otherwise mount it read-write, and check the kernel log for a remount after a disk error"},
 	Unreadable: {"the object cannot be read", "the disk or its file system is faulty: check dmesg and smartctl"},
 	NotFound:   {"the object does not exist", "verify the backup that needs it"},

@@ -135,7 +135,7 @@ func checkName(name string) error {
 	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/"
 	wrong := func(r rune) bool { return !strings.ContainsRune(letters, r) }
 	if name == "" || len(name) > 500 || strings.ContainsFunc(name, wrong) {
-		return fmt.Errorf("%.120q is not a valid object name: a-z A-Z 0-9 . _ - and slashes", name)
+		return fmt.Errorf("%.120q is not a valid object name: use only a-z A-Z 0-9 . _ - and slashes", name)
 	}
 	for part := range strings.SplitSeq(name, "/") {
 		if part == "" || strings.HasPrefix(part, ".") {
