@@ -11,7 +11,7 @@ import (
 
 const (
 	reportInterval = 200 * time.Millisecond // minimum interval between progress reports
-	yieldingNote   = " (yielding on a busy line)"
+	yieldingNote   = " (slowed down on a busy link)"
 )
 
 // progress sends progress reports at a limited rate.
