@@ -96,7 +96,7 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 		return err
 	}
 	defer func() { _ = bucket.Close() }()
-	if j.Do == DoRules { // before the repository is opened: a rule may have destroyed it
+	if j.Do == DoRules { // do not open the repository: a rule may have destroyed it
 		if f := bucket.Deletion(ctx, ""); f.Effect != deletion.Unknown || f.RulesRead {
 			w.put(Line{Deletion: &f})
 		}
