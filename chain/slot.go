@@ -1,7 +1,7 @@
 // Package chain implements the arithmetic of Antelope chain time: slots, windows and rounds.
 //
-// It is a leaf package: it imports only fmt, reads no clock and does no I/O, so that the pure state machine (package
-// fsm), the node, the controllers and the stand-in nodeos share the same code. The drill checker has its own
+// It is a leaf package: it imports only fmt and time, reads no clock and does no I/O, so that the pure state machine
+// (package fsm), the node, the controllers and the stand-in nodeos share the same code. The drill checker has its own
 // independent implementation.
 package chain
 
