@@ -57,7 +57,7 @@ func (d *decoder) value(n *node, depth int) {
 			d.out = append(d.out, ']')
 		}
 	case kindExtension:
-		d.limit-- // it writes nothing
+		d.limit-- // charge for a step that writes nothing
 		d.value(n.elem, depth+1)
 	case kindNull:
 		d.write("null")
@@ -88,7 +88,7 @@ func (d *decoder) alternative(variant *node) *field {
 // fields writes the fields of a struct and of its bases into the object whose content begins at out[start].
 func (d *decoder) fields(n *node, depth, start int) {
 	if base := n.elem; base != nil {
-		d.limit-- // a base may write nothing
+		d.limit-- // charge for the step, since a base may write nothing
 		if base.kind == kindObjectVariant {
 			base = d.alternative(base).typ
 		}

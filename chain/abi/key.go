@@ -30,7 +30,7 @@ type keyFormat struct {
 	prefix string
 	legacy string // if set, replaces prefix and scheme for K1; the checksum then omits the scheme
 	size   uint64 // bytes, for K1 and R1
-	// WebAuthn appends these bytes, followed by these blobs.
+	// WebAuthn appends this many bytes, followed by this many blobs.
 	extraBytes uint64
 	extraBlobs int
 	expected   string

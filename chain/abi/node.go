@@ -12,7 +12,7 @@ const (
 	kindOptional
 
 	// Only ParseFirehose creates these.
-	kindExtension     // its element, or nothing at the end of the data
+	kindExtension     // its element, or nothing if the data has ended
 	kindObjectVariant // a variant of structs, which can be a base
 	kindNull
 
