@@ -16,8 +16,8 @@ import (
 const (
 	wordVersion = iota // odd while the others are being written
 	wordOffset         // ns
-	wordRate           // how fast the clock has gained since base, in parts per billion
-	wordBase           // the machine's clock in Unix ns
+	wordRate           // how fast the clock gains time after base, in parts per billion
+	wordBase           // the machine's clock at the last Write, in Unix ns
 	wordCount
 )
 

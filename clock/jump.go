@@ -13,8 +13,8 @@ const MaxJump = 250 * time.Millisecond
 
 // Jumps detects wall clock jumps by comparison with the boot clock, which includes suspended time [S9]. A machine
 // restored from a live snapshot resumes processes with stale state: the original machine may already have signed or
-// granted the slots they are about to. A process can detect this only from the clocks. Jumps is not safe for concurrent
-// use.
+// granted the slots that they are about to sign or grant. A process can detect this only from the clocks. Jumps is not
+// safe for concurrent use.
 type Jumps struct {
 	read        func() (wall, boot time.Duration)
 	wall, boot  time.Duration

@@ -7,7 +7,8 @@ import (
 )
 
 // Synchronised reports whether the kernel considers the machine's clock synchronized (by chrony, ntpd,
-// systemd-timesyncd, a hypervisor's daemon). A false result only means that no program has reported it to the kernel.
+// systemd-timesyncd, a hypervisor's daemon). A false result only means that no program has told the kernel that the
+// clock is synchronized.
 func Synchronised() (bool, error) {
 	var t unix.Timex
 	state, err := unix.Adjtimex(&t) // without modes it only reads, which needs no privileges
