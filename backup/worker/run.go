@@ -258,7 +258,7 @@ func failure(err error) *Failure {
 	switch {
 	case f.Code != "":
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		f.Code, f.Hint = string(store.NoSpace), "free some disk space"
+		f.Code, f.Hint = string(store.NoSpace), "free up some disk space"
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
 		f.Code, f.Hint = string(store.Permission), "check the permissions of the user that runs roundtable"
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
