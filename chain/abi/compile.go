@@ -11,7 +11,7 @@ type compiler map[string]*node
 
 func compile(def definition) (*ABI, error) {
 	if !strings.HasPrefix(def.Version, "eosio::abi/1.") {
-		return nil, fmt.Errorf("the ABI has the version %.32q, not eosio::abi/1.x", def.Version)
+		return nil, fmt.Errorf("the ABI has version %.32q, not eosio::abi/1.x", def.Version)
 	}
 	c := compiler{}
 	aliases := declare(c, def.Aliases, func(d aliasDef) string { return d.Name })

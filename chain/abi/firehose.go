@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	errFirehoseEncode = errors.New("an ABI from ParseFirehose only decodes")
+	errFirehoseEncode = errors.New("an ABI from ParseFirehose can only decode")
 	errFirehoseCode   = errors.New("a symbol code contains a quote, a backslash or a control character")
 
 	unsupported = &node{err: errors.New("the ABI does not define a type, or Firehose does not decode it")}

@@ -109,7 +109,7 @@ func (f *keyFormat) pack(dst []byte, text string) ([]byte, error) {
 	}
 	content := b[:len(b)-base58.ChecksumSize]
 	if sum := base58.Checksum(content, suffix); !bytes.Equal(sum[:], b[len(content):]) {
-		return nil, hint.New("has a wrong checksum", "a character may be mistyped or missing")
+		return nil, hint.New("has an invalid checksum", "a character may be mistyped or missing")
 	}
 	r := reader{data: content}
 	if f.content(&r, uint64(scheme), maxKeySize); r.err != nil || len(r.data) > 0 {

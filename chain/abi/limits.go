@@ -17,7 +17,7 @@ const (
 )
 
 var (
-	errDepth    = fmt.Errorf("nested more than %d deep", maxDepth)
+	errDepth    = fmt.Errorf("nested more than %d levels deep", maxDepth)
 	errTooLarge = errors.New("the result would be too large")
 )
 

@@ -48,7 +48,7 @@ func packTicks(dst []byte, t, epoch time.Time, tick time.Duration) ([]byte, erro
 		return nil, fmt.Errorf("must be from %s to %s", epoch.UTC().Format(timeLayout), end.UTC().Format(timeLayout))
 	}
 	if t.Sub(epoch)%tick != 0 {
-		return nil, fmt.Errorf("must be a time in whole steps of %s", tick)
+		return nil, fmt.Errorf("must be a time in whole multiples of %s", tick)
 	}
 	return binary.LittleEndian.AppendUint32(dst, uint32(t.Sub(epoch)/tick)), nil
 }
