@@ -2,9 +2,10 @@ package clock
 
 import "time"
 
-// An idle manager's cost is dominated by wake-ups: one costs a hundred times as much as most periodic work, and ten
-// timers that fire together need only one. So periodic work waits for the next multiple of its period, and periods
-// divide a slot or are multiples of it. This only saves wake-ups: nothing may depend on the order of the timers.
+// An idle manager's CPU cost is dominated by wake-ups: a wake-up costs a hundred times as much as most periodic work,
+// and ten timers that fire together need only one. So periodic work waits for the next multiple of its period, and
+// periods divide a slot or are multiples of it. This only saves wake-ups: nothing may depend on the order of the
+// timers.
 
 // tickSlack is how early a timer may fire and still count as on time, because timers drift from the wall clock.
 const tickSlack = time.Millisecond
@@ -22,7 +23,7 @@ func UntilTick(now time.Time, period time.Duration) time.Duration {
 // NextTick is UntilTick for the system's current time.
 func NextTick(period time.Duration) time.Duration { return UntilTick(time.Now(), period) }
 
-// TickPeriod returns the largest whole/n, for an integer n, that does not exceed limit.
+// TickPeriod returns the longest period that divides whole evenly and does not exceed limit.
 func TickPeriod(whole, limit time.Duration) time.Duration {
 	return whole / max(1, (whole+limit-1)/limit)
 }
