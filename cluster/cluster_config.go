@@ -23,12 +23,12 @@ type Config struct {
 	API         string // URL of this manager's API, spread by gossip
 	Name        string // the cluster's name; members with another name are ignored. May be empty
 
-	RaftBind, RaftAdvertise     string   // host:port; an empty advertise address is the bound one
+	RaftBind, RaftAdvertise     string   // host:port; the advertise address defaults to the bind address
 	GossipBind, GossipAdvertise string   // host:port, UDP and TCP
 	Join                        []string // gossip addresses of other members
 
 	// Found permits founding the group if there is no raft state (group_founding.go). Founded is called once a group
-	// exists, to revoke that permission for good; it may be nil.
+	// exists, to revoke that permission permanently; it may be nil.
 	Found   bool
 	Founded func() error
 

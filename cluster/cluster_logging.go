@@ -38,7 +38,7 @@ type slogSink struct {
 // Accept implements hclog.SinkAdapter.
 func (s *slogSink) Accept(name string, level hclog.Level, msg string, args ...any) {
 	lv := slog.LevelDebug
-	probe := strings.Contains(msg, " from=") && isProbe(msg) // how memberlist names an incoming client
+	probe := strings.Contains(msg, " from=") && isProbe(msg) // memberlist logs incoming clients as from=
 	if (level == hclog.Warn || level == hclog.Error) && !probe && s.repeats.due(msg) > 0 {
 		lv = slog.LevelInfo
 	}

@@ -41,7 +41,7 @@ type Metrics struct {
 	Refused      map[string]uint64  // proposals refused by the state machine, by rule
 	ForwardedOut uint64             // requests sent to a leader
 	ForwardedIn  uint64             // entries appended for other members
-	Apply        meter.Distribution // from appending an entry here until it is applied
+	Apply        meter.Distribution // time from appending an entry on this member until it is applied
 }
 
 type counters struct {

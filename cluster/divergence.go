@@ -46,7 +46,7 @@ type rival struct {
 	sender
 	address     string
 	reason      string
-	incarnation string // as recorded at detection; a new one means that the rival has adopted our history
+	incarnation string // its incarnation at detection; a new one means that the rival has adopted our history
 	heard       time.Time
 }
 
@@ -111,7 +111,7 @@ func (r *rivals) refuses(id string, leading *sender) bool {
 type screen struct {
 	*transport
 	last      sender   // sender of the last request that was compared
-	committed position // as of that sender's first request, since a leader never contradicts itself
+	committed position // our commit position at that sender's first request; a leader never contradicts itself
 }
 
 // refuse rejects a request from another history, and reports whether it did.

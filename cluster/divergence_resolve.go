@@ -15,8 +15,8 @@ import (
 	"roundtable/logkey"
 )
 
-// ErrDiverged means that the cluster continues a history that contradicts this member's. The next Open sets the raft
-// log aside, and the member joins again.
+// ErrDiverged means that the cluster has continued with a history that contradicts this member's. The next Open sets
+// the raft log aside, and the member joins again.
 var ErrDiverged = errors.New("the cluster continues a different history")
 
 // divergedKey is set in the stable store from the moment a member concedes until its log is empty. Its value is the
@@ -51,7 +51,7 @@ func (c *Cluster) resolveDivergence() {
 }
 
 // hasWon reports whether a rival commits entries without this member. Both histories can have a majority if a VM
-// snapshot predates a membership change. Then the longer one wins.
+// snapshot predates a membership change. In that case the longer history wins.
 func (c *Cluster) hasWon(r rival) bool {
 	ctx, cancel := context.WithTimeout(c.ctx, concedeTimeout)
 	defer cancel()
@@ -59,8 +59,8 @@ func (c *Cluster) hasWon(r rival) bool {
 	return err == nil && (index > c.check.commitIndex() || c.Barrier(ctx) != nil && c.ctx.Err() == nil)
 }
 
-// concede records in the rival's log that this member's history has lost, and marks our log to be set aside. Meanwhile
-// this member acknowledges no entries, so two histories cannot both concede.
+// concede records in the rival's log that this member's history is being abandoned, and marks our log to be set aside.
+// Meanwhile this member acknowledges no entries, so two histories cannot both concede.
 func (c *Cluster) concede(r rival) (err error) {
 	c.rivals.conceding.Store(true)
 	defer func() { c.rivals.conceding.Store(err == nil) }()

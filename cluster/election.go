@@ -14,9 +14,9 @@ import (
 
 // Raft's own election begins one to three heartbeat timeouts after the leader's last message, is repeated if two
 // members campaign simultaneously, and never begins while a leader with a hung disk keeps sending heartbeats. The
-// holder cannot wait that long for a lease extension. So it polls the voters, and once a majority agrees it nominates
-// one candidate, which starts an election as in a leadership transfer [L15]. Raft is safe no matter when a voter
-// campaigns, and its timers remain the fallback.
+// holder cannot wait that long for a lease extension. So it polls the voters with a motion (a proposal to replace the
+// leader), and once a majority agrees it nominates one candidate, which starts an election as in a leadership transfer
+// [L15]. Raft is safe no matter when a voter campaigns, and its timers remain the fallback.
 
 // voterPollInterval is the pause between polls, which are repeated because the members notice a silent leader at
 // slightly different times.
@@ -111,8 +111,8 @@ func (c *Cluster) pollVoters(m motion) {
 	}
 }
 
-// awaitElection gives a candidate one election timeout to start a new term. If it cannot win, the holder campaigns
-// instead.
+// awaitElection gives a candidate one election timeout to start a new term. If the candidate cannot win, the holder
+// campaigns instead.
 func (c *Cluster) awaitElection(term uint64, candidate motionReply, voters int) {
 	ctx, cancel := context.WithTimeout(c.ctx, c.cfg.Election)
 	defer cancel()
