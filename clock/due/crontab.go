@@ -58,7 +58,7 @@ func parseCron(expr string) (crontab, error) {
 		}
 		singleField := slices.Repeat([]string{"*"}, len(fieldExprs))
 		if singleField[i] = text; !gronx.IsValid(strings.Join(singleField, " ")) {
-			return c, fmt.Errorf("cron %q is not understood: %q", expr, text)
+			return c, fmt.Errorf("cron %q has an invalid field: %q", expr, text)
 		}
 		c.matches[i] = func(t time.Time) bool {
 			is, err := gronx.New().IsDue(strings.Join(singleField, " "), t)
