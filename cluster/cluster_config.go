@@ -121,12 +121,12 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	switch {
 	case c.ID == "" || len(c.ID) > maxName/2 || strings.ContainsAny(c.ID, " \t\n\x00"):
-		return c, &ConfigError{fmt.Sprintf("member id %q is not usable", c.ID),
+		return c, &ConfigError{fmt.Sprintf("member id %q is not valid", c.ID),
 			"give this manager a short, unique id without spaces"}
 	case len(c.Name) > maxName:
-		return c, &ConfigError{"the cluster's name is too long", fmt.Sprintf("at most %d bytes", maxName)}
+		return c, &ConfigError{"the cluster's name is too long", fmt.Sprintf("use at most %d bytes", maxName)}
 	case c.Heartbeat < minTimeout || c.Election < minTimeout:
-		return c, &ConfigError{fmt.Sprintf("raft heartbeat %v, election %v are too short", c.Heartbeat, c.Election),
+		return c, &ConfigError{fmt.Sprintf("raft heartbeat %v or election %v is too short", c.Heartbeat, c.Election),
 			fmt.Sprintf("use at least %v; 300ms is recommended", minTimeout)}
 	case c.Election < c.Heartbeat:
 		return c, &ConfigError{fmt.Sprintf("raft election timeout %v is below the heartbeat timeout %v", c.Election, c.Heartbeat),
