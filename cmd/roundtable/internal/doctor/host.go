@@ -53,7 +53,7 @@ func ThisHost() Host {
 
 const (
 	fsyncSamples = 20
-	fsyncBudget  = time.Second      // no write starts after this
+	fsyncBudget  = time.Second      // no new write starts after this long
 	fsyncTimeout = 10 * time.Second // for a disk that hangs
 )
 
