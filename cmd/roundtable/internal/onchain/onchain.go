@@ -44,7 +44,7 @@ type Report struct {
 	Producers []Producer `json:"producers"`
 }
 
-// Producer is the result of an account's last finished window.
+// Producer is the result of checking an account's last finished window.
 type Producer struct {
 	Name     string    `json:"name"`
 	Verdict  Verdict   `json:"verdict"`
