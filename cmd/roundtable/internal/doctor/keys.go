@@ -52,7 +52,7 @@ func (e *exam) checkSigningKey(ctx context.Context) {
 	if e.cluster != nil && len(e.cluster.Producers) > 0 && !slices.ContainsFunc(accounts, func(name string) bool {
 		return slices.Contains(e.cluster.Producers, name)
 	}) {
-		l.fail("correct cluster.producers", "this member signs for %s, but the cluster for %s",
+		l.fail("correct cluster.producers", "this member signs for %s, but the cluster signs for %s",
 			strings.Join(accounts, ", "), strings.Join(e.cluster.Producers, ", "))
 		return
 	}
@@ -75,7 +75,7 @@ func (e *exam) checkSigningKey(ctx context.Context) {
 }
 
 func (e *exam) checkAccount(ctx context.Context, account string, schedules node.Schedules) {
-	const fix = "give the signer that private key, or register the key that it has (regproducer)"
+	const fix = "give the signer that private key, or register the signer's key (regproducer)"
 	l := e.checkFor("signing key", account)
 	var registered []node.Producer
 	registration, found, readErr := e.chain.api.Registration(ctx, account)
@@ -94,11 +94,11 @@ func (e *exam) checkAccount(ctx context.Context, account string, schedules node.
 	case readErr != nil:
 		l.unknown("its registration cannot be read: %v", readErr)
 	case unregistered:
-		l.warn("when it can produce, send regproducer", "it is not registered, so the chain takes it out of the schedule")
+		l.warn("once it can produce, send regproducer", "it is not registered, so the chain takes it out of the schedule")
 	case slices.Contains(schedules.Active.Names(), account):
 		l.ok("the signer has its key in schedule %d", schedules.Active.Version)
 	case found:
-		l.ok("the signer has its registered key; it is not in the active schedule")
+		l.ok("the signer has its registered key; the account is not in the active schedule")
 	default:
 		l.warn("correct cluster.producers, or register the account (regproducer)",
 			"it is neither in the active schedule nor a registered producer")

@@ -122,9 +122,9 @@ func (p peer) checkReached(l line) (rtt time.Duration, reached bool) {
 		}
 		result, fix := Failed, "check that the host is up, and that firewalls allow this port from here"
 		if _, ok := errors.AsType[*net.DNSError](port.err); ok {
-			fix = "correct the name, the DNS or /etc/hosts"
+			fix = "correct the name, DNS or /etc/hosts"
 		} else if port.assumed {
-			result, fix = Warning, fix+", unless that member uses another one"
+			result, fix = Warning, fix+", unless that member uses another port"
 		}
 		l.add(result, fix, "its %s port %s cannot be reached: %v", port.use, port.address, port.err)
 		return 0, false
@@ -166,10 +166,10 @@ func (e *exam) checkListening(l line, p peer, rtt time.Duration) {
 		l.unknown("%s refuses connections, as it does before its manager starts (round trip %s)",
 			p.ports[closed].address, millis(rtt))
 	case !e.running || p.status == nil:
-		l.ok("%s (UDP is checked once this manager runs)", reached)
+		l.ok("%s (UDP is checked once this manager is running)", reached)
 	case !alive || p.status.RTTMs == 0:
 		l.warn("allow its gossip port for UDP too, in both directions; if it just started, wait a few seconds",
-			"%s; but it has answered no gossip ping over UDP", reached)
+			"%s; but it has not answered any gossip ping over UDP", reached)
 	default:
 		l.ok("%s; over UDP: gossip", reached)
 	}

@@ -66,7 +66,7 @@ func (e *exam) mayRun(l line) bool {
 		return false
 	}
 	if slices.Contains(e.invalid, "") {
-		l.unknown("other users may change config.toml")
+		l.unknown("other users can modify config.toml")
 		return false
 	}
 	open, found := errors.AsType[*security.OpenError](e.cfg.CheckProgram(e.start.Program.Path))
@@ -234,7 +234,7 @@ func (e *exam) checkData(ctx context.Context) {
 			l.fail("roundtable backup restore --snapshot FILE", "the node is stuck at block %d; %s", self.Head.Num,
 				peerlogs.Explain(self.Head.Num))
 		case self.Peers == 0:
-			l.warn("check node.peers, and that firewalls allow the p2p ports", "the node is at block %d, and has no peer",
+			l.warn("check node.peers, and that firewalls allow the p2p ports", "the node is at block %d, and has no peers",
 				self.Head.Num)
 		default:
 			l.ok("the node is at block %d, with %s", self.Head.Num, view.Plural(self.Peers, "peer"))

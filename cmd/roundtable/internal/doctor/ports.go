@@ -67,7 +67,7 @@ func (e *exam) checkPorts(ctx context.Context) {
 	switch l := e.checkFor("ports", ""); {
 	case len(good) == 0:
 	case e.running:
-		l.ok("%s: listening on this host; whether a firewall lets others in is not tested", strings.Join(good, ", "))
+		l.ok("%s: listening on this host; not tested: whether a firewall blocks other hosts", strings.Join(good, ", "))
 	default:
 		l.ok("%s: free", strings.Join(good, ", "))
 	}

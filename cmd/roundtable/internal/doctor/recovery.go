@@ -29,7 +29,7 @@ func (e *exam) checkRecovery(ctx context.Context) {
 		l.unknown("%v", err)
 	case backup.Created < wire.FormatTime(e.Host.Now().Add(-maxBackupAge)):
 		l.warn("plan daily backups; "+fix, "%s; no recent backup is known, so the quickest way to recover is "+
-			"roundtable backup restore --snapshot FILE, with a recent snapshot of another member or a provider", problem)
+			"roundtable backup restore --snapshot FILE, with a recent snapshot from another member or a provider", problem)
 	case e.cfg.Backup.AutoRestore == config.RestoreOff:
 		l.warn("remove backup.auto_restore from config.toml", "%s; you would have to restore backup %s yourself",
 			problem, backup.ID)

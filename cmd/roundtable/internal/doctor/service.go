@@ -68,14 +68,14 @@ func (e *exam) checkDropIns(l line, name instance.Name, unit attach.Unit) {
 	var uptime unix.Timespec
 	micros, _ := strconv.ParseInt(unit["ExecMainStartTimestampMonotonic"], 10, 64)
 	if micros == 0 || unix.ClockGettime(unix.CLOCK_MONOTONIC, &uptime) != nil {
-		l.unknown("whether the unit's drop-ins are in effect: the service's start time is not available")
+		l.unknown("cannot tell whether the unit's drop-ins are in effect: the service's start time is unknown")
 		return
 	}
 	started := e.Host.Now().Add(time.Duration(micros)*time.Microsecond - time.Duration(uptime.Nano()))
 	for file := range strings.FieldsSeq(unit["DropInPaths"]) {
 		switch info, err := os.Stat(file); {
 		case err != nil:
-			l.unknown("whether a drop-in is in effect: %v", err)
+			l.unknown("cannot tell whether a drop-in is in effect: %v", err)
 		case info.ModTime().After(started):
 			l.warn(restartFix(name), "%s is newer than the running service, and is not in effect yet", file)
 		}
@@ -115,7 +115,7 @@ func (e *exam) checkNeighbors() {
 		}
 		const ownUser = "run each instance as a separate user"
 		if n.ExposedTo(os.Geteuid()) {
-			l.warn(ownUser, "user %s, who runs this manager, can read its keys", userName())
+			l.warn(ownUser, "user %s, who runs this manager, can read that instance's keys", userName())
 		} else if n.UID == 0 {
 			l.warn(ownUser, "it runs as root, and so can read this manager's keys")
 		}
