@@ -41,7 +41,7 @@ func createAll(host Host, opts Options) error {
 		}
 	}
 	if len(missing) == 0 {
-		host.printf("nothing to do: the homes of all %d members are in %s already", len(all), dir)
+		host.printf("nothing to do: the homes of all %d members are already in %s", len(all), dir)
 		return nil
 	}
 	founder := all[0]
@@ -79,18 +79,18 @@ func createAll(host Host, opts Options) error {
 		if err := m.complete(); err != nil {
 			return err
 		}
-		host.printf("%s is the home of %s, which the others reach at %s.", m.home, m.id, m.advertise)
+		host.printf("%s is the home of %s, which the other members reach at %s.", m.home, m.id, m.advertise)
 	}
-	host.printf("The cluster's CA is %s: anyone who has it can add members.", security.InHome(founder.home).CAKey)
+	host.printf("The cluster's CA key is %s: anyone who has it can add members.", security.InHome(founder.home).CAKey)
 	printTokens()
 	if opts.KeyFile == "" && !opts.DemoChain && slices.ContainsFunc(missing, homeSpec.signs) {
-		host.printf("Next: put the producer's private key into the file keys of each home, mode 0600.")
+		host.printf("Next: put the producer's private key into each home's keys file, mode 0600.")
 		if len(opts.Readers) > 0 {
 			host.printf("Readers get no key.")
 		}
 	}
 	if !opts.DemoChain && slices.ContainsFunc(missing, func(m homeSpec) bool { return !m.witness }) {
-		host.printf("Next: give each node its chain: " +
+		host.printf("Next: give each node its chain data: " +
 			"set a chain snapshot or the genesis in [bootstrap] of its config.toml.")
 	}
 	return nil

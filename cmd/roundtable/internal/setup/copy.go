@@ -20,7 +20,7 @@ import (
 // completion.
 func copyHome(host Host, opts Options) error {
 	if opts.Home == "" || opts.ID != "" || opts.Join != "" || opts.Dir != "" || len(opts.Members) > 0 {
-		return exit.Usagef("such as --home /var/lib/roundtable --from /seed", "--from can be combined only with --home")
+		return exit.Usagef("for example: --home /var/lib/roundtable --from /seed", "--from can be combined only with --home")
 	}
 	memberKey := security.InHome("").Key
 	if _, err := os.Stat(filepath.Join(opts.Home, memberKey)); err == nil {
