@@ -81,7 +81,7 @@ func TestDoctorNamesMistakes(t *testing.T) {
 		}},
 		"another instance's port": {failed, "instances", "also the manager.raft of roundtable@testnet", (*patient).twin},
 		"another instance's data": {failed, "instances", "also holds the data of", (*patient).twin},
-		"another instance's user": {warning, "instances", "can read its keys", (*patient).twin},
+		"another instance's user": {warning, "instances", "can read that instance's keys", (*patient).twin},
 		"another instance's name": {warning, "instances", "is also called", (*patient).twin},
 		"a full disk":             {failed, "disk space", "nodeos requires 100", func(p *patient) { p.free(50) }},
 		"a slow disk":             {warning, "fsync", "median 25.0 ms", func(p *patient) { p.fsync(25 * time.Millisecond) }},
