@@ -223,7 +223,8 @@ func setDataAside(host Host, home string, c *config.Config) error {
 }
 
 // resetMembership resets a home so that it can join or found a cluster again. A founder that is still alone recreates
-// its cluster, because its accounts and chain became permanent when it first started. The CA and the tokens stay.
+// its cluster, because the cluster's producer accounts and chain became permanent when the founder first started. The
+// CA and the tokens are kept.
 func resetMembership(home string, last attempt, sameCluster, regenerate bool) error {
 	clusterFiles := []string{"raft", "configured.json", "timeline.json", "notified.json"}
 	switch {

@@ -87,7 +87,7 @@ func Join(ctx context.Context, host Host, opts Options) error {
 		return err
 	}
 	host.printf("%s is the home of %s, a member of cluster %s. Others reach it at %s.", home, m.id, m.Cluster, m.advertise)
-	if m.Guided { // a rerun may recreate config.toml until the member has been ready
+	if m.Guided { // a rerun may recreate config.toml until the member first becomes ready
 		return nil
 	}
 	if err := errors.Join(os.Remove(filepath.Join(home, firststart.JoinedFile)), durable.Sync(home)); err != nil {
