@@ -13,8 +13,8 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 )
 
-// Profile locates a cluster and holds the credentials for it. Flags, the environment and a context each provide one; an
-// empty field falls through to the next.
+// Profile locates a cluster and holds the credentials for it. Flags, the environment and a context each provide a
+// Profile; an empty field falls through to the next source.
 type Profile struct {
 	Servers   []string `toml:"servers,omitempty" json:"servers,omitempty"`
 	Home      string   `toml:"home,omitempty" json:"home,omitempty"` // local manager; needs no token
