@@ -131,8 +131,8 @@ func checkCorrection(opts Options, last attempt, regenerate bool) error {
 		return err
 	}
 	if last.Join != "" {
-		return exit.New(exit.Failed, "this host has joined a cluster, and would found a second one: nothing was changed",
-			"correct the cluster on its founder's host; to found one here, remove this member there, stop the service, "+
+		return exit.New(exit.Failed, "this host has joined a cluster, and init would create another: nothing was changed",
+			"correct the cluster on its founder's host; to create one here, remove this member there, stop the service, "+
 				"and empty "+hint.Quote(opts.Home))
 	}
 	return exit.New(exit.Failed,
@@ -150,7 +150,7 @@ func protectData(opts Options, in Inputs) error {
 		return err
 	case in.Snapshot != nil, opts.Start.Snapshot != "", !opts.hasOptions() && old != nil && old.Bootstrap.Snapshot != "":
 		return exit.New(exit.Failed, dir+" has chain data that init did not put there: nothing was changed",
-			"to use that data, repeat the options without --snapshot; otherwise move it away first")
+			"to use that data, repeat the options without --snapshot; otherwise move it aside first")
 	}
 	return setAside(opts.Home, SnapshotFile) // otherwise the new config.toml would refer to it
 }
@@ -212,7 +212,7 @@ func setDataAside(host Host, home string, c *config.Config) error {
 	}
 	for _, name := range []string{"blocks", "state", "snapshots", "state-history", "traces", "restore", "aside"} {
 		if err := os.Rename(filepath.Join(dir, name), filepath.Join(aside, name)); err != nil && exists(dir, name) {
-			return hint.With(err, "move that folder's content away, and run this command again")
+			return hint.With(err, "move that folder's contents aside, and run this command again")
 		}
 	}
 	host.printf("The data from the earlier snapshot is now in %s. Delete it once the member is ready.", aside)

@@ -45,7 +45,7 @@ func Found(host Host, opts Options) error {
 	}
 	host.printf("%s is the home of %s, the first member of cluster %s. Others reach it at %s.",
 		home, m.id, m.Cluster, m.advertise)
-	host.printf("The cluster's CA is %s: anyone who has it can add members. Keep a copy of it offline.", files.CAKey)
+	host.printf("The cluster's CA key is %s: anyone who has it can add members. Keep a copy offline.", files.CAKey)
 	printTokens()
 	if m.Attached != nil || m.Guided {
 		return nil
@@ -62,7 +62,7 @@ func prepareFounding(host Host, home, tokenDir string) (printTokens func(), err 
 		return nil, err
 	}
 	if len(last.Tokens) > 0 {
-		printTokens = func() { host.printf("The tokens of the first run stay valid.") }
+		printTokens = func() { host.printf("The tokens from the first run remain valid.") }
 		if exists(home, "raft") { // already stored in the cluster
 			return printTokens, nil
 		}
@@ -130,7 +130,7 @@ func printNextSteps(host Host, m homeSpec) {
 		host.printf("  The producer's key stays in %s; config.toml refers to it.", m.keyFile)
 	}
 	if !m.witness && m.Start.Snapshot == "" {
-		host.printf("  Give the node its chain: set a chain snapshot or the genesis in [bootstrap] of %s,",
+		host.printf("  Give the node its chain data: set a chain snapshot or the genesis in [bootstrap] of %s,",
 			filepath.Join(m.home, "config.toml"))
 		host.printf("    or copy blocks and state into %s. The node waits until then.", filepath.Join(m.home, "node", "data"))
 	}

@@ -120,22 +120,22 @@ func (m homeSpec) render() []byte {
 		p("join = %s", tomlList(m.joins))
 	}
 	if m.witness {
-		p("# It votes and has no node: two machines with nodes and a witness survive the loss of one.")
+		p("# A witness votes but has no node. Two nodes and a witness survive the loss of any one host.")
 		p("witness = true")
 	}
 	if m.reader {
 		p("# Its node never signs. Its blocks become Firehose files and a gRPC stream: docs/reader.md.")
 		p("reader = true")
 	} else if !m.NoProducer {
-		p("# priority = 10        # the higher one is preferred when production has to move")
-		p("%snofailover = true    # production moves here by a handoff only", commentUnless(m.Start.NoFailover))
+		p("# priority = 10        # a higher priority is preferred when production has to move")
+		p("%snofailover = true    # production moves here only by a handoff", commentUnless(m.Start.NoFailover))
 	}
 	m.renderCluster(p)
 	if !m.witness {
 		m.renderNode(p)
 	}
 	p("")
-	p("# [tls]: ca.pem, cert.pem, key.pem and gossip.key are in the folder tls. The member that has tls/ca.key")
+	p("# [tls]: ca.pem, cert.pem, key.pem and gossip.key are in the tls folder. The member that has tls/ca.key")
 	p("# renews the certificate automatically when a third of its lifetime is left.")
 	if len(m.Hosts) > 0 {
 		p("[tls]")
@@ -168,16 +168,16 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	p("[node]")
 	p("path = %q", m.Nodeos)
 	if !m.signs() {
-		p("# Your own lines of nodeos' config.ini, such as chain-state-db-size-mb. The manager adds addresses and plugins.")
+		p("# Your own lines for nodeos' config.ini, such as chain-state-db-size-mb. The manager adds addresses and plugins.")
 	} else {
-		p("# Your own lines of nodeos' config.ini, such as chain-state-db-size-mb. The manager adds")
+		p("# Your own lines for nodeos' config.ini, such as chain-state-db-size-mb. The manager adds")
 		p("# the addresses, the producer, the signer and their plugins.")
 	}
 	if m.Attached == nil {
 		p("%sconfig_template = %q", commentUnless(m.Start.Template != ""), cmp.Or(m.Start.Template, "nodeos.ini"))
 	} else {
 		p("config_template = %q", attach.Template)
-		p("# The data stays where nodeos had it, so that roundtable detach can go back.")
+		p("# The data stays where nodeos had it, so that roundtable detach can restore the old setup.")
 		p("data_dir = %q", m.Attached.Node.DataDir)
 	}
 	if len(m.nodeArgs) > 0 {
@@ -186,14 +186,14 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	p("# This API can pause production and has no authentication: keep it on loopback.")
 	p("http = %q", m.HTTP)
 	p("p2p = %q", m.P2P)
-	p("# Nodes to connect to: your relays, or some of the network's. Members find each other by themselves.")
+	p("# Nodes to connect to: your relays, or other nodes on the network. Members find each other automatically.")
 	p("peers = %s", tomlList(m.peers))
 	if m.Attached != nil {
 		for _, name := range slices.Sorted(maps.Keys(m.Attached.Env)) {
 			p("env.%q = %q", name, m.Attached.Env[name])
 		}
 		if m.Attached.CPU != "" {
-			p("# nodeos' main thread runs here, as it did before roundtable attach.")
+			p("# nodeos' main thread runs on these CPUs, as it did before roundtable attach.")
 			p("cpu = %q", m.Attached.CPU)
 		}
 	}
@@ -214,7 +214,7 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	if m.PublicAPI != "" {
 		p("[public_api]\nlisten = %q\n", m.PublicAPI)
 	}
-	p("# The chain snapshot that the node first starts from. This may stay: newer snapshots take its place.")
+	p("# The chain snapshot that the node first starts from. You can leave this set: newer snapshots supersede it.")
 	comment := commentUnless(m.Start.Snapshot != "")
 	p("%s[bootstrap]", comment)
 	p("%ssnapshot = %q", comment, cmp.Or(m.Start.Snapshot, instance.Of(m.home).Home()+"/snapshot.bin"))
@@ -250,7 +250,7 @@ func (m homeSpec) renderReader(p func(format string, args ...any)) {
 	if m.ReaderListen != "" {
 		p("listen = %q", m.ReaderListen)
 	}
-	p("console = false              # with what contracts print, any account can stop the node")
+	p("console = false              # if true, any account can stop the node through contract output")
 	p("# store = \"s3://bucket/prefix?region=eu-central-1\"")
 	p("# env_file = \"store.env\"     # the store's credentials, mode 0600")
 	p("# chain_name = \"eos\"")
@@ -296,7 +296,7 @@ func CheckUnused(home string) error {
 		return fmt.Errorf("check %s: %w", home, err)
 	}
 	if exists(home, "raft") && !firststart.Pending(home) {
-		return exit.New(exit.Failed, home+" holds the raft log of a member, and no config.toml: nothing was changed",
+		return exit.New(exit.Failed, home+" contains a member's raft log but no config.toml: nothing was changed",
 			"restore its config.toml; for a new member, choose an empty folder")
 	}
 	return nil

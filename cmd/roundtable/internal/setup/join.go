@@ -125,7 +125,7 @@ func joinOnce(ctx context.Context, host Host, m homeSpec, join security.Join, ke
 	case err == nil:
 		if err := json.Unmarshal(b, &j); err != nil || j.ID != join.Member {
 			return j, exit.New(exit.Failed, file+" is not the response for "+join.Member,
-				"remove it, and the folder tls, and use a new join string")
+				"remove it and the tls folder, then use a new join string")
 		}
 		host.printf("continuing with the response that %s received earlier", join.Member)
 		return j, nil
@@ -186,7 +186,7 @@ func ReadJoinString(host Host, given string) (string, error) {
 	}
 	line, err := textlimit.ReadLine(host.Stdin)
 	if err != nil && line == "" {
-		return "", exit.Usagef("such as: roundtable init --home DIR --join - < FILE", "no join string on stdin: %v", err)
+		return "", exit.Usagef("example: roundtable init --home DIR --join - < FILE", "no join string on stdin: %v", err)
 	}
 	return line, nil
 }

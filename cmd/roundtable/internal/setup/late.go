@@ -75,7 +75,7 @@ func (l lateCorrection) optionsChangedError(reason string) error {
 		l.opts.Home+" is the home of a member that was initialized with different options"+reason+
 			": nothing was changed",
 		"edit its config.toml, and apply that with: roundtable reload"+instance.Flag(l.opts.Home)+
-			"; for another cluster, stop the service, move the home's content away, and run this command again")
+			"; for another cluster, stop the service, move the home's contents aside, and run this command again")
 }
 
 func (l lateCorrection) changesOnlyAddresses(old *config.Config) bool {
@@ -101,7 +101,7 @@ func (l lateCorrection) checkNeverUsed(ctx context.Context) error {
 				"nothing was changed", err),
 			"run systemctl start "+instance.Of(l.opts.Home).Service()+", then this command again")
 	case len(o.Members) > 1 || o.Members[0].ID != o.Member:
-		return l.optionsChangedError(", and is not alone")
+		return l.optionsChangedError(", and is no longer the only member")
 	case o.Lease.Epoch > 0:
 		return l.optionsChangedError(", and has taken over production")
 	}
@@ -121,7 +121,7 @@ func (l lateCorrection) changeAddresses(ctx context.Context, old *config.Config)
 		}
 		line := regexp.MustCompile(`(?m)^[ \t]*` + a.Name + `\s*=\s*` + regexp.QuoteMeta(strconv.Quote(a.Configured)))
 		if len(line.FindAll(text, -1)) != 1 {
-			return l.optionsChangedError(", and whose line for " + a.Name + " was edited")
+			return l.optionsChangedError(", and whose setting for " + a.Name + " was edited")
 		}
 		text = line.ReplaceAllLiteral(text, fmt.Appendf(nil, "%s = %q", a.Name, *a.Option))
 	}

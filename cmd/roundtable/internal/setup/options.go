@@ -67,37 +67,37 @@ func (opts *Options) Check() error {
 		return exit.Usagef("to set up this host, run: roundtable init --start; for the other forms, "+seeHelp,
 			"specify --id (the first member), --join (an invited member), or --dir and --members (all at once)")
 	case opts.Dir == "" != (len(opts.Members) == 0):
-		return exit.Usagef(seeHelp, "--dir and --members go together")
+		return exit.Usagef(seeHelp, "--dir and --members must be used together")
 	case opts.Dir == "" && opts.Home == "":
-		return exit.Usagef("such as --home /var/lib/roundtable; or use --start",
-			"--home is missing: the directory to create")
+		return exit.Usagef("for example: --home /var/lib/roundtable; or use --start",
+			"--home is missing: specify the directory to create")
 	case opts.Dir != "" && (opts.Home != "" || opts.Advertise != "" || opts.Witness):
 		return exit.Usagef("put hosts in --members and witnesses in --witnesses",
 			"--home, --advertise and --witness are for one member, not for --dir")
 	case opts.Dir != "" && opts.Reader, opts.Dir == "" && len(opts.Readers) > 0:
-		return exit.Usagef(seeHelp, "--reader is for one member, and --readers goes with --dir")
+		return exit.Usagef(seeHelp, "--reader is for one member, and --readers requires --dir")
 	case opts.Reader && opts.Witness:
 		return exit.Usagef("a reader has a node, a witness has none", "--reader and --witness are mutually exclusive")
 	case opts.Reader && opts.KeyFile != "":
-		return exit.Usagef("leave --key-file out", "a reader never signs, so it must not have the producer's key")
+		return exit.Usagef("omit --key-file", "a reader never signs, so it must not have the producer's key")
 	case opts.NoProducer && (len(opts.Producers) > 0 || opts.KeyFile != "" || opts.DemoChain):
 		return exit.Usagef("give the producers a cluster of their own",
-			"--no-producer excludes --producers, --key-file and --demo-chain")
+			"--no-producer cannot be combined with --producers, --key-file and --demo-chain")
 	case opts.Join == "" && (opts.Cluster == "" || len(opts.Producers) == 0 && !opts.NoProducer):
 		return exit.Usagef("for relays and API nodes, use --no-producer",
-			"--cluster and --producers are missing: the cluster's name, and the accounts that it signs for")
+			"--cluster and --producers are missing: specify the cluster's name and the accounts that it signs for")
 	case opts.Join != "" && (opts.Cluster != "" || len(opts.Producers) > 0 || opts.TokenDir != ""):
-		return exit.Usagef("leave them out",
+		return exit.Usagef("omit them",
 			"--cluster, --producers and --token-dir are for the first member; a joining member gets them from the cluster")
 	case opts.DemoChain && (opts.Dir == "" || opts.KeyFile != ""):
 		return exit.Usagef("to try things out on this machine, use: roundtable sandbox",
-			"--demo-chain goes with --dir, and generates its own key")
+			"--demo-chain requires --dir, and generates its own key")
 	case opts.Dir == "" && (opts.Mounted != "" || len(opts.Witnesses) > 0 || opts.ScraperDir != ""):
-		return exit.Usagef(seeHelp, "--at, --witnesses and --scraper-dir go with --dir")
+		return exit.Usagef(seeHelp, "--at, --witnesses and --scraper-dir require --dir")
 	}
 	for _, h := range opts.Hosts {
 		if err := security.CheckHost(h); err != nil {
-			return exit.Usagef("names and addresses, without ports and wildcards", "--host: %v", err)
+			return exit.Usagef("use names or addresses, without ports or wildcards", "--host: %v", err)
 		}
 	}
 	if opts.DemoChain && !opts.NodeosGiven {
@@ -106,7 +106,7 @@ func (opts *Options) Check() error {
 	if opts.Dir == "" && opts.Advertise == "" {
 		name, err := os.Hostname()
 		if err != nil || security.CheckHost(name) != nil {
-			return exit.Usagef("such as --advertise bp1.example.org",
+			return exit.Usagef("for example: --advertise bp1.example.org",
 				"--advertise is missing: this machine's hostname is not a valid host")
 		}
 		opts.Advertise = name
@@ -160,7 +160,7 @@ func (opts Options) memberList() ([][2]string, error) {
 			return nil, exit.Usagef("give each member its own id", "--members: %q is listed twice", id)
 		}
 		if err := security.CheckHost(host); err != nil {
-			return nil, exit.Usagef("such as --members m1=bp1.example.org,m2=bp2.example.org", "--members: %v", err)
+			return nil, exit.Usagef("example: --members m1=bp1.example.org,m2=bp2.example.org", "--members: %v", err)
 		}
 		list = append(list, [2]string{id, host})
 	}
@@ -176,7 +176,7 @@ func (opts Options) memberList() ([][2]string, error) {
 		case slices.Contains(opts.Witnesses, r):
 			return nil, exit.Usagef("a reader has a node, a witness has none", "%q is in --readers and in --witnesses", r)
 		case i == 0 && opts.DemoChain:
-			return nil, exit.Usagef("list another member first", "--readers: the founder %q keeps the demo chain's key", r)
+			return nil, exit.Usagef("list another member first", "--readers: the founder %q must hold the demo chain's key", r)
 		}
 	}
 	return list, nil

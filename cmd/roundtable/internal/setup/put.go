@@ -36,7 +36,7 @@ func Put(home, name string, open Input) error {
 		return hint.With(err, "specify the manager's home with --home or --instance")
 	}
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		return hint.With(fmt.Errorf("%s is a folder", path), "to put the file into it, end its name with a slash")
+		return hint.With(fmt.Errorf("%s is a folder", path), "to put the file into it, end the path with a slash")
 	}
 	if err := durable.MkdirAll(filepath.Dir(path)); err != nil {
 		return err

@@ -30,9 +30,9 @@ func (opts *Options) checkStart() error {
 		return exit.Usagef("set them in each home's config.toml",
 			"--config-template, --snapshot, --peers and --nofailover are for one member, not for --dir")
 	case opts.Witness && forNode:
-		return exit.Usagef("leave out --config-template, --snapshot and --peers", "a witness has no node")
+		return exit.Usagef("omit --config-template, --snapshot and --peers", "a witness has no node")
 	case s.NoFailover && (opts.Witness || opts.Reader):
-		return exit.Usagef("leave out --nofailover", "a witness or a reader never produces")
+		return exit.Usagef("omit --nofailover", "a witness or a reader never produces")
 	}
 	if err := resolveFile("--config-template", &s.Template); err != nil {
 		return err
