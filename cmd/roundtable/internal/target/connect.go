@@ -56,7 +56,7 @@ func (p Profile) Connect(cfg client.Config, stdin io.Reader, now func() time.Tim
 	case errors.Is(err, client.ErrCleartext):
 		return nil, exit.Usagef("use https:// and the cluster's CA (--ca FILE)", "%v", err)
 	case errors.Is(err, client.ErrBadURL):
-		return nil, exit.Usagef("such as https://m1.example.org:9080, or unix:///var/lib/roundtable/api.sock", "%v", err)
+		return nil, exit.Usagef("for example: https://m1.example.org:9080, or unix:///var/lib/roundtable/api.sock", "%v", err)
 	}
 	return c, err
 }
@@ -126,15 +126,15 @@ func (p Profile) token(stdin io.Reader) (Secret, error) {
 func ReadToken(file string, in io.Reader) (Secret, error) {
 	if file != "-" {
 		if err := redact.CheckPath(file); err != nil {
-			return "", fmt.Errorf("the token file: %w", err)
+			return "", fmt.Errorf("token file: %w", err)
 		}
 		f, err := os.Open(file)
 		if err != nil {
-			return "", fmt.Errorf("the token: %w", err)
+			return "", fmt.Errorf("token file: %w", err)
 		}
 		defer f.Close()
 		if err := security.ClosedToReaders(file); err != nil {
-			return "", fmt.Errorf("the token: %w", err)
+			return "", fmt.Errorf("token file: %w", err)
 		}
 		in = f
 	}
@@ -146,9 +146,9 @@ func ReadToken(file string, in io.Reader) (Secret, error) {
 	token := strings.TrimSpace(string(text))
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("the token: %w", err)
+		return "", fmt.Errorf("cannot read the token: %w", err)
 	case token == "":
-		return "", errors.New("the token: " + file + " is empty")
+		return "", errors.New("token file: " + file + " is empty")
 	}
 	return Secret(token), nil
 }

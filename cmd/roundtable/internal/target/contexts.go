@@ -68,7 +68,7 @@ func LoadContexts(environ func(string) string) (*Contexts, error) {
 	d := toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields()
 	if err := d.Decode(all); err != nil {
 		return nil, exit.New(exit.Failed, all.file+": "+describeSyntaxError(err),
-			"its keys are current, and contexts.NAME with servers, home, ca, token, token_file; "+
+			"valid keys are current, and under contexts.NAME: servers, home, ca, token, token_file; "+
 				"or create it again: roundtable context add")
 	}
 	if all.Contexts == nil {
@@ -116,9 +116,9 @@ func (c *Contexts) notFound(name string) error {
 		return exit.Usagef("contexts are read from HOME or XDG_CONFIG_HOME; --server and --home work without them", "%v",
 			c.openErr)
 	}
-	hint := "there is none yet; add one with: roundtable context add NAME --server URL --ca FILE --token-file FILE"
+	hint := "there are no contexts yet; add one with: roundtable context add NAME --server URL --ca FILE --token-file FILE"
 	if len(c.Contexts) > 0 {
-		hint = "there are: " + strings.Join(c.Names(), ", ")
+		hint = "available: " + strings.Join(c.Names(), ", ")
 	}
 	return exit.Usagef(hint, "no context %q", name)
 }
