@@ -193,15 +193,15 @@ func TestInitBadInput(t *testing.T) {
 		"an open key":        {append([]string{"--home", "H", "--key-file", open}, founder...), exit.Failed, "key file"},
 		"no key":             {append([]string{"--home", "H", "--key-file", garbage}, founder...), exit.Failed, "line 1"},
 		"a member's home":    {append([]string{"--home", member}, founder...), exit.Failed, "raft log"},
-		"no members":         {append([]string{"--dir", "H"}, all...), exit.Usage, "go together"},
-		"no dir":             {append([]string{"--members", "m1"}, all...), exit.Usage, "go together"},
+		"no members":         {append([]string{"--dir", "H"}, all...), exit.Usage, "must be used together"},
+		"no dir":             {append([]string{"--members", "m1"}, all...), exit.Usage, "must be used together"},
 		"an id twice":        {append([]string{"--dir", "H", "--members", "m1,m1=h"}, all...), exit.Usage, "twice"},
 		"a bad host":         {append([]string{"--dir", "H", "--members", "m1=a:b"}, all...), exit.Usage, "--members"},
 		"an unknown witness": {append([]string{"--dir", "H", "--members", "m1", "--witnesses", "m2"}, all...), exit.Usage, "not in --members"},
 		"a demo's own key": {append([]string{
 			"--dir", "H", "--members", "m1", "--demo-chain", "--key-file", keyFile(t, 0o600),
 		}, all...), exit.Usage, "generates its own key"},
-		"a demo of one":     {append([]string{"--home", "H", "--demo-chain"}, founder...), exit.Usage, "--demo-chain goes with --dir"},
+		"a demo of one":     {append([]string{"--home", "H", "--demo-chain"}, founder...), exit.Usage, "--demo-chain requires --dir"},
 		"no join string":    {[]string{"--home", "H", "--join", "rtj1_x", "--advertise", "h"}, exit.Usage, "not copied in full"},
 		"a join and a name": {[]string{"--home", "H", "--join", "rtj1_x", "--cluster", "c"}, exit.Usage, "from the cluster"},
 	} {

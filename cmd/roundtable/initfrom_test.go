@@ -75,7 +75,7 @@ func TestInitFromBadInput(t *testing.T) {
 		"no such folder": {[]string{"--from", filepath.Join(empty, "none"), "--home", filepath.Join(empty, "home")},
 			exit.Failed, "no such file"},
 		"scraper without --dir": {[]string{"--home", filepath.Join(empty, "home"), "--id", "m1", "--cluster", "c",
-			"--producers", "bp", "--advertise", "h", "--scraper-dir", empty}, exit.Usage, "go with --dir"},
+			"--producers", "bp", "--advertise", "h", "--scraper-dir", empty}, exit.Usage, "require --dir"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if code, _, errs := command(append([]string{"init"}, c.args...)...); code != c.code || !strings.Contains(errs, c.want) {

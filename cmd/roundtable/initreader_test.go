@@ -41,11 +41,11 @@ func TestInitBadReaders(t *testing.T) {
 	for args, want := range map[string]string{
 		"--home H --id r --reader --witness":              "are mutually exclusive",
 		"--home H --id r --reader --key-file k":           "never signs",
-		"--home H --id r --readers r":                     "--readers goes with --dir",
+		"--home H --id r --readers r":                     "--readers requires --dir",
 		"--dir H --members m,r --reader":                  "--reader is for one member",
 		"--dir H --members m,r --readers x":               "not in --members",
 		"--dir H --members m,r --readers r --witnesses r": "in --readers and in --witnesses",
-		"--dir H --members r,m --readers r --demo-chain":  "keeps the demo chain's key",
+		"--dir H --members r,m --readers r --demo-chain":  "must hold the demo chain's key",
 	} {
 		dir := t.TempDir()
 		line := strings.Fields("init --cluster c --producers bp " + args)

@@ -209,7 +209,7 @@ func TestBadTarget(t *testing.T) {
 		{"--token-file " + shown, "", "others may read " + shown, "chmod 600 " + shown, exit.Failed},
 		{"--ca /nowhere", "", "/nowhere", "--ca", exit.Usage},
 		{"--ca " + empty, "", "contains no certificate", "--ca", exit.Usage},
-		{"--context b", "", `no context "b"`, "there are: a", exit.Usage},
+		{"--context b", "", `no context "b"`, "available: a", exit.Usage},
 		{"--context b", "/dev/null", "not a directory", "--home", exit.Usage},
 		{"", loose, "others may read", "chmod 600", exit.Failed},
 		{"", bad, "line 2 is invalid", "token_file", exit.Failed},
