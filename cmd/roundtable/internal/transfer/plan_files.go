@@ -108,8 +108,8 @@ func (p *Plan) addFile(f file) error {
 	return nil
 }
 
-// definesAJob reports whether a file is in the jobs folder and is not a key. Replacing it may change a job for the
-// whole cluster, and any payments that the job makes cannot be undone.
+// definesAJob reports whether a file is in the jobs folder and is not a key. Replacing such a file may change a job for
+// the whole cluster, and any payments that the job makes cannot be undone.
 func (p *Plan) definesAJob(path string) bool {
 	_, inFolder := within(p.config.Jobs.Dir, path)
 	_, err := gate.ReadKeys(path)
