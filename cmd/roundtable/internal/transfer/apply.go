@@ -47,7 +47,7 @@ func (p *Plan) check() error {
 		name, inHome := within(p.config.Manager.Home, p.config.File())
 		if !inHome || checkNoLinks(p.config.Manager.Home, name) != nil {
 			return hint.With(fmt.Errorf("%s is a link or outside the home, so an import does not edit it", p.config.File()),
-				"change the settings where that file comes from")
+				"change the settings at that file's source")
 		}
 		p.files = append(p.files, file{Path: name, Content: p.text})
 	}
@@ -107,7 +107,7 @@ func (p *Plan) withStagedFiles(use func(dir string) error) error {
 // interrupted import can be completed by running it again.
 func (p *Plan) Apply(now time.Time) error {
 	if text, err := textfile.Read(p.config.File()); err != nil || !bytes.Equal(text, p.original) {
-		return hint.With(fmt.Errorf("%s has changed in the meantime", configName), "repeat the import")
+		return hint.With(fmt.Errorf("%s has changed in the meantime", configName), "run the import again")
 	}
 	home := p.config.Manager.Home
 	copyDir := filepath.Join(home, "replaced", now.UTC().Format("import-20060102-150405.000"))
@@ -122,12 +122,12 @@ func (p *Plan) Apply(now time.Time) error {
 	return p.withStagedFiles(func(stagingDir string) error {
 		for _, f := range p.files {
 			if err := p.saveCopy(f.Path, copyDir); err != nil {
-				return fmt.Errorf("nothing was changed, because no copy of %s can be kept: %w", f.Path, err)
+				return fmt.Errorf("nothing was changed, because %s could not be backed up: %w", f.Path, err)
 			}
 		}
 		for _, name := range slices.Concat(plain, definitions) {
 			if err := move(filepath.Join(stagingDir, name), filepath.Join(home, name)); err != nil {
-				return hint.With(fmt.Errorf("the import is incomplete: %w", err), "correct that, and repeat the import")
+				return hint.With(fmt.Errorf("the import is incomplete: %w", err), "fix that, and run the import again")
 			}
 		}
 		return nil

@@ -151,5 +151,5 @@ func readBundle(c *config.Config, r io.Reader) (*bundle, error) {
 	if block.Headers["Cluster"] == c.Cluster.Name {
 		err = errors.New("the export is from another cluster of the same name, or older than the gossip key")
 	}
-	return nil, hint.With(err, "export on a member of this cluster; on a host with several, add --instance")
+	return nil, hint.With(err, "export on a member of this cluster; if the host has several instances, add --instance")
 }

@@ -48,7 +48,7 @@ func Export(c *config.Config, groups ...string) ([]byte, error) {
 	}
 	if wanted(sharedconf.JobFiles) {
 		if b.Jobs, err = e.jobFiles(); err != nil {
-			return nil, hint.With(fmt.Errorf("jobs: %w", err), "--only exports other groups without the jobs")
+			return nil, hint.With(fmt.Errorf("jobs: %w", err), "use --only to export other groups without the jobs")
 		}
 	}
 	if len(b.Settings)+len(b.Jobs) == 0 && b.Partial {
@@ -144,7 +144,7 @@ func (e *exporter) read(path, name string) (file, error) {
 	}
 	if description := e.hostKeys.find(content); description != "" {
 		return file{}, hint.With(fmt.Errorf("%s contains %s, which is never exported", path, description),
-			"move that file away, and give each permission a key of its own")
+			"move that file aside, and give each permission a key of its own")
 	}
 	return file{Path: name, Content: content, Executable: info.Mode()&0o100 != 0, Modified: info.ModTime()}, nil
 }

@@ -107,7 +107,7 @@ func (p *Plan) accepts(topic sharedconf.Topic) bool {
 	return false
 }
 
-const keptNote = "kept %s, which is not in the export; unless that is deliberate, copy it back or remove it here"
+const keptNote = "kept %s, which is not in the export; if unintended, copy it to the other host or remove it here"
 
 // noteUnmatched adds a note for each feature or repository that only this host has.
 func (p *Plan) noteUnmatched() {
@@ -181,7 +181,7 @@ func (p *Plan) addSettings(b *bundle) error {
 			current = defaults[s.Key]
 		}
 		if s.File == nil && current.IsProgram() && string(s.Value) != `""` {
-			p.note("the program of %s is outside the home, and is not copied; keep it the same on all hosts", s.Key)
+			p.note("the program for %s is outside the home, and is not copied; keep it the same on all hosts", s.Key)
 		}
 		if s.File != nil {
 			if err := p.addFilesOf(s, current); err != nil {
@@ -219,7 +219,7 @@ func (p *Plan) edit(current fields.Field, defaultValue []byte) {
 		change.Detail = fmt.Sprintf("%s -> %s", old, value)
 	}
 	if _, had := p.config.Backup.Repositories[current.Repository]; had && current.Topic == sharedconf.Retention {
-		p.note("once all members have these keep rules, backups that the rules do not cover will expire")
+		p.note("once all members have these retention rules, backups that the rules do not cover will expire")
 	}
 	if bytes.Equal(value, shortenDuration(current, defaultValue)) {
 		change.Action, value = "unset", nil

@@ -58,7 +58,7 @@ func (p *Plan) withNeededKeys(replacement []byte, oldFile, repository string) []
 	if !p.hasBackups(repository) {
 		return replacement
 	}
-	p.note("the backups in %s may need this host's key, so its key file has both. Copy the settings from this host "+
+	p.note("the backups in %s may need this host's key, so the key file has both keys. Copy the settings from this host "+
 		"to all others, and keep a safe copy of that file", repository)
 	return fmt.Appendf(nil, "%s\n%s\n", bytes.TrimSpace(text), strings.Join(lost, "\n"))
 }
@@ -123,7 +123,7 @@ func (p *Plan) checkJobsComplete() error {
 		for _, f := range p.files {
 			if refersTo(kept, f) || refersTo(f, kept) {
 				return hint.Withf(fmt.Errorf("%s is newer here, but belongs with %s, which would be imported", kept.Path, f.Path),
-					"compare them with those on %s, touch the right ones, and copy from their host", p.From)
+					"compare them with those on %s, touch the correct files, and export from the host that has them", p.From)
 			}
 		}
 	}
