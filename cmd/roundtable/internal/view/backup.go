@@ -125,7 +125,7 @@ func Backup(w *term.Printer, b wire.Backup) {
 func backupSummary(b wire.BackupStanding) string {
 	text := fmt.Sprintf("%s in %s: ", b.Kind, b.Repository)
 	if b.Last == "" {
-		text += "none good yet"
+		text += "no good backup yet"
 	} else {
 		text += fmt.Sprintf("%s ago, %d good, %s stored", Age(time.Duration(b.AgeSeconds*float64(time.Second))), b.Good,
 			Size(b.Stored))
