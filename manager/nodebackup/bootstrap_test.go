@@ -191,7 +191,7 @@ func TestBootstrap(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.RunNode()
-		r.awaitAlarm("answers 404")
+		r.awaitAlarm("returned 404")
 		if got := r.Said() + strings.Join(r.Alarms(), "\n"); strings.Contains(got, "secret") {
 			t.Errorf("got this log and these alerts, want them without the password:\n%s", got)
 		}
