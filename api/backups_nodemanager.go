@@ -68,21 +68,21 @@ func (b *backups) findOfKind(kind, id string) (fsm.Backup, error) {
 		return backup, err
 	}
 	s := b.state()
-	good := slices.DeleteFunc(status.Catalogue(s), func(backup fsm.Backup) bool {
+	valid := slices.DeleteFunc(status.Catalogue(s), func(backup fsm.Backup) bool {
 		return backup.State != fsm.BackupDone || backup.Copies != kind || backup.Suspect
 	})
 	history := b.cfg.Cluster.Peers()[b.cfg.Self].Report.Watch.History
 	losesHistory := func(backup fsm.Backup) bool {
 		return !history.Survives(kind == fsm.CopiesSnapshot, backup.Of.First, backup.Of.Head)
 	}
-	if preserving := slices.DeleteFunc(slices.Clone(good), losesHistory); len(preserving) > 0 {
-		good = preserving
+	if preserving := slices.DeleteFunc(slices.Clone(valid), losesHistory); len(preserving) > 0 {
+		valid = preserving
 	}
 	readable := func(backup fsm.Backup) bool {
 		return nodeformat.Reads(s.Members[b.cfg.Self].Node, kind, backup.Of.Version)
 	}
-	if len(good) > 0 {
-		return good[max(slices.IndexFunc(good, readable), 0)], nil
+	if len(valid) > 0 {
+		return valid[max(slices.IndexFunc(valid, readable), 0)], nil
 	}
 	return fsm.Backup{}, newError(http.StatusNotFound, fsm.ErrNoBackup.Rule,
 		"there is no good backup of kind "+kind, fsm.ErrNoBackup.Hint)

@@ -23,11 +23,11 @@ func monthlyDownload(state *fsm.State, p fsm.Plan, now time.Time) int64 {
 	if p.Name != fsm.KindVerify || len(kinds) == 0 {
 		return 0
 	}
-	all := runsPerMonth(p, now)
-	runs := map[string]float64{kinds[0]: all}
+	totalRuns := runsPerMonth(p, now)
+	runs := map[string]float64{kinds[0]: totalRuns}
 	if len(kinds) > 1 {
-		data := min(all/2, float64(month)/float64(verifyrest.Period))
-		runs = map[string]float64{fsm.CopiesData: data, fsm.CopiesSnapshot: all - data}
+		data := min(totalRuns/2, float64(month)/float64(verifyrest.Period))
+		runs = map[string]float64{fsm.CopiesData: data, fsm.CopiesSnapshot: totalRuns - data}
 	}
 	var bytes float64
 	for _, s := range status.BackupSummaries(state, now.UnixMilli()) {

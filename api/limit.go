@@ -110,8 +110,8 @@ func (s *Server) throttleFailure(r *http.Request, err error) error {
 	return rateLimited(failureRate, "refused requests", "one address")
 }
 
-func rateLimited(limit int, what, client string) error {
-	message := fmt.Sprintf("at most %d %s per second are allowed from %s", limit, what, client)
+func rateLimited(limit int, requestKind, client string) error {
+	message := fmt.Sprintf("at most %d %s per second are allowed from %s", limit, requestKind, client)
 	return reject(reasonRate, newError(http.StatusTooManyRequests, wire.CodeRateLimited, message, "retry in a second"))
 }
 
