@@ -88,14 +88,14 @@ func (e *Evaluator) NameCluster(flag, nodeAPI string) { e.flag, e.nodeAPI = flag
 func (e *Evaluator) SetProofs(proofs map[string]string) { e.proofs = proofs }
 
 func (e *Evaluator) nameCluster(a *wire.Alert, self string) {
-	named := func(args string) string {
+	withFlag := func(args string) string {
 		// All members of a cluster share the instance name, but their home paths may differ.
 		if a.Member != "" && a.Member != self && hint.NeedsHost(args) && strings.HasPrefix(e.flag, " --home ") {
 			return args
 		}
 		return args + e.flag
 	}
-	a.Hint, a.Text = hint.EditCommands(a.Hint, named), hint.EditCommands(a.Text, named)
+	a.Hint, a.Text = hint.EditCommands(a.Hint, withFlag), hint.EditCommands(a.Text, withFlag)
 	const cleosDefault = "127.0.0.1:8888"
 	if args, ok := strings.CutPrefix(a.Hint, "cleos "); ok && e.nodeAPI != "" && e.nodeAPI != cleosDefault {
 		a.Hint = "cleos -u " + hint.Quote("http://"+e.nodeAPI) + " " + args

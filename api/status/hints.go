@@ -23,11 +23,11 @@ var gateOpeningCommands = []string{
 // makeHintsSafe replaces hints that are currently dangerous.
 func (s *Snapshot) makeHintsSafe(alerts *Alerts) {
 	for _, d := range alerts.drafts {
-		begins := func(command string) bool { return strings.HasPrefix(d.alert.Hint, command) }
+		startsWith := func(command string) bool { return strings.HasPrefix(d.alert.Hint, command) }
 		switch {
-		case slices.ContainsFunc(gateOpeningCommands, begins) && s.sawDoubleSigning():
+		case slices.ContainsFunc(gateOpeningCommands, startsWith) && s.sawDoubleSigning():
 			d.Hint("roundtable history --kind alarm").onHost = false
-		case begins(hintTakeover) && s.otherNode().Seen:
+		case startsWith(hintTakeover) && s.otherNode().Seen:
 			d.Hint(hintLease)
 		case strings.Contains(d.alert.Hint, " --yes") && s.hasIrreplaceableNode(): // --yes would accept that node's downtime
 			d.alert.Hint = strings.ReplaceAll(d.alert.Hint, " --yes", "")

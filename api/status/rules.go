@@ -41,7 +41,7 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, headTimes *lastHeadTimes) {
 		{producing, s.checkRegistration},
 		{producing, s.checkSchedule},
 		{producing, s.checkMissedSlots},
-		{producing, s.checkCounting},
+		{producing, s.checkUncountedSlots},
 		{producing, s.checkFences},
 		{true, s.checkCertificate},
 		{true, s.checkCAKey},

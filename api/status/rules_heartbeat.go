@@ -65,10 +65,10 @@ func (s *Snapshot) lostToNeighbors(latest fsm.Window) bool {
 	var series slotloss.Series
 	for _, w := range s.windows() {
 		if w.Producer == latest.Producer {
-			series = series.Add(s.slotsIfNeighbors(w), w.Missed)
+			series = series.Add(s.slotsForEdgeCheck(w), w.Missed)
 		}
 	}
-	first, last := slotloss.AtEdges(s.slotsIfNeighbors(latest))
+	first, last := slotloss.AtEdges(s.slotsForEdgeCheck(latest))
 	return first+last > 0 && series.Ordinary() && !s.failedDuring(latest, incidents(s.State.History, s.Now.UnixMilli()))
 }
 

@@ -82,22 +82,22 @@ func (s *Snapshot) checkHostLosses(alerts *Alerts) {
 
 // onlyPlannedOutages reports whether there are node outages and all of them are planned.
 func (s *Snapshot) onlyPlannedOutages() bool {
-	out := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool {
+	unavailable := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool {
 		p := s.Peers[id]
 		return !s.State.Members[id].HasNode() || p.Alive && p.Report.Fit && p.Report.Unserved == ""
 	})
-	return len(out) > 0 && !slices.ContainsFunc(out, func(id string) bool { return !s.plannedOutage(id) })
+	return len(unavailable) > 0 && !slices.ContainsFunc(unavailable, func(id string) bool { return !s.plannedOutage(id) })
 }
 
 // checkCAKey raises an alert if every member is known to lack the CA key.
 func (s *Snapshot) checkCAKey(alerts *Alerts) {
-	mayHaveIt := func(id string) bool {
+	mayHaveKey := func(id string) bool {
 		r := s.Peers[id].Report.Reach
 		invited := s.State.Members[id].API == ""
 		return !invited && (r == nil || r.CAKey == nil || *r.CAKey)
 	}
 	if s.Peers[s.Self].Report.Reach != nil && len(s.State.Members) > 0 &&
-		!slices.ContainsFunc(s.State.MemberIDs(), mayHaveIt) {
+		!slices.ContainsFunc(s.State.MemberIDs(), mayHaveKey) {
 		alerts.Add("ca_key_missing", "no member has the CA key").
 			Detail(": nobody can join, and certificates are not renewed; install your copy as tls/ca.key, or replace the CA")
 	}

@@ -182,14 +182,14 @@ func (s *Snapshot) restoreCommand(after uint32) string {
 
 // allNodesOn reports whether a majority of the nodes are running, and all of those report the given abbreviated chain
 // id.
-func (s *Snapshot) allNodesOn(digits string) bool {
+func (s *Snapshot) allNodesOn(chainPrefix string) bool {
 	nodes, agree := 0, 0
 	for id, m := range s.State.Members {
 		if m.HasNode() {
 			nodes++
 		}
 		if reported := s.Peers[id].Report.Chain; s.nodeRunning(id) && reported != "" {
-			if reported != digits {
+			if reported != chainPrefix {
 				return false
 			}
 			agree++

@@ -66,7 +66,7 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 		due += w.Due
 		nobodySigns := !s.Held() && s.State.Yielded == nil
 		ongoing = nobodySigns || w.Missed > 0 && !strings.HasSuffix(w.Slots, "s") && s.State.Lease.First <= w.First
-		if series[w.Producer] = series[w.Producer].Add(s.slotsIfNeighbors(w), w.Missed); w.Missed == 0 {
+		if series[w.Producer] = series[w.Producer].Add(s.slotsForEdgeCheck(w), w.Missed); w.Missed == 0 {
 			continue
 		}
 		first, last, missed = cmp.Or(first, at), at, missed+w.Missed
@@ -75,7 +75,7 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 		}
 		ownFault := s.failedDuring(w, history())
 		urgent = urgent || s.age(at) <= missedWarningPeriod && (ownFault || !series[w.Producer].Ordinary())
-		if start, end := slotloss.AtEdges(s.slotsIfNeighbors(w)); !ownFault {
+		if start, end := slotloss.AtEdges(s.slotsForEdgeCheck(w)); !ownFault {
 			atStart, atEnd = atStart+start, atEnd+end
 		}
 	}
@@ -108,9 +108,9 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 	}
 }
 
-// slotsIfNeighbors returns a window's slot marks, or "" if the chain has no other producer that could have caused
+// slotsForEdgeCheck returns a window's slot marks, or "" if the chain has no other producer that could have caused
 // misses at the start or end of the window.
-func (s *Snapshot) slotsIfNeighbors(w fsm.Window) string {
+func (s *Snapshot) slotsForEdgeCheck(w fsm.Window) string {
 	if chain.Gapless(s.State.Round.Schedule, s.State.Cluster.Ours) {
 		return ""
 	}
@@ -166,7 +166,7 @@ func (s *Snapshot) explainMisses(history []*incident, missed int, first, last in
 	return "", ""
 }
 
-func (s *Snapshot) checkCounting(alerts *Alerts) {
+func (s *Snapshot) checkUncountedSlots(alerts *Alerts) {
 	if first, ok := s.UncountedSince(); ok {
 		alerts.Add(wire.AlertSlotsNotCounted, "our slots have not been counted since %s", timeText(first.UnixMilli())).
 			Detail(": the number of missed slots is unknown").Since(first.UnixMilli())
