@@ -108,7 +108,7 @@ func (m *move) detach(ctx context.Context, oldRunning bool) (string, error) {
 			return "", err
 		}
 	}
-	if err := m.toOld(ctx); err != nil {
+	if err := m.switchToOld(ctx); err != nil {
 		if !m.switchBegun || errors.Is(err, errNoYield) && (oldRunning || state.Members == 0) { // nothing to undo
 			return "", err
 		}
@@ -139,7 +139,7 @@ func (m *move) ensureManager(ctx context.Context, withNode bool) (State, error) 
 func (m *move) prepareSwitchBack(ctx context.Context, state State) error {
 	refusal := m.checkSwitchBack(ctx, state)
 	if m.oldSigns {
-		known, err := m.checkThirdNode(ctx, state)
+		known, err := m.checkOtherProducer(ctx, state)
 		if err != nil {
 			return err
 		} else if !known {
@@ -315,7 +315,7 @@ func (m *move) removeMember(ctx context.Context) (string, error) {
 	if old, err := m.oldNodes(); err != nil || len(old) == 0 {
 		return "", errors.Join(errors.New("the old node has exited in the meantime"), err)
 	}
-	if !m.votesOutside { // activating this key would deactivate another unmanaged node's finalizer key
+	if !m.externalFinalizer { // activating this key would deactivate another unmanaged node's finalizer key
 		m.warnAboutFinalizerKey()
 	}
 	return m.cleanUp(ctx, Detached)

@@ -95,7 +95,7 @@ func (r *Record) installed() bool {
 }
 
 // awaitNode returns the manager's latest state. If wanted is set, it first gives the member's node time to catch up.
-func (m *move) awaitNode(ctx context.Context, wanted bool, limit time.Duration) (state State) {
+func (m *move) awaitNode(ctx context.Context, awaitReady bool, limit time.Duration) (state State) {
 	started := m.Now()
 	_ = m.pollUntil(ctx, limit, "this member's node", func(ctx context.Context) (string, error) {
 		next, err := m.state(ctx)
@@ -105,7 +105,7 @@ func (m *move) awaitNode(ctx context.Context, wanted bool, limit time.Duration) 
 		if state = next; state.Node != "running" {
 			started = m.Now()
 		}
-		if !wanted || state.Ready || state.Node == "failed" || state.holder() != "" || m.since(started) > stuckTimeout {
+		if !awaitReady || state.Ready || state.Node == "failed" || state.holder() != "" || m.since(started) > stuckTimeout {
 			return "", nil
 		}
 		return "it is not ready: " + state.Reason, nil

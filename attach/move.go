@@ -28,18 +28,18 @@ type move struct {
 	round   Round
 	service map[string]string // the unit's drop-in and tmpfiles configuration, if not yet installed
 
-	oldSigns      bool // the old node signs when it runs, so the move affects production
-	yielded       bool // the cluster has confirmed a yield, with no sign of a takeover since
-	oldWorking    bool // the old node was confirmed working and has not been stopped since
-	switchBegun   bool // a move has begun, so aborting may leave neither side signing
-	mustYieldNow  bool // the cluster holds the lease, but must give it up without waiting for a gap
-	noStrays      bool // the start command has never run, so skip Record.isStray
-	startChecked  bool // the old node's start command has passed checkOneTimeOptions
-	earlyTakeover bool // the cluster may take over while the old node writes its state
-	votesOutside  bool // State.VotesOutside, as last reported
-	starts        int  // number of times this run has started the manager
-	restarts      int  // how many of those starts replaced a manager that had exited
-	start         *job // the old node's start command, if launched by this run
+	oldSigns          bool // the old node signs when it runs, so the move affects production
+	yielded           bool // the cluster has confirmed a yield, with no sign of a takeover since
+	oldWorking        bool // the old node was confirmed working and has not been stopped since
+	switchBegun       bool // a move has begun, so aborting may leave neither side signing
+	mustYieldNow      bool // the cluster holds the lease, but must give it up without waiting for a gap
+	noStrays          bool // the start command has never run, so skip Record.isStray
+	startChecked      bool // the old node's start command has passed checkOneTimeOptions
+	earlyTakeover     bool // the cluster may take over while the old node writes its state
+	externalFinalizer bool // State.VotesOutside, as last reported
+	starts            int  // number of times this run has started the manager
+	restarts          int  // how many of those starts replaced a manager that had exited
+	start             *job // the old node's start command, if launched by this run
 }
 
 func (s *Steps) newMove(r *Record, command string) *move {
@@ -80,7 +80,7 @@ func (m *move) state(ctx context.Context) (State, error) {
 	if state.holder() != "" {
 		m.yielded = false
 	}
-	m.votesOutside = state.VotesOutside
+	m.externalFinalizer = state.VotesOutside
 	return state, nil
 }
 

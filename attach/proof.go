@@ -80,9 +80,9 @@ func (r Round) count(from, to chain.Slot) (n int) {
 	return n
 }
 
-// checkThirdNode refuses to continue if a third node produces for the account: an operator may have resumed a standby
-// while neither side signed. The old node must not be running. known is false if the chain could not be read.
-func (m *move) checkThirdNode(ctx context.Context, state State) (known bool, err error) {
+// checkOtherProducer refuses to continue if a third node produces for the account: an operator may have resumed a
+// standby while neither side signed. The old node must not be running. known is false if the chain could not be read.
+func (m *move) checkOtherProducer(ctx context.Context, state State) (known bool, err error) {
 	if state.Lease == nil || state.Lease.Yielded == 0 {
 		return true, nil // the cluster detects other producers itself
 	}

@@ -197,7 +197,7 @@ func (m *move) checkSinceInterruption(ctx context.Context) error {
 	}
 	state := m.awaitNode(ctx, len(old) == 0, readyTimeout)
 	if len(old) == 0 {
-		known, err := m.checkThirdNode(ctx, state)
+		known, err := m.checkOtherProducer(ctx, state)
 		if err = cmp.Or(err, ctx.Err()); err == nil && !known && state.Node != "failed" {
 			return &Problem{
 				"cannot tell whether another node has taken over production in the meantime: " + state.Reason,
@@ -258,7 +258,7 @@ func (m *move) returnAfterFailure(ctx context.Context, state State) error {
 		err = m.awaitGap(ctx, m.round)
 	}
 	if err == nil {
-		err = m.toOld(ctx)
+		err = m.switchToOld(ctx)
 	}
 	if err == nil {
 		return m.r.write(Preparing)

@@ -52,11 +52,11 @@ func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 		e.mustYieldNow = true
 		return &Problem{"something has rewritten " + e.r.Config + ", so the old node can be started again", ""}
 	}
-	another := slices.ContainsFunc(old, func(n oldNode) bool {
+	hasNewProcess := slices.ContainsFunc(old, func(n oldNode) bool {
 		return !slices.ContainsFunc(e.initial, func(p running.Process) bool { return p.PID == n.PID })
 	})
 	err = e.probe(ctx, e.api)
-	if !guarded || another || !errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, fs.ErrNotExist) {
+	if !guarded || hasNewProcess || !errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, fs.ErrNotExist) {
 		e.closed = time.Time{}
 		return nil
 	}
@@ -79,10 +79,10 @@ func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 
 // pollWhile is like pollUntil, but renews the timeout as long as advances returns true.
 func (m *move) pollWhile(ctx context.Context, limit time.Duration, awaited string,
-	check func(context.Context) (missing string, err error), advances func() bool,
+	check func(context.Context) (missing string, err error), progressing func() bool,
 ) error {
 	for {
-		if err := m.pollUntil(ctx, limit, awaited, check); !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil || !advances() {
+		if err := m.pollUntil(ctx, limit, awaited, check); !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil || !progressing() {
 			return err
 		}
 	}

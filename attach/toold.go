@@ -12,8 +12,8 @@ import (
 	"roundtable/node"
 )
 
-// toOld stops the manager, starts the old node, and waits until it is confirmed to work.
-func (m *move) toOld(ctx context.Context) error {
+// switchToOld stops the manager, starts the old node, and waits until it is confirmed to work.
+func (m *move) switchToOld(ctx context.Context) error {
 	r := m.r
 	if m.oldSigns {
 		if err := m.ensureYield(ctx); err != nil {
