@@ -87,7 +87,7 @@ func (p *packer) all() []packRef {
 func (p *packer) add(ctx context.Context, s sum, stored []byte, n int) (entry, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if c := p.current; c != nil && len(c.body)+len(stored)+(len(c.directory)+1)*entryBytes > p.r.pack {
+	if c := p.current; c != nil && len(c.body)+len(stored)+(len(c.directory)+1)*entryBytes > p.r.packBytes {
 		if err := p.send(ctx); err != nil {
 			return entry{}, err
 		}
@@ -99,7 +99,7 @@ func (p *packer) add(ctx context.Context, s sum, stored []byte, n int) (entry, e
 			return entry{}, context.Cause(ctx)
 		}
 		if p.current.body == nil { // preallocate: growing it costs 5% of a backup's CPU time
-			p.current.body = make([]byte, 0, p.r.pack+packOverhead)
+			p.current.body = make([]byte, 0, p.r.packBytes+packOverhead)
 		}
 		p.current.reset()
 		p.current.index = uint32(len(p.refs))

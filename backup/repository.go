@@ -26,7 +26,7 @@ type Repository struct {
 	now       func() time.Time
 	parallel  int // segments compressed at a time
 	transfers int // packs uploaded or downloaded at a time
-	pack      int // target pack size, in bytes
+	packBytes int // target pack size, in bytes
 	cache     string
 	pass      int                 // how many entries a check holds in memory
 	reading   *semaphore.Weighted // limits the bytes of manifests being parsed
@@ -109,7 +109,7 @@ func Open(ctx context.Context, s Store, o Options) (*Repository, error) {
 func newRepository(s Store, o Options) *Repository {
 	r := &Repository{
 		store: presentStore{s}, keys: keys{o.Identities, o.Recipients}.withRecipients(), log: o.Log, now: o.Now,
-		parallel: o.Parallel, transfers: o.Parallel, pack: o.PackBytes, cache: o.Cache, pass: passEntries,
+		parallel: o.Parallel, transfers: o.Parallel, packBytes: o.PackBytes, cache: o.Cache, pass: passEntries,
 		reading: semaphore.NewWeighted(manifestBytes), fetching: semaphore.NewWeighted(manifestBytes),
 		reserve: o.Reserve, manifests: o.Manifests,
 	}
@@ -123,8 +123,8 @@ func newRepository(s Store, o Options) *Repository {
 	if r.parallel <= 0 {
 		r.parallel, r.transfers = min(runtime.GOMAXPROCS(0), 4), defaultTransfers
 	}
-	if r.pack <= 0 || r.pack > maxPackBytes {
-		r.pack = maxPackBytes
+	if r.packBytes <= 0 || r.packBytes > maxPackBytes {
+		r.packBytes = maxPackBytes
 	}
 	return r
 }

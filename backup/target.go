@@ -21,7 +21,7 @@ type target struct {
 	buffer []byte
 }
 
-func (t *target) of(s *restorer, index uint32) (*os.File, error) {
+func (t *target) fileAt(s *restorer, index uint32) (*os.File, error) {
 	if t.open != nil && t.index == index {
 		return t.open, nil
 	}
@@ -78,7 +78,7 @@ func (s *restorer) write(h *checker, p segmentRef, segment []byte) error {
 	if err := s.space.take(int64(len(segment))); err != nil {
 		return err
 	}
-	f, err := h.target.of(s, p.file)
+	f, err := h.target.fileAt(s, p.file)
 	if err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ func (s *restorer) punchIfHole(ctx context.Context, t *target, p segmentRef) err
 	if !p.hole() {
 		return nil
 	}
-	f, err := t.of(s, p.file)
+	f, err := t.fileAt(s, p.file)
 	if err != nil || ctx.Err() != nil {
 		return errors.Join(err, context.Cause(ctx))
 	}
@@ -137,7 +137,7 @@ func punch(f *os.File, off, n int64) error {
 
 // has reports whether the file already contains the segment.
 func (t *target) has(s *restorer, p segmentRef) (bool, error) {
-	f, err := t.of(s, p.file)
+	f, err := t.fileAt(s, p.file)
 	if err != nil {
 		return false, err
 	}
