@@ -112,7 +112,7 @@ func (m *Memory) set(name string, body []byte) {
 }
 
 // begin counts an operation, and reports whether it should take effect.
-func (m *Memory) begin(ctx context.Context, operation, name string) (done bool, err error) {
+func (m *Memory) begin(ctx context.Context, operation, name string) (proceed bool, err error) {
 	m.mu.Lock()
 	hook := m.hook
 	m.mu.Unlock()
@@ -145,8 +145,8 @@ func (m *Memory) begin(ctx context.Context, operation, name string) (done bool, 
 
 // Put writes an object, or returns backup.ErrExists.
 func (m *Memory) Put(ctx context.Context, name string, body []byte) error {
-	done, err := m.begin(ctx, "put", name)
-	if !done {
+	proceed, err := m.begin(ctx, "put", name)
+	if !proceed {
 		return err
 	}
 	m.mu.Lock()
@@ -197,8 +197,8 @@ func (m *Memory) List(ctx context.Context, prefix string) iter.Seq2[backup.Objec
 
 // Delete removes an object.
 func (m *Memory) Delete(ctx context.Context, name string) error {
-	done, err := m.begin(ctx, "delete", name)
-	if !done {
+	proceed, err := m.begin(ctx, "delete", name)
+	if !proceed {
 		return err
 	}
 	m.mu.Lock()
