@@ -35,13 +35,13 @@ type cloud struct {
 }
 
 func (c *cloud) put(ctx context.Context, name string, body []byte) error {
-	return c.noBucket(c.create(ctx, c.prefix+name, body))
+	return c.wrapNoBucket(c.create(ctx, c.prefix+name, body))
 }
 
 // errNoBucket replaces "not found" for requests that need no existing object, where only the bucket can be missing.
 var errNoBucket = errors.New("the bucket does not exist")
 
-func (c *cloud) noBucket(err error) error {
+func (c *cloud) wrapNoBucket(err error) error {
 	if err != nil && c.diagnose(err).code == NotFound {
 		return fmt.Errorf("%w: %w", errNoBucket, err)
 	}
@@ -71,7 +71,7 @@ func (c *cloud) get(ctx context.Context, name string, limit int64) ([]byte, erro
 func (c *cloud) page(ctx context.Context, prefix, from string) ([]backup.Object, string, error) {
 	all, next, err := c.list(ctx, c.prefix+prefix, from)
 	if err != nil {
-		return nil, "", c.noBucket(err)
+		return nil, "", c.wrapNoBucket(err)
 	}
 	var objects []backup.Object
 	for _, o := range all {

@@ -95,9 +95,9 @@ func (t *transport) blameClockSkew(v diagnosis) diagnosis {
 	if skew.Abs() < maxSkew || v.code != Credentials && v.code != Permission && v.code != Clock {
 		return v
 	}
-	way := "ahead of"
+	direction := "ahead of"
 	if skew < 0 {
-		way = "behind"
+		direction = "behind"
 	}
-	return diagnosis{code: Clock, text: fmt.Sprintf("it is %s %s the store's", skew.Abs().Round(time.Second), way)}
+	return diagnosis{code: Clock, text: fmt.Sprintf("it is %s %s the store's", skew.Abs().Round(time.Second), direction)}
 }

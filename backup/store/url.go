@@ -32,7 +32,7 @@ func CheckURL(raw string) error {
 
 // parse parses a store's URL and returns the prefix of its objects' names.
 func parse(raw string) (u *url.URL, prefix string, err error) {
-	wrong := func(format string, args ...any) (*url.URL, string, error) {
+	badURL := func(format string, args ...any) (*url.URL, string, error) {
 		return nil, "", problem(BadURL, fmt.Errorf(format, args...), "")
 	}
 	u, err = url.Parse(raw)
@@ -46,43 +46,43 @@ func parse(raw string) (u *url.URL, prefix string, err error) {
 	}
 	known, ok := parameters[u.Scheme]
 	if !ok {
-		return wrong("its scheme is unknown")
+		return badURL("its scheme is unknown")
 	}
 	if u.Scheme == "file" {
 		if _, err := folderOf(u); err != nil {
-			return wrong("%w", err)
+			return badURL("%w", err)
 		}
 	} else {
 		if u.Host == "" {
-			return wrong("the bucket name is missing")
+			return badURL("the bucket name is missing")
 		}
 		if prefix, err = prefixOf(u); err != nil {
-			return wrong("%w", err)
+			return badURL("%w", err)
 		}
 	}
 	if u.Fragment != "" {
-		return wrong("the part after # would be ignored")
+		return badURL("the part after # would be ignored")
 	}
 	q, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
-		return wrong("the part after ? is not NAME=VALUE&NAME=VALUE")
+		return badURL("the part after ? is not NAME=VALUE&NAME=VALUE")
 	}
 	for name, values := range q {
 		if !slices.Contains(known, name) {
 			if strings.Trim(values[0], "=") == "" { // probably a secret token, so do not quote it
-				return wrong("the part after ? is not NAME=VALUE&NAME=VALUE")
+				return badURL("the part after ? is not NAME=VALUE&NAME=VALUE")
 			}
-			return wrong("%s:// has no parameter %.40q; it accepts %s", u.Scheme, name, strings.Join(known, ", "))
+			return badURL("%s:// has no parameter %.40q; it accepts %s", u.Scheme, name, strings.Join(known, ", "))
 		}
 		if _, err := strconv.ParseBool(values[0]); err != nil && slices.Contains(boolParameters, name) {
-			return wrong("%s must be true or false", name)
+			return badURL("%s must be true or false", name)
 		}
 	}
 	if _, ok := readerModes[q.Get("readable_by")]; !ok {
-		return wrong("readable_by must be owner, group or all")
+		return badURL("readable_by must be owner, group or all")
 	}
 	if err := checkEndpoint(q.Get("endpoint")); err != nil {
-		return wrong("%w", err)
+		return badURL("%w", err)
 	}
 	return u, prefix, nil
 }
