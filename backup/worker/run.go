@@ -42,13 +42,13 @@ func Run(ctx context.Context, in io.Reader, out io.Writer) error {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.failed
+	return w.writeErr
 }
 
 type worker struct {
-	mu     sync.Mutex
-	out    *json.Encoder
-	failed error
+	mu       sync.Mutex
+	out      *json.Encoder
+	writeErr error
 
 	progressMu sync.Mutex
 	last       backup.Progress // without yieldingNote
@@ -59,8 +59,8 @@ type worker struct {
 func (w *worker) put(l Line) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err := w.out.Encode(l); err != nil && w.failed == nil {
-		w.failed = fmt.Errorf("worker: output pipe closed: %w", err)
+	if err := w.out.Encode(l); err != nil && w.writeErr == nil {
+		w.writeErr = fmt.Errorf("worker: output pipe closed: %w", err)
 	}
 }
 
