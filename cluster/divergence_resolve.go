@@ -66,12 +66,12 @@ func (c *Cluster) concede(r rival) (err error) {
 	defer func() { c.rivals.conceding.Store(err == nil) }()
 	ctx, cancel := context.WithTimeout(c.ctx, concedeTimeout)
 	defer cancel()
-	lost := c.check.committedState()
-	fence := fsm.FenceHistory{LeaseEnd: lost.Lease.Last}
+	abandoned := c.check.committedState()
+	fence := fsm.FenceHistory{LeaseEnd: abandoned.Lease.Last}
 	if at := c.check.lastEntry().AppendedAt; !at.IsZero() {
-		fence.Ended = max(at.UnixMilli(), lost.Continuity.At)
+		fence.Ended = max(at.UnixMilli(), abandoned.Continuity.At)
 	}
-	lines, _ := lost.Recent()
+	lines, _ := abandoned.Recent()
 	for _, line := range lines {
 		fence.Lines = append(fence.Lines, line.At)
 	}

@@ -136,7 +136,7 @@ func TestCanaryProves(t *testing.T) {
 		"not lately":        {10, 1000, false},
 		"back from a stall": {0, 19, false},
 	} {
-		if got := (canaryWrites{now.Add(-c.quick), now.Add(-c.bad)}).prove(now, 10); got != c.want {
+		if got := (canaryWrites{now.Add(-c.quick), now.Add(-c.bad)}).provesHealthy(now, 10); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

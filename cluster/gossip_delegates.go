@@ -68,9 +68,9 @@ func (p pings) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, _ []byt
 	defer p.mu.Unlock()
 	peer := p.peers[n.Name]
 	// Use the minimum of several probes, or one slow probe would distort the peer's clock offset for ten reports.
-	earlier := p.trips[n.Name]
-	p.trips[n.Name] = append(earlier[max(0, len(earlier)+1-rttSamples):], rtt)
-	peer.RTT = slices.Min(p.trips[n.Name])
+	earlier := p.rtts[n.Name]
+	p.rtts[n.Name] = append(earlier[max(0, len(earlier)+1-rttSamples):], rtt)
+	peer.RTT = slices.Min(p.rtts[n.Name])
 	p.peers[n.Name] = peer
 	p.cached = nil
 }

@@ -165,15 +165,15 @@ func (c *Cluster) foundOrJoin() {
 			return
 		case <-timer.C:
 		}
-		do, why := planFound(c.cfg.ID, c.gossip.silentJoinAddresses(c.ctx), c.gossip.snapshot(), c.cfg.Now())
+		action, why := planFound(c.cfg.ID, c.gossip.silentJoinAddresses(c.ctx), c.gossip.snapshot(), c.cfg.Now())
 		if c.streams.groupID() != "" {
-			do, why = giveUp, "this member was added to a group"
+			action, why = giveUp, "this member was added to a group"
 		}
 		if why != lastLogged {
 			lastLogged = why
-			c.log.Info("founding a cluster", "decision", do.String(), logkey.Reason, why)
+			c.log.Info("founding a cluster", "decision", action.String(), logkey.Reason, why)
 		}
-		switch do {
+		switch action {
 		case giveUp:
 			c.mayFound.Store(false)
 			if err := c.cfg.Founded(); err != nil { // retried at the next startup
@@ -226,7 +226,7 @@ func (f founding) String() string { return [...]string{"wait", "found", "join th
 
 // planFound decides from gossip whether to found the group. unheard lists the join addresses without a known manager;
 // nodes holds all other managers.
-func planFound(self string, unheard []string, nodes map[string]Node, now time.Time) (do founding, why string) {
+func planFound(self string, unheard []string, nodes map[string]Node, now time.Time) (action founding, why string) {
 	ids := keys(nodes)
 	slices.Sort(ids)
 	for _, id := range ids {

@@ -58,15 +58,15 @@ func (c *Cluster) stopIfSuperseded() {
 }
 
 // checkClaim verifies a claim and reports whether it terminated this process.
-func (c *Cluster) checkClaim(cl claim, found *claimState) bool {
+func (c *Cluster) checkClaim(cl claim, state *claimState) bool {
 	now, ours := time.Now(), c.streams.groupID()
-	if now.Sub(found.checkedAt) < claimCheckInterval {
+	if now.Sub(state.checkedAt) < claimCheckInterval {
 		return false
 	}
-	found.checkedAt = now
+	state.checkedAt = now
 	if supersedes(ours, cl.group) {
-		if now.Sub(found.warnedAt) >= claimAlarmInterval {
-			found.warnedAt = now
+		if now.Sub(state.warnedAt) >= claimAlarmInterval {
+			state.warnedAt = now
 			c.log.Warn("a manager from before the recovery is running: stop it and empty its raft folder, so that it can rejoin",
 				logkey.Peer, cl.id, "group", cl.group)
 		}
@@ -80,10 +80,10 @@ func (c *Cluster) checkClaim(cl claim, found *claimState) bool {
 		return true
 	}
 	if err == nil {
-		if found.confirmedSince.IsZero() {
-			found.confirmedSince = now
+		if state.confirmedSince.IsZero() {
+			state.confirmedSince = now
 		}
-		if !c.streams.hasConnected(cl.id) || now.Sub(found.confirmedSince) >= claimConfirmPeriod {
+		if !c.streams.hasConnected(cl.id) || now.Sub(state.confirmedSince) >= claimConfirmPeriod {
 			err := fmt.Errorf("%w: the raft group is now %s, as %s has proved, but this member is in %s",
 				ErrSuperseded, group, cl.id, ours)
 			c.fatal(hint.Withf(err, "stop this manager, empty its raft folder %s, and start it again to rejoin", c.cfg.Dir))
@@ -91,9 +91,9 @@ func (c *Cluster) checkClaim(cl claim, found *claimState) bool {
 		}
 		return false
 	}
-	found.confirmedSince = time.Time{}
-	if now.Sub(found.alarmedAt) >= claimAlarmInterval {
-		found.alarmedAt = now
+	state.confirmedSince = time.Time{}
+	if now.Sub(state.alarmedAt) >= claimAlarmInterval {
+		state.alarmedAt = now
 		c.log.Error("false claim in gossip that the cluster was recovered without this member", logkey.Peer, cl.id, "address", cl.raft, "group", cl.group, logkey.Err, err)
 		c.wg.Go(func() {
 			c.raiseAlarm(cl.id, fmt.Sprintf("claims at %s that the cluster was recovered, without proof: %v", cl.raft, err), now)

@@ -23,7 +23,7 @@ const (
 )
 
 type change struct {
-	do      changeKind
+	kind    changeKind
 	id      string
 	address string
 	reason  string
@@ -41,18 +41,18 @@ const (
 )
 
 type membershipInput struct {
-	self     string
-	address  string // this member's raft address
-	group    string
-	servers  []raft.Server
-	nodes    map[string]Node      // known to gossip, without this member
-	since    map[string]time.Time // when this leader last saw each member's liveness change
-	removed  map[string]bool      // removed by an operator
-	nonvoter map[string]bool      // an operator revoked their votes
-	applied  uint64
-	now      time.Time
-	dead     time.Duration
-	left     time.Duration
+	self      string
+	address   string // this member's raft address
+	group     string
+	servers   []raft.Server
+	nodes     map[string]Node      // known to gossip, without this member
+	since     map[string]time.Time // when this leader last saw each member's liveness change
+	removed   map[string]bool      // removed by an operator
+	nonvoter  map[string]bool      // an operator revoked their votes
+	applied   uint64
+	now       time.Time
+	deadAfter time.Duration
+	leftAfter time.Duration
 }
 
 // planMembership returns the next change. Changes are made one at a time, since each must be committed. No change may
@@ -120,7 +120,7 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 			!n.Filling {
 			return change{promote, id, string(s.Address), "caught up"}, true
 		}
-	case !n.Alive && (elapsed >= in.dead || n.Left && elapsed >= in.left):
+	case !n.Alive && (elapsed >= in.deadAfter || n.Left && elapsed >= in.leftAfter):
 		if s.Suffrage != raft.Voter || in.safeWithout(id, minVoters) {
 			return change{remove, id, string(s.Address), fmt.Sprintf("unseen for %v", elapsed.Round(time.Second))}, true
 		}
@@ -302,13 +302,13 @@ func (c *Cluster) manageMembership(ctx context.Context, _ time.Time) {
 		c.verifyAddresses(ctx, &verified, state, servers, nodes)
 		in := membershipInput{
 			self: c.cfg.ID, address: c.streams.advertise, group: c.streams.groupID(), servers: servers, nodes: nodes, since: since, removed: removedMembers(state), nonvoter: nonvoters(state),
-			applied: c.raft.AppliedIndex(), now: now, dead: c.cfg.DeadAfter, left: c.cfg.LeftAfter,
+			applied: c.raft.AppliedIndex(), now: now, deadAfter: c.cfg.DeadAfter, leftAfter: c.cfg.LeftAfter,
 		}
 		if ch, ok := planMembership(in); ok {
 			if err := c.changeMembership(ctx, ch); err != nil && ctx.Err() == nil {
-				c.log.Warn("membership not changed", "change", ch.do, logkey.Peer, ch.id, logkey.Err, err)
+				c.log.Warn("membership not changed", "change", ch.kind, logkey.Peer, ch.id, logkey.Err, err)
 			} else if err == nil {
-				c.log.Info("membership changed", "change", ch.do, logkey.Peer, ch.id, "address", ch.address, "reason", ch.reason)
+				c.log.Info("membership changed", "change", ch.kind, logkey.Peer, ch.id, "address", ch.address, "reason", ch.reason)
 				continue // plan the next change immediately
 			}
 		}
@@ -340,12 +340,12 @@ func ids(servers []raft.Server) []string {
 }
 
 func (c *Cluster) changeMembership(ctx context.Context, ch change) error {
-	if ch.do == resign {
+	if ch.kind == resign {
 		return c.transferHere(ctx, "")
 	}
 	id, address := raft.ServerID(ch.id), raft.ServerAddress(ch.address)
 	return c.wait(ctx, func() raft.Future {
-		switch ch.do {
+		switch ch.kind {
 		case remove:
 			return c.raft.RemoveServer(id, 0, 0)
 		case promote:

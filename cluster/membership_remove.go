@@ -100,8 +100,8 @@ func (c *Cluster) removeHere(ctx context.Context, id, actor string) (uint64, err
 		return 0, &fsm.Refusal{Rule: fsm.ErrBusy.Rule, Message: fmt.Sprintf("%s: %s %d from %s to %s involves this member", fsm.ErrBusy.Message, o.Kind, o.ID, o.Handoff.From, o.Handoff.To), Hint: fsm.ErrBusy.Hint}
 	}
 	entry := fsm.Entry{Index: state.Index + 1, At: c.cfg.Now().UnixMilli(), By: c.cfg.ID, Actor: actor, Command: fsm.RemoveMember{ID: id, Ban: true}}
-	if _, tried := state.Apply(entry); recorded && tried.Err != nil {
-		return 0, tried.Err
+	if _, dryRun := state.Apply(entry); recorded && dryRun.Err != nil {
+		return 0, dryRun.Err
 	}
 	if id == c.cfg.ID {
 		if err := c.transferHere(ctx, ""); err != nil {

@@ -24,7 +24,7 @@ func TestPlanMembership(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	base := func() membershipInput {
 		in := membershipInput{
-			self: "m1", address: "m1:1", group: "g", now: now, applied: 1000, dead: 24 * time.Hour, left: time.Hour,
+			self: "m1", address: "m1:1", group: "g", now: now, applied: 1000, deadAfter: 24 * time.Hour, leftAfter: time.Hour,
 			servers: []raft.Server{server("m1", raft.Voter), server("m2", raft.Voter), server("m3", raft.Voter)},
 			nodes:   map[string]Node{"m2": aliveNode("m2", now), "m3": aliveNode("m3", now)},
 			since:   map[string]time.Time{}, removed: map[string]bool{}, nonvoter: map[string]bool{},
@@ -129,7 +129,7 @@ func TestPlanMembership(t *testing.T) {
 		tc.change(&in)
 		got := ""
 		if c, ok := planMembership(in); ok {
-			got = fmt.Sprintf("%s %s", c.do, c.id)
+			got = fmt.Sprintf("%s %s", c.kind, c.id)
 		}
 		if got != tc.want {
 			t.Errorf("%s: %q, want %q", name, got, tc.want)
@@ -142,7 +142,7 @@ func TestPlanMembership(t *testing.T) {
 func TestPlanNeverBreaksQuorum(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		now := time.Unix(1e9, 0)
-		in := membershipInput{self: "m0", group: "g", now: now, applied: 1000, dead: time.Hour, left: time.Minute, nodes: map[string]Node{}, since: map[string]time.Time{}, removed: map[string]bool{}, nonvoter: map[string]bool{}}
+		in := membershipInput{self: "m0", group: "g", now: now, applied: 1000, deadAfter: time.Hour, leftAfter: time.Minute, nodes: map[string]Node{}, since: map[string]time.Time{}, removed: map[string]bool{}, nonvoter: map[string]bool{}}
 		for i := range rapid.IntRange(1, 8).Draw(t, "n") {
 			id := fmt.Sprintf("m%d", i)
 			if i == 0 || rapid.Bool().Draw(t, "listed") {
@@ -163,10 +163,10 @@ func TestPlanNeverBreaksQuorum(t *testing.T) {
 			in.nonvoter[id] = rapid.IntRange(0, 4).Draw(t, "demoted") == 0
 		}
 		c, ok := planMembership(in)
-		if ok && c.do == promote && in.nonvoter[c.id] {
+		if ok && c.kind == promote && in.nonvoter[c.id] {
 			t.Fatal("it gets the vote that an operator took")
 		}
-		if !ok || c.do != remove && c.do != demote && c.do != resign {
+		if !ok || c.kind != remove && c.kind != demote && c.kind != resign {
 			return
 		}
 		voters, live := 0, 0
@@ -184,7 +184,7 @@ func TestPlanNeverBreaksQuorum(t *testing.T) {
 				live++
 			}
 		}
-		if c.id == in.self && c.do != resign {
+		if c.id == in.self && c.kind != resign {
 			t.Fatalf("the leader does it to itself: %+v", c)
 		}
 		if was && live <= voters/2 {

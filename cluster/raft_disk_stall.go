@@ -39,15 +39,15 @@ type diskMonitor struct {
 // canaryWrites holds the end times of the last fast canary write, and of the last one that hung or failed.
 type canaryWrites struct{ quick, bad time.Time }
 
-// prove reports whether the disk is known to work: it has just completed a fast write, and has not just recovered from
-// a stall, which may have hit the other disks too. A write that takes limit or longer counts as hung.
-func (w canaryWrites) prove(now time.Time, limit time.Duration) bool {
+// provesHealthy reports whether the disk is known to work: it has just completed a fast write, and has not just
+// recovered from a stall, which may have hit the other disks too. A write that takes limit or longer counts as hung.
+func (w canaryWrites) provesHealthy(now time.Time, limit time.Duration) bool {
 	return now.Sub(w.quick) < limit && now.Sub(w.bad) >= 2*limit
 }
 
 // proven reports whether the canary proves that the disk works. Without a canary there is nothing to prove.
 func (d *diskMonitor) proven() bool {
-	return d.canary == nil || d.written.Load().prove(time.Now(), d.limit)
+	return d.canary == nil || d.written.Load().provesHealthy(time.Now(), d.limit)
 }
 
 // probe triggers a canary write unless the disk is known to work, and waits until it completes or counts as hanging.

@@ -19,9 +19,9 @@ type machine struct {
 	broken atomic.Bool // an entry could not be decoded, so no later one may be applied
 	fatal  func(error)
 
-	threshold uint64        // entries between snapshots
-	since     uint64        // entries applied since the last snapshot request; used only by Apply
-	wanted    chan struct{} // capacity 1: a snapshot is due
+	threshold     uint64        // entries between snapshots
+	sinceSnapshot uint64        // entries applied since the last snapshot request; used only by Apply
+	wanted        chan struct{} // capacity 1: a snapshot is due
 }
 
 // applied is Apply's result for the leader's future.
@@ -53,8 +53,8 @@ func (m *machine) Apply(l *raft.Log) any {
 	e.Index = l.Index
 	next, result := m.view.Load().Apply(e)
 	m.view.Store(next)
-	if m.since++; m.since >= m.threshold {
-		m.since = 0
+	if m.sinceSnapshot++; m.sinceSnapshot >= m.threshold {
+		m.sinceSnapshot = 0
 		poke(m.wanted)
 	}
 	return applied{result, l.Term}

@@ -21,9 +21,9 @@ type logProgress struct {
 }
 
 // lagging adds an observation, and reports whether the log has been behind for longer than catchUpTimeout.
-func (p *logProgress) lagging(own, best uint64, now time.Time) bool {
-	if own >= min(p.target, best) {
-		p.target, p.since = best, now
+func (p *logProgress) lagging(own, highest uint64, now time.Time) bool {
+	if own >= min(p.target, highest) {
+		p.target, p.since = highest, now
 	}
 	return now.Sub(p.since) > catchUpTimeout
 }
@@ -34,7 +34,7 @@ func (c *Cluster) watchProgress() {
 	stuck := false
 	for clock.Sleep(c.ctx, clock.NextTick(tick)) == nil {
 		var overdue uint64
-		if progress.lagging(c.raft.AppliedIndex(), c.bestApplied(), time.Now()) && !c.IsLeader() {
+		if progress.lagging(c.raft.AppliedIndex(), c.highestApplied(), time.Now()) && !c.IsLeader() {
 			overdue = progress.target
 		}
 		c.overdueIndex.Store(overdue)
@@ -49,8 +49,8 @@ func (c *Cluster) watchProgress() {
 	}
 }
 
-// bestApplied returns the highest applied index among the other live members of this group.
-func (c *Cluster) bestApplied() (best uint64) {
+// highestApplied returns the highest applied index among the other live members of this group.
+func (c *Cluster) highestApplied() (best uint64) {
 	for id, n := range c.gossip.snapshot() {
 		if c.isMember(id) && n.Group == c.streams.groupID() && c.cfg.Now().Sub(n.Seen) < maxReportAge {
 			best = max(best, n.Applied)

@@ -16,9 +16,9 @@ var errTooManyStreams = errors.New("too many unauthenticated streams")
 
 // pendingStreams limits unauthenticated streams, so that idle connections from an outsider cannot starve the members.
 type pendingStreams struct {
-	mu   sync.Mutex
-	all  int
-	each map[string]int
+	mu      sync.Mutex
+	total   int
+	perHost map[string]int
 }
 
 // enter reserves capacity for a stream, or fails. leave releases it.
@@ -29,20 +29,20 @@ func (a *pendingStreams) enter(from net.Addr) (leave func(), err error) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.all >= maxPending || a.each[host] >= maxPendingPerHost {
+	if a.total >= maxPending || a.perHost[host] >= maxPendingPerHost {
 		return nil, errTooManyStreams
 	}
-	if a.each == nil {
-		a.each = map[string]int{}
+	if a.perHost == nil {
+		a.perHost = map[string]int{}
 	}
-	a.all++
-	a.each[host]++
+	a.total++
+	a.perHost[host]++
 	return func() {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		a.all--
-		if a.each[host]--; a.each[host] == 0 {
-			delete(a.each, host)
+		a.total--
+		if a.perHost[host]--; a.perHost[host] == 0 {
+			delete(a.perHost, host)
 		}
 	}, nil
 }
