@@ -16,7 +16,7 @@ import (
 // there is no holder.
 type roundController struct {
 	*Manager
-	older time.Time // when the node's schedule fell behind the state's; zero: it is current
+	olderSince time.Time // when the node's schedule fell behind the state's; zero: it is current
 }
 
 func (*roundController) Name() string { return "round" }
@@ -33,13 +33,13 @@ const olderScheduleDelay = 30 * time.Second
 func (c *roundController) current(s *fsm.State, node NodeView) NodeView {
 	switch now := c.now(); {
 	case !node.Healthy && node.Head.Slot+keptSlots < chain.SlotAt(now.UnixMilli()):
-		node.Schedule, c.older = nil, time.Time{} // a syncing or long-stopped node has an outdated schedule
+		node.Schedule, c.olderSince = nil, time.Time{} // a syncing or long-stopped node has an outdated schedule
 	case len(node.Schedule) == 0 || node.ScheduleVer >= s.Round.Version:
-		c.older = time.Time{}
-	case c.older.IsZero():
-		c.older = now
+		c.olderSince = time.Time{}
+	case c.olderSince.IsZero():
+		c.olderSince = now
 		fallthrough
-	case now.Sub(c.older) < olderScheduleDelay:
+	case now.Sub(c.olderSince) < olderScheduleDelay:
 		node.Schedule, node.ScheduleVer = s.Round.Schedule, s.Round.Version
 	}
 	return node
@@ -49,8 +49,8 @@ func (c *roundController) current(s *fsm.State, node NodeView) NodeView {
 func (c *roundController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now := c.slotNow()
 	requeueAfter := c.untilSlot(now + 1)
-	acts := c.Holds(s.Lease) || (!s.Lease.Open() && c.cluster.IsLeader())
-	if s.Cluster.Name == "" || !acts {
+	responsible := c.Holds(s.Lease) || (!s.Lease.Open() && c.cluster.IsLeader())
+	if s.Cluster.Name == "" || !responsible {
 		return requeueAfter, nil
 	}
 	node := c.node.View()

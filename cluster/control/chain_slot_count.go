@@ -23,9 +23,9 @@ const (
 // node, since the holder may be dead or on a losing fork.
 type countController struct {
 	*Manager
-	slot      chain.Slot          // slot of the last run that had nothing to propose
-	waiting   time.Time           // when an entry became ready to propose; zero: there is none
-	corrected map[chain.Slot]bool // windows corrected here while older releases prevent marking them final
+	slot       chain.Slot          // slot of the last run that had nothing to propose
+	readySince time.Time           // when an entry became ready to propose; zero: there is none
+	corrected  map[chain.Slot]bool // windows corrected here while older releases prevent marking them final
 }
 
 func (*countController) Name() string { return "count" }
@@ -50,17 +50,17 @@ func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	c.tally.update(s, local, c.now())
 	entry := c.plan(s, local, now)
 	if leader, _ := c.cluster.Leader(); entry == nil || leader == "" || s.Unconfirmed(c.id) {
-		c.waiting = time.Time{}
+		c.readySince = time.Time{}
 		return requeueAfter, nil
 	}
-	if c.waiting.IsZero() {
-		c.waiting = c.now()
+	if c.readySince.IsZero() {
+		c.readySince = c.now()
 	}
-	if c.now().Sub(c.waiting) < c.proposalDelay(s) {
+	if c.now().Sub(c.readySince) < c.proposalDelay(s) {
 		return requeueAfter, nil
 	}
 	if err := Propose(ctx, c.cluster, entry, ""); err != nil {
-		c.waiting = time.Time{}
+		c.readySince = time.Time{}
 		if Refused(err) { // another member proposed it first
 			return requeueAfter, nil
 		}

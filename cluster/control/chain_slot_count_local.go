@@ -37,9 +37,9 @@ type tally struct {
 	mu        sync.Mutex
 	published OwnCount // immutable
 
-	count  OwnCount
-	final  chain.Slot // windows before this slot have their final count
-	needed time.Time  // when one of the windows was last missing from the state
+	count       OwnCount
+	final       chain.Slot // windows before this slot have their final count
+	lastMissing time.Time  // when one of the windows was last missing from the state
 }
 
 func (t *tally) read() OwnCount {
@@ -122,10 +122,10 @@ func (t *tally) recount(c localChain) {
 func (t *tally) prune(s *fsm.State, now time.Time) {
 	list := t.count.Windows
 	if slices.ContainsFunc(list, func(w fsm.Window) bool { return s.Round.Lacks(w.First) }) {
-		t.needed = now
+		t.lastMissing = now
 	}
 	switch excess := len(list) - tallySlots/chain.WindowSlots; {
-	case now.Sub(t.needed) > tallyRetention:
+	case now.Sub(t.lastMissing) > tallyRetention:
 		t.count.Windows = nil
 	case excess > 0:
 		t.count.Windows, t.count.From = list[excess:], max(t.count.From, list[excess].First)

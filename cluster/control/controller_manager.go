@@ -111,7 +111,7 @@ type Manager struct {
 	doubled          atomic.Uint64 // blocks by our producers that this cluster did not sign, or signed differently
 	extensions       *meter.Histogram
 	failedExtensions atomic.Uint64
-	leaving          atomic.Uint64 // epoch of the newest release that was logged
+	loggedRelease    atomic.Uint64 // epoch of the newest release that was logged
 	decision         atomic.Pointer[leaseDecision]
 	reserve          atomic.Pointer[health.Reserve] // nil unless this member extends the lease slot by slot
 	stalls           atomic.Int64                   // see health.Report.Stalls

@@ -151,7 +151,7 @@ func TestPlanLease(t *testing.T) {
 			c.in.now, c.s.Cluster.Maintenance = 110, true
 			report(c, "a", func(p *health.Peer) { p.Alive = false })
 		}, "", 0, "in maintenance, so production does not move to a fit standby (b c)"},
-		{"two clocks, far apart", func(c change) { c.in.now, c.in.apart = 104, 600*time.Millisecond }, "", 0, "two clocks"},
+		{"two clocks, far apart", func(c change) { c.in.now, c.in.skew = 104, 600*time.Millisecond }, "", 0, "two clocks"},
 		{"the first lease starts beyond every head seen", func(c change) {
 			c.in.now, c.s.Lease = 103, fsm.Lease{}
 			report(c, "b", func(p *health.Peer) { p.Report.Head.Slot = 105 })
@@ -281,7 +281,7 @@ func TestPlanRelease(t *testing.T) {
 		{"a handoff is handing it on", func(in *releaseInput) { in.inTransfer = true; in.gate.Closed = 3 }, ""},
 		{"closed gate", func(in *releaseInput) { in.gate.Closed = 3 }, "final"},
 		{"sealed", func(in *releaseInput) { in.gate.Sealed = "x" }, "sealed"},
-		{"clock", func(in *releaseInput) { in.clock = -600 * time.Millisecond }, "clock"},
+		{"clock", func(in *releaseInput) { in.clockOffset = -600 * time.Millisecond }, "clock"},
 		{"cut off from the chain", func(in *releaseInput) { in.cutOff = "no p2p peers" }, "p2p"},
 		{"node down", func(in *releaseInput) { in.node = NodeView{State: "failed", Reason: "exit 1"} }, "exit 1"},
 		{"3 silent slots are noise", func(in *releaseInput) { in.now = 104 }, ""},

@@ -52,10 +52,10 @@ func (k *incidents) observeLeader(leader string, now time.Time) {
 	k.leader, k.last = leader, now
 }
 
-// noteLeaderless records an outage if nobody could sign because there was no leader. l is the previous lease, since is
-// the slot in which the leader took over, and next is the first slot that may be signed again. Both leases' ranges are
-// in the log, so this works even if all managers were killed.
-func (k *incidents) noteLeaderless(l fsm.Lease, since, next chain.Slot) {
+// recordLeaderless records an outage if nobody could sign because there was no leader. l is the previous lease, since
+// is the slot in which the leader took over, and next is the first slot that may be signed again. Both leases' ranges
+// are in the log, so this works even if all managers were killed.
+func (k *incidents) recordLeaderless(l fsm.Lease, since, next chain.Slot) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	first := l.Last + 1
@@ -213,7 +213,7 @@ func expectedSince(s *fsm.State, id string, leaderSince time.Time) time.Time {
 // planPresence returns the next history line about a member's presence. leaderSince is the result of expectedSince. For
 // a flapping member, the history keeps two lines: when it was first lost, and its latest state.
 func planPresence(last fsm.Event, id string, p health.Peer, leaderSince, now time.Time) (fsm.NoteIncident, bool) {
-	lost, here := last.Kind == fsm.MemberLost, p.Alive && now.Sub(p.Seen) <= Fresh
+	lost, present := last.Kind == fsm.MemberLost, p.Alive && now.Sub(p.Seen) <= Fresh
 	seen := p.Seen
 	if seen.IsZero() {
 		seen = leaderSince
@@ -221,13 +221,13 @@ func planPresence(last fsm.Event, id string, p health.Peer, leaderSince, now tim
 	n := fsm.NoteIncident{Name: fsm.MemberLost, Subject: id, Since: seen.UnixMilli(),
 		Text: silenceReason(seen.UnixMilli(), p.Report.Leaving)}
 	switch {
-	case !lost && !here && now.Sub(seen) >= memberLostTimeout && now.Sub(leaderSince) >= memberLostTimeout/2:
+	case !lost && !present && now.Sub(seen) >= memberLostTimeout && now.Sub(leaderSince) >= memberLostTimeout/2:
 		if isRecurrence(last, n.Since) {
 			n.Joins, n.Times = last.Index, max(last.Times, 1)+1
 			n.Text += fmt.Sprintf("; lost %d times within a short time", n.Times)
 		}
 		return n, true
-	case lost && here:
+	case lost && present:
 		n.Name, n.Since, n.Until, n.Times = fsm.MemberBack, last.Since, max(now.UnixMilli(), last.Since), last.Times
 		n.Text = "heard again; away " + chain.Span(n.Since, n.Until)
 		if n.Times > 1 {

@@ -131,7 +131,7 @@ func TestRepeatedOutagesAreOneLine(t *testing.T) {
 	for _, from := range []chain.Slot{1000, 1400, 1800, 9000} {
 		m.slot = from + 20
 		m.incidents = incidents{} // each time another process
-		m.incidents.noteLeaderless(fsm.Lease{Epoch: 1, Last: from - 1}, from+10, from+20)
+		m.incidents.recordLeaderless(fsm.Lease{Epoch: 1, Last: from - 1}, from+10, from+20)
 		m.reconcile(t, &incidentController{Manager: m.Manager})
 	}
 	span := func(a, b chain.Slot) string {

@@ -76,8 +76,8 @@ func (m *Manager) fateOf(s *fsm.State, slot chain.Slot) fate {
 	if leased, known := s.Signable(slot); known && !leased {
 		return fateUnsigned
 	}
-	gate, remembers := m.gate.(slotloss.Signer)
-	if !remembers || !heldBy(s, m.id, m.incarnation, slot) {
+	gate, ok := m.gate.(slotloss.Signer)
+	if !ok || !heldBy(s, m.id, m.incarnation, slot) {
 		return fateUnknown
 	}
 	switch gave, known := gate.GaveSignature(slot); {
@@ -106,7 +106,7 @@ func (m *Manager) describeNeighbor(
 ) []slog.Attr {
 	var w slotloss.Received
 	arrived := false
-	if node, records := m.node.(slotloss.Receiver); records {
+	if node, ok := m.node.(slotloss.Receiver); ok {
 		w, arrived = node.Arrivals().Window(slot)
 	}
 	if schedule := s.Round.Schedule; !arrived && len(schedule) > 0 {

@@ -49,21 +49,21 @@ func withoutForkLosses(w fsm.Window, punctual bool) fsm.Window {
 	return w
 }
 
-// damagedWindows returns our windows since the last round without a missed slot, newest first.
-func damagedWindows(s *fsm.State) (list []fsm.Window) {
-	whole := map[string]bool{} // by producer
+// lossyWindows returns our windows since the last round without a missed slot, newest first.
+func lossyWindows(s *fsm.State) (list []fsm.Window) {
+	hadCleanWindow := map[string]bool{} // by producer
 	for _, w := range slices.Backward(s.Round.Windows) {
-		if whole[w.Producer] = whole[w.Producer] || w.Missed == 0; !whole[w.Producer] {
+		if hadCleanWindow[w.Producer] = hadCleanWindow[w.Producer] || w.Missed == 0; !hadCleanWindow[w.Producer] {
 			list = append(list, w)
 		}
 	}
 	return list
 }
 
-// recentLosses returns the most slots that each member lost in any one of the damagedWindows.
+// recentLosses returns the most slots that each member lost in any one of the lossyWindows.
 func recentLosses(s *fsm.State) map[string]int {
 	lost := map[string]int{}
-	for _, w := range damagedWindows(s) {
+	for _, w := range lossyWindows(s) {
 		for _, l := range append(slices.Clip(s.Past), s.Lease) {
 			lost[l.Holder] = max(lost[l.Holder], lostSlots(w, l))
 		}
@@ -74,7 +74,7 @@ func recentLosses(s *fsm.State) map[string]int {
 // faultIsShared reports whether all members seem to share the fault: the leases that lost slots outnumber the members.
 // Fewer such leases may be explained by separate, temporary faults.
 func faultIsShared(s *fsm.State) bool {
-	damaged, losers := damagedWindows(s), map[uint64]bool{} // by epoch
+	damaged, losers := lossyWindows(s), map[uint64]bool{} // by epoch
 	for _, l := range append(slices.Clip(s.Past), s.Lease) {
 		if slices.ContainsFunc(damaged, func(w fsm.Window) bool { return lostSlots(w, l) > 0 }) {
 			losers[l.Epoch] = true
@@ -96,7 +96,7 @@ func planStepDown(s *fsm.State, successors []string, now chain.Slot, punctual []
 		tenure.First = s.Past[i].First
 	}
 	total := 0
-	for _, w := range damagedWindows(s) {
+	for _, w := range lossyWindows(s) {
 		total += lostSlots(withoutForkLosses(w, slices.Contains(punctual, w.First)), tenure)
 	}
 	if total <= slotloss.Tolerated {
@@ -195,9 +195,9 @@ func (d *delivery) planUndelivered(s *fsm.State, peers map[string]health.Peer, n
 	return fmt.Sprintf("its blocks since #%d have not reached the other nodes", b.Num)
 }
 
-// releasesInWindows counts the leases that were released within the damagedWindows.
+// releasesInWindows counts the leases that were released within the lossyWindows.
 func releasesInWindows(s *fsm.State) (n int) {
-	for _, w := range damagedWindows(s) {
+	for _, w := range lossyWindows(s) {
 		for _, l := range s.Past {
 			if l.Released && l.Last.WindowFirst() == w.First {
 				n++

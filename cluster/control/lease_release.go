@@ -27,24 +27,24 @@ const (
 )
 
 type releaseInput struct {
-	state        *fsm.State
-	ours         bool // this incarnation has the open lease, whatever the gate's state
-	gate         GateView
-	node         NodeView
-	now          chain.Slot
-	owner        func(chain.Slot) (string, bool) // producer of a slot; false if unknown
-	resumed      chain.Slot                      // first slot of this epoch in which the node was unpaused, or 0
-	clock        time.Duration                   // persistent clock offset from the median; 0: none
-	cutOff       string                          // why the node is cut off; "" unless another member is fit
-	inTransfer   bool                            // a handoff closed the gate and its transfer is in progress
-	pauseReason  string                          // why nodeos stays paused despite the lease; "" if it is not paused
-	final        string                          // a member whose node has newer final blocks; "" for none
-	at           time.Time
-	logLag       time.Duration // see logLag
-	long         bool          // see longLease
-	outcome      string        // why lost blocks require a release [L18]; "" if none are lost
-	hasSuccessor bool          // a successor is available that has not just released the lease
-	excused      chain.Slot    // newest slot that passed without a lease, or during a process stall
+	state            *fsm.State
+	ours             bool // this incarnation has the open lease, whatever the gate's state
+	gate             GateView
+	node             NodeView
+	now              chain.Slot
+	owner            func(chain.Slot) (string, bool) // producer of a slot; false if unknown
+	resumed          chain.Slot                      // first slot of this epoch in which the node was unpaused, or 0
+	clockOffset      time.Duration                   // persistent clock offset from the median; 0: none
+	cutOff           string                          // why the node is cut off; "" unless another member is fit
+	inTransfer       bool                            // a handoff closed the gate and its transfer is in progress
+	pauseReason      string                          // why nodeos stays paused despite the lease; "" if it is not paused
+	finalizingMember string                          // a member whose node has newer final blocks; "" for none
+	at               time.Time
+	logLag           time.Duration // see logLag
+	long             bool          // see longLease
+	outcome          string        // why lost blocks require a release [L18]; "" if none are lost
+	hasSuccessor     bool          // a successor is available that has not just released the lease
+	excused          chain.Slot    // newest slot that passed without a lease, or during a process stall
 }
 
 // planRelease returns why the holder should release the lease, or "".
@@ -59,8 +59,8 @@ func planRelease(in releaseInput) string {
 		return "the gate was closed for this epoch, which is final"
 	case isYielded(in.state, in.now):
 		return "production is given to a node outside of this cluster"
-	case in.clock != 0:
-		return fmt.Sprintf("clock %d ms off the median", in.clock.Milliseconds())
+	case in.clockOffset != 0:
+		return fmt.Sprintf("clock %d ms off the median", in.clockOffset.Milliseconds())
 	case in.logLag >= maxLogLag && (in.gate.Given > in.now || !ours(in.state, in.now+1) || in.logLag >= maxLogLag+slotTime):
 		return "its raft log does not advance" // timed right after a block, to give the successor the most time
 	case in.cutOff != "":
@@ -69,8 +69,8 @@ func planRelease(in releaseInput) string {
 	case in.node.State != "running" || !in.node.Healthy && ourSlotWithin(in.state, in.now, resumeLeadSlots):
 		return "node not healthy: " + in.node.Reason
 	case in.pauseReason != "": // release only if another member still sees blocks become final
-		if in.final != "" {
-			return fmt.Sprintf("nodeos does not produce: %s, while %s sees blocks become final", in.pauseReason, in.final)
+		if in.finalizingMember != "" {
+			return fmt.Sprintf("nodeos does not produce: %s, while %s sees blocks become final", in.pauseReason, in.finalizingMember)
 		}
 	case countUnsignedSlots(in) > silentSlots:
 		return fmt.Sprintf("%d slots of ours went by unsigned", countUnsignedSlots(in)) + refusalSuffix(in)
@@ -194,7 +194,7 @@ func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 		inTransfer: c.transferEpoch.Load() == l.Epoch,
 	}
 	if ahead, _, wrong := c.clocks.status(c.now()); wrong {
-		in.clock = ahead
+		in.clockOffset = ahead
 	}
 	if !in.ours {
 		c.epoch, c.resumed, c.cutOffSince = 0, 0, time.Time{}
@@ -207,7 +207,7 @@ func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	applied, _ := c.cluster.View()
 	in.logLag = c.logLag.observe(applied.Lease, l, at)
 	if in.pauseReason = c.Withheld(); in.pauseReason != "" {
-		c.resumed, in.final = 0, c.memberWithHigherLIB(s)
+		c.resumed, in.finalizingMember = 0, c.memberWithHigherLIB(s)
 	}
 	if c.resumed == 0 && node.PausedKnown && !node.Paused {
 		c.resumed = now
@@ -242,7 +242,7 @@ func (m *Manager) Release(ctx context.Context, l fsm.Lease, reason string) error
 func (m *Manager) release(ctx context.Context, l fsm.Lease, reason string) error {
 	rec := m.gate.Close(l.Epoch)
 	signed, block := lastPossiblySigned(l, rec, m.slotNow())
-	if m.leaving.Swap(l.Epoch) != l.Epoch { // log only the first attempt
+	if m.loggedRelease.Swap(l.Epoch) != l.Epoch { // log only the first attempt
 		m.log.Info("giving the lease up", logkey.Epoch, l.Epoch, "signed", signed, logkey.Reason, reason)
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)

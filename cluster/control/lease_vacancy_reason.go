@@ -19,7 +19,7 @@ const (
 func ExplainVacancy(s *fsm.State, peers map[string]health.Peer, at time.Time) (reason, command string, cause LeaseCause) {
 	in := leaseInput{state: s, peers: peers, now: slotAt(at), at: at, mayWait: true}
 	if alive := slices.DeleteFunc(s.MemberIDs(), func(id string) bool { return !peers[id].Alive }); len(alive) == 2 {
-		in.apart = (peers[alive[0]].Offset() - peers[alive[1]].Offset()).Abs()
+		in.skew = (peers[alive[0]].Offset() - peers[alive[1]].Offset()).Abs()
 	}
 	d := planLease(in)
 	switch {

@@ -33,17 +33,17 @@ func (m *Manager) Configure(s Settings) { m.configured.Store(&s) }
 // planSettings merges the configured settings with those in the state, which an operator may have changed. last holds
 // the previously applied configuration, nil if unknown. It is needed because an unchanged configuration must not undo
 // an operator's change.
-func planSettings(last *Settings, now, state Settings) Settings {
+func planSettings(last *Settings, configured, state Settings) Settings {
 	if last == nil {
-		return now
+		return configured
 	}
-	if now.Priority == last.Priority {
-		now.Priority = state.Priority
+	if configured.Priority == last.Priority {
+		configured.Priority = state.Priority
 	}
-	if now.NoFailover == last.NoFailover {
-		now.NoFailover = state.NoFailover
+	if configured.NoFailover == last.NoFailover {
+		configured.NoFailover = state.NoFailover
 	}
-	return now
+	return configured
 }
 
 func (*memberController) Name() string { return "member" }
@@ -107,11 +107,11 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 // applySettings proposes the configured settings that have changed, and saves them for the next process once they have
 // taken effect. Saving them first would lose the change if the proposal failed.
 func (c *memberController) applySettings(ctx context.Context, start, state Settings) (proposed bool, err error) {
-	now := start
+	configured := start
 	if s := c.configured.Load(); s != nil {
-		now = *s
+		configured = *s
 	}
-	if want := planSettings(cmp.Or(c.applied, &start), now, state); want != state {
+	if want := planSettings(cmp.Or(c.applied, &start), configured, state); want != state {
 		change := fsm.SetMember{ID: c.id}
 		if want.Priority != state.Priority {
 			change.Priority = &want.Priority
@@ -124,12 +124,12 @@ func (c *memberController) applySettings(ctx context.Context, start, state Setti
 		}
 		proposed = true
 	}
-	c.applied = &now
-	if c.keepSettings == nil || c.saved != nil && *c.saved == now {
+	c.applied = &configured
+	if c.keepSettings == nil || c.saved != nil && *c.saved == configured {
 		return proposed, nil
 	}
-	c.saved = &now // if the save fails, a restart may at worst undo an operator's change
-	if err := c.keepSettings(now); err != nil {
+	c.saved = &configured // if the save fails, a restart may at worst undo an operator's change
+	if err := c.keepSettings(configured); err != nil {
 		c.log.Warn("saving this member's settings failed", "err", err)
 	}
 	return proposed, nil

@@ -35,8 +35,8 @@ func (c *reportController) Reconcile(_ context.Context, s *fsm.State) (time.Dura
 		c.updateIsolation(s, now)
 	}
 	r := c.report(s)
-	awaited := s.Lease.Released && missingFinal(s, c.last) && !missingFinal(s, r) // the next grant depends on it
-	if now != c.slot || differsMaterially(r, c.last) || awaited {
+	gotFinalBlock := s.Lease.Released && missingFinal(s, c.last) && !missingFinal(s, r) // the next grant depends on it
+	if now != c.slot || differsMaterially(r, c.last) || gotFinalBlock {
 		c.last, c.slot = r, now
 		c.cluster.Publish(r)
 	}

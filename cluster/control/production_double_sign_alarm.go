@@ -26,7 +26,7 @@ type watchController struct {
 	mu      sync.Mutex
 	epoch   uint64 // epoch at the last check
 	pending []seenBlock
-	heard   []seenBlock              // from the node's log, on any fork
+	fromLog []seenBlock              // from the node's log, on any fork
 	logged  map[chain.Slot]seenBlock // our first logged block in each slot; used only by Reconcile
 	recent  []seenBlock              // our newest blocks that passed the checks; used only by Reconcile
 	alarmed time.Time                // last alarm for gossip or log lines; used only by Reconcile
@@ -62,8 +62,8 @@ func (c *watchController) add(b seenBlock) {
 // Reconcile checks the new blocks.
 func (c *watchController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	c.mu.Lock()
-	pending, heard := c.pending, c.heard
-	c.pending, c.heard, c.epoch = nil, nil, s.Lease.Epoch
+	pending, heard := c.pending, c.fromLog
+	c.pending, c.fromLog, c.epoch = nil, nil, s.Lease.Epoch
 	c.mu.Unlock()
 	c.checkLoggedBlocks(ctx, s, heard)
 	if len(pending)+len(c.recent) == 0 {

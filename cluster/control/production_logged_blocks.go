@@ -17,8 +17,8 @@ const maxLoggedSlots = 256
 func (m *Manager) Heard(b chain.Block, producer string) {
 	m.watch.mu.Lock()
 	defer m.watch.mu.Unlock()
-	if len(m.watch.heard) < maxLoggedSlots {
-		m.watch.heard = append(m.watch.heard, seenBlock{block: b, producer: producer})
+	if len(m.watch.fromLog) < maxLoggedSlots {
+		m.watch.fromLog = append(m.watch.fromLog, seenBlock{block: b, producer: producer})
 	}
 }
 

@@ -103,7 +103,7 @@ func TestWhenANodeThatPausedItselfIsResumed(t *testing.T) {
 		"ours is late, and alone":   {func(n *NodeView) { n.Paused, n.Votes.Others, n.Votes.HasOthers = false, 103, false }, false, false},
 		"we have no key to be late": {func(n *NodeView) { n.Paused, n.Votes.Others, n.Votes.Key = false, 103, "" }, false, false},
 	} {
-		in := voteTimeoutInput{node: voting(103, 50, 50), now: 103, at: testNow, near: true}
+		in := voteTimeoutInput{node: voting(103, 50, 50), now: 103, at: testNow, slotIsNear: true}
 		in.node.Paused = true
 		c.change(&in.node)
 		if resume, withheld := planVoteTimeout(in); resume != c.resume || (withheld != "") != c.held {
