@@ -302,11 +302,11 @@ func (c *rollingMember) awaitForkBlock(ctx context.Context, j *stepRun) error {
 	at := j.roll.Upgrade.AtBlock
 	armedFor, failed := struct{ run, resumes uint64 }{}, ""
 	for c.node.View().Head.Num < at {
-		now := armedFor
-		now.run, now.resumes = c.node.View().Run, c.lease.Resumes()
-		if now != armedFor && c.node.View().State == "running" {
+		current := armedFor
+		current.run, current.resumes = c.node.View().Run, c.lease.Resumes()
+		if current != armedFor && c.node.View().State == "running" {
 			if err := c.updater.Arm(ctx, at); err == nil {
-				armedFor = now
+				armedFor = current
 			} else if ctx.Err() == nil && err.Error() != failed {
 				failed = err.Error()
 				c.log.Warn("cannot set the block at which the node stops", "block", at, logkey.Err, err)

@@ -114,16 +114,16 @@ const snapshotAttempts = 5
 // that the planner allowed for a snapshot.
 func withinLimit(ctx context.Context, j *stepRun, work func(context.Context) (string, error)) (string, error) {
 	limit := time.Duration(j.roll.Limit) * time.Millisecond
-	limited, cancel := j.withLimit(ctx, limit, errLimit)
+	limitCtx, cancel := j.withLimit(ctx, limit, errLimit)
 	defer cancel()
-	what, err := work(limited)
-	if err != nil && errors.Is(context.Cause(limited), errLimit) {
+	summary, err := work(limitCtx)
+	if err != nil && errors.Is(context.Cause(limitCtx), errLimit) {
 		if last := j.progress().text; last != "" {
 			return "", fmt.Errorf("not done within %s: %s", limit, last)
 		}
 		return "", fmt.Errorf("not done within %s", limit)
 	}
-	return what, err
+	return summary, err
 }
 
 // awaitSnapshotTurn returns when this member may pause its node for the snapshot of a hard fork.

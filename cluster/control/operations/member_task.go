@@ -246,10 +246,10 @@ func (j *stepRun) withCause(ctx context.Context, err error) error {
 
 // copyData copies the node's data while the node is stopped, and checks the node afterward even if the copy failed.
 func (c *taskMember) copyData(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
-	limited, cancel := c.stoppedContext(ctx, j)
+	limitCtx, cancel := c.stoppedContext(ctx, j)
 	defer cancel()
-	workStarted, err := c.runWithNodeStopped(limited, j,
-		func() error { return c.backups.Copy(limited, t, j.reportFirstHalf) })
+	workStarted, err := c.runWithNodeStopped(limitCtx, j,
+		func() error { return c.backups.Copy(limitCtx, t, j.reportFirstHalf) })
 	if !workStarted && !errors.Is(err, errCanceled) { // an earlier process may have stopped the node
 		return "", err
 	}
@@ -274,13 +274,13 @@ const rollbackTimeout = 5 * time.Minute
 func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
 	own := c.cluster.Peers()[c.id].Report
 	t.ReplaceHistory = !t.Auto && (t.ReplaceHistory || own.Forked) // a forked node's logs would return it to the fork
-	limited, cancel := c.stoppedContext(ctx, j)
+	limitCtx, cancel := c.stoppedContext(ctx, j)
 	defer cancel()
-	workStarted, err := c.runWithNodeStopped(limited, j,
-		func() error { return c.backups.Replace(limited, t, j.reportFirstHalf) })
+	workStarted, err := c.runWithNodeStopped(limitCtx, j,
+		func() error { return c.backups.Replace(limitCtx, t, j.reportFirstHalf) })
 	if err == nil {
-		c.pauseAt(limited, "prove "+j.step)
-		err = j.withCause(limited, c.awaitHealthy(limited, j.reportSecondHalf))
+		c.pauseAt(limitCtx, "prove "+j.step)
+		err = j.withCause(limitCtx, c.awaitHealthy(limitCtx, j.reportSecondHalf))
 	}
 	if !workStarted || errors.Is(context.Cause(ctx), context.Canceled) { // on shutdown, the next process retries
 		return "", err
@@ -451,7 +451,7 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 // manifests. It returns an error for each unusable backup, and nil for the others.
 func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.Backup, report func(percent int, text string)) ([]error, error) {
 	newest := newestBlock(s, c.cluster.Peers())
-	possible := func(b fsm.Backup) error {
+	checkPlausible := func(b fsm.Backup) error {
 		switch {
 		case s.Cluster.ChainID == "" || newest == 0:
 			return hint.With(fmt.Errorf("%w: the cluster's chain is not known yet", ErrUnproved),
@@ -468,7 +468,7 @@ func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.
 	var at []int // index in list
 	for i, b := range list {
 		// The state refuses backups of other chains.
-		if refused[i] = possible(b); refused[i] == nil && b.Of.ChainID == s.Cluster.ChainID {
+		if refused[i] = checkPlausible(b); refused[i] == nil && b.Of.ChainID == s.Cluster.ChainID {
 			toInspect, at = append(toInspect, b), append(at, i)
 		}
 	}
@@ -482,7 +482,7 @@ func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.
 	for n, i := range at {
 		list[i], refused[i] = toInspect[n], unproved[n]
 		if refused[i] == nil {
-			refused[i] = possible(toInspect[n])
+			refused[i] = checkPlausible(toInspect[n])
 		}
 	}
 	return refused, nil

@@ -24,16 +24,16 @@ type planInput struct {
 
 // decision is the next action. Exactly one of turn, handoff, giveUp, crash, verdict, cancel, finish and wait is set.
 type decision struct {
-	turn      *fsm.TurnOperation
-	handoff   string               // the member to hand production to
-	giveUp    *fsm.ReportOperation // a failure that the leader reports on a member's behalf
-	crash     *fsm.NoteCrash
-	verdict   *fsm.FailTrial
-	cancel    *fsm.CancelOperation
-	finish    *fsm.FinishOperation
-	wait      string
-	isProblem bool // wait describes a problem, not just work in progress
-	proof     bool // waiting for a changed node to prove stable
+	turn            *fsm.TurnOperation
+	handoff         string               // the member to hand production to
+	giveUp          *fsm.ReportOperation // a failure that the leader reports on a member's behalf
+	crash           *fsm.NoteCrash
+	verdict         *fsm.FailTrial
+	cancel          *fsm.CancelOperation
+	finish          *fsm.FinishOperation
+	wait            string
+	isProblem       bool // wait describes a problem, not just work in progress
+	awaitsStability bool // waiting for a changed node to prove stable
 }
 
 // planView is the planners' view of an operation and the members.

@@ -120,15 +120,15 @@ func (p *planView) absenceReason(id string) string {
 		return "is not alive"
 	case !peer.Seen.After(p.since):
 		return "has not reported to the new leader yet"
-	case p.lostSince(id, peer.Seen):
+	case p.lostLeaseSince(id, peer.Seen):
 		return "has not reported since it lost the lease"
 	}
 	return ""
 }
 
-// lostSince reports whether a member has let its lease run out since it was last seen. This is needed because a
+// lostLeaseSince reports whether a member has let its lease run out since it was last seen. This is needed because a
 // failover completes while a dead holder's last report is still fresh.
-func (p *planView) lostSince(id string, seen time.Time) bool {
+func (p *planView) lostLeaseSince(id string, seen time.Time) bool {
 	if len(p.state.Past) == 0 {
 		return false
 	}

@@ -37,14 +37,14 @@ func (p *rollPlan) handOverForSnapshot(deadline int64) decision {
 			tried = append(tried, o.Handoff.To)
 		}
 	}
-	stuck := p.holder + " needs a chain snapshot, but "
+	prefix := p.holder + " needs a chain snapshot, but "
 	if len(tried) >= maxHandOverTries {
-		return p.finish(fsm.Failed, stuck+"production could not be handed over to "+strings.Join(tried, ", "))
+		return p.finish(fsm.Failed, prefix+"production could not be handed over to "+strings.Join(tried, ", "))
 	}
 	if to := p.successor(tried, nil); to != "" {
 		return decision{handoff: to}
 	}
-	return p.waitUntil(deadline, stuck+"no standby can take over")
+	return p.waitUntil(deadline, prefix+"no standby can take over")
 }
 
 // takesSnapshot reports whether a member reported during staging that its switch will take a chain snapshot.

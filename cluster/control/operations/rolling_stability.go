@@ -28,7 +28,7 @@ func (p *rollPlan) crashOf(id string) string {
 	if !slices.Contains(p.roll.Done, id) {
 		return ""
 	}
-	if exit, noted := p.roll.Crashed[id]; noted {
+	if exit, recorded := p.roll.Crashed[id]; recorded {
 		return exit
 	}
 	if report, since := p.peers[id].Report.Stability, p.op.ChangedAt(id); since != 0 && report.CrashedAt > since {
@@ -96,7 +96,7 @@ func (p *rollPlan) recordCrash() (d decision, ok bool) {
 			continue
 		}
 		note := fsm.NoteCrash{ID: p.op.ID, Member: id, Exit: p.crashOf(id)}
-		if _, noted := p.roll.Crashed[id]; !noted && note.Exit != "" && p.state.Understood(note) == nil {
+		if _, recorded := p.roll.Crashed[id]; !recorded && note.Exit != "" && p.state.Understood(note) == nil {
 			return decision{crash: &note}, true
 		}
 	}
@@ -212,7 +212,7 @@ func (p *rollPlan) awaitStability(target string) (d decision, waits bool) {
 // waitForStability is like waitUntil, and shows the reason in the progress display.
 func (p *rollPlan) waitForStability(reason string) decision {
 	d := p.waitUntil(p.planDeadline(), reason)
-	d.proof = d.wait == reason
+	d.awaitsStability = d.wait == reason
 	return d
 }
 
@@ -222,7 +222,7 @@ func ProofWait(s *fsm.State, o fsm.Operation, peers map[string]health.Peer, now 
 	if !o.Rolling() || o.Outcome != fsm.Running {
 		return ""
 	}
-	if d := planRolling(planInput{state: s, op: o, peers: peers, at: now}); d.proof {
+	if d := planRolling(planInput{state: s, op: o, peers: peers, at: now}); d.awaitsStability {
 		return d.wait
 	}
 	return ""

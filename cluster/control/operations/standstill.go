@@ -186,8 +186,8 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 	case p.isFarBehind(id):
 		return snapshotPlan{now: true, skipTurn: true}
 	case p.state.OnlyNode() == id && p.snapshotConsent:
-		early := !produces || farFromOurWindows(p.state, p.slot(), 1, true)
-		return snapshotPlan{now: early && p.mayTakeTurn(id, own), onlyNode: true}
+		safeMoment := !produces || farFromOurWindows(p.state, p.slot(), 1, true)
+		return snapshotPlan{now: safeMoment && p.mayTakeTurn(id, own), onlyNode: true}
 	case !brief && p.voteLossReason(id) != "":
 		return snapshotPlan{blocked: p.voteLossReason(id)}
 	case !p.mayTakeTurn(id, own):
@@ -246,8 +246,8 @@ func (p *planView) isNext(id string, every time.Duration) bool {
 	if !canLogTurns(p.state, id) {
 		return int(p.at.UnixNano()/int64(min(clockTurnLength, every))%int64(len(ids))) == own
 	}
-	before := (own - slices.Index(ids, last.Member) - 1 + len(ids)) % len(ids)
-	return p.at.Sub(time.UnixMilli(last.Until)).Abs() >= time.Duration(before+1)*turnGap
+	membersAhead := (own - slices.Index(ids, last.Member) - 1 + len(ids)) % len(ids)
+	return p.at.Sub(time.UnixMilli(last.Until)).Abs() >= time.Duration(membersAhead+1)*turnGap
 }
 
 // untilOurSlot returns the time until our next slot. If we are not in the schedule, that is at least a round.

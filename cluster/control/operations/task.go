@@ -172,7 +172,7 @@ func (p *planView) choose(kind string, t fsm.Task) (id, rationale, blocker strin
 		in.op.Task = &t
 		p = new(newPlanView(in))
 	}
-	var able, reasons []string
+	var eligible, reasons []string
 	for _, id := range p.weakestFirst(p.state.MemberIDs()) {
 		if t.Member != "" && t.Member != id || !p.state.Members[id].HasNode() {
 			continue
@@ -181,11 +181,11 @@ func (p *planView) choose(kind string, t fsm.Task) (id, rationale, blocker strin
 			reasons = append(reasons, control.Explain(id, why))
 			continue
 		}
-		able = append(able, id)
+		eligible = append(eligible, id)
 	}
 	slices.Sort(reasons)
 	switch {
-	case len(able) > 0:
+	case len(eligible) > 0:
 	case len(reasons) == 0:
 		return "", "", "there is no such member"
 	case t.Member != "":
@@ -193,7 +193,7 @@ func (p *planView) choose(kind string, t fsm.Task) (id, rationale, blocker strin
 	default:
 		return "", "", "no member can do it: " + strings.Join(reasons, "; ")
 	}
-	slices.SortStableFunc(able, func(a, b string) int {
+	slices.SortStableFunc(eligible, func(a, b string) int {
 		return cmp.Or(
 			cmp.Compare(slices.Index(t.Avoid, a), slices.Index(t.Avoid, b)), // the most recent failure is last
 			control.CompareBool(a == p.holder, b == p.holder),
@@ -204,15 +204,15 @@ func (p *planView) choose(kind string, t fsm.Task) (id, rationale, blocker strin
 	})
 	rationale = "named in the request"
 	if t.Member == "" {
-		rationale = "the least important for production out of " + strings.Join(able, ", ")
-		if len(able) == 1 {
+		rationale = "the least important for production out of " + strings.Join(eligible, ", ")
+		if len(eligible) == 1 {
 			rationale = "the only member that can do it"
 		}
 		if len(reasons) > 0 {
 			rationale += ": " + strings.Join(reasons, "; ")
 		}
 	}
-	return able[0], rationale, p.startBlocker(kind, t, able[0])
+	return eligible[0], rationale, p.startBlocker(kind, t, eligible[0])
 }
 
 // unableReason returns why a member cannot do a task, or "".
