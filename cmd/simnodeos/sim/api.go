@@ -209,11 +209,11 @@ func (n *Node) blockWith(body []byte, format func(Hash, *signedTransaction) stri
 	if bad != nil {
 		return *bad
 	}
-	trxs, madeUp := make([]string, len(b.Trxs)), len(b.Trxs)-len(b.Sent)
+	trxs, synthetic := make([]string, len(b.Trxs)), len(b.Trxs)-len(b.Sent)
 	for i, id := range b.Trxs {
 		var s *signedTransaction
-		if i >= madeUp {
-			s = &b.Sent[i-madeUp]
+		if i >= synthetic {
+			s = &b.Sent[i-synthetic]
 		}
 		trxs[i] = fmt.Sprintf(`{"status":"executed","cpu_usage_us":100,"net_usage_words":15,"trx":%s}`, format(id, s))
 	}

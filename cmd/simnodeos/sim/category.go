@@ -28,7 +28,7 @@ func (s *httpServer) supportedAPIs(f apiListener) response {
 		}
 	}
 	slices.Sort(apis)
-	return response{status: 200, late: true, body: `{"apis":[` + strings.Join(apis, ",") + `]}`}
+	return response{status: 200, typeFirst: true, body: `{"apis":[` + strings.Join(apis, ",") + `]}`}
 }
 
 // listenByCategory opens the addresses of http-category-address, in lexical order.

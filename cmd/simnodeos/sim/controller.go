@@ -190,14 +190,14 @@ func (c *controller) switchForks(best *node, branch []*node) int {
 		c.log.log(logDefault, levelWarn, site{"controller.cpp", 4483, "operator()"}, "%s double produced block %d", best.block.Producer, best.num)
 	}
 	c.deepMindOut.switchFork(old.id, best.id)
-	ours := map[Hash]bool{}
+	oldIDs := map[Hash]bool{}
 	removed := c.forks.branch(old)
 	for _, n := range removed {
-		ours[n.id] = true
+		oldIDs[n.id] = true
 	}
-	theirs := map[Hash]bool{}
+	newIDs := map[Hash]bool{}
 	for _, n := range branch {
-		theirs[n.id] = true
+		newIDs[n.id] = true
 	}
 	list := func(nodes []*node, except map[Hash]bool) string {
 		var parts []string
@@ -208,10 +208,10 @@ func (c *controller) switchForks(best *node, branch []*node) int {
 		}
 		return strings.Join(parts, ",")
 	}
-	gone, fresh := list(removed, theirs), list(branch, ours)
+	gone, fresh := list(removed, newIDs), list(branch, oldIDs)
 	applied := 0
 	for _, n := range branch {
-		if !ours[n.id] {
+		if !oldIDs[n.id] {
 			c.apply(n)
 			applied++
 		}

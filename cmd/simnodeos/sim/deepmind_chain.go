@@ -43,9 +43,9 @@ func (t chainTracer) block(n *node, parent *Block) ([]byte, error) {
 	w := blockTrace{node: n, sequence: uint64(n.num) * sequencesPerBlock}
 	w.line("START_BLOCK %d", n.num)
 	w.onblock(parent)
-	madeUp := action{account: "eosmechanics", name: "cpu", auth: []permissionLevel{{b.Producer, "active"}}}
+	synthetic := action{account: "eosmechanics", name: "cpu", auth: []permissionLevel{{b.Producer, "active"}}}
 	for _, id := range b.Trxs[:len(b.Trxs)-len(b.Sent)] {
-		w.transaction(id, madeUp)
+		w.transaction(id, synthetic)
 	}
 	for _, s := range b.Sent {
 		sent, err := s.unpack()

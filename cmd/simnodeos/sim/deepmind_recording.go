@@ -88,14 +88,14 @@ func (r *recording) readTo(num uint32, keep bool) (lines []byte, err error) {
 			}
 			return lines, err
 		}
-		r.follow(line)
+		r.track(line)
 	}
 	return lines, nil
 }
 
-// follow updates the state needed for a later ABI dump. It ignores malformed lines, since tests may include them on
+// track updates the state needed for a later ABI dump. It ignores malformed lines, since tests may include them on
 // purpose.
-func (r *recording) follow(line string) {
+func (r *recording) track(line string) {
 	words := append(strings.SplitN(strings.TrimSpace(line), " ", 5), "", "", "", "")
 	if words[0] != "DMLOG" {
 		return

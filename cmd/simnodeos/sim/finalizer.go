@@ -27,10 +27,10 @@ type safetyFile struct {
 }
 
 const (
-	safetyMagic  = 0x5AFE11115AFE1111
-	safetyHead   = 24
-	safetyKey    = 96
-	safetyRecord = 2*(32+4+32) + 4 // last vote and lock (id, slot, digest), then time of last vote on another branch
+	safetyMagic      = 0x5AFE11115AFE1111
+	safetyHeaderSize = 24
+	safetyKeySize    = 96
+	safetyRecordSize = 2*(32+4+32) + 4 // last vote and lock (id, slot, digest), then time of last vote on another branch
 )
 
 func (n *Node) finalizerKeys() (keys []string) {
@@ -68,11 +68,11 @@ func (n *Node) openSafety() (*safetyFile, error) {
 
 func (s *safetyFile) load(data []byte) bool {
 	end := len(data) - crc32.Size
-	if end < safetyHead || binary.LittleEndian.Uint64(data) != safetyMagic || binary.LittleEndian.Uint32(data[end:]) != crc32.ChecksumIEEE(data[:end]) {
+	if end < safetyHeaderSize || binary.LittleEndian.Uint64(data) != safetyMagic || binary.LittleEndian.Uint32(data[end:]) != crc32.ChecksumIEEE(data[:end]) {
 		return false
 	}
-	for r := range slices.Chunk(data[safetyHead:end], 1+safetyKey+safetyRecord) {
-		s.records[string(r[1:1+safetyKey])] = bytes.Clone(r[1+safetyKey:])
+	for r := range slices.Chunk(data[safetyHeaderSize:end], 1+safetyKeySize+safetyRecordSize) {
+		s.records[string(r[1:1+safetyKeySize])] = bytes.Clone(r[1+safetyKeySize:])
 	}
 	return true
 }
@@ -80,7 +80,7 @@ func (s *safetyFile) load(data []byte) bool {
 // safetyKeyOf returns a key as 96 bytes: a real key loses its checksum, and a short test key is zero-padded.
 func safetyKeyOf(key string) string {
 	b, _ := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(key, "PUB_BLS_"))
-	return string(append(b, make([]byte, safetyKey)...)[:safetyKey])
+	return string(append(b, make([]byte, safetyKeySize)...)[:safetyKeySize])
 }
 
 // vote records this node's votes for a new head, if there are any. Main thread only.
@@ -91,7 +91,7 @@ func (s *safetyFile) vote(n *node, votes []vote) error {
 	for _, key := range s.own {
 		at := safetyKeyOf(key)
 		if s.records[at] == nil {
-			s.records[at] = make([]byte, safetyRecord)
+			s.records[at] = make([]byte, safetyRecordSize)
 		}
 		if s.always || slices.ContainsFunc(votes, func(v vote) bool { return v.Key == key }) {
 			binary.LittleEndian.PutUint32(s.records[at][copy(s.records[at], n.id[:]):], n.block.Slot)
@@ -101,7 +101,7 @@ func (s *safetyFile) vote(n *node, votes []vote) error {
 	b = binary.LittleEndian.AppendUint64(b, 1)
 	b = binary.LittleEndian.AppendUint64(b, uint64(len(s.records)))
 	for _, key := range slices.Sorted(maps.Keys(s.records)) {
-		b = append(append(append(b, safetyKey), key...), s.records[key]...)
+		b = append(append(append(b, safetyKeySize), key...), s.records[key]...)
 	}
 	b = binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(b))
 	if err := os.MkdirAll(filepath.Dir(s.path), 0o755); err != nil {

@@ -37,10 +37,10 @@ type httpServer struct {
 
 // response is an HTTP response. Its body is JSON unless text is set.
 type response struct {
-	status int
-	body   string
-	text   bool
-	late   bool // put Content-Type before Server, as nodeos does in the HTTP server's own responses
+	status    int
+	body      string
+	text      bool
+	typeFirst bool // put Content-Type before Server, as nodeos does in the HTTP server's own responses
 }
 
 type handler struct {
@@ -182,7 +182,7 @@ func (s *httpServer) session(c net.Conn, f apiListener) {
 		}
 		var answer response
 		if f.validate && !s.validHost(req.Host, c) {
-			answer = response{status: 400, late: true,
+			answer = response{status: 400, typeFirst: true,
 				body: `{"code":400,"message":"Disallowed HTTP HOST header in the request","error":{"code":0,"name":"","what":"","details":[]}}`}
 		} else {
 			answer = s.answer(f, req.Method, req.URL.Path, body)
@@ -208,7 +208,7 @@ func format(a response, req *http.Request, keep bool) string {
 	if !keep && req.ProtoAtLeast(1, 1) {
 		connection = "Connection: close\r\n"
 	}
-	if a.late {
+	if a.typeFirst {
 		fmt.Fprintf(&b, "Content-Type: %s\r\n%sServer: nodeos/%s\r\n", kind, connection, Version)
 	} else {
 		fmt.Fprintf(&b, "%sServer: nodeos/%s\r\nContent-Type: %s\r\n", connection, Version, kind)
@@ -222,14 +222,14 @@ func format(a response, req *http.Request, keep bool) string {
 
 func (s *httpServer) answer(f apiListener, method, path string, body []byte) response {
 	if method == http.MethodOptions {
-		return response{status: 200, body: "{}", late: true}
+		return response{status: 200, body: "{}", typeFirst: true}
 	}
 	if path == "/v1/node/get_supported_apis" {
 		return s.supportedAPIs(f)
 	}
 	h, ok := s.handlers[path]
 	if !ok || !f.serves(h) {
-		return response{status: 404, late: true, body: `{"code":404,"message":"Not Found","error":{"code":0,"name":"exception","what":"unspecified",` +
+		return response{status: 404, typeFirst: true, body: `{"code":404,"message":"Not Found","error":{"code":0,"name":"exception","what":"unspecified",` +
 			`"details":[{"message":"Unknown Endpoint","file":"beast_http_session.hpp","line_number":186,"method":"handle_request"}]}}`}
 	}
 	s.mu.Lock()

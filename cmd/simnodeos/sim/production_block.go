@@ -55,7 +55,7 @@ func (p *production) finish(d *draft) error {
 func (p *production) assemble(d *draft) *Block {
 	c, o := p.node.chain, p.node.opts
 	b := &Block{
-		Trxs:        madeUpTransactions(o.float("sim-trx-rate")),
+		Trxs:        syntheticTransactions(o.float("sim-trx-rate")),
 		Fill:        randomBytes(min(max(o.num("sim-block-bytes"), 0), maxFillBytes)),
 		Certificate: c.finalizers.certify(d.parent),
 	}
@@ -86,9 +86,9 @@ func (p *production) sign(b *Block, auth authority) (err error) {
 	})
 }
 
-// madeUpTransactions returns the transaction ids for one block. Unless the rate is 0 there is at least one, so that two
-// nodes never produce identical blocks (fact 32).
-func madeUpTransactions(perSecond float64) []Hash {
+// syntheticTransactions returns the transaction ids for one block. Unless the rate is 0 there is at least one, so that
+// two nodes never produce identical blocks (fact 32).
+func syntheticTransactions(perSecond float64) []Hash {
 	if perSecond <= 0 {
 		return nil
 	}

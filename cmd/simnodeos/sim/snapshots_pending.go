@@ -5,16 +5,16 @@ import (
 	"os"
 )
 
-type snapshotAnswer func(block *node, err error)
+type snapshotCallback func(block *node, err error)
 
 // pendingSnapshot is a file that waits for its block to become irreversible, and the requests that share it (B32).
 type pendingSnapshot struct {
-	block   *node
-	answers []snapshotAnswer
+	block     *node
+	callbacks []snapshotCallback
 }
 
 // create takes a snapshot of the head (B31). It calls answer immediately only on failure.
-func (s *snapshots) create(answer snapshotAnswer) {
+func (s *snapshots) create(answer snapshotCallback) {
 	head := s.node.chain.head
 	if final := s.node.snapshotPath(head.id, ""); s.node.dirs.exists(final) {
 		answer(head, errSnapshotExists(final))
@@ -22,7 +22,7 @@ func (s *snapshots) create(answer snapshotAnswer) {
 	}
 	for _, p := range s.pending {
 		if p.block.id == head.id {
-			p.answers = append(p.answers, answer)
+			p.callbacks = append(p.callbacks, answer)
 			return
 		}
 	}
@@ -34,7 +34,7 @@ func (s *snapshots) create(answer snapshotAnswer) {
 	}
 	s.node.logInfo(at(226),
 		"Snapshot creation at block %d complete; snapshot will be available once block becomes irreversible", head.num)
-	s.pending = append(s.pending, &pendingSnapshot{head, []snapshotAnswer{answer}})
+	s.pending = append(s.pending, &pendingSnapshot{head, []snapshotCallback{answer}})
 }
 
 // resolvePending answers the requests for snapshots at or below a newly irreversible block.
@@ -51,7 +51,7 @@ func (s *snapshots) resolvePending(irreversible *node) {
 		default: // no height is skipped, so a lower block was irreversible before its snapshot was made
 			err = s.publish(p.block)
 		}
-		for _, answer := range p.answers {
+		for _, answer := range p.callbacks {
 			answer(p.block, err)
 		}
 	}

@@ -14,7 +14,7 @@ func TestRequestsForOneBlockShareASnapshot(t *testing.T) {
 	}
 	var outcomes []error
 	answer := func(_ *node, err error) { outcomes = append(outcomes, err) }
-	s := &snapshots{node: n, pending: []*pendingSnapshot{{head, []snapshotAnswer{answer}}}}
+	s := &snapshots{node: n, pending: []*pendingSnapshot{{head, []snapshotCallback{answer}}}}
 
 	s.create(answer)
 	if s.resolvePending(&node{num: 4}); len(outcomes) != 0 {

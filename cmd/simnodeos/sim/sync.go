@@ -38,7 +38,7 @@ func (p *peer) handleHandshake(h Handshake) error {
 	switch {
 	case n.ignoreBlocks:
 	case h.HeadNum <= root.num || n.chain.forks.find(h.HeadID) != nil:
-		p.catchUp(h)
+		p.promptIfBehind(h)
 	case h.RootNum > best.num:
 		n.info(1916, "set_state", "old state in sync becoming lib catchup")
 		n.info(2016, "request_next_chunk", "%s Catching up with chain, our last req is 0, theirs is %d, next expected %d, fhead %d", p, h.RootNum, best.num+1, best.num)
@@ -56,8 +56,8 @@ func (p *peer) handleHandshake(h Handshake) error {
 	return nil
 }
 
-// catchUp resends our handshake to a lagging peer, so that the peer requests blocks.
-func (p *peer) catchUp(h Handshake) {
+// promptIfBehind resends our handshake to a lagging peer, so that the peer requests blocks.
+func (p *peer) promptIfBehind(h Handshake) {
 	best, _ := p.net.chain.forks.heads()
 	if h.HeadNum < best.num && h.HeadID != best.id && h.Generation > 1 {
 		p.sendHandshake()
@@ -94,15 +94,15 @@ func (p *peer) serve(r request) {
 // handleEndOfBlocks requests more blocks, or compares heads again.
 func (p *peer) handleEndOfBlocks(e endOfBlocks) {
 	p.mu.Lock()
-	was := p.asked
-	more := was && e.Last < e.Head && e.Last > p.from
+	wasSyncing := p.asked
+	more := wasSyncing && e.Last < e.Head && e.Last > p.from
 	p.asked = more
 	p.mu.Unlock()
 	if more {
 		p.ask(e.Last)
 		return
 	}
-	if was {
+	if wasSyncing {
 		p.net.info(1916, "set_state", "old state head catchup becoming in sync")
 		p.sendHandshake()
 	}
