@@ -73,7 +73,7 @@ func Parse(file string, text []byte, environ []string, flags map[string]string) 
 	}
 	var found problems
 	c.putAll(doc, "", &found)
-	c.overlay(environ, flags, &found)
+	c.applyOverrides(environ, flags, &found)
 	return c, errors.Join(found...)
 }
 
@@ -130,9 +130,9 @@ func (c *Config) suggest(key string) string {
 // Kubernetes injects variables like these into every container for each service, whatever its name.
 var kubernetesVarPattern = regexp.MustCompile(`_SERVICE_(HOST|PORT.*)$|_PORT(_\d+_(TCP|UDP|SCTP).*)?$`)
 
-// overlay applies the environment and then the flags. An unknown variable with a section's prefix is an error; other
-// unknown ROUNDTABLE_ variables are ignored (ROUNDTABLE_SERVER is the client's).
-func (c *Config) overlay(environ []string, flags map[string]string, found *problems) {
+// applyOverrides applies the environment and then the flags. An unknown variable with a section's prefix is an error;
+// other unknown ROUNDTABLE_ variables are ignored (ROUNDTABLE_SERVER is the client's).
+func (c *Config) applyOverrides(environ []string, flags map[string]string, found *problems) {
 	keys := map[string]string{}
 	var names []string
 	for _, f := range c.fields() {

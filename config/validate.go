@@ -473,13 +473,13 @@ func (c *Config) checkOneOf(found *problems, key, value string, known ...string)
 }
 
 // splitAddr parses a host:port. If zero is true, it allows port 0 (any free port).
-func splitAddr(addr string, zero bool) (host, port string, err error) {
+func splitAddr(addr string, allowZero bool) (host, port string, err error) {
 	host, port, err = net.SplitHostPort(addr)
 	if err != nil {
 		return "", "", errors.New("is not a host:port")
 	}
 	n, err := strconv.Atoi(port)
-	if err != nil || n < 0 || n > 65535 || (n == 0 && !zero) {
+	if err != nil || n < 0 || n > 65535 || (n == 0 && !allowZero) {
 		return "", "", fmt.Errorf("port %q is not a number from 1 to 65535", port)
 	}
 	return host, port, nil
