@@ -191,8 +191,8 @@ func (d *drill) revive() error {
 	return err
 }
 
-// watch sleeps, restarting any manager that exits in the meantime.
-func (d *drill) watch(ctx context.Context, length time.Duration) error {
+// sleepAndRevive sleeps, restarting any manager that exits in the meantime.
+func (d *drill) sleepAndRevive(ctx context.Context, length time.Duration) error {
 	for end := time.Now().Add(length); ; {
 		rest := time.Until(end)
 		if rest <= 0 {

@@ -77,7 +77,7 @@ func (k *keySigner) set(delay time.Duration, hangs bool) {
 func (k *keySigner) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /v1/wallet/get_public_keys", func(w http.ResponseWriter, r *http.Request) {
-		if k.waitForFault(r.Context()) {
+		if k.applyFault(r.Context()) {
 			writeJSON(w, []string{k.key.Public().String()})
 		}
 	})
@@ -96,15 +96,15 @@ func (k *keySigner) handler() http.Handler {
 			http.Error(w, "no such key", http.StatusInternalServerError)
 			return
 		}
-		if k.waitForFault(r.Context()) {
+		if k.applyFault(r.Context()) {
 			writeJSON(w, k.key.Sign(digest).String())
 		}
 	})
 	return mux
 }
 
-// waitForFault applies the injected delay or hang. It returns false if the client has disconnected.
-func (k *keySigner) waitForFault(ctx context.Context) bool {
+// applyFault applies the injected delay or hang. It returns false if the client has disconnected.
+func (k *keySigner) applyFault(ctx context.Context) bool {
 	k.mu.Lock()
 	delay, hangs, changed := k.delay, k.hangs, k.changed
 	k.mu.Unlock()

@@ -189,7 +189,7 @@ func (d *drill) inject(ctx context.Context, f fault, m *Member) (e Event, err er
 	} else if err != nil {
 		return e, fmt.Errorf("%s: %w", f.name, err)
 	}
-	waitErr := d.watch(ctx, length)
+	waitErr := d.sleepAndRevive(ctx, length)
 	e.HealedAt = time.Now()
 	if err := injected.undo(d, context.WithoutCancel(ctx), m); err != nil {
 		return e, fmt.Errorf("undo %s: %w", f.name, err)

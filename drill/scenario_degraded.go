@@ -169,5 +169,5 @@ func (d *drill) slowElection(ctx context.Context) (Event, error) {
 			return err
 		}
 		return d.KillMember(ctx, leader)
-	}, func() error { return d.watch(ctx, slowElectionTime) })
+	}, func() error { return d.sleepAndRevive(ctx, slowElectionTime) })
 }

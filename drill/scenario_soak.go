@@ -59,7 +59,7 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 	var abortErr error
 	for end := began.Add(p.Length); time.Now().Before(end); {
 		length := min(time.Until(end), cmp.Or(p.Every, time.Minute))
-		if abortErr = both(func(c *soakCluster) error { return c.watch(ctx, length) }); abortErr != nil {
+		if abortErr = both(func(c *soakCluster) error { return c.sleepAndRevive(ctx, length) }); abortErr != nil {
 			abortErr = cmp.Or(ctx.Err(), abortErr) // an interruption stops both clusters, but is reported once
 			break
 		}

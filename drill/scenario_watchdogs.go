@@ -180,7 +180,7 @@ func (d *drill) fill(ctx context.Context, what string, size, free, step int) (Ev
 			os.Rename(fresh, m.spaceFile())); err != nil {
 			return e, fmt.Errorf("drill: %w", err)
 		}
-		if err := d.watch(ctx, time.Second); err != nil {
+		if err := d.sleepAndRevive(ctx, time.Second); err != nil {
 			return e, err
 		}
 		now, err := d.NodePID(m)
