@@ -143,11 +143,11 @@ func (l logFile) lastIndexed() int64 {
 		at, _ := wordAt(index, 8*int64(i))
 		return int64(at)
 	}
-	torn := sort.Search(int(info.Size()/8), func(i int) bool {
+	firstTorn := sort.Search(int(info.Size()/8), func(i int) bool {
 		_, ok := l.entryAt(position(i))
 		return !ok || i > 0 && position(i) == 0 // a power loss leaves zeros
 	})
-	return position(torn - 1)
+	return position(firstTorn - 1)
 }
 
 func (l logFile) headerAt(at int64) (entry, bool) {
