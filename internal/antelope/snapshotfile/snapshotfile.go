@@ -121,14 +121,14 @@ func (f File) unwrap(layers int, use func(io.Reader) error) error {
 // a snapshot.
 func onlySnapshot(r File, use func(File) error) error {
 	var withMagic, named []string
-	failed := errNoSnapshot // the result for the best entry so far
+	bestErr := errNoSnapshot // the result for the best entry so far
 	for t := tar.NewReader(r); ; {
 		h, err := t.Next()
 		switch {
 		case errors.Is(err, io.EOF) && len(withMagic) == 0 && len(named) > 1:
 			return severalSnapshots(named)
-		case errors.Is(err, io.EOF) && failed != nil:
-			return failed
+		case errors.Is(err, io.EOF) && bestErr != nil:
+			return bestErr
 		case errors.Is(err, io.EOF):
 			return ReadTrailer(r)
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // safe, because the name is never used as a path
@@ -147,20 +147,20 @@ func onlySnapshot(r File, use func(File) error) error {
 		switch {
 		case bytes.HasPrefix(entry.Head, []byte(Magic)):
 			if withMagic = append(withMagic, h.Name); len(withMagic) == 1 {
-				failed = use(entry)
+				bestErr = use(entry)
 			}
 		case hasSnapshotName && (strings.HasSuffix(h.Name, ".bin") || entry.Packed ||
 			inflate.Foreign(entry.Head) != ""):
 			if named = append(named, h.Name); len(withMagic) == 0 && len(named) == 1 {
-				failed = use(entry)
+				bestErr = use(entry)
 			}
 		}
 		entry.Close()
 		switch {
 		case len(withMagic) > 1:
 			return severalSnapshots(withMagic)
-		case len(withMagic) == 1 && failed != nil:
-			return failed
+		case len(withMagic) == 1 && bestErr != nil:
+			return bestErr
 		}
 	}
 }
