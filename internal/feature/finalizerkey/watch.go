@@ -104,10 +104,10 @@ func weight(p *node.FinalizerPolicy, key string) uint64 {
 
 // Watch detects whether another node votes with a key, using samples from a node that runs without that key.
 type Watch struct {
-	began  chain.Slot // head of the first current sample; earlier votes may come from a node that has since stopped
-	silent chain.Slot // number of slots in which a vote by the key would have been seen
-	counts bool       // the last sample could show such a vote
-	last   Sample
+	began    chain.Slot // head of the first current sample; earlier votes may come from a node that has since stopped
+	unvoted  chain.Slot // number of slots in which a vote by the key would have been seen
+	counting bool       // the last sample could show such a vote
+	last     Sample
 }
 
 // Observe returns Taken, Free or Unknown.
@@ -116,8 +116,8 @@ type Watch struct {
 // or while this key alone could form them. The absence must last longer than a round, because a distant finalizer's
 // votes reach some producers too late.
 func (w *Watch) Observe(key string, s Sample) Standing {
-	if w.counts = false; !s.Current() {
-		if w.silent >= unvotedSlots && s.Head == w.last.Head && s.hasQuorumAlone(key) {
+	if w.counting = false; !s.Current() {
+		if w.unvoted >= unvotedSlots && s.Head == w.last.Head && s.hasQuorumAlone(key) {
 			return Free // the producers have paused for lack of this vote, so the round will never end
 		}
 		return Unknown
@@ -133,19 +133,19 @@ func (w *Watch) Observe(key string, s Sample) Standing {
 	case own > w.began:
 		return Taken
 	case !s.InPolicy(key):
-		w.silent = 0
+		w.unvoted = 0
 		return Free
 	case !visible:
 		return Unknown
 	}
-	if w.counts = true; s.isRecent(last.Now) && s.Head > last.Head {
-		w.silent += s.Head - last.Head
+	if w.counting = true; s.isRecent(last.Now) && s.Head > last.Head {
+		w.unvoted += s.Head - last.Head
 	}
-	if w.silent < chain.Slot(s.Producers*chain.WindowSlots+recentSlots) {
+	if w.unvoted < chain.Slot(s.Producers*chain.WindowSlots+recentSlots) {
 		return Unknown
 	}
 	return Free
 }
 
 // Counting reports whether the last sample brought the watch closer to a result.
-func (w *Watch) Counting() bool { return w.counts }
+func (w *Watch) Counting() bool { return w.counting }
