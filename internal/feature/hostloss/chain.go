@@ -21,11 +21,11 @@ func (l *loss) checkChain() {
 		return
 	}
 	var cutOff, unknown []string
-	single := false
+	singlePeer := false
 	for _, id := range l.producers {
 		switch peers, complete := l.outsidePeers(id, l.lost); {
 		case peers > 0:
-			single = single || peers == 1 && complete
+			singlePeer = singlePeer || peers == 1 && complete
 		case !complete:
 			unknown = append(unknown, id)
 		default:
@@ -42,7 +42,7 @@ func (l *loss) checkChain() {
 			strings.Join(slices.Sorted(slices.Values(cutOff)), ", "), l.uncountedPeersNote())
 	case len(unknown) > 0:
 		l.add(Chain, Unknown, "it is unknown whether the p2p peers of %s reach the chain", strings.Join(unknown, ", "))
-	case single:
+	case singlePeer:
 		l.add(Chain, wire.Info, "production depends on a single outside peer")
 	}
 }

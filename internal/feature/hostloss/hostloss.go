@@ -88,7 +88,7 @@ func (l *loss) add(need, severity, format string, args ...any) {
 }
 
 // checkMajority looks for a voter that a majority could elect.
-func (l *loss) checkMajority(severity, cost string) {
+func (l *loss) checkMajority(severity, impact string) {
 	if len(l.Voters) == 0 {
 		l.add(Majority, Unknown, "the voters are not known")
 	}
@@ -109,13 +109,13 @@ func (l *loss) checkMajority(severity, cost string) {
 		}
 	}
 	electable := func(id string) bool {
-		apart := func(other string) bool { return l.cannotReach(id, other) || l.cannotReach(other, id) }
-		return len(slices.DeleteFunc(slices.Clone(working), apart)) > len(l.Voters)/2
+		partitioned := func(other string) bool { return l.cannotReach(id, other) || l.cannotReach(other, id) }
+		return len(slices.DeleteFunc(slices.Clone(working), partitioned)) > len(l.Voters)/2
 	}
 	switch {
 	case len(working) <= len(l.Voters)/2:
 		l.add(Majority, severity, "only %d of %d voters are working, and %s%s",
-			len(working), len(l.Voters), cost, faults)
+			len(working), len(l.Voters), impact, faults)
 	case !slices.ContainsFunc(working, electable):
 		l.add(Majority, severity, "%s cannot elect a leader: open the raft and gossip ports between them",
 			strings.Join(working, ", "))
