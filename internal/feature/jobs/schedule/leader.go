@@ -24,9 +24,9 @@ type Cluster interface {
 // Config configures Lead.
 type Config struct {
 	Cluster Cluster
-	Clock   func() (off bool, apart time.Duration) // as control.Manager.Clock; nil: the clock is right
-	Now     func() time.Time                       // with a monotonic reading; nil: time.Now
-	Log     *slog.Logger                           // nil: none
+	Clock   func() (wrong bool, skew time.Duration) // as control.Manager.Clock; nil: the clock is right
+	Now     func() time.Time                        // with a monotonic reading; nil: time.Now
+	Log     *slog.Logger                            // nil: none
 
 	FollowedBy func(member string) bool // as cluster.Cluster.FollowedBy; nil: all members follow this leader
 }
@@ -59,25 +59,25 @@ func Lead(ctx context.Context, c Config, since time.Time) {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	l := &leader{Config: c, since: since, watch: watch{}, proposed: map[string]decision{}, retries: map[string]retry{},
-		answers: make(chan answer)}
+		results: make(chan proposalResult)}
 	defer l.proposals.Wait()
 	defer panics.Recover(ctx)
 	timer := time.NewTimer(maxSleep)
 	defer timer.Stop()
 	for ctx.Err() == nil {
 		s, changed := c.Cluster.View()
-		now, off := c.Now(), l.clockIsOff() // read once, so that no clock jump can fall between the check and the plan
-		ready, wait := l.confirm(ctx, s, now, off)
+		now, clockWrong := c.Now(), l.clockIsOff() // read once, so that no clock jump can fall between the check and the plan
+		ready, wait := l.confirm(ctx, s, now, clockWrong)
 		if ready && len(s.Jobs) > 0 {
-			wait = l.reconcile(ctx, s, now, off)
+			wait = l.reconcile(ctx, s, now, clockWrong)
 		}
 		timer.Reset(wait)
 		select {
 		case <-ctx.Done():
 		case <-changed:
 		case <-timer.C:
-		case a := <-l.answers:
-			l.handleAnswer(a)
+		case a := <-l.results:
+			l.handleResult(a)
 		}
 	}
 }
@@ -89,16 +89,16 @@ type leader struct {
 	watch     watch
 	proposed  map[string]decision // in-flight proposals, by job
 	retries   map[string]retry    // by job
-	answers   chan answer
+	results   chan proposalResult
 	proposals sync.WaitGroup
 
-	continuous   bool      // no outage preceded this term, or the outage has been recorded in the job state
-	confirmAfter time.Time // when to retry a failed ConfirmLog proposal
+	outageHandled bool      // no outage preceded this term, or the outage has been recorded in the job state
+	confirmAfter  time.Time // when to retry a failed ConfirmLog proposal
 }
 
 func (l *leader) clockIsOff() bool {
-	off, apart := l.Clock()
-	return off || apart > maxClockSkew
+	wrong, skew := l.Clock()
+	return wrong || skew > maxClockSkew
 }
 
 // retry is a job's backoff after failed proposals. Even a refusal changes the state's index, which wakes the loop
@@ -108,20 +108,20 @@ type retry struct {
 	pause time.Duration
 }
 
-type answer struct {
+type proposalResult struct {
 	job string
 	err error
 }
 
 // reconcile proposes every job's next step, and returns how long to sleep if the state does not change. Nothing starts
 // while the clock is wrong.
-func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, off bool) time.Duration {
+func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, clockWrong bool) time.Duration {
 	l.watch.update(s, now)
 	maps.DeleteFunc(l.retries, func(id string, _ retry) bool { return s.Jobs[id].Revision == 0 })
-	in := newPlanner(s, l.Cluster.Peers(), now)
-	in.since = l.since
+	jobPlanner := newPlanner(s, l.Cluster.Peers(), now)
+	jobPlanner.since = l.since
 	for id, d := range l.proposed {
-		in.reserve(s.Jobs[id], d)
+		jobPlanner.reserve(s.Jobs[id], d)
 	}
 	wait := maxSleep
 	for _, j := range jobsInFairOrder(s) {
@@ -134,18 +134,18 @@ func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, off
 			continue
 		}
 		d := decision{command: l.watch.abandon(s, j, now)}
-		if d.command == nil && !off {
-			d = in.plan(j)
+		if d.command == nil && !clockWrong {
+			d = jobPlanner.plan(j)
 		}
 		if d.command != nil {
-			in.reserve(j, d)
+			jobPlanner.reserve(j, d)
 			l.propose(ctx, id, d)
 			continue
 		}
 		if d.poll {
 			wait = min(wait, pollInterval)
 		}
-		if d.at > in.millis() {
+		if d.at > jobPlanner.millis() {
 			wait = min(wait, time.UnixMilli(d.at).Sub(now))
 		}
 	}
@@ -169,15 +169,15 @@ func (l *leader) propose(ctx context.Context, job string, d decision) {
 		defer cancel()
 		_, err := l.Cluster.Propose(bounded, d.command, "")
 		select {
-		case l.answers <- answer{job, err}:
+		case l.results <- proposalResult{job, err}:
 		case <-ctx.Done():
 		}
 	})
 }
 
-// handleAnswer processes a proposal's result. An unknown outcome needs no special handling: the job is replanned from
+// handleResult processes a proposal's result. An unknown outcome needs no special handling: the job is replanned from
 // the state.
-func (l *leader) handleAnswer(a answer) {
+func (l *leader) handleResult(a proposalResult) {
 	command := l.proposed[a.job].command
 	delete(l.proposed, a.job)
 	if a.err == nil {

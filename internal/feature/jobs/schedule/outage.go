@@ -24,17 +24,17 @@ func (l *leader) confirm(ctx context.Context, s *fsm.State, now time.Time, off b
 		return true, confirmInterval
 	}
 	last := s.Continuity
-	if !l.continuous {
+	if !l.outageHandled {
 		var decided bool
-		if l.continuous, decided = l.votersKeptRunning(last, now); !decided {
+		if l.outageHandled, decided = l.votersKeptRunning(last, now); !decided {
 			return false, pollInterval / 5
 		}
 	}
 	if off { // the outage would be recorded with a wrong time
-		return l.continuous, maxSleep
+		return l.outageHandled, maxSleep
 	}
 	age := now.Sub(time.UnixMilli(last.At)).Abs()
-	outage := !l.continuous || last.At != 0 && age > maxUnconfirmed
+	outage := !l.outageHandled || last.At != 0 && age > maxUnconfirmed
 	next := fsm.ConfirmLog{Previous: last.At, Voters: voters(s), Outage: outage}
 	if !outage && age < confirmInterval && maps.Equal(next.Voters, last.Voters) {
 		return true, confirmInterval - age
@@ -48,7 +48,7 @@ func (l *leader) confirm(ctx context.Context, s *fsm.State, now time.Time, off b
 		l.confirmAfter = l.Now().Add(pollInterval)
 		return false, pollInterval
 	}
-	l.continuous = true
+	l.outageHandled = true
 	if outage && len(s.Jobs) > 0 {
 		l.Log.Info("the cluster was down: actions that were due are checked against the chain")
 	}

@@ -78,7 +78,7 @@ const (
 // command is refused [J2].
 func (l *planner) plan(j fsm.Job) decision {
 	switch {
-	case needsLostLogBound(j) && l.isPastMark(j):
+	case needsLostLogBound(j) && l.headIsPastOutage(j):
 		// even during a firing: waiting for it to end would put the next firing in doubt
 		return l.boundLostLog(j)
 	case j.Firing != nil:
@@ -144,16 +144,16 @@ func needsLostLogBound(j fsm.Job) bool {
 	return j.Spec.When.ByBlock() && j.Lost.Until != 0 && j.Lost.Head == 0
 }
 
-// isPastMark reports whether the head is newer than any block that the lost members could have seen. Full blocks are
-// produced up to a window early.
-func (l *planner) isPastMark(j fsm.Job) bool {
+// headIsPastOutage reports whether the head is newer than any block that the lost members could have seen. Full blocks
+// are produced up to a window early.
+func (l *planner) headIsPastOutage(j fsm.Job) bool {
 	return l.headTime > j.Lost.Until+chain.WindowSlots*chain.SlotMillis
 }
 
 // boundLostLog waits for a block newer than the recorded outage. Only later blocks are certain not to have triggered
 // the job [J6].
 func (l *planner) boundLostLog(j fsm.Job) decision {
-	if !l.isPastMark(j) {
+	if !l.headIsPastOutage(j) {
 		return stuck(j.Lost.Until, "no synced node has reported a block since the cluster was down")
 	}
 	return decision{command: fsm.BoundLostLog{ID: j.Spec.ID, Lost: fsm.LostLog{Until: j.Lost.Until, Head: l.head}}}

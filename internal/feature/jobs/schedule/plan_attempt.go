@@ -19,7 +19,7 @@ func (l *planner) proceed(j fsm.Job) decision {
 	p, at, ok := l.nextPiece(j)
 	switch {
 	case j.InDoubt() && f.Tx == nil:
-		return l.awaitAnswer(j)
+		return l.planInDoubt(j)
 	case !ok:
 		return decision{}
 	case l.millis() < at && p.Laters > 0:
@@ -44,8 +44,8 @@ func SkipsDoubt(s *fsm.State, j fsm.Job) bool {
 	return j.DoubtExpires() && !j.Disabled && !j.Orphaned() && s.Understood(fsm.CancelFiring{InDoubt: true}) == nil
 }
 
-// awaitAnswer plans an in-doubt firing: its transaction may already have been sent, and only the operator can tell.
-func (l *planner) awaitAnswer(j fsm.Job) decision {
+// planInDoubt plans an in-doubt firing: its transaction may already have been sent, and only the operator can tell.
+func (l *planner) planInDoubt(j fsm.Job) decision {
 	skip := fsm.CancelFiring{
 		ID: j.Spec.ID, Firing: j.NextFiring(), Outcome: fsm.JobSkipped, InDoubt: true,
 		Reason: "it may have been sent already: " + j.Firing.Doubt,
