@@ -58,7 +58,7 @@ func (j *Judge) Decide(in Input) (v Verdict) {
 	j.recordInService(in)
 	own := health.Report{Offer: in.Offer, Head: in.Node.Head}
 	head := max(in.Node.Head.Num, in.Received)
-	var better, answering string
+	var ahead, answering string
 	var newest uint32
 	for _, id := range slices.Sorted(maps.Keys(j.seenSince)) {
 		p := in.Others[id]
@@ -69,13 +69,13 @@ func (j *Judge) Decide(in Input) (v Verdict) {
 		settled := p.Report.Service == health.Serving || in.Now.Sub(j.seenSince[id]) >= SettleTime
 		v.Covered, v.Settled = true, v.Settled || settled
 		if settled && head != 0 && p.Report.Head.Num > head+MaxLag {
-			better = id
+			ahead = id
 		}
 		if settled && p.Report.Fit {
 			answering = id
 		}
 	}
-	if better == "" {
+	if ahead == "" {
 		j.behindSince = time.Time{}
 	} else if j.behindSince.IsZero() {
 		j.behindSince = in.Now
@@ -91,8 +91,8 @@ func (j *Judge) Decide(in Input) (v Verdict) {
 		v.Problem = "the node is hung, but " + answering + "'s node is responding"
 	case !v.CaughtUp:
 		v.Problem = notSyncedReason(in.Node)
-	case better != "" && (!j.serves || in.Now.Sub(j.behindSince) >= lagTimeout):
-		v.Problem = "the node is behind the node of " + better
+	case ahead != "" && (!j.serves || in.Now.Sub(j.behindSince) >= lagTimeout):
+		v.Problem = "the node is behind the node of " + ahead
 	}
 	j.serves = v.Problem == ""
 	return v
@@ -115,6 +115,6 @@ func notSyncedReason(n Node) string {
 	if n.Head.Slot == 0 {
 		return "the node is not synced yet"
 	}
-	made := time.UnixMilli(n.Head.Slot.UnixMilli()).UTC()
-	return fmt.Sprintf("the node is not synced yet: its newest block is from %s", made.Format("2006-01-02 15:04 MST"))
+	blockTime := time.UnixMilli(n.Head.Slot.UnixMilli()).UTC()
+	return fmt.Sprintf("the node is not synced yet: its newest block is from %s", blockTime.Format("2006-01-02 15:04 MST"))
 }
