@@ -29,16 +29,16 @@ func FreeMemory(root fs.FS) (Memory, error) {
 	for _, dir := range memoryGroups(root) {
 		stat := readCounters(root, path.Join(dir, "memory.stat"))
 		cache := max(stat["active_file"]+stat["inactive_file"], stat["total_active_file"]+stat["total_inactive_file"])
-		lower := func(free *int64, limitFile, usageFile string, reclaimable int64) {
+		applyLimit := func(free *int64, limitFile, usageFile string, reclaimable int64) {
 			if limit, ok := readNumber(root, path.Join(dir, limitFile)); ok {
 				used, _ := readNumber(root, path.Join(dir, usageFile))
 				*free = min(*free, max(limit-max(used-reclaimable, 0), 0))
 			}
 		}
-		lower(&m.Available, "memory.max", "memory.current", cache)
-		lower(&m.Available, "memory.high", "memory.current", cache)
-		lower(&m.Available, "memory.limit_in_bytes", "memory.usage_in_bytes", cache) // version 1
-		lower(&m.Swap, "memory.swap.max", "memory.swap.current", 0)
+		applyLimit(&m.Available, "memory.max", "memory.current", cache)
+		applyLimit(&m.Available, "memory.high", "memory.current", cache)
+		applyLimit(&m.Available, "memory.limit_in_bytes", "memory.usage_in_bytes", cache) // version 1
+		applyLimit(&m.Swap, "memory.swap.max", "memory.swap.current", 0)
 	}
 	return m, nil
 }
