@@ -11,8 +11,8 @@ import (
 // other keys match m.cfg.
 func (m *manager) config() *config.Config { return m.reload.Current() }
 
-// apply implements reloader.onLive: it passes changed live keys to the components that do not call m.config.
-func (m *manager) apply(old, now *config.Config) {
+// applyLive implements reloader.onLive: it passes changed live keys to the components that do not call m.config.
+func (m *manager) applyLive(old, now *config.Config) {
 	if m.opts.Level != nil {
 		m.opts.Level.Set(now.Level())
 	}
@@ -26,8 +26,8 @@ func (m *manager) apply(old, now *config.Config) {
 	}
 }
 
-// offer implements reloader.onNode: it makes the updater check the node's configuration.
-func (m *manager) offer(now *config.Config) {
+// checkNodeConfig implements reloader.onNode: it makes the updater check the node's configuration.
+func (m *manager) checkNodeConfig(now *config.Config) {
 	if m.local != nil {
 		m.local.update.Configure(now)
 	}

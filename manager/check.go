@@ -174,11 +174,11 @@ func (v *Verdict) checkCommand(c *config.Config, job spec.Job, all []fsm.JobSpec
 // CheckLastResort checks the outside APIs and the key of an enabled [last_resort].
 func CheckLastResort(ctx context.Context, c *config.Config, blockKeys []string, now func() time.Time) Verdict {
 	v := Verdict{Passed: "its APIs answer, and the key of " + c.LastResort.Permission + " may send only unregprod"}
-	apis, key := lastresort.New(lastresort.Config{
+	apisErr, keyErr := lastresort.New(lastresort.Config{
 		LastResort: c.LastResort, BlockKeys: func() []string { return blockKeys }, Now: now,
 	}).Check(ctx)
-	if v.setError(key); apis != nil && v.Hint == "" {
-		v.Warning, v.Hint = apis.Error(), "check last_resort.apis and last_resort.chain_id"
+	if v.setError(keyErr); apisErr != nil && v.Hint == "" {
+		v.Warning, v.Hint = apisErr.Error(), "check last_resort.apis and last_resort.chain_id"
 	}
 	return v
 }

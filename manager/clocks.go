@@ -34,16 +34,16 @@ func watchClocks(ctx context.Context, check func() time.Duration) error {
 
 var errClockJump = errors.New("the wall clock jumped relative to the time since boot")
 
-// clocks detects clock jumps on a witness, which has no gate to do so. A witness signs nothing, but as leader it uses
-// its clock to grant slots. It is safe for concurrent use.
-type clocks struct {
+// jumpDetector detects clock jumps on a witness, which has no gate to do so. A witness signs nothing, but as leader it
+// uses its clock to grant slots. It is safe for concurrent use.
+type jumpDetector struct {
 	mu     sync.Mutex
 	jumps  *clock.Jumps
 	jumped time.Duration
 }
 
 // check returns the first jump ever detected, or 0.
-func (c *clocks) check() time.Duration {
+func (c *jumpDetector) check() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	jump := c.jumps.Look()

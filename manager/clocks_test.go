@@ -17,7 +17,7 @@ func TestAJumpOfTheClocksEndsTheProcess(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
 			var shift atomic.Int64
-			c := &clocks{jumps: clock.Compare(func() (wall, boot time.Duration) {
+			c := &jumpDetector{jumps: clock.Compare(func() (wall, boot time.Duration) {
 				passed := time.Since(start)
 				return passed + time.Duration(shift.Load()), passed
 			})}

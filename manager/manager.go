@@ -84,7 +84,7 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 	m.recent = support.NewLog(m.config)
 	o.Log = slog.New(redact.Handler(m.recent.Handler(o.Log.Handler())))
 	m.log, m.stack.log, m.stopSaving = o.Log, o.Log, func() {}
-	m.reload = newConfigReloader(c, m.apply, m.offer, m.raiseAlarm, o.Log)
+	m.reload = newConfigReloader(c, m.applyLive, m.checkNodeConfig, m.raiseAlarm, o.Log)
 	support.HideSecrets(m.config)
 	defer func() {
 		if errors.Is(err, errFatal) {
@@ -283,7 +283,7 @@ func (m *manager) record() fsm.Member {
 // openControl creates the lease controllers, and starts watching the clocks.
 func (m *manager) openControl(context.Context) (err error) {
 	c := m.cfg
-	check := (&clocks{jumps: clock.NewJumps(m.clock.Shift)}).check
+	check := (&jumpDetector{jumps: clock.NewJumps(m.clock.Shift)}).check
 	if c.MaySign() {
 		check = m.local.Gate.CheckClocks // also seals the gate
 	}

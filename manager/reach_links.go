@@ -36,11 +36,11 @@ type linkInput struct {
 	others       []memberAddress
 }
 
-// answer identifies who responds at an address that the node dials.
-type answer int
+// responder identifies who responds at an address that the node dials.
+type responder int
 
 const (
-	byNobody answer = iota
+	byNobody responder = iota
 	byMember
 	byOutsider
 )
@@ -48,16 +48,16 @@ const (
 // linkWatch turns connection samples into reports. The zero value is ready for use.
 type linkWatch struct {
 	started   time.Time
-	answers   map[string]answer // from the latest sample
-	replaced  map[string]answer // from before the addresses changed; nil once the change is resolved
-	hasDialed bool              // an outside peer has answered at a configured address
+	answers   map[string]responder // from the latest sample
+	replaced  map[string]responder // from before the addresses changed; nil once the change is resolved
+	hasDialed bool                 // an outside peer has answered at a configured address
 	fullAt    time.Time
 }
 
 func (w *linkWatch) sample(in linkInput) *health.Links {
 	answers := in.answers()
 	if !in.started.Equal(w.started) {
-		if maps.EqualFunc(answers, w.answers, func(_, _ answer) bool { return true }) {
+		if maps.EqualFunc(answers, w.answers, func(_, _ responder) bool { return true }) {
 			w.replaced = nil // the operator has kept the addresses
 		} else if w.replaced == nil {
 			w.replaced = w.answers
@@ -85,8 +85,8 @@ func (w *linkWatch) sample(in linkInput) *health.Links {
 
 // misdialedAddress returns one of the new addresses if they replaced a working peer and none of them answers; otherwise
 // "". A node with many working peers can afford to lose one.
-func misdialedAddress(before, now map[string]answer) (address string) {
-	working := slices.DeleteFunc(slices.Collect(maps.Values(now)), func(who answer) bool { return who != byOutsider })
+func misdialedAddress(before, now map[string]responder) (address string) {
+	working := slices.DeleteFunc(slices.Collect(maps.Values(now)), func(who responder) bool { return who != byOutsider })
 	if len(working) >= manyPeers {
 		return ""
 	}
@@ -108,8 +108,8 @@ func misdialedAddress(before, now map[string]answer) (address string) {
 }
 
 // answers returns who responds at each configured address.
-func (in linkInput) answers() map[string]answer {
-	answers := map[string]answer{}
+func (in linkInput) answers() map[string]responder {
+	answers := map[string]responder{}
 	for _, s := range in.settings {
 		if s.Key == "p2p-peer-address" && !strings.Contains(s.Value, ":trx") {
 			address := options.HostPort(s.Value)
@@ -119,7 +119,7 @@ func (in linkInput) answers() map[string]answer {
 	return answers
 }
 
-func (in linkInput) answerAt(address string) answer {
+func (in linkInput) answerAt(address string) responder {
 	if address == in.own || slices.ContainsFunc(in.others, func(a memberAddress) bool { return a.p2p == address }) {
 		return byMember
 	}

@@ -27,8 +27,8 @@ import (
 // It is level-triggered: it compares the file with the current configuration, regardless of earlier events.
 type reloader struct {
 	started           *config.Config                // as of startup; manager-class keys never change
-	now               atomic.Pointer[config.Config] // the configuration in effect
-	waiting           atomic.Pointer[[]string]      // keys waiting for the next start
+	current           atomic.Pointer[config.Config] // the configuration in effect
+	pending           atomic.Pointer[[]string]      // keys waiting for the next start
 	ok                atomic.Bool                   // health.Report.ConfigOK
 	invalid           atomic.Bool                   // the file was rejected
 	backupFileMissing atomic.Bool                   // a file for backup operations is missing
@@ -36,7 +36,7 @@ type reloader struct {
 	onNode            func(now *config.Config)      // likewise
 	raise             func(fsm.RaiseAlarm)
 	log               *slog.Logger
-	refused           string // the last reported problem, or ""
+	lastProblem       string // the last reported problem, or ""
 	missing           string // the last reported missing backup resource, or ""
 }
 
@@ -44,17 +44,17 @@ func newConfigReloader(c *config.Config, onLive func(old, now *config.Config), o
 	raise func(fsm.RaiseAlarm), log *slog.Logger,
 ) *reloader {
 	r := &reloader{started: c, onLive: onLive, onNode: onNode, raise: raise, log: log}
-	r.now.Store(c)
-	r.waiting.Store(&[]string{})
+	r.current.Store(c)
+	r.pending.Store(&[]string{})
 	return r
 }
 
 // Current returns the configuration in effect: the one from startup, with the live and node keys from the current file.
 // It must not be modified. It is safe for concurrent use.
-func (r *reloader) Current() *config.Config { return r.now.Load() }
+func (r *reloader) Current() *config.Config { return r.current.Load() }
 
 // Pending returns the changed keys that take effect at this manager's next start. It is safe for concurrent use.
-func (r *reloader) Pending() []string { return *r.waiting.Load() }
+func (r *reloader) Pending() []string { return *r.pending.Load() }
 
 // An invalid file is reread before it is rejected, because it may be half written. It is then retried periodically,
 // because the problem may be in another file that it references.
@@ -90,7 +90,7 @@ func (r *reloader) run(ctx context.Context) error {
 		switch {
 		case err == nil:
 		case isRetry:
-			r.refuse(err)
+			r.reportInvalid(err)
 			retry = time.After(reloadRetryInterval)
 		default:
 			retry = time.After(reloadRetryDelay)
@@ -110,12 +110,12 @@ func (r *reloader) reload() error {
 			Hint: "restore this member's own config.toml",
 		}
 	}
-	if r.refused != "" {
-		r.refused = ""
+	if r.lastProblem != "" {
+		r.lastProblem = ""
 		r.invalid.Store(false)
 		r.log.Info("the configuration can be used again")
 	}
-	old := r.now.Load()
+	old := r.current.Load()
 	pending := r.started.Changes(file, config.AtManager)
 	next := old.Adopt(file, config.Live, config.AtNode)
 	if len(pending) > 0 && next.Check() != nil { // the change depends on keys that need a restart
@@ -123,7 +123,7 @@ func (r *reloader) reload() error {
 	}
 	live, node := old.Changes(next, config.Live), old.Changes(next, config.AtNode)
 	pending = append(pending, slices.Concat(next.Changes(file, config.Live), next.Changes(file, config.AtNode))...)
-	r.now.Store(next)
+	r.current.Store(next)
 	if len(live) > 0 {
 		r.log.Info("configuration changed", "keys", joinKeys(live))
 		r.onLive(old, next)
@@ -140,7 +140,7 @@ func (r *reloader) reload() error {
 // reportMissing warns once about each missing resource that backups need. Startup continues, because nothing else needs
 // them.
 func (r *reloader) reportMissing() {
-	err := r.now.Load().Missing()
+	err := r.current.Load().Missing()
 	r.ok.Store(err == nil)
 	r.backupFileMissing.Store(err != nil)
 	text := ""
@@ -160,11 +160,11 @@ func (r *reloader) reportMissing() {
 
 // reportPending logs, once, the keys that wait for the next start.
 func (r *reloader) reportPending(keys []string) {
-	before := *r.waiting.Load()
+	before := *r.pending.Load()
 	if slices.Equal(before, keys) {
 		return
 	}
-	r.waiting.Store(&keys)
+	r.pending.Store(&keys)
 	if len(keys) == 0 {
 		r.log.Info("no configuration changes are waiting for this manager's next start")
 		return
@@ -175,13 +175,13 @@ func (r *reloader) reportPending(keys []string) {
 // maxReportedProblems limits the problems listed for a rejected file.
 const maxReportedProblems = 5
 
-// refuse reports an invalid file, once per problem.
-func (r *reloader) refuse(err error) {
+// reportInvalid reports an invalid file, once per problem.
+func (r *reloader) reportInvalid(err error) {
 	text := config.Words(err, maxReportedProblems)
-	if text == r.refused {
+	if text == r.lastProblem {
 		return
 	}
-	r.refused = text
+	r.lastProblem = text
 	r.ok.Store(false)
 	r.invalid.Store(true)
 	r.log.Error("changed configuration refused, the former one stays in force", logkey.Reason, text)

@@ -48,7 +48,7 @@ func Files(c *config.Config) security.Files {
 }
 
 // certificate returns when this member's certificate expires, and its problem, if any.
-func (m *manager) certificate() (ends time.Time, problem string) {
+func (m *manager) certificate() (expires time.Time, problem string) {
 	s := m.certs.Status()
 	return s.NotAfter, s.Problem
 }
@@ -95,12 +95,12 @@ func (m *manager) requestCertificate(ctx context.Context, request []byte) (secur
 		}
 		var c api.Certificate
 		askCtx, cancel := context.WithTimeout(ctx, signRequestTimeout)
-		failed := api.AskMember(askCtx, client, state.Members[id].API, "/cluster/certificate", api.CertificateRequest{CSR: string(request)}, &c)
+		askErr := api.AskMember(askCtx, client, state.Members[id].API, "/cluster/certificate", api.CertificateRequest{CSR: string(request)}, &c)
 		cancel()
-		if failed == nil {
+		if askErr == nil {
 			return security.Issued{Cert: []byte(c.Certificate), CA: []byte(c.CA)}, nil
 		}
-		err = errors.Join(err, fmt.Errorf("%s: %w", id, failed))
+		err = errors.Join(err, fmt.Errorf("%s: %w", id, askErr))
 	}
 	return security.Issued{}, fmt.Errorf("manager: no member signed a new certificate: %w",
 		cmp.Or(err, errors.New("no other member is known yet")))

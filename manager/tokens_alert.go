@@ -38,8 +38,8 @@ func (m *manager) expiringTokensAlert(api.Config) api.Extension {
 
 // tokenSeverity returns an empty severity if the token needs no alert.
 func tokenSeverity(t fsm.Token, now time.Time) (severity, verb string) {
-	ends := time.UnixMilli(t.Expires)
-	switch life, left := ends.Sub(time.UnixMilli(t.Created)), ends.Sub(now); {
+	expires := time.UnixMilli(t.Expires)
+	switch life, left := expires.Sub(time.UnixMilli(t.Created)), expires.Sub(now); {
 	case t.Expires == 0, left > min(tokenWarningPeriod, life/3), left <= 0 && life <= maxSessionLifetime:
 		return "", ""
 	case life <= maxSessionLifetime:
