@@ -42,7 +42,7 @@ func (t *tracker) due(in input) []notification {
 
 // begin adds an alert's start to the list.
 func (p *plan) begin(a *trackedAlert, cause string, since time.Time) *Event {
-	a.beginListed, a.WasDue = true, true
+	a.beginAdded, a.WasDue = true, true
 	sent := a.Alert
 	sent.Text, sent.Summary = sanitize(sent.Text), sanitize(sent.Summary)
 	if e := p.log[a.key]; e.isOpen() && e.Alert.Severity == wire.Critical { // a downgraded alert would escalate again
@@ -59,7 +59,7 @@ func (p *plan) end(a *trackedAlert, cause string, since time.Time) {
 	} else if a.unsent() {
 		p.begin(a, cause, since)
 	}
-	a.endListed = true
+	a.endAdded = true
 	event := a.event(Ended, cause)
 	event.takeTimesFrom(p.in.history)
 	p.list = append(p.list, notification{event: event, key: a.key, since: since})
@@ -69,7 +69,7 @@ func (p *plan) end(a *trackedAlert, cause string, since time.Time) {
 func (p *plan) addBegins() {
 	now := p.in.now
 	for _, a := range p.sorted {
-		if a.Closed || a.beginListed || a.endListed || now.Sub(a.Began) < a.minAge(p.in) {
+		if a.Closed || a.beginAdded || a.endAdded || now.Sub(a.Began) < a.minAge(p.in) {
 			continue
 		}
 		since := latest(a.Began.Add(a.minAge(p.in)), a.heldAt)
@@ -118,7 +118,7 @@ func (p *plan) isStillExplained(a *trackedAlert) bool {
 	return !observed || a.expires() || slices.ContainsFunc(p.causesFor(a), func(cause *trackedAlert) bool {
 		explains := cause.Alert.Code == p.log[a.key].Cause || alert.Covers(cause.Alert, a.Alert)
 		lasts := !cause.expires() || p.in.now.Sub(a.Began) < failoverWindow
-		return explains && lasts && !cause.Closed && !cause.endListed
+		return explains && lasts && !cause.Closed && !cause.endAdded
 	})
 }
 
@@ -138,7 +138,7 @@ func (p *plan) isReturn(a *trackedAlert) bool {
 func (p *plan) addEnds(sending bool) {
 	now := p.in.now
 	gone := slices.DeleteFunc(slices.Clone(p.sorted), func(a *trackedAlert) bool {
-		return a.Gone.IsZero() || a.Closed || a.endListed
+		return a.Gone.IsZero() || a.Closed || a.endAdded
 	})
 	causes := map[*trackedAlert]*trackedAlert{}
 	for _, a := range gone {
@@ -153,7 +153,7 @@ func (p *plan) addEnds(sending bool) {
 		}
 		partOfFailover := p.followsFailover(a) && a.Gone.Sub(p.failoverAt) < failoverWindow
 		switch {
-		case a.endListed:
+		case a.endAdded:
 		case !logged && (causes[a] != nil || (partOfFailover || !a.heldAt.IsZero()) && !p.isReturn(a)):
 			a.Closed = true // the message about its cause is enough
 		case !isDue || !logged && a.isTooBrief(p.in):

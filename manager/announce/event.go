@@ -90,8 +90,8 @@ const (
 var severities = []string{wire.Critical, wire.Warning, wire.Info}
 
 // atLeast reports whether severity is least or worse.
-func atLeast(severity, least string) bool {
-	return slices.Index(severities, severity) <= slices.Index(severities, least)
+func atLeast(severity, minimum string) bool {
+	return slices.Index(severities, severity) <= slices.Index(severities, minimum)
 }
 
 func compose(cluster, sender string, now time.Time, events []Event, dropped uint64) Message {

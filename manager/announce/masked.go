@@ -44,13 +44,13 @@ func (t *tracker) mayBeOpen(a *trackedAlert) bool {
 	return t.log[a.key].Alert != nil || a.WasDue && !a.Closed
 }
 
-// isLowered reports whether a sent alert is still active, but below the notification threshold. That happens during
+// isDowngraded reports whether a sent alert is still active, but below the notification threshold. That happens during
 // planned work, or when a reload restarts its grace period. If it stays downgraded for longer than the grace period
 // plus alert.ChoreTime, it counts as resolved.
-func (t *tracker) isLowered(current wire.Alert, in input) bool {
-	a, declared := t.alerts[keyOf(current)], alert.Of(current.Code)
-	return a != nil && t.mayBeOpen(a) && declared.Severity != wire.Info && !declared.Routine &&
-		(a.loweredAt.IsZero() || in.now.Sub(a.loweredAt) <= declared.Grace.Duration+alert.ChoreTime)
+func (t *tracker) isDowngraded(current wire.Alert, in input) bool {
+	a, definition := t.alerts[keyOf(current)], alert.Of(current.Code)
+	return a != nil && t.mayBeOpen(a) && definition.Severity != wire.Info && !definition.Routine &&
+		(a.downgradedAt.IsZero() || in.now.Sub(a.downgradedAt) <= definition.Grace.Duration+alert.ChoreTime)
 }
 
 // masked reports whether an alert may have disappeared only because a related one hides it. It is not resolved then.
@@ -58,15 +58,15 @@ func masked(gone wire.Alert, present []wire.Alert) bool {
 	return slices.ContainsFunc(present, func(a wire.Alert) bool {
 		t := alert.Of(a.Code)
 		stillSilent := gone.Code == wire.AlertHolderSilent && a.Code == wire.AlertMemberDown && a.Member == gone.Member
-		goesOn := stillSilent || t.Outage && a.Severity == wire.Critical && alert.Explains(gone, a)
-		return goesOn || (t.Outage || t.Silence && !alert.Of(gone.Code).FromChain) && alert.Explains(a, gone)
+		ongoing := stillSilent || t.Outage && a.Severity == wire.Critical && alert.Explains(gone, a)
+		return ongoing || (t.Outage || t.Silence && !alert.Of(gone.Code).FromChain) && alert.Explains(a, gone)
 	})
 }
 
 // open reports whether the operator still considers an alert active. A flapping alert's all-clear is delayed for a long
 // time, and it must not suppress other alerts throughout.
 func (a *trackedAlert) open(now time.Time) bool {
-	return !a.Closed && !a.endListed && (a.Gone.IsZero() || now.Sub(a.Gone) < failoverWindow)
+	return !a.Closed && !a.endAdded && (a.Gone.IsZero() || now.Sub(a.Gone) < failoverWindow)
 }
 
 // isLocal reports whether this member has recently observed the alert itself.

@@ -37,20 +37,20 @@ func productionOf(headline string) production {
 
 // headline says whether and where we are producing, in the same words as the web page. troubled means that the message
 // reports a new problem.
-func headline(s *status.Snapshot, alerts []wire.Alert, troubled bool) string {
+func headline(s *status.Snapshot, alerts []wire.Alert, newProblem bool) string {
 	has := func(codes ...string) bool {
 		return slices.ContainsFunc(alerts, func(a wire.Alert) bool {
 			return a.Severity != wire.Info && slices.Contains(codes, a.Code)
 		})
 	}
-	yes := func(doing string, members ...string) string {
+	yes := func(activity string, members ...string) string {
 		for i, id := range members {
 			members[i] = withHost(id, hostOf(s.State, id))
 		}
-		if troubled {
-			return "Still " + strings.ToLower(doing) + ", on " + strings.Join(members, ", ") + "."
+		if newProblem {
+			return "Still " + strings.ToLower(activity) + ", on " + strings.Join(members, ", ") + "."
 		}
-		return doing + " on " + strings.Join(members, ", ") + "."
+		return activity + " on " + strings.Join(members, ", ") + "."
 	}
 	holder, schedule := s.State.Lease.Holder, s.State.Round.Schedule
 	byStart := func(a, b wire.Window) int { return cmp.Compare(a.First, b.First) }

@@ -18,7 +18,7 @@ func (p *plan) addRepeats() {
 	now := p.in.now
 	open := slices.DeleteFunc(slices.Clone(p.sorted), func(a *trackedAlert) bool {
 		heldOutage := alert.Of(a.Alert.Code).Outage && !a.heldAt.IsZero() && p.production == stopped && !p.in.yielded
-		return !a.BeginSent && !heldOutage || a.beginListed || a.Alert.Severity != wire.Critical || !a.seenAt.Equal(now)
+		return !a.BeginSent && !heldOutage || a.beginAdded || a.Alert.Severity != wire.Critical || !a.seenAt.Equal(now)
 	})
 	var times []time.Time
 	for _, a := range open {

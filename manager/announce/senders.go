@@ -93,8 +93,8 @@ func senderDelay(rank int, noLeader bool) (delay time.Duration) {
 // isTurn reports whether it is this member's turn. Sending may begin only early in a turn, so that the next member has
 // time to learn of a success.
 func (s senders) isTurn(now time.Time, length time.Duration) bool {
-	into := now.Sub(now.Truncate(time.Duration(s.count+1)*length)) - time.Duration(s.before)*length
-	return s.count == 0 || into >= 0 && into < length/2
+	elapsed := now.Sub(now.Truncate(time.Duration(s.count+1)*length)) - time.Duration(s.before)*length
+	return s.count == 0 || elapsed >= 0 && elapsed < length/2
 }
 
 // nobodyDelivers reports whether receivers are configured, but none works on any live member. A receiver counts as

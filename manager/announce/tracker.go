@@ -33,13 +33,13 @@ type trackedAlert struct {
 	Recurrences int        `json:"returns"`
 	WasDue      bool       `json:"ours"` // its start was due to be sent, so it must survive a restart
 
-	key                    string
-	order                  int       // position in the list of alerts, worst first
-	beginListed, endListed bool      // in the message that is being planned
-	activeSince            time.Time // start of its current unbroken activity, as far as this process knows
-	heldAt                 time.Time // when a cause last explained it
-	seenAt                 time.Time // when it last passed the filter
-	loweredAt              time.Time // when it fell below the notification threshold
+	key                  string
+	order                int       // position in the list of alerts, worst first
+	beginAdded, endAdded bool      // in the message that is being planned
+	activeSince          time.Time // start of its current unbroken activity, as far as this process knows
+	heldAt               time.Time // when a cause last explained it
+	seenAt               time.Time // when it last passed the filter
+	downgradedAt         time.Time // when it fell below the notification threshold
 }
 
 // input is the tracker's view of the cluster at one moment.
@@ -128,8 +128,8 @@ func (t *tracker) readAlerts(in input) {
 
 // observe records a local alert. It returns nil if the alert is ignored.
 func (t *tracker) observe(current wire.Alert, in input) *trackedAlert {
-	lowered := !atLeast(current.Severity, t.filter.severity)
-	if lowered && !t.isLowered(current, in) {
+	downgraded := !atLeast(current.Severity, t.filter.severity)
+	if downgraded && !t.isDowngraded(current, in) {
 		return nil
 	}
 	key := keyOf(current)
@@ -142,10 +142,10 @@ func (t *tracker) observe(current wire.Alert, in input) *trackedAlert {
 		t.alerts[key] = a
 	}
 	t.markActive(a, in.now)
-	if lowered { // keep the severity, so that the resolved notification reaches the same recipients
-		a.loweredAt, current.Severity = cmp.Or(a.loweredAt, in.now), a.Alert.Severity
+	if downgraded { // keep the severity, so that the resolved notification reaches the same recipients
+		a.downgradedAt, current.Severity = cmp.Or(a.downgradedAt, in.now), a.Alert.Severity
 	} else {
-		a.loweredAt, a.seenAt = time.Time{}, in.now
+		a.downgradedAt, a.seenAt = time.Time{}, in.now
 	}
 	if current.Severity == wire.Critical && a.Alert.Severity != wire.Critical { // escalating restarts the minimum age
 		a.Began, a.heldAt = in.now, time.Time{}
@@ -190,7 +190,7 @@ func (a *trackedAlert) readLog(e entry, observed bool, now time.Time) {
 		a.Alert, a.Gone = *e.Alert, time.Time{}
 	}
 	escalated := observed && a.Alert.Severity == wire.Critical && e.isOpen() && e.Alert.Severity != wire.Critical
-	a.BeginSent, a.beginListed, a.endListed = e.isOpen() && !escalated, false, false
+	a.BeginSent, a.beginAdded, a.endAdded = e.isOpen() && !escalated, false, false
 }
 
 // mayForget reports whether an alert that is gone, and not open at the receiver, can be dropped.
@@ -226,7 +226,7 @@ func (a *trackedAlert) endDueAt() time.Time {
 	return a.Gone.Add(backoff.Delay(resolveDelay, maxResolveDelay, a.Recurrences))
 }
 
-func (a *trackedAlert) unsent() bool { return !a.BeginSent && !a.beginListed }
+func (a *trackedAlert) unsent() bool { return !a.BeginSent && !a.beginAdded }
 
 // restart makes the alert a new incident.
 func (a *trackedAlert) restart(now time.Time) {
