@@ -111,8 +111,8 @@ func narrow(ctx context.Context, blocks Blocks, low, high node.BlockInfo, slot c
 		first, last := max(1, ahead-(slots-numbers)), min(ahead, numbers-1)
 		step := (first + last) / 2
 		if candidates := last - first + 1; before == 0 || candidates <= before/2 {
-			even := int64(float64(ahead)*float64(numbers)/float64(slots) + 0.5)
-			step, before = min(max(even, first), last), candidates
+			interpolated := int64(float64(ahead)*float64(numbers)/float64(slots) + 0.5)
+			step, before = min(max(interpolated, first), last), candidates
 		} else {
 			before = 0
 		}
