@@ -31,8 +31,8 @@ type Config struct {
 	Settings    func() *config.Config // returns the current settings
 	Incarnation string
 	Cluster     schedule.Cluster
-	Clock       func() (off bool, apart time.Duration) // see control.Manager.Clock
-	FollowedBy  func(member string) bool               // see cluster.Cluster.FollowedBy
+	Clock       func() (wrong bool, skew time.Duration) // see control.Manager.Clock
+	FollowedBy  func(member string) bool                // see cluster.Cluster.FollowedBy
 
 	Node      *node.Client    // nil on a witness
 	BlockKeys func() []string // the public keys with which this member signs blocks; nil on a witness
