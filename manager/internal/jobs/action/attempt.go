@@ -207,7 +207,7 @@ func (r *run) commit(ctx context.Context, signed node.Transaction, lib uint32) (
 // relies on the state alone, because a proposal's outcome may be unknown. repeated is the error that a duplicate
 // proposal gets.
 func (r *run) propose(
-	ctx context.Context, cmd fsm.Command, repeated error, wanted func(*fsm.Firing) bool,
+	ctx context.Context, cmd fsm.Command, duplicateErr error, wanted func(*fsm.Firing) bool,
 ) (*fsm.Transaction, error) {
 	for pause := time.Duration(0); ; pause = blockPollInterval {
 		job, err := r.job()
@@ -221,7 +221,7 @@ func (r *run) propose(
 			return nil, err
 		}
 		_, err = r.cfg.Cluster.Propose(ctx, cmd, "")
-		if _, refused := errors.AsType[*fsm.Refusal](err); refused && !errors.Is(err, repeated) {
+		if _, refused := errors.AsType[*fsm.Refusal](err); refused && !errors.Is(err, duplicateErr) {
 			return nil, err
 		}
 	}
