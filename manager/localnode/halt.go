@@ -42,13 +42,13 @@ type Duty struct {
 // closed at the next change.
 func (n *Node) FollowMaintenance(ctx context.Context, view func() (Duty, <-chan struct{})) error {
 	for prepared := false; ; {
-		asked := n.halt.requestIndex.Load() // read first, so that the state includes that entry
+		request := n.halt.requestIndex.Load() // read first, so that the state includes that entry
 		duty, changed := view()
 		switch {
-		case asked == 0:
+		case request == 0:
 		case !duty.Maintenance:
 			prepared = false
-			if n.halt.requestIndex.CompareAndSwap(asked, 0) && n.halt.held.Swap(false) {
+			if n.halt.requestIndex.CompareAndSwap(request, 0) && n.halt.held.Swap(false) {
 				n.log.Info("the maintenance is over: starting the node")
 				n.OrderStart()
 			}

@@ -170,22 +170,22 @@ func (s keySet) describe(expected chainKeys, added []string) health.Signing {
 func (n *Node) followKeys(ctx context.Context) {
 	f := n.signing.file
 	var expected chainKeys
-	var asked time.Time
+	var queriedAt time.Time
 	everySecond(ctx, func() {
-		fresh := false
-		ask := func() {
-			if !fresh {
-				expected, asked, fresh = n.queryChainKeys(ctx, expected), time.Now(), true
+		queried := false
+		query := func() {
+			if !queried {
+				expected, queriedAt, queried = n.queryChainKeys(ctx, expected), time.Now(), true
 			}
 		}
 		if f != nil {
 			f.reload(func(key string) bool {
-				ask() // drop a key only based on chain data read after the file
+				query() // drop a key only based on chain data read after the file
 				return expected.mustKeep(key, n.now())
 			})
 		}
-		if !expected.known || time.Since(asked) >= chainPollInterval {
-			ask()
+		if !expected.known || time.Since(queriedAt) >= chainPollInterval {
+			query()
 		}
 		n.publishKeys(expected)
 	})
