@@ -143,7 +143,7 @@ func (s *starter) serveBootstraps(ctx context.Context) {
 	if s.startBlocked() && errors.Is(s.node.Supervisor.Stop(ctx), node.ErrClosed) || ctx.Err() != nil {
 		return
 	}
-	tick := time.NewTicker(s.pause)
+	tick := time.NewTicker(s.bootRetryDelay)
 	defer tick.Stop()
 	var tried config.Bootstrap
 	var triedAt time.Time
@@ -195,7 +195,7 @@ func (s *starter) stopIfWithdrawn(ctx context.Context, b config.Bootstrap) {
 // attempt.
 func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 	reported, began := "", s.now()
-	pauses := backoff.Backoff{First: s.pause, Max: maxBootRetryDelay}
+	pauses := backoff.Backoff{First: s.bootRetryDelay, Max: maxBootRetryDelay}
 	for {
 		tried := s.cfg().Bootstrap
 		err := s.boot(ctx)
@@ -225,8 +225,8 @@ func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 			reported = text
 			s.alarm("bootstrap", fsm.CauseNodeNotStarted, "the node is not started: "+text)
 		}
-		for ; pause > 0 && s.cfg().Bootstrap == tried; pause -= s.pause { // a configuration change cuts the wait short
-			if clock.Sleep(ctx, min(pause, s.pause)) != nil {
+		for ; pause > 0 && s.cfg().Bootstrap == tried; pause -= s.bootRetryDelay { // a configuration change cuts the wait short
+			if clock.Sleep(ctx, min(pause, s.bootRetryDelay)) != nil {
 				return tried
 			}
 		}

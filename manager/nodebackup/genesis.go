@@ -35,9 +35,9 @@ func (v survey) genesisReplaced() bool {
 func (s *starter) recordGenesis() {
 	v, _ := s.survey() // the logs do not matter
 	swap, _ := s.data.Unsettled()
-	given := swap.Genesis != "" || v.bootstrap.Genesis == "" && swap.Snapshot == ""
+	passed := swap.Genesis != "" || v.bootstrap.Genesis == "" && swap.Snapshot == ""
 	configured, recorded := v.genesisSums()
-	if configured == "" || configured == recorded || recorded != "" && !given {
+	if configured == "" || configured == recorded || recorded != "" && !passed {
 		return
 	}
 	if err := durable.Write(s.paths.Journal(genesisRecordFile), []byte(configured)); err != nil {

@@ -72,7 +72,7 @@ func (s *starter) missingSourceReason(since time.Time) string {
 func (s *starter) awaitSource(l node.Layout) *node.HeldError {
 	var seen string
 	var since time.Time
-	held, text := s.now(), noChainMessage+l.Data
+	heldAt, text := s.now(), noChainMessage+l.Data
 	if c, err := l.Holds(); err == nil && !c.Empty() {
 		text = "it has blocks but no state"
 	}
@@ -83,7 +83,7 @@ func (s *starter) awaitSource(l node.Layout) *node.HeldError {
 		if blocked != "" {
 			return blocked // the bootstrap starts the node
 		}
-		if missing := s.missingSourceReason(held); missing != "" {
+		if missing := s.missingSourceReason(heldAt); missing != "" {
 			return missing
 		}
 		if now := nodedata.Fingerprint(l.Blocks, l.State); now != seen {

@@ -176,7 +176,7 @@ func (s *starter) forgetReplays() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	done, err := s.readReplays()
-	left := slices.DeleteFunc(slices.Clone(done), func(order string) bool { return order != s.replayRequest })
+	left := slices.DeleteFunc(slices.Clone(done), func(request string) bool { return request != s.replayRequest })
 	if err == nil && len(left) < len(done) {
 		err = s.writeReplays(left)
 	}

@@ -244,13 +244,13 @@ func (r *repositories) info(ctx context.Context, repository, id string) (info ba
 // list returns a repository's backups and its unusable manifests. If names is true, it returns only IDs. A missing
 // repository is treated as empty, unless it is known to have existed.
 func (r *repositories) list(
-	ctx context.Context, repository string, known, names bool, report progressFunc,
+	ctx context.Context, repository string, known, idsOnly bool, report progressFunc,
 ) (all []backup.Info, unreadable []*worker.Failure, err error) {
 	j, err := r.job(repository, worker.DoList, "")
 	if err != nil {
 		return nil, nil, err
 	}
-	j.Names = names
+	j.Names = idsOnly
 	err = r.run(ctx, j, report, 0, 50, func(l worker.Line) {
 		switch {
 		case l.Info != nil:

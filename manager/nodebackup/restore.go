@@ -151,15 +151,15 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backup.Meta) (stateOnly bool, err error) {
 	l, err := readLogs(b.paths)
 	head := node.SnapshotFile{Num: of.Head, ID: cmp.Or(t.Record.Of.HeadID, of.HeadID)}
-	fits := snapshot != "" && l.compatible(head)
+	compatible := snapshot != "" && l.compatible(head)
 	if !l.Kept() {
-		return err == nil && fits && l.blocks.Last != 0 && !t.ReplaceHistory, nil
+		return err == nil && compatible && l.blocks.Last != 0 && !t.ReplaceHistory, nil
 	}
 	survives := l.Survives(snapshot != "", t.Record.Of.First, head.Num)
 	switch {
 	case err != nil:
 		return false, err
-	case fits && !t.ReplaceHistory:
+	case compatible && !t.ReplaceHistory:
 		return true, nil
 	case t.Auto, t.KeepHistory && !survives:
 		return false, &mismatchError{restoreSource(t), l.History}
@@ -273,14 +273,14 @@ func (b *backups) stop(ctx context.Context) error {
 }
 
 // settle implements Runner.Settle.
-func (b *backups) settle(ctx context.Context, t operations.BackupTask, back bool) error {
+func (b *backups) settle(ctx context.Context, t operations.BackupTask, undo bool) error {
 	b.node.Changing.Lock() // automatic restarts do not hold this lock
 	defer b.node.Changing.Unlock()
 	j, err := b.load(t)
 	if err != nil {
 		return err
 	}
-	if back {
+	if undo {
 		err := b.rollBack(ctx, t, j)
 		b.postHook(ctx, j, outcomeFailed)
 		return err

@@ -106,7 +106,7 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 		node: n, cfg: u.Config, clusterState: u.State, nextProgram: u.Program, identify: identifierOf(u),
 		paths: paths, data: data, space: space, repos: repos,
 		unpacker: &unpacker{paths: paths, data: data, space: space, now: sys.now, step: sys.step, log: log},
-		alarm:    alarm, now: sys.now, step: sys.step, pause: sys.bootRetryDelay, log: log,
+		alarm:    alarm, now: sys.now, step: sys.step, bootRetryDelay: sys.bootRetryDelay, log: log,
 		historyChanged: make(chan struct{}, 1),
 	}
 	s.dirty.Store(new(dirtyState))

@@ -98,10 +98,10 @@ func (b *backups) collectSnapshot(ctx context.Context) error {
 		err = b.keepRequested(ctx, request, c.Snapshots[i])
 	}
 	view, _ := b.node.Monitor.View()
-	takes := max(request.Took, time.Duration(view.DB.Used/snapshotRate)*time.Second)
+	writeTime := max(request.Took, time.Duration(view.DB.Used/snapshotRate)*time.Second)
 	state := capability.Snapshots{
-		Every: b.cfg().SnapshotInterval(takes), Chosen: b.cfg().SnapshotIntervalIsSet(),
-		Takes: takes, Pending: slices.ContainsFunc(c.Leftovers, b.mayStillFinish),
+		Every: b.cfg().SnapshotInterval(writeTime), Chosen: b.cfg().SnapshotIntervalIsSet(),
+		Takes: writeTime, Pending: slices.ContainsFunc(c.Leftovers, b.mayStillFinish),
 		AcceptDowntime: b.cfg().Node.SnapshotAcceptDowntime,
 	}
 	if st := b.node.Supervisor.Status(); st.State == node.StateRunning {

@@ -37,15 +37,15 @@ func (d diskSpace) checkStateFrom(snapshot int64, otherWrites ...need) error {
 // checkNewState checks the free space for a state that replaces the current one.
 func (d diskSpace) checkNewState(s stateSize, bytes int64, otherWrites []need) error {
 	w := work{needs: otherWrites, mayUseSwap: true, ignoresMemory: !s.running}
-	current, what := s.file, "the new state"
+	current, label := s.file, "the new state"
 	if s.running {
 		current = s.bytes()
 	}
 	if current > 0 {
-		what = "the state's growth"
+		label = "the state's growth"
 	}
 	if bytes > current {
-		w.needs = append(w.needs, need{what, d.paths.Layout().State, bytes - current})
+		w.needs = append(w.needs, need{label, d.paths.Layout().State, bytes - current})
 		if s.mode != modeMapped {
 			w.memory = bytes - current
 		}
