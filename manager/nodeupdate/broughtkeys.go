@@ -28,11 +28,11 @@ const (
 
 // suppliedKeys tracks the check of operator-supplied keys. Updater.mu guards it.
 type suppliedKeys struct {
-	written  []string // keys in the node's last config.ini
-	offered  []string // keys in the configuration on disk
-	watches  map[string]*finalizerkey.Watch
-	advanced time.Time // when the check last made progress
-	problem  string    // why the node runs without a key, if an operator should be told
+	written    []string // keys in the node's last config.ini
+	offered    []string // keys in the configuration on disk
+	watches    map[string]*finalizerkey.Watch
+	advancedAt time.Time // when the check last made progress
+	problem    string    // why the node runs without a key, if an operator should be told
 }
 
 // inheritKeys accepts without a check the keys that the node had under an earlier release, or before attach (which
@@ -49,7 +49,7 @@ func (u *Updater) inheritKeys() {
 	for _, key := range u.supplied.written {
 		u.setStanding(key, u.standing(key))
 	}
-	u.supplied.watches, u.supplied.advanced = map[string]*finalizerkey.Watch{}, u.opened
+	u.supplied.watches, u.supplied.advancedAt = map[string]*finalizerkey.Watch{}, u.opened
 }
 
 // standing returns a key's status, which determines whether the node may use it. Sandbox keys are always usable, since
@@ -121,7 +121,7 @@ func (u *Updater) followSuppliedKeys(ctx context.Context, s *fsm.State) {
 	wanted := slices.Concat(finalizerkey.Keys(u.adopted.Template), u.supplied.offered)
 	idle := len(u.missingKeys(slices.Clone(wanted))) == 0 && u.supplied.problem == ""
 	if idle {
-		u.supplied.advanced = u.Now()
+		u.supplied.advancedAt = u.Now()
 	}
 	u.mu.Unlock()
 	if idle {
@@ -131,7 +131,7 @@ func (u *Updater) followSuppliedKeys(ctx context.Context, s *fsm.State) {
 
 	u.mu.Lock()
 	if v, _ := u.Node.Monitor.View(); !v.Running || v.Syncing { // other alerts cover these
-		u.supplied.advanced = u.Now()
+		u.supplied.advancedAt = u.Now()
 	}
 	slices.Sort(wanted)
 	for _, key := range u.missingKeys(slices.Compact(wanted)) {
@@ -163,7 +163,7 @@ func (u *Updater) observeKey(key string, sample finalizerkey.Sample) {
 	}
 	now := w.Observe(key, sample)
 	if before == finalizerkey.Unknown && (w.Counting() || now != before) {
-		u.supplied.advanced = u.Now()
+		u.supplied.advancedAt = u.Now()
 	}
 	if now == finalizerkey.Free && now != before && sample.Active != nil && !sample.InPolicy(key) {
 		u.Log.Warn("the chain cannot show whether another node has a finalizer key that is not active", "key", key)
@@ -185,7 +185,7 @@ func (u *Updater) withheldProblem() string {
 			}
 			return text + ", because another node has voted with it: " +
 				finalizerkey.TakenHint(u.Config().Manager.Home, key, finalizerkey.Keys(u.adopted.Template))
-		case u.Now().Sub(u.supplied.advanced) < keyCheckTimeout:
+		case u.Now().Sub(u.supplied.advancedAt) < keyCheckTimeout:
 		case standing == finalizerkey.Unknown:
 			return text + ", because the chain shows no votes, so it is unknown whether another node uses the key. " +
 				"If no other node has it, run on this host: roundtable finalizer reset"
@@ -268,7 +268,7 @@ func (u *Updater) AllowFinalizer() ([]string, error) {
 			return nil, err
 		}
 		delete(u.supplied.watches, key)
-		u.supplied.advanced = u.Now()
+		u.supplied.advancedAt = u.Now()
 		u.Log.Warn("an operator confirms that no other node has a finalizer key", "key", key)
 	}
 	return keys, nil

@@ -82,11 +82,11 @@ func (u *Updater) saveConfigMap() error {
 func (u *Updater) FollowMap(ctx context.Context) {
 	for ctx.Err() == nil {
 		file, _ := u.Config().Template()
-		following, stop := context.WithCancel(ctx)
+		followCtx, stop := context.WithCancel(ctx)
 		var wg sync.WaitGroup
 		if m, ok := u.Config().TemplateMap(); ok {
 			wg.Go(func() {
-				u.pod.Follow(following, m, func(text []byte, err error) { u.updateConfigMap(m, file, text, err) })
+				u.pod.Follow(followCtx, m, func(text []byte, err error) { u.updateConfigMap(m, file, text, err) })
 			})
 		}
 		for same := true; same; {

@@ -42,11 +42,11 @@ func (u *Updater) Prove(
 func (u *Updater) proveOneRun(
 	ctx context.Context, best func() chain.Slot, peers func() bool, progress func(percent int, text string),
 ) error {
-	watched, ended := context.WithCancelCause(ctx)
+	watched, cancel := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
-	watching.Go(func() { ended(u.Node.Ended(watched)) })
+	watching.Go(func() { cancel(u.Node.Ended(watched)) })
 	defer watching.Wait()
-	defer ended(nil)
+	defer cancel(nil)
 	err := u.prove(watched, best, peers, progress)
 	if cause := context.Cause(watched); err != nil && errors.Is(cause, node.ErrExited) {
 		return cause

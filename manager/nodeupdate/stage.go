@@ -29,14 +29,14 @@ func (u *Updater) Resolve(ctx context.Context, up fsm.Upgrade) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	asset, failed := u.versions.Resolve(ctx, req)
+	asset, resolveErr := u.versions.Resolve(ctx, req)
 	switch {
-	case failed == nil:
+	case resolveErr == nil:
 		return asset.SHA256, nil
 	case err == nil: // already staged, even if the source is unavailable
 		return staged.SHA256, nil
 	}
-	return "", withHint(failed)
+	return "", withHint(resolveErr)
 }
 
 func (u *Updater) request(up fsm.Upgrade) versions.Request {

@@ -41,15 +41,15 @@ func (u *Updater) compatibilityOf(ctx context.Context, tag string) stateCompatib
 	if t := u.lastFormatTest.Load(); t != nil && t.from == from && t.to == tag {
 		return t.result
 	}
-	fit, err := u.tryFormats(ctx, from, tag)
+	result, err := u.tryFormats(ctx, from, tag)
 	if ctx.Err() != nil {
 		return compatibilityUnknown
 	}
 	if err != nil {
 		u.Log.Warn("cannot tell whether the new version can read the node's state", "tag", tag, logkey.Err, err)
 	}
-	u.lastFormatTest.Store(&formatTrial{from, tag, fit})
-	return fit
+	u.lastFormatTest.Store(&formatTrial{from, tag, result})
+	return result
 }
 
 // tryFormats starts the old version, the new one and the old one again on a scratch chain. The error explains

@@ -49,7 +49,7 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 	defer debounce.Stop()
 	recheck := time.NewTicker(recheckInterval)
 	defer recheck.Stop()
-	current := false // whether View is up to date, not still replaying the log after a restart
+	caughtUp := false // whether View is up to date, not still replaying the log after a restart
 	for {
 		select {
 		case <-ctx.Done():
@@ -68,7 +68,7 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 			u.saveVotes(voteSaveSlots)
 			s, _ := cluster.View()
 			u.startWithFallback(ctx, s)
-			if current = current || cluster.Barrier(ctx) == nil; !current {
+			if caughtUp = caughtUp || cluster.Barrier(ctx) == nil; !caughtUp {
 				continue
 			}
 			u.cluster.Store(&cluster)
@@ -159,7 +159,7 @@ func (u *Updater) checkDisk() {
 	defer u.publishView(func(*operations.UpdaterView) {})
 	u.applyOverlayWhileWaiting()
 	u.rescueGeneratedKey()
-	known, accepted := u.onDisk, u.overlaid
+	previous, accepted := u.onDisk, u.overlaid
 	u.overlaid = u.configs.Overlaid
 	v, _ := u.version("") // a broken version is not the configuration's fault
 	local, b, err := u.read(u.configs.Overlay, u.adopted, v)
@@ -169,10 +169,10 @@ func (u *Updater) checkDisk() {
 		}
 		return
 	}
-	text, cause := rejectedPrefix, fsm.Cause("")
+	prefix, cause := rejectedPrefix, fsm.Cause("")
 	if err == nil {
 		if err = u.configs.checkKeys(b.BLSKeys); err != nil && local.hash() == u.configs.Adopted {
-			text, cause = notStartedPrefix, fsm.CauseNodeNotStarted
+			prefix, cause = notStartedPrefix, fsm.CauseNodeNotStarted
 		}
 	}
 	if err == nil {
@@ -188,12 +188,12 @@ func (u *Updater) checkDisk() {
 		if u.adopted.Overlay != u.configs.Overlay { // do not report the overlay as applied
 			u.overlaid = accepted
 		}
-		u.report(cause, text+reason(err))
+		u.report(cause, prefix+reason(err))
 		return
 	}
 	u.report("", u.supplied.problem)
 	switch u.onDisk {
-	case known, u.configs.Adopted:
+	case previous, u.configs.Adopted:
 	case u.configs.Refused:
 		u.Log.Warn("new configuration failed before", "config", u.onDisk)
 	default:
@@ -216,11 +216,11 @@ func (u *Updater) cleanUp(s *fsm.State) {
 	me := s.Homes[u.Config().Manager.ID]
 	err := u.configs.prune(u.onDisk, me.Config, me.Runs.Config, me.Runs.Offers)
 	u.mu.Unlock()
-	removed, failed := u.versions.Retain(u.Config().Upgrade.Keep, before, me.Tag, me.Runs.Tag)
+	removed, retainErr := u.versions.Retain(u.Config().Upgrade.Keep, before, me.Tag, me.Runs.Tag)
 	if len(removed) > 0 {
 		u.Log.Info("old versions removed", "versions", strings.Join(removed, " "))
 	}
-	if err = errors.Join(err, failed); err != nil {
+	if err = errors.Join(err, retainErr); err != nil {
 		u.Log.Warn("cannot remove old versions or configurations", logkey.Err, err)
 	}
 }
