@@ -14,14 +14,14 @@ const byCategory = "http-category-address"
 
 // categoryAddresses returns the values of http-category-address: the template's, plus every category at the manager's
 // own address. It rejects anything nodeos would refuse at startup, and private categories reachable from other hosts.
-func categoryAddresses(theirs []string, ours string, plugins []string) ([]string, error) {
+func categoryAddresses(values []string, ours string, plugins []string) ([]string, error) {
 	hosts := map[string]string{} // by port; nodeos allows one host per port
 	host, port, _ := net.SplitHostPort(ours)
 	hosts[port] = host
 	refuse := func(value, text, hint string) error {
 		return &ConfigError{Key: byCategory, Text: fmt.Sprintf("%q %s", value, text), Hint: hint}
 	}
-	for _, value := range theirs {
+	for _, value := range values {
 		name, address, ok := strings.Cut(value, ",")
 		i := slices.IndexFunc(nodeargs.Categories, func(c nodeargs.Category) bool { return c.Name == name })
 		if !ok || i < 0 {
@@ -51,10 +51,10 @@ func categoryAddresses(theirs []string, ours string, plugins []string) ([]string
 	}
 	for _, c := range nodeargs.Categories {
 		if slices.Contains(plugins, "eosio::"+c.Plugin) {
-			theirs = append(theirs, c.Name+","+ours)
+			values = append(values, c.Name+","+ours)
 		}
 	}
-	return union(theirs, nil), nil
+	return union(values, nil), nil
 }
 
 func onLoopback(host string) bool {

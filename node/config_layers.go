@@ -18,15 +18,15 @@ var accumulatingKeys = []string{"plugin", "p2p-peer-address", "signature-provide
 func Lay(layers ...Layer) (string, error) {
 	var all []Setting
 	for _, l := range layers {
-		over, err := ParseINI(l.Text)
+		overrides, err := ParseINI(l.Text)
 		if err != nil {
 			return "", &ConfigError{Key: l.Name, Text: errors.Unwrap(err).Error()}
 		}
 		all = slices.DeleteFunc(all, func(s Setting) bool {
 			return !slices.Contains(accumulatingKeys, s.Key) &&
-				slices.ContainsFunc(over, func(o Setting) bool { return o.Key == s.Key })
+				slices.ContainsFunc(overrides, func(o Setting) bool { return o.Key == s.Key })
 		})
-		for _, s := range over {
+		for _, s := range overrides {
 			if !slices.Contains(accumulatingKeys, s.Key) || !slices.Contains(all, s) {
 				all = append(all, s)
 			}

@@ -23,27 +23,27 @@ func p2pEndpoints(endpoints, addresses []string, ours string) (all, public []str
 		return all, addresses, "", nil
 	}
 	ourHost, ourPort, ourRest := options.SplitEndpoint(ours)
-	mine := -1
+	match := -1
 	for i, e := range all {
 		if _, port, rest := options.SplitEndpoint(e); !slices.Contains(strings.Split(rest, ":"), "trx") {
 			if port == ourPort {
-				mine = i
+				match = i
 				break
 			}
-			if mine < 0 {
-				mine = i
+			if match < 0 {
+				match = i
 			}
 		}
 	}
-	if mine < 0 {
+	if match < 0 {
 		all = append(all, ours)
 	} else {
-		_, _, rest := options.SplitEndpoint(all[mine])
+		_, _, rest := options.SplitEndpoint(all[match])
 		endpoint := ourHost + ":" + ourPort + cmp.Or(ourRest, rest)
-		if all[mine] != endpoint {
-			note = fmt.Sprintf("%q is replaced by %s", all[mine], endpoint)
+		if all[match] != endpoint {
+			note = fmt.Sprintf("%q is replaced by %s", all[match], endpoint)
 		}
-		all[mine] = endpoint
+		all[match] = endpoint
 	}
 	if len(endpoints) == 0 {
 		return all, addresses, note, nil

@@ -72,14 +72,14 @@ func (s *Supervisor) spacesOf(dirs ...string) (all []Space) {
 			continue
 		}
 		seen = append(seen, disk.ID)
-		one := Space{Dir: dir, Size: disk.Total, Free: disk.Available, Least: disk.Total / 100 * (100 - percent)}
+		space := Space{Dir: dir, Size: disk.Total, Free: disk.Available, Least: disk.Total / 100 * (100 - percent)}
 		if absolute > 0 {
-			one.Least = absolute
+			space.Least = absolute
 		}
 		if !shutsDown {
-			one.Least = min(one.Least, minFreeBytes)
+			space.Least = min(space.Least, minFreeBytes)
 		}
-		all = append(all, one)
+		all = append(all, space)
 	}
 	return all
 }
@@ -151,11 +151,11 @@ const holdPollInterval = 2 * time.Second
 
 // holdCondition describes a condition that delays a node's automatic start.
 type holdCondition struct {
-	cause  Cause         // for the hint
-	log    string        // log message
-	suffix string        // appended to Status.Reason
-	why    func() string // the current reason; "" if the node may start
-	gone   func(context.Context)
+	cause      Cause         // for the hint
+	log        string        // log message
+	suffix     string        // appended to Status.Reason
+	why        func() string // the current reason; "" if the node may start
+	awaitClear func(context.Context)
 }
 
 func waitForSpace(why func() string) holdCondition {
@@ -182,7 +182,7 @@ func (s *Supervisor) hold(ctx context.Context, exit Exit, w holdCondition) {
 				st.Reason = text + w.suffix
 			})
 		}
-		s.idleUntil(ctx, seq, w.gone)
+		s.idleUntil(ctx, seq, w.awaitClear)
 	}
 }
 

@@ -19,11 +19,11 @@ import (
 // key's size, its 96 bytes, the last vote, the lock, and a flag or a time. From version 1 on, the file ends with a
 // CRC-32 of everything before it. A vote is the block's id, its slot (4 bytes) and a digest.
 const (
-	safetyMagic   = 0x5AFE11115AFE1111
-	safetyVersion = 1 // the newest known one
-	safetyHead    = 3 * 8
-	blsKeySize    = 96
-	blockIDSize   = 32
+	safetyMagic      = 0x5AFE11115AFE1111
+	safetyVersion    = 1 // the newest known one
+	safetyHeaderSize = 3 * 8
+	blsKeySize       = 96
+	blockIDSize      = 32
 )
 
 // ErrSafetyFile means that safety.dat is damaged or still being written.
@@ -62,7 +62,7 @@ func (l Layout) LastVotes(keys []string, sync bool) (map[string]chain.Slot, erro
 }
 
 func lastVotes(data []byte, keys []string, written chain.Slot) (map[string]chain.Slot, error) {
-	if len(data) < safetyHead || binary.LittleEndian.Uint64(data) != safetyMagic {
+	if len(data) < safetyHeaderSize || binary.LittleEndian.Uint64(data) != safetyMagic {
 		return nil, ErrSafetyFile
 	}
 	version := binary.LittleEndian.Uint64(data[8:])
@@ -75,7 +75,7 @@ func lastVotes(data []byte, keys []string, written chain.Slot) (map[string]chain
 		if !ok {
 			continue // nodeos refuses to start with such a key
 		}
-		_, record, found := bytes.Cut(data[safetyHead:], append([]byte{blsKeySize}, point...))
+		_, record, found := bytes.Cut(data[safetyHeaderSize:], append([]byte{blsKeySize}, point...))
 		switch {
 		case !found:
 		case version > safetyVersion:

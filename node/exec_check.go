@@ -60,15 +60,15 @@ func CheckGateOf(ctx context.Context, p Program) error {
 // The error wraps ErrGateUnsupported or ErrGateUnchecked. As long as signing works, any other problems
 // are only warnings.
 func CheckProgram(ctx context.Context, p Program) (warnings []string, err error) {
-	limited, cancel := context.WithTimeoutCause(ctx, checkTimeout,
+	checkCtx, cancel := context.WithTimeoutCause(ctx, checkTimeout,
 		fmt.Errorf("it did not finish within %s; try again when the machine is less busy", checkTimeout))
 	defer cancel()
-	version, versionErr := runWithFlag(limited, p.Path, "--full-version", p.Env)
+	version, versionErr := runWithFlag(checkCtx, p.Path, "--full-version", p.Env)
 	if errors.Is(versionErr, context.DeadlineExceeded) && ctx.Err() == nil {
 		return nil, cannotRunError{fmt.Errorf(`%s does not answer --full-version; a wrapper must pass on "$@"`, p.Path)}
 	}
 	c := programCheck{checkChain: checkChain{program: p, leap5: isLeap5Version(version)}}
-	switch err = c.run(limited); {
+	switch err = c.run(checkCtx); {
 	case err == nil || errors.Is(err, ErrGateUnsupported):
 		return c.warnings, err
 	case ctx.Err() == nil && c.producer != nil && c.producer.gate.Brief().Signatures > 0:
@@ -87,14 +87,14 @@ type programCheck struct {
 }
 
 func (c *programCheck) run(ctx context.Context) (err error) {
-	one, err1 := freePort(ctx)
-	other, err2 := freePort(ctx)
+	producerAddr, err1 := freePort(ctx)
+	standbyAddr, err2 := freePort(ctx)
 	c.genesis = time.Now().UTC().Truncate(time.Second)
 	c.key, err = k1.Generate(rand.Reader)
 	if err := cmp.Or(err, err1, err2); err != nil {
 		return err
 	}
-	if c.producer, err = c.start(ctx, one, other, false); err != nil {
+	if c.producer, err = c.start(ctx, producerAddr, standbyAddr, false); err != nil {
 		return err
 	}
 	defer c.producer.close()
@@ -102,7 +102,7 @@ func (c *programCheck) run(ctx context.Context) (err error) {
 	if err := c.await(ctx, func(s gate.Status) bool { return s.Block.Num > 0 }); err != nil {
 		return err
 	}
-	if c.standby, err = c.start(ctx, other, one, true); err != nil {
+	if c.standby, err = c.start(ctx, standbyAddr, producerAddr, true); err != nil {
 		return err
 	}
 	defer c.standby.close()

@@ -104,14 +104,14 @@ func (cfg TrialConfig) attempt(ctx context.Context) (info Info, exit *Exit, err 
 	if err != nil {
 		return Info{}, nil, err
 	}
-	running, end := context.WithCancel(context.Background())
+	running, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- s.Run(running) }()
 	defer func() {
 		if ctx.Err() != nil {
 			s.Kill() // the scratch data needs no clean shutdown
 		}
-		end()
+		cancel()
 		err = errors.Join(err, <-done)
 	}()
 
@@ -151,8 +151,8 @@ func withoutMapMode(args []string) []string {
 // forbiddenInTrial reports whether an option is forbidden in a trial. nodeos accepts abbreviations, so prefixes count
 // too.
 func forbiddenInTrial(name string) bool {
-	for _, begin := range []string{"p2p-", "http-", "state-history-", "trace-", "deep-mind", "blocks-", "block-log-", "peer-", "prometheus-"} {
-		if strings.HasPrefix(name, begin) || strings.HasPrefix(begin, name) {
+	for _, prefix := range []string{"p2p-", "http-", "state-history-", "trace-", "deep-mind", "blocks-", "block-log-", "peer-", "prometheus-"} {
+		if strings.HasPrefix(name, prefix) || strings.HasPrefix(prefix, name) {
 			return true
 		}
 	}

@@ -37,12 +37,12 @@ func (p *Pipeline) write() {
 			p.emit(open, stream)
 		}
 	}
-	var missed uint64
+	var reportedDrops uint64
 	var reported time.Time
 	report := func() {
-		if n := p.dropped.Load(); n > missed && time.Since(reported) > dropReportInterval {
-			p.cfg.Log.Warn("lines are missing here: this log is written too slowly", "lines", n-missed)
-			missed, reported = n, time.Now()
+		if n := p.dropped.Load(); n > reportedDrops && time.Since(reported) > dropReportInterval {
+			p.cfg.Log.Warn("lines are missing here: this log is written too slowly", "lines", n-reportedDrops)
+			reportedDrops, reported = n, time.Now()
 		}
 	}
 	timer := time.NewTimer(joinDelay)

@@ -201,27 +201,27 @@ func (m *Monitor) runFast(ctx context.Context) {
 	}
 	timer := time.NewTimer(m.cfg.Poll)
 	defer timer.Stop()
-	for kicked := false; ; {
+	for wokenByLog := false; ; {
 		up, changed := m.watch()
 		before, _ := m.View()
 		if up {
 			m.pollHead(ctx, f)
 		}
 		wait := m.cfg.Poll
-		if after, _ := m.View(); kicked && after.Head != before.Head {
+		if after, _ := m.View(); wokenByLog && after.Head != before.Head {
 			wait = 3 * m.cfg.Poll
-		} else if kicked { // the log line arrived before the API's cache was updated
+		} else if wokenByLog { // the log line arrived before the API's cache was updated
 			wait = m.cfg.Poll / 5
 		}
 		timer.Reset(wait)
 		last := time.Now()
 		for due := false; !due; {
-			due, kicked = true, false
+			due, wokenByLog = true, false
 			select {
 			case <-timer.C:
 			case <-changed:
 			case <-m.wakeFast:
-				kicked = true
+				wokenByLog = true
 				due = time.Since(last) >= m.cfg.Poll/5 // a syncing node logs thousands of blocks per second
 			case <-ctx.Done():
 				return

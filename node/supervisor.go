@@ -148,8 +148,8 @@ func New(cfg Config) (*Supervisor, error) {
 		if err := CheckArgs(cfg.Args); err != nil {
 			return nil, err
 		}
-		always := Program{Path: cfg.Path, Args: cfg.Args, Env: cfg.Env}
-		cfg.Program = func(context.Context) (Program, error) { return always, nil }
+		fixed := Program{Path: cfg.Path, Args: cfg.Args, Env: cfg.Env}
+		cfg.Program = func(context.Context) (Program, error) { return fixed, nil }
 	}
 	if cfg.Ready == nil {
 		cfg.Ready = func(ctx context.Context) error { _, err := cfg.Client.Info(ctx); return err }
@@ -370,7 +370,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		}
 		if exit.held != nil { // retry with the same plan
 			s.hold(ctx, exit, holdCondition{cause: exit.Cause, log: "node is held back", why: exit.held.Why,
-				gone: exit.held.Gone})
+				awaitClear: exit.held.Gone})
 			continue
 		}
 		if exit.Cause == CauseStopBlock {

@@ -110,10 +110,10 @@ func (s *Supervisor) backOff(ctx context.Context, exit Exit, failure string) {
 	rebuilds, seq := s.rebuilds, s.status.servedSeq // a newer order takes effect immediately
 	s.mu.Unlock()
 	state, reason := StateFailed, exit.String()
-	switch rest := budget.afterRebuilds(rebuilds, exit.rebuilt); {
-	case exit.rebuilt > 0 && rest > 0:
-		wait, reason = rest, fmt.Sprintf("it did not stay up after %d rebuilds, so the next one is delayed by %s: %s",
-			rebuilds, meter.FormatDuration(rest), exit)
+	switch rebuildDelay := budget.afterRebuilds(rebuilds, exit.rebuilt); {
+	case exit.rebuilt > 0 && rebuildDelay > 0:
+		wait, reason = rebuildDelay, fmt.Sprintf("it did not stay up after %d rebuilds, so the next one is delayed by %s: %s",
+			rebuilds, meter.FormatDuration(rebuildDelay), exit)
 	case failure != "":
 		wait, reason = budget.Max, failure+": "+reason
 	case !ok:

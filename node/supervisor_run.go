@@ -253,19 +253,19 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 // drain reads the pipes until EOF. Their order determines their names: stderr, stdout.
 func (s *Supervisor) drain(pipes []*os.File) chan struct{} {
 	drained := make(chan struct{})
-	left := make(chan struct{}, len(pipes))
+	finished := make(chan struct{}, len(pipes))
 	for i, f := range pipes {
 		go func() {
 			if err := s.cfg.Pipeline.Read([]string{"stderr", "stdout"}[i], f); err != nil {
 				s.log.Warn("reading the node's output", "err", err)
 			}
 			_ = f.Close()
-			left <- struct{}{}
+			finished <- struct{}{}
 		}()
 	}
 	go func() {
 		for range pipes {
-			<-left
+			<-finished
 		}
 		close(drained)
 	}()
