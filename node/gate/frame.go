@@ -85,14 +85,14 @@ func mayBeginLine(p []byte) bool {
 }
 
 // loneNewline handles a packet that contains only a newline.
-func (f *framer) loneNewline() (done, odd bool) {
-	done, odd = f.open, !f.open && !f.full
+func (f *framer) loneNewline() (done, violation bool) {
+	done, violation = f.open, !f.open && !f.full
 	if f.open && f.trust != untrusted {
 		f.twoWrites = f.twoWrites || hasHead(trimJournalPrefix(string(f.text)))
 		if f.oneWrite { // under two-write framing, the previous message had not ended
-			f.trust, odd = untrusted, true
+			f.trust, violation = untrusted, true
 		}
 	}
 	f.open, f.full, f.oneWrite = false, false, false
-	return done, odd
+	return done, violation
 }

@@ -23,11 +23,11 @@ func ParseKeys(text []byte) ([]*k1.PrivateKey, error) {
 		return nil, err
 	}
 	var keys []*k1.PrivateKey
-	type named struct {
+	type keyAtLine struct {
 		key  k1.PublicKey
 		line int
 	}
-	var public []named
+	var public []keyAtLine
 	number := 0
 	for line := range bytes.Lines(text) {
 		number++
@@ -38,7 +38,7 @@ func ParseKeys(text []byte) ([]*k1.PrivateKey, error) {
 				continue
 			}
 			if key, err := k1.ParsePublic(word); err == nil {
-				public = append(public, named{key, number})
+				public = append(public, keyAtLine{key, number})
 				continue
 			}
 			key, err := k1.ParsePrivate(word)
