@@ -90,8 +90,8 @@ func compact(r, s secp256k1.ModNScalar, id recoveryID) (sig Signature) {
 // Canonical reports whether the chain accepts the signature's form: R and S have no sign bit and no unnecessary leading
 // zero byte.
 func (s Signature) Canonical() bool {
-	fits := func(b []byte) bool { return b[0]&0x80 == 0 && (b[0] != 0 || b[1]&0x80 != 0) }
-	return fits(s.data[1:33]) && fits(s.data[33:65])
+	canonical := func(b []byte) bool { return b[0]&0x80 == 0 && (b[0] != 0 || b[1]&0x80 != 0) }
+	return canonical(s.data[1:33]) && canonical(s.data[33:65])
 }
 
 // Recover returns the public key that matches the signature and the digest.
