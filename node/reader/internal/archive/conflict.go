@@ -36,8 +36,8 @@ type savedConflict struct {
 	Lacks string `json:"lacks,omitempty"`
 }
 
-// isFresh reports whether a file was found damaged too recently to be worth downloading again.
-func (c conflict) isFresh() bool {
+// recentlyChecked reports whether a file was found damaged too recently to be worth downloading again.
+func (c conflict) recentlyChecked() bool {
 	return dbin.IsBad(c.err) && time.Since(c.seen) < min(max(c.seen.Sub(c.first)/4, searchInterval), maxRecheckInterval)
 }
 
@@ -166,7 +166,7 @@ func (a *Archive) recheck(ctx context.Context) error {
 		var oldest string
 		a.mu.Lock()
 		for name, c := range a.conflicts {
-			if !c.isFresh() && (oldest == "" || c.seen.Before(a.conflicts[oldest].seen)) {
+			if !c.recentlyChecked() && (oldest == "" || c.seen.Before(a.conflicts[oldest].seen)) {
 				oldest = name
 			}
 		}

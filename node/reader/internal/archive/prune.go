@@ -119,7 +119,7 @@ func (a *Archive) redundantFiles(
 	for _, siblings := range files {
 		for _, name := range siblings {
 			if !bundled(name) {
-				if err := a.keepFork(ctx, s, name, slices.ContainsFunc(siblings, bundled)); err != nil {
+				if err := a.saveForkedBlock(ctx, s, name, slices.ContainsFunc(siblings, bundled)); err != nil {
 					return nil, err
 				}
 			}
@@ -129,10 +129,10 @@ func (a *Archive) redundantFiles(
 	return redundant, nil
 }
 
-// keepFork ensures that a one-block file missing from its bundle is saved as a forked block. replaced means that the
-// bundle contains another of our blocks at that height. If it does not, and we never stored this block as forked, the
-// bundle is wrong.
-func (a *Archive) keepFork(ctx context.Context, s backup.Store, name string, replaced bool) error {
+// saveForkedBlock ensures that a one-block file missing from its bundle is saved as a forked block. replaced means that
+// the bundle contains another of our blocks at that height. If it does not, and we never stored this block as forked,
+// the bundle is wrong.
+func (a *Archive) saveForkedBlock(ctx context.Context, s backup.Store, name string, replaced bool) error {
 	_, err := a.readBlockFile(ctx, dbin.ForkedBlocks+path.Base(name))
 	switch missing := errors.Is(err, backup.ErrNotFound); {
 	case missing && !replaced:

@@ -168,7 +168,7 @@ func (a *Archive) download(ctx context.Context, number uint32) ([]byte, contents
 	known, expected := a.conflicts[bundleName(number)]
 	expected = expected || a.chain.bundled.contains(bundleOf(number).Last)
 	a.mu.Unlock()
-	if known.isFresh() {
+	if known.recentlyChecked() {
 		return nil, contents{}, known.err
 	}
 	var headers []block.Header

@@ -65,10 +65,10 @@ type cachedBundle struct {
 	err   error
 	ready chan struct{}
 
-	base   uint32
-	users  int  // reference count, including the download
-	loaded bool // its download has finished
-	place  *list.Element
+	base     uint32
+	users    int  // reference count, including the download
+	loaded   bool // its download has finished
+	idleElem *list.Element
 }
 
 func newShelf(dir string, fetch loader) *shelf {
@@ -205,7 +205,7 @@ func (s *shelf) drop(b *cachedBundle) {
 	if b.users--; b.users > 0 || b.err != nil {
 		return
 	}
-	b.place, s.idleSize = s.idle.PushBack(b), s.idleSize+b.size
+	b.idleElem, s.idleSize = s.idle.PushBack(b), s.idleSize+b.size
 	// Discard an overflow file before the kernel flushes it to disk. But keep a bundle that can never fit in memory;
 	// otherwise reading each of its blocks would require another download.
 	if b.reserved < b.size && b.size <= s.capacity {
@@ -219,9 +219,9 @@ func (s *shelf) drop(b *cachedBundle) {
 
 // removeIdle removes a bundle from the idle list, if it is there.
 func (s *shelf) removeIdle(b *cachedBundle) {
-	if b.place != nil {
-		s.idle.Remove(b.place)
-		b.place, s.idleSize = nil, s.idleSize-b.size
+	if b.idleElem != nil {
+		s.idle.Remove(b.idleElem)
+		b.idleElem, s.idleSize = nil, s.idleSize-b.size
 	}
 }
 

@@ -56,7 +56,7 @@ func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 	a.mu.Lock()
 	waiting := slices.DeleteFunc(slices.Clone(a.spool.bundles), func(b spooled) bool {
 		// Skip stuck bundles, so that they do not block the others.
-		return a.conflicts[bundleName(b.base)].isFresh() || a.spool.sizeError(b.base) != nil
+		return a.conflicts[bundleName(b.base)].recentlyChecked() || a.spool.sizeError(b.base) != nil
 	})
 	a.mu.Unlock()
 	if len(waiting) == 0 {
