@@ -47,8 +47,8 @@ type child struct {
 	certificates *certificates
 	tokens       tokenuse.Log
 
-	mu  sync.Mutex                // serializes updates of own
-	own notify.Value[wire.Reader] // the status fields for state, errors and address
+	mu        sync.Mutex                // serializes updates of own
+	ownStatus notify.Value[wire.Reader] // the status fields for state, errors and address
 }
 
 // Run reads one Job per line from stdin, writes one wire.Reader per line to stdout, and logs to stderr. It shuts down

@@ -22,7 +22,7 @@ func (c *child) report(ctx context.Context, stdout io.Writer) {
 	out := json.NewEncoder(stdout)
 	for {
 		last := ctx.Err() != nil
-		own, changed := c.own.Watch()
+		own, changed := c.ownStatus.Watch()
 		// A failed write means that the manager is gone, so stdin will close too.
 		if out.Encode(c.status(own)) != nil || last {
 			return
@@ -91,13 +91,13 @@ func (c *child) addArchive(s *wire.Reader) {
 func (c *child) update(change func(*wire.Reader)) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	before := c.own.Load()
+	before := c.ownStatus.Load()
 	after := before
 	change(&after)
 	changedError := after.Error != before.Error || after.ListenError != before.ListenError ||
 		after.FillError != before.FillError
 	if changedError || after.State != before.State || after.Listen != before.Listen {
-		c.own.Store(after)
+		c.ownStatus.Store(after)
 	}
 	return changedError
 }
