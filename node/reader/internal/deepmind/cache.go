@@ -28,8 +28,8 @@ type contract struct {
 
 	// asNodeos is the same ABI parsed by nodeos' rules, for data that Firehose's dialect cannot decode. It is created
 	// on demand, with plain set and no asNodeos of its own.
-	asNodeos *contract
-	plain    bool
+	asNodeos    *contract
+	nodeosRules bool
 
 	parsed *abi.ABI      // nil unless it is in the cache
 	entry  *list.Element // nil unless it is in the cache
@@ -46,7 +46,7 @@ func newContract(raw []byte) *contract {
 
 func (k *contract) nodeosDialect() *contract {
 	if k.asNodeos == nil {
-		k.asNodeos = &contract{raw: k.raw, plain: true}
+		k.asNodeos = &contract{raw: k.raw, nodeosRules: true}
 	}
 	return k.asNodeos
 }
@@ -128,7 +128,7 @@ func (c *cache) drop(k *contract) {
 func (k *contract) parse() *abi.ABI {
 	raw := k.raw.Value()
 	parse := abi.ParseFirehose
-	if k.plain {
+	if k.nodeosRules {
 		parse = abi.Parse
 	}
 	parsed, err := parse([]byte(raw))

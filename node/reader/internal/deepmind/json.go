@@ -97,7 +97,7 @@ func (a *abis) appendData(dst []byte, account unpack.Name, find lookup, name, da
 		if !ok {
 			return dst
 		}
-		if out := a.appendJSON(dst, t, data); len(out) > len(dst) || k.plain {
+		if out := a.appendJSON(dst, t, data); len(out) > len(dst) || k.nodeosRules {
 			return out
 		}
 	}
