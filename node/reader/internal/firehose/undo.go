@@ -85,11 +85,11 @@ func (f *follower) undo(ctx context.Context, span block.Span) error {
 		return errorf(connect.CodeInvalidArgument, "the cursor's block %d is on an abandoned fork, and a final-only stream "+
 			"cannot undo it: resume without final_blocks_only, or %s", f.at.tip.Number(), f.restartHint())
 	}
-	lost, err := f.blocksToUndo(ctx, span)
+	abandoned, err := f.blocksToUndo(ctx, span)
 	if err != nil {
 		return err
 	}
-	for _, id := range lost {
+	for _, id := range abandoned {
 		b, err := f.findForkedOut(ctx, span, id)
 		if err != nil {
 			return err
@@ -115,7 +115,7 @@ func (f *follower) blocksToUndo(ctx context.Context, span block.Span) ([]block.I
 			return nil, errIdle
 		}
 	}
-	var lost []block.ID
+	var abandoned []block.ID
 	at := f.at
 	for !at.empty() {
 		onBranch, err := f.onBranch(ctx, span, at.tip)
@@ -135,13 +135,13 @@ func (f *follower) blocksToUndo(ctx context.Context, span block.Span) ([]block.I
 		if err != nil {
 			return nil, err
 		}
-		lost = append(lost, b.ID)
+		abandoned = append(abandoned, b.ID)
 		at.retreat(b.Parent)
 	}
-	if len(lost) == 0 || at.tip == span.Head.ID { // the branch has changed again, or the client is merely ahead
+	if len(abandoned) == 0 || at.tip == span.Head.ID { // the branch has changed again, or the client is merely ahead
 		return nil, errIdle
 	}
-	return lost, nil
+	return abandoned, nil
 }
 
 // findForkedOut returns a block that must be undone, or an error that tells the client how to continue without it.
