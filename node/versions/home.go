@@ -299,7 +299,7 @@ func (h *Home) Remove(tag string) error {
 	defer unlock()
 	current, err := h.current()
 	if err == nil {
-		if _, stat := os.Stat(h.folder(current)); stat != nil {
+		if _, statErr := os.Stat(h.folder(current)); statErr != nil {
 			err = h.danglingError(current)
 		}
 	}
@@ -368,7 +368,7 @@ func (h *Home) swap(tag string) error {
 	h.step("symlink " + tempLinkName)
 	if err := os.Rename(tempLink, h.link()); err != nil {
 		_ = os.Remove(tempLink)
-		if info, stat := os.Lstat(h.link()); stat == nil && info.IsDir() {
+		if info, statErr := os.Lstat(h.link()); statErr == nil && info.IsDir() {
 			return problem(ErrCurrent, "copying may have dereferenced it; move it away and restart", "%s is a folder, not a symbolic link", h.link())
 		}
 		return homeError(h.link(), err)

@@ -263,8 +263,8 @@ func (h *Home) install(ctx context.Context, req Request, report report) (s Stage
 		if err != nil && ctx.Err() == nil {
 			h.discard(req.Tag) // the same bytes would fail again, and they take up space
 		}
-		if left := os.RemoveAll(staging); err == nil && left != nil {
-			err = homeError(staging, left)
+		if removeErr := os.RemoveAll(staging); err == nil && removeErr != nil {
+			err = homeError(staging, removeErr)
 		}
 		h.step("remove the staging folder")
 	}()

@@ -71,9 +71,9 @@ func withVersionFallback[T any](req Request, lookup func(Request) (T, error)) (T
 	for _, pattern := range []*string{&req.Source, &req.Asset, &req.Checksums} {
 		*pattern = strings.ReplaceAll(*pattern, "{version}", version)
 	}
-	result, second := lookup(req)
-	if errors.Is(second, ErrMissing) && !errors.Is(err, ErrMissing) {
+	result, retryErr := lookup(req)
+	if errors.Is(retryErr, ErrMissing) && !errors.Is(err, ErrMissing) {
 		return result, err // the first error is more informative
 	}
-	return result, second
+	return result, retryErr
 }

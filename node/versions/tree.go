@@ -294,8 +294,8 @@ func (t *tree) finish() error {
 			return refuse("the link %.200q in the archive points outside it: %v", l, err)
 		}
 	}
-	for name, is := range t.seen {
-		if is != entryFolder && is != entryImplied {
+	for name, kind := range t.seen {
+		if kind != entryFolder && kind != entryImplied {
 			continue
 		}
 		d, err := t.root.Open(name)
