@@ -94,7 +94,7 @@ func (f Files) read() (*credentials, error) {
 	}
 	pair, err := tls.X509KeyPair(m.text[1], m.text[2])
 	if err != nil {
-		if b, missing := textlimit.ReadFile(f.nextKey()); missing == nil {
+		if b, readErr := textlimit.ReadFile(f.nextKey()); readErr == nil {
 			if pair, err = tls.X509KeyPair(m.text[1], b); err == nil {
 				m.text[2] = b
 				if err := os.Rename(f.nextKey(), f.Key); err != nil {

@@ -100,14 +100,14 @@ func (f Files) Put(issued Issued, gossipKey []byte) error {
 	return errors.Join(durable.Write(f.CA, issued.CA), durable.Write(f.GossipKey, gossipKey), durable.Write(f.Cert, issued.Cert))
 }
 
-func readOrCreate(file string, make func() ([]byte, error)) ([]byte, error) {
+func readOrCreate(file string, create func() ([]byte, error)) ([]byte, error) {
 	switch b, err := textlimit.ReadFile(file); {
 	case err == nil:
 		return b, nil
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("security: %w", err)
 	}
-	b, err := make()
+	b, err := create()
 	if err != nil {
 		return nil, err
 	}

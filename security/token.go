@@ -54,8 +54,8 @@ func newText(prefix string) (text, id, hash string) {
 
 func parseText(prefix, text string) (id string, err error) {
 	rest, ok := strings.CutPrefix(text, prefix)
-	id, secret, two := strings.Cut(rest, "_")
-	if !ok || !two || len(id) != tokenEncoding.EncodedLen(idBytes) ||
+	id, secret, hasSeparator := strings.Cut(rest, "_")
+	if !ok || !hasSeparator || len(id) != tokenEncoding.EncodedLen(idBytes) ||
 		len(secret) != tokenEncoding.EncodedLen(secretBytes) {
 		return "", ErrToken
 	}
