@@ -4,5 +4,5 @@
 //
 // Start with Snapshot, which holds the inputs of one response, then read Evaluator, which applies the alert rules to
 // snapshots. A feature adds alerts by passing a Rule to NewEvaluator; BackupRule is an example. The built-in rules are
-// in the files rules_*.go, and their codes in rules.go.
+// in the files rules_*.go, and their codes in internal/feature/alert.
 package status
