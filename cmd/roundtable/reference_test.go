@@ -69,7 +69,7 @@ func flagsOf(c *cobra.Command, common bool) (list []*pflag.Flag) {
 }
 
 // sharedFlags picks the rows of the shared table: for each flag name, the description that most commands use, if
-// several do. Names in the common table are left out, so that no name has two rows.
+// several do. So that no name has two rows, a name in the common table is picked only with the same description.
 func sharedFlags(all []*cobra.Command, common []*pflag.Flag) map[string][]*pflag.Flag {
 	byLine, shared := map[string][]*pflag.Flag{}, map[string][]*pflag.Flag{}
 	for _, c := range all {
@@ -82,7 +82,9 @@ func sharedFlags(all []*cobra.Command, common []*pflag.Flag) map[string][]*pflag
 		}
 	}
 	for _, f := range common {
-		delete(shared, f.Name)
+		if same := shared[f.Name]; len(same) > 0 && flagRow(same[0], true) != flagRow(f, true) {
+			delete(shared, f.Name)
+		}
 	}
 	return shared
 }
@@ -108,7 +110,9 @@ func reference() string {
 		"brackets.\nA value in the brackets is that command's default.\n" +
 		"\n| flag | |\n|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(shared)) {
-		b.WriteString(flagRow(shared[name][0], sameDefault(shared[name])))
+		if !slices.ContainsFunc(common, func(f *pflag.Flag) bool { return f.Name == name }) {
+			b.WriteString(flagRow(shared[name][0], sameDefault(shared[name])))
+		}
 	}
 	for _, c := range all {
 		if !c.HasParent() {

@@ -2,6 +2,7 @@ package docs
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,14 +40,27 @@ raises, so it is [sent late](../monitoring.md).
 
 func TestStatusReference(t *testing.T) {
 	markdown := strings.NewReplacer("'", "`").Replace
-	rows, codes := map[string]string{}, ""
+	type row struct {
+		says   []string
+		advice string
+	}
+	rows, codes := map[string][]row{}, ""
 	for _, a := range alert.Types() {
 		topic, _, _ := strings.Cut(a.Code, "_")
 		if topic != "job" && topic != "reader" {
 			topic = ""
 		}
 		for _, m := range a.Messages {
-			rows[topic] += fmt.Sprintf("| %s | %s |\n", codeList(m.Says), m.Advice)
+			// Messages with the same advice share a row.
+			i := slices.IndexFunc(rows[topic], func(r row) bool { return r.advice == m.Advice })
+			if i < 0 {
+				i, rows[topic] = len(rows[topic]), append(rows[topic], row{advice: m.Advice})
+			}
+			for _, phrase := range m.Says {
+				if r := &rows[topic][i]; !slices.Contains(r.says, phrase) {
+					r.says = append(r.says, phrase)
+				}
+			}
 		}
 		grace := ""
 		if a.Grace.Duration > 0 {
@@ -62,7 +76,11 @@ func TestStatusReference(t *testing.T) {
 			a.Code, a.Link, severity, grace, a.Meaning, codeList(a.Follows), a.Rule)
 	}
 	section := func(title, says, topic string) string {
-		return fmt.Sprintf("\n## %s\n\n| `roundtable status` %s | do this |\n|---|---|\n%s", title, says, rows[topic])
+		table := fmt.Sprintf("\n## %s\n\n| `roundtable status` %s | do this |\n|---|---|\n", title, says)
+		for _, r := range rows[topic] {
+			table += fmt.Sprintf("| %s | %s |\n", codeList(r.says), r.advice)
+		}
+		return table
 	}
 	checkGenerated(t, symptoms, markdown(statusHead)+
 		section("Problems", "or the log says", "")+
