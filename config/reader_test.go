@@ -59,7 +59,7 @@ func TestBadReaders(t *testing.T) {
 		{goodReader + "[backup]\nauto_restore = \"first\"", "backup.auto_restore", "skip blocks"},
 		{goodReader + "[reader]\nstore = \"s4://me:" + secret + "@b?key=" + secret + `"`, "reader.store", "unsupported URL scheme"},
 		{goodReader + "[reader]\nenv_file = \"nowhere\"", "reader.env_file", "no such file"},
-		{goodReader + "[reader]\nlisten = \"127.0.0.1:9080\"", "reader.listen", "port of manager.api"},
+		{goodReader + "[reader]\nlisten = \"127.0.0.1:9080\"", "reader.listen", "same port as manager.api"},
 		{goodReader + "[reader]\nlisten = \"10.0.0.1:1\"", "reader.listen", "loopback"},
 		{goodReader + "[reader]\nlisten = \"10.0.0.1:1\"\ntls = false", "reader.tls", "unencrypted"},
 		{goodReader + "[reader]\nkey = \"keys\"", "reader.cert", "together"},

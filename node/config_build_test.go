@@ -101,8 +101,8 @@ func TestBuildRefuses(t *testing.T) {
 		"named http":             {func(s *Settings) { s.HTTP = "node.example:8888" }, "http-server-address", "loopback"},
 		"no http":                {func(s *Settings) { s.HTTP = "" }, "http-server-address", "host:port"},
 		"bad port":               {func(s *Settings) { s.HTTP = "127.0.0.1:99999" }, "http-server-address", "port"},
-		"open producer api":      {func(s *Settings) { s.Template += "http-category-address = producer_rw,0.0.0.0:8889\n" }, "http-category-address", "anybody"},
-		"open snapshots":         {func(s *Settings) { s.Template += "http-category-address = snapshot,:8889\n" }, "http-category-address", "anybody"},
+		"open producer api":      {func(s *Settings) { s.Template += "http-category-address = producer_rw,0.0.0.0:8889\n" }, "http-category-address", "anyone"},
+		"open snapshots":         {func(s *Settings) { s.Template += "http-category-address = snapshot,:8889\n" }, "http-category-address", "anyone"},
 		"our port elsewhere":     {func(s *Settings) { s.Template += "http-category-address = chain_ro,0.0.0.0:18801\n" }, "http-category-address", "node.http"},
 		"a port, two hosts": {func(s *Settings) {
 			s.Template += "http-category-address = chain_ro,a:1\nhttp-category-address = chain_rw,b:1\n"

@@ -123,8 +123,8 @@ func fullnessText(r health.Room) string {
 	return "is nearly full"
 }
 
-// describeSpace completes an alert about a disk or a state database. While the lease is held, the alert is critical only
-// if space is tight on the holder, which means that the watchdog found no standby to hand off to.
+// describeSpace completes an alert about a disk or a state database. While the lease is held, the alert is critical
+// only if space is tight on the holder, which means that the watchdog found no standby to hand off to.
 func (s *Snapshot) describeSpace(d *Draft, id string, r health.Room) *Draft {
 	if r.Exhausted {
 		return d.Detail(": nodeos has stopped").Member(id).Severity(wire.Critical).Planned(s.Held())

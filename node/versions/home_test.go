@@ -273,7 +273,7 @@ func TestOtherVersionHint(t *testing.T) {
 		{"v1.2.1", "v1.2.2", "check the source"},
 		{"unknown", "v1.2.2", "check the source"},
 		{"v5.0.3wax02", "v5.0.3", "use the tag v5.0.3wax02;"},
-		{"v1.2.2", "v1.2.2-mine", "can be v1.2.2+NAME"},
+		{"v1.2.2", "v1.2.2-mine", "own build v1.2.2+NAME"},
 	} {
 		if got := mismatchHint(tc.said, tc.tag); !strings.Contains(got, tc.want) {
 			t.Errorf("%q for %q: %s", tc.said, tc.tag, got)

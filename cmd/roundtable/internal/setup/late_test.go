@@ -87,12 +87,12 @@ func TestALateJoinKeepsWhatItReplaces(t *testing.T) {
 
 func TestLateCorrectionsThatAreRefused(t *testing.T) {
 	for want, change := range map[string]func(*founder, *wire.Overview){
-		"taken over production": func(_ *founder, o *wire.Overview) { o.Lease.Epoch = 1 },
-		"not alone":             func(_ *founder, o *wire.Overview) { o.Members = []wire.Member{{ID: "m1"}, {ID: "m2"}} },
-		"it is unknown":         func(_ *founder, o *wire.Overview) { o.Members = nil },
-		"different options:":    func(f *founder, _ *wire.Overview) { f.opts.Producers = []string{"other"} },
-		"own cluster":           func(f *founder, _ *wire.Overview) { f.invitedBy(f) },
-		"manager.raft":          func(f *founder, _ *wire.Overview) { f.opts.Raft = "no port" },
+		"taken over production":     func(_ *founder, o *wire.Overview) { o.Lease.Epoch = 1 },
+		"no longer the only member": func(_ *founder, o *wire.Overview) { o.Members = []wire.Member{{ID: "m1"}, {ID: "m2"}} },
+		"it is unknown":             func(_ *founder, o *wire.Overview) { o.Members = nil },
+		"different options:":        func(f *founder, _ *wire.Overview) { f.opts.Producers = []string{"other"} },
+		"own cluster":               func(f *founder, _ *wire.Overview) { f.invitedBy(f) },
+		"manager.raft":              func(f *founder, _ *wire.Overview) { f.opts.Raft = "no port" },
 	} {
 		f, o := newReadyFounder(t), alone()
 		f.opts.Advertise = "127.0.0.1"

@@ -158,7 +158,8 @@ var ruleCases = []struct {
 	}, "warning job_file_refused: member m2 refused the job file a.toml: evry"},
 	{"a member without the file", func(_ snapshot, j jobState) { delete(j.Files, "m3") }, ""},
 	{"another version", func(_ snapshot, j jobState) { j.Files["m3"] = "old" },
-		"info job_files_differ: the members have different files for job feed: the one on m1, m2 is in effect; copy it to m3"},
+		"info job_files_differ: the members have different files for job feed: " +
+			"the one on m1, m2 is in effect; copy it to m3"},
 	{"no file", func(_ snapshot, j jobState) { fail(j); j.Files = nil },
 		"info job_file_missing: no member has the file of job feed"},
 	{"only an older file", func(_ snapshot, j jobState) { j.Files = map[string]string{"m3": "old"} },
@@ -188,7 +189,7 @@ var ruleCases = []struct {
 	}, "warning job_item_stuck: job feed cannot remove an expired item, m2:a: member m2 is not alive"},
 	{"a month of hourly items", func(_ snapshot, j jobState) { addItems(j, 720, 40) }, ""},
 	{"too many items", func(_ snapshot, j jobState) { addItems(j, 900, 4) },
-		"warning job_items_full: the list of the jobs' items is nearly full, at 88 %: job feed has 900 of its 900"},
+		"warning job_items_full: the list of the jobs' items is nearly full, at 88 %: job feed has 900 of the 900"},
 	{"too long items", func(_ snapshot, j jobState) { addItems(j, 350, 400) }, "warning job_items_full"},
 }
 

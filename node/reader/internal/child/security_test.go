@@ -82,7 +82,7 @@ func TestGapIsFilledFromAnotherReader(t *testing.T) {
 			a.job.Peers = map[string]string{"alias": complete.address()}
 			p.send(a.job)
 			s := p.await("the refusal", func(s wire.Reader) bool { return s.FillError != "" })
-			if !strings.Contains(s.FillError, `this is "b", not "alias"`) {
+			if !strings.Contains(s.FillError, `the peer is "b", not "alias"`) {
 				t.Errorf("got %q", s.FillError)
 			}
 

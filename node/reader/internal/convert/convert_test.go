@@ -141,7 +141,7 @@ func TestOutcomes(t *testing.T) {
 		"stop not final":  {input: good, stop: 8, blocks: 7, warning: "before the stop block 8 is irreversible"},
 		"ends too early":  {input: good, stop: 10, blocks: 8, error: "ends at block 9, before the stop block 10"},
 		"begins too late": {input: run(5, 9), start: 4, blocks: 5, error: "begins at block 5"},
-		"outside":         {input: good, start: 10, error: "input has blocks 2 to 9"},
+		"outside":         {input: good, start: 10, error: "input contains blocks 2 to 9"},
 		"gap outside":     {input: slices.Concat(good, run(20, 21)), start: 20, blocks: 2},
 		"gap": {
 			input: slices.Concat(good, run(20, 21)), blocks: 10,
