@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
+	"regexp"
 	"syscall"
 	"testing"
 	"time"
@@ -49,7 +49,7 @@ func TestRollsToSplitReports(t *testing.T) {
 		t.Helper()
 		b.Eventually(2*time.Minute, "a message that says "+want, func(context.Context) error {
 			got := c.messages()
-			if len(got) == 0 || !strings.Contains(got[len(got)-1].Production, want) {
+			if len(got) == 0 || !regexp.MustCompile(want).MatchString(got[len(got)-1].Production) {
 				return fmt.Errorf("got only %+v", got)
 			}
 			return nil
@@ -62,7 +62,7 @@ func TestRollsToSplitReports(t *testing.T) {
 	for _, m := range b.Members {
 		box.Must(t, b.Thaw(m, drill.Node))
 	}
-	lastMessageSays("roducing on")
+	lastMessageSays("^(Producing|Still producing,) on")
 }
 
 // reloadInto replaces a member's program. Once all have heard of the new process, nobody may count as dead.
