@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
@@ -181,7 +182,15 @@ func (b *sandbox) finalize() {
 		return err
 	})
 	for _, changes := range []bool{true, false} {
-		if v, err := cl.FinalizeUpgrade(b.T.Context()); err != nil || v.Changed != changes || !v.Version.Finalized {
+		began := time.Now()
+		v, err := cl.FinalizeUpgrade(b.T.Context())
+		if errors.Is(err, client.ErrUnknownOutcome) { // the leader stepped down, which only a stall may cause
+			box.ErrorUnlessStalledAt(b.T, []excuse.Period{box.Since(began)}, "finalizing: got %v, want a result", err)
+			b.Eventually(time.Minute, "the next leader finalizes", func(ctx context.Context) error {
+				_, err := cl.FinalizeUpgrade(ctx)
+				return err
+			})
+		} else if err != nil || v.Changed != changes || !v.Version.Finalized {
 			b.T.Fatalf("finalizing should change something: %v; the answer is %+v, %v", changes, v, err)
 		}
 	}
