@@ -59,7 +59,8 @@ func TestInstancesBesideAnAttachedProducer(t *testing.T) {
 	m.run("roundtable instance add asked")
 	m.enter("script -qec 'stty cols 100; roundtable init --start --instance asked' /dev/null",
 		"asked\nmybp\n\nnodeos.ini\nsnapshot.bin\n"+n.key+"\n")
-	m.expect("roundtable status --instance asked", "roundtable takeover --instance asked")
+	// The hint changes to lease as soon as this node has seen the attached producer sign.
+	m.expect("roundtable status --instance asked", "roundtable (takeover|lease) --instance asked")
 
 	n.step("detach the testnet")
 	m.expect("roundtable detach --instance testnet --yes 2>&1", "(?s)^cluster: test .*the old node produces")
