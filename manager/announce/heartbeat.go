@@ -166,8 +166,7 @@ func (h *Heartbeat) send(ctx context.Context, n config.Notify) {
 	}
 }
 
-// ping calls the heartbeat URL and returns the monitor's response as one line. It uses GET, so no body format is
-// needed.
+// ping calls the heartbeat URL and returns the monitor's response as one line. It uses GET, which needs no body.
 func (p *poster) ping(ctx context.Context, n config.Notify) (string, error) {
 	const key = "notify.heartbeat_file"
 	to, err := n.Heartbeat()
