@@ -68,6 +68,7 @@ type chainOptions struct {
 	ini             string // for every nodeos, with a binary
 	peerINI, oldINI string
 	old             string // the name of our producer's machine
+	oldSyncsFirst   bool   // it signs nothing until it has the peer's blocks
 	accounts        []simAccount
 	docker          []string // options of docker run
 }
@@ -119,7 +120,11 @@ func beginWith(t *testing.T, docker, program, domain string, others *k1.PrivateK
 	n.old = o.system.boot(t, docker, o.old, slices.Concat(mayAttach, o.docker)...)
 	// The test itself asks the peer for the votes.
 	n.runPlain(n.peer, genesis, "http-server-address = 0.0.0.0:8888\n"+producerINI(others, o.old, producers[1:])+o.peerINI)
-	n.runPlain(n.old, genesis, localAPI+producerINI(ours, peer, producers[:1])+o.oldINI)
+	oldINI := localAPI + producerINI(ours, peer, producers[:1]) + o.oldINI
+	if o.oldSyncsFirst {
+		oldINI = strings.Replace(oldINI, "enable-stale-production = true\n", "", 1)
+	}
+	n.runPlain(n.old, genesis, oldINI)
 	// It is answered once the block is final.
 	n.peer.run("until curl --fail -X POST -o snapshot.json http://127.0.0.1:8888/v1/producer/create_snapshot; do sleep 0.2; done < /dev/null > /dev/null 2>&1 &")
 	return n

@@ -92,6 +92,8 @@ func (s *site) beginChain(nodeos string) {
 		oldINI:   active.Provider() + "\nchain-state-db-size-mb = 256\nresource-monitor-not-shutdown-on-threshold-exceeded = true\n",
 		accounts: []simAccount{{"mybp", permissions}, {"alpha", permissions}},
 		docker:   s.mount,
+		// One vote is enough, so a primary that started in its own window would finalize a chain of its own.
+		oldSyncsFirst: true,
 	})
 	s.snapshot = s.chain.snapshot(s.t)
 	s.votes = watchVotes(s.t, s.chain.peer)
