@@ -80,7 +80,7 @@ func TestOneProgram(t *testing.T) {
 	if err := s.KillManager(m); err != nil {
 		t.Fatal(err)
 	}
-	if notice := until("run --home"); !strings.Contains(notice, "m1 ended: signal: killed") || !strings.Contains(notice, program+" run --home "+home) {
+	if notice := until("run --home"); !strings.Contains(notice, "m1 exited: signal: killed") || !strings.Contains(notice, program+" run --home "+home) {
 		t.Errorf("the end of a manager: %s", notice)
 	}
 	cancel()
