@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -62,14 +63,15 @@ func TestGateAgainstModel(t *testing.T) { inBothFramings(t, gateAgainstModel) }
 func gateAgainstModel(t *testing.T, openNode func(testing.TB, *Gate) *fakeNode) {
 	signer := newKeys(t, devPrivate, secondWIF)
 	rapid.Check(t, func(rt *rapid.T) {
-		now := start
+		var elapsed atomic.Int64 // the gate reads the clock for every line, in its own goroutine
+		now := func() time.Time { return start.Add(time.Duration(elapsed.Load())) }
 		g := newGate(t, func(c *Config) { c.Signer, c.Now = signer, nil })
-		g.cfg.Now = func() time.Time { return now }
+		g.cfg.Now = now
 		m := &model{signed: map[chain.Slot]string{}, epochs: map[uint64]chain.Slot{}}
 		n := openNode(t, g)
 		defer func() { _ = n.out.Close() }()
 		slots := rapid.Custom(func(t *rapid.T) chain.Slot { return base + chain.Slot(rapid.IntRange(0, 16).Draw(t, "slot")) - 2 })
-		settle := func() { // the clock may only move while it is not being read
+		settle := func() { // lets the gate read all pending lines before the clock moves
 			g.mu.Lock()
 			g.drain(g.run, maxDrainPackets)
 			g.mu.Unlock()
@@ -79,7 +81,7 @@ func gateAgainstModel(t *testing.T, openNode func(testing.TB, *Gate) *fakeNode) 
 				m.phase = "void"
 			}
 		}
-		clock := func() chain.Slot { return chain.SlotAt(now.UnixMilli()) }
+		clock := func() chain.Slot { return chain.SlotAt(now().UnixMilli()) }
 		decided := func(digest string, may bool, got string) {
 			if may != (got == "") {
 				rt.Fatalf("refused %q, the model says %v: %+v", got, may, m)
@@ -226,7 +228,7 @@ func gateAgainstModel(t *testing.T, openNode func(testing.TB, *Gate) *fakeNode) 
 			},
 			"clock": func(t *rapid.T) {
 				settle()
-				now = now.Add(time.Duration(rapid.IntRange(-2, 4).Draw(t, "slots")) * 500 * time.Millisecond)
+				elapsed.Add(int64(rapid.IntRange(-2, 4).Draw(t, "slots")) * int64(500*time.Millisecond))
 			},
 			"restart": func(*rapid.T) {
 				_ = n.out.Close()
