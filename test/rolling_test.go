@@ -187,7 +187,10 @@ func (b *sandbox) finalize() {
 		if errors.Is(err, client.ErrUnknownOutcome) { // the leader stepped down, which only a stall may cause
 			box.ErrorUnlessStalledAt(b.T, []excuse.Period{box.Since(began)}, "finalizing: got %v, want a result", err)
 			b.Eventually(time.Minute, "the next leader finalizes", func(ctx context.Context) error {
-				_, err := cl.FinalizeUpgrade(ctx)
+				v, err := cl.FinalizeUpgrade(ctx)
+				if err == nil && !v.Version.Finalized {
+					err = fmt.Errorf("got %+v, want the upgrade finalized", v.Version)
+				}
 				return err
 			})
 		} else if err != nil || v.Changed != changes || !v.Version.Finalized {
