@@ -77,7 +77,6 @@ func (b *backups) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// isPlanned reports whether an enabled plan performs action on this kind of backup in the repository.
 func isPlanned(state *fsm.State, action, repository, kind string) bool {
 	for _, p := range state.Plans {
 		coversKind := p.Task.Copies == kind || p.Task.Copies == "" // a verify plan may cover any kind

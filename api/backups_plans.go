@@ -179,7 +179,7 @@ func (b *backups) runPlan(r *Request) (Response, error) {
 	})
 }
 
-var planPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,63}$`) // as in fsm
+var planPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,63}$`) // same as in package fsm
 
 // Limits of a plan.
 const (

@@ -12,8 +12,8 @@ import (
 
 const month = 30 * 24 * time.Hour
 
-// repositorySizeSince is the first entry version in which a backup summary's stored size includes the packs of expired
-// backups.
+// repositorySizeSince is the first fsm.EntryVersion in which a backup summary's stored size includes the pack files of
+// expired backups.
 const repositorySizeSince = 11
 
 // monthlyDownload estimates the bytes that a verify plan reads in a month, at current backup sizes. It is 0 for other
@@ -35,7 +35,7 @@ func monthlyDownload(state *fsm.State, p fsm.Plan, now time.Time) int64 {
 			continue
 		}
 		size := s.Newest.Of.Stored
-		if s.Kind == fsm.CopiesData { // data backups share packs, so only bounds on the size are known
+		if s.Kind == fsm.CopiesData { // data backups share pack files, so the exact size is unknown
 			upperBound := s.Newest.Of.Data
 			if state.VersionInUse() >= repositorySizeSince {
 				upperBound = min(upperBound, s.Stored)

@@ -78,8 +78,8 @@ func (s *Server) patchConfig(r *Request) (Response, error) {
 	return Response{Body: wire.ConfigSet{Index: index, Config: s.configView(), Warning: warning}}, err
 }
 
-// overlayDropWarning names the list entries that a new overlay would drop from the current overlay and from the local
-// node.
+// overlayDropWarning warns about list entries, such as actor-blacklist lines, that a new overlay (the config.ini lines
+// shared by all nodes) would drop from the current one or from the local node.
 func (s *Server) overlayDropWarning(overlay *string) string {
 	if overlay == nil {
 		return ""

@@ -28,7 +28,7 @@ const (
 	progressInterval    = 250 * time.Millisecond // between progress events of a step, and between catalog comparisons
 )
 
-// endOf returns the position after all events of state.
+// endOf returns a cursor just past the last event in state.
 func endOf(state *fsm.State) wire.Cursor { return wire.Cursor{Index: state.Index, Line: math.MaxInt32} }
 
 type streams struct {
@@ -65,8 +65,8 @@ func (s *streams) acquire(client string) (release func(), err error) {
 	}, nil
 }
 
-// getEvents streams changes as server-sent events. It is level-triggered like the controllers: it sends the difference
-// between the newest state and what it sent before, so a slow client needs no queue and blocks nothing.
+// getEvents streams changes as server-sent events. It sends only the difference between the newest state and what it
+// sent before, so a slow client needs no queue and blocks nothing.
 func (s *Server) getEvents(w http.ResponseWriter, r *Request) error {
 	state := s.state()
 	e := &eventStream{
@@ -93,7 +93,7 @@ func (s *Server) getEvents(w http.ResponseWriter, r *Request) error {
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	for _, o := range state.Operations { // those that already finished are in the history
+	for _, o := range state.Operations { // the history covers finished operations
 		if o.Outcome != fsm.Running {
 			e.operations[o.ID] = sentProgress{progress: progress{outcome: o.Outcome}}
 		}

@@ -31,12 +31,12 @@ type Route struct {
 	Method string    // GET (which also serves HEAD), POST, PUT, PATCH or DELETE
 	Path   string    // a segment :name matches any value, which Request.PathValue returns
 	Role   wire.Role // the minimum role; required, so a public route must specify wire.None
-	Peers  bool      // other members may always call it for a client; see Request.GetFromMember
+	Peers  bool      // members may call it on a client's behalf, regardless of Role; see Request.GetFromMember
 	Query  []string  // the accepted parameters
 	Body   bool      // the route accepts a JSON object; see Request.Decode
 	Handle Handler
 
-	stream func(http.ResponseWriter, *Request) error // instead of Handle, for a route that writes its own response
+	stream func(http.ResponseWriter, *Request) error // replaces Handle if the route writes its own response
 }
 
 // Handler serves a request. It may block until the request's context is done, for example for long polling. A

@@ -47,7 +47,7 @@ func (e StatusError) Error() string {
 	return fmt.Sprintf("it answered %d %s", int(e), http.StatusText(int(e)))
 }
 
-// GetFromMember sends this GET to another member's API and decodes the response. It is safe for concurrent use.
+// GetFromMember forwards r, a GET, to another member's API and decodes the response. It is safe for concurrent use.
 func (r *Request) GetFromMember(api string, timeout time.Duration, into any) error {
 	text, err := getWithin(r.Context(), timeout, &r.server.cfg, api, r.URL.RequestURI(), r.Header.Get("Authorization"))
 	if err != nil {

@@ -62,8 +62,8 @@ func (r *Request) Decode(v any) error {
 	return checkFieldNames(body, v)
 }
 
-// fromBrowser reports whether a request has a header that browsers add. curl and wget label even an empty body as a
-// form, so an empty form must be accepted from them. From a browser, it may be a cross-site request.
+// fromBrowser reports whether a request has a header that browsers add. Decode must accept an empty form from curl and
+// wget, which label even an empty body as a form, but not from a browser, where it may be a cross-site request.
 func fromBrowser(r *http.Request) bool {
 	return slices.ContainsFunc([]string{"Origin", "Sec-Fetch-Site", "Referer", "Cookie"}, func(name string) bool {
 		return r.Header.Get(name) != ""
@@ -130,7 +130,6 @@ func jsonKind(t reflect.Type) string {
 	return "a " + t.String()
 }
 
-// withArticle prefixes a JSON type name with "a" or "an".
 func withArticle(found string) string {
 	switch kind, value, number := strings.Cut(found, " "); {
 	case number && kind == "number": // a number out of range
@@ -141,7 +140,6 @@ func withArticle(found string) string {
 	return "a " + found
 }
 
-// fields returns the JSON field names of the struct that v points to.
 func fields(v any) (names []string) {
 	t := reflect.TypeOf(v).Elem()
 	for i := range t.NumField() {

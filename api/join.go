@@ -110,9 +110,9 @@ func (s *Server) checkJoin(body wire.JoinRequest) (fsm.UseInvite, error) {
 	return use, s.checkCSR(body.ID, body.CSR)
 }
 
-// joinCommands returns the commands that admit a member. A member that was invited with a token is recorded as a
-// nonvoter before it gets a certificate, and remains a nonvoter when it registers itself. As a result, no leader,
-// whatever its version, makes the member a voter until an operator promotes it from a member's host.
+// joinCommands returns the commands that admit a member. If the invite was created with an API token, the member is
+// recorded as a nonvoter before it gets a certificate, and remains one when it registers itself. So no leader, whatever
+// its version, makes it a voter until an operator promotes it from a member's host.
 func (s *Server) joinCommands(use fsm.UseInvite) []fsm.Command {
 	if !s.state().Invites[use.ID].ByToken() {
 		return []fsm.Command{use}

@@ -47,7 +47,7 @@ func (s *Server) postHandoff(r *Request) (Response, error) {
 		if queue == 0 {
 			return s.cfg.Control.Handoff(ctx, body.To, body.When, key)
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), queue+proposeTimeout) // ctx only covers the proposal
+		ctx, cancel := context.WithTimeout(r.Context(), queue+proposeTimeout) // the given ctx is too short
 		defer cancel()
 		return s.queueHandoff(ctx, queue, body, key)
 	})
@@ -101,7 +101,7 @@ func (s *Server) scheduleHandoff(r *Request, body wire.HandoffRequest) (Response
 	return Response{Status: http.StatusAccepted, Location: "/cluster/plans/" + id, Body: wire.Started{Plan: id}}, err
 }
 
-// postTakeover grants the lease even though the account recently produced elsewhere.
+// postTakeover grants the lease even though our producer recently signed blocks elsewhere.
 func (s *Server) postTakeover(r *Request) (Response, error) {
 	var body struct{}
 	if err := r.Decode(&body); err != nil {

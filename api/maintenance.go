@@ -62,7 +62,7 @@ func stopWarning(s *status.Snapshot, member string) string {
 			if loss.Member != member || risk.Severity != wire.Warning {
 				continue
 			}
-			if risk.Need != hostloss.Settings || s.RestartRisk(member) == "" { // the risk to production comes first
+			if risk.Need != hostloss.Settings || s.RestartRisk(member) == "" { // RestartRisk outranks a settings risk
 				return "without the host of " + member + ", " + risk.Text
 			}
 		}

@@ -10,7 +10,7 @@ import (
 // Local is the current state of this manager's node and gate.
 type Local struct {
 	Node *LocalNode // nil for a witness
-	Gate *LocalGate // nil for a witness, a reader, or a node that is fenced by pausing
+	Gate *LocalGate // nil for a witness, a reader, or a node that is kept from signing only by pausing it
 }
 
 // LocalNode is the state of the node. Counts are since this manager started.
@@ -37,7 +37,7 @@ type LocalDisk struct {
 	Size, Left uint64
 }
 
-// NodeStates are the states of a node.
+// NodeStates lists the values of LocalNode.State.
 var NodeStates = []string{"stopped", "starting", "running", "stopping", "backoff", "failed"}
 
 // LocalGate is the state of the gate. Counts are since this manager started.

@@ -12,7 +12,7 @@ func ObservedMetrics(read func() status.ObservedNode) prometheus.Collector { ret
 
 type observed func() status.ObservedNode
 
-// Describe sends nothing, because the set of metrics depends on what is known.
+// Describe sends nothing, because the set of metrics depends on what is known about the node.
 func (observed) Describe(chan<- *prometheus.Desc) {}
 
 func (read observed) Collect(ch chan<- prometheus.Metric) {

@@ -55,7 +55,7 @@ func (s *Server) countRequests() echo.MiddlewareFunc {
 				defer s.requests.streams.Dec()
 			}
 			started, serve := time.Now(), next
-			if route == noRoute { // known routes are limited in admit
+			if route == noRoute { // Server.admit rate-limits known routes
 				if err := s.checkRate(c.Request(), Identity{}, wire.None); err != nil {
 					serve = func(echo.Context) error { return err }
 				}

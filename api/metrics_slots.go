@@ -25,7 +25,7 @@ const assumeFinalAfter = 4 * time.Minute
 // signed slot is added only when its window is final. A missed slot is added immediately, since alerts depend on it.
 type slotCounters struct {
 	after                          chain.Slot
-	added                          map[chain.Slot]addedWindow // kept while the state or OwnCount has the window
+	added                          map[chain.Slot]addedWindow // windows still in the state or control.OwnCount
 	due, signed, missed, recovered int
 }
 

@@ -13,7 +13,7 @@ import (
 	"roundtable/internal/lib/metrics"
 )
 
-// totals accumulates what the state keeps only temporarily: finished windows, finished operations and history events.
+// totals counts finished windows, finished operations and history events, which the state keeps only temporarily.
 // It ignores anything from before this manager started, which would otherwise be counted again after a restart.
 type totals struct {
 	since int64 // Unix ms

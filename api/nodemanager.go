@@ -85,7 +85,6 @@ func (s *Server) resetFinalizer(*Request) (Response, error) {
 
 func (s *Server) self() fsm.Member { return s.state().Members[s.cfg.Self] }
 
-// node returns the state of the local node, or the zero value if there is no node.
 func (s *Server) node() *LocalNode { return cmp.Or(s.cfg.Local().Node, &LocalNode{}) }
 
 func (s *Server) errNoNode() error {
@@ -94,7 +93,7 @@ func (s *Server) errNoNode() error {
 
 // pendingCommand describes what to wait for after a command has started.
 type pendingCommand struct {
-	operation uint64                         // must succeed; 0 if there is none
+	operation uint64                         // id of the operation that must succeed first, or 0
 	done      func(*fsm.State) (bool, error) // then polled until it returns true; may be nil
 	undo      fsm.Command                    // proposed if the operation fails; may be nil
 	timeout   time.Duration                  // defaults to maxWait

@@ -15,7 +15,8 @@ import (
 	"roundtable/internal/lib/duration"
 )
 
-// Request is a request that has passed the access checks. Its context carries the client's name, which the history records with each change.
+// Request is a request that has passed the access checks. Its context carries the client's name, which the history
+// records with each change.
 type Request struct {
 	*http.Request
 	server *Server
@@ -64,7 +65,7 @@ func (r *Request) Change(body any, do ChangeFunc) (uint64, error) {
 	return index, nil
 }
 
-// Start is Change for a request that starts an operation: it responds with 202 and the operation's id. If the route
+// Start is like Change, but starts an operation: it responds with 202 and the operation's id. If the route
 // declares the parameter "wait" and the client sets it, Start waits up to that long for the outcome.
 func (r *Request) Start(body any, do ChangeFunc) (Response, error) {
 	wait, err := r.Wait()
@@ -87,7 +88,6 @@ func (r *Request) Wait() (time.Duration, error) {
 	return wait, nil
 }
 
-// startAndWait is Start with the timeout already parsed.
 func (r *Request) startAndWait(body any, wait time.Duration, do ChangeFunc) (Response, error) {
 	id, err := r.Change(body, do)
 	if err != nil {
@@ -106,14 +106,14 @@ func (r *Request) startAndWait(body any, wait time.Duration, do ChangeFunc) (Res
 	return Response{Status: http.StatusAccepted, Location: operationPath(id), Body: started}, nil
 }
 
-// propose is Change for a single command.
+// propose proposes one command through Change.
 func (r *Request) propose(body any, c fsm.Command) (uint64, error) {
 	return r.Change(body, func(ctx context.Context, key string) (uint64, error) {
 		return r.server.cfg.Control.Change(ctx, c, key)
 	})
 }
 
-// set is Change for an inherently idempotent action, which needs no key. It returns the resulting state.
+// set is like Change, for an inherently idempotent action, which needs no key. It returns the resulting state.
 func (r *Request) set(body any, do func(context.Context) error) (state *fsm.State, err error) {
 	_, err = r.Change(body, func(ctx context.Context, _ string) (uint64, error) {
 		err := do(ctx)

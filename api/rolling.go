@@ -20,7 +20,7 @@ const (
 	minLimit   = time.Second
 	maxLimit   = fsm.MaxStep * time.Millisecond
 	maxQueue   = fsm.MaxWait * time.Millisecond // an upgrade may be requested long in advance
-	maxTrigger = 512                            // bytes of the feature or row that an upgrade waits for
+	maxTrigger = 512                            // bytes in an upgrade's "feature" or "row" condition
 )
 
 func (s *Server) postRestart(r *Request) (Response, error) {
@@ -81,8 +81,7 @@ func (s *Server) postRollout(r *Request) (Response, error) {
 	})
 }
 
-// startRolling is Request.Start for an operation that restarts the nodes of these members, or all nodes if members is
-// empty.
+// startRolling calls Request.Start and adds any warning about restarting the given members (all if none are given).
 func (s *Server) startRolling(r *Request, body any, members []string, do ChangeFunc) (Response, error) {
 	warning := s.source.snapshot().RestartRisk(members...)
 	resp, err := r.Start(body, do)

@@ -59,7 +59,8 @@ func (s *Server) router() http.Handler {
 	})
 }
 
-// acceptManageosPaths rewrites manageos' paths before routing, so that they share the roles and checks of /v1/NAME.
+// acceptManageosPaths rewrites the paths of manageos (a variant of node-manager) to /v1/NAME before routing, so that
+// the same roles and checks apply.
 func acceptManageosPaths(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		u := c.Request().URL

@@ -10,8 +10,8 @@ import (
 // anyQuery in Route.Query accepts every parameter, because load balancers and browsers add their own.
 const anyQuery = "*"
 
-// builtInRoutes lists the routes that belong to no extension. Tests compare all of a manager's routes with openapi.yaml and
-// testdata/access.txt.
+// builtInRoutes lists the routes that belong to no extension. Tests compare all of a manager's routes with openapi.yaml
+// and testdata/access.txt.
 func (s *Server) builtInRoutes() []Route {
 	return append([]Route{
 		get("/cluster", wire.Read, s.cached(func(v *status.Snapshot) any { return s.status.Overview(v) })),
@@ -42,7 +42,7 @@ func (s *Server) builtInRoutes() []Route {
 
 		get("/cluster/members", wire.Read, s.cached(func(v *status.Snapshot) any { return v.Members() })),
 		get("/cluster/members/:id", wire.Read, s.getMember),
-		patch("/cluster/members/:id", wire.Operate, s.patchMember), // "voter" requires Admin
+		patch("/cluster/members/:id", wire.Operate, s.patchMember), // the field "voter" requires Admin
 		del("/cluster/members/:id", wire.Admin, s.deleteMember),
 		post("/cluster/members", wire.Admin, s.postMember),
 		post("/cluster/join", wire.None, s.postJoin), // authenticated by its invite

@@ -49,7 +49,7 @@ type Control interface {
 	Candidates() []control.Candidate
 	LeaseReason() string
 	Doubled() uint64
-	// Marks returns the per-slot marks (wire.Window.Slots) for one of our windows, according to the local node.
+	// Marks returns which slots of one of our windows the local node saw signed or missed; see wire.Window.Slots.
 	Marks(first chain.Slot) string
 	// Owner returns the producer of a recent slot, according to the local node.
 	Owner(slot chain.Slot) (producer string, known bool)
@@ -102,7 +102,7 @@ type Config struct {
 	// ResetFinalizer lets the local node vote even though its record of votes is lost, and returns the affected keys.
 	ResetFinalizer func() (keys []string, err error)
 	// Halt stops the local node once production no longer needs it, and keeps it stopped until the maintenance that
-	// began at index ends. It must not block.
+	// began at the given log index ends. It must not block.
 	Halt func(index uint64)
 	// Command returns the local node's last command line, without secrets; "" before the node first starts.
 	Command func() string
@@ -115,7 +115,7 @@ type Config struct {
 	MinSlots func(heartbeat time.Duration) int
 	// Sandbox makes every client an admin. Use it on loopback only.
 	Sandbox bool
-	// Overlay validates config.ini lines for all nodes. It returns an *fsm.Refusal, which must not quote a key.
+	// Overlay validates the config.ini lines that all nodes share. Its *fsm.Refusal must not quote a private key.
 	Overlay func(lines string) error
 	// Dropped returns the entries of the local node's list options that an overlay would drop; nil without a node.
 	Dropped func(overlay string) []string
@@ -183,7 +183,6 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// extensions returns c.Extensions, plus Backups if it is not among them.
 func (c Config) extensions() []Extension {
 	if slices.ContainsFunc(c.Extensions, func(e Extension) bool { return e.Name == backupsName }) {
 		return c.Extensions
