@@ -7,8 +7,8 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// checkUnitIsFree fails if a home's unit serves another home. Call it before changing, starting or stopping the unit,
-// which another home may have claimed since attached.json was written.
+// checkUnitIsFree fails if the systemd unit for home belongs to another home, which may have claimed it since
+// attached.json was written. Call it before changing, starting or stopping the unit.
 func (s *System) checkUnitIsFree(home string) error {
 	name := instance.Of(home)
 	other := name.ConfiguredHome(s.Etc)
@@ -30,7 +30,6 @@ func tmpfilesFile(home string) string {
 // unit returns the name of the manager's unit. It is unused if a script runs the manager.
 func (r *Record) unit() string { return instance.Of(r.Home).Unit() }
 
-// logHint says where the manager's log is.
 func (r *Record) logHint() string {
 	return "see its log: journalctl -u " + instance.Of(r.Home).Service()
 }

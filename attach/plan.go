@@ -46,7 +46,7 @@ type Options struct {
 type Plan struct {
 	Node       running.Node
 	Settings   *Settings
-	NoProducer bool // it becomes a relay
+	NoProducer bool // the node becomes a relay
 	Producers  []string
 	Program    string
 	HTTP       string // node.http
@@ -61,7 +61,7 @@ type Plan struct {
 
 	keptAPIAddress string // the old API address, if nodeos still serves its original APIs there
 	record         *Record
-	service        map[string]string // contents by path relative to /etc; nil without systemd
+	service        map[string]string // the unit's files, by path relative to /etc; nil without systemd
 	unit           service           // the source of those files
 
 	groups     []int // the old node's supplementary groups
@@ -190,7 +190,6 @@ func draftPlan(ctx context.Context, s *System, o Options) (*Plan, error) {
 	return p, p.record.checkCommands()
 }
 
-// containerOf returns the node's container, or nil.
 func (s *System) containerOf(ctx context.Context, n *running.Node) (ctr *container, err error) {
 	if n.Container != "" {
 		ctr, err = s.inspect(ctx, n)
@@ -266,7 +265,7 @@ func (p *Plan) decide(o Options) (err error) {
 	return p.checkAccounts(p.Producers)
 }
 
-// planService plans the manager's unit, or lists what the operator's own command must provide.
+// planService plans the manager's unit, or lists the settings that --manager-start must apply.
 func (p *Plan) planService(ctx context.Context, s *System, o Options, layout dataLayout) error {
 	n, old := &p.Node, s.Proc.Tuning(p.Node.PID)
 	t := tuner{settings: p.Settings, systemd: o.ManagerStart == "", instance: instance.Of(o.Home)}
@@ -307,7 +306,7 @@ func (p *Plan) planService(ctx context.Context, s *System, o Options, layout dat
 	return s.checkUser(ctx, n.UID, n.GID)
 }
 
-// fillRecord fills in what the steps and Detach need.
+// fillRecord builds the Record that Attach and Detach need.
 func (p *Plan) fillRecord(s *System, o Options, nodeOwner Owner) {
 	n, e := &p.Node, &p.evidence
 	produced := p.verdict.produces == yes
@@ -394,7 +393,6 @@ func (p *Plan) writeFiles() error {
 	return writeAll(home, files)
 }
 
-// writeAll writes the non-empty files into a folder.
 func writeAll(dir string, files map[string][]byte) error {
 	for name, text := range files {
 		if len(text) == 0 {

@@ -15,7 +15,7 @@ import (
 	"roundtable/node"
 )
 
-// runNodeos runs nodeos as the node's user, with a print-only option.
+// runNodeos runs nodeos as the node's user, with an option such as --help that only prints.
 func (p *Plan) runNodeos(ctx context.Context, option string) (string, error) {
 	program := node.Program{Path: p.Program, Env: p.environ()}
 	return runNodeos(ctx, program, option, credential(p.Node.UID, p.Node.GID, p.groups))

@@ -17,11 +17,11 @@ const (
 	minReadyTime = 2 * time.Second
 	// maxBlockDelaySlots is how long a block may take to appear.
 	maxBlockDelaySlots = 4
-	// firstBlockGrace is the minimum time that a ready side is given to produce its first block.
+	// firstBlockGrace is the minimum time that a ready node is given to produce its first block.
 	firstBlockGrace = 15 * time.Second
 )
 
-// observation is the result of one poll of the side that should produce.
+// observation is the result of one poll of the side (the old node or the cluster) that should produce.
 type observation struct {
 	now      time.Time
 	round    Round
@@ -30,7 +30,7 @@ type observation struct {
 	verified bool       // all prerequisites were checked, so it may count as ready without a block
 }
 
-// productionCheck decides when a side (the old node or the cluster) is confirmed to be producing.
+// productionCheck decides when a side is confirmed to be producing.
 type productionCheck struct {
 	side         string     // for messages
 	after        chain.Slot // blocks up to this slot may have been signed by the other side
@@ -38,7 +38,7 @@ type productionCheck struct {
 	ready        time.Time  // when it became ready
 }
 
-// evaluate returns one of three things: a result for the operator, what is still missing, or a Problem if the side
+// evaluate returns one of three things: a success message, the reason to keep waiting, or a Problem if the side
 // missed one of our windows.
 func (p *productionCheck) evaluate(s observation) (result, missing string, err error) {
 	if s.signed > p.after {

@@ -18,8 +18,8 @@ import (
 // RecordName is the name of the file in the home that stores the Record.
 const RecordName = "attached.json"
 
-// Step is the progress of an attach or a detach. Each step is recorded before it begins. It does not show which side
-// signs, because operators may also start nodes or take over production manually.
+// Step is a stage of an attach or a detach, recorded before it begins. It does not show whether the old node or the
+// cluster signs, because operators may also start nodes or take over production manually.
 type Step string
 
 // The steps of attach, then those of detach.
@@ -74,7 +74,7 @@ type Record struct {
 	Relayed          bool     `json:"relayed,omitempty"`            // the manager's public API takes over ChainAPI's port
 	Relay            bool     `json:"relay,omitempty"`              // its cluster has no producer
 
-	Program string `json:"program,omitempty"` // the nodeos that its owner starts; for a container, this host's copy
+	Program string `json:"program,omitempty"` // the nodeos binary that Owner starts; for a container, this host's copy
 	Image   string `json:"image,omitempty"`   // the version of nodeos in its container
 
 	OldSeen  time.Time       `json:"old_seen,omitzero"` // when the old node was last seen running
@@ -85,7 +85,7 @@ type Record struct {
 	Found    []string        `json:"found,omitempty"`   // entries in the home that predate attach
 	Retired  string          `json:"retired,omitempty"` // the home's new name after detach
 
-	untrusted bool // read by root, but writable by another user; see validateRecord
+	untrusted bool // root read the file, but another user can write it; see validateRecord
 }
 
 // Endpoint is where a nodeos serves part of its API. The zero value means absent or unknown.
@@ -132,8 +132,7 @@ func ReadRecord(home string) (*Record, error) {
 	return &r, nil
 }
 
-// write records the next step. The file stays owned by root, which proves to a later run that the home's owner has not
-// changed it.
+// write records the next step. Root keeps owning the file, so a later run knows the home's owner has not changed it.
 func (r *Record) write(step Step) error {
 	r.Step = step
 	text, err := json.MarshalIndent(r, "", "  ")

@@ -43,7 +43,7 @@ type evidence struct {
 	signed             answer          // one of its accounts produced a block in the last round
 	signedHere         answer          // its log shows that it produced (yes) or received (no) that block
 	logShowsProduction bool            // its log shows it producing in the last round, for any account
-	registered         answer          // if unscheduled: one of its keys is registered for the account
+	registered         answer          // one of its keys is registered for the account; only if not in the schedule
 	unknownReason      string          // why the schedules or the pause flag are unknown
 }
 

@@ -30,8 +30,8 @@ func (r Round) gap() time.Duration {
 	return time.Duration(longest*chain.WindowSlots*chain.SlotMillis) * time.Millisecond
 }
 
-// gapStart returns the start of the next gap between our windows, or the current slot if at least three quarters of a
-// gap remain.
+// gapStart returns when the next gap between our windows starts, or the current slot's time if at least three quarters
+// of a gap remain.
 func (r Round) gapStart(now time.Time) time.Time {
 	slots := int64(r.gap() / (chain.SlotMillis * time.Millisecond))
 	if slots == 0 {

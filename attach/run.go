@@ -58,7 +58,7 @@ type Cluster interface {
 }
 
 // Steps executes or reverts a plan. Canceling the context aborts a run only if neither the old node nor the cluster has
-// been changed yet. After that the run finishes, because stopping halfway would leave neither side signing.
+// been changed yet. After that the run finishes, because stopping halfway would leave neither of them signing.
 type Steps struct {
 	System  *System
 	Cluster Cluster
@@ -71,7 +71,7 @@ type Steps struct {
 	AllowOneStart bool
 }
 
-// Stopped is the error for a failed step. Now describes which side can sign after the failure.
+// Stopped is the error for a failed step. Its Now field says whether the old node or the cluster can now sign.
 type Stopped struct {
 	Err       error
 	Now, Hint string
@@ -99,7 +99,6 @@ func (s *Steps) Attach(ctx context.Context, p *Plan, createHome func() error) er
 	return m.toClusterOrRollBack(context.WithoutCancel(ctx))
 }
 
-// begin creates the home's folder and the record in it.
 func (p *Plan) begin() error {
 	r := p.record
 	r.Relayed = p.Public != ""
@@ -188,7 +187,7 @@ func (s *Steps) Resume(ctx context.Context, r *Record) error {
 	return m.toClusterOrRollBack(context.WithoutCancel(ctx))
 }
 
-// checkSinceInterruption finds out which side has produced since the interrupted run: the old node, the cluster, or a
+// checkSinceInterruption finds out who has produced since the interrupted run: the old node, the cluster, or a
 // third node.
 func (m *move) checkSinceInterruption(ctx context.Context) error {
 	old, err := m.oldNodesWithoutOrphans(ctx)

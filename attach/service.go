@@ -45,7 +45,7 @@ type service struct {
 }
 
 // writableDirs returns the folders to make writable, with symlinks resolved. systemd makes each one a separate mount,
-// and a file cannot be renamed across mounts, so folders that exchange files get their common parent instead.
+// and a file cannot be renamed across mounts, so folders that exchange files are replaced by their common parent.
 func (v service) writableDirs() []string {
 	var all []string
 	for _, dir := range v.writes {
@@ -302,7 +302,6 @@ func (s *System) idExists(ctx context.Context, database string, id int) bool {
 	return err == nil
 }
 
-// install writes files below /etc and reloads systemd.
 func (s *System) install(ctx context.Context, files map[string]string) error {
 	for name, text := range files {
 		if err := s.writeWorldReadable(filepath.Join(s.Etc, name), text); err != nil {

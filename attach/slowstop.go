@@ -19,7 +19,7 @@ import (
 // minClosedTime is how long the old node's API must have been closed, so that its last blocks have propagated.
 const minClosedTime = time.Second
 
-// watchableAPI returns the old node's producer API, provided that it answers and an early takeover is allowed.
+// watchableAPI returns the old node's producer API if it answers and an early takeover is allowed.
 func (m *move) watchableAPI(ctx context.Context) Endpoint {
 	if !m.earlyTakeover || m.r.Config == "" || m.probe(ctx, m.r.ProducerAPI) != nil {
 		return Endpoint{}
@@ -36,7 +36,7 @@ func (m *move) probe(ctx context.Context, e Endpoint) error {
 
 // takeOverEarly gives production to another member while the old node is still exiting. nodeos closes its listener only
 // after its main loop, which does the signing, has exited. So a refused connection proves that it has stopped signing;
-// a timeout does not. The guard file keeps a new nodeos from starting.
+// a timeout does not. The guard file (an invalid config.ini) keeps a new nodeos from starting.
 func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 	if e.api.Address == "" {
 		return nil
@@ -77,7 +77,7 @@ func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 	return nil
 }
 
-// pollWhile is like pollUntil, but renews the timeout as long as advances returns true.
+// pollWhile is like pollUntil, but renews the timeout while progressing returns true.
 func (m *move) pollWhile(ctx context.Context, limit time.Duration, awaited string,
 	check func(context.Context) (missing string, err error), progressing func() bool,
 ) error {
@@ -88,7 +88,7 @@ func (m *move) pollWhile(ctx context.Context, limit time.Duration, awaited strin
 	}
 }
 
-// awaitExit polls check, and keeps waiting while the node that uses the data is busy.
+// awaitExit polls check, renewing the timeout while a nodeos is busy with the data.
 func (m *move) awaitExit(ctx context.Context, awaited string, check func(context.Context) (string, error)) error {
 	return m.pollWhile(ctx, exitTimeout, awaited, check, func() bool {
 		nodes, _ := m.host.Using(m.r.Data)

@@ -18,7 +18,7 @@ import (
 type oldNodeStart struct {
 	*move
 	production    productionCheck
-	ownerRestored bool      // the owner of an already running node has been re-enabled
+	ownerRestored bool      // the node was already running, and Record.Owner has been re-enabled
 	launched      time.Time // when the start command began
 	pid           int       // the node's PID at the last poll
 	pidSince      time.Time
@@ -28,7 +28,7 @@ type oldNodeStart struct {
 	head          uint32
 	headAt        time.Time // when head last changed
 	resumed       bool
-	mustStop      bool // it can sign although the cluster has not yielded
+	mustStop      bool // the node can sign although the cluster has not yielded
 }
 
 func (c *oldNodeStart) step(ctx context.Context) (missing string, err error) {
@@ -99,7 +99,7 @@ func (c *oldNodeStart) startOrGiveUp(ctx context.Context) (missing string, err e
 	return "no process is using the data", nil
 }
 
-// findAPI finds the API of a newly started node by inspecting its process, and falls back to the record.
+// findAPI finds a newly started node's API from its process, or else from the record.
 func (c *oldNodeStart) findAPI(ctx context.Context, n *running.Node) apiEndpoints {
 	r := c.r
 	found, err := c.System.endpoints(ctx, n)
@@ -131,7 +131,7 @@ func (c *oldNodeStart) identity(n *running.Node) (accounts, keys []string) {
 	return n.All("producer-name"), signingKeys(n.Settings)
 }
 
-// noAPI reports whether an error means that the node does not support the call.
+// noAPI reports whether err means that the node does not support the call.
 func noAPI(err error) bool {
 	return errors.Is(err, errNoAPI) || errors.Is(err, node.ErrUnknownEndpoint)
 }

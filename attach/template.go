@@ -30,7 +30,7 @@ func oneTimeOptionNames(n *running.Node) (names []string) {
 	return names
 }
 
-// managedOptions maps each option that the manager sets itself to the plan's description of what replaces it.
+// managedOptions lists the options that the manager sets itself. The values are shown in the plan.
 var managedOptions = map[string]string{
 	"producer-name": "cluster.producers", "pause-on-startup": "set by Roundtable",
 	"keosd-provider-timeout": "set by Roundtable",

@@ -16,8 +16,8 @@ const (
 	stuckTimeout = time.Minute
 )
 
-// toCluster stops the old node and, if it was the producer, lets the cluster take over. If lastResort is true, any
-// member's node being ready is enough; otherwise this member's node must be ready too.
+// toCluster stops the old node and, if it was the producer, lets the cluster take over. If lastResort is true, a
+// ready node on any member is enough; otherwise this member's node must be ready too.
 func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 	m.earlyTakeover = m.oldSigns && !lastResort
 	err := m.stopOld(ctx)

@@ -51,8 +51,8 @@ func (m *move) switchToOld(ctx context.Context) error {
 	return err
 }
 
-// ensureYield ensures that the cluster will not sign alongside the old node. The recorded step is not enough, because
-// an operator may have run roundtable takeover on any member since then.
+// ensureYield ensures that the cluster will not sign alongside the old node. The recorded step is not enough: an
+// operator may have since run roundtable takeover on any member.
 func (m *move) ensureYield(ctx context.Context) error {
 	r := m.r
 	_, stateErr := m.state(ctx)
