@@ -109,7 +109,7 @@ type Source struct {
 	Except []string // paths to exclude, in the same form or as path.Match patterns for the whole path
 	Meta   Meta
 	Bases  []string // IDs of finished backups whose packs may be reused; the best two are chosen
-	Fresh  bool     // no earlier run finished, so an existing manifest cannot be ours
+	Fresh  bool     // no earlier run of this backup finished, so an existing manifest cannot be ours
 	Ahead  bool     // the node is running: store only whole segments of append-only and immutable files; no manifest
 
 	// ReadBack verifies uploaded packs while later ones are still uploading, so that Repository.Readback can skip them.
@@ -144,9 +144,8 @@ type Progress struct {
 	Text    string `json:"text,omitempty"`
 }
 
-// Keep tells a sweep which backups to keep and which to drop. An ID in both lists is kept. A backup in neither list is
-// unknown, and its manifest is never deleted. If it has no manifest, its objects are deleted only once all are older
-// than Grace.
+// Keep tells a sweep (garbage collection) which backups to keep and drop. An ID in both lists is kept. A backup in
+// neither list keeps its manifest; if it has none, its objects are deleted only once all are older than Grace.
 type Keep struct {
 	Keep  []string      `json:"keep,omitempty"`  // finished, damaged and running backups
 	Drop  []string      `json:"drop,omitempty"`  // failed and expired ones

@@ -14,8 +14,8 @@ import (
 )
 
 // Backup stores a folder: first packs and tables, then pending/<id>. If it fails or is killed, the next call resumes
-// from the packs already stored. If the backup is already pending or committed, Backup just returns its Info. With
-// Source.Ahead it writes packs, tables and ahead/<id>, which the final run with the same ID reuses.
+// from the packs already stored. If the backup is already pending or committed, Backup just returns its Info. A
+// preliminary run (Source.Ahead) writes packs, tables and ahead/<id>, which the final run with the same ID reuses.
 //
 // It returns ErrSource, ErrChain, or ErrChanged if a file was modified during the backup. Other errors come from the
 // store or the disk, and can be retried. report may be nil, and is never called concurrently.
@@ -113,7 +113,7 @@ func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*wri
 	return w, nil
 }
 
-// run reads, packs and stores concurrently, and then writes the manifest.
+// run reads, packs and stores concurrently, then writes the manifest.
 func (w *writer) run(ctx context.Context, report func(Progress)) (*manifest, error) {
 	var total int64
 	for _, f := range w.sources {
@@ -241,7 +241,7 @@ func (w *writer) finish(ctx context.Context) error {
 	return nil
 }
 
-// foreignError returns the error for a manifest that none of our writers created.
+// foreignError returns the error for a manifest that we did not write.
 func (m *manifest) foreignError() error {
 	return &Damage{Backup: m.ID, Objects: []string{m.name}, Err: ErrExchanged}
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// class categorizes a file by how nodeos writes it (facts 16 to 22).
+// class categorizes a file by how nodeos writes it (facts 16 to 22 in docs/design/nodeos.md).
 type class int
 
 const (

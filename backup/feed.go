@@ -32,7 +32,7 @@ type job struct {
 	candidates []candidate
 }
 
-// candidate holds a base's entries at the positions of a job's segments. It may have fewer entries than the job.
+// candidate holds the entries that a base (an earlier backup) has at a job's positions. It may not cover the whole job.
 type candidate struct {
 	base    *base
 	entries []entry
