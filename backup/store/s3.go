@@ -75,9 +75,9 @@ type s3Bucket struct {
 	encryption types.ServerSideEncryption
 	kms        *string
 
-	guard       atomic.Int32  // a value of type guard
-	choosing    chan struct{} // serializes the probe in chooseGuard
-	probePrefix string        // name prefix of the objects that the probe writes
+	guard       atomic.Int32  // how overwrites are prevented; of type guard
+	choosing    chan struct{} // serializes the test writes in chooseGuard
+	probePrefix string        // name prefix of the test objects
 
 	leftMarker atomic.Bool // the last deletion left a delete marker
 }

@@ -4,7 +4,7 @@
 // It provides conditional writes, so that no object is ever replaced; bandwidth limits; stall detection; retries of
 // temporary errors only; and errors with hints. It does not interpret objects, and keeps only the current one in
 // memory. It deletes nothing on its own except unfinished files left by dead processes. Errors never contain secrets.
-// Read bucket.go first, then one driver: file.go.
+// Read bucket.go first, then file.go as a sample driver.
 package store
 
 import (
@@ -28,11 +28,11 @@ type Options struct {
 	// Outage replaces Patience once the store has responded: its URL is then known to be right, and the transfer so far is
 	// worth keeping. 0: the same as Patience.
 	Outage    time.Duration
-	MaxObject int64       // bytes; Get refuses larger ones; 0: 1 GiB
+	MaxObject int64       // bytes; Get refuses larger objects; 0: 1 GiB
 	Retry     func(Retry) // called before each retry, on the retrying goroutine; nil: ignored
 }
 
-// Retry describes the next attempt.
+// Retry describes an upcoming retry.
 type Retry struct {
 	What  string        // the failed operation
 	Err   error         // a *Problem
@@ -147,7 +147,6 @@ func checkName(name string) error {
 
 func validName(name string) bool { return checkName(name) == nil }
 
-// listing converts pages into a sequence.
 func listing(page func(from string) ([]backup.Object, string, error)) iter.Seq2[backup.Object, error] {
 	return func(yield func(backup.Object, error) bool) {
 		from := ""
