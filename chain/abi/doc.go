@@ -7,7 +7,7 @@
 //
 // # JSON
 //
-// AppendJSON writes the first form below, which Firehose also uses. Encode accepts both.
+// AppendJSON writes the form in the middle column, as Firehose does. Encode also accepts the form on the right.
 //
 //	bool                   0 or 1                              true, false
 //	integers to 32 bits    a number                            a decimal string
@@ -19,7 +19,7 @@
 //	float128               "0x" and its 16 bytes in hex
 //	time_point             "2023-01-02T03:04:05.000", in UTC   RFC 3339
 //	time_point_sec         "2023-01-02T03:04:05"               RFC 3339
-//	block_timestamp_type   the same, without the half second   RFC 3339, with it
+//	block_timestamp_type   the same, without the half second   RFC 3339, which may include it
 //	name, string           a string; invalid UTF-8 is U+FFFD
 //	bytes, checksums       hex
 //	public_key             "EOS…", "PUB_R1_…", "PUB_WA_…"      "PUB_K1_…"
@@ -38,18 +38,19 @@
 //
 // An ABI from ParseFirehose decodes like Firehose's Antelope reader, which differs from the above as follows:
 //
-//   - A variant that holds a struct is that struct, without its type. One that holds a built-in type names that type,
-//     not its alias. Other alternatives are an error.
-//   - An action, a row or a base is a struct, or a variant of structs. A base or an alternative may be one alias away.
+//   - A variant that holds a struct is written as the bare struct. One that holds a built-in type is labeled with that
+//     type, not its alias. Other alternatives are an error.
+//   - An action, row or base must be a struct or a variant of structs. For a base or an alternative, only one level of
+//     aliases is resolved.
 //   - T[3] and bitset are errors. So are T[]? and T?$ if they are present, unless the inner type is an alias.
-//   - A T$ may be absent even before other fields, the ABI's types hide built-in ones, and any version is accepted.
-//   - A bool is its byte, a float32 may be "+Inf", "-Inf" or "NaN", a time_point wraps around in the year 2262, and a
-//     variable-length integer may have 64 bits.
+//   - A T$ may be absent even before other fields, the ABI's types shadow built-ins, and any version is accepted.
+//   - A bool is written as its byte value, a float32 may be "+Inf", "-Inf" or "NaN", a time_point wraps around in the
+//     year 2262, and a variable-length integer may have 64 bits.
 //
 // # Limits
 //
-// Anyone can publish an ABI, so neither ABIs nor data are trusted. Parsing takes time and memory proportional to the
-// ABI's size; a conversion, proportional to its input. Values nest at most 64 levels deep. JSON output is limited to 16
-// KiB plus 128 times the size of the data, and never exceeds 32 MiB. A WebAuthn key or signature is limited to 4 KiB.
+// Anyone can publish an ABI, so neither ABIs nor data are trusted. Parsing and conversion take time and memory
+// proportional to the size of their input. Values nest at most 64 levels deep. JSON output is limited to 16 KiB plus
+// 128 times the size of the data, and never exceeds 32 MiB. A WebAuthn key or signature is limited to 4 KiB.
 // Exceeding a limit is an error.
 package abi

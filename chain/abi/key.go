@@ -30,7 +30,7 @@ type keyFormat struct {
 	prefix string
 	legacy string // if set, replaces prefix and scheme for K1; the checksum then omits the scheme
 	size   uint64 // bytes, for K1 and R1
-	// WebAuthn appends this many bytes, followed by this many blobs.
+	// WebAuthn adds extraBytes bytes, then extraBlobs blobs.
 	extraBytes uint64
 	extraBlobs int
 	expected   string
@@ -61,7 +61,7 @@ func AppendSignature(dst, data []byte) (text, rest []byte, err error) {
 	return text, r.data, r.err
 }
 
-// content reads what follows the scheme's number.
+// content reads the bytes after the scheme number.
 func (f *keyFormat) content(r *reader, scheme uint64, maxSize int) []byte {
 	all := r.data
 	r.take(f.size)
