@@ -3,9 +3,8 @@ package clock
 import "time"
 
 // An idle manager's CPU cost is dominated by wake-ups: a wake-up costs a hundred times as much as most periodic work,
-// and ten timers that fire together need only one. So periodic work waits for the next multiple of its period, and
-// periods divide a slot or are multiples of it. This only saves wake-ups: nothing may depend on the order of the
-// timers.
+// and timers that fire together share one. So periodic work waits for the next multiple of its period, and each period
+// is a divisor or a multiple of a slot. This is only an optimization: nothing may depend on the timers' order.
 
 // tickSlack is how early a timer may fire and still count as on time, because timers drift from the wall clock.
 const tickSlack = time.Millisecond

@@ -5,8 +5,8 @@ import (
 	"unsafe"
 )
 
-// timeInternals mirrors the layout of time.Time. There is no other way to move the wall clock without the monotonic
-// one, because Add moves both. A test verifies the layout.
+// timeInternals mirrors the layout of time.Time. This is the only way to shift just the wall clock reading: Add also
+// shifts the monotonic one. A test verifies the layout.
 type timeInternals struct {
 	wall uint64 // hasMonotonic, 33 bits of seconds since 1885, 30 bits of nanoseconds
 	ext  int64
