@@ -16,8 +16,8 @@ import (
 // Config configures a member of the group. The field comments give the defaults.
 type Config struct {
 	ID  string // this member's id, never reused for another member
-	Dir string // raft's folder: log, snapshots, canary. May be empty only with Stores
-	// Incarnation identifies this process. A member that lost its log has caught up once it applies its own record with
+	Dir string // raft's folder: log, snapshots, Canary's file. May be empty only if Stores is set
+	// Incarnation identifies this process. A member that lost its log has caught up once its member record shows
 	// this incarnation (membership_lost_log.go).
 	Incarnation string
 	API         string // URL of this manager's API, spread by gossip
@@ -38,7 +38,7 @@ type Config struct {
 	Heartbeat, Election, LeaderLease time.Duration // 300 ms, 300 ms, 0.8 of the heartbeat
 	SnapshotThreshold, TrailingLogs  uint64        // 8192, 1024: they bound the size of Dir
 	DeadAfter                        time.Duration // a voter unseen for this long is removed if that is safe; 24 h
-	LeftAfter                        time.Duration // the same, for a voter that announced its departure; 1 h
+	LeftAfter                        time.Duration // like DeadAfter, for a voter that announced its departure; 1 h
 	StallAfter                       time.Duration // a write that takes longer counts as a disk stall; 1 s
 
 	// Admit checks each command on the leader just before it is appended, and may change or refuse it. It is called
@@ -50,13 +50,13 @@ type Config struct {
 
 	Network Network // nil: real TCP and UDP
 	Stores  Stores  // zero: files in Dir
-	// Hold simulates a hanging disk: each write of the log, term, vote or canary first calls it. It may be nil.
+	// Hold simulates a hanging disk: each write of the log, term or vote, and Canary, calls it first. It may be nil.
 	Hold func()
 
 	// Alerts returns the alerts that only this member can raise, to share with the others. It must not block, and may
 	// be nil.
 	Alerts func() []health.Alert
-	// Canary does one write and sync in Dir. The default writes a small file there, if Dir is set.
+	// Canary tests the disk with one write and sync in Dir. The default writes a small file there, if Dir is set.
 	Canary func() error
 	Now    func() time.Time
 	Log    *slog.Logger
@@ -79,8 +79,7 @@ func (c Config) Isolated() Config {
 type Credentials interface {
 	// Server requires a client certificate, signed by the cluster's CA, with the member's id as its common name.
 	Server() *tls.Config
-	// Client presents our certificate and accepts only that member as the server, or any member of this cluster if
-	// member is "".
+	// Client presents our certificate. The server must be the given member, or any in this cluster if member is "".
 	Client(member string) *tls.Config
 }
 

@@ -11,7 +11,7 @@ import (
 // logRepeatInterval rate-limits log lines: libraries and rejected members cause the same line several times a second.
 const logRepeatInterval = time.Minute
 
-// logLimiter counts log messages by kind, so that one of each is logged per logRepeatInterval.
+// logLimiter lets each kind of message be logged once per logRepeatInterval, and counts repeats.
 type logLimiter struct {
 	mu    sync.Mutex
 	kinds map[string]*repeated

@@ -30,7 +30,7 @@ var errDifferentHistory = errors.New("this member has a different history: were 
 // compared again.
 const rivalTTL = 10 * time.Second
 
-// sender identifies a leader's tenure, even if a term number is reused.
+// sender identifies a leader and its term, even if the term number is reused.
 type sender struct {
 	id      string
 	term    uint64
@@ -41,7 +41,7 @@ func senderOf(req *raft.AppendEntriesRequest) sender {
 	return sender{string(req.ID), req.Term, requestStamp(req).process}
 }
 
-// rival is a member that has led with a history that contradicts ours.
+// rival is a current or former leader whose history contradicts ours.
 type rival struct {
 	sender
 	address     string
@@ -77,7 +77,6 @@ func (r *rivals) prune() {
 	})
 }
 
-// list returns the rivals, sorted by id.
 func (r *rivals) list() []rival {
 	r.mu.Lock()
 	defer r.mu.Unlock()

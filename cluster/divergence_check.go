@@ -67,8 +67,8 @@ func (p position) excludes(other position) bool {
 	return other.Index <= p.Index && other.Term > p.Term || other.Index >= p.Index && other.Term < p.Term
 }
 
-// conflict returns how a request contradicts this member's log, or "". The request's term must not be outdated: a deposed
-// leader may lack committed entries.
+// conflict describes how a request contradicts this member's log, or "". The request's term must not be stale: a
+// deposed leader may lack committed entries.
 func (h *historyCheck) conflict(req *raft.AppendEntriesRequest, committed position) string {
 	sent, last := requestStamp(req), h.lastEntry()
 	leader := decodeStamp(last.Extensions).process
@@ -100,7 +100,7 @@ func missingEntryReason(committed position) string {
 }
 
 // snapshotConflict is like conflict, for a raft snapshot. A snapshot has no entries, so it compares the member restarts
-// recorded in the state's history: a restored host always restarts.
+// recorded in each state's event history: a restored host always restarts.
 func (h *historyCheck) snapshotConflict(data []byte, at, committed position) string {
 	if committed.excludes(at) {
 		return missingEntryReason(committed)
@@ -117,7 +117,7 @@ func (h *historyCheck) snapshotConflict(data []byte, at, committed position) str
 	return ""
 }
 
-// historyStart returns the index from which a state's history is complete.
+// historyStart returns the index from which State.History is complete.
 func historyStart(s *fsm.State) uint64 {
 	if lines, _ := s.Recent(); len(lines) > 0 {
 		return lines[0].Index + 1

@@ -19,14 +19,13 @@ import (
 // the raft log aside, and the member joins again.
 var ErrDiverged = errors.New("the cluster continues a different history")
 
-// divergedKey is set in the stable store from the moment a member concedes until its log is empty. Its value is the
+// divergedKey is set in the stable store after a member abandons its history, until its log is empty. Its value is the
 // name suffix for the copy of the raft folder.
 var divergedKey = []byte("roundtable/diverged")
 
-// concedeTimeout bounds one attempt to concede.
 const concedeTimeout = 5 * time.Second
 
-// resolveDivergence terminates this process once a rival's history has won.
+// resolveDivergence terminates this process once a rival (a leader with a conflicting history) has won.
 func (c *Cluster) resolveDivergence() {
 	for {
 		select {
@@ -81,7 +80,7 @@ func (c *Cluster) concede(r rival) (err error) {
 	switch err := c.proposeTo(ctx, r, fence); {
 	case errors.Is(err, errNotAppended), errors.Is(err, ErrUnknownOutcome):
 		return err
-	case err != nil: // for example, the cluster is held at an older entry version
+	case err != nil: // for example, the cluster is pinned to an older version of the entry format
 		c.log.Warn("the lost history is not fenced", logkey.Err, err)
 		text += ", and its jobs may run again"
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // A leader stamps its entries and requests, so that a follower can compare histories. The stamps go into fields that
-// raft carries but does not interpret, so older versions ignore them and no entry version is needed.
+// raft carries but does not interpret, so older versions ignore them and the entry version need not change.
 
 // A stamp is a number written by a leader, together with the id of its process. The zero stamp means unknown.
 //

@@ -27,7 +27,7 @@ const voterPollInterval = 20 * time.Millisecond
 func (c *Cluster) watchLeader() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	var handled time.Time // the leader's last contact before the most recent poll
+	var handled time.Time // the LastContact value that triggered the last poll
 	for {
 		s, changed := c.View()
 		var due <-chan time.Time
@@ -146,7 +146,7 @@ func (c *Cluster) supportsMotions(s *fsm.State, id string) bool {
 	return !s.FixedLease() && heard && recorded && n.Incarnation == m.Incarnation
 }
 
-// sendMotion sends a motion to a member. The request outlives its poll, since canceling it would close the stream.
+// sendMotion sends a motion to a member. The request may outlive pollVoters: canceling it would close the stream.
 func (c *Cluster) sendMotion(id string, m motion) (s motionReply, answered bool) {
 	if id == c.cfg.ID {
 		return c.handleMotion(id, m), true

@@ -172,7 +172,7 @@ func (l *leadership) watch(s leaderState, lost func()) (stop func()) {
 // fn to return before calling it again. If fn returns early, it is not called again in the same term. Lead returns when
 // ctx ends or the cluster is closed.
 func (c *Cluster) Lead(ctx context.Context, fn func(ctx context.Context, since time.Time)) error {
-	done := uint64(0) // term of the last leadership served
+	done := uint64(0) // the last term in which fn ran
 	for {
 		s, changed := c.leadership.now.Watch()
 		if s.leading && s.term != done {
@@ -274,7 +274,7 @@ func (c *Cluster) IsLeader() bool {
 	return c.raft.State() == raft.Leader && !c.leadership.steppedDown.Load()
 }
 
-// TransferLeadership transfers raft's leadership to another member; if to is "", to any that is up to date. It succeeds
+// TransferLeadership transfers raft's leadership to the named member, or to any up-to-date one if to is "". It succeeds
 // only once the new leader has committed an entry, because raft itself reports success on any loss of leadership. A
 // follower forwards the request to the leader. If another transfer is in progress, it waits for that to finish.
 func (c *Cluster) TransferLeadership(ctx context.Context, to string) error {

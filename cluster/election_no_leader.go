@@ -13,7 +13,7 @@ const (
 	noLeaderRetryDelay = 10 * time.Second
 )
 
-// diagnoseNoLeader checks whether the others reject this member once it has been without a leader for some time. A
+// diagnoseNoLeader waits until there has been no leader for a while, then checks if the others reject this member. A
 // member that was removed while down, or belongs to another group, would otherwise wait forever without an explanation.
 func (c *Cluster) diagnoseNoLeader() {
 	since, logged := time.Now(), ""

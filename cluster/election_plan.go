@@ -11,7 +11,7 @@ import (
 
 // This file contains the decision logic for elections that the holder starts [L15]. election.go acts on the decisions.
 
-// motion proposes to replace the leader of a term, because it is silent or its disk hangs.
+// motion is the holder's proposal to replace a term's leader, which is silent or has a hung disk.
 type motion struct {
 	Term uint64 `json:"term"`
 	// HungAt is the leader's last index when it reported a hung disk, or 0 if it reported none.
@@ -21,13 +21,12 @@ type motion struct {
 	Stand *position `json:"stand,omitempty"`
 }
 
-// asNomination returns the motion as a nomination that requires the given log position.
 func (m motion) asNomination(log position) motion {
 	m.Stand = &log
 	return m
 }
 
-// motionReply is a member's answer to a motion. The zero value is a no.
+// motionReply is a member's answer to a motion. The zero value means no. Stood is set if it has campaigned.
 type motionReply struct {
 	Agrees bool     `json:"agrees,omitempty"` // it would vote or campaign
 	Stood  bool     `json:"stood,omitempty"`
@@ -39,7 +38,7 @@ type voterState struct {
 	term    uint64
 	state   raft.RaftState
 	log     position
-	votes   bool // it is a voter and is not refilling its log
+	votes   bool // it is a voter, and is not catching up after losing its log
 	hangs   bool // its own disk hangs
 	proven  bool // its own disk has just completed a write
 	unheard bool // it has not heard from a leader within the leader lease

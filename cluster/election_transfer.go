@@ -12,14 +12,14 @@ import (
 )
 
 // Raft accepts no entries during a leadership transfer, so a hung transfer stops production. A transfer can hang in two
-// places: while waiting for stuck replication, and while sending the final message to the target. So a transfer starts
-// only if the target responds and has caught up, and the final message has a timeout.
+// places: while waiting for stuck replication, and while sending TimeoutNow to the target. So a transfer starts only if
+// the target responds and has caught up, and TimeoutNow has a timeout.
 
 // catchUpPollInterval is how often a transfer checks whether its target has caught up.
 const catchUpPollInterval = 5 * time.Millisecond
 
-// transferHere runs on the leader and transfers the leadership to a member; if to is "", to the first voter that is
-// ready. Raft returns nil on any loss of leadership.
+// transferHere runs on the leader and transfers the leadership to the named member, or to the first ready voter if to
+// is "". Raft reports any loss of leadership as success.
 func (c *Cluster) transferHere(ctx context.Context, to string) error {
 	targets := c.otherVoters()
 	if to != "" {
