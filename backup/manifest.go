@@ -152,7 +152,6 @@ func validPath(p string) error {
 // with an outdated record would vote twice.
 func isVoteRecord(name string) bool { return name == "finalizers" || name == "safety.dat" }
 
-// info describes the manifest's backup.
 func (m *manifest) info() Info {
 	i := Info{ID: m.ID, Meta: m.Meta, Size: m.Size, Data: m.Data}
 	if !m.Ahead {
@@ -187,9 +186,9 @@ func (r *Repository) manifest(ctx context.Context, prefix, id string) (*manifest
 	return r.parse(prefix, id, object)
 }
 
-// manifestThrottled is like manifest, for concurrent callers. Downloads are throttled by size (0 if unknown), so that
-// many small ones can overlap. Parsing acquires weight from the r.reading semaphore; on success, the caller must
-// release it.
+// manifestThrottled is like manifest, for concurrent callers. Downloads are limited by their total size, so many small
+// ones can overlap; size is 0 if unknown. It acquires weight units of the r.reading semaphore before parsing; on
+// success, the caller must release them.
 func (r *Repository) manifestThrottled(ctx context.Context, prefix, id string, size, weight int64) (*manifest, error) {
 	if size <= 0 {
 		size = weight
@@ -213,7 +212,6 @@ func (r *Repository) manifestThrottled(ctx context.Context, prefix, id string, s
 	return m, err
 }
 
-// manifestObject downloads a manifest.
 func (r *Repository) manifestObject(ctx context.Context, prefix, id string) ([]byte, error) {
 	object, err := r.store.Get(ctx, prefix+id)
 	if errors.Is(err, ErrUnreadable) {

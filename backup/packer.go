@@ -128,8 +128,7 @@ func (p *packer) send(ctx context.Context) error {
 	}
 }
 
-// store uploads full packs until the channel is closed. It passes the first error to fail, and uploads nothing after
-// that.
+// store uploads full packs until p.full is closed. It calls fail with the first error, and then uploads nothing more.
 func (p *packer) store(ctx context.Context, fail func(error)) {
 	for c := range p.full {
 		if ctx.Err() == nil {

@@ -14,7 +14,7 @@ import (
 )
 
 // Prove validates backups of unknown origin without reading them in full: their objects must exist, and a chain
-// snapshot must have a header that nodeos accepts and belong to the manifest's chain. It calls visit serially for each
+// snapshot must belong to the manifest's chain and have a header that nodeos accepts. It calls visit serially for each
 // backup, with nil, ErrChain, a *Damage or ErrNoBackup. Any other error aborts Prove.
 func (r *Repository) Prove(ctx context.Context, ids []string, visit func(id string, i Info, err error)) error {
 	sizes, err := r.sizes(ctx, []string{packsPrefix, tablesPrefix, manifestsPrefix})
@@ -34,7 +34,7 @@ func (r *Repository) Prove(ctx context.Context, ids []string, visit func(id stri
 	})
 }
 
-// largeManifest is the threshold, in files plus packs (about 10 MiB), at which manifests are loaded one at a time.
+// Manifests with at least largeManifest files and packs in total (about 10 MiB) are loaded one at a time.
 const largeManifest = 1 << 17
 
 // prove checks one backup. sizes lists all packs, tables and manifests.

@@ -18,7 +18,7 @@ type buffers struct {
 	packed  []byte
 }
 
-// read runs jobs until the channel is closed, discarding them once any reader has failed.
+// read runs jobs until w.jobs is closed, discarding them once any reader has failed.
 func (w *writer) read(ctx context.Context) {
 	h := &buffers{encoder: newEncoder()}
 	defer func() { _ = h.encoder.Close() }()
@@ -71,7 +71,7 @@ func (w *writer) runJob(ctx context.Context, h *buffers, j job) error {
 	return nil
 }
 
-// segment reuses entry i of a candidate if it matches the segment, and otherwise adds the segment to a pack.
+// segment reuses a base backup's entry (entry i of a candidate) if it matches, or else adds the segment to a pack.
 func (w *writer) segment(ctx context.Context, h *buffers, segment []byte, candidates []candidate, i int64) (entry, error) {
 	s := sumOf(segment)
 	for _, candidate := range candidates {

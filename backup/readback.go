@@ -19,8 +19,8 @@ import (
 // verifiedSuffix is appended to a backup's ID to name its journal of verified packs. IDs never contain '+'.
 const verifiedSuffix = "+verified"
 
-// readbackGrace is how long early verification may continue after the last upload. Readback verifies the rest, with
-// progress reports.
+// readbackGrace is how long readBackEarly may continue after the last upload. Readback verifies the remaining packs,
+// with progress reports.
 const readbackGrace = time.Minute
 
 // streamer is a Store that can read an object without holding it in memory.
@@ -120,7 +120,7 @@ func (r *Repository) verifyStream(ctx context.Context, checkers chan *checker, p
 	return nil
 }
 
-// verifiedPacks is the journal of packs read back during a backup's upload. For a large state the journal takes
+// verifiedPacks is the journal of packs read back during a backup's upload. For a large chain state it takes
 // hundreds of megabytes, so only the record offsets are kept in memory. The zero value is empty.
 type verifiedPacks struct {
 	file    *os.File

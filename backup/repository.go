@@ -28,7 +28,7 @@ type Repository struct {
 	transfers int // packs uploaded or downloaded at a time
 	packBytes int // target pack size, in bytes
 	cache     string
-	pass      int                 // how many entries a check holds in memory
+	pass      int                 // how many segment entries a verification or restore holds in memory
 	reading   *semaphore.Weighted // limits the bytes of manifests being parsed
 	fetching  *semaphore.Weighted // limits the bytes of manifests being downloaded
 	reserve   int64
@@ -40,7 +40,7 @@ type Repository struct {
 // network-bound, so this is independent of the CPU count.
 const defaultTransfers = 8
 
-// passEntries bounds the memory of a check, at about 52 bytes per entry.
+// passEntries is the value of Repository.pass. Each entry takes about 52 bytes.
 const passEntries = 1 << 19
 
 // Init creates a repository in an empty store. It returns ErrExists if there already is one, or ErrNotEmpty.
@@ -135,8 +135,8 @@ func (r *Repository) ID() string { return r.format.id }
 // Encrypted reports whether the repository is encrypted.
 func (r *Repository) Encrypted() bool { return r.keys.encrypted() }
 
-// Ready checks, before a node is interrupted, that a backup can be stored: the store must accept an object, and must
-// hold no backup of another chain (ErrChain).
+// Ready checks that a backup can be stored, before a node is interrupted for it. The store must accept an object, and
+// must hold no backup of another chain (ErrChain).
 func (r *Repository) Ready(ctx context.Context, chainID string) error {
 	name := CheckAt + rand.Text()
 	if err := r.store.Put(ctx, name, []byte("a backup begins\n")); err != nil {

@@ -81,7 +81,6 @@ func writeMark(dir string, m mark) error {
 	return durable.Write(filepath.Join(dir, Marker), append(content, '\n'))
 }
 
-// restorer is one run of Restore.
 type restorer struct {
 	m        *manifest
 	root     *os.Root // confines all access to the folder
@@ -141,7 +140,7 @@ func (r *Repository) restore(ctx context.Context, m *manifest, dir string, repor
 
 // prepareFolder creates the folder, or checks that an existing one holds a resumable restore.
 func prepareFolder(dir string, want mark) (resuming bool, err error) {
-	if err := durable.MkdirAll(dir); err != nil { // fails for root inside another user's folder
+	if err := durable.MkdirAll(dir); err != nil { // fails if run as root in another user's folder
 		return false, err
 	}
 	names, err := os.ReadDir(dir)

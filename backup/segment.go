@@ -1,8 +1,8 @@
 package backup
 
-// Segment boundaries depend only on a file's class, so unchanged data keeps its position. Segments start at 1<<shift
-// bytes and double in size after every runSegments segments, up to maxSegment. This bounds the number of segments, and
-// the existing boundaries of a growing file never move.
+// Segment boundaries depend only on a file's class (how nodeos writes it), so unchanged data keeps its position. The
+// segment size begins at 1<<shift bytes and doubles after every runSegments segments, up to maxSegment. This bounds the
+// number of segments, and the existing boundaries of a growing file never move.
 const (
 	runSegments = 1 << 17
 	maxSegment  = 8 << 20

@@ -19,7 +19,7 @@ type summary struct {
 	Version    int    `json:"version"`
 	Repository string `json:"repository"`
 	Size       int64  `json:"manifest_size"` // size of the stored manifest
-	Info       Info   `json:"info"`          // Bases is not stored; it is derived from the runs
+	Info       Info   `json:"info"`          // Bases is not stored, but derived from Packs and Tables
 	Packs      []run  `json:"packs"`
 	Tables     []run  `json:"tables"`
 
@@ -36,7 +36,7 @@ type run struct {
 
 const (
 	summaryMagic = "RTSUMM1\n"
-	maxSummary   = 1 << 18 // limits both the JSON and the object; if exceeded, the manifest is read
+	maxSummary   = 1 << 18 // limits both the JSON and the object; a larger summary is ignored
 
 	// maxRequests is how many small requests run concurrently. A remote store takes tens of milliseconds for each.
 	maxRequests = 32
@@ -84,8 +84,8 @@ func (m *manifest) summary() *summary {
 		Packs: runsOf(m.Packs), Tables: runsOf(m.Tables), computed: true}
 }
 
-// summarize describes the backup of a listed manifest; stored says whether it has a summary. It returns ErrNotFound or
-// a *Damage.
+// summarize returns the summary of the manifest object o. If stored is set, it tries the stored summary first. It may
+// fail with ErrNotFound or a *Damage.
 func (r *Repository) summarize(ctx context.Context, o Object, stored bool) (*summary, error) {
 	prefix, id, _ := strings.Cut(o.Name, "/")
 	if stored {

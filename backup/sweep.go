@@ -15,10 +15,9 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// defaultGrace is the default of Keep.Grace.
+// defaultGrace is the default for Keep.Grace.
 const defaultGrace = 30 * 24 * time.Hour
 
-// sweep is one run of Sweep.
 type sweep struct {
 	r        *Repository
 	keep     map[string]bool
@@ -51,10 +50,10 @@ func (p item) compare(o item) int {
 	return cmp.Or(cmp.Compare(p.prefix, o.prefix), cmp.Compare(p.id, o.id), cmp.Compare(p.number, o.number))
 }
 
-// Sweep deletes the backups in Keep.Drop, then the packs and tables that no manifest refers to. It keeps the objects of
-// a backup in Keep.Keep that has no manifest yet, and of an unknown backup that has a manifest or is younger than
-// Keep.Grace. If a manifest that must be kept is unreadable, its references are unknown, so Sweep fails after deleting
-// only Keep.Drop. If Sweep is killed, the next call resumes the work.
+// Sweep deletes the backups in Keep.Drop, then the packs and tables that no manifest refers to. It spares a backup in
+// Keep.Keep that has no manifest yet, and a backup in neither list if it has a manifest or is younger than Keep.Grace.
+// If a manifest that must be kept is unreadable, its references are unknown, so Sweep fails after deleting only
+// Keep.Drop. If Sweep is killed, the next call resumes the work.
 //
 // Keep.Keep must list every finished or running backup, and the bases of the running ones.
 func (r *Repository) Sweep(ctx context.Context, keep Keep, report func(Progress)) (Swept, error) {
@@ -265,19 +264,19 @@ func (s *sweep) mark(ctx context.Context) error {
 		}
 	}
 	for id := range s.keep {
-		if len(s.roots[id]) == 0 && validID(id) == nil { // it is running, or the listing was incomplete
+		if len(s.roots[id]) == 0 && validID(id) == nil { // still running, or the listing was incomplete
 			all = append(all, root{manifestsPrefix, id})
 		}
 	}
 	return forEach(ctx, maxRequests, all, func(ctx context.Context, m root) error {
 		err := s.markRoot(ctx, m)
-		if errors.Is(err, ErrNotFound) && m.prefix != manifestsPrefix { // it was committed, or failed, since the listing
+		if errors.Is(err, ErrNotFound) && m.prefix != manifestsPrefix { // the backup committed or failed meanwhile
 			err = s.markRoot(ctx, root{manifestsPrefix, m.id})
 		}
 		var damage *Damage
 		switch {
 		case errors.Is(err, ErrNotFound): // no manifest, so nothing to mark
-		case errors.As(err, &damage) && m.prefix == aheadPrefix: // it is abandoned
+		case errors.As(err, &damage) && m.prefix == aheadPrefix: // treat a damaged ahead/ manifest as abandoned
 		case err != nil:
 			err = fmt.Errorf("cannot determine which packs are still in use: %w", err)
 			if damage != nil { // after any other error, the backup may well be intact

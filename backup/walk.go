@@ -187,7 +187,7 @@ func fromFileInfo(info fs.FileInfo) (*sourceFile, error) {
 	return f, nil
 }
 
-// sameMetadata reports whether a file is unmodified, and its name and inode number were not reused by another file.
+// sameMetadata reports whether a and b are the same unmodified file, not two files with the same name and inode number.
 func sameMetadata(a, b *file) bool {
 	return a.Size == b.Size && a.MTime == b.MTime && a.CTime == b.CTime && a.CTime != 0 && a.Inode == b.Inode
 }
