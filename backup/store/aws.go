@@ -108,7 +108,7 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 			stscreds.IdentityTokenFile(creds.tokenFile),
 			func(o *stscreds.WebIdentityRoleOptions) { o.RoleSessionName = creds.session }))
 	}
-	if role != "" && !creds.keys { // the repository's own keys are used directly
+	if role != "" && !creds.keys { // access keys from Options.Env are used directly
 		c, err := newSTSClient()
 		if err != nil {
 			return cfg, err
@@ -118,8 +118,7 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 	return cfg, nil
 }
 
-// awsCredentials are the credentials specified by a repository's own variables. The zero value selects the default
-// locations.
+// awsCredentials are the credentials specified in Options.Env. The zero value selects the default locations.
 type awsCredentials struct {
 	static aws.CredentialsProvider
 	keys   bool // static holds access keys
@@ -130,8 +129,8 @@ type awsCredentials struct {
 	credentialsFiles, configFiles []string
 }
 
-// awsIdentity looks for credentials in the same order as the AWS tools. It uses the process's environment only if the
-// repository's own variables specify no credentials, because mixing the two would give an invalid identity.
+// awsIdentity looks for credentials in the same order as the AWS tools. It uses the process's environment only if
+// Options.Env specifies no credentials, because mixing the two would give an invalid identity.
 func awsIdentity(env *environment, anonymous bool) (creds awsCredentials, err error) {
 	if anonymous {
 		return awsCredentials{static: aws.AnonymousCredentials{}}, nil

@@ -40,14 +40,14 @@ func (a azureAccount) url() (string, error) {
 	return protocol + "://" + a.name + "." + domain, nil
 }
 
-// azureSecrets are the variables that each grant access on their own. If the repository sets any of them, none is read
+// azureSecrets are the variables that each grant access on their own. If Options.Env sets any of them, none is read
 // from the process's environment.
 var azureSecrets = []string{
 	"AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN", "AZURE_STORAGE_CONNECTION_STRING", "AZURE_STORAGEBLOB_CONNECTIONSTRING", "AZURE_CLIENT_ID",
 }
 
-// azureContainer determines the account and its credentials: a shared key, a shared access signature, a connection
-// string, or a principal.
+// azureContainer returns a client that authenticates with a shared key, a shared access signature, a connection string,
+// or a principal.
 func azureContainer(u *url.URL, env *environment, o policy.ClientOptions) (*container.Client, error) {
 	account := azureAccount{name: env.get("AZURE_STORAGE_ACCOUNT"), domain: env.get("AZURE_STORAGE_DOMAIN"), protocol: env.get("AZURE_STORAGE_PROTOCOL")}
 	account.emulator, _ = strconv.ParseBool(env.get("AZURE_STORAGE_IS_LOCAL_EMULATOR"))
@@ -103,8 +103,7 @@ func azureContainer(u *url.URL, env *environment, o policy.ClientOptions) (*cont
 	return container.NewClient(containerURL, identity, options)
 }
 
-// azurePrincipal signs in as the principal specified by the repository's own variables, or else uses Azure's default
-// credential sources.
+// azurePrincipal signs in as the principal specified in Options.Env, or else uses Azure's default credential sources.
 func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCredential, error) {
 	client := env.own("AZURE_CLIENT_ID")
 	if client == "" {

@@ -38,7 +38,7 @@ func (c *cloud) put(ctx context.Context, name string, body []byte) error {
 	return c.wrapNoBucket(c.create(ctx, c.prefix+name, body))
 }
 
-// errNoBucket replaces "not found" for requests that need no existing object, where only the bucket can be missing.
+// errNoBucket replaces "not found" for a write or a listing, where only the bucket can be missing.
 var errNoBucket = errors.New("the bucket does not exist")
 
 func (c *cloud) wrapNoBucket(err error) error {

@@ -40,7 +40,7 @@ type folder struct {
 var readerModes = map[string]fs.FileMode{"": 0, "owner": 0, "group": 0o040, "all": 0o044}
 
 // share gives the readable_by users access to a new folder. It keeps the setgid bit, which makes new files inherit
-// their group.
+// the folder's group.
 func (f *folder) share(dir string) error {
 	if f.shared == 0 {
 		return nil
@@ -74,7 +74,6 @@ func openFile(u *url.URL, o Options) (driver, error) {
 	return f, nil
 }
 
-// folderOf returns the folder in a URL.
 func folderOf(u *url.URL) (string, error) {
 	if u.Host != "" && u.Host != "localhost" || !filepath.IsAbs(u.Path) || filepath.Clean(u.Path) == "/" {
 		return "", errors.New("use file:///folder, with three slashes")

@@ -31,8 +31,7 @@ func googleAuthTransport(ctx context.Context, rt *transport, env *environment) (
 	return &oauth2.Transport{Base: rt, Source: taggedTokenSource{found.TokenSource}}, nil
 }
 
-// googleCredentials loads the credentials named by the repository's own variables, or else Google's default
-// credentials.
+// googleCredentials loads the credentials file named in Options.Env, or else Google's default credentials.
 func googleCredentials(ctx context.Context, env *environment) (*google.Credentials, error) {
 	path := env.own(googleKeyFile)
 	if path == "" {

@@ -119,9 +119,9 @@ func (b *s3Bucket) chooseGuard(ctx context.Context) (guard, error) {
 	return byVersion, nil
 }
 
-// createVersion writes an object, and checks for other versions before and after. It succeeds only if its version is
-// the only one, which at most one of several concurrent writers can observe. The oldest version wins and the other
-// writers withdraw theirs; until they do, a reader may get a losing version.
+// createVersion writes an object, and checks for other versions before and after. It succeeds only if it finds no
+// version but its own, which can be true for at most one concurrent writer. The oldest version wins and the other
+// writers delete theirs; until they do, a reader may get a losing version.
 func (b *s3Bucket) createVersion(ctx context.Context, name string, body []byte) error {
 	existing, err := b.versions(ctx, name)
 	switch {

@@ -31,14 +31,14 @@ type lifecycle interface {
 type expiry struct {
 	prefix string
 	days   int
-	// danger describes the rule if it may instead delete or archive current objects under the prefix.
+	// danger is set to a warning if the rule may instead delete or archive current objects under the prefix.
 	danger string
 }
 
 // backupObjects are the name prefixes of the objects that backups need.
 var backupObjects = []string{"format", "packs/", "tables/", "ahead/", "pending/", "manifests/", "summaries/"}
 
-// dangerousRules describes the rules that may affect an object whose name starts with root and one of the names.
+// dangerousRules returns the warnings of the rules that may affect objects under root+name, for any of the names.
 func dangerousRules(rules []expiry, root string, names []string) (found []string) {
 	for _, r := range rules {
 		overlaps := func(name string) bool { return r.covers(root+name) || strings.HasPrefix(r.prefix, root+name) }

@@ -76,7 +76,7 @@ func (r gcsRule) expiries(name string) (rules []expiry) {
 	selective := c.NumNewerVersions > 0 || c.DaysSinceCustomTime != nil ||
 		c.CreatedBefore != "" || c.CustomTimeBefore != "" || c.NoncurrentTimeBefore != "" ||
 		len(c.MatchesSuffix) > 0 || len(c.MatchesStorageClass) > 0
-	// A current object has no newer version, and ours have no custom time.
+	// A current object has no newer version, and our objects have no custom time.
 	current := !noncurrent && c.NumNewerVersions == 0 && c.NoncurrentTimeBefore == "" &&
 		c.DaysSinceCustomTime == nil && c.CustomTimeBefore == ""
 	var danger string

@@ -32,7 +32,7 @@ func (b *s3Bucket) expiries(ctx context.Context) ([]expiry, error) {
 	switch {
 	case refused && api.ErrorCode() == "NoSuchLifecycleConfiguration":
 		return nil, nil
-	case notImplemented(err), err == nil && len(out.Rules) == 0: // S3 has no empty configuration; this isn't S3
+	case notImplemented(err), err == nil && len(out.Rules) == 0: // real S3 never returns an empty rule list
 		return nil, errRulesHidden
 	case err != nil:
 		return nil, withPermission("s3:GetLifecycleConfiguration", err)

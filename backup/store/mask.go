@@ -28,7 +28,7 @@ func Mask(raw string) string {
 		}
 		return scheme + "://" + hidden
 	}
-	if parameters[u.Scheme] != nil && strings.Contains(u.Host, ":") { // credentials with a /, not a bucket
+	if parameters[u.Scheme] != nil && strings.Contains(u.Host, ":") { // credentials with a /, misparsed as a bucket
 		return u.Scheme + "://" + hidden
 	}
 	shown := *u
@@ -54,7 +54,7 @@ func Mask(raw string) string {
 	return s
 }
 
-// signaturePattern matches the reusable parts of signed URLs and headers.
+// signaturePattern matches the credentials in signed URLs and headers.
 var signaturePattern = regexp.MustCompile(`(?i)((?:sig|signature|x-amz-[a-z-]+|x-goog-[a-z-]+|token|accountkey|sharedaccesssignature|authorization|password)["']?[=:]\s*)[^&\s"']+|(://)[^/@\s]+@`)
 
 // maxDetail limits the length of a store's error message, in bytes.

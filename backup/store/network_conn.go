@@ -10,14 +10,15 @@ import (
 )
 
 const (
-	// ackPollInterval is how often a writer polls a full window, since the kernel does not signal when it has room.
+	// ackPollInterval is how often a writer polls a full window, since the kernel does not signal free space.
 	ackPollInterval = 4 * time.Millisecond
 	// smallWrite is the size up to which a write never waits for the window, so that TLS can close a dead connection.
 	smallWrite = 512
 )
 
-// yieldingConn is a TCP connection that keeps the link's queue short by using a window in each direction. It allows one
-// reader and one writer at a time. If the kernel does not report round-trip times, it behaves like plain TCP.
+// yieldingConn is a TCP connection that keeps the link's queue short by limiting the bytes in flight with a window in
+// each direction. It allows one reader and one writer at a time. If the kernel reports no round-trip times, it behaves
+// like plain TCP.
 type yieldingConn struct {
 	net.Conn
 	raw      syscall.RawConn
@@ -25,7 +26,7 @@ type yieldingConn struct {
 	room     int // bytes that may be written before the next check of the window
 }
 
-// dial opens a yieldingConn. A rate limit replaces the window in its direction.
+// dial opens a yieldingConn. A direction that has a rate limit uses no window.
 func (t *transport) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	dialer := net.Dialer{Timeout: t.stall, KeepAlive: 15 * time.Second}
 	conn, err := dialer.DialContext(ctx, network, address)
@@ -54,7 +55,7 @@ func (c *yieldingConn) Read(b []byte) (int, error) {
 	if c.down.due() {
 		c.inspect(func(fd int, i *unix.TCPInfo) {
 			c.down.update(flowOf(i, i.Bytes_received, i.Rcv_rtt))
-			if c.down.size > 0 { // set in every round, because the kernel's autotuning overwrites it
+			if c.down.size > 0 { // set on every update: the kernel's autotuning overwrites it
 				_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_WINDOW_CLAMP, c.down.size)
 			}
 		})

@@ -21,21 +21,21 @@ const (
 //
 // All connections to a store share one floor per direction. It is safe for concurrent use.
 type floor struct {
-	// overriddenBy is the other direction's floor, or nil. While that direction yields, this floor is off: both share
-	// one round trip, so each floor would mistake the other direction's queue for unrelated traffic and rise.
+	// overriddenBy is the other direction's floor, or nil. While that direction is throttled, this floor is off: both
+	// see the same RTT, so each floor would mistake the other direction's queue for unrelated traffic and rise.
 	overriddenBy *floor
 
 	mu      sync.Mutex
 	gain    float64               // multiplier for the current period; 0: no floor
 	rate    float64               // bytes per second, before gain is applied
-	rtt     time.Duration         // at the start of the period; later samples include our own queue
+	rtt     time.Duration         // sampled when the period began, as later samples include our queue
 	active  map[*window]time.Time // when each window last delivered data
 	began   time.Time             // start of the current period
 	bytes   uint64                // bytes delivered in that period
 	yielded time.Time             // when a persistent delay last throttled a window
 }
 
-// minSize records the bytes that w delivered in one round, and returns w's share of the floor.
+// minSize records the bytes that w delivered since its last update, and returns w's share of the floor.
 func (f *floor) minSize(w *window, delivered uint64) int {
 	now := w.last.at
 	needed := f.yielding(now) && (f.overriddenBy == nil || !f.overriddenBy.yielding(now))

@@ -8,11 +8,10 @@ const (
 	queueTarget = 25 * time.Millisecond
 	// maxSlack bounds the extra delay that is attributed to jitter or to other traffic.
 	maxSlack = 3 * queueTarget
-	// persistentRounds is how many rounds a delay must last to count as persistent. By then our other connections have
-	// drained their share of the queue.
+	// persistentRounds is how many rounds (window updates) a delay must last to count as persistent. By then our other
+	// connections have drained their share of the queue.
 	persistentRounds = 20
-	// baseAge is the minimum time for which the shortest round trip is remembered. It expires because routes can
-	// change.
+	// baseAge is the minimum time for which the shortest RTT is remembered. It expires because routes can change.
 	baseAge = time.Minute
 
 	// Window sizes, in TCP segments.
@@ -54,7 +53,7 @@ func (w *window) round() time.Duration { return max(w.last.rtt, queueTarget) }
 
 func (w *window) due() bool { return time.Since(w.last.at) >= w.round() }
 
-// update ends a round, and sizes the window from the rate that it delivered.
+// update ends a round, and sizes the window from that round's throughput.
 func (w *window) update(f flow) {
 	elapsed, delivered := f.at.Sub(w.last.at), f.bytes-w.last.bytes
 	w.last = f
@@ -86,7 +85,7 @@ func (w *window) update(f flow) {
 	case queue > queueTarget && w.rate < previous/4: // the store has paused, as it does before an object's first byte
 	case w.delayed > persistentRounds && w.lowest:
 		w.delayed, w.ambientRTT = 0, base+queueTarget
-	case queue > queueTarget: // drain the queue completely, or its delay would become part of the base
+	case queue > queueTarget: // drain the queue completely, or its delay would inflate the base RTT
 		w.shrunk, w.settled = true, true
 		w.size = min(w.size, bytesIn(base))
 		w.lowest = w.size <= least
@@ -96,14 +95,14 @@ func (w *window) update(f flow) {
 		w.size = max(w.size, 4*bytesIn(base+queueTarget))
 	}
 	w.size = max(w.size, least)
-	// A short round trip needs no floor, since w.ambientRTT absorbs its delay. The measured queue alone is unreliable:
-	// a connection opened while the link was busy has never seen it idle.
+	// The floor is needed only at a high RTT; w.ambientRTT allows for smaller delays. The queuing delay alone is
+	// unreliable: a connection opened while the link was busy has never measured the idle RTT.
 	if w.lowest && w.delayed > persistentRounds/2 && f.rtt > maxSlack+queueTarget {
 		w.floor.recordYielding(f.at)
 	}
 }
 
-// base records a round trip, and returns the idle link's round trip.
+// base records an RTT sample, and returns the idle link's RTT.
 func (w *window) base(f flow) time.Duration {
 	if w.period.IsZero() {
 		w.shortest[0] = f.rtt
