@@ -113,7 +113,7 @@ func (m *move) checkOtherProducer(ctx context.Context, state State) (known bool,
 				"stop or pause that node, then repeat the command",
 			}
 		case !known || !halfElapsed:
-			return "none of its blocks has been read yet", nil
+			return "no block from that window has been read yet", nil
 		}
 		return "", nil
 	})
