@@ -67,8 +67,8 @@ func (p position) excludes(other position) bool {
 	return other.Index <= p.Index && other.Term > p.Term || other.Index >= p.Index && other.Term < p.Term
 }
 
-// conflict describes how a request contradicts this member's log, or "". The request's term must not be stale: a
-// deposed leader may lack committed entries.
+// conflict describes how a request contradicts this member's log, or returns "". The request's term must not be
+// stale: a deposed leader may lack committed entries.
 func (h *historyCheck) conflict(req *raft.AppendEntriesRequest, committed position) string {
 	sent, last := requestStamp(req), h.lastEntry()
 	leader := decodeStamp(last.Extensions).process
