@@ -26,7 +26,7 @@ func (*chainController) Name() string { return "chain" }
 // Reconcile proposes planBinding's command.
 func (c *chainController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	own := c.node.View().ChainID
-	if own == s.Cluster.ChainID || s.Members[c.id].Incarnation != c.incarnation { // or log replay is in progress
+	if own == s.Cluster.ChainID || s.Members[c.id].Incarnation != c.incarnation { // the latter: still replaying the log
 		return 0, nil
 	}
 	if change := planBinding(s, c.cluster.Peers(), own, c.Holds(s.Lease)); change != nil {
@@ -35,7 +35,7 @@ func (c *chainController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	return 0, nil
 }
 
-// planBinding returns the command that binds the cluster to the chain of a member's node; nil for none. An existing
+// planBinding returns the command that binds the cluster to own, the local node's chain; nil for none. An existing
 // binding is replaced only before the first lease or if it is to nodeos' default chain. All nodes must also agree,
 // because an absent member may be the one with the right data.
 func planBinding(s *fsm.State, peers map[string]health.Peer, own string, holder bool) fsm.Command {

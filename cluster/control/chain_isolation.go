@@ -45,8 +45,8 @@ func planIsolation(
 	return found
 }
 
-// rejoinSlots is how long an isolation is still reported after it ends, so that the status of our orphaned blocks
-// changes directly from unconfirmed to missed.
+// rejoinSlots is how long a node is still reported as isolated after it reconnects, so that the status of our orphaned
+// blocks changes directly from unconfirmed to missed.
 const rejoinSlots = 3 * countIntervalSlots
 
 // updateIsolation updates the isolation in this member's reports.

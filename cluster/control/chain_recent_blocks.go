@@ -22,7 +22,7 @@ type recentBlocks struct {
 	blocks    map[chain.Slot]seenBlock
 	newest    chain.Slot
 	schedules []seenSchedule // ascending
-	since     chain.Slot     // slot of the first block in the current series of foreign blocks; 0: none
+	since     chain.Slot     // first slot of the current series of blocks found by foreign; 0: none
 }
 
 // seenSchedule is a schedule and the head slot at which the node first reported it; it may have been active earlier.

@@ -29,7 +29,7 @@ const countDelaySlots = 4
 // catches up quickly, but a chain that lost the newer schedule in a fork keeps the older one.
 const olderScheduleDelay = 30 * time.Second
 
-// current returns the node's view, with the state's schedule if the node's is older.
+// current returns the node's view, using the replicated schedule if the node's own is older.
 func (c *roundController) current(s *fsm.State, node NodeView) NodeView {
 	switch now := c.now(); {
 	case !node.Healthy && node.Head.Slot+keptSlots < chain.SlotAt(now.UnixMilli()):
@@ -69,7 +69,7 @@ func (c *roundController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	return requeueAfter, errs
 }
 
-// planRound returns the round for slot now; ok is true if the state has a different one.
+// planRound returns the round for slot now; the bool is true if it differs from the stored one.
 func planRound(s *fsm.State, node NodeView, now chain.Slot) (fsm.PutRound, bool) {
 	p := fsm.PutRound{Version: node.ScheduleVer, Schedule: node.Schedule, Producers: map[string]fsm.ProducerRound{}, Window: now.Window()}
 	if len(node.Schedule) == 0 { // unknown schedule: keep the known one, and report the producers' states as unknown
@@ -134,7 +134,7 @@ func oldestCountable(now chain.Slot) chain.Slot {
 }
 
 // planGap returns the range of our windows that will go uncounted: those that are too old, and those before next that
-// the node does not remember. next is 0 if no window is ready to be counted.
+// the node does not remember. next is the first slot of the next countable window, or 0.
 func planGap(s *fsm.State, now, next chain.Slot, owner func(chain.Slot) (string, bool),
 	signed func(first, last chain.Slot) (int, bool),
 ) (fsm.NoteGap, bool) {
@@ -168,8 +168,8 @@ func uncountable(s *fsm.State, first chain.Slot, owner func(chain.Slot) (string,
 	return !known
 }
 
-// countOurSlots counts our slots in a window. Slots before the first lease that the state remembers were not this
-// cluster's to sign, and are skipped.
+// countOurSlots counts our slots in a window. It skips slots before the oldest recorded lease, which were not this
+// cluster's to sign.
 func countOurSlots(s *fsm.State, first chain.Slot, owner func(chain.Slot) (string, bool), signed func(first, last chain.Slot) (int, bool)) (fsm.Window, bool) {
 	w := fsm.Window{First: first}
 	marks := []byte(strings.Repeat(".", chain.WindowSlots))

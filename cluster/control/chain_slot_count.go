@@ -112,8 +112,8 @@ func (k *recentBlocks) has(b chain.Block) bool {
 	return k.blocks[b.Slot].block == b
 }
 
-// ownerOf returns a function that finds the producer of a slot. Old slots need counting only if the chain has halted,
-// so the node's schedule still applies to them; searching for their neighboring blocks would take too long.
+// ownerOf returns a function that finds the producer of a slot. For old slots it uses the node's schedule, as searching
+// nearby blocks is too slow. They are counted only if the chain has halted, so that schedule still applies.
 func (c *countController) ownerOf(node NodeView, now chain.Slot) func(chain.Slot) (string, bool) {
 	return func(slot chain.Slot) (string, bool) {
 		if slot+keptSlots < now {
