@@ -41,7 +41,7 @@ func systemHosts(ctx context.Context, n *dnsCache) hosts {
 	}
 }
 
-// advertised returns the IP address and port at which the other managers reach this one's gossip. memberlist cannot
+// advertised returns the IP address and port at which the other managers can gossip with this one. memberlist cannot
 // advertise names, so a name is resolved here. That has two pitfalls: Debian and Ubuntu map the machine's own name to
 // 127.0.1.1 in /etc/hosts, and the resolver may be down. In either case it falls back to the last known address, the
 // bind address, or this machine's only reachable address, in that order; note says why.

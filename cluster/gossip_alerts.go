@@ -8,7 +8,7 @@ import (
 	"roundtable/cluster/health"
 )
 
-// A member's own alerts travel by gossip, which still works when its log or its certificate does not.
+// A member's own alerts travel by gossip, which still works when its raft log or certificate is broken.
 
 const (
 	maxSharedAlerts = 64 // per member

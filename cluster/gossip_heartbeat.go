@@ -23,7 +23,7 @@ type beat struct {
 	Leaving bool   `json:"y,omitempty"` // memberlist's events do not distinguish a departure from a death
 
 	Liveness *health.Report `json:"p,omitempty"` // see splitReport; nil unless there is a new report
-	Has      []uint32       `json:"h,omitempty"` // the checksums of the recipient's documents that have arrived
+	Has      []uint32       `json:"h,omitempty"` // checksums of the documents received from the recipient
 
 	// Report and Alert are exchanged only with older managers: see gossip_legacy.go.
 	Report *health.Report `json:"r,omitempty"`
@@ -32,7 +32,7 @@ type beat struct {
 
 // exchange is the state of the heartbeats and documents between this manager and another.
 type exchange struct {
-	split        bool      // it understands split reports
+	split        bool      // the peer accepts reports in two parts (see splitReport)
 	acknowledged checksums // our documents that it has received
 
 	arriving      [numDocuments]assembly
@@ -204,7 +204,6 @@ func (g *gossip) receiveChunk(c chunk) {
 	g.assembleReport(c.sender, x)
 }
 
-// decode stores a document that has arrived.
 func (x *exchange) decode(kind int, data []byte) error {
 	switch kind {
 	case docDetails:
@@ -225,8 +224,8 @@ func (x *exchange) decode(kind int, data []byte) error {
 	return nil
 }
 
-// assembleReport publishes a manager's report. A process has no report until its first details have arrived, because
-// zero-valued details would look healthy. After that, heartbeats alone keep the report fresh. The caller holds mu.
+// assembleReport publishes a manager's report. It publishes none until the first docDetails from that process arrives,
+// because zero values would look healthy. After that, heartbeats alone keep the report fresh. The caller holds mu.
 func (g *gossip) assembleReport(id string, x *exchange) {
 	if x.liveness != nil && x.details != nil && x.liveness.Incarnation == x.details.Incarnation {
 		report := joinReport(*x.liveness, *x.details)
@@ -235,7 +234,7 @@ func (g *gossip) assembleReport(id string, x *exchange) {
 	}
 }
 
-// storeReport records another manager's report. The caller holds mu.
+// storeReport records a peer's report. The caller holds mu.
 func (g *gossip) storeReport(id string, r health.Report, seen time.Time) {
 	p := g.peers[id]
 	p.Report, p.Seen = r, seen

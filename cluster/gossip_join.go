@@ -179,7 +179,6 @@ func (g *gossip) addresses() map[string]string {
 	return known
 }
 
-// saveAddresses saves the addresses for the next start.
 func (g *gossip) saveAddresses() {
 	if g.cfg.Dir == "" {
 		return

@@ -5,7 +5,7 @@ import "roundtable/cluster/health"
 // A report travels in two parts. The heartbeat carries the fields that the lease needs, all of bounded size, so that it
 // always fits into one packet. Everything else is in the details, a document of any size (gossip_documents.go).
 
-// textPending is the placeholder for a message that the heartbeat flags as set, until the details arrive.
+// textPending replaces a message that the heartbeat marks as set but whose text has not arrived yet.
 const textPending = "no details yet"
 
 // copyLiveness copies the heartbeat's fields. Add a field only if lease decisions need its latest value.

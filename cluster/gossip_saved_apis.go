@@ -11,7 +11,7 @@ func SavedAPIs(dir string) map[string]string {
 	return readAddresses(filepath.Join(dir, "apis.json"), quiet)
 }
 
-// saveAPIs saves the URLs of the members' APIs if they differ from the saved ones, and returns them.
+// saveAPIs saves the members' API URLs if they differ from saved, and returns the URLs now saved.
 func (c *Cluster) saveAPIs(saved map[string]string) map[string]string {
 	known := map[string]string{}
 	for id, m := range c.machine.view.Load().Members {

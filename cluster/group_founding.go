@@ -19,11 +19,11 @@ import (
 // member that lost its disk has one too, and a second group would grant a second lease.
 //
 //	raft state  permission  Join   what the member does
-//	yes         any         any    continues; a remaining permission is revoked
+//	yes         any         any    continues; any leftover permission is revoked
 //	no          no          empty  refuses to start
 //	no          no          some   waits to be added (membership_lost_log.go)
 //	no          yes         empty  founds at once
-//	no          yes         some   founds once the managers of all these addresses have been heard and no known manager is in a
+//	no          yes         some   founds once all these addresses have answered and no known manager is in a
 //	                               group; if one is, it waits to be added to that group
 //
 // So a founder that lost its disk and was set up again with this permission does not found a second group while any

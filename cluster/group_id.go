@@ -24,7 +24,7 @@ var recoveringKey = []byte("roundtable/recovering")
 
 func newGroupID(founder string) string { return randomHex() + "/" + founder }
 
-// recoveredGroup generates the id for a group that is recovered from a survivor.
+// recoveredGroup generates the id for a group recovered from one surviving member.
 func recoveredGroup(old, survivor string) string {
 	origin, n, _ := lineage(old)
 	return fmt.Sprintf("%s.%d.%s/%s", randomHex(), n+1, origin, survivor)

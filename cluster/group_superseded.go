@@ -21,8 +21,8 @@ type claim struct {
 const (
 	claimCheckInterval = time.Second      // minimum interval between checks of one member's claim
 	claimAlarmInterval = 10 * time.Minute // minimum interval between alarms about a claim
-	// claimConfirmPeriod is how long a claim must stay confirmed if this process has seen the member in our group. The
-	// claim may come from a copy of its home while the member itself is merely restarting.
+	// claimConfirmPeriod is how long a claim must keep passing verification if this process has seen the member in our
+	// group. It may come from a copy of the member's home while the member is merely restarting.
 	claimConfirmPeriod = 30 * time.Second
 )
 
@@ -34,10 +34,10 @@ type claimState struct {
 
 // stopIfSuperseded terminates this process when a recovery has replaced our group. Otherwise a majority that was
 // declared dead could come back and continue granting leases. One of our members must prove that it is in the new
-// group. This is not a fence, since the message may never arrive: the fence is the operator's confirmation that the
-// lost members' nodes are shut down.
+// group. The claim may never arrive, so safety depends on the operator's confirmation that the lost members' nodes are
+// shut down.
 func (c *Cluster) stopIfSuperseded() {
-	claims := map[string]*claimState{} // claims by our members; others are ignored
+	claims := map[string]*claimState{} // by member id; all non-members share the key ""
 	for {
 		select {
 		case <-c.ctx.Done():

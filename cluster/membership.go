@@ -18,7 +18,7 @@ const (
 	membershipInterval = 500 * time.Millisecond
 	promotionDelay     = 1500 * time.Millisecond // how long a nonvoter must be alive before it gets a vote
 	maxPromotionLag    = 128                     // how many entries it may be behind when promoted
-	// minVoters is the number of voters that the automatic cleanup always keeps.
+	// minVoters is the fewest voters that an automatic removal may leave.
 	minVoters = 3
 )
 
@@ -35,7 +35,7 @@ const (
 	addNonvoter changeKind = "add as nonvoter"
 	promote     changeKind = "promote to voter"
 	demote      changeKind = "demote to nonvoter"
-	resign      changeKind = "transfer the leadership" // so that the next leader can revoke its vote
+	resign      changeKind = "transfer the leadership" // so that the next leader can demote this one
 	readdress   changeKind = "change the address"
 	remove      changeKind = "remove"
 )
@@ -128,7 +128,7 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 	return change{}, false
 }
 
-// live reports whether a member was heard from very recently and its log is advancing. Gossip's own detector needs ten
+// live reports whether a member has a recent heartbeat and its log is advancing. Gossip's own detector needs ten
 // seconds to notice a failure, during which one voter too many could be removed.
 func (in membershipInput) live(id string) bool {
 	n := in.nodes[id]
@@ -203,13 +203,13 @@ func removedMembers(s *fsm.State) map[string]bool {
 	return removed
 }
 
-// authResult is the result of an attempt to authenticate a member at an address.
+// authResult is the result of authenticating a member at an address.
 type authResult struct {
 	ok    bool
 	tried time.Time
 }
 
-// authCache caches the results for one term as the leader. Not safe for concurrent use.
+// authCache caches authResults for one leadership term. Not safe for concurrent use.
 type authCache struct{ of map[string]authResult }
 
 const authRetryDelay = 5 * time.Second

@@ -20,8 +20,8 @@ import (
 //     every majority that included this member. So no later leader was elected with its forgotten vote, and whatever was
 //     committed with its forgotten acknowledgements is in that leader's log. A leader that was cut off or frozen meanwhile
 //     cannot prove this.
-//  2. It neither votes nor stands for election until its own record with this process's incarnation is applied here.
-//     Such a leader appended that entry after the loss, so everything committed before the loss precedes it in the log.
+//  2. It neither votes nor stands for election until it has applied its member record with this process's random id
+//     (incarnation). Such a leader appended that entry after the loss, so it follows all entries committed earlier.
 //
 // docs/design/cluster.md has the proof. A new member also starts out filling, which takes a few milliseconds.
 
@@ -76,7 +76,7 @@ func (c *Cluster) enableVoting() error {
 	return nil
 }
 
-// requireProvenLeader refuses raft streams from a member that has not proven that it leads without this one's help.
+// requireProvenLeader refuses raft streams from a member that has not proven that it can commit without this one.
 // Once raft has a term the check is skipped: the term came from a proven leader, and raft itself refuses older terms.
 func (c *Cluster) requireProvenLeader(leader string) error {
 	if !c.filling.Load() || c.raft.CurrentTerm() > 0 {
@@ -113,7 +113,7 @@ func (c *Cluster) requireProvenLeader(leader string) error {
 }
 
 // Consumer implements raft.Transport. It filters out vote requests while this member is filling, and all requests from
-// members with a different history.
+// members whose raft history has diverged.
 func (t *transport) Consumer() <-chan raft.RPC {
 	in := t.NetworkTransport.Consumer()
 	t.inflight.Go(func() {

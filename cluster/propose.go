@@ -21,15 +21,15 @@ const (
 
 // Propose proposes a command to the group. It sets the entry's time and proposer and, on a follower, forwards the
 // command to the leader (one hop). Once the entry is applied on this member, it returns the index at which the command
-// took effect (an earlier index if the key was seen before). A lease extension returns as soon as AnsweredLease shows
-// it.
+// took effect (an earlier index if the key was seen before). For a lease extension, it returns as soon as the leader's
+// response confirms it (see AnsweredLease).
 //
 // key is an idempotency key, "" for none. The state machine applies a key at most once, so after a lost response the
 // proposal can be retried until ctx ends. The newest 256 keys are remembered.
 //
 // The error is a *fsm.Refusal if the state refused the command; ErrNoLeader or ErrClosed if it certainly did not take
-// effect; ErrUnknownOutcome if that is unknown; ErrLagging (with the index) if it took effect and is not applied here yet.
-// Safe for concurrent use; a ctx without a deadline gets 10 s.
+// effect; ErrUnknownOutcome if that is unknown; ErrLagging (with the index) if it took effect but is not applied here
+// yet. Safe for concurrent use; a ctx without a deadline gets 10 s.
 func (c *Cluster) Propose(ctx context.Context, cmd fsm.Command, key string) (uint64, error) {
 	return c.propose(ctx, cmd, key, key != "", c.submit)
 }
@@ -37,7 +37,7 @@ func (c *Cluster) Propose(ctx context.Context, cmd fsm.Command, key string) (uin
 // attempt sends an entry to a leader once.
 type attempt func(context.Context, leaderState, fsm.Entry) (uint64, error)
 
-// propose retries through deliver, and waits until the entry is applied here.
+// propose submits the entry with retries, then waits until the entry is applied here.
 func (c *Cluster) propose(
 	ctx context.Context, cmd fsm.Command, key string, idempotent bool, try attempt,
 ) (uint64, error) {
@@ -164,7 +164,7 @@ func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) 
 		e.Command = cmd
 	}
 	state := c.machine.view.Load()
-	e.Command = state.Compatible(e.Command) // the proposer may not have seen an older member join
+	e.Command = state.Compatible(e.Command) // the proposer may be unaware of a member on an older version
 	if err := state.Understood(e.Command); err != nil {
 		return 0, err
 	}
@@ -173,7 +173,7 @@ func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) 
 			return 0, err
 		}
 	}
-	if _, ok := e.Command.(fsm.FenceHistory); ok { // At bounds the fence, so do not trust the proposer's clock
+	if _, ok := e.Command.(fsm.FenceHistory); ok { // At limits how long signing is blocked: use our clock
 		e.At = c.cfg.Now().UnixMilli()
 	}
 	data, err := fsm.Encode(e)

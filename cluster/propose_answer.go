@@ -5,7 +5,7 @@ import (
 	"roundtable/internal/feature/leaseanswer"
 )
 
-// AnsweredLease returns the newest lease of this process that a leader has sent with its answer to an extension, and a
+// AnsweredLease returns this process's newest lease as returned by a leader in response to a lease extension, and a
 // channel that is closed when it changes. That lease is committed, but may not be applied here yet [S16].
 func (c *Cluster) AnsweredLease() (fsm.Lease, <-chan struct{}) { return c.answered.Watch() }
 
@@ -24,7 +24,7 @@ func (c *Cluster) leaseToAnswer(from string, req request) *fsm.Lease {
 	return &l
 }
 
-// recordAnswer stores the lease from a member's answer, unless that member has a different history [S14].
+// recordAnswer stores the lease from a member's response, unless its raft history has diverged [S14].
 func (c *Cluster) recordAnswer(from string, l *fsm.Lease) {
 	if l == nil || c.rivals.has(from) {
 		return

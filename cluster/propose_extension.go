@@ -13,7 +13,7 @@ import (
 //
 // If the command is still unanswered after timeout, and the leader's disk hangs, the holder starts an election. timeout
 // may be zero or negative, since each leader gets at least 1.5 times Config.LeaderLease to respond. No election is
-// started while a fixed lease is in effect.
+// started while fixed_lease is set.
 func (c *Cluster) Insist(ctx context.Context, cmd fsm.Command, timeout time.Duration) error {
 	start := time.Now()
 	_, err := c.propose(ctx, cmd, "", true, func(ctx context.Context, s leaderState, e fsm.Entry) (uint64, error) {
@@ -46,14 +46,14 @@ func (l *leadership) awaitOther(ctx context.Context, leader string) bool {
 	}
 }
 
-// watchDisk tries to replace a leader whose disk hangs, from the time due until ctx ends. It asks the leader about its
-// disk, because a command lost on its way to a healthy leader also goes unanswered. It asks early, so that the answer
-// arrives by that time.
+// watchDisk tries to replace a leader whose disk hangs, starting at due and until ctx ends. It asks the leader about
+// its disk, because a command lost on its way to a healthy leader also goes unanswered. It asks early, so that the
+// answer arrives by due.
 func (c *Cluster) watchDisk(ctx context.Context, leader string, due time.Time) {
 	wait := time.Until(due) - hangThreshold(c.cfg.LeaderLease)
 	for ; clock.Sleep(ctx, wait) == nil; wait = voterPollInterval {
 		if !c.disk.proven() {
-			poke(c.disk.wanted) // check our own disk in time for the motion
+			poke(c.disk.wanted) // test our own disk before calling for an election
 		}
 		m := motion{Term: c.raft.CurrentTerm()}
 		if m.HungAt = c.queryHungIndex(leader); m.HungAt == 0 {

@@ -38,9 +38,9 @@ const (
 	opBarrier  op = "barrier"  // commit a raft barrier
 	opTransfer op = "transfer" // transfer the leadership to Member; "": any ready voter
 	opRemove   op = "remove"   // remove Member from the group
-	opSigned   op = "signed"   // blocks that this member signed in Slot
-	opMotion   op = "motion"   // reply to Motion; only sent to members that support it (election.go)
-	opHung     op = "hung"     // the leader's last index if its disk hangs; same restriction
+	opSigned   op = "signed"   // list the blocks that this member signed in Slot
+	opMotion   op = "motion"   // answer Motion, a call to replace the leader; sent only if supported (election.go)
+	opHung     op = "hung"     // return the leader's last index if its disk hangs; sent only if supported
 	opPing     op = "ping"     // no operation; a member that does not lead answers with an error, as always
 )
 

@@ -7,7 +7,7 @@ import (
 )
 
 // Members are identified by id and may change their addresses. The leader keeps the addresses in raft's configuration
-// up to date (membership.go), but there is no leader if too many members move together. So raft dials the gossiped
+// up to date (membership.go), but there is no leader if too many addresses change at once. So raft dials the gossiped
 // address first, then the configured one. The dialed member proves its id.
 
 // addressProvider gives raft's transport a member's current address.
@@ -99,7 +99,7 @@ func (c *Cluster) evict() {
 // admittedAt returns when a member was admitted by an invite, according to the state applied here.
 func (c *Cluster) admittedAt(id string) int64 { return c.machine.view.Load().Admitted(id) }
 
-// banned reports whether an operator removed a member and no invite for it was used since.
+// banned reports whether an operator removed a member and it has not used an invite since.
 func (c *Cluster) banned(id string) bool {
 	_, banned := c.machine.view.Load().Banned[id]
 	return banned

@@ -11,7 +11,7 @@ import (
 // Gossip shows only that a manager is running, not that it takes part in raft. So each member checks that its own log
 // advances, and tells the others if it does not.
 
-// catchUpTimeout is how long a member may be missing an entry that another one has applied.
+// catchUpTimeout is how long a member may be missing an entry that another member has applied.
 const catchUpTimeout = 5 * time.Second
 
 // logProgress compares this member's applied index with the highest one among the other members.

@@ -15,7 +15,7 @@ import (
 const rpcTimeout = 2 * time.Second
 
 // transport is raft's network transport with four changes for which raft has no other hook. There are more in
-// membership_lost_log.go (while this member is filling), election_transfer.go, raft_heartbeat.go and divergence.go.
+// membership_lost_log.go (for refilling a lost log), election_transfer.go, raft_heartbeat.go and divergence.go.
 //
 // 1. Raft backs off for up to 10 s after repeated failures to reach a follower (failureWait), so a restarted member
 // would lag that long. Here failed replication is retried promptly, as long as this member leads and the follower
@@ -27,7 +27,7 @@ const rpcTimeout = 2 * time.Second
 //
 //  3. Raft sends heartbeats every tenth to fifth of the timeout, which costs most of an idle manager's CPU. Here the
 //     interval is up to a third of the timeout, on ticks that all followers share: one wake-up sends them all. The
-//     first heartbeat of a leadership, and a late one (to a distant follower), are sent at once.
+//     first heartbeat of a term, and any overdue one (to a distant follower), are sent at once.
 //
 // 4. A follower recognizes its snapshot's last index only while no entry follows it. If the response to the first
 // entries after a snapshot is lost, the follower rejects the retry, and raft sends the same snapshot forever. Here a
@@ -49,7 +49,7 @@ type transport struct {
 	rejectedBy atomic.Pointer[raft.ServerID]
 	// rivalTerm is the term of the last heartbeat that went to raft's main loop, which may hang (raft_heartbeat.go).
 	rivalTerm atomic.Uint64
-	// check and rivals shield raft from other histories (divergence.go).
+	// check and rivals shield raft from diverged logs (divergence.go).
 	check  *historyCheck
 	rivals *rivals
 

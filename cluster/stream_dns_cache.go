@@ -89,7 +89,7 @@ func (n *dnsCache) reachable(ctx context.Context, address string) string {
 	return address
 }
 
-// save writes the cache to disk if it has changed.
+// save writes the cache if it has changed.
 func (n *dnsCache) save(log *slog.Logger) {
 	if n == nil || n.file == "" {
 		return

@@ -107,7 +107,6 @@ func readWelcome(r io.Reader) error {
 	return &refusedError{string(b[1 : 1+n])}
 }
 
-// refusedError means that the other side refused the stream.
 type refusedError struct{ reason string }
 
 // Error includes the peer's reason.

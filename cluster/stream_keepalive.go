@@ -14,10 +14,11 @@ import (
 
 // Opening a stream takes three round trips, too slow for an election or a leadership transfer. Also, a vote request
 // would be lost on a pooled stream to a member that has restarted. So the streams that the next leader and the holder
-// will need are opened in advance [L15]. They are probed only when a link changes, and once per keepaliveInterval.
+// will need are opened in advance [L15]. They are probed only when their conditions (type link) change, and once per
+// keepaliveInterval.
 
 const (
-	// poolSize is the number of raft's streams to one member: for heartbeats, entries and commits.
+	// poolSize is the number of raft streams per member: one each for heartbeats, entries and commits.
 	poolSize = 3
 	// keepaliveInterval is shorter than forwardIdleTimeout and the idle timeouts of firewalls.
 	keepaliveInterval = time.Minute
@@ -49,7 +50,7 @@ func needsStreams(a, b raft.Server, holder string) bool {
 
 // warmStreams keeps the streams to the other voters and to the holder open.
 func (c *Cluster) warmStreams() {
-	known := map[raft.ServerID]*atomic.Pointer[streamCheck]{} // nil mid-check, so a dead member delays no others
+	known := map[raft.ServerID]*atomic.Pointer[streamCheck]{} // nil mid-check; a dead member must not delay others
 	for clock.Sleep(c.ctx, clock.NextTick(2*tick)) == nil {
 		state, _ := c.View()
 		wanted := map[raft.ServerID]*atomic.Pointer[streamCheck]{}
