@@ -57,7 +57,7 @@ func (a *Attempt) Report(r wire.WorkReport) {
 }
 
 // nextReport returns the next report, whether it has changes, and whether more reports are pending. The cursor and
-// state go with the last batch of items; if they went earlier, a failure could permanently lose the remaining items.
+// state are sent with the last batch of items; otherwise a failure could permanently lose the remaining items.
 func (a *Attempt) nextReport() (r wire.WorkReport, hasChanges, more bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -100,7 +100,6 @@ func New(cfg Config) (*Client, error) {
 	return c, nil
 }
 
-// configureTransport applies Config.KeepAlive to t and registers it for Close.
 func (c *Client) configureTransport(t *http.Transport) *http.Transport {
 	t.DisableKeepAlives, t.IdleConnTimeout = !c.cfg.KeepAlive, time.Minute
 	c.transports = append(c.transports, t)

@@ -30,7 +30,7 @@ func (c *Client) Job(ctx context.Context, id string, opts ...Option) (wire.Job, 
 }
 
 // AddJob adds a job. If a job of the same name was added through the API, AddJob replaces it but keeps its stored
-// state. The responding member checks an action's key against the chain, so that member needs a node and the key file.
+// state. For an action job, the responding member checks the key on chain, so it needs a node and the key file.
 func (c *Client) AddJob(ctx context.Context, req wire.JobRequest, opts ...Option) (wire.JobSet, error) {
 	return call[wire.JobSet](ctx, c, http.MethodPost, "/cluster/jobs", req, opts)
 }
@@ -40,8 +40,8 @@ func (c *Client) UpdateJob(ctx context.Context, id string, patch wire.JobPatch, 
 	return call[wire.JobSet](ctx, c, http.MethodPatch, jobPath(id), patch, opts)
 }
 
-// RemoveJob removes a job and its stored state. Without force, it refuses to discard items or an unresolved
-// transaction.
+// RemoveJob removes a job and its stored state. Without force, it refuses if the job has items (see JobItems) or an
+// unresolved transaction.
 func (c *Client) RemoveJob(ctx context.Context, id string, force bool, opts ...Option) (wire.Removed, error) {
 	path := jobPath(id)
 	if force {

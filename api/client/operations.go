@@ -43,7 +43,7 @@ func (c *Client) CancelOperation(ctx context.Context, id string, opts ...Option)
 	return call[wire.Operation](ctx, c, http.MethodDelete, "/cluster/operations/"+url.PathEscape(id), nil, opts)
 }
 
-// TakeOver lets the cluster produce after a Yield or an attach. The external node must have stopped signing.
+// TakeOver lets the cluster produce after Yield or "roundtable attach". The external node must have stopped signing.
 func (c *Client) TakeOver(ctx context.Context, opts ...Option) (wire.TakenOver, error) {
 	return call[wire.TakenOver](ctx, c, http.MethodPost, "/cluster/takeover", struct{}{}, opts)
 }

@@ -32,14 +32,14 @@ func (c *Client) Claim(
 		return wire.Work{}, false, err
 	}
 	if err := resp.Decode(&work); err != nil {
-		c.move(resp.Server.URL, false) // demote it explicitly: a hedged long poll is too slow to displace it
+		c.move(resp.Server.URL, false) // try this server last next time; hedging a long poll takes too long
 		return wire.Work{}, false, err
 	}
 	return work, true, nil
 }
 
-// Report sends an attempt's next report. Repeating the last report is safe. If anything else has ended the attempt, the
-// error has the code job.attempt, and the work must stop.
+// Report sends an attempt's next report. Repeating the last report is safe. If something other than that report
+// has ended the attempt, the error has the code job.attempt, and the work must stop.
 func (c *Client) Report(ctx context.Context, req wire.ReportRequest, opts ...Option) (wire.Reported, error) {
 	return call[wire.Reported](ctx, c, http.MethodPost, "/cluster/work/report", req, opts)
 }
@@ -49,7 +49,7 @@ type Worker struct {
 	Name string   // no other worker may use it
 	Can  []string // its capabilities; it gets work from jobs that require one of them
 
-	// Do performs one attempt. Returning nil means that all work is done, up to block To. An error that matches
+	// Do performs one attempt. Returning nil means that all work is done, up to block a.To. An error that matches
 	// ErrLater retries the work without an alarm; any other fails the attempt.
 	//
 	// Do must return soon after ctx is done, which happens when the attempt times out, Work's context is done, or the
@@ -83,7 +83,6 @@ func (c *Client) Work(ctx context.Context, w Worker) error {
 	}
 }
 
-// nextWork claims until it gets work or a permanent error.
 func (c *Client) nextWork(ctx context.Context, w Worker) (wire.Work, error) {
 	req, key := wire.ClaimRequest{Worker: w.Name, Can: w.Can}, IdempotencyKey(rand.Text())
 	var rejectedSince time.Time // when the token was first rejected
