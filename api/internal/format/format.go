@@ -31,7 +31,7 @@ func Prefixed(prefix, text string) string {
 // Length formats a duration in milliseconds in the shortest form that requests accept, such as 30d or 1h30m; "" for 0.
 func Length(ms int64) string { return wire.FormatLength(ms) }
 
-// Row formats a row condition as the command line accepts it; "" for nil.
+// Row formats a condition on a contract's table row in command-line syntax; "" for nil.
 func Row(r *wire.TableRow) string {
 	if r == nil {
 		return ""
