@@ -12,19 +12,19 @@ import (
 
 const remoteMarksTTL = 500 * time.Millisecond
 
-// remoteMarks caches the holder's view of the slots in our current window, for a member whose node is missing or
-// behind.
+// remoteMarks caches the holder's marks for our current window: one character per slot, as in wire.Window.Slots. A
+// member uses them if its own node is missing or behind.
 type remoteMarks struct {
 	cfg *Config
 
 	mu       sync.Mutex
 	first    chain.Slot // first slot of the window
 	marks    string
-	at       time.Time // of the last fetch, by the real clock
+	at       time.Time // last fetch, in real time
 	fetching bool
 }
 
-// get returns the cached marks of a window. It refreshes them in the background, so no response waits for the holder.
+// get returns a window's cached marks. It refreshes them in the background, so it never waits for the holder.
 func (m *remoteMarks) get(api string, first chain.Slot) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
