@@ -83,7 +83,7 @@ func (d *Draft) Member(id string) *Draft {
 	return d
 }
 
-// Subject sets what else is affected, such as a backup or a plan.
+// Subject sets the affected object, such as a backup or a plan.
 func (d *Draft) Subject(subject string) *Draft {
 	d.alert.Subject = subject
 	return d
@@ -108,7 +108,7 @@ func (d *Draft) Hint(format string, args ...any) *Draft {
 	return d
 }
 
-// Planned makes the alert one level less severe if planned is true, meaning that an operator caused it deliberately.
+// Planned makes the alert one level less severe if planned is true: an operator caused the problem deliberately.
 func (d *Draft) Planned(planned bool) *Draft {
 	d.planned = planned
 	return d

@@ -12,10 +12,10 @@ import (
 // maxSyncedLag is how many slots a synced node may be behind. Package control uses the same limit for candidates.
 const maxSyncedLag = 2
 
-// Health returns why the local member fails a check, or "" if it passes. known is false for any other check than these:
+// Health returns why the local member fails a check, or "" if it passes. known is false unless check is one of these:
 //
 //	ready    it is a member, it knows the leader, and its node, if it has one, is running
-//	synced   its node is healthy, and its head is close to the best one
+//	synced   its node is healthy, and its head is close to the highest head
 //	holder   it may sign the current slot
 //	standby  it does not hold the lease, but is fit to
 //	leader   it is the raft leader

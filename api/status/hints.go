@@ -12,7 +12,7 @@ import (
 
 const (
 	hintTakeover = "roundtable takeover"
-	hintLease    = "roundtable lease" // says what to do before a takeover
+	hintLease    = "roundtable lease" // its output says what to do before a takeover
 )
 
 // gateOpeningCommands lists the commands that can let a member start signing.
@@ -35,7 +35,7 @@ func (s *Snapshot) makeHintsSafe(alerts *Alerts) {
 	}
 }
 
-// hasIrreplaceableNode reports whether there is a node that no other node could cover for.
+// hasIrreplaceableNode reports whether some node has no substitute.
 func (s *Snapshot) hasIrreplaceableNode() bool {
 	unique := func(id string) bool { return serving.Unique(s.State, s.Peers, id) != "" }
 	return s.State.OnlyNode() != "" || slices.ContainsFunc(s.State.MemberIDs(), unique)

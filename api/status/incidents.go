@@ -34,11 +34,11 @@ type incident struct {
 
 	blameFrom, blameTo int64  // slots missed in this period count toward the incident; Unix ms, 0 for none
 	lostHolder         string // the holder that a failover replaced
-	routine            bool   // it is an incident only if slots were missed
+	routine            bool   // report it only if slots were missed
 
 	missed        int
 	windows       int  // number of windows whose missed slots have no known cause
-	countedInBulk bool // some slots were counted in bulk, so windows is an undercount
+	countedInBulk bool // one event covered several windows, so windows is too low
 }
 
 // Incidents condenses a history to one event per problem, newest first. now is in Unix milliseconds.
@@ -210,8 +210,8 @@ func addMissedSlots(list []*incident, history []fsm.Event) []*incident {
 	return list
 }
 
-// explainedSlots returns how many of the slots between start and end the incident could have cost. A grant can explain
-// slots missed before it, because it follows the problem that it fixes; a handoff cannot.
+// explainedSlots returns how many of the slots between start and end the incident could have cost. A lease grant can
+// explain earlier missed slots, because it is a response to a failure; a handoff cannot.
 func (i *incident) explainedSlots(start, end int64) int {
 	if i.blameTo == 0 || start > i.blameTo || end < i.blameFrom {
 		return 0

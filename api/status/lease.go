@@ -24,9 +24,9 @@ func (s *Snapshot) Held() bool {
 	return l.Open() && l.Last+s.lateSlots() >= s.slot() && s.State.Members[l.Holder].Incarnation == l.Incarnation
 }
 
-// lateSlots returns how many slots past its range a lease still counts as held, if it is extended slot by slot [L11].
-// The gate waits for the extension [L4], and a block may be a slot late. Other members may see the extension one slot
-// after that.
+// lateSlots returns for how many slots after its end a lease that is extended slot by slot [L11] still counts as held.
+// The gate waits for the extension [L4], and a block may be one slot late. Other members may see the extension one slot
+// later still.
 func (s *Snapshot) lateSlots() chain.Slot {
 	switch y := s.State.Yielded; {
 	case s.State.FixedLease(), y != nil && s.State.Lease.Last+1 >= y.From:
@@ -89,8 +89,8 @@ func (s *Snapshot) leaseReason() string {
 	switch {
 	case s.holderSilent():
 		return s.silenceText() + "; " + s.silenceOutlook()
-	case elsewhere != "" && !s.Held() && s.State.Yielded == nil && !s.stateIsStale(): // outlasts a new leader's wait
-		return elsewhere
+	case elsewhere != "" && !s.Held() && s.State.Yielded == nil && !s.stateIsStale():
+		return elsewhere // checked first: it lasts longer than a new leader's initial delay
 	case s.Leading && s.LeaseCause == control.LeaseNoCandidate:
 		return reasonNoCandidate
 	case s.Leading && s.LeaseReason != "" && !stale:
@@ -109,10 +109,10 @@ func (s *Snapshot) leaseReason() string {
 	return s.inferredReason()
 }
 
-// maxGrantTime is the longest that it takes to grant a new lease after the old one ends, including an election.
+// maxGrantTime is the longest time from the end of a lease to the next grant, including an election.
 const maxGrantTime = 3 * time.Second
 
-// inferredReason explains a vacant lease without the leader's help.
+// inferredReason infers from local data why no member holds the lease.
 func (s *Snapshot) inferredReason() string {
 	reason, _, cause := control.ExplainVacancy(s.State, s.Peers, s.Now)
 	switch fence := control.Fence(s.State, s.Peers, s.slot()); {

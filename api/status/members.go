@@ -20,7 +20,7 @@ func (s *Snapshot) Members() []wire.Member {
 	return list
 }
 
-// Member combines a member's record with its latest report. The caller checks that the member exists.
+// Member combines a member's record with its latest report. The member must exist.
 func (s *Snapshot) Member(id string) wire.Member {
 	m, p := s.State.Members[id], s.Peers[id]
 	r := p.Report
@@ -96,7 +96,7 @@ func (s *Snapshot) Lag(head chain.Block) uint64 {
 	return uint64(best - head.Slot)
 }
 
-// configOKVersion is the first entry version whose members send health.Report.ConfigOK.
+// configOKVersion is the first raft entry version at which members send health.Report.ConfigOK.
 const configOKVersion = 5
 
 // ConfigOK reports whether a member's configuration is usable according to its latest report.

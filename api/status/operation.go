@@ -14,8 +14,8 @@ import (
 	"roundtable/fsm"
 )
 
-// Operation returns the view of an operation. It depends only on the state, so it omits the leader's reason for a
-// blocked operation. now is in Unix milliseconds.
+// Operation returns the view of an operation. It depends only on the state, so it omits why an operation is
+// blocked, which the leader decides. now is in Unix milliseconds.
 func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 	end := cmp.Or(o.Ended, now)
 	view := wire.Operation{
@@ -63,7 +63,7 @@ func LiveOperation(state *fsm.State, o fsm.Operation, peers map[string]health.Pe
 	return view
 }
 
-// crashText describes the nodes that crashed after their health check; "" if none did.
+// crashText lists the nodes that crashed after their health check, if any.
 func crashText(r *fsm.Roll) string {
 	var list []string
 	for _, id := range slices.Sorted(maps.Keys(r.Crashed)) {

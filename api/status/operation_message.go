@@ -24,7 +24,6 @@ func message(state *fsm.State, o fsm.Operation) string {
 	return stepText(state, o)
 }
 
-// stepText describes the current step.
 func stepText(state *fsm.State, o fsm.Operation) string {
 	step, awaited := o.Current(), waitsFor(state, o)
 	if len(step.Parts) == 0 {

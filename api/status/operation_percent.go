@@ -9,7 +9,7 @@ import (
 
 const handoffSteps = 5
 
-// taskWeights holds each step's share of a backup task in percent, roughly proportional to the step's duration.
+// taskWeights holds each step's approximate share of a backup task's duration, in percent.
 var taskWeights = map[string]map[string]int{
 	fsm.KindBackup:  {fsm.StepPrepare: 40, fsm.StepCopy: 20, fsm.StepStore: 40, fsm.StepSnapshot: 60},
 	fsm.KindRestore: {fsm.StepFetch: 80, fsm.StepReplace: 20},
@@ -47,7 +47,8 @@ func taskPercent(o fsm.Operation) (sum int) {
 	return sum
 }
 
-// rollPercent gives equal weight to each member and to the staging of an upgrade, and none to handoffs and waiting.
+// rollPercent returns a rolling operation's progress. Each member, and the staging of an upgrade, has equal weight;
+// handoffs and waiting have none.
 func rollPercent(o fsm.Operation) int {
 	r := o.Roll
 	units, sum := len(r.Members), 100*(len(r.Done)+len(r.Undone))

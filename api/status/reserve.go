@@ -11,8 +11,8 @@ import (
 	"roundtable/cluster/health"
 )
 
-// Reserve returns how early the holder extends the lease, and why. Unless the lease is fixed, only the holder knows, so
-// the values come from its report.
+// Reserve returns how early the holder extends the lease, and why. Unless the lease has a fixed length, only the holder
+// knows these values, so they come from its report.
 func (s *Snapshot) Reserve() wire.Reserve {
 	limit := int64(s.State.Cluster.Slots) * chain.SlotMillis
 	unknown := func(format string, args ...any) wire.Reserve {

@@ -12,7 +12,7 @@ import (
 	"roundtable/fsm"
 )
 
-// maxWindows limits a response to as many windows as the state stores. OwnCount may hold more.
+// maxWindows limits a response to as many windows as the state stores. Snapshot.OwnCount may hold more.
 const maxWindows = 32
 
 // Round returns the production round according to the local clock.
@@ -103,7 +103,7 @@ func (s *Snapshot) windowOwner(first chain.Slot) string {
 }
 
 // currentWindow returns our window in progress, or nil. The outcome of a window's last slots is known only after the
-// window ends, so it is still returned during the next window, until it has been counted.
+// window ends, so a window is still returned during the next one, until its slots have been counted.
 func (s *Snapshot) currentWindow() *wire.Window {
 	if len(s.State.Round.Schedule) == 0 {
 		return nil
@@ -125,8 +125,8 @@ func (s *Snapshot) currentWindow() *wire.Window {
 	}
 }
 
-// marks returns one character per slot of a window, according to the local node, or to the holder if the local node
-// knows none of the slots.
+// marks returns the outcome of each slot of a window, as in wire.Window.Slots. It asks the holder if the local node
+// knows none of the outcomes.
 func (s *Snapshot) marks(first chain.Slot) string {
 	marks := strings.Repeat(".", chain.WindowSlots)
 	if s.Marks != nil {

@@ -68,15 +68,15 @@ func (s *Snapshot) checkVerificationAges(alerts *Alerts, p fsm.Plan) {
 	}
 }
 
-// unverifiedSince returns the time, in Unix ms, since which this kind of backup is known to have gone unverified.
+// unverifiedSince returns a time (Unix ms) after which no backup of this kind has been verified.
 func (s *Snapshot) unverifiedSince(p fsm.Plan, b *BackupSummary) int64 {
 	removed := b.States[fsm.BackupExpired] > 0 ||
 		slices.ContainsFunc(s.State.Dropped, func(d fsm.Dropped) bool { return d.Repository == b.Repository })
 	if !removed {
 		return max(b.VerifiedAt, b.oldest)
 	}
-	// Before entry version 10, deleting a backup also deletes the record of its verification, so any past run may have
-	// verified one.
+	// Before raft entry version 10, deleting a backup also deletes the record of its verification, so any past run may
+	// have verified a deleted backup.
 	return max(b.VerifiedAt, cmp.Or(b.trackedSince, p.Fired, b.oldest))
 }
 

@@ -6,11 +6,11 @@ import (
 	"roundtable/cluster/health"
 )
 
-// isolationVersion is the first entry version whose members send health.Report.Isolation.
+// isolationVersion is the first raft entry version at which members send health.Report.Isolation.
 const isolationVersion = 7
 
-// lostChain reports whether all running nodes have lost the chain, and returns the report of the last node to lose it.
-// A member without a quorum cannot determine this.
+// lostChain reports whether all running nodes lack recent blocks from over a third of the producers, and returns the
+// Isolation that began last. A member without a quorum cannot determine this.
 func (s *Snapshot) lostChain() (latest health.Isolation, lost bool) {
 	if s.quorumLost() {
 		return latest, false
@@ -29,7 +29,7 @@ func (s *Snapshot) lostChain() (latest health.Isolation, lost bool) {
 	return latest, latest.Absent > 0
 }
 
-// outsideAPIResults merges the live members' results from the outside APIs.
+// outsideAPIResults merges what chain APIs outside the cluster have told the live members.
 func (s *Snapshot) outsideAPIResults() (merged health.Outside) {
 	for _, p := range s.Peers {
 		if o := p.Report.Outside; p.Alive {
@@ -77,7 +77,7 @@ func (s *Snapshot) isolationCause(isolation health.Isolation) string {
 }
 
 // unconfirmedFrom returns the first slot whose block may exist only on our nodes; 0 while they follow the chain. The
-// range includes the window before the first empty window, since no producer has built on its blocks.
+// window before the first empty one is unconfirmed too, since no producer has built on it.
 func (s *Snapshot) unconfirmedFrom() chain.Slot {
 	isolation, lost := s.lostChain()
 	if !lost {

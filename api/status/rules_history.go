@@ -6,7 +6,7 @@ import (
 	"roundtable/fsm"
 )
 
-// checkNodeHistories reports nodes that are kept down to avoid losing their history.
+// checkNodeHistories reports nodes that stay stopped so as not to lose their chain history.
 func (s *Snapshot) checkNodeHistories(alerts *Alerts) {
 	for _, id := range s.State.MemberIDs() {
 		h := s.Peers[id].Report.Watch.History
@@ -38,7 +38,7 @@ func (s *Snapshot) beingRestored(id string) bool {
 	return false
 }
 
-// historyView describes the history that a member's node keeps and how a restore affects it; nil if it keeps none.
+// historyView describes a node's chain history and how a restore affects it; nil if it keeps none.
 func historyView(r health.Report) *wire.NodeHistory {
 	h := r.History()
 	if !h.Kept() {

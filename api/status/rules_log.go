@@ -55,8 +55,7 @@ func (s *Snapshot) knownMembers() []string {
 	return slices.Compact(ids)
 }
 
-// historyConflict returns a live member that rejects another member's history, and that other member; "" if there is
-// none.
+// historyConflict returns two members, of which id is alive and rejects the raft history of other; "" if none.
 func (s *Snapshot) historyConflict() (id, other string) {
 	for _, id := range s.knownMembers() {
 		if p := s.Peers[id]; p.Alive && p.Report.DisagreesWith != "" {

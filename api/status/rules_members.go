@@ -147,11 +147,11 @@ func (s *Snapshot) suggestRepair(id string, d *Draft) {
 		d.Hint(hintRollout)
 	case !s.onOurChain(r) && s.allNodesOn(r.Chain): // for example after a test chain was reset
 		d.Detail("; all running nodes are on that chain").Hint("roundtable config set chain_id=ID")
-	case slices.ContainsFunc(r.Watch.Rooms, func(room health.Room) bool { return room.Exhausted }): // see state_full
+	case slices.ContainsFunc(r.Watch.Rooms, func(room health.Room) bool { return room.Exhausted }): // see alert state_full
 	case r.Node == "failed" && crashedWithNewBinary(r.Stability):
 		d.Detail("; it has crashed since its nodeos was replaced, so install the previous package first").
 			Hint("roundtable restart %s --wait", id)
-	case r.Watch.History.Waits(): // see checkNodeHistories; restoring any other backup loses history
+	case r.Watch.History.Waits(): // see checkNodeHistories; an unsuitable backup would lose chain history
 	case r.Forked && r.Watch.History.Kept():
 		d.Detail("; a restore moves it off that fork, but %s", r.Watch.History.Loss()).Hint(restore, id)
 	case r.Problems&health.NodeDamaged != 0 && r.Watch.History.Kept():
@@ -168,8 +168,8 @@ func crashedWithNewBinary(s health.Stability) bool {
 	return s.Program != 0 && s.CrashedAt != 0 && (s.Early || s.CrashedAt-s.ChangedAt < recentPeriod.Milliseconds())
 }
 
-// restoreCommand returns a format string for the command that restores a member. after is 0, or the block at which the
-// node is stuck; the backup must then be newer, so that peers can supply the remaining blocks.
+// restoreCommand returns a format string for the command that restores a member. If after is not 0, the node is stuck
+// at that block, and the backup must be newer so that peers can supply the remaining blocks.
 func (s *Snapshot) restoreCommand(after uint32) string {
 	for _, b := range s.State.Backups {
 		fresh := after == 0 || b.Of.Head > after && s.age(b.Created) < peerlogs.Kept
@@ -180,8 +180,7 @@ func (s *Snapshot) restoreCommand(after uint32) string {
 	return "roundtable backup restore --snapshot FILE --member %s --wait"
 }
 
-// allNodesOn reports whether a majority of the nodes are running, and all of those report the given abbreviated chain
-// id.
+// allNodesOn reports whether a majority of the nodes are running, and all running nodes report this chain id prefix.
 func (s *Snapshot) allNodesOn(chainPrefix string) bool {
 	nodes, agree := 0, 0
 	for id, m := range s.State.Members {

@@ -10,7 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-// configuredTag is the tag of the nodeos set in config.toml. Another tag may refer to the same binary.
+// configuredTag is the version tag of the nodeos binary named in config.toml. Another tag may refer to the same binary.
 const configuredTag = "genesis"
 
 // checkNodeVersions reports nodes that run different versions while no operation is changing them.
@@ -85,8 +85,8 @@ func (s *Snapshot) adviseUpgrade(d *Draft, tag string, last fsm.Operation) {
 	}
 }
 
-// rollbackCommand returns the command that rolls back the members that an upgrade left on a bad version, and that
-// upgrade's id; "" if there are none.
+// rollbackCommand returns the command to roll back members left on a bad version, and the id of the upgrade that
+// installed it. command is "" if there are no such members.
 func rollbackCommand(s *fsm.State) (command string, upgrade uint64) {
 	var tag string
 	var members []string

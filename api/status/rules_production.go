@@ -105,7 +105,7 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 		s.explainUnfit(d)
 	}
 	_, command, _ := control.ExplainVacancy(s.State, s.Peers, s.Now)
-	if s.stateFromPreviousRun() { // the saved lease may be many minutes older than the last one
+	if s.stateFromPreviousRun() { // the lease loaded from disk may be many minutes out of date
 		return
 	}
 	if command != "" && !s.stateIsStale() && !s.receivesNoGossip(s.Self) {
@@ -158,7 +158,7 @@ func (s *Snapshot) checkHolder(alerts *Alerts) {
 	case r.WithheldByNodeos():
 		alerts.Add(wire.AlertProductionWithheld, "the node of the holder %s has paused itself", holder).
 			Detail(": nodeos reports: %s; it resumes when the other finalizers vote again", r.Withheld).Member(holder)
-	case r.Withheld != "": // the manager's own inference, which must not be attributed to nodeos
+	case r.Withheld != "": // inferred by the manager, so do not attribute it to nodeos
 		alerts.Add(wire.AlertProductionWithheld, "the node of the holder %s is paused, and nodeos has not said why yet",
 			holder).Detail("; its chain shows no recent votes").Member(holder)
 	case r.Node != "running": // Paused is out of date

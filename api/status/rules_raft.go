@@ -12,14 +12,14 @@ import (
 // flappingElections is how many elections within a minute are too many. Replacing a lost leader takes one or two.
 const flappingElections = 4
 
-// transferElections is added to flappingElections unless the lease is fixed, because a holder that wins an election
+// transferElections is added to flappingElections unless the lease has a fixed length: a holder that wins an election
 // transfers the leadership [L14], which causes another election.
 const transferElections = 2
 
-// leaderFlapping reports whether there were too many elections within the last minute that the history does not
+// leaderFlapping reports whether the last minute had too many elections, not counting those that history events
 // explain.
 func (s *Snapshot) leaderFlapping() bool {
-	const window = time.Minute + 5*time.Second // the margin covers an election that follows its event
+	const window = time.Minute + 5*time.Second // 5 s extra, as an election lags the event that causes it
 	limit, extraPerTransfer := flappingElections, 0
 	if !s.State.FixedLease() {
 		limit, extraPerTransfer = limit+transferElections, 1
