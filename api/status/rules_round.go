@@ -17,11 +17,11 @@ import (
 
 const (
 	burstPeriod         = 10 * time.Minute
-	burstSlots          = 24               // more misses within burstPeriod are critical; a failover costs fewer
+	burstSlots          = 24               // critical if exceeded within burstPeriod; a failover costs fewer slots
 	missedWarningPeriod = 15 * time.Minute // after the last missed slot, the alert is a warning for this long
 
 	refusalOutOfRange = "out_of_range" // the gate's reason for refusing a slot beyond its lease
-	refusalNoLease    = "no_lease"     // this and refusalClosed are normal when the holder changes, so they are ignored
+	refusalNoLease    = "no_lease"     // ignored, like refusalClosed: both are normal when the holder changes
 	refusalClosed     = "closed"
 )
 
@@ -108,8 +108,8 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 	}
 }
 
-// slotsForEdgeCheck returns a window's slot marks, or "" if the chain has no other producer that could have caused
-// misses at the start or end of the window.
+// slotsForEdgeCheck returns w.Slots, or "" if the chain has no other producer that could have caused misses at the
+// start or end of the window.
 func (s *Snapshot) slotsForEdgeCheck(w fsm.Window) string {
 	if chain.Gapless(s.State.Round.Schedule, s.State.Cluster.Ours) {
 		return ""

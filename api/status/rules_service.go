@@ -52,7 +52,7 @@ func (s *Snapshot) checkService(alerts *Alerts) {
 
 func (s *Snapshot) hasOldHead(r health.Report) bool { return r.Head.Slot+serving.MaxHeadAge < s.slot() }
 
-// checkOldHeads reports nodes that serve old data because no member that could replace them has newer blocks.
+// checkOldHeads reports nodes that keep serving stale data because no possible replacement has newer blocks.
 func (s *Snapshot) checkOldHeads(alerts *Alerts) {
 	all := s.Serving()
 	var old []string

@@ -7,7 +7,7 @@ import (
 	"roundtable/fsm"
 )
 
-// featuresByVersion lists what each entry version adds.
+// featuresByVersion lists the features added by each version of the raft log's entry format.
 var featuresByVersion = map[uint32][]string{
 	6: {
 		"failover in one slot", "jobs", "readers", "handoffs without a holder", "recounts of missed slots",

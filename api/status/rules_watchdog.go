@@ -107,7 +107,7 @@ func adviseStateSize(d *Draft, size, limit uint64, inArgs []string) {
 	case len(inArgs) > 0:
 		d.Detail("; raise --%s to %d in node.args of %s", statesize.Option, next, strings.Join(inArgs, ", "))
 	default:
-		// The && keeps this one line from replacing the whole overlay if reading it fails.
+		// Without the &&, a failed read would replace the whole overlay with just the new setting.
 		d.Hint("old=$(roundtable config get overlay) && (echo \"$old\" | grep -v %s; echo %[1]s = %d) | "+
 			"roundtable config set --overlay - --wait", statesize.Option, next)
 	}

@@ -8,8 +8,8 @@ import (
 	"roundtable/cluster/health"
 )
 
-// Shared marks an alert about the local member that no other member can observe. Gossip carries the alert into the
-// others' status and notifications.
+// Shared marks an alert to be gossiped, so that it appears in the other members' status and notifications. Use it for
+// local problems that they cannot observe.
 func (d *Draft) Shared() *Draft {
 	d.shared = true
 	return d
@@ -32,7 +32,7 @@ func forGossip(a wire.Alert, start int64) health.Alert {
 // addSharedAlerts adds the other members' shared alerts. A hint is a command to run, and gossip is not authenticated,
 // so hints are taken from the local alert types instead.
 func (s *Snapshot) addSharedAlerts(alerts *Alerts) {
-	for _, id := range s.knownMembers() { // without a leader, a restarted member's state may have no members
+	for _, id := range s.knownMembers() { // after a restart, State.Members may be empty if there is no leader
 		for _, a := range s.Peers[id].Alerts {
 			if !s.Peers[id].Alive && a.Severity == wire.Info { // keep a dead member's problems, but not its info alerts
 				continue

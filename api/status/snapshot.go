@@ -13,8 +13,8 @@ import (
 
 const day = 24 * time.Hour
 
-// Snapshot holds the inputs of one response. They are read once, so that all parts of the response agree.
-// Methods and rules never modify a Snapshot. Its functions must not block, and each may be nil.
+// Snapshot holds the inputs of one API response. They are read once, so that the response is consistent.
+// Methods and alert rules never modify a Snapshot. Its function fields may be nil, and must not block.
 type Snapshot struct {
 	Self   string // the local member's ID
 	Now    time.Time

@@ -35,7 +35,7 @@ func Timeline(state *fsm.State, now int64) []wire.TimelineEntry {
 
 type timeline struct {
 	state         *fsm.State
-	inMaintenance map[string]bool // by scope, as of the last event that plannedChange saw
+	inMaintenance map[string]bool // by member or whole cluster, as of the last event passed to plannedChange
 	entries       []wire.TimelineEntry
 }
 
@@ -94,8 +94,8 @@ func (t *timeline) plannedChange(e fsm.Event) string {
 	return ""
 }
 
-// maintenanceChange describes a change of the maintenance setting. It ignores unchanged values, which appear in events
-// for other settings.
+// maintenanceChange describes a change of the maintenance setting. It returns "" if the value is unchanged, as in
+// events for other settings.
 func (t *timeline) maintenanceChange(scope string, on bool) string {
 	was := t.inMaintenance[scope]
 	switch t.inMaintenance[scope] = on; {
@@ -119,7 +119,7 @@ func isPlannedChange(o fsm.Operation) bool {
 	return !failed(o) && (o.Rolling() || o.Kind == fsm.KindRestore)
 }
 
-// operationText describes an operation for which isPlannedChange is true.
+// operationText describes an operation that satisfies isPlannedChange.
 func operationText(o fsm.Operation) string {
 	text := o.Kind + " of " + strings.Join(operationMembers(o), ", ")
 	switch {
