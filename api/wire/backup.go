@@ -55,7 +55,7 @@ type BackupStanding struct {
 // BackupPatch is the body of PATCH /cluster/backups/:id. Shortening a backup's retention requires the admin role.
 type BackupPatch struct {
 	Pinned  *bool   `json:"pinned,omitempty"`
-	Expires *string `json:"expires,omitempty"` // a time, a duration from now, or "" for repository retention only
+	Expires *string `json:"expires,omitempty"` // a time, a duration from now, or "" for the repository's retention
 }
 
 // BackupSet is the response to PATCH and DELETE /cluster/backups/:id.
@@ -64,7 +64,7 @@ type BackupSet struct {
 	Backup Backup `json:"backup"`
 }
 
-// BackupRequest is the body of POST /cluster/backup. Its fields mean the same in the request types below.
+// BackupRequest is the body of POST /cluster/backup. It documents the fields shared by the request types below.
 type BackupRequest struct {
 	Kind       string `json:"kind"`                 // data, snapshot
 	Member     string `json:"member,omitempty"`     // default: the best standby

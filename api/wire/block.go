@@ -4,14 +4,14 @@ import "roundtable/chain"
 
 // BlockLookup is the response of GET /cluster/blocks.
 type BlockLookup struct {
-	Block  ChainBlock `json:"block,omitzero"` // the requested block, or the last one at or before the time
+	Block  ChainBlock `json:"block,omitzero"` // the requested block, or the last one no later than At
 	At     string     `json:"at,omitempty"`   // the requested time
 	Gap    *BlockGap  `json:"gap,omitempty"`  // set if that time's slot has no block
 	Member string     `json:"member"`         // the member whose node was queried
-	Calls  int        `json:"calls"`          // requests to that node
+	Calls  int        `json:"calls"`          // number of requests sent to that node
 
-	// Estimate is a predicted block number, which replaces Block for a future time if an estimate was requested. It
-	// assumes that no slot is missed until then.
+	// Estimate is the predicted block number at a future time, assuming no missed slots. It is set instead of Block if
+	// an estimate was requested.
 	Estimate uint32 `json:"estimate,omitempty"`
 }
 

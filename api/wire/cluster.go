@@ -30,7 +30,7 @@ type Overview struct {
 
 	Signing *Signing `json:"signing,omitempty"` // omitted by older managers
 
-	Jobs *JobSummary `json:"jobs,omitempty"` // omitted without jobs or job files
+	Jobs *JobSummary `json:"jobs,omitempty"` // omitted if there are no jobs or job files
 
 	Finality *Finality `json:"finality,omitempty"` // omitted by older managers
 
@@ -88,7 +88,7 @@ type Rollout struct {
 	Operation string `json:"operation,omitempty"` // the running or failed rollout
 	Revision  uint64 `json:"revision"`            // of the overlay; increases with each change
 
-	Discarded         string `json:"discarded,omitempty"`          // the failed rollout that restored the old overlay
+	Discarded         string `json:"discarded,omitempty"`          // the rollout whose failure reverted the overlay
 	DiscardedRevision uint64 `json:"discarded_revision,omitempty"` // of the overlay that failed
 }
 

@@ -2,7 +2,7 @@ package wire
 
 // ClusterVersion is the response to GET /cluster/version: the state of an upgrade of Roundtable itself.
 type ClusterVersion struct {
-	InUse  uint32 `json:"in_use"` // the entry version of the log; any binary that supports it can be a member
+	InUse  uint32 `json:"in_use"` // the raft log's entry format version; members may run any binary that supports it
 	Newest uint32 `json:"newest"` // the highest entry version that the responding member supports
 	// Finalized is false while InUse is below Newest, so that members can still be downgraded.
 	Finalized bool `json:"finalized"`
@@ -16,7 +16,7 @@ type ClusterVersion struct {
 type MemberProgram struct {
 	ID           string `json:"id"`
 	Version      string `json:"version"`                 // of Roundtable, as last recorded
-	EntryVersion uint32 `json:"entry_version,omitempty"` // the highest that it supports; omitted if unknown
+	EntryVersion uint32 `json:"entry_version,omitempty"` // the highest supported; omitted if unknown
 	Obstacle     string `json:"obstacle,omitempty"`      // why this member prevents finalization
 }
 

@@ -24,7 +24,7 @@ type Event struct {
 	Until   string `json:"until,omitempty"`
 }
 
-// Gap reports that the history no longer reaches back to where a stream resumes.
+// Gap reports that a resumed stream has missed events that are no longer in the history.
 type Gap struct {
 	After  string `json:"after"`  // id of the last event that the client has
 	Oldest uint64 `json:"oldest"` // index of the oldest remaining event

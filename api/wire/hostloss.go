@@ -9,8 +9,8 @@ type HostLoss struct {
 // Risk is one capability that would be lost.
 type Risk struct {
 	Need string `json:"need"` // majority, standby, chain, finalizer, ca, jobs, backups, notify or settings
-	// Severity is Warning if production or a configured failover would stop, or if the survivors have different
-	// settings. Otherwise it is Info, or "unknown".
+	// Severity is Warning if production or a configured failover would stop, or if the remaining members' settings
+	// differ. Otherwise it is Info, or "unknown".
 	Severity string `json:"severity"`
 	Text     string `json:"text"`
 }

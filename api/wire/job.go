@@ -24,7 +24,7 @@ const (
 	JobRunning  = "running"  // an attempt is running
 	JobWaiting  = "waiting"  // a run is due, queued or has begun, but no attempt is running
 	JobIdle     = "idle"     // until its next run
-	JobFinished = "finished" // its block range is done, or its one scheduled block has passed
+	JobFinished = "finished" // its block range is done, or its AtBlock has passed
 	JobDisabled = "disabled"
 	JobOrphaned = "orphaned" // no member has its file any more
 )
@@ -98,7 +98,7 @@ type JobDefinition struct {
 	MoreActions []JobAction `json:"more_actions,omitempty"` // after Action, in the same transaction
 }
 
-// JobAction is an action of an action job.
+// JobAction is a contract action that a job sends.
 type JobAction struct {
 	Account    string          `json:"account"`
 	Name       string          `json:"name"`
@@ -150,10 +150,10 @@ type JobFiring struct {
 	Running     []JobAttempt    `json:"running"`
 	Retry       string          `json:"retry,omitempty"`       // time of the next attempt, during backoff
 	Message     string          `json:"message,omitempty"`     // the last message or error
-	Later       bool            `json:"later,omitempty"`       // every attempt so far has reported "later"
+	Later       bool            `json:"later,omitempty"`       // every attempt so far has asked to be retried later
 	Transaction string          `json:"transaction,omitempty"` // id of the signed transaction, until it is irreversible
 	Expires     string          `json:"expires,omitempty"`     // when that transaction expires
-	Doubt       string          `json:"doubt,omitempty"`       // why an operator must declare its outcome (settle)
+	Doubt       string          `json:"doubt,omitempty"`       // why an operator must declare the outcome (SettleRequest)
 	Span        JobSpan         `json:"span,omitzero"`         // where to look for its action, if its outcome is unknown
 }
 
@@ -168,7 +168,7 @@ type JobSpan struct {
 // DroppedFirings are one or more runs that never started, because the queue was full or the job had to wait.
 type DroppedFirings struct {
 	Due   string `json:"due"`             // when the first was due
-	Block uint32 `json:"block,omitempty"` // its due block, or the result block of the job that this job follows
+	Block uint32 `json:"block,omitempty"` // the block it was due at, or the followed job's JobResult.Block
 	Count uint64 `json:"count"`
 }
 
@@ -234,7 +234,7 @@ type RedoRequest struct {
 type JobRun struct {
 	Job     string     `json:"job"`
 	Request uint64     `json:"request"`          // identifies the run: see JobResult.Request
-	Result  *JobResult `json:"result,omitempty"` // any outcome; omitted if the run was not seen to finish
+	Result  *JobResult `json:"result,omitempty"` // even if it failed; omitted if it is not known to have finished
 }
 
 // JobItem is an element of GET /cluster/jobs/:id/items.
@@ -262,5 +262,5 @@ type JobLog struct {
 // Values of Error.Code for jobs, besides the rules of package fsm.
 const (
 	CodeJobCheck     = "job.check"     // the key, its permission or the data is wrong
-	CodeJobUnchecked = "job.unchecked" // this member cannot check those, or has no head block
+	CodeJobUnchecked = "job.unchecked" // this member cannot verify them, or has no head block
 )

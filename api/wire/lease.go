@@ -23,7 +23,7 @@ type Lease struct {
 	OtherNode *OtherNode `json:"other_node,omitempty"` // omitted by older managers
 }
 
-// OtherNode is what the members' nodes have seen of a node outside the cluster that has our keys. An empty time means
+// OtherNode is evidence, from the members' nodes, of a node outside the cluster that has our keys. An empty time means
 // unknown, not that there is no such node.
 type OtherNode struct {
 	// Seen is set if that node signed in the last round or voted in the last few seconds, or a slot was signed twice.
@@ -34,7 +34,7 @@ type OtherNode struct {
 	VotedAt  string `json:"voted_at,omitempty"`  // the last vote of our active finalizer key, if no member has that key
 }
 
-// Reserve is the margin, beyond one slot, by which the holder extends its lease early, or the length of a fixed lease.
+// Reserve is how early the holder extends its lease, in addition to one slot. For a fixed lease, it is the length.
 type Reserve struct {
 	Fixed   bool   `json:"fixed"`
 	Ms      *int64 `json:"ms,omitempty"` // nil if unknown
@@ -62,7 +62,7 @@ type Candidate struct {
 	Reason string `json:"reason,omitempty"` // why it is not fit
 }
 
-// PastLease is an earlier lease, with the range that it could sign.
+// PastLease is an earlier lease and the slots that it covered.
 type PastLease struct {
 	Epoch    uint64     `json:"epoch"`
 	Holder   string     `json:"holder"`

@@ -11,7 +11,7 @@ const (
 	RoleRelay   = "relay" // a node of a cluster without a producer
 )
 
-// Member is a manager and its node, from its record in the state and its latest gossip report.
+// Member describes a manager and its node, based on the cluster state and its latest gossip report.
 type Member struct {
 	ID            string  `json:"id"`
 	Role          string  `json:"role"` // holder, standby, witness, reader, relay

@@ -39,7 +39,7 @@ type Operation struct {
 
 	// Parameters of a backup operation.
 	Repository string   `json:"repository,omitempty"`
-	Copies     string   `json:"copies,omitempty"`  // backup: data or snapshot
+	Copies     string   `json:"copies,omitempty"`  // backup: the kind, data or snapshot
 	Backup     string   `json:"backup,omitempty"`  // id of the backup being made, restored or verified
 	Member     string   `json:"member,omitempty"`  // the assigned member, once known; restore: the target
 	Keep       string   `json:"keep,omitempty"`    // backup: retention, such as 30d
@@ -64,10 +64,10 @@ const (
 	UndoAll    = "all"
 )
 
-// Step is a finished or current step of an operation.
+// Step is an operation's finished or current step.
 type Step struct {
 	Name     string  `json:"name"`
-	Assignee string  `json:"assignee"` // empty for the leader, or for the members in Parts
+	Assignee string  `json:"assignee"` // empty if the leader or the members in Parts run the step
 	Since    string  `json:"since"`
 	Seconds  float64 `json:"seconds"`
 	Parts    []Part  `json:"parts,omitempty"` // by member

@@ -22,7 +22,7 @@ const (
 // Values of Reader.Advice.
 const (
 	AdviceNoConsole = "no_console" // the node is stuck at a block with too much contract console output
-	AdviceOneBlocks = "one_blocks" // a relayer is connected, and there are no one-block files for it
+	AdviceOneBlocks = "one_blocks" // a Firehose relayer is connected, but has no one-block files
 )
 
 // Reader is the response to GET /v1/reader: the state of one member's reader. A block number of 0 means that there is
@@ -62,7 +62,7 @@ type Reader struct {
 	FillError    string       `json:"fill_error,omitempty"` // error from the last attempt to fill a gap from other readers
 
 	FirstConflict string       `json:"first_conflict,omitempty"` // the name of one file in Conflicts
-	Unchecked     []BlockRange `json:"unchecked,omitempty"`      // ranges not yet found in the store
+	Unchecked     []BlockRange `json:"unchecked,omitempty"`      // blocks not yet seen in the store
 
 	Listen      string         `json:"listen"`                 // the gRPC address; "" while it is not listening
 	ListenError string         `json:"listen_error,omitempty"` // why it is not listening; it keeps reading, and retries

@@ -29,7 +29,7 @@ type Round struct {
 	Uncounted []Uncounted `json:"uncounted,omitempty"` // periods missing from the totals, newest first
 	// CountedSince is when this cluster began counting slots, if less than 30 days ago.
 	CountedSince string `json:"counted_since,omitempty"`
-	// UnconfirmedSince is set while the cluster has lost the chain: later blocks may exist only on our nodes.
+	// UnconfirmedSince is set while AlertChainLost is raised: later blocks may exist only on our nodes.
 	UnconfirmedSince string `json:"unconfirmed_since,omitempty"`
 	// ConfirmedUntil is the time of the newest block that both our nodes and an external API have.
 	ConfirmedUntil string `json:"confirmed_until,omitempty"`

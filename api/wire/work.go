@@ -2,17 +2,17 @@ package wire
 
 import "encoding/json"
 
-// Work describes one attempt. A command reads it from stdin, and a worker gets it when it claims work.
+// Work describes one attempt to run a job. A command reads it from stdin, and a worker gets it when it claims work.
 type Work struct {
 	Job     string `json:"job"`
-	Firing  uint64 `json:"firing"`  // the same for all attempts of one run; 0 for a removal
+	Firing  uint64 `json:"firing"`  // the run's number, shared by its attempts; 0 if Remove is set
 	Attempt uint64 `json:"attempt"` // never reused; a higher number supersedes a lower one
 	Trigger string `json:"trigger"` // schedule, event, manual, redo or remove
 	Due     string `json:"due"`
 	Timeout int64  `json:"timeout_ms"`
 	Silence int64  `json:"silence_ms,omitempty"` // a worker that sends no report for this long is replaced
 
-	Block  uint32     `json:"block,omitempty"` // the due block, if the schedule has one
+	Block  uint32     `json:"block,omitempty"` // the block at which the run is due, if any
 	Event  *WorkEvent `json:"event,omitempty"`
 	From   uint32     `json:"from,omitempty"` // the blocks to process, inclusive
 	To     uint32     `json:"to,omitempty"`
