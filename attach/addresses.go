@@ -39,7 +39,7 @@ func endpoints(n *running.Node, ctr *container) apiEndpoints {
 	return apiEndpoints{chain: find("chain_ro"), producer: find("producer_ro"), resume: find("producer_rw")}
 }
 
-// endpoints finds a node's API, for example after the old node has restarted.
+// endpoints finds a node's API, e.g. after the old node restarts.
 func (s *System) endpoints(ctx context.Context, n *running.Node) (apiEndpoints, error) {
 	ctr, err := s.containerOf(ctx, n)
 	return endpoints(n, ctr), err
@@ -49,8 +49,8 @@ func (s *System) endpoints(ctx context.Context, n *running.Node) (apiEndpoints, 
 const httpPort, p2pPort = 8888, 9876
 
 // chooseAddresses decides where the new node listens. Its API is unauthenticated and can pause production, so it stays
-// on loopback. If the old chain API was not on loopback, the public API takes over its address. No address exposes more
-// APIs than it did before.
+// on loopback. If the old chain API was not on loopback, the manager's public API takes over its address. No address
+// exposes more APIs than before.
 func (p *Plan) chooseAddresses(ctx context.Context, ctr *container) (err error) {
 	n := &p.Node
 	if !n.Isolated {
@@ -164,8 +164,8 @@ func (p *Plan) configuredPorts() (all []int) {
 	return all
 }
 
-// freeAddress returns a loopback address with the lowest port, starting at first, that is neither in use nor configured
-// for the node.
+// freeAddress returns a loopback address with the lowest port >= first that is neither in use nor configured for the
+// node.
 func (p *Plan) freeAddress(ctx context.Context, first int) (string, error) {
 	const tries, lastPort = 100, 65535
 	first = min(first, lastPort-tries)

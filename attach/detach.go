@@ -90,7 +90,6 @@ func (m *move) undoPreparation(ctx context.Context) (string, error) {
 	return m.removeMember(ctx)
 }
 
-// detach runs the preliminary checks and switches to the old node.
 func (m *move) detach(ctx context.Context, oldRunning bool) (string, error) {
 	r := m.r
 	state, err := m.ensureManager(ctx, !oldRunning)
@@ -121,7 +120,7 @@ func (m *move) detach(ctx context.Context, oldRunning bool) (string, error) {
 }
 
 // ensureManager starts the manager if necessary, since only it can report the cluster's state. If the manager does not
-// respond, it returns the zero State, and an old node that can sign will not be started.
+// respond, the State is zero, and an old node that can sign will not be started.
 func (m *move) ensureManager(ctx context.Context, withNode bool) (State, error) {
 	if _, err := m.state(ctx); err != nil {
 		if !m.canStartManager() || m.noMemberCanSign() || m.NoSigner {
@@ -165,8 +164,8 @@ func (m *move) checkSwitchBack(ctx context.Context, state State) error {
 	accounts, keys := slices.Concat(r.Accounts, values(config, "producer-name")), slices.Concat(r.Keys, signingKeys(config))
 	schedules, scheduleErr := query(ctx, m.host, state.NodeAPI, nodeAPI.Schedule)
 	match := compareKeys(schedules, accounts, keys)
-	// Earlier releases marked every unpaused node as the producer, so a node that they recorded as a standby is paused
-	// or has no key.
+	// Earlier releases recorded every unpaused node as the producer, so a standby in their records is paused or has
+	// no key.
 	passive := r.Paused || r.PausedByArgument || startsPaused(config) || len(accounts) == 0 || r.Process.PID == 0
 	switch {
 	case r.Produced && len(match.missingKeys) > 0 && len(keys) > 0:
@@ -285,7 +284,7 @@ func (m *move) keepProduction(ctx context.Context) (string, error) {
 }
 
 // removeMember removes the member once the old node is working and no fallback is needed. Only the member's own manager
-// may remove it, so the manager is started again. Its node does not start, because the data is in use.
+// may remove it, so the manager is restarted. Its node does not start, because the old node is using the data.
 func (m *move) removeMember(ctx context.Context) (string, error) {
 	r := m.r
 	state, stateErr := m.state(ctx)
@@ -315,14 +314,14 @@ func (m *move) removeMember(ctx context.Context) (string, error) {
 	if old, err := m.oldNodes(); err != nil || len(old) == 0 {
 		return "", errors.Join(errors.New("the old node has exited in the meantime"), err)
 	}
-	if !m.externalFinalizer { // activating this key would deactivate another unmanaged node's finalizer key
+	if !m.externalFinalizer { // activating the old node's finalizer key would displace another unmanaged node's
 		m.warnAboutFinalizerKey()
 	}
 	return m.cleanUp(ctx, Detached)
 }
 
-// warnAboutFinalizerKey warns that the old node might not vote, because a manager activates another member's key when
-// it stops.
+// warnAboutFinalizerKey warns that the old node might not vote, because a stopping manager activates another member's
+// key.
 func (m *move) warnAboutFinalizerKey() {
 	config, _ := m.r.oldSettings()
 	for _, provider := range values(config, "signature-provider") {

@@ -16,7 +16,7 @@ import (
 
 const (
 	requestTimeout = 3 * time.Second  // for each request to the old node
-	maxHeadDelay   = 10 * time.Second // head lag, on top of one round, that still counts as in sync
+	maxHeadDelay   = 10 * time.Second // a node is in sync if its head lags by less than one round plus this
 	logTail        = 16 << 20         // how many bytes at the end of its log are searched
 )
 
@@ -24,7 +24,7 @@ func (e Endpoint) dial() (*node.Client, error) {
 	return node.NewClient(node.ClientConfig{Addr: e.Address, Host: e.Host, Timeout: requestTimeout})
 }
 
-// observe collects the evidence, other than keys, that determines the node's role.
+// observe collects the evidence for the node's role, except its keys.
 func (p *Plan) observe(ctx context.Context, s *System) {
 	n, e := &p.Node, &p.evidence
 	e.accounts, e.edited = n.All("producer-name"), n.Edited

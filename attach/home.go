@@ -60,7 +60,7 @@ func (m *move) cleanUp(ctx context.Context, last Step) (home string, err error) 
 	if err := r.write(last); err != nil {
 		return "", err
 	}
-	if !r.isRetired() { // once retired, the unit and data may belong to a new manager
+	if !r.isRetired() { // after the rename, the unit and data may belong to a new manager
 		if err := errors.Join(m.System.uninstall(ctx, r), r.dropDataLock()); err != nil {
 			return "", err
 		}
@@ -119,7 +119,7 @@ func (r *Record) retire() error {
 }
 
 // isUnrelatedEntry reports whether an entry in the home does not belong to the manager: it predates the attach, is a
-// retired home, or is needed by the old node.
+// detached home, or is needed by the old node.
 func (r *Record) isUnrelatedEntry(name string) bool {
 	if name == "lost+found" || strings.Contains(name, detachedMarker) || slices.Contains(r.Found, name) {
 		return true

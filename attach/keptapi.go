@@ -20,8 +20,8 @@ func (p *Plan) hasHTTP() bool {
 	return p.Node.Get("http-server-address") != "" || slices.ContainsFunc(nodeargs.Categories, has)
 }
 
-// keepAPIsAt adds template lines that serve the old node's API categories at an address. Categories that control the
-// node are kept only if the address is local.
+// keepAPIsAt adds config.ini template lines that serve the old node's API categories at an address. Categories that
+// control the node are kept only if the address is local.
 func (p *Plan) keepAPIsAt(address string, local bool) {
 	s := p.Settings
 	var kept []string

@@ -19,7 +19,7 @@ const (
 	stopTimeout = 30 * time.Second
 )
 
-// startManager starts the manager unless it is running, and waits until it answers.
+// startManager starts the manager if necessary, and waits until it answers.
 func (m *move) startManager(ctx context.Context) error {
 	var start *job
 	tries := 0
@@ -94,7 +94,7 @@ func (r *Record) installed() bool {
 	})
 }
 
-// awaitNode returns the manager's latest state. If wanted is set, it first gives the member's node time to catch up.
+// awaitNode returns the manager's latest state. If awaitReady is set, it first gives the node time to catch up.
 func (m *move) awaitNode(ctx context.Context, awaitReady bool, limit time.Duration) (state State) {
 	started := m.Now()
 	_ = m.pollUntil(ctx, limit, "this member's node", func(ctx context.Context) (string, error) {
@@ -190,7 +190,7 @@ func (m *move) yield(ctx context.Context, limit time.Duration) error {
 		if next != "" && state.holder() != "" {
 			m.Say("our next window begins at %s", next)
 		}
-		// Reread the member list: a newly started manager may still have been replaying its raft log earlier.
+		// Reread the member list: at the first read, a new manager may still have been replaying its raft log.
 		state, _ = m.state(ctx)
 		m.yielded, m.r.Peers = true, state.Members != 1
 		return "", nil

@@ -31,12 +31,12 @@ type move struct {
 	oldSigns          bool // the old node signs when it runs, so the move affects production
 	yielded           bool // the cluster has confirmed a yield, with no sign of a takeover since
 	oldWorking        bool // the old node was confirmed working and has not been stopped since
-	switchBegun       bool // a move has begun, so aborting may leave neither side signing
-	mustYieldNow      bool // the cluster holds the lease, but must give it up without waiting for a gap
+	switchBegun       bool // the switch has begun, so aborting may leave neither side signing
+	mustYieldNow      bool // the cluster must give up its lease without waiting for a gap between windows
 	noStrays          bool // the start command has never run, so skip Record.isStray
 	startChecked      bool // the old node's start command has passed checkOneTimeOptions
 	earlyTakeover     bool // the cluster may take over while the old node writes its state
-	externalFinalizer bool // State.VotesOutside, as last reported
+	externalFinalizer bool // the last reported State.VotesOutside
 	starts            int  // number of times this run has started the manager
 	restarts          int  // how many of those starts replaced a manager that had exited
 	start             *job // the old node's start command, if launched by this run
@@ -50,8 +50,8 @@ func (s *Steps) since(t time.Time) time.Duration { return s.Now().Sub(t) }
 
 func (s *Steps) slot() chain.Slot { return chain.SlotAt(s.Now().UnixMilli()) }
 
-// recordStep records a step. It ignores write failures once the move has begun, because a full disk must not prevent a
-// rollback.
+// recordStep records a step. It ignores write failures once the switch has begun, because a full disk must not prevent
+// a rollback.
 func (m *move) recordStep(step Step) error {
 	before := m.r.Step
 	err := m.r.write(step)
@@ -84,7 +84,7 @@ func (m *move) state(ctx context.Context) (State, error) {
 	return state, nil
 }
 
-// pollUntil calls check until it reports nothing missing. A Problem aborts immediately; other errors are retried.
+// pollUntil calls check until it returns "" and no error. A Problem aborts immediately; other errors are retried.
 // During a long wait it prints what it is waiting for.
 func (s *Steps) pollUntil(
 	ctx context.Context, limit time.Duration, awaited string, check func(context.Context) (missing string, err error),
@@ -121,7 +121,7 @@ func (s *Steps) pollUntil(
 	}
 }
 
-// noRollbackError is a failure that the opposite move would not fix.
+// noRollbackError is a failure that switching back would not fix.
 type noRollbackError struct{ error }
 
 func (s *noRollbackError) Unwrap() error { return s.error }

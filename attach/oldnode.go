@@ -16,14 +16,14 @@ import (
 	"roundtable/textfile"
 )
 
-// oldNode is a process that belongs to the old node.
+// oldNode is one of the old node's processes.
 type oldNode struct {
 	running.Node
 	isStray bool // see Record.isStray
 }
 
-// oldNodes returns the old node's processes: the recorded one, any other unmanaged process using the data, and strays.
-// After an error, the list is unreliable.
+// oldNodes returns the old node's processes: the recorded one, any other unmanaged process using the data, and any
+// that match Record.isStray. After an error, the list is unreliable.
 func (m *move) oldNodes() (all []oldNode, err error) {
 	r := m.r
 	users, err := m.host.Using(r.Data)
@@ -136,7 +136,6 @@ func (r *Record) oldSettings() ([]options.Setting, error) {
 	return all, nil
 }
 
-// startsPaused reports whether settings contain pause-on-startup.
 func startsPaused(all []options.Setting) (paused bool) {
 	for _, s := range all {
 		if s.Key == "pause-on-startup" {

@@ -22,7 +22,7 @@ import (
 // Upgrading the cluster does not upgrade the old node's binary, so detach may return to a different version.
 
 const (
-	stateTrialTimeout = 2 * time.Minute // the trial takes a few seconds
+	stateTrialTimeout = 2 * time.Minute // canReadState takes a few seconds
 
 	nodeosFlagHint = "; or, if the old node now starts a different binary, specify it: roundtable detach --nodeos PATH"
 )
@@ -117,7 +117,7 @@ func canReadState(ctx context.Context, home string, reader, writer node.Program)
 	if err != nil {
 		return false, err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // holds only the trial's chain
+	defer func() { _ = os.RemoveAll(dir) }() // holds only the test chain
 	ctx, cancel := context.WithTimeout(ctx, stateTrialTimeout)
 	defer cancel()
 	return node.ReadsState(ctx, node.TrialConfig{Program: writer, Dir: dir}, reader)
