@@ -46,7 +46,7 @@ func (s *Snapshot) checkService(alerts *Alerts) {
 	s.checkPeerCapacity(alerts)
 	if !s.checkElections(alerts) && s.Leaderless() {
 		alerts.Add("management_stopped", "the members have no leader").
-			Detail(": their nodes keep serving, but operations and jobs wait until a majority reach each other")
+			Detail(": their nodes keep serving, but operations and jobs wait until a majority can reach each other")
 	}
 }
 
