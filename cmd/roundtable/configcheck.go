@@ -116,7 +116,7 @@ func memberOfHome(ctx context.Context, c *config.Config) string {
 	return ""
 }
 
-// checkLastResortKey checks the last-resort key. Without that key, a manager still starts, but cannot send unregprod.
+// checkLastResortKey checks the key used to unregister a stalled producer. A manager starts even without that key.
 func checkLastResortKey(c *config.Config) error {
 	if c.LastResort.MissedRounds == 0 {
 		return nil

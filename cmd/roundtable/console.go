@@ -171,8 +171,8 @@ func (con *console) showLine(v any, format string, args ...any) error {
 // showRecord prints one element of a stream: a line of JSON, or a YAML document.
 func (con *console) showRecord(raw []byte) error { return writeRecord(con.out, con.format, raw) }
 
-// confirm prompts on a terminal and requires --yes otherwise. Call it before changing anything. question is called only
-// if there is a prompt.
+// confirm prompts on a terminal and requires --yes otherwise. Call it before changing anything. It calls question only
+// when it prompts.
 func (con *console) confirm(action string, question func() (string, error)) error {
 	return con.confirmWord(action, func() (text, word string, err error) {
 		text, err = question()

@@ -130,8 +130,8 @@ func keyFilesIn(home string) (found []string) {
 	return found
 }
 
-// othersYielded checks whether the cluster that this member left has yielded. A former member has no credentials, so
-// this uses the health endpoint.
+// othersYielded reports whether this member's former cluster has yielded production to an outside node. It uses the
+// health endpoint, since a former member has no credentials.
 func othersYielded(ctx context.Context, r *attach.Record) bool {
 	if !r.Others || len(r.APIs) == 0 {
 		return false

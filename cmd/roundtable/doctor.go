@@ -110,7 +110,7 @@ func showReport(con *console, r doctor.Report, strict, quiet bool) error {
 	return nil
 }
 
-// diagnoseRepository runs backup check on one repository.
+// diagnoseRepository runs "backup check" on a repository.
 func diagnoseRepository(ctx context.Context, name string, r config.Repository) (doctor.Check, deletion.Finding) {
 	ctx, cancel := context.WithTimeout(ctx, repositoryTimeout)
 	defer cancel()

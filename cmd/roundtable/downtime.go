@@ -12,8 +12,8 @@ import (
 	"roundtable/internal/feature/downtime"
 )
 
-// bindWithDowntime is like bind, for an operation that may stop a node that no other node can cover for. If the cluster
-// rejects the request for that reason, it asks the operator to confirm, sets accept (a field of req) and retries.
+// bindWithDowntime binds req to send, for an operation that may stop a node with no substitute. If the cluster refuses
+// for that reason, the returned function asks the operator to confirm, sets accept (a field of req) and retries.
 func bindWithDowntime[R any](
 	con *console, send func(context.Context, R, ...client.Option) (wire.Started, error), req *R, accept *bool,
 ) request[wire.Started] {

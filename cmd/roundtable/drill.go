@@ -20,7 +20,7 @@ import (
 // errDrill is returned by a drill that ran and found a problem.
 var errDrill = errors.New("the drill did not pass")
 
-// stallHelp explains how machine stalls affect the verdict.
+// stallHelp explains how machine stalls affect a drill's result.
 const stallHelp = `Slots missed during a measured stall of this machine are excused, and counted. If an excuse
 is needed although stalls covered more than half of the slots, the missed slots cannot be judged, and
 the exit code is 5. A slot that was signed twice is never excused.`
@@ -213,7 +213,7 @@ func writeReport(file string, write func(io.Writer) error) error {
 	return errors.Join(write(f), f.Close())
 }
 
-// sandboxFlags adds the flags of the commands that start a sandbox.
+// sandboxFlags adds the flags for starting a sandbox.
 func sandboxFlags(c *cobra.Command, o *drill.Options) {
 	clusterFlags(c, o)
 	c.Flags().BoolVar(&o.FixedLease, "fixed-lease", false, "use the fixed lease instead of the default one")

@@ -49,7 +49,7 @@ kill and the disconnect missed at most 2 each.
 	return c
 }
 
-// drillChainCommand lets the checker read the blocks of a node that is reachable only from inside its container.
+// drillChainCommand lets a drill read the blocks of a node that is reachable only from inside its container.
 func drillChainCommand() *cobra.Command {
 	var node string
 	var from uint32

@@ -108,7 +108,7 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error 
 	return exit.New(exit.Unreachable, e.Error(), hint)
 }
 
-// explainUnconfirmed converts the error of a change that timed out or was canceled before a response arrived. check is
+// explainUnconfirmed converts a timeout or cancellation of a change request into an "unknown outcome" error. check is
 // the command that shows whether the change took effect. Other errors are returned unchanged.
 func explainUnconfirmed(err error, check string) error {
 	if !errors.As(err, new(*client.UnreachableError)) &&

@@ -48,7 +48,7 @@ func parseFilter(from, kind string, now time.Time) (eventFilter, error) {
 		w.after = c
 		return w, nil
 	}
-	// These layouts include the ones that commands print.
+	// Also accept the time formats that commands print.
 	for _, layout := range []string{time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04Z07:00", "2006-01-02"} {
 		if at, err := time.Parse(layout, from); err == nil {
 			w.from = at

@@ -53,7 +53,7 @@ func printHelp(cmd *cobra.Command, _ []string) {
 	fmt.Fprintf(w, "%s\n\n%s", page.reflow(cmp.Or(cmd.Long, cmd.Short)), page.usage(cmd))
 }
 
-// helpPage lays out the help. On a terminal, it does not wrap inside commands.
+// helpPage lays out the help. On a terminal, it never splits a command across lines.
 type helpPage struct {
 	width    int
 	terminal bool
@@ -101,7 +101,7 @@ func (p helpPage) wrapHanging(l string, indent int) string {
 	return l[:indent] + strings.Join(wrap(l[indent:], room, room), "\n"+strings.Repeat(" ", indent))
 }
 
-// usage returns the part of the help below the description.
+// usage returns the help below the description.
 func (p helpPage) usage(cmd *cobra.Command) string {
 	var b strings.Builder
 	b.WriteString("Usage:\n")

@@ -84,7 +84,7 @@ func (n clusterSelector) rewriteAlertText(member, text string) string {
 // commandMentionPattern matches a command anywhere in a sentence, up to the end of its clause.
 var commandMentionPattern = regexp.MustCompile(`(^|[\s(])roundtable(?: [^\s|;&()]*[^\s|;&(),.:])+`)
 
-// rewriteHint adds the cluster flag to the commands in a hint from an error or check. Text may follow a command.
+// rewriteHint adds the cluster flag to the commands in an error's or check's hint, even mid-sentence.
 func (n clusterSelector) rewriteHint(text string) string {
 	if n.service != "" {
 		text = serviceName.ReplaceAllString(text, "$1 "+n.service+"$2")

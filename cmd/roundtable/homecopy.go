@@ -201,8 +201,8 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 	return awaitCheck(ctx, con, cl, check)
 }
 
-// assessReload reports whether a member's shared settings need a reload, and any reason to leave the reload to the
-// operator. imported lists the changed keys that normally apply without a reload; a manager may defer those too.
+// assessReload reports whether a member's shared settings need a reload, and any reason not to reload automatically.
+// imported lists the changed keys that normally apply at once, but that a manager may also defer until a reload.
 func assessReload(alerts []wire.Alert, member string, imported []string) (waiting bool, blocker string) {
 	risks := []string{wire.AlertNoQuorumMargin, wire.AlertNoStandby, wire.AlertOneMember, wire.AlertTwoMembers}
 	for _, a := range alerts {

@@ -81,7 +81,7 @@ func (v interview) askSecret(question string, check func(answer string) error) s
 	return v.askUntilValid(v.readHidden, question, "", check)
 }
 
-// checkOption returns a function that validates an answer by setting it in otherwise valid options.
+// checkOption returns a function that validates an answer by applying it to a known-good set of options.
 func checkOption(set func(o *setup.Options, answer string)) func(string) error {
 	return func(answer string) error {
 		d := config.Default()

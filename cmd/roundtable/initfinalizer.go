@@ -13,9 +13,9 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// How long init --start waits for a node to get its finalizer keys.
+// How long init --start waits for a node's finalizer keys.
 const (
-	keyCheckTimeout   = 3 * time.Minute // for the check that no other node uses the keys (one round)
+	keyCheckTimeout   = 3 * time.Minute // to check that no other node uses the keys (takes one round)
 	keyRestartTimeout = time.Minute     // for the node to restart after that
 )
 

@@ -46,7 +46,7 @@ func checkInstalledKey(ctx context.Context, con *console, home string) error {
 	return nil
 }
 
-// keysOnChain returns the accounts' active and registered signing keys, and whether any account is in the schedule.
+// keysOnChain returns the accounts' active and registered signing keys, and whether any account is scheduled.
 func keysOnChain(ctx context.Context, address string, accounts []string) (keys []string, scheduled bool, err error) {
 	api, err := node.NewClient(node.ClientConfig{Addr: address, Timeout: chainAPITimeout})
 	if err != nil {

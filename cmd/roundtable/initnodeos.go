@@ -27,7 +27,7 @@ func checkRunningNodeos(ctx context.Context, m machine, o setup.Options, start b
 	return adviseAttach(ctx, m, o, nodes, start)
 }
 
-// adviseAttach returns an error only if the new node is certain to fail. A nodeos that uses other ports may belong to
+// adviseAttach suggests attach, but fails only if the new node cannot work: a nodeos on other ports may belong to
 // another chain, and without --start, a script may stop the existing nodeos before the new one starts.
 func adviseAttach(ctx context.Context, m machine, o setup.Options, nodes []running.Node, start bool) error {
 	i := slices.IndexFunc(nodes, func(n running.Node) bool { return !n.Managed })

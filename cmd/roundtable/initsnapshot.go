@@ -81,8 +81,8 @@ func (l *startLog) parseLine(line wire.LogLine) {
 	l.otherChain[number] = true
 }
 
-// peerTimeout returns how long a node with no connections may wait for its remaining peers; 0 if no peer is on another
-// chain. nodeos gives configured peers the lowest connection numbers, so a higher number is an incoming connection.
+// peerTimeout returns how long to wait for an unconnected node after a peer turned out to be on another chain, or 0 if
+// none did. nodeos numbers the configured peers first, so a higher connection number is an incoming connection.
 func (l *startLog) peerTimeout(peers int, onlyMember bool) time.Duration {
 	wrongChainPeers := 0
 	for number := range l.otherChain {

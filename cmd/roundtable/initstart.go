@@ -95,8 +95,8 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	return err
 }
 
-// keepInstancePorts restores the configured ports of a named instance that has been ready before. Otherwise the
-// instance would get the new ports that assignInstancePorts chose because the configured ones are in use.
+// keepInstancePorts restores the configured ports of a named instance that has completed its first start.
+// assignInstancePorts sees those ports as in use, and would otherwise move the instance to new ones.
 func keepInstancePorts(cmd *cobra.Command, o *setup.Options) {
 	if instance.Of(o.Home) == instance.Default || firststart.Pending(o.Home) {
 		return
@@ -127,7 +127,7 @@ func localOverview(ctx context.Context, home string) (wire.Overview, error) {
 	return cl.Overview(ctx)
 }
 
-// stopForCorrection stops a new member, but only if production is known not to depend on it.
+// stopForCorrection stops a new member so that its setup can be fixed, but only if production is known not to need it.
 func stopForCorrection(ctx context.Context, con *console, home string, stop func() error) error {
 	if !manager.Runs(ctx, &config.Config{Manager: config.Manager{Home: home}}) {
 		return stop() // systemd may be about to restart the manager

@@ -31,7 +31,7 @@ const (
 // obstacle describes why a new member is not ready yet.
 type obstacle struct {
 	text    string
-	fix     string        // if empty, the hint points to status
+	fix     string        // if empty, suggest "roundtable status"
 	timeout time.Duration // how long the obstacle may persist without progress
 }
 

@@ -57,7 +57,7 @@ operate role.`,
 		filter.Since = from.from
 		ctx, stop := interruptible(cmd)
 		defer stop()
-		cfg, _ := localConfig(cl) // the support command reports config errors
+		cfg, _ := localConfig(cl) // "roundtable support" reports config errors
 		_, _ = cl.Members(ctx)    // finds the other members if the local manager is down
 		_ = cl.Discover(ctx)      // on failure, use the configured servers
 		err = showLog(ctx, con, &memberLog{cl: cl, member: args[0], filter: filter}, cfg, follow)
@@ -154,7 +154,7 @@ func (l *memberLog) readSaved(saved manager.Saved, show func(wire.LogPage) error
 	})
 }
 
-// pages fetches and shows pages until it reaches the line that was newest when it began.
+// pages fetches and shows pages up to the newest line at the time of the first fetch.
 func (l *memberLog) pages(show func(wire.LogPage) error, fetch func() (wire.LogPage, error)) error {
 	for end := int64(-1); end < 0 || l.filter.After < end; {
 		page, err := fetch()

@@ -41,7 +41,6 @@ func manPagesCommand() *cobra.Command {
 	}
 }
 
-// writeManPages writes the page of a command and those of its subcommands.
 func writeManPages(cmd *cobra.Command, dir, date string) error {
 	cmd.InitDefaultHelpFlag()
 	name := strings.ReplaceAll(cmd.CommandPath(), " ", "-")
