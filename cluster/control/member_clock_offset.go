@@ -71,7 +71,7 @@ func (k *clocks) observe(peers map[string]peerClock, now time.Time) {
 type peerClock struct {
 	incarnation string // of its sender
 	at          int64
-	offset      time.Duration // how far it is ahead of ours
+	offset      time.Duration // how far the sender's clock is ahead of ours
 }
 
 // ahead returns how far this clock is ahead of the median of all live members' clocks. It is 0 with fewer than three
@@ -92,7 +92,7 @@ func (k *clocks) ahead() (ahead, apart time.Duration) {
 	return -offsets[len(offsets)/2], 0
 }
 
-// status returns ahead's results, and whether this clock has been off long enough for the member to give up a role.
+// status returns the results of k.ahead, and whether this clock has been off for at least wrongClockTimeout.
 func (k *clocks) status(now time.Time) (ahead, apart time.Duration, wrong bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -124,7 +124,6 @@ func (m *Manager) Clock() (off bool, apart time.Duration) {
 	return m.clockOff(), apart
 }
 
-// observeClocks adds the newest gossip reports.
 func (m *Manager) observeClocks(peers map[string]health.Peer) {
 	seen := map[string]peerClock{}
 	for id, p := range peers {

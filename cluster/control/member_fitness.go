@@ -39,7 +39,7 @@ const (
 // Members that gave up the lease recently come last, the most recent at the very end. Otherwise a member with an
 // unresponsive signer, which looks fit to the others, would keep getting the lease back. Just before them come members
 // whose node may soon run out of space or is due for a backup or restore, which cannot run on the holder. While the
-// holder is on trial with a new version or configuration, members without that change are preferred over all others.
+// holder's new version or configuration is unproven, members without that change are preferred over all others.
 func Rank(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool) []Candidate {
 	return rankBy(s, peers, now, planned, Unfit, "")
 }
@@ -242,8 +242,8 @@ func lastSignedSlot(s *fsm.State) chain.Slot {
 	return last
 }
 
-// restoredByOperator reports whether an operator restored a member's node after we had signed nothing for a while,
-// thereby accepting the loss of newer blocks. A node restored while we were signing must catch up first.
+// restoredByOperator reports whether an operator restored a member's node some time after signing stopped, which
+// implies consent to lose newer blocks. A node restored while we were signing must catch up first.
 func restoredByOperator(s *fsm.State, id string) bool {
 	return slices.ContainsFunc(s.Remembered(), func(o fsm.Operation) bool {
 		return o.Kind == fsm.KindRestore && o.Task != nil && o.Task.Member == id && !o.Task.Auto && chain.SlotAt(o.Started) > lastSignedSlot(s)+2*chain.WindowSlots

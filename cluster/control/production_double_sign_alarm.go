@@ -116,15 +116,15 @@ func (c *watchController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 }
 
 // provesSecondSigner reports whether a block outside every lease proves that a second signer is active during the
-// current lease. It does if the block falls between two leases, and the later lease was granted without knowledge of
-// it. A block after the last lease, or from before this process started, proves nothing, because no lease is granted
+// current lease. It does if the block falls between two leases, and the later one was granted without knowing of the
+// block. A block after the last lease, or from before this process started, proves nothing, because no lease is granted
 // while such blocks appear (lease_outside_producer.go).
 func (c *watchController) provesSecondSigner(s *fsm.State, b seenBlock) bool {
 	return b.block.Slot >= c.started && b.block.Slot <= s.Lease.Last && b.epoch == s.Lease.Epoch &&
 		!grantedAfter(s, b.block.Slot)
 }
 
-// recheckRecent checks the newest good blocks against the others' latest reports.
+// recheckRecent checks c.recent against the others' latest reports.
 func (c *watchController) recheckRecent(ctx context.Context, signed []signedBlock) {
 	if n := len(c.recent); n > comparedBlocks {
 		c.recent = slices.Delete(c.recent, 0, n-comparedBlocks)
@@ -138,14 +138,14 @@ func (c *watchController) recheckRecent(ctx context.Context, signed []signedBloc
 	})
 }
 
-// signable reports whether any epoch could sign the block, as far as the state remembers.
+// signable reports whether a lease covered the block's slot, or the slot predates all known leases.
 func signable(s *fsm.State, b chain.Block) bool {
 	ok, known := s.Signable(b.Slot)
 	return ok || !known
 }
 
-// fullIDLength is the length of a block id that is itself signed (Savanna). A shorter id comes from nodeos' stderr,
-// where a peer can forge a line [S5], so it must not close a gate.
+// fullIDLength is the length of a full block id, which the gate signs under Savanna. A shorter id comes from nodeos'
+// stderr, where a peer can forge a line [S5], so it must not close a gate.
 const fullIDLength = 64
 
 // signedBlock is a block that another member signed.
@@ -170,7 +170,6 @@ func (c *watchController) othersSigned(s *fsm.State) []signedBlock {
 	return list
 }
 
-// heldBy reports whether a slot is in a lease held by this member and incarnation.
 func heldBy(s *fsm.State, id, incarnation string, slot chain.Slot) bool {
 	holds := func(l fsm.Lease) bool {
 		return l.Holder == id && l.Incarnation == incarnation && l.First <= slot && slot <= l.Last

@@ -40,7 +40,7 @@ type voteTimeoutInput struct {
 // planVoteTimeout decides whether to resume a node that may produce. pauseReason is why it stays paused, or "".
 func planVoteTimeout(in voteTimeoutInput) (resume bool, pauseReason string) {
 	n := in.node
-	refused := n.Refused.At.After(in.resumed) // a refusal from before the last resume does not count
+	refused := n.Refused.At.After(in.resumed) // nodeos refused to produce since the last resume
 	switch {
 	case !n.PausedKnown || !n.Paused:
 		return !in.limited && in.slotIsNear && n.ownVoteIsLate(in.now) && n.othersAreVoting(in.now) &&
@@ -59,7 +59,7 @@ func planVoteTimeout(in voteTimeoutInput) (resume bool, pauseReason string) {
 // if finality needs our own missing vote, the chain shows no votes at all, although the others do vote.
 const unexplainedPause = "it is paused, and its chain shows no recent votes"
 
-// othersAreVoting reports whether the chain has recent votes of finalizers that are not ours.
+// othersAreVoting reports whether the chain has recent votes from other finalizers.
 func (n NodeView) othersAreVoting(now chain.Slot) bool {
 	return n.Votes.HasOthers && n.Votes.Others+maxVoteAge >= now
 }
@@ -79,7 +79,7 @@ func ourSlotWithin(s *fsm.State, now, within chain.Slot) bool {
 	return false
 }
 
-// Withheld returns nodeos' valid reason for pausing itself although this member holds the lease, or "".
+// Withheld returns why nodeos has paused itself and is left paused although this member holds the lease, or "".
 func (m *Manager) Withheld() string {
 	if r := m.pauseReason.Load(); r != nil {
 		return *r
