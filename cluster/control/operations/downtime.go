@@ -13,7 +13,7 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// In a cluster with one node, nothing can stand in for that node. An operator may accept the downtime for an operation,
+// In a cluster with one node, no other node can take over. An operator may accept the downtime for an operation,
 // which is then planned as if there were no holder. The same consent allows stopping a relay with a capability that no
 // other relay has (serving.go).
 

@@ -67,7 +67,6 @@ func (c *operationLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	return nextRun, errs
 }
 
-// recordWaits stores why operations are waiting, and logs new reasons.
 func (c *operationLeader) recordWaits(s *fsm.State, reasons map[uint64]string) {
 	c.waiting.set(reasons)
 	for id, reason := range reasons {
@@ -118,7 +117,7 @@ func (c *operationLeader) proposeDecision(ctx context.Context, s *fsm.State, o f
 }
 
 // proposeFor proposes a command for an operation and reports whether the state refused it. A refusal means that the
-// decision was outdated, so the next run decides again, or the operation is expired if its step is past the deadline.
+// decision was outdated, so the next run decides again. If the step is past its deadline, it expires the operation.
 func (c *operationLeader) proposeFor(ctx context.Context, o fsm.Operation, command fsm.Command, key string) (refusal bool, err error) {
 	err = control.Propose(ctx, c.cluster, command, key)
 	if !control.Refused(err) {

@@ -28,7 +28,7 @@ func newRollingMember(m *Coordinator) *rollingMember {
 
 func (*rollingMember) Name() string { return "rolling member" }
 
-// Reconcile starts step runs, reports their progress and cancels obsolete ones.
+// Reconcile starts steps, reports their progress and cancels obsolete ones.
 func (c *rollingMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	o, part, ok := c.ownPart(s)
 	if c.obsolete(o, ok) && !c.cancelRun() {
@@ -122,7 +122,7 @@ func (c *rollingMember) target(j *stepRun) (tag, config string, stop bool) {
 func (c *rollingMember) replace(ctx context.Context, j *stepRun) (string, error) {
 	tag, config, stop := c.target(j)
 	j.mayDamage = c.node.View().State == "running" || j.part.Incarnation != c.incarnation
-	if stop && j.step == fsm.StepRestart && tag != "" { // the version is missing if the home was lost
+	if stop && j.step == fsm.StepRestart && tag != "" { // reinstall it, in case the home was lost
 		if _, err := c.updater.Stage(ctx, fsm.Upgrade{Tag: tag}, func(percent int, text string) { j.report(percent/4, text) }); err != nil {
 			return "", fmt.Errorf("%s cannot be installed: %w", tag, err)
 		}
@@ -258,7 +258,7 @@ const (
 	propagationTimeout = 15 * time.Second
 )
 
-// fork switches the node at the block of the hard fork. The usual health check is impossible, since production waits
+// fork upgrades the node at the block of the hard fork. The usual health check is impossible, since production waits
 // for all members.
 func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 	u := *j.roll.Upgrade
@@ -267,7 +267,7 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 		if err := c.updater.Disarm(ctx); err != nil {
 			return "", err
 		}
-		for c.node.View().Head.Num < u.AtBlock { // the others treat a finished part as proof that the block exists
+		for c.node.View().Head.Num < u.AtBlock { // finishing this step tells the others that the block exists
 			j.report(0, fmt.Sprintf("waits for block %d", u.AtBlock))
 			if !control.Sleep(ctx, forkPollInterval) {
 				return "", ctx.Err()

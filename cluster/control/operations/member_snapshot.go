@@ -18,13 +18,13 @@ import (
 // UpgradeSnapshot requests the chain snapshot that is kept when a node changes its version.
 type UpgradeSnapshot struct {
 	From, To string // tags of the versions
-	Existing bool   // nodeos cannot take one now, so keep the newest that matches the block log
+	Existing bool   // nodeos cannot take one now, so keep the newest one that matches the block log
 	Rebuild  bool   // the new version will build its state from the snapshot, next to the old state
 }
 
-// needsSnapshot prefixes a member's staging result if its switch will take a chain snapshot, so that the planner allows
-// time for it. It stands in for fsm.CauseNeedsSnapshot while any member's entry version is below 6, so its wording must
-// not change.
+// needsSnapshot prefixes a member's staging result if it will take a chain snapshot before upgrading, so that the
+// planner allows time for it. It stands in for fsm.CauseNeedsSnapshot while any member's entry version is below 6, so
+// its wording must not change.
 const needsSnapshot = "needs a chain snapshot"
 
 // errLimit is the cancellation cause when a member takes longer than the operation's limit.
@@ -68,7 +68,6 @@ func (c *rollingMember) snapshotReason(ctx context.Context, j *stepRun, tag stri
 	return reason
 }
 
-// snapshot takes the chain snapshot that snapshotReason calls for.
 func (c *rollingMember) snapshot(ctx context.Context, j *stepRun, tag string) (string, error) {
 	s, ok := c.updater.(capability.Snapshotter)
 	if !ok {
@@ -106,8 +105,8 @@ func (c *rollingMember) snapshotBeforeSwitch(ctx context.Context, j *stepRun, ta
 	}
 }
 
-// snapshotAttempts is how often a snapshot is tried once another member has switched, since failing then would leave
-// the members on different versions.
+// snapshotAttempts is how many times a snapshot is tried once another member has switched, since failing then would
+// leave the members on different versions.
 const snapshotAttempts = 5
 
 // withinLimit runs work under the operation's per-member time limit. The step's own deadline also includes any time
@@ -161,7 +160,7 @@ func snapshotDelayReason(s *fsm.State, o fsm.Operation, id string) string {
 	return ""
 }
 
-// refreshBlocks is the spacing of the members' last snapshots before a hard fork: 10 minutes.
+// refreshBlocks is the gap between two members' final snapshots before a hard fork: 10 minutes.
 const refreshBlocks = 1200
 
 // refreshAt returns the block at which a member renews its snapshot while it waits for a hard fork, 0 for never. A

@@ -54,7 +54,7 @@ var (
 	errTooSlow  = errors.New("the step exceeded its time limit")
 )
 
-// Reconcile starts step runs, reports their progress and cancels obsolete ones.
+// Reconcile starts steps, reports their progress and cancels obsolete ones.
 func (c *taskMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	o, part, ok := c.ownPart(s)
 	if c.obsolete(o, ok) && !c.cancelRun() {
@@ -130,7 +130,6 @@ func (c *taskMember) work(ctx context.Context, j *stepRun) (summary string, err 
 	return "", fmt.Errorf("this version of Roundtable does not know the step %q", j.step)
 }
 
-// setBackupContent records what the backup contains, for the final report.
 func (j *stepRun) setBackupContent(stored fsm.Stored) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -208,8 +207,8 @@ func (c *taskMember) snapshot(ctx context.Context, j *stepRun, t BackupTask) err
 	}
 }
 
-// stoppedContext returns the context for work done while the node is stopped. Its deadline leaves time for what
-// follows, and an operator's cancellation ends it.
+// stoppedContext returns the context for work done while the node is stopped. Its deadline leaves time for the rest of
+// the step, and an operator's cancellation ends it.
 func (c *taskMember) stoppedContext(ctx context.Context, j *stepRun) (context.Context, context.CancelFunc) {
 	left := j.until.Sub(c.now())
 	return j.withLimit(j.cancelable(ctx), left-min(left/4, c.limit(0)), errTooSlow)
@@ -264,10 +263,10 @@ func (c *taskMember) copyData(ctx context.Context, j *stepRun, t BackupTask) (st
 	return "its node is back", err
 }
 
-// restoredFromSnapshot is the result of a restore with fsm.Task.Given.
+// restoredFromSnapshot is the result of restoring an operator-supplied snapshot.
 const restoredFromSnapshot = "restored from the snapshot"
 
-// rollbackTimeout bounds restoring the previous data, excluding the node's startup.
+// rollbackTimeout limits the time to restore the previous data, excluding the node's startup.
 const rollbackTimeout = 5 * time.Minute
 
 // replace installs a backup's data in the node and checks the node. If the check fails, the previous data is restored.

@@ -35,8 +35,8 @@ func (p *planView) noneIsFit() bool {
 	return heard && p.at.Sub(p.since) > newLeaderGrace
 }
 
-// nothingToProtect reports whether an operator's request may proceed without a holder, because no member is fit or none
-// is being granted the lease. An operation started before the outage waits as usual: the outage may be temporary, and
+// nothingToProtect reports whether an operator's request may proceed without a holder, because no member is fit or the
+// lease has long been vacant. An operation started before the outage waits as usual: the outage may be temporary, and
 // does not justify a rebuild or the loss of the last good node.
 func (p *planView) nothingToProtect() bool {
 	l := p.state.Lease

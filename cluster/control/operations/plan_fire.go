@@ -22,13 +22,13 @@ type fireInput struct {
 	retry *fsm.Task     // the failed task that is retried; nil for a new run
 }
 
-// planFire decides whether a plan fires and what it starts, or returns why a due plan is waiting. Firing is one entry,
-// which the state accepts only once, however many members propose it.
+// planFire decides whether a plan fires and what it starts, or returns why a due plan is waiting. Firing is one log
+// entry, which the state accepts only once, however many members propose it.
 //
-//   - While the plan's last operation runs, the plan waits. If the next due time comes first, this one is skipped.
+//   - While the plan's last operation runs, the plan waits. If it becomes due again, this run is skipped.
 //   - A plan that is too late is skipped, or run once to catch up.
-//   - Near one of our windows, or while no member is fit, the plan waits until it is too late.
-//   - A failed operation is retried after a growing pause, if possible by another member.
+//   - Near one of our windows, or while no member is fit, the plan waits, unless it is too late.
+//   - A failed operation is retried with backoff, if possible by another member.
 func planFire(in fireInput) (*fsm.FirePlan, string) {
 	p := in.plan
 	if p.Disabled {

@@ -11,16 +11,15 @@ import (
 )
 
 const (
-	// firstRetryDelay is the delay before the first retry; it doubles with each retry.
+	// firstRetryDelay doubles with each further retry.
 	firstRetryDelay = time.Minute
-	// defaultRetryWindow is how long after a failure the default retry may start. A later retry could stop a node at a
-	// time of day that the operator did not choose.
+	// defaultRetryWindow is how long after a failure a retry may start if the plan sets no Tries. A later retry could
+	// stop a node at a time of day that the operator did not choose.
 	defaultRetryWindow = time.Hour
 	// avoidPeriod is how long a plan avoids a member that has failed.
 	avoidPeriod = 7 * 24 * time.Hour
 )
 
-// planRetry retries a failed operation.
 func (in fireInput) planRetry(last fsm.Operation) (*fsm.FirePlan, string) {
 	p, tries, ended := in.plan, in.state.PlanRetries(in.plan), time.UnixMilli(last.Ended)
 	byDefault := p.Tries == 0
@@ -49,9 +48,9 @@ func (in fireInput) planRetry(last fsm.Operation) (*fsm.FirePlan, string) {
 	return &fsm.FirePlan{ID: p.ID, Due: p.Due, DueBlock: p.DueBlock, Try: p.Try, Again: true, Start: start}, ""
 }
 
-// defaultRetryBlocker returns why a default retry must wait, or "". Such a retry never runs on the same member, and
-// waits while the failed run has left a node unhealthy. A silent member does not block the retry, since its node's
-// condition is unknown.
+// defaultRetryBlocker returns why a default retry (Tries is 0) must wait, or "". Such a retry never runs on the same
+// member, and waits while the failed run has left a node unhealthy. A member that is not reporting does not block the
+// retry, since its node's condition is unknown.
 func (in fireInput) defaultRetryBlocker(last fsm.Operation, next fsm.Task) string {
 	failed := last.Task.Member
 	if id, _, _ := in.choose(in.plan.Name, next); id == failed {

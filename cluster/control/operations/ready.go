@@ -11,9 +11,9 @@ import (
 	"roundtable/fsm"
 )
 
-// notReady waits until the problem that prevents stopping the next node has cleared. If the cause is an already
-// finished member that has become unfit, that member is rolled back after the deadline. If its node needs a restore,
-// the operation fails immediately, since the restore would have to wait for the operation to end.
+// notReady waits until the problem that prevents stopping the next node has cleared. If culprit has already had its
+// turn and has since become unfit, it is rolled back after the deadline. If its node needs a restore, the operation
+// fails immediately, since the restore would have to wait for the operation to end.
 func (p *rollPlan) notReady(reason, culprit string) decision {
 	d := p.waitUntil(p.planDeadline(), reason)
 	if slices.Contains(p.roll.Done, culprit) && p.alive(culprit) && p.peers[culprit].Report.Problems&health.NodeDamaged != 0 {
@@ -26,7 +26,7 @@ func (p *rollPlan) notReady(reason, culprit string) decision {
 }
 
 // stopBlocker returns why a standby's node must not be stopped now, or "". The holder must be producing, the holder and
-// all finished members must be fit, and the standby's manager must be alive. culprit is the member with the problem.
+// the members in done must be fit, and the standby's manager must be alive. culprit is the member with the problem.
 func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit string) {
 	if reason := p.notProducingReason(); reason != "" {
 		return reason, p.holder
@@ -35,7 +35,7 @@ func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit st
 		if _, ok := p.state.Members[id]; !ok || id == target || isReaderWithStoppedNode(p.peers[id]) {
 			continue
 		}
-		// An unconfirmed member never gets the lease, however healthy it is.
+		// An invited member with no vote yet never gets the lease, however healthy it is.
 		if reason := p.unhealthyReason(id); reason != "" && !p.state.Unconfirmed(id) {
 			how := "done"
 			if slices.Contains(p.roll.Undone, id) {
@@ -108,7 +108,7 @@ func isReaderWithStoppedNode(p health.Peer) bool {
 	return p.Alive && p.Report.Reader != nil && p.Report.Reader.Held != ""
 }
 
-// alive reports whether a member's manager is alive, whatever its node's state.
+// alive reports whether a member's manager is alive, even if its node is down.
 func (p *planView) alive(id string) bool { return p.absenceReason(id) == "" }
 
 // absenceReason returns why a member's manager does not count as alive; "" if it does. Reports from before this leader
@@ -144,7 +144,7 @@ func (p *rollPlan) heardRecently(id string) bool {
 }
 
 // weakestFirst sorts members by rank, with the best candidate for production last. A member that is the others' only
-// link to the chain goes at the very end, since the change may give them links of their own.
+// link to the chain goes at the very end, since the change may give them their own.
 func (p *planView) weakestFirst(ids []string) []string {
 	var list []string
 	for _, c := range slices.Backward(control.Rank(p.state, p.peers, p.at, false)) {

@@ -102,7 +102,7 @@ func restartableMembers(s *fsm.State, peers map[string]health.Peer) []string {
 	})
 }
 
-// resolveTimeout bounds fetching a checksum from the source; it must be shorter than the API request timeout.
+// resolveTimeout limits a checksum lookup at the download source; it must be shorter than the API request timeout.
 const resolveTimeout = 5 * time.Second
 
 // resolve returns the checksum that all members must use, or "" if the source has none. In that case each member relies
@@ -121,8 +121,8 @@ func (m *Coordinator) resolve(ctx context.Context, u fsm.Upgrade) string {
 	return sum
 }
 
-// Rollout rolls out the members' new configurations now and returns the operation's id. It also retries those that failed
-// before.
+// Rollout rolls out the members' new configurations now and returns the operation's id. It also retries failed
+// configurations.
 func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, key string) (uint64, error) {
 	s := m.awaitOverlayReports(ctx)
 	configs := map[string]string{}
@@ -153,9 +153,9 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 // editDetectionDelay is how long a member may take to notice and report an edited file.
 const editDetectionDelay = 3 * time.Second
 
-// awaitOverlayReports returns the state once the members have reported on a newly set overlay, or after resolveTimeout.
-// Starting a rollout any sooner would skip the members that are still reading the overlay. If no change is pending, it
-// also waits in case a file has just been saved.
+// awaitOverlayReports returns the state once the members have reported on a new configuration overlay, or after
+// resolveTimeout. Starting a rollout any sooner would skip the members that are still reading the overlay. If no change
+// is pending, it also waits in case a file has just been saved.
 func (m *Coordinator) awaitOverlayReports(ctx context.Context) *fsm.State {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
@@ -237,7 +237,7 @@ func (p *planView) rollBlocker(members []string) string {
 		return p.serviceLossReason(id) + "; to accept that, run: roundtable rollout --yes" // for requests, see admitRoll
 	}
 	if !slices.ContainsFunc(members, func(id string) bool { return p.state.Members[id].Relay && !p.peers[id].Serves() }) {
-		for _, id := range members { // otherwise the broken node goes first, and may then cover for the others
+		for _, id := range members { // a relay that is not serving would go first, then cover for the others
 			if reason := p.serviceLossReason(id); reason != "" {
 				return reason
 			}
@@ -260,7 +260,6 @@ func (p *planView) rollBlocker(members []string) string {
 	return ""
 }
 
-// headNum returns the highest known head.
 func (m *Coordinator) headNum(s *fsm.State) uint32 {
 	p := newPlanView(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
 	return p.bestHeadNum()

@@ -27,7 +27,7 @@ func (c *snapshotRestores) Start(ctx context.Context, r capability.SnapshotResto
 	return c.cluster.Propose(ctx, c.withStrictLimit(r.Limit, c.newTask(fsm.KindRestore, t, r.Queue)), key)
 }
 
-// task returns the part of a request that may be replicated.
+// task returns the part of a request that may go in the raft log.
 func (c *snapshotRestores) task(r capability.SnapshotRestore) fsm.Task {
 	return fsm.Task{
 		Given: true, Member: c.id, Backup: c.backupID(), Limit: c.taskLimit(fsm.KindRestore, r.Limit).Milliseconds(),
@@ -53,7 +53,7 @@ func (c *snapshotRestores) saveSource(t fsm.Task, r capability.SnapshotRestore) 
 	return nil
 }
 
-// uses reports whether a restore that is not recorded in the state needs the files with this id.
+// uses reports whether a local or not yet committed restore needs the files with this id.
 func (c *snapshotRestores) uses(id string) bool {
 	_, proposing := c.proposing.Load(id)
 	o := c.Local()

@@ -25,7 +25,7 @@ import (
 type snapshotRestores struct {
 	*Coordinator
 	store     capability.RestoreStore // nil on a witness
-	proposing sync.Map                // the ids of sources whose operation is not recorded yet
+	proposing sync.Map                // backup ids of restores that are not recorded yet
 	starting  sync.Mutex              // held by StartLocal
 	wake      chan struct{}           // capacity 1
 
@@ -104,7 +104,7 @@ func (c *snapshotRestores) publish(o fsm.Operation) {
 	c.local = o
 }
 
-// editPart copies the last step and returns the member's part in it, since readers share the operation's slices.
+// editPart returns this member's part of the last step for editing. It first copies the slices, which are shared.
 func editPart(o *fsm.Operation) *fsm.Part {
 	o.Steps = slices.Clone(o.Steps)
 	step := &o.Steps[len(o.Steps)-1]

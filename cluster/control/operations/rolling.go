@@ -42,14 +42,14 @@ type rollPlan struct {
 // planRolling decides the next step of a rolling operation. It depends only on its input, so every leader makes the
 // same decision:
 //
-//   - A step that members perform lasts until all its parts have ended or its deadline has passed.
-//   - The next member follows as soon as its node may stop (ready.go). Standbys come first, starting with the weakest
+//   - A step lasts until all its assigned members have finished or its deadline has passed.
+//   - The next member starts as soon as its node may stop (ready.go). Standbys come first, starting with the weakest
 //     candidate. Before the holder's turn, production is handed over.
-//   - The last good node waits until another one has proved itself with the change (rolling_stability.go), if
+//   - The last good node waits until a node with the change has proved stable (rolling_stability.go), if
 //     possible as the holder (rolling_trial.go).
 //   - A failure or a later crash is rolled back if there is anything to roll back, and ends the operation.
 //
-// Reports may be outdated or wrong. Whatever they say, the state and the member itself (member_rolling.go) refuse to stop
+// Reports may be outdated or wrong. Whatever they say, the state and the member itself (step_runner.go) refuse to stop
 // a node that holds the lease.
 func planRolling(in planInput) decision {
 	p := rollPlan{planView: newPlanView(in), roll: *in.op.Roll}
@@ -173,7 +173,8 @@ func (p *rollPlan) planValidation() decision {
 	return p.advanceTo(fsm.StepStage, stageTimeout, "", left...)
 }
 
-// begin chooses the step after staging: await a trigger, take a snapshot, arm the nodes, or start the first member.
+// begin chooses the step after staging: await a trigger, take a snapshot, schedule a hard fork's pause, or start the
+// first member.
 func (p *rollPlan) begin() decision {
 	u := p.roll.Upgrade
 	waited := p.step.Name != fsm.StepStage
@@ -205,7 +206,6 @@ func (p *rollPlan) begin() decision {
 	return p.next()
 }
 
-// planRunningStep monitors a step that its members are performing.
 func (p *rollPlan) planRunningStep() decision {
 	if d, ok := p.giveUp(); ok {
 		return d
@@ -241,7 +241,7 @@ func (p *rollPlan) planRunningStep() decision {
 	return p.wait("%s: %s", p.step.Name, strings.Join(unfinished, ", "))
 }
 
-// next starts the next member, or ends the operation after the last.
+// next starts the next member's turn, or ends the operation after the last.
 func (p *rollPlan) next() decision {
 	if fault := p.crashFault(); fault != "" {
 		return p.undo(fault)
