@@ -29,7 +29,7 @@ func manPagesCommand() *cobra.Command {
 			if text := os.Getenv("SOURCE_DATE_EPOCH"); text != "" {
 				seconds, err := strconv.ParseInt(text, 10, 64)
 				if err != nil {
-					return exit.Usagef("seconds since 1970", "SOURCE_DATE_EPOCH is %q", text)
+					return exit.Usagef("use seconds since 1970", "invalid SOURCE_DATE_EPOCH %q", text)
 				}
 				date = time.Unix(seconds, 0).UTC().Format(time.DateOnly)
 			}
