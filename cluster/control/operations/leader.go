@@ -117,7 +117,7 @@ func (c *operationLeader) proposeDecision(ctx context.Context, s *fsm.State, o f
 }
 
 // proposeFor proposes a command for an operation and reports whether the state refused it. A refusal means that the
-// decision was outdated, so the next run decides again. If the step is past its deadline, it expires the operation.
+// decision was outdated, so the next run decides again. A refusal after the deadline expires the operation.
 func (c *operationLeader) proposeFor(ctx context.Context, o fsm.Operation, command fsm.Command, key string) (refusal bool, err error) {
 	err = control.Propose(ctx, c.cluster, command, key)
 	if !control.Refused(err) {

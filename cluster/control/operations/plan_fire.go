@@ -25,7 +25,7 @@ type fireInput struct {
 // planFire decides whether a plan fires and what it starts, or returns why a due plan is waiting. Firing is one log
 // entry, which the state accepts only once, however many members propose it.
 //
-//   - While the plan's last operation runs, the plan waits. If it becomes due again, this run is skipped.
+//   - While the plan's last operation runs, the plan waits. At the next due time, the waiting run is skipped.
 //   - A plan that is too late is skipped, or run once to catch up.
 //   - Near one of our windows, or while no member is fit, the plan waits, unless it is too late.
 //   - A failed operation is retried with backoff, if possible by another member.
