@@ -12,9 +12,9 @@ import (
 // peerReportTimeout is how long a member gets to report the p2p peers of its restarted node.
 const peerReportTimeout = 10 * time.Second
 
-// peersBlocker returns why a finished member's p2p peers block stopping the next node, or "". Passing the health check
-// does not show that its peers work, because its node also gets blocks from the other members. blamed is set if its new
-// configuration is the cause.
+// peersBlocker returns why the next node must wait for a restarted member's p2p peers, or "". The health check does not
+// show that those peers work, because the node also gets blocks from the other members. blamed is set if the member's
+// new configuration is the cause.
 func (p *rollPlan) peersBlocker(id string) (reason string, blamed bool) {
 	switch r := p.peers[id].Report.Reach; {
 	case r == nil || p.roll.Fault != "":

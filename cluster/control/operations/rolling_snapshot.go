@@ -47,7 +47,7 @@ func (p *rollPlan) handOverForSnapshot(deadline int64) decision {
 	return p.waitUntil(deadline, prefix+"no standby can take over")
 }
 
-// takesSnapshot reports whether a member reported during staging that its switch will take a chain snapshot.
+// takesSnapshot reports whether a member reported during staging that it needs a chain snapshot to switch versions.
 func (p *rollPlan) takesSnapshot(id string) bool {
 	return slices.ContainsFunc(p.op.Steps, func(s fsm.Step) bool {
 		part, _ := s.Part(id)
@@ -55,8 +55,7 @@ func (p *rollPlan) takesSnapshot(id string) bool {
 	})
 }
 
-// stepLimit returns the time allowed for a member's restart or switch, including any snapshot taken before its node
-// stops.
+// stepLimit returns the time allowed for a member's restart or version switch, including any snapshot before it.
 func (p *rollPlan) stepLimit(id string) time.Duration {
 	if p.takesSnapshot(id) {
 		return p.limit() + snapshotTimeout

@@ -37,9 +37,9 @@ func (p *rollPlan) crashOf(id string) string {
 	return ""
 }
 
-// earlierFailureReason returns why a rollout must stop because an earlier one failed, or "". Either its overlay has
-// since been discarded, or the rollout is automatic and another member's configuration was rejected, so this rollout's
-// files may contain the same mistake.
+// earlierFailureReason returns why a rollout must stop because an earlier one failed, or "". Either its overlay
+// (cluster-wide config.ini lines) has been discarded, or the rollout is automatic and another member's configuration
+// was rejected, so this rollout's files may contain the same mistake.
 func (p *rollPlan) earlierFailureReason() string {
 	if p.op.Kind != fsm.KindRollout {
 		return ""
@@ -54,7 +54,7 @@ func (p *rollPlan) earlierFailureReason() string {
 }
 
 // awaitedRevert returns a standby that should revert a refused configuration before a staged upgrade continues; "" if
-// there is none. Once the upgrade starts stopping nodes, it blocks all other restarts.
+// there is none. Later, the upgrade would block that restart.
 func (p *rollPlan) awaitedRevert() string {
 	idleSince := max(p.lastReport(), p.since.UnixMilli())
 	for _, o := range p.state.Operations {
@@ -74,8 +74,8 @@ func (p *rollPlan) awaitedRevert() string {
 	return ""
 }
 
-// revertFailed reports whether a member's last restart since its last rollout failed. Its previous configuration may be
-// lost, and that must not make every later upgrade fail.
+// revertFailed reports whether a member was restarted after its last rollout, and the latest restart failed. Its
+// previous configuration may be lost, which must not fail every later upgrade.
 func revertFailed(s *fsm.State, id string) bool {
 	for _, o := range slices.Backward(s.Operations) {
 		if o.Rolling() && o.Kind != fsm.KindUpgrade && o.Outcome != fsm.Running && slices.Contains(o.Roll.Members, id) {
@@ -89,7 +89,7 @@ func revertFailed(s *fsm.State, id string) bool {
 // crashes are only in the reports.
 func (p *rollPlan) recordCrash() (d decision, ok bool) {
 	for _, id := range p.roll.Done {
-		if p.op.Kind == fsm.KindRestart { // nothing to roll back in a restart, so only record a verdict
+		if p.op.Kind == fsm.KindRestart { // nothing to roll back in a restart, so only record the failure
 			if d, ok := p.recordVerdict(id, p.crashFault()); ok && p.crashOf(id) != "" {
 				return d, true
 			}
@@ -103,7 +103,6 @@ func (p *rollPlan) recordCrash() (d decision, ok bool) {
 	return d, false
 }
 
-// changeNames says what each kind of operation can change.
 var changeNames = map[string]string{
 	fsm.KindRestart: "program", fsm.KindRollout: "configuration", fsm.KindUpgrade: "version",
 }
@@ -146,8 +145,9 @@ func (p *rollPlan) binaryMismatchReason(target string) string {
 
 func (p *rollPlan) halted() bool { return p.best+haltedSlots <= p.slot() }
 
-// mayFixHalt reports whether the change may be the fix for a halted chain. A halt during the trial (rolling_trial.go)
-// counts only after a round plus a minute, since a shorter gap probably means that a few producers missed their turn.
+// mayFixHalt reports whether the change may be the fix for a halted chain. A halt while a changed node is on trial as
+// the holder counts only after a round plus a minute, since a shorter gap probably means that a few producers missed
+// their turn.
 func (p *rollPlan) mayFixHalt() bool {
 	duringTrial := len(p.roll.Done) > 0 && p.step.Name == fsm.StepHandOver
 	haltTolerance := chain.Slot(len(p.state.Round.Schedule))*chain.WindowSlots + 3*haltedSlots
@@ -190,7 +190,7 @@ func (p *rollPlan) provingNode(target string) (first string) {
 // mayFailOver reports whether a member may take over in a failover, that is, no operator has excluded it.
 func mayFailOver(m fsm.Member) bool { return !m.NoFailover && !m.Maintenance && !m.Paused }
 
-// awaitStability returns the decision for a target that has to wait for another node to prove stable.
+// awaitStability delays the target's change until another node has proved stable.
 func (p *rollPlan) awaitStability(target string) (d decision, waits bool) {
 	id := p.provingNode(target)
 	if id == "" {

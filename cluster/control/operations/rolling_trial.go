@@ -20,7 +20,7 @@ const (
 	leaseLossReportTimeout = 5 * time.Second
 )
 
-// needsWindow reports whether another node must sign a window before the target's node may be changed.
+// needsWindow reports whether another node must sign a window before the target's is changed.
 func (p *rollPlan) needsWindow(target string) bool {
 	if !p.worthProtecting(target) || p.needsNoHolder() || !trial.InSchedule(p.state) || !p.signedBefore(target) {
 		return false
@@ -148,8 +148,7 @@ func (p *rollPlan) unchangedFailsToo(spared string) bool {
 	return !p.signedBefore(spared) || haltedByOthers || lacksVotes
 }
 
-// windowFault returns a changed member that has kept the lease even though its blocks are missing, and describes the
-// fault.
+// windowFault returns a changed member that kept the lease but missed blocks, and describes the fault.
 func (p *rollPlan) windowFault() (id, fault string) {
 	for _, w := range trial.Windows(p.state, p.step.Since) {
 		if holder := trial.HolderOf(p.state, w); !trial.Signed(w) && p.isOnTrial(holder) {
@@ -172,7 +171,7 @@ func (p *rollPlan) blame(id, fault string) decision {
 	return p.undo(p.roll.Verdict.Reason)
 }
 
-// recordVerdict returns the entry for a verdict; ok is false if the log already has one, or cannot store it.
+// recordVerdict returns an entry that records a failed trial; ok is false if the log has one or cannot store it.
 func (p *rollPlan) recordVerdict(id, reason string) (d decision, ok bool) {
 	entry := fsm.FailTrial{ID: p.op.ID, Verdict: fsm.Verdict{Member: id, Reason: reason}}
 	return decision{verdict: &entry}, p.roll.Verdict == nil && p.state.Understood(entry) == nil
@@ -207,8 +206,8 @@ func (p *rollPlan) returnProductionFirst(d decision) decision {
 	return d
 }
 
-// trialUpdate returns the entry that a member's report calls for: a crash after a change whose operation has ended, or
-// the end of a trial. It returns nil if there is none.
+// trialUpdate returns an entry that ends a member's trial, or records that its node crashed after the operation ended;
+// nil if its report calls for neither.
 func (p *planView) trialUpdate(id string) fsm.Command {
 	t, reported, runs := p.state.TrialOf(id), p.peers[id].Report.Stability, p.state.Homes[id].Runs
 	o, listed := p.state.Operation(t.Operation)

@@ -64,13 +64,13 @@ func (p *rollPlan) undo(fault string) decision {
 	return p.advanceTo(fsm.StepUndo, p.limit(), fault, target)
 }
 
-// previousVersionUnknown reports whether the version before an upgrade is unknown, since the node could not start then.
+// previousVersionUnknown reports whether a node's pre-upgrade version is unknown because it could not start.
 func (p *rollPlan) previousVersionUnknown(id string) bool {
 	before := p.roll.Before[id]
 	return p.op.Kind == fsm.KindUpgrade && before.Tag == "" && before.Runs.Tag == ""
 }
 
-// failing returns the members that failed or crashed later, and are not rolled back yet.
+// failing returns the members not yet rolled back that failed, either in their step or after it.
 func (p *rollPlan) failing() []string {
 	list := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool {
 		hadVersion := p.roll.Upgrade != nil && p.roll.Before[id].Runs.Tag == p.roll.Upgrade.Tag // nothing to roll back
@@ -93,7 +93,7 @@ func (p *rollPlan) failing() []string {
 
 func (p *rollPlan) planAfterRollback(fault string) decision {
 	switch {
-	case fault == "" && p.op.Kind == fsm.KindRollout: // the state reverts other crashed members at the end
+	case fault == "" && p.op.Kind == fsm.KindRollout: // the FSM reverts other crashed members at the end
 		return p.finish(fsm.Failed, p.summary())
 	case fault == "":
 		return p.undo("")
@@ -101,7 +101,6 @@ func (p *rollPlan) planAfterRollback(fault string) decision {
 	return p.finish(fsm.Failed, p.summary()+"; not rolled back: "+fault)
 }
 
-// summary describes the failure and the state of the members.
 func (p *rollPlan) summary() string {
 	text := p.roll.Fault
 	if len(p.roll.Undone) > 0 {

@@ -26,8 +26,8 @@ const (
 	// rolloutRetryDelay is the initial backoff after a rollout that failed for a reason other than the configuration.
 	rolloutRetryDelay    = 10 * time.Second
 	maxRolloutRetryDelay = 10 * time.Minute
-	// maxHourlyRollouts limits automatic rollouts to one member within an hour. Reaching it suggests that a generator
-	// writes a timestamp into the configuration, so only one more is allowed per rolloutCooldown.
+	// maxHourlyRollouts limits automatic rollouts to one member within an hour. Reaching it suggests that a tool writes a
+	// timestamp into the configuration, so later rollouts are rolloutCooldown apart.
 	maxHourlyRollouts = 4
 	rolloutCooldown   = 10 * time.Minute
 )
@@ -101,8 +101,8 @@ func planRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) map[
 	return offers
 }
 
-// RolloutAfter returns when the next automatic rollout to a member is allowed after too many recent ones; zero if there is
-// no limit. A new overlay is an operator's request, so it is not held back, and the count starts again.
+// RolloutAfter returns the earliest time of a member's next automatic rollout; zero unless it is rate-limited. A new
+// overlay (cluster-wide config.ini lines) is an operator's request, so it resets the limit.
 func RolloutAfter(s *fsm.State, member string) time.Time {
 	var ended []int64 // newest first
 	for _, o := range rolloutsOfOverlay(s) {
@@ -141,8 +141,8 @@ func failedOffer(s *fsm.State) string {
 	return ""
 }
 
-// failedTrial reports whether a rollout's configuration has failed in production. If the cluster is too old to store
-// verdicts, any failure in the handover step counts, since another attempt may cost slots.
+// failedTrial reports whether a rollout's configuration has failed on the holder. If the cluster is too old to record
+// that, any failure in the handover step counts, since another attempt may cost slots.
 func failedTrial(s *fsm.State, o fsm.Operation) bool {
 	atHandOver := o.Outcome == fsm.Failed && len(o.Steps) > 0 && o.Steps[len(o.Steps)-1].Name == fsm.StepHandOver
 	return o.Roll.Verdict != nil && o.Outcome != fsm.Running || atHandOver && s.Understood(fsm.FailTrial{}) != nil
@@ -215,7 +215,7 @@ func (m *Coordinator) limit(asked time.Duration) time.Duration {
 	return defaultLimit
 }
 
-// runsWrong reports whether a member runs the wrong version or configuration because an operation ended in its absence.
+// runsWrong reports whether a member runs the wrong version or configuration because it missed an operation's end.
 func runsWrong(want fsm.Home, runs fsm.Runs) bool {
 	return want.Tag != "" && runs.Tag != want.Tag || mustRevert(want, runs.Config)
 }
@@ -236,7 +236,7 @@ type wrongVersionController struct {
 
 func (*wrongVersionController) Name() string { return "wrong version" }
 
-// Reconcile starts the restart of one member.
+// Reconcile restarts one member's node.
 func (c *wrongVersionController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	if c.since == nil {
 		c.since, c.next, c.tries = map[string]time.Time{}, map[string]time.Time{}, map[string]int{}

@@ -13,7 +13,7 @@ import (
 
 // The values of RolloutStatus.State.
 const (
-	RolloutApplied = "applied" // every node runs its member's configuration with the cluster's overlay
+	RolloutApplied = "applied" // every node runs its own configuration plus the overlay (cluster-wide settings)
 	RolloutDue     = "due"     // a rollout is expected to start automatically
 	RolloutRunning = "running"
 	RolloutBlocked = "blocked" // a node is not running its configuration, and no rollout is expected soon
@@ -34,8 +34,8 @@ type RolloutStatus struct {
 	Discarded uint64
 }
 
-// StatusOfRollout derives the status from the members' reports. A member that has not reported on the overlay counts as
-// not having it.
+// StatusOfRollout derives the status from the members' reports. Until a member reports on the overlay, it counts as not
+// having it.
 func StatusOfRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) RolloutStatus {
 	p := newPlanView(planInput{state: s, peers: peers, at: now})
 	status := p.rolloutStatus()
@@ -129,7 +129,7 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 	return RolloutStatus{State: RolloutDue, Reason: "another operation must finish first"}
 }
 
-// readingOverlay returns the live members that have not reported on an overlay that was set a moment ago.
+// readingOverlay returns the live members that have yet to report on a newly set overlay.
 func (p *planView) readingOverlay() []string {
 	set, _ := overlayEvent(p.state, "cluster.set", "cluster.overlay")
 	if p.at.Sub(time.UnixMilli(set.At)) > overlayReadTimeout {

@@ -55,8 +55,8 @@ func (p *planView) substitutes(id string) (others []health.Peer) {
 func (p *planView) uniqueService(id string) string { return serving.Unique(p.state, p.peers, id) }
 
 // acceptsLoss reports whether this relay may be stopped even though it offers something unique. Consent is checked when
-// a rolling operation starts or a plan is added. It is assumed afterward, so that a relay that becomes unique later
-// blocks neither the operation nor the plan.
+// a rolling operation starts or a backup plan is added. It is assumed afterward, so that a relay that becomes unique
+// later blocks neither the operation nor the plan.
 func (p *planView) acceptsLoss(id string) bool {
 	switch roll, task := p.op.Roll, p.op.Task; {
 	case roll != nil:
@@ -73,8 +73,8 @@ func (p *planView) acceptsLoss(id string) bool {
 	return p.snapshotConsent
 }
 
-// costOfPlan describes what a plan's backups would interrupt, if only irreplaceable relays can make them; otherwise "".
-// It ignores which relays are in service now, since the plan runs later.
+// costOfPlan describes what scheduled backups would interrupt, if only unique relays can make them; otherwise "". It
+// ignores which relays are in service now, since the plan runs later.
 func (p *planView) costOfPlan(t fsm.Task) (cost string) {
 	for _, id := range p.state.MemberIDs() {
 		if t.Member != "" && t.Member != id || !p.state.Members[id].HasNode() || p.lacksRepository(id, t.Repository) {
@@ -113,7 +113,7 @@ func withoutUnique(s *fsm.State, peers map[string]health.Peer, offers map[string
 // is not refused. A longer outage has another cause, which the operation's result then names.
 const reopenTimeout = 10 * time.Second
 
-// closedRelay returns the operation's most recent fsm.Part whose member is a relay that has not resumed serving.
+// closedRelay returns the most recently finished fsm.Part of a relay that has not resumed serving.
 func (p *planView) closedRelay() (last fsm.Part, found bool) {
 	for _, step := range p.op.Steps {
 		for _, part := range step.Parts {

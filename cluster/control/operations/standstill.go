@@ -14,8 +14,8 @@ import (
 	"roundtable/internal/feature/opstep"
 )
 
-// Only one node at a time may be halted, whether for a stop, a backup or a local chain snapshot. This file makes the
-// decisions; standstill_member.go carries them out.
+// Only one node at a time may be halted (a "standstill"): for a stop, a backup or a local chain snapshot. Members take
+// turns. This file makes the decisions; standstill_member.go carries them out.
 
 // serializeHalts delays a decision that would halt a second node, or move production while one is halted.
 func serializeHalts(in planInput, d decision) decision {
@@ -51,13 +51,12 @@ func serializeHalts(in planInput, d decision) decision {
 	return d
 }
 
-// indispensableReason returns a reason if a member's node is the last one serving, or the others' only link to the
-// chain; or "".
+// indispensableReason returns a reason if a node is the last one serving, or the others' only link to the chain.
 func (p *planView) indispensableReason(id string) string {
 	return cmp.Or(p.chainCutoffReason(id), p.serviceLossReason(id))
 }
 
-// chainCutoffReason returns a reason if a member's node is the others' only link to the chain; or "".
+// chainCutoffReason returns a reason if a node is the others' only link to the chain.
 func (p *planView) chainCutoffReason(id string) string {
 	c := hostloss.Cluster{State: p.state, Peers: p.peers, Candidates: control.Rank(p.state, p.peers, p.at, false)}
 	if risk := hostloss.Warning(c.Without(id), hostloss.Chain); risk != "" {
@@ -105,8 +104,8 @@ func (p *planView) snapshotWaitDeadline() int64 {
 	return ended + fsm.PlanTime
 }
 
-// starting reports whether a member's node is starting, or catching up afterward. It lets planned work wait for an
-// unplanned rebuild.
+// starting reports whether a member's node is starting, or catching up afterward. Planned work uses it to wait while a
+// node rebuilds its state.
 func (p *planView) starting(id string) bool {
 	r := p.peers[id].Report
 	return p.alive(id) && (r.Node == "starting" || r.Working)
@@ -139,8 +138,7 @@ func (p *planView) expectsStandby(id string, expected func(id string) bool) bool
 const (
 	// snapshotStartDelay lets the nodes stabilize after they start.
 	snapshotStartDelay = time.Minute
-	// briefSnapshotLimit is the duration below which a snapshot needs no finalizer key switch, and leaves the member
-	// fit.
+	// briefSnapshotLimit is the duration below which a snapshot needs no finalizer key switch and leaves the member fit.
 	briefSnapshotLimit = time.Second
 	// turnGap staggers the members' attempts to take the next turn.
 	turnGap = 2 * time.Second
@@ -162,7 +160,6 @@ type snapshotPlan struct {
 	blocked  string // why it is waiting, unless it is just waiting its turn
 }
 
-// snapshotDue reports whether a member wants a new local chain snapshot.
 func snapshotDue(own capability.Snapshots, now time.Time) bool {
 	settled := !own.Up.IsZero() && now.Sub(own.Up) >= min(snapshotStartDelay, own.Every)
 	return own.Every > 0 && settled && !own.Pending && own.Problem == "" && now.Sub(own.Newest) >= own.Every
@@ -178,7 +175,7 @@ func acceptsStandstill(m fsm.Member, own capability.Snapshots) bool {
 func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPlan {
 	brief := own.Takes < briefSnapshotLimit
 	p.snapshotConsent = acceptsStandstill(p.state.Members[id], own)
-	// A lone node counts as producing even after a release, since it gets the lease right back.
+	// A lone node counts as producing even after releasing the lease, since it gets it right back.
 	produces := id == p.holder || p.state.OnlyNode() == id && p.state.Lease.Holder == id && p.state.Yielded == nil
 	switch {
 	case !snapshotDue(own, p.at):
@@ -213,8 +210,8 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 }
 
 // isFarBehind reports whether a member's node is catching up from far behind, and nobody is waiting for it. After an
-// outage the cluster is waiting, so the node qualifies only if it is so far behind that a crash would cost more time
-// than a snapshot.
+// outage the cluster does wait for it, so the node qualifies only if it is so far behind that a crash would cost more
+// time than a snapshot.
 func (p *planView) isFarBehind(id string) bool {
 	r := p.peers[id].Report
 	_, writesSnapshot := p.state.Halted(id) // such a node also reports Working, and falls behind

@@ -26,7 +26,7 @@ const (
 	takeBackAttempts = 5
 )
 
-// requestView returns this member's own view of an operator's request.
+// requestView returns the planView for checking an operator's request.
 func (m *Coordinator) requestView(s *fsm.State, o fsm.Operation) *planView {
 	p := m.planView(s, o)
 	p.requested = true
@@ -68,7 +68,7 @@ func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalS
 	}
 }
 
-// takeSnapshot writes the local chain snapshot that a plan allows.
+// takeSnapshot writes a local chain snapshot as planned.
 func (m *Coordinator) takeSnapshot(ctx context.Context, local capability.LocalSnapshotter, plan snapshotPlan) error {
 	m.snapshotWait.Store("")
 	if plan.skipTurn {
@@ -80,10 +80,10 @@ func (m *Coordinator) takeSnapshot(ctx context.Context, local capability.LocalSn
 // SnapshotReason returns why this member's local chain snapshot is delayed, or "".
 func (m *Coordinator) SnapshotReason() string { return m.snapshotWait.Load() }
 
-// turn is this member's turn to halt its node.
+// turn is this member's exclusive, expiring right to halt its node.
 type turn struct {
 	*Coordinator
-	proposing chan struct{} // a lock that orders the turn's entries; a mutex would stop the simulation's clock
+	proposing chan struct{} // a lock that orders proposals; a mutex would stall simulated time in tests
 	halted    bool
 }
 
@@ -127,7 +127,7 @@ func (t *turn) setHalted(ctx context.Context, halted bool) error {
 	return t.propose(ctx, fsm.SetStandstill{Halted: halted})
 }
 
-// snapshot writes a local chain snapshot. If the plan names a deputy, that member produces in the meantime.
+// snapshot writes a local chain snapshot. If plan.handoff is set, that member produces meanwhile.
 func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, plan snapshotPlan) error {
 	deputy := plan.handoff
 	slow := local.LocalSnapshots().Takes >= briefSnapshotLimit && !plan.onlyNode // a lone node has nobody to hand over to

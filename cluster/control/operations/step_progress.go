@@ -23,7 +23,7 @@ func (m *Coordinator) withStrictLimit(limit time.Duration, c fsm.StartOperation)
 	return c
 }
 
-// withLimit returns a context that is canceled with cause once the run has made no progress for the given duration.
+// withLimit returns a context that is canceled with cause once the step has made no progress for the given duration.
 func (j *stepRun) withLimit(ctx context.Context, limit time.Duration, cause error) (context.Context, context.CancelFunc) {
 	return hang.WithTimeout(ctx, limit, cause, func() time.Duration {
 		j.mu.Lock()
@@ -61,7 +61,7 @@ func (c *stepRunner) observe(j *stepRun) progress {
 	s, _ := c.cluster.View()
 	o, _ := s.Operation(j.op)
 	if needed := c.now().Add(j.timeLimit - time.Since(j.advanced)); needed.UnixMilli() > o.Deadline {
-		p.deadline = needed.Add(j.timeLimit / 4).UnixMilli() // with a margin, so that few entries are needed
+		p.deadline = needed.Add(j.timeLimit / 4).UnixMilli() // with a margin, to save raft entries
 	}
 	return p
 }

@@ -41,7 +41,7 @@ type stepRun struct {
 	advanced time.Time // when the run last made progress that extends its limits
 }
 
-// progress is the state of a run as it is reported.
+// progress is the reported state of a stepRun.
 type progress struct {
 	percent int
 	text    string
@@ -49,7 +49,7 @@ type progress struct {
 	ended   bool
 	fault   string
 	summary string      // the fault without any hint or node output
-	stored  *fsm.Stored // content of the backup, at the end of its last step
+	stored  *fsm.Stored // what the backup contains; set after its last step
 	damaged bool        // the fault is that the backup is damaged
 
 	deadline  int64 // an extended deadline for the step; 0: none
@@ -124,7 +124,7 @@ func (j *stepRun) setResult(ctx context.Context, text string, err error) {
 	j.current.stored, j.current.cause = nil, j.causeOf(err)
 }
 
-// causeOf returns what the error of a step says about the node; "" if nothing.
+// causeOf classifies a step's error; "" if it says nothing about the node.
 func (j *stepRun) causeOf(err error) fsm.Cause {
 	var crash interface{ Crashed() bool }
 	var exit interface{ Rejected() bool }

@@ -18,9 +18,9 @@ import (
 // (step_run.go). The controller that embeds the runner starts that work, reports its progress, and cancels it when its
 // step is over.
 //
-// Config.Hold is called with the step's name and these prefixes, in order: "" before the step starts, "snapshot "
-// before the chain snapshot of an upgrade, "stop " right before the node is stopped, "prove " when it responds again,
-// and "after " when the work is finished but not reported.
+// The hook Config.Hold can pause a step. It gets the step's name with these prefixes, in order: "" before the step
+// starts, "snapshot " before the chain snapshot of an upgrade, "stop " right before the node is stopped, "prove " when
+// it responds again, and "after " when the work is finished but not reported.
 type stepRunner struct {
 	*Coordinator
 	ownPart func(*fsm.State) (fsm.Operation, fsm.Part, bool) // this member's part of the current step
@@ -81,7 +81,7 @@ func (c *stepRunner) cancelRun() bool {
 // at reports whether the run belongs to an operation's current step.
 func (j *stepRun) at(o fsm.Operation) bool { return j.op == o.ID && j.number == o.Number() }
 
-// part returns this member's next part among the matching operations: the most urgent one, then the oldest.
+// part returns this member's next fsm.Part in the matching operations: the most urgent one, then the oldest.
 func (m *Coordinator) part(s *fsm.State, matches func(fsm.Operation) bool, urgency func(step string) int) (fsm.Operation, fsm.Part, bool) {
 	var found fsm.Operation
 	var part fsm.Part
@@ -100,7 +100,7 @@ func (m *Coordinator) part(s *fsm.State, matches func(fsm.Operation) bool, urgen
 	return found, part, found.ID != 0
 }
 
-// start starts a run. Its context expires shortly before the deadline, so that the run can report a specific reason.
+// start begins a run. Its context expires shortly before the deadline, so that the run can report a specific reason.
 func (c *stepRunner) start(ctx context.Context, o fsm.Operation, part fsm.Part, work func(context.Context, *stepRun) (string, error)) {
 	left := time.UnixMilli(o.Deadline).Sub(c.now())
 	ctx, cancelCause := context.WithCancelCause(ctx)
@@ -146,13 +146,13 @@ func (c *stepRunner) report(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	c.reported, c.reportedAt = p, now
-	if err != nil && p.ended { // either the step is already over, or the state refuses the result
+	if err != nil && p.ended { // either the step is already over, or the FSM refuses the result
 		j.markRefused(err)
 	}
 	return 0, err
 }
 
-// markRefused turns a successful result that the state refused into a failure, so that the operation need not wait for
+// markRefused turns a successful result that the FSM refused into a failure, so that the operation need not wait for
 // its deadline.
 func (j *stepRun) markRefused(err error) {
 	j.mu.Lock()
@@ -181,8 +181,8 @@ func (c *stepRunner) pauseAt(ctx context.Context, moment string) {
 const stopPollInterval = 200 * time.Millisecond
 
 // runExclusive runs work that stops the node, as soon as that is allowed. Meanwhile this member reports itself unfit
-// and no other work may touch the node. It first waits for any earlier operation that is still starting the node. The
-// callback runs before every wait.
+// and no other work may touch the node. It first waits for any earlier operation that is still starting the node.
+// onPoll runs before every wait.
 func (c *stepRunner) runExclusive(ctx context.Context, j *stepRun, onPoll func(), work func() error) error {
 	for !c.stopMu.TryLock() {
 		j.report(0, "waits: an earlier operation is still starting the node")
@@ -261,7 +261,7 @@ func (c *stepRunner) awaitHealthy(ctx context.Context, report func(percent int, 
 	return nil
 }
 
-// bestOtherHead returns the newest head among the other live members.
+// bestOtherHead returns the other live members' newest head.
 func (m *Coordinator) bestOtherHead() chain.Slot {
 	s, _ := m.cluster.View()
 	return control.OthersHead(s, m.cluster.Peers(), m.id)

@@ -16,7 +16,7 @@ import (
 const (
 	// taskPlanTimeout is how long a backup operation waits for a member that can run it.
 	taskPlanTimeout = 10 * time.Minute
-	// windowMarginSlots is the margin around our windows in which no standby's node is stopped: 10 s.
+	// windowMarginSlots is how long before and after our windows no standby's node is stopped: 10 s.
 	windowMarginSlots = 20
 )
 
@@ -30,7 +30,7 @@ type taskPlan struct {
 // decision. One member is chosen and performs all steps. The step that stops its node waits until that costs nothing
 // (backupStopBlocker). A failed operation ends; a scheduled plan may retry it.
 //
-// Reports may be outdated or wrong. Whatever they say, the state and the member itself (member_task.go) refuse to stop a
+// Reports may be outdated or wrong. Whatever they say, the FSM and the member itself (member_task.go) refuse to stop a
 // node that holds the lease.
 func planTask(in planInput) decision {
 	p := taskPlan{planView: newPlanView(in), task: *in.op.Task}
@@ -150,7 +150,7 @@ func (p *planView) startBlocker(kind string, t fsm.Task, id string) string {
 	}
 	switch {
 	case p.state.Standstill.Active(p.millis()):
-		return "" // start now so that no other node is granted a halt, then wait for the current one to end
+		return "" // start now so that no other snapshot can begin, then wait for the current one to end
 	case t.Copies == fsm.CopiesData:
 		return p.noStandbyLeftReason(id)
 	case t.Plan != "":

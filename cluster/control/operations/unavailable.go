@@ -16,7 +16,7 @@ import (
 const (
 	// silenceLimit is how long a member may be silent. A restarted manager is back by then.
 	silenceLimit = time.Minute
-	// forkSilenceLimit replaces silenceLimit once others have passed a hard fork, because production is stopped
+	// forkSilenceLimit replaces silenceLimit once other members are past a hard fork, because production is stopped
 	// meanwhile.
 	forkSilenceLimit = 15 * time.Second
 	// holderLimit is how long work may wait for production to move off its member.
@@ -52,7 +52,7 @@ func (p *planView) awaitsRepair(id string) bool {
 	return opstep.Of(p.step.Name).NeedsNode && p.peers[id].Report.Problems&health.NodeDamaged != 0
 }
 
-// giveUp fails the part of an unavailable member. The operation then continues as after any other failure.
+// giveUp fails the step for an unavailable member. The operation then continues as after any other failure.
 func (p *planView) giveUp() (d decision, ok bool) {
 	ended := func(part fsm.Part) bool { return part.Ended != 0 }
 	awaitsChain := p.step.Name == fsm.StepTrigger || p.step.Name == fsm.StepFork && !slices.ContainsFunc(p.step.Parts, ended)

@@ -18,9 +18,8 @@ type NodeUpdater interface {
 	View() UpdaterView
 	// Changed is closed at the next change of the view.
 	Changed() <-chan struct{}
-	// Resolve returns the SHA-256 (64 hex digits) that a version's source gives for its asset, so that all members
-	// install the same bytes. It returns "" if versions are installed by hand, or if the request already has the
-	// checksum.
+	// Resolve returns the SHA-256 (64 hex digits) published for a version's download, so that all members install the
+	// same bytes. It returns "" if versions are installed by hand, or if the request already has the checksum.
 	Resolve(ctx context.Context, u fsm.Upgrade) (sha256 string, err error)
 	// Stage installs a version without switching to it. It returns a summary for the operator: the checksum, the origin
 	// and the version that the binary reports.
@@ -37,32 +36,32 @@ type NodeUpdater interface {
 	Prove(ctx context.Context, best func() chain.Slot, peers func() bool, report func(percent int, text string)) error
 	// Snapshot makes nodeos write a chain snapshot.
 	Snapshot(ctx context.Context) (summary string, err error)
-	// Arm tells nodeos to pause at a block (pause_at_block). Disarm cancels that with a resume; the node stays paused
-	// without a lease.
+	// Arm tells nodeos to pause at a block (pause_at_block). Disarm cancels that with a resume, but a node without the
+	// lease stays paused.
 	Arm(ctx context.Context, block uint32) error
 	Disarm(ctx context.Context) error
-	// Triggered reports whether the node sees the protocol feature or table row of an upgrade, and describes the
-	// evidence.
+	// Triggered reports whether the node sees the protocol feature or table row that triggers an upgrade, and describes
+	// the evidence.
 	Triggered(ctx context.Context, u fsm.Upgrade) (ok bool, evidence string, err error)
 }
 
 // UpdaterView is a snapshot of the local node's version and configuration. It is immutable.
 type UpdaterView struct {
-	Tag      string        // the version that `current` points to; "" if there are no versions
+	Tag      string        // the version that the `current` link points to; "" if there are no versions
 	Runs     string        // the version last started; "" if none could start, as when `current` dangles
 	Config   string        // hash of the configuration last started
 	Offers   string        // hash of a pending configuration on disk, even a failed one; "" for none
-	Overlaid uint64        // the revision of the overlay in Offers; see Cluster.Overlaid
+	Overlaid uint64        // revision of the cluster-wide settings in Offers; see Cluster.Overlaid
 	Auto     bool          // pending configurations are rolled out automatically
 	Limit    time.Duration // timeout to restart and pass the health check; a request may override it
 }
 
-// updaterReporter reports the version and configuration of this member's node, and a new configuration on disk.
+// updaterReporter reports the local node's version and its current and pending configurations.
 type updaterReporter struct{ *Coordinator }
 
 func (*updaterReporter) Name() string { return "home" }
 
-// Reconcile proposes the report if the state has a different one.
+// Reconcile proposes the report if it has changed.
 func (c *updaterReporter) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	runs := reportFor(c.updater.View())
 	if s.Homes[c.id].Runs == runs || s.Members[c.id].Incarnation != c.incarnation {
