@@ -2,8 +2,8 @@ package health
 
 import "roundtable/chain"
 
-// Policy is what the chain's finalizer policies, active and pending, mean for this cluster, according to a member's
-// node. It names members rather than keys, to keep reports small.
+// Policy describes this cluster's keys in the chain's active and pending finalizer policies, as a member's node sees
+// them. It names members rather than keys, to keep reports small.
 type Policy struct {
 	Savanna bool `json:"s,omitempty"` // the chain has instant finality; without it there are no policies
 	// Members maps each member with a key in a policy to the newest block it voted for; 0 if no vote was seen.

@@ -1,7 +1,6 @@
 package health
 
-// Reader is the summary of a reader that every member sees. It has the fields of wire.ReaderSummary, which describes
-// them and their values.
+// Reader is a reader's status as gossiped to every member. See wire.ReaderSummary for its fields and their values.
 type Reader struct {
 	State        string  `json:"s"`
 	Error        string  `json:"e,omitempty"`

@@ -1,11 +1,11 @@
 package health
 
-// Reserve is how early the holder asks for each slot [L11], and why [L12]. It is zero unless the member holds the lease
+// Reserve is how early the holder extends its lease [L11], and why [L12]. It is zero unless the member holds the lease
 // and extends it slot by slot; in that case Cause is set, even if Ms is 0.
 type Reserve struct {
 	Ms    int64        `json:"m,omitempty"`
 	Cause ReserveCause `json:"c,omitempty"`
-	// Stalls counts the delays of the last day that would have cost slots without a reserve.
+	// Stalls counts the delays in the last 24 hours that would have cost slots without a reserve.
 	Stalls int `json:"s,omitempty"`
 }
 

@@ -4,7 +4,7 @@ import "roundtable/chain"
 
 // Timeline lets members detect that one of them was restored from a VM snapshot; package timeline explains how.
 type Timeline struct {
-	// First and Last bound the part of the sender's current run that is on disk; 0 without a finalizer key.
+	// First and Last bound the sender's current run (period of uptime) as saved on disk; 0 without a finalizer key.
 	First chain.Slot `json:"f,omitempty"`
 	Last  chain.Slot `json:"l,omitempty"`
 
@@ -12,5 +12,5 @@ type Timeline struct {
 	PeerRan chain.Slot `json:"e,omitempty"` // when Peer's previous run ended, as Peer reported to the sender
 }
 
-// MayTakeVote reports whether the member's safety.dat allows its key to become the active one.
+// MayTakeVote reports whether the node's vote record (safety.dat) lets its finalizer key become active.
 func (f Finality) MayTakeVote() bool { return !f.WentBack && !f.AwaitsFinal }
