@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// Step is how often a running member extends its record. Restoring a snapshot newer than this may go unnoticed.
+	// Step is how often a running member extends its record. A rollback by less than this may go unnoticed.
 	Step = chain.Slot(5 * time.Second / time.Millisecond / chain.SlotMillis)
 	// maxPause is the longest pause within a run. A process resumed from a memory snapshot sees a longer one.
 	maxPause = 3 * Step
