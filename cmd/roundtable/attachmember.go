@@ -110,7 +110,7 @@ func (m *localMember) Yield(ctx context.Context, reason string) (next string, er
 	return v.NextAt, err
 }
 
-// TakeOver ends a yield.
+// TakeOver undoes Yield.
 func (m *localMember) TakeOver(ctx context.Context) error {
 	_, err := m.cl.TakeOver(ctx)
 	return err

@@ -120,7 +120,7 @@ func patchBackup(cl *client.Client, patch wire.BackupPatch) backupSender {
 	}
 }
 
-// backupEdit is a change to catalog entries.
+// backupEdit is a change to the cluster's backup records.
 type backupEdit struct {
 	send    backupSender
 	applied func(wire.Backup) bool   // true if a batch can skip the backup, as when a command is rerun

@@ -14,7 +14,7 @@ import (
 	"roundtable/internal/antelope/nodehistory"
 )
 
-// keepsHistory reports whether restoring b leaves a node's history intact. h may be nil.
+// keepsHistory reports whether restoring b leaves a node's block and history logs intact. h may be nil.
 func keepsHistory(h *wire.NodeHistory, b wire.Backup) bool {
 	if h == nil {
 		return true
