@@ -13,7 +13,7 @@ const (
 	// tallySlots is how far back a member counts locally, and the longest range of one fsm.FillGap: a day.
 	tallySlots = 24 * 60 * 60 * 1000 / chain.SlotMillis
 	// tallyDelaySlots is how many slots a member waits before it counts a finished window that is missing from the
-	// state, so that the holder goes first.
+	// state, so that the holder can count it first.
 	tallyDelaySlots = countDelaySlots + 2
 	// tallyBatchSize limits how many windows are counted per run, since a manager has one CPU and must also sign.
 	tallyBatchSize = 32
@@ -48,7 +48,7 @@ func (t *tally) read() OwnCount {
 	return t.published
 }
 
-// localChain is what the local node knows of its chain.
+// localChain is the local node's view of its chain.
 type localChain struct {
 	head   chain.Slot
 	final  chain.Slot // slot of the last irreversible block; 0: unknown
@@ -80,7 +80,7 @@ func (t *tally) update(s *fsm.State, c localChain, at time.Time) {
 	t.published = t.count
 }
 
-// advance counts the windows that end at or before a slot.
+// advance counts the windows that end at or before slot last.
 func (t *tally) advance(s *fsm.State, c localChain, last chain.Slot) {
 	if _, following := c.signed(c.head, c.head); !following {
 		return // the node may still receive the older blocks

@@ -30,9 +30,9 @@ type Config struct {
 	ConfigOK func() bool
 	// Problems returns health.Report.Problems. It may be nil, and must not block.
 	Problems func() health.Problems
-	// Stability returns health.Report.Stability. If nil, the node is never on trial. It must not block.
+	// Stability returns health.Report.Stability. If nil, the node always counts as stable. It must not block.
 	Stability func() health.Stability
-	// Told returns the notification fields for reports. It is nil without notifications, and must not block.
+	// Told returns the notification fields for reports. It is nil if notifications are off, and must not block.
 	Told func() (tells bool, told []byte)
 	// Heartbeat returns health.Report.Heartbeat. It may be nil, and must not block.
 	Heartbeat func() health.Heartbeat
@@ -46,7 +46,7 @@ type Config struct {
 	Service func() (health.Service, string)
 	// Offer returns health.Report.Offer. It may be nil, and must not block.
 	Offer func() *offer.Offer
-	// AwaitTakeover applies if this member founds the cluster: the cluster then starts with production yielded.
+	// AwaitTakeover makes a cluster founded by this member leave production to an outside node until TakeOver.
 	AwaitTakeover bool
 	// Outside returns what external chain APIs report. It may be nil, and must not block.
 	Outside func() health.Outside
@@ -199,7 +199,7 @@ func (m *Manager) SetNodeBusy(busy bool) {
 	}
 }
 
-// Resumes counts how often the controllers have resumed the node. Each resume cancels a scheduled pause at a block.
+// Resumes counts how often the controllers have resumed the node. Each resume cancels any pause-at-block request.
 func (m *Manager) Resumes() uint64 { return m.resumes.Load() }
 
 // Doubled counts suspected double signatures: blocks by our producers that this cluster did not sign, or signed
@@ -217,7 +217,7 @@ func (m *Manager) Extensions() Extensions {
 	return Extensions{Failed: m.failedExtensions.Load(), Seconds: m.extensions.Read()}
 }
 
-// LeaseReason returns this member's last reason, as the leader, for granting the lease or not.
+// LeaseReason returns why this member, as the leader, last granted or withheld the lease.
 func (m *Manager) LeaseReason() string {
 	reason, _ := m.LeaseDecision()
 	return reason

@@ -29,8 +29,8 @@ const (
 	checkInterval     = time.Hour        // while the check passes
 	recheckInterval   = 15 * time.Second // while the check fails, so that a fix is noticed soon
 	checkRetryDelay   = 3 * time.Second  // after an inconclusive check
-	checkOverdueAfter = 30 * time.Second // a check this late has an unknown result
-	maxHeadAgeSlots   = 6                // a node with an older head may not have the current chain state
+	checkOverdueAfter = 30 * time.Second // a check this late is reported as unknown
+	maxHeadAgeSlots   = 6                // a node with an older head may have stale chain state
 )
 
 // finalizerSetup is what this member knows about its [finalizer] section. Safe for concurrent use.
@@ -90,7 +90,7 @@ func (f *finalizerSetup) setOverdue(why error) {
 	}
 }
 
-// read returns the setup's fields of the health report.
+// read returns the check's result for the health report.
 func (f *finalizerSetup) read() health.Finality {
 	f.mu.Lock()
 	defer f.mu.Unlock()

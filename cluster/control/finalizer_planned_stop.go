@@ -63,7 +63,7 @@ func (m *Manager) PassKey(ctx context.Context, from string) {
 	defer cancel()
 	began := time.Now()
 	if err := p.run(ctx); err != nil {
-		// The wording is frozen. It means that the key could not be moved off the stopping node.
+		// Do not reword this message. It means that the key could not be moved off the stopping node.
 		m.log.Warn("the active finalizer key stays with a node that stops", logkey.Peer, from, logkey.Reason, err,
 			"hint", "we will not vote until that node is back or another key is active")
 	} else if p.sawOwnKey {

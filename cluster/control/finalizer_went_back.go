@@ -15,8 +15,9 @@ import (
 )
 
 // A host that is restored from a VM snapshot has an old safety.dat, so its node may contradict votes that it has
-// forgotten (fact 38). Those votes were for blocks from before the restore. Once a later block is final on its chain,
-// the node can only vote for descendants of that block, and the old votes no longer matter (fact 68).
+// forgotten (docs/design/nodeos.md, fact 38). Those votes were for blocks from before the restore. Once a later block
+// is final on its chain, the node can only vote for descendants of that block, and the old votes no longer matter
+// (fact 68).
 //
 // Not every restore can be detected, so after every boot, the host's key may be activated only once such a block is
 // final. That normally takes no longer than catching up. A member that detects a restore also logs a warning and waits
@@ -55,7 +56,7 @@ type timelineController struct {
 	save         func([]byte) error
 	recordedVote func(key string) chain.Slot
 
-	saved     timeline.Run // the last saved run, which is the only one that may be reported
+	saved     timeline.Run // the last saved period of uptime; only this one may be reported
 	nextSave  chain.Slot
 	failing   bool       // the last save failed
 	safeAfter chain.Slot // record.WentBack is cleared once a block after this slot is final
@@ -64,7 +65,6 @@ type timelineController struct {
 
 func (*timelineController) Name() string { return "timeline" }
 
-// Reconcile updates the record and the report.
 func (c *timelineController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now, peers := c.slotNow(), c.cluster.Peers()
 	var n NodeView
@@ -155,7 +155,7 @@ func (c *timelineController) evidence(n NodeView, peers map[string]health.Peer) 
 	return ""
 }
 
-// timelineReport reports on a different member each second, since a report has no room for all of them.
+// timelineReport covers a different peer each second, since not all peers fit in one report.
 func (c *timelineController) timelineReport(s *fsm.State, now chain.Slot) health.Timeline {
 	t := health.Timeline{First: c.saved.First, Last: c.saved.Last}
 	restarted := slices.DeleteFunc(s.MemberIDs(), func(id string) bool { return c.record.Heard[id].Before == 0 })

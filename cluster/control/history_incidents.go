@@ -15,8 +15,7 @@ import (
 )
 
 const (
-	// incidentMergeWindow is the interval within which incidents of the same kind are merged into one line, to save
-	// space in the history.
+	// Incidents of the same kind within incidentMergeWindow are merged into one history line, to save space.
 	incidentMergeWindow = 10 * time.Minute
 	// memberLostTimeout is how long a member must be silent to be recorded as lost. A restart takes less.
 	memberLostTimeout = 10 * time.Second
@@ -25,7 +24,7 @@ const (
 	// leaderlessSlots is how many slots must pass without a signer before an election counts as an outage. An ordinary
 	// election ends before the lease does.
 	leaderlessSlots = 2
-	// minLeaderlessTime is the minimum time without a known leader for an outage.
+	// minLeaderlessTime is the shortest time without a known leader that counts as an outage.
 	minLeaderlessTime = 2 * time.Second
 )
 
@@ -59,7 +58,7 @@ func (k *incidents) recordLeaderless(l fsm.Lease, since, next chain.Slot) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	first := l.Last + 1
-	if l.Fenced() { // a recovery's fence, which follows the last real range
+	if l.Fenced() { // a recovery's placeholder, which follows the last real lease
 		first = l.First
 	}
 	if l.Epoch == 0 || since < first+leaderlessSlots || next < first+leaderlessSlots {

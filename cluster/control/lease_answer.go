@@ -9,7 +9,8 @@ import (
 	"roundtable/internal/feature/leaseanswer"
 )
 
-// usesAnswers reports whether this member learns of its lease extensions from the leader's answers [S16].
+// usesAnswers reports whether this member learns of its lease extensions directly from the leader's answers to its
+// requests, without waiting for its own log [S16].
 func (m *Manager) usesAnswers(s *fsm.State) bool {
 	return leaseanswer.InUse(s) && !s.FixedLease() && capability.Has[capability.AnswerKeeper](m.cluster)
 }
@@ -30,7 +31,7 @@ func (m *Manager) withAnswer(s *fsm.State) *fsm.State {
 	return &extended
 }
 
-// answerChanged returns a channel that is closed at the next answer with a newer lease.
+// answerChanged returns a channel that is closed when the leader answers with a newer lease.
 func (m *Manager) answerChanged() (changed <-chan struct{}) {
 	if cluster, ok := m.cluster.(capability.AnswerKeeper); ok {
 		_, changed = cluster.AnsweredLease()

@@ -14,8 +14,8 @@ import (
 // that no entry could record, because they were signed after the last extension, or before the first lease [L17].
 
 // unrecordedBlocksReason returns why a node with this head must not produce yet, or "". If a lease was never released,
-// its holder may have signed every slot in it. Only the holder's node, or the node of a member that outlived the lease,
-// can show how many were signed.
+// its holder may have signed every slot in it. Only the holder's node, or that of a member running since before the
+// lease ended, can show how many were signed.
 func unrecordedBlocksReason(s *fsm.State, peers map[string]health.Peer, head chain.Slot) string {
 	l := s.Lease
 	if !l.Open() || head >= l.Last || !chain.Gapless(s.Round.Schedule, s.Cluster.Ours) {

@@ -35,7 +35,7 @@ func finalSlot(s *fsm.State) chain.Slot {
 	return 0
 }
 
-// missingFinal reports whether a member's node is missing our last final block, according to a report.
+// missingFinal reports whether r shows a node without our last final block.
 func missingFinal(s *fsm.State, r health.Report) bool { return r.Forked || r.Head.Slot < finalSlot(s) }
 
 // behindStateReason describes how a member's node lags the blocks recorded in the state, or returns "". While a member
@@ -58,8 +58,8 @@ func behindStateReason(s *fsm.State, id string, r health.Report, now chain.Slot)
 }
 
 // missingBlocks returns the maximum number of blocks between a head and the last one that we signed. Counting slots
-// would mistake a production halt for missing blocks. The first block after a halt may never reach the chain, and only
-// a holder could produce another.
+// would mistake a production halt for missing blocks. The first block after a halt may never reach the chain, and
+// without a holder no other would follow.
 func missingBlocks(s *fsm.State, head chain.Block) int64 {
 	last, b := int64(lastSignedSlot(s)), s.LastBlock
 	slots := last - int64(head.Slot)
@@ -85,7 +85,7 @@ func countedSince(s *fsm.State, slot chain.Slot) (blocks int64, known bool) {
 	}
 	for _, w := range r.Windows {
 		if w.Signed > 0 && w.First.WindowLast() > slot {
-			blocks += int64(chain.WindowSlots - w.Missed) // a slot that nobody saw may hold a block
+			blocks += int64(chain.WindowSlots - w.Missed) // an unobserved slot may have a block
 		}
 	}
 	return blocks, true
@@ -102,7 +102,7 @@ type bestChain struct {
 	blocks []seenBlock // ascending, without gaps
 }
 
-// add appends a block. A repeated number replaces that block and all later ones.
+// add appends a block. If its number is already present, it replaces that block and all later ones.
 func (c *bestChain) add(b seenBlock) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -169,7 +169,7 @@ func numbered(num uint32) func(seenBlock) bool {
 	return func(b seenBlock) bool { return b.block.Num == num }
 }
 
-// forkCheck is the result of asking one run of the node for a final block.
+// forkCheck is the result of asking one nodeos process for a final block.
 type forkCheck struct {
 	run     uint64
 	final   chain.Block

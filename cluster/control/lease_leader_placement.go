@@ -23,8 +23,8 @@ const (
 )
 
 // planLeaderPlacement decides whether a leader that holds the lease transfers the leadership. to is "" if any voter
-// will do, in which case the nearest is chosen. The leader keeps the leadership if the other voters do not form a
-// majority, since losing it would then stop the cluster anyway.
+// will do, in which case the nearest is chosen. There is no transfer if the other voters do not form a majority, since
+// losing this member would stop the cluster anyway.
 func planLeaderPlacement(s *fsm.State, peers map[string]health.Peer, self string, now time.Time) (to string, ok bool) {
 	if handoff, _ := handoffInProgress(s); handoff || s.FixedLease() {
 		return "", false

@@ -8,9 +8,9 @@ import (
 	"roundtable/logkey"
 )
 
-// A leader that receives no reports finds no other member fit, so it can neither replace a holder nor plan an
+// A leader that receives no reports considers all other members unfit, so it can neither replace a holder nor plan an
 // operation. If gossip is blocked everywhere, the next leader is no better. So each leader waits before stepping down:
-// long enough to take a vacant lease itself, and much longer while production runs.
+// if the lease is vacant, just long enough to take it, and otherwise much longer.
 const (
 	noGossipTenureVacant = (firstReportWaitSlots + graceSlots) * slotTime
 	noGossipTenure       = 20 * time.Second

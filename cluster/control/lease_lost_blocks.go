@@ -37,9 +37,9 @@ func lostSlots(w fsm.Window, l fsm.Lease) (n int) {
 	return n
 }
 
-// withoutForkLosses returns a window without the losses that any holder would have had. The first blocks are lost when
-// the preceding producer is late; the later ones show that our blocks get through. The last blocks are lost when the
-// next producer receives them late, which is not the holder's fault if it sent them on time.
+// withoutForkLosses removes the missed slots that are not the holder's fault. A window's first blocks are lost when the
+// preceding producer is late; the rest show that our blocks get through. Its last blocks are lost when the next
+// producer receives them late, and are excused if the holder sent them on time (punctual).
 func withoutForkLosses(w fsm.Window, punctual bool) fsm.Window {
 	first, last := slotloss.AtEdges(w.Slots)
 	if !punctual {
@@ -60,7 +60,7 @@ func lossyWindows(s *fsm.State) (list []fsm.Window) {
 	return list
 }
 
-// recentLosses returns the most slots that each member lost in any one of the lossyWindows.
+// recentLosses returns each member's worst slot loss in any one of the lossyWindows.
 func recentLosses(s *fsm.State) map[string]int {
 	lost := map[string]int{}
 	for _, w := range lossyWindows(s) {
@@ -84,8 +84,8 @@ func faultIsShared(s *fsm.State) bool {
 }
 
 // planStepDown returns why the holder should release the lease between two windows, or "". It sums the holder's losses
-// since the last window without a miss; see delivery.punctual. If the fault is shared, the lease moves only to a member
-// whose worst loss is smaller than the holder's, so it soon stops moving.
+// since the last window without a miss. punctual is delivery.punctual. If the fault is shared, the lease moves only to
+// a member whose worst loss is smaller than the holder's, so it soon stops moving.
 func planStepDown(s *fsm.State, successors []string, now chain.Slot, punctual []chain.Slot) string {
 	if handoff, _ := handoffInProgress(s); handoff || ourSlotWithin(s, now, resumeLeadSlots) ||
 		now < s.Lease.First+countDelaySlots {
@@ -207,8 +207,8 @@ func releasesInWindows(s *fsm.State) (n int) {
 	return n
 }
 
-// withoutUndelivered returns the reports, ignoring blocks of the current window that only the previous holder has, if
-// it released the lease. Otherwise the others would count as behind, and it would get the lease back.
+// withoutUndelivered adjusts the reports if the previous holder released the lease: it ignores blocks of the current
+// window that only that member has. Otherwise the others would count as behind, and it would get the lease back.
 func withoutUndelivered(s *fsm.State, peers map[string]health.Peer) map[string]health.Peer {
 	l := s.Lease
 	if l.Open() && len(s.Past) > 0 {

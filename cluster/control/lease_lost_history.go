@@ -9,9 +9,8 @@ import (
 	"roundtable/fsm"
 )
 
-// A log that was restored from a VM snapshot is missing the leases that were granted since. No grant may overlap them,
-// not even a takeover: an operator can confirm that an outside node has stopped, but cannot override a member that is
-// signing [S15].
+// A log restored from a VM snapshot lacks the leases granted since. No grant may overlap them, not even a takeover: an
+// operator can confirm that an outside node has stopped, but cannot override a member that is signing [S15].
 
 // lostLeaseReason returns why a lease that is missing from the log may still be active, or "".
 func lostLeaseReason(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
@@ -28,7 +27,7 @@ func lostLeaseReason(s *fsm.State, peers map[string]health.Peer, now chain.Slot)
 	return ""
 }
 
-// unloggedSlot returns the last slot that a member has signed or may sign beyond the log's leases; 0 if there is none.
+// unloggedSlot returns the last slot beyond the log's leases that a member has signed or may sign, or 0.
 func unloggedSlot(s *fsm.State, r health.Report) chain.Slot {
 	last := r.Signed.Slot
 	released := func(l fsm.Lease) bool { return l.Epoch == r.Epoch && l.Incarnation == r.Incarnation && l.Released }
@@ -41,9 +40,9 @@ func unloggedSlot(s *fsm.State, r health.Report) chain.Slot {
 	return last
 }
 
-// silentSigner returns a silent member that may be signing, if no running manager outlived the last lease. The log may
-// then be an old copy. Any lease missing from the log was committed before the last of the running managers started, so
-// it ends by the returned slot.
+// silentSigner returns a member that has not reported but may be signing. It applies only if all running managers
+// started after the last lease ended, since the log may then be an old copy. Any lease missing from the log was
+// committed before the last of the running managers started, so it ends by the returned slot.
 func silentSigner(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (id string, until chain.Slot) {
 	for _, other := range s.MemberIDs() {
 		switch m, r := s.Members[other], peers[other].Report; {

@@ -35,8 +35,7 @@ func roundSlots(schedule []string) chain.Slot {
 	return chain.Slot(len(schedule)) * chain.WindowSlots
 }
 
-// foreignReport returns this member's report of blocks by our producers that were signed elsewhere; nil if there are
-// none.
+// foreignReport reports "foreign" blocks: those signed for our producers outside this cluster; nil if there are none.
 func (m *Manager) foreignReport(s *fsm.State, n NodeView) *health.Foreign {
 	b, since, ok := m.seenBlocks.foreign(s)
 	proved := false
@@ -76,7 +75,7 @@ func (m *Manager) foreignUnknownReason(s *fsm.State, n NodeView) string {
 	return m.turnWaitReason(s, n, now)
 }
 
-// firstOwnSlot returns the first slot in a span that may have been ours, or the span's end. Only our slots can show
+// firstOwnSlot returns the first slot in from..to that may have been ours, or else the end. Only our slots can show
 // that the account produces elsewhere, and a node without a block log cannot look up the other slots.
 func (m *Manager) firstOwnSlot(s *fsm.State, from, to chain.Slot) chain.Slot {
 	for slot := from; slot < to; slot = slot.WindowLast() + 1 {
@@ -131,7 +130,7 @@ func foreignBlock(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (n
 }
 
 // grantedAfter reports whether the first lease after a foreign block was granted on the assumption that its signer had
-// stopped: an operator said so, or a whole round had passed. Such a block is not evidence against that lease, however
+// stopped: an operator said so, or a whole round had passed. Such a block does not conflict with that lease, however
 // late a member sees it.
 func grantedAfter(s *fsm.State, slot chain.Slot) bool {
 	next := s.Lease

@@ -24,16 +24,16 @@ func newLeaseSlots(s *fsm.State) uint64 {
 	return min(grantSlots, s.Cluster.Slots)
 }
 
-// holderTime returns the earliest of the leader's, the median and the holder's time, so clock offsets can only delay a
-// grant. This matters because offsets are inaccurate for a while after the round-trip time changes.
+// holderTime returns the time by the slowest of three clocks (leader, median, holder), so clock offsets can only delay
+// a grant. This matters because offsets are inaccurate for a while after the round-trip time changes.
 func holderTime(in leaseInput) time.Time {
 	behind := max(0, in.ahead, in.ahead-in.offsets[in.state.Lease.Holder])
 	return in.at.Add(-min(behind, maxOffset))
 }
 
 // overdue reports whether it is time to replace a holder that has not extended. changed is when the leader last saw the
-// lease change. A recent change postpones the replacement, because after a log stall the holder sends its next
-// extension as soon as the late one is answered.
+// lease change. A recent change postpones the replacement, because after a log stall the holder extends again as soon
+// as its delayed extension is answered.
 func overdue(in leaseInput, changed time.Time) bool {
 	return holderTime(in).Sub(timeOf(in.state.Lease.Last)) >= grantDelay && in.at.Sub(changed) >= grantDelay
 }

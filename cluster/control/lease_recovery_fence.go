@@ -12,8 +12,8 @@ import (
 
 // This file fences a recovered cluster from the group that it replaced (docs/design/cluster.md, "Recovery"). A group
 // that was powered off and starts without one of its members cannot know whether a recovery was run on that member
-// meanwhile. So it may resume freely only within resumeSlots. After that, the two sides take turns (package fence), or
-// an operator decides.
+// meanwhile. So it may resume freely only within resumeSlots. After that, the two sides may start only in alternate
+// rounds ("taking turns", package fence), or an operator decides.
 
 // resumeSlots is how long after its last lease a restarted group may resume without one of its members: 45 seconds. Both
 // sides of the fence rely on it, so it is not configurable.
@@ -47,7 +47,7 @@ func survivorWaitReason(s *fsm.State, now chain.Slot) string {
 		chain.Clock(RecoveredFrom(s).UnixMilli()))
 }
 
-// supersededReason returns why the old group needs an operator to pass the fence, or "".
+// supersededReason returns why the old group may not resume without an operator, or "".
 func supersededReason(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	_, missing := possibleSurvivors(s, peers, now)
 	if len(missing) == 0 {
@@ -57,8 +57,8 @@ func supersededReason(s *fsm.State, peers map[string]health.Peer, now chain.Slot
 		"start %[1]s, or make sure that nobody ran it there, then run: roundtable takeover", strings.Join(missing, ", "))
 }
 
-// possibleSurvivors returns the members on which a recovery may have been run long enough ago for them to be signing. A
-// recovery requires all other members to be off, so any manager that ran throughout rules it out.
+// possibleSurvivors returns the members that may have run a recovery and could be signing by now. A recovery requires
+// all other members to be off, so any manager that ran throughout rules it out.
 //
 // A recovery is unlikely if the managers were back within resumeSlots, or if the member never signs. Taking turns is
 // then enough, provided that the member's version supports it.
@@ -66,7 +66,7 @@ func possibleSurvivors(s *fsm.State, peers map[string]health.Peer, now chain.Slo
 	var silent []fsm.Member
 	runningSince := now
 	for _, id := range s.MemberIDs() {
-		// A recovered member may be heard in gossip, but its process has no record in this group's log.
+		// A recovered member may still gossip, but its incarnation is not in this group's log.
 		if m := s.Members[id]; peers[id].Report.Incarnation == m.Incarnation {
 			runningSince = min(runningSince, chain.SlotAt(m.Started))
 		} else {
@@ -122,8 +122,8 @@ func (m *Manager) fenceView(s *fsm.State, n NodeView) fence.Chain {
 }
 
 // oldGroupResumed reports whether the account has signed elsewhere between a recovery and the first lease after it. The
-// leader then yields, so that only a takeover lets this cluster sign. A round without the old group's blocks does not
-// prove that it is gone, since it resumes automatically after a pause.
+// leader then yields production, so that only a takeover lets this cluster sign. A round without the old group's blocks
+// does not prove that it is gone, since it resumes automatically after a pause.
 func (m *Manager) oldGroupResumed(in leaseInput) bool {
 	s := in.state
 	if !s.Lease.Fenced() || s.Yielded != nil {

@@ -13,16 +13,16 @@ import (
 )
 
 // silentSlots is how many consecutive slots of ours may pass unsigned before the holder releases the lease. A node may
-// hang even though get_info responds (recordings, fact 12), and a signer may be dead even though the node is sending it
-// requests.
+// hang even though get_info responds (docs/design/nodeos.md, fact 12), and a signer may be dead even though the node is
+// sending it requests.
 const silentSlots = 3
 
 const (
 	// maxSigningDelay is how long after its slot's time a block may be signed, if another member can take over [L16]. A
 	// delay of up to one slot costs nothing.
 	maxSigningDelay = slotTime + 100*time.Millisecond
-	// successorCooldown is how long a member that released the lease does not count as a successor for an early
-	// release. Without it, a fault that all members share would move the lease in every slot.
+	// For successorCooldown after releasing the lease, a member does not count as a successor for early releases.
+	// Otherwise a fault that all members share would move the lease in every slot.
 	successorCooldown = 10 * time.Second
 )
 
@@ -117,7 +117,7 @@ func refusalSuffix(in releaseInput) string {
 	return ": nodeos says: " + r.Reason
 }
 
-// countUnsignedSlots counts our slots since the last signature under this lease that nodeos could have signed.
+// countUnsignedSlots counts the slots of this lease that nodeos could have signed since its last signature.
 func countUnsignedSlots(in releaseInput) int {
 	if in.resumed == 0 {
 		return 0

@@ -8,9 +8,9 @@ import (
 	"roundtable/fsm"
 )
 
-// The reserve is one slot [L12]. Until every member supports the leader's answers (lease_answer.go), the holder must
-// also ride out stalls of its own disk. It then uses the second longest delay of the last day as its reserve, since the
-// longest may be a fluke.
+// The reserve is one slot [L12]. Until every member can read the lease from the leader's answer (lease_answer.go), the
+// holder must also ride out stalls of its own disk. Its reserve is then the second longest delay of the last 24 hours,
+// since the longest may be a fluke.
 
 // stallThreshold is the shortest delay that costs slots if the lease has no reserve.
 const stallThreshold = 700 * time.Millisecond
@@ -41,7 +41,7 @@ func (s *delaySummary) rank(d delay) {
 	}
 }
 
-// delays remembers this member's delays of the last day, by the hour.
+// delays holds hourly summaries of the last 24 hours.
 type delays struct {
 	hours     [24]delaySummary
 	lastStall time.Time // start of the last stall
@@ -78,7 +78,7 @@ func (d *delays) lastDay(now time.Time) (day delaySummary) {
 	return day
 }
 
-// reserveLimit is the reserve at which the lease is as long as the fixed one.
+// reserveLimit is the reserve at which the lease is as long as with s.FixedLease.
 func reserveLimit(s *fsm.State) time.Duration { return time.Duration(s.Cluster.Slots) * slotTime }
 
 // outageSlots is the length beyond which a delay counts as a failure rather than a stall.
@@ -96,8 +96,8 @@ func lacksSpareVoter(s *fsm.State, peers map[string]health.Peer, now time.Time) 
 	return voters > 1 && len(others) <= voters/2
 }
 
-// planReserve returns how much earlier than one slot ahead the holder asks for a slot, and why [L12]. A short lease
-// helps only if there is a successor; otherwise the holder uses the maximum reserve.
+// planReserve returns the reserve (lead time on top of the usual one slot) and its cause [L12]. A short lease helps
+// only if there is a successor; otherwise the holder uses the maximum reserve.
 func planReserve(s *fsm.State, day delaySummary, hasSuccessor, answered bool) (time.Duration, health.ReserveCause) {
 	switch {
 	case !hasSuccessor:
