@@ -60,7 +60,7 @@ func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, erro
 	if err != nil {
 		return nil, err
 	}
-	// Any free ports will do, so that ranges can share a host.
+	// Use arbitrary free ports, so that ranges can share a host.
 	probe, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, erro
 	return &process{Process: p, output: output, log: logPath, http: http}, nil
 }
 
-// writeConfig configures the node like that of a reader member.
+// writeConfig configures the node like a reader's node.
 func (j Job) writeConfig(ctx context.Context, dir string) error {
 	tiersUp, err := node.TiersUp(ctx, node.Program{Path: j.Nodeos})
 	if err != nil {

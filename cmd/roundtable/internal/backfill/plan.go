@@ -19,8 +19,8 @@ const (
 	maxBlock   = math.MaxUint32 - 2*bundleSize
 )
 
-// Range is a series of whole bundles, together with the state that the node starts from. Either Snapshot or Genesis is
-// set to a file or URL.
+// Range is a series of whole bundles (files of 100 blocks), and the state that the node starts from. Either Snapshot or
+// Genesis is set to a file or URL.
 type Range struct {
 	First    uint32 `json:"first"`
 	Last     uint32 `json:"last"`

@@ -16,7 +16,7 @@ import (
 	"roundtable/node/reader"
 )
 
-// stallTimeout is how long a range waits for its next block.
+// stallTimeout is how long a Job waits for its next block.
 const stallTimeout = 15 * time.Minute
 
 // Job backfills one range.
@@ -35,8 +35,8 @@ type Job struct {
 	Progress func(s reader.ConvertSummary, first, last uint32) // first to last are the missing blocks
 }
 
-// Run backfills the range. It returns nil only after it has written or read all bundles of the range. It can be retried
-// after any failure.
+// Run backfills the range. It returns nil only once each bundle (file of 100 blocks) is written or verified in the
+// store. It can be retried after any failure.
 func (j Job) Run(ctx context.Context) error {
 	first, last, err := j.missing(ctx, false)
 	if err != nil {
