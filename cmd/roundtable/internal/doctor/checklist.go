@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/feature/hostloss"
 )
 
-// checklist is the manual section that explains how to set up Missing items.
+// checklist is the section of the manual on setting up items reported as Missing.
 const checklist = "install.md#production-checklist"
 
 // Names of the checks that also appear in the host-loss table.
@@ -19,7 +19,7 @@ const (
 	planCheck          = "backup plan"
 )
 
-// checkChecklist checks that the production checklist's items are set up. Other checks test whether they work.
+// checkChecklist checks that the production checklist's items are set up, not that they work.
 func (e *exam) checkChecklist(ctx context.Context) {
 	if e.cfg.HasNode() {
 		e.checkReceivers()
@@ -64,8 +64,8 @@ func (e *exam) checkReceivers() {
 	}
 }
 
-// checkCAKeyCopies checks the copies of the CA key, but can see only those on members. Keeping the key offline is a
-// valid choice, so this check never affects the exit code.
+// checkCAKeyCopies can see only the copies of the CA key that are on members. Keeping the key offline is a valid
+// choice, so this check never affects the exit code.
 func (e *exam) checkCAKeyCopies() {
 	const fix = "see security.md#ca in the manual"
 	switch l, last := e.checkFor("ca key", ""), hostloss.LastWithCAKey(*e.cluster); {
@@ -110,8 +110,8 @@ func (e *exam) checkPlans(ctx context.Context) {
 	}
 }
 
-// checkClaim recognizes a reward claim by name, because the action differs between chains, and a command job may send
-// it.
+// checkClaim looks for a job that claims rewards. It matches "claim" in job and action names, because the action
+// differs between chains, and a job may send it by running a command.
 func (e *exam) checkClaim() {
 	l := e.checkFor("claim", "")
 	if e.jobsErr != nil {
@@ -145,8 +145,8 @@ func (e *exam) checkPrometheus(ctx context.Context) {
 	}
 }
 
-// lossesWithSetupNotes adds notes to the host losses for features that are not set up. Losing a host cannot break such
-// features, so the table would otherwise show "ok".
+// lossesWithSetupNotes returns the table of what losing each host would break, with a note for each feature that is not
+// set up. Losing a host cannot break such a feature, so the table would otherwise show "ok".
 func (r Report) lossesWithSetupNotes() []wire.HostLoss {
 	needs := map[string]string{notificationsCheck: hostloss.Notify, planCheck: hostloss.Backups}
 	losses := slices.Clone(r.HostLosses)
