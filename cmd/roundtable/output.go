@@ -38,7 +38,7 @@ func (d *document) finish(w io.Writer, format string, failure *wire.Error) error
 	return writeDocument(w, format, withError(d.buffered, field))
 }
 
-// withError adds the error to a result if that is a JSON object. A list is left unchanged, since scripts expect uniform
+// withError adds the error to result if result is a JSON object. A list is left unchanged, since scripts expect uniform
 // elements.
 func withError(result, failure []byte) []byte {
 	var fields map[string]json.RawMessage

@@ -39,12 +39,12 @@ func ownedByAnotherUser(home string) bool {
 	return ok && owner != os.Geteuid() && (owner != 0 || unix.Access(home, unix.W_OK) != nil)
 }
 
-// inHome reports whether a path passes through a home, where the home's owner could redirect it.
+// inHome reports whether a path passes through a home, whose owner could redirect it with a symlink.
 func inHome(home, path string) bool {
 	dir, err := os.Stat(home)
 	found := false
 	if err == nil && path != "" {
-		_ = durable.Walk(path, func(_ string, info fs.FileInfo) error { // opening the path reports its errors
+		_ = durable.Walk(path, func(_ string, info fs.FileInfo) error { // errors surface when it is opened
 			found = found || os.SameFile(dir, info)
 			return nil
 		})

@@ -136,7 +136,7 @@ repository also has snapshots, a verify plan without --kind reads a data backup 
 	return cmd
 }
 
-// warnAboutDefaultRetry warns that a cluster in the middle of an upgrade may not store --retries 0.
+// warnAboutDefaultRetry warns that --retries 0 may revert to the default if the cluster is mid-upgrade.
 func warnAboutDefaultRetry(ctx context.Context, con *console, cl *client.Client) {
 	status, _ := cl.Overview(ctx) // the request to add the plan will report an unreachable cluster
 	for _, a := range status.Alerts {

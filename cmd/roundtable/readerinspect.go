@@ -64,7 +64,7 @@ format of that list. --json and --block print whole blocks instead, each as a li
 	return cmd
 }
 
-// listBlocks lists a file's blocks, up to any damage.
+// listBlocks lists a file's blocks, stopping at the first damaged one.
 func listBlocks(con *console, name string, in io.Reader) error {
 	blocks := []reader.BlockSummary{}
 	var damage error

@@ -138,7 +138,7 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 	return nil
 }
 
-// printUncertainJobs lists the actions that the lost members may have sent.
+// printUncertainJobs lists the jobs whose actions the lost members may have sent.
 func printUncertainJobs(con *console, before, after *fsm.State) {
 	var waiting, disabled []string
 	for _, id := range slices.Sorted(maps.Keys(after.Jobs)) {
@@ -163,7 +163,7 @@ func printUncertainJobs(con *console, before, after *fsm.State) {
 	}
 }
 
-// mayHaveRun reports whether the lost members may have run j, or the job that j follows.
+// mayHaveRun reports whether the lost members may have run j, or the job that triggers j.
 func mayHaveRun(s *fsm.State, j fsm.Job) bool {
 	followed, follows := s.Jobs[j.Spec.When.Follows]
 	return j.MayHaveFired() || follows && mayHaveRun(s, followed)
@@ -279,8 +279,8 @@ func clockProblem(m machine) string {
 	return ""
 }
 
-// confirmClock requires confirmation of an unsynchronized clock. If the clock is behind, slots that the lost members
-// signed could be granted again.
+// confirmClock makes the user confirm that an unsynchronized clock is right. If it is behind, slots that the lost
+// members signed could be granted again.
 func confirmClock(con *console, checked bool) error {
 	why := clockProblem(con.machine)
 	if why == "" || checked {

@@ -28,7 +28,7 @@ const reloadTimeout = 110 * time.Second
 
 // reloadResult is the machine-readable output of reload.
 type reloadResult struct {
-	Check string `json:"check"` // the strictest health check that passed before and after
+	Check string `json:"check"` // the strictest health check that passed before and after the reload
 	// Change describes the state of a pending change to the node's configuration, if any.
 	Change string `json:"change,omitempty"`
 }
@@ -146,7 +146,6 @@ func strictestCheck(ctx context.Context, cl *client.Client) string {
 	return "live"
 }
 
-// warnAboutReload prints any alerts that mean a reload may cost slots.
 func warnAboutReload(ctx context.Context, con *console, cl *client.Client) {
 	status, err := cl.Overview(ctx)
 	if err != nil {

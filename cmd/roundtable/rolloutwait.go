@@ -16,14 +16,14 @@ import (
 	"roundtable/fsm"
 )
 
-// rolloutBlockedTimeout is how long a rollout must stay blocked before a command gives up, because members are briefly
-// unfit after a restart or a handoff.
+// rolloutBlockedTimeout is how long a rollout must stay blocked before a command gives up. A short delay is normal,
+// because members are briefly unfit after a restart or a handoff.
 const rolloutBlockedTimeout = 5 * time.Second
 
 // rolloutWait follows a configuration change through the rollouts that it needs.
 type rolloutWait struct {
 	waiter
-	revision uint64 // the overlay revision to wait for
+	revision uint64 // the awaited revision of the overlay (cluster-wide config.ini lines)
 
 	config  wire.ClusterConfig // the last response
 	rollout *trackedOperation  // the last rollout seen running, or nil
@@ -83,7 +83,7 @@ var errNoRolloutStatus = exit.New(exit.Failed,
 
 const overlayRestored = "; the previous overlay was restored"
 
-// rolloutFailure returns the error for a rollout that failed or was canceled.
+// rolloutFailure returns the error for a failed or canceled rollout.
 func rolloutFailure(ctx context.Context, cl *client.Client, id, consequence string) error {
 	o, err := cl.Operation(ctx, id)
 	if err != nil {
@@ -92,7 +92,6 @@ func rolloutFailure(ctx context.Context, cl *client.Client, id, consequence stri
 	return view.Failure(o, consequence)
 }
 
-// summary prints the result of a successful wait.
 func (w *rolloutWait) summary(out *term.Printer) {
 	if w.rollout != nil && w.rollout.Outcome == fsm.Done {
 		view.Done(out, w.rollout.Operation)
@@ -125,8 +124,8 @@ func followRollout(ctx context.Context, w waiter, list []wire.Operation) (follow
 	return false, nil // no node needed a restart
 }
 
-// isLatestOperation reports whether a failed rollout is the newest operation. It ignores that rollout's handoffs, and
-// the follow-up rollout that reverts the updated members to the previous overlay.
+// isLatestOperation reports whether the failed rollout id is the newest operation. It ignores that rollout's handoffs,
+// and the follow-up rollout that reverts the updated members to the previous overlay.
 func isLatestOperation(list []wire.Operation, id string) bool {
 	i := slices.IndexFunc(list, func(o wire.Operation) bool { return o.ID == id })
 	if i < 0 {

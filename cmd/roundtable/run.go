@@ -117,7 +117,7 @@ func prepareProcess(home string) (*config.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !conf.Sandbox { // drills inspect a sandbox's processes
+	if !conf.Sandbox { // fault drills need to inspect sandbox processes
 		if err := security.NoCoreDumps(); err != nil {
 			return nil, err
 		}
@@ -126,7 +126,7 @@ func prepareProcess(home string) (*config.Config, error) {
 	if conf.PublicAPI.Listen == "" || conf.MaySign() { // a public API may use all cores, except on a producer
 		limitToOneProcessor()
 	}
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGPIPE) // children would inherit signal.Ignore
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGPIPE) // not Ignore, which children inherit
 	return conf, nil
 }
 

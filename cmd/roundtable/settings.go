@@ -235,7 +235,7 @@ func parseSettings(args []string) (patch wire.ConfigPatch, keys []string, err er
 	return patch, keys, nil
 }
 
-// readOverlay reads an overlay from a file, or from in if file is "-", and normalizes line endings.
+// readOverlay reads config.ini lines from file, or from in if file is "-", and normalizes line endings.
 func readOverlay(file string, in io.Reader) (string, error) {
 	if file != "-" {
 		f, err := os.Open(file)

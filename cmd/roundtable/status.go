@@ -66,8 +66,8 @@ With --output json, --check prints the alerts: code, severity, member, since, te
 	return cmd
 }
 
-// alertsOf returns an overview's alerts. For a local home, it adds one if the manager's version differs from the
-// installed one.
+// alertsOf returns an overview's alerts. If the manager is local, it adds an alert when the running and installed
+// versions differ.
 func alertsOf(o wire.Overview, home string) []wire.Alert {
 	list := slices.Clone(o.Alerts)
 	if len(list) == 0 { // an older manager sends only plain strings
@@ -91,7 +91,7 @@ func alertsOf(o wire.Overview, home string) []wire.Alert {
 	return list
 }
 
-// isHeld reports whether a member may sign now.
+// isHeld reports whether any member may sign now.
 func isHeld(l wire.Lease) bool { return l.Epoch > 0 && !l.Released && l.SlotsLeft >= 0 }
 
 // nagios maps a severity to the exit code and status word of a Nagios plugin.

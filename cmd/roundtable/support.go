@@ -66,7 +66,7 @@ the archive. It works without a quorum, and on the host of a stopped manager. Ne
 	return cmd
 }
 
-// collect fails only if there is nothing to report.
+// collect gathers the files. It fails only if it can get nothing.
 func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 	cfg, cfgErr := localConfig(cl)
 	var status, history []byte
@@ -103,7 +103,7 @@ func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 	if len(errs) > 0 && refusedWith(errs[0], 401, 403) && len(r.files) == 0 {
 		return errs[0]
 	}
-	if err == nil && !slices.Contains(errs, nil) { // older members can still supply the status and history
+	if err == nil && !slices.Contains(errs, nil) { // all failed, but older versions still serve status and history
 		r.files["status.json"] = manager.RedactJSON(status)
 		_, err := cl.History(ctx, 0, client.RawBody(&history))
 		r.files["history.json"] = manager.RedactJSON(history)
@@ -156,7 +156,6 @@ func (r *bugReport) collectMember(ctx context.Context, cl *client.Client, id str
 	return err
 }
 
-// recordMissing records that something could not be collected, unless err is nil.
 func (r *bugReport) recordMissing(what string, err error) {
 	if err != nil {
 		r.mu.Lock()

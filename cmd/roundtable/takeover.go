@@ -53,8 +53,8 @@ make sure that nobody ran "roundtable recover" on the missing member.`,
 	}))
 }
 
-// takeoverQuestion requires a typed word rather than "y", unless the other node is known to be inactive. Recent blocks
-// and votes never prevent a takeover, because a node that was just stopped, as instructed, still has them.
+// takeoverQuestion returns the prompt, and a word to type instead of "y" unless the outside node is known to be
+// inactive. Its recent blocks and votes never prevent a takeover, since the user may have just stopped it.
 func takeoverQuestion(other *wire.OtherNode) (text, word string) {
 	const risk = "Slots will be signed twice if another node still produces or a missing member was recovered.\n"
 	switch {
@@ -99,7 +99,7 @@ sign. Your slots are missed until that node starts producing.`,
 	return cmd
 }
 
-// printVoteAdvice explains how to move the finality vote too. The other node often belongs to a stopped member.
+// printVoteAdvice explains how to move the finality vote to the outside node, often that of a stopped member.
 func printVoteAdvice(w *term.Printer, o wire.Overview) {
 	if f := o.Finality; f != nil && (f.State == "off" || f.State == "none") {
 		return

@@ -134,7 +134,6 @@ the name is unique.`,
 	}))
 }
 
-// findToken finds a token by ID or name.
 func findToken(ctx context.Context, cl *client.Client, name string) (wire.Token, error) {
 	list, err := cl.Tokens(ctx)
 	if err != nil {

@@ -171,7 +171,6 @@ func findNode(notes *term.Printer, o watchOptions) (f watchedNode, err error) {
 	return f, nil
 }
 
-// nodeAddress parses --node.
 func nodeAddress(text string) (string, error) {
 	const hint = "for example: http://127.0.0.1:8888 or unix:///PATH"
 	if strings.HasPrefix(text, "unix:///") {

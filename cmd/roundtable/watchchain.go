@@ -13,14 +13,14 @@ import (
 	"roundtable/node"
 )
 
-// verdictSeverity maps each problem verdict to a severity. NotScheduled is only a warning, because a standby producer
-// is never in the schedule.
+// verdictSeverity gives the severity of each unhealthy onchain.Verdict. NotScheduled is only a warning, because a
+// standby producer is never in the schedule.
 var verdictSeverity = map[onchain.Verdict]string{
 	onchain.MissingSlots: wire.Warning, onchain.NotScheduled: wire.Warning, onchain.NotProducing: wire.Critical,
 }
 
-// watchChain implements watch --chain-api. Every failure exits with the UNKNOWN code, because the usage exit code (2)
-// would signal an outage here.
+// watchChain implements watch --chain-api. Every failure exits with Nagios' UNKNOWN code, because the usage exit code
+// (2) would signal an outage.
 func watchChain(ctx context.Context, con *console, o watchOptions) error {
 	const requestTimeout = 5 * time.Second
 	unknown := nagios["unknown"].code
