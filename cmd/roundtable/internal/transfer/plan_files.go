@@ -18,7 +18,7 @@ import (
 	"roundtable/textfile"
 )
 
-// addFilesOf chooses the path for a key's file, and points the key to it.
+// addFilesOf adds a setting's files to the plan, and points the setting to the path chosen for its own file.
 func (p *Plan) addFilesOf(s setting, current fields.Field) error {
 	for _, named := range s.Named {
 		if err := p.addFixedFile(named); err != nil {
@@ -45,7 +45,7 @@ func (p *Plan) addFilesOf(s setting, current fields.Field) error {
 }
 
 // withNeededKeys appends this host's encryption keys to the replacement file if backups may depend on them. The
-// members' key files then differ until the others get those keys too.
+// members' key files then differ until the other members get those keys too.
 func (p *Plan) withNeededKeys(replacement []byte, oldFile, repository string) []byte {
 	old, _ := fields.ReadSecret(oldFile) // no keys, if it cannot be read
 	text, err := textfile.Decode(replacement)
