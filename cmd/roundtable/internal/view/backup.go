@@ -10,7 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-// Backups prints the catalog.
+// Backups prints a table of backups.
 func Backups(w *term.Printer, list []wire.Backup) {
 	if len(list) == 0 {
 		w.Line("no backups")

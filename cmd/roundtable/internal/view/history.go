@@ -30,7 +30,7 @@ func History(w *term.Printer, list []wire.Event, incidents bool) {
 	w.Table([]string{"at", "kind", "subject", "details"}, rows)
 }
 
-// eventDetails describes an event with its duration and, unless it was automatic, its actor.
+// eventDetails describes an event, its duration and, unless it was automatic, who requested it.
 func eventDetails(e wire.Event) string {
 	text := e.Text
 	from, err := time.Parse(time.RFC3339, e.Since)

@@ -33,7 +33,7 @@ func hostLossLine(losses []wire.HostLoss) string {
 	return "any one host may die"
 }
 
-// HostLosses prints a table of what the cluster would still have without each host, and then the reasons.
+// HostLosses prints a table of how the loss of each host would affect the cluster, followed by the reasons.
 func HostLosses(w *term.Printer, losses []wire.HostLoss) {
 	cells := map[string]term.Styled{
 		"": {Text: "ok"}, wire.Warning: term.Red.Paint("NO"), wire.Info: {Text: "note"}, hostloss.Unknown: {Text: "?"},
@@ -54,7 +54,7 @@ func HostLosses(w *term.Printer, losses []wire.HostLoss) {
 	HostLossReasons(w, losses)
 }
 
-// HostLossReasons prints what the cluster would be missing without each host, grouping hosts with the same reason.
+// HostLossReasons prints what the cluster would lack without each host, grouping hosts with the same reason.
 func HostLossReasons(w *term.Printer, losses []wire.HostLoss) {
 	var reasons []string
 	hosts := map[string][]string{} // by reason

@@ -15,7 +15,7 @@ import (
 	"roundtable/node/versions"
 )
 
-// Members prints one line per member, including its host, followed by why any member is unfit.
+// Members prints one line per member, including its host, and then the reason for each unfit member.
 func Members(w *term.Printer, list []wire.Member) { memberTable(w, list, nil, true) }
 
 // memberTable prints the member table, omitting reasons that an alert already covers. Without the host column, the
@@ -61,7 +61,7 @@ func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert, withH
 
 func neverSigns(m wire.Member) bool { return m.Role == wire.RoleWitness || m.Role == wire.RoleReader }
 
-// numericCells returns a member's numeric cells: "?" if unknown, and "-" if it has no node.
+// numericCells returns "?" for unknown values, and "-" for those that need a node if the member has none.
 func numericCells(m wire.Member) (head, lag, peers, clock any) {
 	head, lag, peers, clock = "?", "?", "?", "?"
 	if m.Alive {
@@ -90,7 +90,7 @@ func headLine(m wire.Member) string {
 	return "unknown"
 }
 
-// Versions prints each member's versions and its operator settings.
+// Versions prints each member's versions and the operator's settings for it.
 func Versions(w *term.Printer, list []wire.Member) {
 	rows := [][]any{}
 	for _, m := range list {
@@ -194,7 +194,6 @@ func nodeState(m wire.Member) any {
 	return m.Node
 }
 
-// fitness describes whether a member could hold the lease, or why not.
 func fitness(m wire.Member) any {
 	switch {
 	case neverSigns(m):
@@ -235,7 +234,6 @@ func tagName(tag string) string {
 	return tag
 }
 
-// settingsCell lists the operator's settings for a member.
 func settingsCell(m wire.Member) any {
 	var list []string
 	if m.Priority != 0 {

@@ -67,7 +67,7 @@ func Operations(w *term.Printer, list []wire.Operation) {
 
 const maxReasonLen = 100
 
-// shortReason truncates a reason for the list; roundtable operations ID shows all of it.
+// shortReason truncates a reason for the table; `roundtable operations ID` shows it in full.
 func shortReason(reason string) string {
 	if runes := []rune(reason); len(runes) > maxReasonLen {
 		return strings.TrimSpace(string(runes[:maxReasonLen])) + " ..."
@@ -135,7 +135,7 @@ func printSteps(w *term.Printer, o wire.Operation) {
 	w.Table(header, rows)
 }
 
-// partCell shows a part's result or progress. A part of a past step may never have finished.
+// partCell shows one member's result or progress in a step. Even in a past step, it may not have finished.
 func partCell(p wire.Part, current bool) any {
 	switch {
 	case p.Fault != "":
@@ -197,7 +197,7 @@ func failedStep(o wire.Operation) string {
 		if s.Name == fsm.StepUndo && i > 0 { // no part reported a fault, so the step timed out
 			return o.Steps[i-1].Name
 		}
-		// A fault in the trigger step is not fatal: one member that sees the trigger is enough.
+		// A fault while awaiting an upgrade's trigger is not fatal: only one member has to see the trigger.
 		if s.Name != fsm.StepTrigger && slices.ContainsFunc(s.Parts, func(p wire.Part) bool { return p.Fault != "" }) {
 			return s.Name
 		}
@@ -265,7 +265,6 @@ type group struct {
 	ids   []string
 }
 
-// formatGroups formats each group that is not empty as "label: a, b".
 func formatGroups(groups []group) (texts []string) {
 	for _, g := range groups {
 		if len(g.ids) > 0 {
@@ -275,7 +274,7 @@ func formatGroups(groups []group) (texts []string) {
 	return texts
 }
 
-// Rollout prints a warning unless the overlay has been applied on every node.
+// Rollout prints a warning unless every node has the overlay (the cluster-wide config.ini lines).
 func Rollout(w *term.Printer, c wire.ClusterConfig) {
 	switch r := c.Rollout; {
 	case r != nil && r.Discarded != "":

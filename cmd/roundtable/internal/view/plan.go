@@ -10,7 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-// Plans prints a table of plans, followed by what each is waiting for.
+// Plans prints a table of plans (scheduled operations), followed by what each is waiting for.
 func Plans(w *term.Printer, list []wire.Plan) {
 	if len(list) == 0 {
 		w.Line("no plans")

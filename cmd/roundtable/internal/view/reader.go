@@ -14,7 +14,7 @@ import (
 // maxListed limits how many gaps or conflicts are listed on one line. The JSON output has all of them.
 const maxListed = 5
 
-// holdReasons holds the phrases that complete the sentence "the node is held ...".
+// holdReasons explains why the node is kept stopped. Each phrase completes "the node is held ...".
 var holdReasons = map[string]string{
 	wire.HeldForBacklog:   "until the reader has caught up",
 	wire.HeldForSpool:     "until the waiting files are uploaded",
@@ -27,7 +27,7 @@ var readerAdvice = map[string]string{
 	wire.AdviceOneBlocks: "a relayer is connected, and needs reader.one_blocks = true",
 }
 
-// readerLine describes a member's reader in status. The alerts explain its problems.
+// readerLine summarizes a reader for the status command, leaving its problems to the alerts.
 func readerLine(m wire.Member) string {
 	r := *m.Reader
 	if !r.Known() {

@@ -47,8 +47,7 @@ func RoundLine(r wire.Round) string {
 	return strings.Join(parts, "; ")
 }
 
-// oursLabel returns the label for our window. It includes the producer's name only if the cluster has several
-// producers.
+// oursLabel labels our window, naming the producer only if the cluster has several.
 func oursLabel(r wire.Round, producer string) string {
 	if len(r.Producers) > 1 {
 		return "ours (" + producer + ")"
@@ -184,7 +183,7 @@ func Round(w *term.Printer, r wire.Round) {
 	w.Table([]string{"our window", "producer", "slots", "signed", "missed"}, rows)
 }
 
-// missedHours lists the hours of the last day with missed slots, newest first.
+// missedHours lists the hours in which slots were missed during the last day, newest first.
 func missedHours(hours []wire.Total) string {
 	const shown = 4
 	var list []string
@@ -239,8 +238,8 @@ func missedCell(n int) any {
 	return n
 }
 
-// Totals prints the hourly totals from the given time on. Hours whose times are equal when formatted with layout are
-// summed into one row.
+// Totals prints the slot totals since from, one row per unit (hour or day). It groups the hourly totals by their time
+// formatted with layout.
 func Totals(w *term.Printer, unit, layout string, from time.Time, hours []wire.Total) {
 	var list []wire.Total
 	for _, t := range hours {

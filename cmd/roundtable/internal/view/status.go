@@ -76,7 +76,7 @@ func printHolder(w *term.Printer, o wire.Overview) {
 	w.Para("", "holder    ", holderLine(o))
 }
 
-// holderLine is like holder, but reports "unknown" if there is no leader and the last known lease has expired.
+// holderLine wraps holder(), but reports "unknown" if there is no leader and the last known lease has expired.
 func holderLine(o wire.Overview) string {
 	if l := o.Lease; o.Leader == "" && l.Epoch > 0 && l.SlotsLeft < 0 && l.Yielded == nil {
 		if revokedByRecovery(l) {
@@ -121,7 +121,7 @@ func holder(l wire.Lease, now string) string {
 	return l.Holder + ", for " + Age(at.Sub(first))
 }
 
-// outsideNodeText describes who signs while production is yielded.
+// outsideNodeText says that production was handed to a node outside the cluster.
 func outsideNodeText(y *wire.Yielded) string {
 	return "none: a node outside this cluster produces from " + DateTime(y.FromAt) + " on"
 }
@@ -167,7 +167,6 @@ func printSigning(w *term.Printer, o wire.Overview) {
 	}
 }
 
-// keyUse describes where the chain uses a key.
 func keyUse(k wire.SigningKey, known bool) string {
 	switch {
 	case !known:
@@ -203,7 +202,7 @@ func Until(t string) string {
 	return " until " + DateTime(t)
 }
 
-// ClusterMaintenance is the format of the line for cluster-wide maintenance. Its argument is the result of Until.
+// ClusterMaintenance is the format string that reports cluster-wide maintenance. Pass it the result of Until.
 const ClusterMaintenance = "maintenance is on%s: automatic failover is OFF, even if the holder dies"
 
 // Maintenance prints whether the cluster or any member is in maintenance.

@@ -16,8 +16,8 @@ import (
 // ReportEvery is how often progress is printed if the output is not a terminal.
 const ReportEvery = 5 * time.Second
 
-// waitReportInterval is how often the reason for a wait is reprinted if only the numbers in it change. It applies when
-// the output is not a terminal.
+// waitReportInterval is how often the reason for a wait is reprinted, if only its numbers change and the output is not
+// a terminal.
 const waitReportInterval = 30 * time.Second
 
 // Tracker prints one operation's progress from its successive states. The zero value is ready to use.
@@ -32,7 +32,7 @@ type partKey struct {
 	member string
 }
 
-// report is the last line printed for a part.
+// report is the last line printed for a wire.Part, which is one member's share of a step.
 type report struct {
 	text string
 	at   time.Time
@@ -115,7 +115,6 @@ func assignees(s wire.Step) string {
 	return cmp.Or(s.Assignee, strings.Join(list, ", "))
 }
 
-// memberLines returns a progress bar for each member.
 func memberLines(o wire.Operation) (lines []string) {
 	if isBackupTask(o) {
 		return taskLines(o)
@@ -144,7 +143,6 @@ func memberLines(o wire.Operation) (lines []string) {
 	return lines
 }
 
-// taskLines returns a progress bar for each part of the current step.
 func taskLines(o wire.Operation) (lines []string) {
 	if n := len(o.Steps); n > 0 {
 		for _, p := range o.Steps[n-1].Parts {
