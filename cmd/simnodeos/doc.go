@@ -3,21 +3,22 @@
 // codes, files on disk, production timing, and signature requests. It executes no WebAssembly, holds nothing of value
 // and speaks its own p2p protocol. The logic is in package sim.
 //
-// It accepts every nodeos option and ignores those that have no meaning here. Its own, as flags or config.ini keys:
+// It accepts every nodeos option and ignores those that have no meaning here. Its own options (flags or config.ini
+// keys) are:
 //
 //	--sim-ledger FILE          append a JSON line {slot,num,id,digest,node,signed_at,took_us} for each block, after
 //	                           signing and before sending it; node is the agent-name
 //	--sim-schedule N|A,B,...   1 to 21 producers: 1 is "eosio", N > 1 is prodaaaa, prodbbbb, ...; or a list of names.
-//	                           The same on all nodes
+//	                           Must match on all nodes
 //	--sim-schedule-file FILE   schedule changes, read every 50 ms: lines "SLOT A,B,...", effective from that slot, which
 //	                           must be in the future. B=PUB[+PUB] changes a producer's keys. A change is pending for a
-//	                           round. The same file on all nodes
+//	                           round. All nodes must share the file
 //	--sim-leap                 behave as Leap v5.0.3 wherever the gate depends on it: version, block log lines and their
 //	                           loggers, an immediate retry after a refusal, get_info on the main thread, no finalizers.
 //	                           It writes no chain_head.dat, and Spring mode rejects its state. Command line only
 //	--sim-start-line FORM      the log line that announces a block: leap5 (without the slot) or none
 //	--sim-keys NAME=PUB[+PUB]  a producer's block signing keys, of which any one suffices (default: the genesis key).
-//	                           Repeatable, and the same on all nodes
+//	                           Repeatable; must match on all nodes
 //	--sim-lib-lag N            with one producer: irreversible is head - N, not head - 1. Otherwise a lone producer
 //	                           finalizes its own blocks at once, and would fork permanently if cut off
 //	--sim-savanna              digest = block id (so its first four bytes are the height), irreversible = head - 2
@@ -33,14 +34,15 @@
 //	                           (ignore the connected peers; with body "all", every peer), /sim/exit (die of SIGKILL)
 //	                           and /sim/tear (die partway through the next block's deep-mind output)
 //	--sim-clock-offset D       shift this node's clock
-//	--sim-clock-file FILE      shift it at run time, through a file of package clock that a drill writes
+//	--sim-clock-file FILE      shift it at run time, through a file that a drill writes (see package clock)
 //	--sim-slow-start D         extra time before HTTP comes up, spent busy and without logging
 //	--sim-slow-stop D          time to write the state on shutdown; logged each second unless database-map-mode = mapped
 //	--sim-profile NAME         mainnet or bad-day: state and snapshot sizes, first block number, log lines about failing
 //	                           transactions, and the durations of a stop, a snapshot and a replay (package profile)
 //	--sim-feature-file FILE    protocol features: lines "CODENAME [BLOCK]", active from that block (default 2)
 //	--sim-table FILE           rows for get_table_rows: lines {"code":"c","scope":"s","table":"t","key":"1","row":{...}}
-//	                           (without "row", only the table). Both files are read at each request and may be missing
+//	                           (omit "row" to declare just the table). This file and the feature file are read at each
+//	                           request and may be missing
 //	--sim-space-file FILE      simulated space, reread continually: lines "disk SIZE FREE" and "state SIZE FREE", in
 //	                           MiB. The node exits when it runs out, as nodeos does
 //	--sim-block-bytes N        random bytes in each block of this node, so that blocks.log grows under load
@@ -48,7 +50,7 @@
 //	--sim-state-churn N        KiB of that data which each block changes in place (default 32)
 //	--sim-finalizer            record a vote for each block in finalizers/safety.dat
 //	--sim-finalizers FILE      with --sim-savanna: only votes make blocks irreversible. Lines "NAME PUB_BLS_...", reread
-//	                           continually, the same file for all nodes; actfinkey replaces a key in it. A node with a
+//	                           continually and shared by all nodes; actfinkey replaces a key in it. A node with a
 //	                           signature-provider for such a key votes. A node pauses itself if votes are missing
 //	                           (production-pause-vote-timeout-ms). Lines that begin with + are the system contract's
 //	                           state: see sim/finkeys.go
@@ -56,11 +58,11 @@
 //	                           chain. A restart continues at the node's head with a fresh ABI dump; a replay plays its
 //	                           blocks again
 //	--sim-exit-at-start CODE   exit at once; 254 imitates a wrong option, 1 a full state database and 2 a dirty one
-//	--sim-exit-after D         exit D after HTTP came up, as after an exception: exit code 254, the state is written
+//	--sim-exit-after D         exit D after HTTP came up, as after an exception: with code 254, and saving the state
 //	--sim-never-sync           respond, but accept no blocks from peers
 //	--sim-version V            the version in --version, get_info and the log, so a wrapper script can pose as another
 //	--sim-build NAME           identifies the compiler and Boost: a state written by another build is rejected
-//	--sim-calibration D        the calibration that delays every start of nodeos (default 550ms)
+//	--sim-calibration D        length of the calibration that delays every nodeos start (default 550ms)
 //
 // A build can set its version, and built-in arguments that precede the command line's:
 //
