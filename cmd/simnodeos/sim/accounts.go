@@ -68,7 +68,7 @@ func (c *controller) authorize(t transaction, dry bool) *chainRefusal {
 	return nil
 }
 
-// authorizeAction authorizes one action, and adds the keys that the action needed to used.
+// authorizeAction authorizes one action, and records the keys it needed in the used map.
 func (c *controller) authorizeAction(a action, signers []k1.PublicKey, used map[k1.PublicKey]bool, dry bool) *chainRefusal {
 	for _, l := range a.auth {
 		actor, exists := c.account(l.actor)

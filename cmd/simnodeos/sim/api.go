@@ -203,7 +203,7 @@ func (s signedTransaction) fields() string {
 		signatures, quoteJSON(s.Packed))
 }
 
-// blockWith responds with a block. format is passed nil for a synthetic transaction.
+// blockWith returns the requested block, rendering each transaction with format (nil for a synthetic one).
 func (n *Node) blockWith(body []byte, format func(Hash, *signedTransaction) string) response {
 	b, bad := n.blockRef(body, 1966, "get_raw_block")
 	if bad != nil {
@@ -279,7 +279,7 @@ func (n *Node) getAccount(body []byte) response {
 		q.Name, h.num, slotTime(h.block.Slot), q.Name == "eosio", h.effects.cpu(q.Name), required, required, extra))
 }
 
-// largeNumber writes an integer as JSON, quoted if it exceeds 32 bits (fact 74).
+// largeNumber formats n as JSON, quoted if it exceeds 32 bits (docs/design/nodeos.md, fact 74).
 func largeNumber(n uint64) string {
 	if n >= 1<<32 {
 		return fmt.Sprintf(`"%d"`, n)

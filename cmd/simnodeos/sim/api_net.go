@@ -32,7 +32,6 @@ func connectionJSON(address string, p *peer) string {
 		h.RootNum, h.RootID, h.HeadNum, h.HeadID, quoteJSON(h.OS), quoteJSON(h.Agent), h.Generation)
 }
 
-// entry is a connection as the API lists it.
 type entry struct {
 	address string
 	peer    *peer

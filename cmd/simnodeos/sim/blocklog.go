@@ -14,10 +14,10 @@ import (
 	"strconv"
 )
 
-// blockLog stores the irreversible blocks: blocks.log with blocks.index, preceded by any full strides (option
-// blocks-log-stride). As in nodeos, a file begins with its version and its first block's number, four bytes each, and
-// ends with the position of its last block; the index has 8 bytes per block. The rest of the format is the stand-in's
-// own. The main thread writes it; network threads only read.
+// blockLog stores the irreversible blocks: blocks.log with blocks.index, preceded by any strides (older files split
+// off by blocks-log-stride). As in nodeos, a file begins with its version and its first block's number, four bytes
+// each, and ends with the position of its last block; the index has 8 bytes per block. The rest of the format is the
+// stand-in's own. The main thread writes the log; network threads only read it.
 //
 // Only the unsplit log was recorded from a real nodeos; strides follow Spring's source. When a block's number is a
 // multiple of the stride, the log is renamed to <retained>/blocks-<first>-<last>.log and an empty one replaces it.
@@ -30,7 +30,7 @@ type blockLog struct {
 	failure error      // as in nodeos, nothing is appended after a failed write
 }
 
-// strideRule holds the options for block retention.
+// strideRule holds the block retention options.
 type strideRule struct {
 	stride uint32 // 0: none
 	keep   int    // number of strides to keep
@@ -303,7 +303,6 @@ func (l *logFile) moveTo(path string) error {
 	return err
 }
 
-// position looks up a block's offset in the index.
 func (l *logFile) position(num uint32) (int64, error) {
 	var pos [8]byte
 	_, err := l.index.ReadAt(pos[:], int64(num-l.origin)*8)

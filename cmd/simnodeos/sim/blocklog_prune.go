@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A pruned log (fact 72) has a flag in its version, a hole in place of its old blocks, and a count of the remaining
-// blocks at its end. Its header and index still start at the original first block.
+// A pruned log has a flag in its version field and a hole in place of its old blocks, and ends with the number of
+// remaining blocks. Its header and index still start at the original first block (docs/design/nodeos.md, fact 72).
 
 const (
 	logPruned = 1 << 31
@@ -31,7 +31,7 @@ func (o *options) checkRetention() error {
 	return nil
 }
 
-// convert changes blocks.log to the format that the options require.
+// convert makes blocks.log pruned or ordinary, as the options require.
 func (l *blockLog) convert() error {
 	switch prunes := l.rule.retain > 0; {
 	case prunes == l.cur.pruned:
@@ -47,7 +47,7 @@ func (l *blockLog) convert() error {
 	return err
 }
 
-// vacuum replaces a pruned log with a plain one of its remaining blocks.
+// vacuum replaces a pruned log with an ordinary log of the remaining blocks.
 func (l *blockLog) vacuum() error {
 	plain, err := createLogFile(filepath.Join(l.dirs.blocks, "vacuum.log"), l.genesis, l.cur.first)
 	if err != nil {

@@ -19,7 +19,6 @@ func (f apiListener) serves(h handler) bool {
 	return f.categories == nil || h.category == "node" || slices.Contains(f.categories, h.category)
 }
 
-// supportedAPIs lists the paths that an address serves.
 func (s *httpServer) supportedAPIs(f apiListener) response {
 	var apis []string
 	for path, h := range s.handlers {

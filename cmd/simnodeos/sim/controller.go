@@ -30,7 +30,7 @@ type controller struct {
 	head  *node  // last applied block; differs from the fork database's best head while blocks are pending
 	limit uint32 // no block above this height is applied (pause_at_block); 0: none
 
-	arrived arrivals // only with leap
+	arrived arrivals // only with --sim-leap
 
 	diskMu sync.Mutex // guards disk for network threads
 	disk   *blockLog
@@ -45,7 +45,7 @@ type controller struct {
 	// Called on the main thread:
 	info     func()       // head or irreversible block changed
 	lib      func(*node)  // a block became irreversible
-	accepted func(*node)  // a block was applied, unless this node just produced it
+	accepted func(*node)  // a block was applied; not called for one this node just produced
 	voted    func([]vote) // votes were cast for the new head
 }
 
@@ -311,7 +311,6 @@ func (c *controller) close() error {
 	return writeJSON(c.dirs.forkDB(), saved)
 }
 
-// writeSnapshot writes a chain snapshot of the head.
 func (c *controller) writeSnapshot(w io.Writer, n *node, runs int64) error {
 	sum, err := c.state.sum(nil, runs)
 	if err != nil {

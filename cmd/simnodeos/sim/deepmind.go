@@ -19,7 +19,7 @@ type tracer interface {
 	switchFork(from, to Hash) []byte
 }
 
-// deepMind prints what the node executes. A nil *deepMind prints nothing. Main thread only, except for tear.
+// deepMind prints the deep-mind trace. A nil *deepMind prints nothing. Main thread only, except the tear field.
 type deepMind struct {
 	log    *logger
 	tracer tracer
@@ -92,7 +92,7 @@ func (n *Node) tearDeepMind([]byte) response {
 	return ok200(resultOK)
 }
 
-// appendABIDump appends the lines that follow the version line. sequence is the last action's sequence number.
+// appendABIDump appends the ABIDUMP lines that follow the version line. sequence is the last action's sequence number.
 func appendABIDump(out []byte, head uint32, sequence uint64, abis map[string][]byte) []byte {
 	out = fmt.Appendf(out, "DMLOG ABIDUMP START %d %d\n", head, sequence)
 	for _, account := range slices.Sorted(maps.Keys(abis)) {

@@ -197,7 +197,7 @@ func (r *unpacker) actionTrace() (run execution) {
 	return run
 }
 
-// skipBlockRef reads what blockTrace.packBlockRef packs, and returns the block number.
+// skipBlockRef skips the fields of blockTrace.packBlockRef, and returns the block number.
 func (r *unpacker) skipBlockRef() uint32 {
 	r.take(32)
 	num := uint32(r.uint64()) // the upper half is the block's time

@@ -14,10 +14,10 @@ import (
 //go:embed embed/features.tsv
 var featuresTable string
 
-// feature is a protocol feature; digests in hex.
+// feature is a protocol feature. Digests are in hex.
 type feature struct {
 	name, digest string
-	enabled      string // how the log line says that it is enabled
+	enabled      string // the words after "is enabled" in the log line
 	description  string // digest of the description
 	needs        []string
 }
@@ -70,9 +70,9 @@ func (n *Node) features() error {
 	return nil
 }
 
-// activatedFeatures lists the features in --sim-feature-file, or none without that file, as in the recordings. It
-// ignores the request's bounds and order. The JSON keys and their order follow Spring's source, since no recorded chain
-// had an active feature.
+// activatedFeatures lists the features in --sim-feature-file, or none if there is no such file. It ignores the
+// request's bounds and order. The JSON keys and their order follow Spring's source, since no chain recorded from a real
+// nodeos had an active feature.
 func (n *Node) activatedFeatures([]byte) response {
 	var parts []string
 	for line := range strings.Lines(readSimFile(n.opts.get("sim-feature-file"))) {
@@ -107,7 +107,7 @@ func featureNamed(name string) feature {
 	return feature{name: name, digest: digest, description: digest}
 }
 
-// readSimFile returns the current content of one of the stand-in's own files.
+// readSimFile reads a file named by a --sim-* option.
 func readSimFile(path string) string {
 	if path == "" {
 		return ""

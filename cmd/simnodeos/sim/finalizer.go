@@ -15,10 +15,10 @@ import (
 	"strings"
 )
 
-// safetyFile is finalizers/safety.dat of a node with BLS keys, in nodeos' format. As in the recordings, it is created
+// safetyFile is finalizers/safety.dat of a node with BLS keys, in nodeos' format. As in a real nodeos, it is created
 // at the first vote, is overwritten in place at each later vote, and keeps the records of the node's former keys.
-// votes.go does not read it. With sim-finalizer, every block gets a vote. Tests use its content to check that backups
-// and restores leave it alone.
+// The voting logic does not read it. With --sim-finalizer, every block gets a vote. Tests check that backups and
+// restores leave the file alone.
 type safetyFile struct {
 	path    string
 	own     []string

@@ -11,13 +11,13 @@ import (
 	"time"
 )
 
-// Besides the policy, the --sim-finalizers file holds the system contract's state of finalizer keys:
+// Besides the policy, the --sim-finalizers file holds the system contract's finalizer key state:
 //
-//	+registered NAME KEY          a row of the table finkeys; without any, there is no table and every key is accepted
+//	+registered NAME KEY          a finkeys row; with no rows, there is no table and every key is accepted
 //	+permission NAME PERM PUBKEY  an extra permission of an account
 //	+unlinked NAME                no permission of the account is linked to actfinkey
-//	+threshold N                  the votes that make a certificate, instead of two thirds
-//	+delay N                      a key becomes active only when N more blocks are certified, as a real policy needs finality
+//	+threshold N                  votes needed for a certificate, instead of two thirds
+//	+delay N                      delay key activation by N certified blocks, as a real policy awaits finality
 //	+proposed NAME KEY BLOCK      written by actfinkey: the key becomes active when this block is certified
 
 // contractState is that file, split into lines and words.

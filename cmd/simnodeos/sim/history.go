@@ -25,7 +25,7 @@ const (
 	offsetSize   = 8
 )
 
-// history holds the state history logs. They have no strides, are never pruned, and serve no client. A nil *history
+// history holds the state history logs. They are never split or pruned, and serve no client. A nil *history
 // does nothing.
 type history struct {
 	traces, rows *historyLog // nil: not enabled
@@ -43,7 +43,7 @@ type historyLog struct {
 // A branch holds the ids of consecutive blocks.
 type branch []Hash
 
-// indexOf returns the index that corresponds to a block's number. It may be out of range.
+// indexOf returns a block's position in b, going by its number. It may be out of range.
 func (b branch) indexOf(id Hash) int {
 	if len(b) == 0 {
 		return 0
@@ -56,7 +56,6 @@ func (b branch) has(id Hash) bool {
 	return 0 <= i && i < len(b) && b[i] == id
 }
 
-// A historyStep is what a log does with a block.
 type historyStep string
 
 const (
@@ -65,8 +64,8 @@ const (
 	historyRefuse historyStep = "refuse"
 )
 
-// stepFor decides what a log does with a block. The log must contain the parent of every block except its first (fact
-// 69).
+// stepFor decides whether a log skips, writes or refuses a block. The log must contain the parent of every block except
+// its first (docs/design/nodeos.md, fact 69).
 func (b branch) stepFor(id, parent Hash) historyStep {
 	switch {
 	case b.has(id):
@@ -77,7 +76,6 @@ func (b branch) stepFor(id, parent Hash) historyStep {
 	return historyRefuse
 }
 
-// initHistory opens the logs that the options enable.
 func (n *Node) initHistory() (err error) {
 	o := n.opts
 	if !n.plugin("state_history") {
