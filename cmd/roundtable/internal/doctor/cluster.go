@@ -19,7 +19,7 @@ import (
 	"roundtable/security"
 )
 
-// skew is how far this clock is ahead of another: at least low, at most high.
+// skew bounds how far this host's clock is ahead of another host's.
 type skew struct{ low, high time.Duration }
 
 // maxOverviewAge is how long a manager may cache an overview, plus a margin.
@@ -186,7 +186,7 @@ func (e *exam) checkClock() {
 const maxStalls = 100
 
 // checkStalls rates the hosts by the delays that members have recorded, which a short measurement would miss. A stall
-// often moves the lease, so the holder's count alone would hide the faulty host.
+// often causes a failover, so the current holder's count alone would hide the faulty host.
 func (e *exam) checkStalls() {
 	if e.cluster == nil || e.cluster.NoProducer || e.cluster.Lease.Reserve == nil {
 		return

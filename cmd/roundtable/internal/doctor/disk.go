@@ -66,7 +66,7 @@ func (e *exam) checkNodeSpace(s node.Space) {
 	l, layout := e.checkFor("disk space", ""), e.start.Layout()
 	var state unix.Stat_t
 	if node.SameDisk(fsutil.NearestExisting(s.Dir), fsutil.NearestExisting(layout.Snapshots)) {
-		_ = unix.Stat(filepath.Join(layout.State, "shared_memory.bin"), &state) // without a state, the copy size is 0
+		_ = unix.Stat(filepath.Join(layout.State, "shared_memory.bin"), &state) // if the file is missing, copySize is 0
 	}
 	switch copySize := uint64(state.Blocks) * 512; {
 	case s.Tight():

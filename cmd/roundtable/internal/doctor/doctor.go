@@ -33,15 +33,15 @@ type Options struct {
 	Host        Host
 	Neighbors   []neighbor.Neighbor
 	Environment Environment
-	// Repository tests a backup repository. It returns an unnamed Check and the effect of deleting from that
-	// repository.
+	// Repository tests a backup repository. It returns a Check without a Name, and whether deleting backups there
+	// frees space.
 	Repository func(ctx context.Context, name string, r config.Repository) (Check, deletion.Finding)
 }
 
 // requestTimeout limits one request to a manager, a node or a signer.
 const requestTimeout = 5 * time.Second
 
-// exam holds what the checks have found so far. Later checks build on earlier ones.
+// exam holds the results of the checks so far. Later checks build on earlier ones.
 type exam struct {
 	Options
 	checks []Check

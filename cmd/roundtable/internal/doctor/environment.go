@@ -17,7 +17,7 @@ type Environment struct {
 	Err     error    // why Pairs or Running is unknown
 }
 
-// WithRunning adds the variables of a home's running service.
+// WithRunning fills in Running from the home's service process.
 func (env Environment) WithRunning(ctx context.Context, host Host, home string) Environment {
 	if len(env.Pairs) == 0 || env.Err != nil {
 		return env
@@ -32,7 +32,6 @@ func (env Environment) WithRunning(ctx context.Context, host Host, home string) 
 	return env
 }
 
-// checkEnvironment compares the environment file with the running service's environment.
 func (e *exam) checkEnvironment() {
 	l, env, name := e.checkFor("environment", ""), e.Environment, instance.Of(e.Home)
 	var changed []string

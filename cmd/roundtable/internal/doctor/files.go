@@ -20,7 +20,7 @@ import (
 	"roundtable/internal/lib/redact"
 )
 
-// dirsToWrite returns the folders that the manager and its node write to. They need not exist yet.
+// dirsToWrite returns the folders that the manager and its node write to. Some may not exist.
 func (e *exam) dirsToWrite() []string {
 	c := e.cfg
 	dirs := []string{c.Manager.Home, c.RaftDir()}
@@ -40,7 +40,7 @@ func (e *exam) dirsToWrite() []string {
 // filesToRead returns the files that config.toml refers to and that must be visible to the manager.
 func (e *exam) filesToRead() []string {
 	c := e.cfg
-	files := []string{ // settings tagged secret
+	files := []string{ // settings tagged as secret
 		c.TLS.Key, c.TLS.GossipKey, c.Finalizer.KeyFile, c.LastResort.KeyFile, c.Notify.WebhookFile, e.origin.File,
 		c.Reader.EnvFile, c.Reader.Key, c.Notify.OnEvent, c.Upgrade.Hook,
 	}
@@ -111,7 +111,8 @@ func (e *exam) checkAccess(writes, reads []string) {
 		for _, path := range paths {
 			path = fsutil.NearestExisting(path)
 			err := e.Host.Access(path, mode)
-			if err == nil || errors.Is(err, fs.ErrNotExist) || slices.Contains(denied, path) { // nodeos may rename it
+			// A file may vanish, because nodeos renames some.
+			if err == nil || errors.Is(err, fs.ErrNotExist) || slices.Contains(denied, path) {
 				continue
 			}
 			if denied = append(denied, path); first == "" {

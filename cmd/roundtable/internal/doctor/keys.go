@@ -80,7 +80,7 @@ func (e *exam) checkAccount(ctx context.Context, account string, schedules node.
 	var registered []node.Producer
 	registration, found, readErr := e.chain.api.Registration(ctx, account)
 	unregistered := !found && registration.Name != ""
-	if found = found && !slices.Contains(registration.Keys, ""); found { // a contract's table may have no keys
+	if found = found && !slices.Contains(registration.Keys, ""); found { // the contract's table may omit the keys
 		registered = append(registered, registration)
 	}
 	switch keyErr := attach.CheckKeys(e.keys, []string{account}, &schedules, registered); {

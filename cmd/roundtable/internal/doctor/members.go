@@ -20,7 +20,7 @@ import (
 // roundTripSamples is the number of connection attempts per port; the fastest counts.
 const roundTripSamples = 3
 
-// peer is another member and the results of probing it.
+// peer is another member and its probe results.
 type peer struct {
 	name   string
 	status *wire.Member // nil if it is known only from manager.join
@@ -57,7 +57,7 @@ func (e *exam) peers() (all []peer) {
 	if e.cluster != nil {
 		members = e.cluster.Members
 	}
-	known := map[string]int{} // host to index in all; -1 if members share the host
+	known := map[string]int{} // maps a host to its index in all; -1 if members share it
 	for _, m := range members {
 		api, err := url.Parse(m.API)
 		if m.ID == e.cfg.Manager.ID || m.Raft == "" || err != nil {
@@ -78,7 +78,7 @@ func (e *exam) peers() (all []peer) {
 		case address == e.cfg.GossipAddr() || host == "":
 		case ok && i >= 0 && host != own:
 			all[i].ports = append(all[i].ports, gossip)
-		case len(known) > 0 && e.running: // gossip has found the members, so the list no longer matters
+		case len(known) > 0 && e.running: // gossip has found the members, so manager.join no longer matters
 		case host == own || len(known) > 0:
 			all = append(all, peer{name: address, ports: []*probe{gossip}})
 		default:

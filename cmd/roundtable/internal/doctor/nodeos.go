@@ -80,7 +80,7 @@ func (e *exam) mayRun(l line) bool {
 
 const programFix = "install a tested nodeos, or correct node.path: see reference/nodeos-versions.md in the manual"
 
-// checkNextProgram checks the binary for the node's next start, since a package may have replaced it.
+// checkNextProgram checks the binary that the node will run next, since a package may have replaced it.
 func (e *exam) checkNextProgram(ctx context.Context, l line) {
 	if e.start == nil || !e.cfg.MaySign() || !e.mayRun(l) {
 		return
@@ -206,7 +206,6 @@ func (e *exam) isSpringSnapshotForLeap(ctx context.Context) bool {
 		e.binaryTrusted && node.IsLeap5(ctx, e.start.Program)
 }
 
-// checkData checks that the node has chain data to start from.
 func (e *exam) checkData(ctx context.Context) {
 	l, o := e.checkFor("chain data", ""), e.origin
 	if e.start == nil {

@@ -73,7 +73,6 @@ func (e *exam) checkPorts(ctx context.Context) {
 	}
 }
 
-// checkFree tests an address by briefly binding it.
 func checkFree(ctx context.Context, l line, p neighbor.Listener) bool {
 	var network net.ListenConfig
 	tcp, err := network.Listen(ctx, "tcp", p.Address)
@@ -106,7 +105,8 @@ func portInUseFix(p neighbor.Listener) string {
 // checkOpen tests an address by connecting, since binding could steal the port from a restarting node.
 func (e *exam) checkOpen(ctx context.Context, l line, p neighbor.Listener) bool {
 	self, _ := e.self()
-	if p.Key == "node.p2p" && !e.nodeIsDown() { // nodeos exits if it cannot bind it, and logs probes as errors
+	// Do not probe the p2p port: nodeos logs probes as errors, and exits if it cannot bind the port.
+	if p.Key == "node.p2p" && !e.nodeIsDown() {
 		return self.Node == "running"
 	}
 	_, err := e.Host.Connect(ctx, p.Address)

@@ -19,8 +19,7 @@ const storeTimeout = 30 * time.Second
 
 const oneBlocksPrefix = "one-blocks/"
 
-// checkReaderStore does not write to the store. A reader needs no delete permission, so a test file might stay in the
-// store forever.
+// checkReaderStore writes no test file, because a reader may lack the permission to delete it.
 func (e *exam) checkReaderStore(ctx context.Context) {
 	l, r := e.checkFor("reader store", ""), e.cfg.Reader
 	if e.skipIfInvalid(l, "reader.store", "reader.env_file") {
@@ -43,7 +42,7 @@ func (e *exam) checkReaderStore(ctx context.Context) {
 		return
 	}
 	l.ok("%s can be listed", store.Mask(r.Store))
-	// A reader deletes only one-block files, so without pruning there are no old versions.
+	// A reader deletes only one-block files, so old object versions accumulate only if it prunes them.
 	if f := bucket.Deletion(ctx, oneBlocksPrefix); r.PruneOneBlocks || !f.RulesRead {
 		e.reportDeletion("reader store", f)
 	}

@@ -75,7 +75,7 @@ func (r Report) Fails(strict bool) bool {
 }
 
 func (c Check) fails(strict bool) bool {
-	if c.Name == deletionCheck { // the store works, and some providers never show their rules
+	if c.Name == deletionCheck { // the store works, and some providers never reveal their lifecycle rules
 		return false
 	}
 	return c.Status == Failed || strict && (c.Status == Warning || c.Status == Unknown)
@@ -134,7 +134,7 @@ func (c Check) print(w *term.Printer) {
 	case w.Width == 0:
 		text = strings.TrimSuffix(text, ".") + ". Fix: " + c.Fix
 	case c.Name == deletionCheck:
-		defer w.Raw(fixLabel, c.Fix) // a wrapped rule could not be pasted
+		defer w.Raw(fixLabel, c.Fix) // a wrapped lifecycle rule could not be pasted
 	default:
 		defer w.Para(term.Plain, fixLabel, c.Fix)
 	}
@@ -165,7 +165,7 @@ func (l line) missing(fix, format string, args ...any) { l.add(Missing, fix, for
 func (l line) failWith(err error, fix string) {
 	detail, hints := hint.Split(err)
 	if n, ok := errors.AsType[*node.ConfigError](err); ok {
-		detail = n.Key + ": " + n.Text // the check's name replaces the prefix
+		detail = n.Key + ": " + n.Text // omit the error's prefix: the check's name is shown instead
 	}
 	l.fail(cmp.Or(hints, fix), "%s", detail)
 }

@@ -60,7 +60,7 @@ func (e *exam) checkService(ctx context.Context) {
 	}
 }
 
-// checkDropIns reports unit drop-ins, such as those from home allow, that are newer than the running service.
+// checkDropIns reports drop-ins newer than the running service, such as those from `roundtable home allow`.
 func (e *exam) checkDropIns(l line, name instance.Name, unit attach.Unit) {
 	if unit["ActiveState"] != "active" || unit["DropInPaths"] == "" {
 		return
