@@ -14,7 +14,7 @@ const (
 	Failed      = 1 // refused or failed
 	Usage       = 2
 	Unreachable = 3
-	Timeout     = 4 // timed out, still running
+	Timeout     = 4 // timed out; the operation is still running
 	NotJudged   = 5 // a drill or the demo found no failure, but the machine was too busy to judge the missed slots
 )
 
