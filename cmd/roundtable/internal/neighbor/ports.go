@@ -18,7 +18,7 @@ type Listener struct {
 	OfNode       bool // nodeos opens it
 }
 
-// Listeners returns a member's addresses, beginning with the three that the other managers use.
+// Listeners returns a member's listen addresses, beginning with gossip, raft and API.
 func Listeners(c *config.Config) []Listener {
 	all := []Listener{
 		{Key: "manager.gossip", Address: c.Manager.Gossip}, {Key: "manager.raft", Address: c.Manager.Raft},
