@@ -16,8 +16,7 @@ import (
 )
 
 // copyHome installs a home that was created elsewhere. It copies only once, since a second copy would undo the
-// manager's certificate renewal and its removal of the initial tokens. The member's key is copied last, to mark
-// completion.
+// manager's certificate renewal and restore the initial tokens. The member's key is copied last, to mark completion.
 func copyHome(host Host, opts Options) error {
 	if opts.Home == "" || opts.ID != "" || opts.Join != "" || opts.Dir != "" || len(opts.Members) > 0 {
 		return exit.Usagef("for example: --home /var/lib/roundtable --from /seed", "--from can be combined only with --home")

@@ -23,7 +23,7 @@ import (
 	"roundtable/node"
 )
 
-// attempt is the content of a home's marker file. It records the last init run for a member that has never been ready.
+// attempt records the last run of init. It is stored in a marker file, which exists until the member is first ready.
 type attempt struct {
 	Options  string `json:"options"`  // fingerprint of the options
 	Snapshot string `json:"snapshot"` // a checksum, or a URL
@@ -31,7 +31,7 @@ type attempt struct {
 
 	Founds string      `json:"founds,omitempty"` // see Options.foundingIdentity
 	Join   string      `json:"join,omitempty"`   // saved so that it need not be pasted again
-	Tokens []fsm.Token `json:"tokens,omitempty"` // hashes of the printed tokens
+	Tokens []fsm.Token `json:"tokens,omitempty"` // hashes of the tokens that init printed
 }
 
 func readAttempt(home string) (a attempt, err error) {

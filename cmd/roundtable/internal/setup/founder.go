@@ -63,7 +63,7 @@ func prepareFounding(host Host, home, tokenDir string) (printTokens func(), err 
 	}
 	if len(last.Tokens) > 0 {
 		printTokens = func() { host.printf("The tokens from the first run remain valid.") }
-		if exists(home, "raft") { // already stored in the cluster
+		if exists(home, "raft") { // the cluster already has the tokens
 			return printTokens, nil
 		}
 		return printTokens, permitFounding(home, last.Tokens)
@@ -102,7 +102,7 @@ func createInitialTokens(host Host, home, dir string, more ...fsm.Token) (printT
 		return nil, err
 	}
 	return func() {
-		if firststart.Pending(home) { // if saving fails, a corrected run prints new tokens
+		if firststart.Pending(home) { // if saving fails, a rerun of init prints new tokens
 			defer func() { _ = updateAttempt(home, func(a *attempt) { a.Tokens = hashed }) }()
 		}
 		if dir != "" {

@@ -53,7 +53,7 @@ func (m homeSpec) signs() bool { return !m.witness && !m.reader && !m.NoProducer
 // sans returns the hosts that the certificate must be valid for.
 func (m homeSpec) sans() []string { return append([]string{m.advertise}, m.Hosts...) }
 
-// keysCreatedLater lists the config keys that name files which init or the operator creates after the home is checked.
+// keysCreatedLater lists the config keys for files that init or the operator creates after the home is checked.
 var keysCreatedLater = []string{
 	"tls.ca", "tls.ca_key", "tls.cert", "tls.key", "tls.gossip_key", "signer.key_file", "node.path",
 }

@@ -71,7 +71,7 @@ func Install(ctx context.Context, host Host, opts Options, in Inputs, stop func(
 	}
 }
 
-// fingerprint returns a digest of the options that config.toml is made from.
+// fingerprint hashes the options used to generate config.toml.
 func fingerprint(opts Options, in Inputs) ([]byte, error) {
 	if _, err := os.Stat(filepath.Join(opts.Home, SnapshotFile)); err == nil || in.Snapshot != nil {
 		opts.Start.Snapshot = cmp.Or(opts.Start.Snapshot, SnapshotFile)
@@ -133,12 +133,12 @@ func putTemplate(ctx context.Context, opts Options, open Input) error {
 }
 
 // keepFinalizerKeys copies the node's own keys from the old template to a new one that has none. They must stay in the
-// template, because earlier releases read no other file. Put backs up the old template.
+// template, because earlier releases look for them only there. Put backs up the old template.
 func keepFinalizerKeys(home, old, next string) (string, error) {
 	if len(finalizerkey.Keys(next)) > 0 {
 		return next, nil
 	}
-	// After an in-place edit, only the node's config.ini, if any, still has the key.
+	// If the template was edited in place, the key remains only in the node's config.ini, if any.
 	running, _ := os.ReadFile(filepath.Join(home, "node", "config", "config.ini"))
 	lines := finalizerkey.Dropped(home, old+"\n"+string(running), next)
 	kept, err := finalizerkey.AddTo(finalizerkey.Append(next, lines), home)
@@ -155,7 +155,7 @@ func keepFinalizerKeys(home, old, next string) (string, error) {
 	return finalizerkey.Append(next, lines), nil
 }
 
-// canVote reports whether a home's node can use a finalizer key. A rerun may omit the options.
+// canVote reports whether a home's node can use a finalizer key. On a rerun, opts may be empty.
 func canVote(ctx context.Context, opts Options) bool {
 	signs, nodeos := opts.Signs(), opts.Nodeos
 	if IsComplete(opts.Home) {

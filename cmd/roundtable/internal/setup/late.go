@@ -24,7 +24,7 @@ type lateCorrection struct {
 	host                           Host
 	opts                           Options
 	in                             Inputs
-	oldFingerprint, newFingerprint []byte // of the home's existing options, and of opts
+	oldFingerprint, newFingerprint []byte // hashes of the home's existing options and of opts
 	stop                           func() error
 }
 
@@ -139,7 +139,7 @@ func (l lateCorrection) changeAddresses(ctx context.Context, old *config.Config)
 	return durable.Write(filepath.Join(home, optionsFile), l.newFingerprint)
 }
 
-// join abandons the member's own cluster by marking the home as never having been ready.
+// join moves the member from the cluster it founded to another. It marks the home as new, so that init can redo it.
 func (l lateCorrection) join(ctx context.Context, old *config.Config) error {
 	home := l.opts.Home
 	if err := l.checkDifferentCluster(old); err != nil {

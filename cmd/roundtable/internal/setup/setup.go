@@ -20,18 +20,17 @@ import (
 	"roundtable/node"
 )
 
-// Host is the process environment that creating a home needs.
+// Host holds the I/O and other dependencies of this package.
 type Host struct {
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 	Now            func() time.Time
 	// Client returns the HTTP client for a join request.
 	Client func(*tls.Config) *http.Client
-	// Overview queries a home's manager. If it is nil, a member cannot be corrected after it first becomes ready.
+	// Overview queries a home's manager. If it is nil, init cannot change a member's options once it has been ready.
 	Overview func(ctx context.Context, home string) (wire.Overview, error)
 }
 
-// printf writes lines to stdout, wrapped on a terminal.
 func (h Host) printf(format string, args ...any) {
 	p := term.Printer{Writer: h.Stdout, Width: term.Columns(h.Stdout)}
 	for line := range strings.SplitSeq(fmt.Sprintf(format, args...), "\n") {
