@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// A command that is wrapped or truncated cannot be pasted. This file finds the commands in a string, so that no caller
-// has to mark them. When in doubt, it includes an extra word, which only moves a line break.
+// A command that is wrapped or truncated cannot be pasted. This file finds the shell commands in a string, so that no
+// caller has to mark them. When in doubt, it treats a word as part of the command, which only moves a line break.
 
 var (
 	// commandNames lists the words that start a command. Any word followed by an option also starts one.
@@ -55,13 +55,13 @@ func endsClause(word string) bool {
 	return word != "" && !strings.HasSuffix(word, "..") && strings.ContainsAny(word[len(word)-1:], ",;.:?")
 }
 
-// commandLength returns the word count of the command that starts words, or 0 if there is none.
+// commandLength returns how many leading words form a command, or 0 if none do.
 func commandLength(words []string) int {
 	if !beginsCommand(words) {
 		return 0
 	}
 	var open nesting
-	enclosed := strings.ContainsAny(words[0][:1], "(\"`") // ends at the closing delimiter, except in a pipeline
+	enclosed := strings.ContainsAny(words[0][:1], "(\"`") // the closing delimiter ends the command, unless it is piped
 	for i, word := range words[:len(words)-1] {
 		open.read(word)
 		switch next := words[i+1]; {

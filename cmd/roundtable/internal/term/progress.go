@@ -24,7 +24,7 @@ func (p *Progress) Live() bool { return p.w.Width > 0 }
 // maxExtraLines limits how many lines are redrawn, because those that scroll off the screen cannot be erased.
 const maxExtraLines = 16
 
-// Show displays text as the current state. The lines below it appear only on a terminal.
+// Show displays text as the current state. The extra lines appear only on a terminal.
 func (p *Progress) Show(text string, below ...string) {
 	switch {
 	case p.Live():

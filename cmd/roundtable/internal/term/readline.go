@@ -20,8 +20,8 @@ const (
 	keyDelete        = 0x7f
 )
 
-// Ask writes a prompt and reads a line from f's terminal through the reader "keys". It echoes the input, except for
-// anything after secretStart. EOF ends the line.
+// Ask writes a prompt and reads a line from keys, which must read from the terminal f. It stops echoing once the input
+// contains secretStart. EOF ends the line.
 func Ask(f any, keys io.RuneReader, w io.Writer, prompt, secretStart string) string {
 	defer changeMode(f, func(t *unix.Termios) {
 		t.Lflag &^= unix.ECHO | unix.ECHONL | unix.ICANON

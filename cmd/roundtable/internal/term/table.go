@@ -138,8 +138,7 @@ func (p *Printer) fit(natural, minWidths []int) (widths []int, fits bool) {
 	return widths, true
 }
 
-// render prints the rows. If widths is not nil, it limits the columns, and narrow wraps or truncates cells that are too
-// wide.
+// render prints the rows. If widths is not nil, it calls narrow to wrap or truncate cells wider than their column.
 func (p *Printer) render(header []string, rows [][]any, widths []int, narrow func(cell string, width int) []string) {
 	t := table.NewWriter()
 	style := table.StyleDefault
