@@ -54,7 +54,7 @@ func (p *Plan) check() error {
 	return p.withStagedFiles(p.validate)
 }
 
-// validate checks the new configuration, with its keys pointing to the staged copies of their files.
+// validate checks the new configuration, with its file paths pointing to the staged copies.
 func (p *Plan) validate(stagingDir string) error {
 	text := p.text
 	for key, name := range p.fileOf {

@@ -18,7 +18,8 @@ import (
 )
 
 // Export returns the shared settings of a home and their files, encrypted for the cluster's members. It omits disabled
-// features, so that copying in the wrong direction turns nothing off. If groups are given, it exports only those.
+// features, so that copying in the wrong direction turns nothing off. If groups of settings are named, it exports only
+// those.
 func Export(c *config.Config, groups ...string) ([]byte, error) {
 	text, err := textfile.Read(c.File())
 	if err != nil {
@@ -67,8 +68,8 @@ type exporter struct {
 	size     int64 // total bytes so far
 }
 
-// addFiles adds the files that a key refers to. A secret stored outside the home is exported under a path inside it. A
-// program outside the home must be installed on each host.
+// addFiles adds the files that a setting refers to. A secret stored outside the home gets a path inside it.
+// A program outside the home must be installed on each host.
 func (e *exporter) addFiles(s *setting, f fields.Field) error {
 	if f.File() == "" {
 		return nil
@@ -96,7 +97,7 @@ func (e *exporter) addFiles(s *setting, f fields.Field) error {
 	return nil
 }
 
-// importedName returns the path for a key's file if the original path cannot be used.
+// importedName returns the fallback path for a setting's file.
 func importedName(key string) string { return filepath.Join("imported", key) }
 
 func (e *exporter) jobFiles() ([]file, error) {
@@ -118,7 +119,8 @@ func (e *exporter) jobFiles() ([]file, error) {
 	return files, nil
 }
 
-// readIfInHome reads a file that another file references by absolute path. Outside the home, only the path is exported.
+// readIfInHome reads a file that another file references by absolute path. If it is outside the home, only its
+// path is exported.
 func (e *exporter) readIfInHome(path string) (file, error) {
 	if _, inHome := within(e.config.Manager.Home, path); !inHome {
 		return file{Path: path}, nil

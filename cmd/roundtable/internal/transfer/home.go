@@ -30,7 +30,7 @@ func within(dir, path string) (string, bool) {
 	return name, err == nil && filepath.IsLocal(name)
 }
 
-// usedBy returns what uses a path in the home: the manager itself, one of the selected keys, or "".
+// usedBy names the user of a path in the home: "the manager", a config key that selected accepts, or "" if unused.
 func usedBy(c *config.Config, path string, selected func(fields.Field) bool) string {
 	if name, _ := within(c.Manager.Home, path); reservedNames.MatchString(name) {
 		return "the manager"
@@ -71,7 +71,7 @@ func filesReferencedBy(envFile string) (paths []string) {
 	return paths
 }
 
-// literal returns a key's value as TOML.
+// literal returns a setting's value as TOML.
 func literal(f fields.Field) json.RawMessage {
 	if f.Value.Kind() == reflect.Slice && f.Value.Len() == 0 {
 		return json.RawMessage("[]")
@@ -99,7 +99,7 @@ var (
 // hostKeys recognizes keys that must never leave a host. It matches by content, so file names do not matter.
 type hostKeys struct {
 	signing      []k1.PublicKey
-	descriptions map[string]string // key text to description
+	descriptions map[string]string // by the key's text
 }
 
 func readHostKeys(c *config.Config) hostKeys {

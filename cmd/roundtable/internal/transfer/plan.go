@@ -85,7 +85,7 @@ func Prepare(c *config.Config, export io.Reader, hasBackups func(repository stri
 	return p, p.check()
 }
 
-// Covers reports whether the import includes a key, changed or not.
+// Covers reports whether the import includes a config key, changed or not.
 func (p *Plan) Covers(key string) bool { return p.values[key] != nil }
 
 func (p *Plan) note(format string, args ...any) {
@@ -94,7 +94,7 @@ func (p *Plan) note(format string, args ...any) {
 	}
 }
 
-// accepts reports whether this host accepts a topic, and adds a note if not.
+// accepts reports whether this host imports a set of settings, and adds a note if not.
 func (p *Plan) accepts(topic sharedconf.Topic) bool {
 	switch {
 	case fields.Shares(p.config, topic):
