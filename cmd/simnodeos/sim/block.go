@@ -30,7 +30,7 @@ func (h Hash) MarshalText() ([]byte, error) { return []byte(h.String()), nil }
 // UnmarshalText reads 64 hex digits.
 func (h *Hash) UnmarshalText(b []byte) error {
 	if len(b) != 64 {
-		return fmt.Errorf("hash of %d characters", len(b))
+		return fmt.Errorf("hash has %d characters, want 64", len(b))
 	}
 	_, err := hex.Decode(h[:], b)
 	return err

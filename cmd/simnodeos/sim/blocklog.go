@@ -222,7 +222,7 @@ func createLogFile(path string, genesis json.RawMessage, first uint32) (*logFile
 
 func (l *blockLog) append(b *Block) error {
 	if b.Num() != l.cur.last+1 {
-		return fmt.Errorf("blocks.log: block %d after %d", b.Num(), l.cur.last)
+		return fmt.Errorf("blocks.log: block %d cannot follow block %d", b.Num(), l.cur.last)
 	}
 	if l.rule.noLog {
 		l.cur.first, l.cur.last = b.Num()+1, b.Num()
@@ -316,7 +316,7 @@ func (l *logFile) readAt(pos int64) (*Block, error) {
 	}
 	size := binary.LittleEndian.Uint32(n[:])
 	if size > 16<<20 {
-		return nil, fmt.Errorf("blocks.log: entry of %d bytes", size)
+		return nil, fmt.Errorf("blocks.log: entry of %d bytes is too large", size)
 	}
 	data := make([]byte, size)
 	if _, err := l.file.ReadAt(data, pos+4); err != nil {
