@@ -25,7 +25,7 @@ func (e *exam) checkCPU() {
 	list := running.Proc(proc.Default).Tuning(all[i].PID).CPUs
 	switch got, err := cpulist.Parse(list); {
 	case err != nil:
-		l.unknown("the CPUs of process %d cannot be read", all[i].PID)
+		l.unknown("the CPU affinity of process %d cannot be read", all[i].PID)
 	case *got != *want:
 		l.warn("if the node is up, set node.cpu to a CPU that lscpu lists, and that the service may use",
 			"nodeos' main thread runs on %s, but node.cpu is %s", list, e.cfg.Node.CPU)
