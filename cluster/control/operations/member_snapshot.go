@@ -155,7 +155,7 @@ func snapshotDelayReason(s *fsm.State, o fsm.Operation, id string) string {
 	}
 	next := slices.IndexFunc(parts, func(p fsm.Part) bool { return p.Ended == 0 && !holds(p.Member) })
 	if next >= 0 && parts[next].Member != id {
-		return "has its chain snapshot and waits for " + parts[next].Member
+		return "waits for the chain snapshot of " + parts[next].Member
 	}
 	return ""
 }

@@ -63,7 +63,7 @@ func TestSnapshotDelay(t *testing.T) {
 	for _, c := range []struct {
 		w        *operationFixture
 		id, want string
-	}{{all, "a", holdsReason}, {all, "b", ""}, {all, "c", "has its chain snapshot and waits for b"}, {only, "a", ""}} {
+	}{{all, "a", holdsReason}, {all, "b", ""}, {all, "c", "waits for the chain snapshot of b"}, {only, "a", ""}} {
 		if got := snapshotDelayReason(c.w.s, c.w.op, c.id); got != c.want {
 			t.Errorf("%s of %d: %q, want %q", c.id, len(c.w.now().Parts), got, c.want)
 		}
