@@ -186,7 +186,10 @@ func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 	if err == nil && !hangs && c.Stalled() {
 		err = c.transferTo(tctx, s)
 	}
-	if ctx.Err() != nil || c.raft.State() != raft.Leader {
+	if ctx.Err() != nil {
+		return
+	}
+	if c.raft.State() != raft.Leader {
 		c.log.Warn("leadership transferred: the disk is stalled", "for", busy)
 		return
 	}
