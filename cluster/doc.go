@@ -13,6 +13,7 @@
 //   - election: who leads, and how that changes.
 //   - membership: who votes.
 //   - group: founding a group, and recovering it.
+//   - divergence: detecting and resolving raft logs that differ.
 //   - gossip: discovery and health reports.
 //   - stream: authenticated connections.
 package cluster
