@@ -84,6 +84,9 @@ func (n clusterSelector) rewriteAlertText(member, text string) string {
 // commandMentionPattern matches a command anywhere in a sentence, up to the end of its clause.
 var commandMentionPattern = regexp.MustCompile(`(^|[\s(])roundtable(?: [^\s|;&()]*[^\s|;&(),.:])+`)
 
+// joinedCommandPattern matches the start of a further command in the same clause.
+var joinedCommandPattern = regexp.MustCompile(` (?:and|or|then|with|run)( roundtable )`)
+
 // rewriteHint adds the cluster flag to the commands in an error's or check's hint, even mid-sentence.
 func (n clusterSelector) rewriteHint(text string) string {
 	if n.service != "" {
@@ -92,13 +95,19 @@ func (n clusterSelector) rewriteHint(text string) string {
 	if n.flag == "" {
 		return text
 	}
-	return commandMentionPattern.ReplaceAllStringFunc(text, func(clause string) string {
-		cmd, rest, err := n.root.Find(strings.Fields(clause)[1:])
-		if err != nil || cmd.Flag(n.flag) == nil || clusterFlag.MatchString(clause) || slices.Contains(rest, "--help") {
-			return clause
-		}
-		return strings.Replace(clause, cmd.CommandPath(), cmd.CommandPath()+n.words, 1)
-	})
+	return commandMentionPattern.ReplaceAllStringFunc(text, n.rewriteClause)
+}
+
+// rewriteClause adds the cluster flag to each command in a match of commandMentionPattern.
+func (n clusterSelector) rewriteClause(clause string) string {
+	if next := joinedCommandPattern.FindStringSubmatchIndex(clause); next != nil {
+		return n.rewriteClause(clause[:next[2]]) + n.rewriteClause(clause[next[2]:])
+	}
+	cmd, rest, err := n.root.Find(strings.Fields(clause)[1:])
+	if err != nil || cmd.Flag(n.flag) == nil || clusterFlag.MatchString(clause) || slices.Contains(rest, "--help") {
+		return clause
+	}
+	return strings.Replace(clause, cmd.CommandPath(), cmd.CommandPath()+n.words, 1)
 }
 
 func (n clusterSelector) rewriteAlerts(alerts []wire.Alert) []wire.Alert {

@@ -119,6 +119,17 @@ func TestEditingAHintKeepsNoMemory(t *testing.T) {
 	}
 }
 
+func TestEveryCommandOfAHintSelectsTheCluster(t *testing.T) {
+	n := clusterSelector{flag: "instance", words: " --instance test", root: rootCommand()}
+	for _, word := range []string{" and ", " or ", " then ", ", then ", "; ", " and then run "} {
+		hint := "see: roundtable status" + word + "roundtable operations 7"
+		want := "see: roundtable status --instance test" + word + "roundtable operations --instance test 7"
+		if got := n.rewriteHint(hint); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestAHintForAnotherHostGetsNoHome(t *testing.T) {
 	n := clusterSelector{flag: "home", words: " --home /srv/a", root: rootCommand()}
 	for hint, want := range map[string]string{
