@@ -8,7 +8,7 @@ import (
 )
 
 // takeInventory reads the startup inputs, and fails if any single one is invalid (N3). It leaves the block log open in
-// n.chain.disk. Opening may prune or remove the log, so that step is skipped if the state already prevents startup.
+// n.chain.disk. Opening can prune or remove the log, so the log is not opened if the state already prevents startup.
 func (n *Node) takeInventory() (inventory, error) {
 	o, f := n.opts, n.dirs
 	in := inventory{

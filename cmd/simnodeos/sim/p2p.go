@@ -51,7 +51,7 @@ type wantedPeer struct {
 	id      int // id of the connection object, which survives reconnects
 	conn    *peer
 	node    Hash // its node id, once known
-	dialing bool // connecting now
+	dialing bool
 }
 
 func netSite(line int, fn string) site { return site{"net_plugin.cpp", line, fn} }
@@ -242,7 +242,6 @@ func (n *network) disconnect(address string) bool {
 	return true
 }
 
-// broadcast sends a block to all peers except from.
 func (n *network) broadcast(nd *node, from *peer) {
 	frame, err := encodeMessage(msgBlock, nd.block)
 	if err != nil {
@@ -259,7 +258,6 @@ func (n *network) broadcast(nd *node, from *peer) {
 	}
 }
 
-// vote sends votes to all peers except from.
 func (n *network) vote(from *peer, votes ...vote) {
 	for _, v := range votes {
 		for _, p := range n.peers() {

@@ -48,7 +48,6 @@ type delivery struct {
 	frame []byte
 }
 
-// start creates a peer for an open connection.
 func (n *network) start(c net.Conn, w *wantedPeer) {
 	host, port, _ := net.SplitHostPort(c.RemoteAddr().String())
 	p := &peer{net: n, conn: c, outgoing: w, host: host, port: port, known: map[Hash]bool{}, wake: make(chan struct{}, 1),

@@ -13,7 +13,6 @@ import (
 // syncingAge is the age beyond which a block counts as historical, and is normally not logged (B17, B29).
 const syncingAge = 5 * time.Minute
 
-// position is a block's number and slot.
 type position struct{ num, slot uint32 }
 
 func (n *node) position() position { return position{n.num, n.block.Slot} }
@@ -34,7 +33,7 @@ type situation struct {
 	head         position
 	irreversible position
 	limit        uint32 // set by pause_at_block; 0: none
-	stale        bool   // B14
+	stale        bool   // not yet synced, and stale production is off (B14)
 	paused       bool
 	votes        missingVotes
 
@@ -150,8 +149,8 @@ func (s situation) obstacle() *obstacle {
 	return nil
 }
 
-// announcesUnsigned reports whether a slot that the node will not sign gets a START line (B17, B26). prompted means
-// that an event, not the timer, caused the decision: the node has started, was resumed, or has a new head.
+// announcesUnsigned reports whether to log "Starting block" for a slot that the node will not sign (B17, B26). prompted
+// means that an event, not the timer, caused the decision: the node has started, was resumed, or has a new head.
 func (s situation) announcesUnsigned(prompted bool) bool {
 	age := s.now.Sub(slotStart(s.head.slot))
 	switch {

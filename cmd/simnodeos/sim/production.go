@@ -18,7 +18,7 @@ type production struct {
 
 	started   bool
 	paused    bool
-	stale     bool                // B14
+	stale     bool                // not yet synced, and stale production is off (B14)
 	producing bool                // the node "counts as producing", so received blocks wait (B19)
 	failed    bool                // the last step dropped a block
 	highest   map[string]position // highest block of each of our producers (B16)
@@ -49,7 +49,7 @@ func (p *production) launch() {
 	if p.rules.hasProducer {
 		p.log.launching(len(p.node.producers))
 	}
-	// Leap mode applies only blocks listed in arrived, so add any that the previous run left unapplied.
+	// Leap mode applies only blocks listed in c.arrived, so add any that the previous run left unapplied.
 	c := p.node.chain
 	if best, _ := c.forks.heads(); c.leap && best.id != c.head.id {
 		c.arrived.add(best)
@@ -111,7 +111,7 @@ func (p *production) planNextSlot(prompted bool) {
 	case actionTerminate:
 		p.log.terminating(s.head.num, s.terminateAt)
 		p.node.quit()
-	case actionHold: // producing keeps its previous value (B22)
+	case actionHold: // p.producing is unchanged (B22)
 	case actionFollow:
 		p.producing = false
 		if next.obstacle != nil {

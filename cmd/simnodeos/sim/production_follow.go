@@ -31,7 +31,7 @@ func (c *controller) headLacksIrreversible() bool {
 	return c.forks.ancestor(c.head, best.lib) != c.forks.ancestor(best, best.lib)
 }
 
-// catchUp applies the pending blocks, and reports whether a START line must be logged as a result (B17, B29).
+// catchUp applies the pending blocks, and reports whether "Starting block" must then be logged (B17, B29).
 func (p *production) catchUp() bool {
 	c := p.node.chain
 	if !c.leap {
@@ -52,7 +52,8 @@ func (p *production) catchUp() bool {
 	return len(blocks) > 0
 }
 
-// moveHead advances the head toward target as far as B22 and B23 allow, and reports whether it moved.
+// moveHead advances the head toward target, but not past pause_at_block (B22) or terminate-at-block (B23). It reports
+// whether the head moved.
 func (p *production) moveHead(target *node) bool {
 	c := p.node.chain
 	before := c.head

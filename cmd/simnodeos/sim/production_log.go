@@ -75,7 +75,6 @@ func (l productionLog) returned(num uint32, produced bool) {
 	l.debug(siteTimer, "Producing Block #%d returned: %t", num, produced)
 }
 
-// failed writes the log lines FAILED and ABORT.
 func (l productionLog) failed(err error) {
 	var exception *chainError
 	if !errors.As(err, &exception) {
@@ -95,7 +94,7 @@ func (l productionLog) waiting(at site, until time.Time) {
 
 func (l productionLog) notProducing(o obstacle) {
 	const format = "Not producing block because %s"
-	if l.leap && o.details != "" { // B16's reasons have no details, and are the same in Leap (B30)
+	if l.leap && o.details != "" { // reasons that have no details (B16) are the same in Leap (B30)
 		l.out.log(logDefault, levelError, siteStart, format, o.reason)
 		return
 	}

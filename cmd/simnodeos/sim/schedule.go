@@ -220,7 +220,6 @@ func newSchedule(spec string, keys []string, g *genesis) (*schedule, error) {
 	return s, nil
 }
 
-// producer returns the owner of a slot.
 func (s *schedule) producer(slot uint32) string {
 	names, _ := s.at(slot)
 	return names[int(uint64(slot)%(12*uint64(len(names)))/12)]

@@ -55,7 +55,7 @@ func parseSignatureBody(body string) (string, error) {
 	if _, err := k1.ParseSignature(text); err == nil {
 		return text, nil
 	}
-	if strings.Contains(text, "_") { // all malformed signatures reuse the first entry of the only recorded error
+	if strings.Contains(text, "_") { // only one malformed signature was recorded; reuse its first error entry
 		return "", newError(8, "out_of_range_exception", "Out of Range", "read datastream of length 6 over by -5",
 			`{"method":"read","len":6,"over":-5}`, site{"datastream.cpp", 6, "throw_datastream_range_error"})
 	}

@@ -13,7 +13,7 @@ type pendingSnapshot struct {
 	callbacks []snapshotCallback
 }
 
-// create takes a snapshot of the head (B31). It calls answer immediately only on failure.
+// create takes a snapshot of the head (B31). It calls answer at once on failure, and later otherwise.
 func (s *snapshots) create(answer snapshotCallback) {
 	head := s.node.chain.head
 	if final := s.node.snapshotPath(head.id, ""); s.node.dirs.exists(final) {
@@ -48,7 +48,7 @@ func (s *snapshots) resolvePending(irreversible *node) {
 			continue
 		case p.block.num == irreversible.num && p.block.id != irreversible.id:
 			err = s.discard(p.block)
-		default: // no height is skipped, so a lower block was irreversible before its snapshot was made
+		default: // this runs at every height, so a lower block was already irreversible when its snapshot was taken
 			err = s.publish(p.block)
 		}
 		for _, answer := range p.callbacks {

@@ -70,9 +70,9 @@ type savedHead struct {
 	Node savedNode `json:"node"`
 }
 
-// snapshotFile is the first line of a chain snapshot's last section; the state's data follows it. The snapshot's header
-// and its block and chain sections begin as in nodeos (from Spring's source). Snapshots from an earlier version of this
-// program consist of only the last section.
+// snapshotFile is the JSON line that precedes the state data in a chain snapshot's last section. The header, block and
+// chain sections start with the same fields as in Spring's source. Snapshots from an earlier version of this program
+// have only the last section.
 type snapshotFile struct {
 	Magic   string          `json:"magic"`
 	Genesis json.RawMessage `json:"genesis"`

@@ -41,7 +41,7 @@ func (n *Node) getTableRows(body []byte) response {
 	table := false
 	var rows []tableRow
 	lines := n.chain.producerRows()
-	if file := n.opts.get("sim-table"); file != "" { // it may define its own producers table
+	if file := n.opts.get("sim-table"); file != "" { // the file may define its own producers table
 		lines = readSimFile(file)
 	}
 	for line := range strings.Lines(n.chain.finalizers.finkeyRows() + lines) {

@@ -8,10 +8,9 @@ import (
 
 // A producer stops while its own finalizers, or all the others, fail to vote on blocks (B15).
 
-// voteGrace is how long after a vote new blocks still count as voted on.
+// A block that arrives within voteGrace of the last vote counts as voted on.
 const voteGrace = time.Second
 
-// voterGroup tracks the votes of a group of finalizers.
 type voterGroup struct {
 	lastVote   time.Time
 	unanswered time.Time // when the first block without a vote arrived; zero if there is none
@@ -42,7 +41,7 @@ type missingVotes struct{ ours, others *voterGroup }
 
 func (m missingVotes) any() bool { return m.ours != nil || m.others != nil }
 
-// describe returns the two parts of the reason in B13. At least one group must be overdue.
+// describe returns the logged reason for not producing (B13), and its timestamps. At least one group must be overdue.
 func (m missingVotes) describe() (reason, times string) {
 	const ours, others = "last producer vote", "other votes"
 	switch {

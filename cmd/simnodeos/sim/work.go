@@ -26,8 +26,8 @@ func (n *Node) preload() {
 	}
 }
 
-// writeState runs for the duration of --sim-slow-stop, ignoring signals. It logs its progress each second, except in
-// mode "mapped", which waits for the disk silently.
+// writeState imitates saving the state, which lasts for --sim-slow-stop and ignores signals. It logs its progress each
+// second, except in mode "mapped", which waits for the disk silently.
 func (n *Node) writeState() {
 	takes := cmp.Or(n.opts.duration("sim-slow-stop"), n.opts.profile().Stop)
 	if n.mapMode() == "mapped" {
@@ -46,7 +46,7 @@ func (n *Node) writeState() {
 	n.log.raw(writing + "complete.\n")
 }
 
-// loadRows runs for the profile's snapshot load time, and logs its progress (fact 73).
+// loadRows imitates loading a snapshot for as long as --sim-profile specifies, and logs its progress (fact 73).
 func (n *Node) loadRows() {
 	const every = 5 * time.Second
 	takes := n.opts.profile().Load
