@@ -15,7 +15,7 @@ import (
 	"roundtable/textfile"
 )
 
-// checkAccess rejects the files that determine what the manager executes if other users can modify them. Anyone who can
+// checkAccess checks that other users cannot modify the files that determine what the manager executes. Anyone who can
 // change config.toml can run any program as the manager's user.
 func (c *Config) checkAccess(found *problems) {
 	paths := [][2]string{{"", c.file}, {"manager.home", c.Manager.Home}}

@@ -330,7 +330,7 @@ func mixesKeyTypes(keys []age.Identity, recipients []string) bool {
 func ReadKey(file string) (string, error) {
 	info, err := os.Stat(file)
 	if err != nil {
-		return "", &fs.PathError{Op: "cannot open", Path: "it", Err: errors.Unwrap(err)} // file may be a pasted key
+		return "", &fs.PathError{Op: "cannot open", Path: "it", Err: errors.Unwrap(err)} // the path may be a pasted key
 	}
 	if err := fileaccess.CheckPrivate(file, info); err != nil {
 		return "", err
@@ -339,7 +339,7 @@ func ReadKey(file string) (string, error) {
 	return string(text), err
 }
 
-// checkFetchURL validates a value that may be a URL, and returns its scheme; "" unless it is a valid HTTP(S) URL.
+// checkFetchURL validates a value that may be a URL. It returns the scheme of a valid HTTP(S) URL, and "" otherwise.
 func (c *Config) checkFetchURL(found *problems, key, value, ending string) (scheme string) {
 	scheme, _, isURL := strings.Cut(value, "://")
 	if !isURL {
