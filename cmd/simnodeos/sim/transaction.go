@@ -73,7 +73,7 @@ func (n *Node) transact(body []byte, dry bool) response {
 
 // actfinkey runs the action, and returns nil on success.
 func (n *Node) actfinkey(data []byte, dry bool) *chainRefusal {
-	const cutOff = "the data of actfinkey is cut off"
+	const cutOff = "the actfinkey data is truncated"
 	if len(data) < 9 {
 		return contractRefusal(cutOff)
 	}

@@ -33,7 +33,7 @@ type action struct {
 	data          []byte
 }
 
-var errPacked = errors.New("the packed transaction is cut off")
+var errPacked = errors.New("the packed transaction is truncated")
 
 func (s signedTransaction) unpack() (transaction, error) {
 	packed, err := hex.DecodeString(s.Packed)
