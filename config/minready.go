@@ -11,8 +11,8 @@ const (
 	maxMinReady = 30 * time.Minute // an operation waits at most twice this long
 )
 
-// MinReady returns how long a node must run with a change before the last unchanged node receives it. stateSize is the
-// state in use, in bytes; 0 if unknown.
+// MinReady returns how long an updated node must run before the last remaining node is updated too. stateSize is the
+// size of the chain state in bytes; 0 if unknown.
 func (c *Config) MinReady(stateSize uint64) time.Duration {
 	given := c.Upgrade.MinReady.D()
 	if c.set["upgrade.min_ready"] || given != minReadyLarge || stateSize == 0 || stateSize >= largeStateSize {

@@ -8,8 +8,8 @@ import (
 )
 
 // A table of tables, such as [backup.repositories.NAME], is a single key whose value is a map of structs. All its
-// entries share one change class (class.go). It is compared, copied by Adopt and overridden (as TOML, by the
-// environment or a flag) only as a whole. Its content is still validated key by key.
+// entries share one Class (class.go). The table is only ever compared, copied (by Adopt) or overridden (as TOML, from
+// the environment or a flag) as a whole, but it is validated key by key.
 
 // tableOf returns the element type if t is a table of tables.
 func tableOf(t reflect.Type) (reflect.Type, bool) {

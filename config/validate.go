@@ -97,7 +97,7 @@ func keyOf(err error) string {
 	return ""
 }
 
-// maxStopDelay leaves enough time for the rest of an operation's step.
+// maxStopDelay limits manager.stop_delay, so that an operation's step still has time to finish.
 const maxStopDelay = 2 * time.Minute
 
 func (c *Config) checkManager(found *problems) {
@@ -472,7 +472,7 @@ func (c *Config) checkOneOf(found *problems, key, value string, known ...string)
 	}
 }
 
-// splitAddr parses a host:port. If zero is true, it allows port 0 (any free port).
+// splitAddr parses a host:port. allowZero permits port 0 (any free port).
 func splitAddr(addr string, allowZero bool) (host, port string, err error) {
 	host, port, err = net.SplitHostPort(addr)
 	if err != nil {
