@@ -30,7 +30,7 @@ type Config struct {
 	Pause     func(ctx context.Context, d time.Duration) error // waits between two attempts; defaults to Pause
 }
 
-// Client performs the downloads of one request.
+// Client performs the downloads for one task.
 type Client struct {
 	Config
 	http *http.Client
@@ -167,7 +167,7 @@ func (c *Client) There(ctx context.Context, r Request) error {
 	})
 }
 
-// connectionProblem returns the Problem for a request without a response, or a truncated body.
+// connectionProblem returns the Problem for an unanswered request or a truncated body.
 func (c *Client) connectionProblem(ctx context.Context, name string, err error) error {
 	if cause := context.Cause(ctx); errors.Is(cause, ErrStalled) {
 		return NewProblem(ErrStalled, "check the network and the server, then try again: the download will resume", "%s: no data for %s", name, c.Stall)

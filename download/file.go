@@ -38,8 +38,8 @@ type File struct {
 	Dir    string // an existing folder dedicated to this download; other contents are deleted
 	Most   int64  // size limit in bytes; 0 means limited only by the disk
 
-	// Room checks the free disk space. It returns an error if the bytes still missing from a file of the given size do
-	// not fit. Both arguments are 0 if unknown.
+	// Room returns an error if the disk has too little space for the missing bytes. size is the file's total size.
+	// Both arguments are 0 if unknown.
 	Room func(missing, size int64) error
 	// Report receives the progress in bytes; size is 0 if unknown.
 	Report func(done, size int64, text string)
@@ -65,7 +65,6 @@ func (n metadata) validator() string {
 	return n.Modified
 }
 
-// fetch is the download of one file.
 type fetch struct {
 	*Client
 	File
@@ -108,7 +107,7 @@ func (c *Client) Fetch(ctx context.Context, file File) (path string, size int64,
 		}
 		size, err = f.verify(ctx)
 		if errors.Is(err, ErrChecksum) && f.resumed {
-			f.resumed = false // start over once, in case of a power failure or an undetected change
+			f.resumed = false // start over once: a power failure may have damaged the data, or the source changed
 			continue
 		}
 		return f.partPath(), size, err
@@ -236,7 +235,7 @@ func (f *fetch) copy(ctx context.Context) error {
 	return err
 }
 
-// write appends a body to the existing bytes.
+// write writes body to the partial file, starting at offset have.
 func (f *fetch) write(body io.Reader, n metadata, have int64) error {
 	tooLong := func(size int64) error {
 		return NewProblem(ErrSource, "is it the right file?", "%s is %d MiB, more than the %d MiB allowed", f.source, size>>20, f.Most>>20)
