@@ -77,9 +77,9 @@ func (s *Sandbox) withAccounts(genesis []byte) ([]byte, error) {
 	return json.MarshalIndent(fields, "", "  ")
 }
 
-// DeployToken enables transfers, as on the stand-in, on a real chain whose only producer is eosio. It deploys
-// eosio.token from a folder like Options.Contracts, issues tokens, and creates the account alice and JobKeyFile's
-// permission. The members must be running.
+// DeployToken makes transfers work on a real chain as they do on the stand-in. The chain's only producer must be eosio,
+// and the members must be running. It deploys eosio.token from contracts (see Options.Contracts), issues tokens, and
+// creates the account alice and the "jobs" permission.
 func (s *Sandbox) DeployToken(ctx context.Context, contracts string) error {
 	ctx, cancel := context.WithTimeout(ctx, systemBootTimeout)
 	defer cancel()
@@ -118,7 +118,6 @@ func (s *Sandbox) DeployToken(ctx context.Context, contracts string) error {
 	return nil
 }
 
-// newKeyFile writes a new private key, and returns its public key.
 func newKeyFile(file string) (k1.PublicKey, error) {
 	key, err := k1.Generate(rand.Reader)
 	if err == nil {

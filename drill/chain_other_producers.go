@@ -18,8 +18,8 @@ import (
 const maxProducers = 21
 
 // otherProducers simulates the rest of the chain with one node that signs for all other producers, and votes with all
-// other finalizer keys. It is behind the proxies like a member, but has no manager. Its ledger has a different name, so
-// that its blocks are not counted as ours.
+// other finalizer keys. It is behind the proxies like a member, but has no manager. Its ledger (the log of the blocks
+// it signed) has a different file name, so that they are not counted as ours.
 type otherProducers struct {
 	*Member
 	names      []string
@@ -33,7 +33,7 @@ var otherNames = [maxProducers - 1]string{
 	"linden", "maple", "oak", "pine", "poplar", "rowan", "spruce", "sycamore", "walnut", "willow",
 }
 
-// minOtherFinalizers is the minimum number of finalizers in the rest of the chain: enough for finality without ours.
+// minOtherFinalizers is enough finalizers for the chain to reach finality without ours.
 const minOtherFinalizers = 2
 
 // setUpOthers prepares the rest of the chain if there are other producers or instant finality.
@@ -112,7 +112,7 @@ func (r *otherProducers) keyArgs() []string {
 	return args
 }
 
-// StartRest starts the other producers' node before any member.
+// StartRest starts the other producers' node without starting a member.
 func (s *Sandbox) StartRest() error { return s.openOthers() }
 
 // openOthers starts the rest of the chain unless it is running. On the first start, it bootstraps a real chain.

@@ -20,7 +20,6 @@ func ReadChain(ctx context.Context, client *http.Client, url string, from uint32
 	return readChain(ctx, client, url, from, head)
 }
 
-// readChain reads a node's chain between two block numbers.
 func readChain(ctx context.Context, client *http.Client, url string, from, head uint32) ([]ChainBlock, error) {
 	var list []ChainBlock
 	for num := from; num <= head; num++ {
@@ -110,10 +109,10 @@ func (s *Sandbox) Remember(ctx context.Context) error {
 	return nil
 }
 
-// chains returns the given whole chain, followed by the newest blocks of each member's chain. With requireAll, an
+// chains returns a list of chains: first whole, then the newest blocks of each member's chain. With requireAll, an
 // unresponsive node is an error.
 func (s *Sandbox) chains(ctx context.Context, whole []ChainBlock, requireAll bool) ([][]ChainBlock, error) {
-	const tailLength = 100 // blocks; a fork that persists extends to the head
+	const tailLength = 100 // blocks; enough, since a lasting fork also shows at the head
 	chains := [][]ChainBlock{whole}
 	for _, m := range s.Members {
 		t, err := chainRangeOf(ctx, s.http, m.NodeHTTP())

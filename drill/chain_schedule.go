@@ -27,8 +27,8 @@ func (s *Sandbox) roundTime() time.Duration {
 	return time.Duration(s.roundSlots()) * 500 * time.Millisecond
 }
 
-// randomEventTime picks a random time for an event, uniformly over the eligible slots of the next round and within the
-// slot. Faults are injected in the gap; for planned events, and on a chain without gaps, every slot is eligible. With
+// randomEventTime picks a time for an event, uniformly at random within the eligible slots of the next round.
+// Faults are injected in the gap; for planned events, and on a chain without gaps, every slot is eligible. With
 // inWindow, the event occurs while one of our blocks is being built.
 func (d *drill) randomEventTime(now time.Time, planned bool) time.Time {
 	var slots []uint64
@@ -72,7 +72,7 @@ func (d *drill) waitForOurWindow(ctx context.Context) error {
 	return clock.Sleep(ctx, time.Until(slotTime(s)))
 }
 
-// waitForWindowEnd waits until our current or next window, as of from, has ended.
+// waitForWindowEnd waits for the end of our window that is in progress at time from, or else of the next one.
 func (d *drill) waitForWindowEnd(ctx context.Context, from time.Time) error {
 	s := slotAt(from) + 1
 	for !d.isOurSlot(s) {
@@ -84,7 +84,6 @@ func (d *drill) waitForWindowEnd(ctx context.Context, from time.Time) error {
 	return clock.Sleep(ctx, time.Until(slotTime(s)))
 }
 
-// handoffsInWindow lists the handoffs that happened during our window.
 func (s *Sandbox) handoffsInWindow(epochs []replay.Epoch) (list []string) {
 	for _, e := range epochs {
 		if e.By == "lease.transfer" && s.isOurSlot(e.First) && s.isOurSlot(e.First-1) {

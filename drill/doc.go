@@ -5,13 +5,14 @@
 //
 //   - scenario: what each drill does.
 //   - fault: the failures that scenarios inject.
-//   - run: repeating a scenario, on Roundtable or on a baseline.
+//   - run: repeating a scenario, on Roundtable or on a baseline such as keepalived.
 //   - sandbox: the cluster, which listens only on loopback.
-//   - chain: the chain around it.
+//   - chain: the test chain.
 //   - network: proxies in the drill's own process or, with root, namespaces in which the kernel drops packets.
-//   - verdict: missed slots, against limits that depend only on the drill's options.
+//   - verdict: checking missed slots against limits that depend only on the drill's options.
 //   - report: the results as text, JSON and HTML.
 //
-// The checker (internal/checker) reads the nodes' ledgers and final chains. It shares no code with the product, not even
-// the slot arithmetic. Package stall measures the machine's stalls, which excuse the slots that they overlap.
+// The checker (internal/checker) reads each node's ledger (its log of signed blocks) and final chain. It shares no code
+// with the product, not even the slot arithmetic. Package stall measures the machine's stalls; slots missed during one
+// are excused.
 package drill

@@ -10,7 +10,7 @@ import (
 	apiwire "roundtable/api/wire"
 )
 
-// victim chooses the member that a fault hits, after ensuring that one exists.
+// victim chooses the member that a fault hits. It first makes sure that a suitable member exists.
 type victim func(d *drill, ctx context.Context) (*Member, error)
 
 // roles waits until both the holder and the leader are known. On a busy machine, either may be changing.
@@ -35,7 +35,7 @@ func (d *drill) holder(ctx context.Context) (*Member, error) {
 	return d.Member(v.Holder)
 }
 
-// leader returns the raft leader, after transferring leadership if the holder has it. In a system without raft, it
+// leader returns the raft leader. If that is the holder, it first moves leadership to another member. Without raft, it
 // returns any member but the holder.
 func (d *drill) leader(ctx context.Context) (*Member, error) {
 	v, err := d.roles(ctx)
@@ -45,7 +45,7 @@ func (d *drill) leader(ctx context.Context) (*Member, error) {
 	if v.Leader == "" {
 		return d.other(v.Holder), nil
 	}
-	for tries := 0; v.Leader == v.Holder && d.system == (roundtableSystem{}); tries++ { // with LeaderSigns they are the same
+	for tries := 0; v.Leader == v.Holder && d.system == (roundtableSystem{}); tries++ { // in the LeaderSigns baseline, the leader is the holder
 		if tries == 3 { // an election may make the holder the leader, but not repeatedly
 			return nil, errors.New("drill: the holder keeps becoming the raft leader")
 		}
@@ -78,7 +78,7 @@ func (d *drill) standby(ctx context.Context) (*Member, error) {
 	return list[d.rand.IntN(len(list))], nil
 }
 
-// separationTimeout is several times what a leader that holds the lease needs to transfer leadership [L14].
+// separationTimeout is several times longer than a holder takes to give up raft leadership [L14].
 const separationTimeout = 5 * time.Second
 
 // waitForSeparateLeader waits until the leader and the holder are different members, if the cluster separates them

@@ -96,13 +96,12 @@ func (m *Member) nodeArgs(s *Sandbox) []string {
 }
 
 // OutsideArgs returns the arguments of a node on this chain that is outside the cluster. home is the folder for its
-// ledger, if it keeps one.
+// log of signed blocks, if it keeps one.
 func (s *Sandbox) OutsideArgs(home string) []string { return (&Member{Home: home}).nodeArgs(s) }
 
 // ScheduleFile is the file that changes a simulated chain's schedule on all nodes at once (--sim-schedule-file).
 func (s *Sandbox) ScheduleFile() string { return filepath.Join(s.Dir, "schedule") }
 
-// env returns the additional environment of the member's process.
 func (m *Member) env(s *Sandbox) []string {
 	env := []string{
 		manager.EnvClock + "=" + m.clockFile(), manager.EnvStall + "=" + m.stallFile(),

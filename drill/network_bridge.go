@@ -24,7 +24,7 @@ var (
 )
 
 // bridge connects the members in the kernel: each has its own namespace, with one link to a bridge in another
-// namespace. The bridge's filter drops the packets that are cut or lost, so the sender gets neither a reset nor an
+// namespace. To cut a link or simulate loss, the bridge's filter drops packets, so the sender gets no reset or
 // error, and only TCP's timers detect the fault. The drill enters a member's namespace to talk to it, and never crosses
 // the bridge. The kernel needs veth, bridge, nf_tables with the bridge family, and netem for latency.
 type bridge struct {
@@ -177,7 +177,6 @@ func (b *bridge) applyRules() error {
 	return b.namespace.runTool(nftRules(b.cuts, b.loss), "nft", "-f", "-")
 }
 
-// nftRules returns the filter as a script for nft.
 func nftRules(cuts map[link]bool, loss float64) string {
 	var list []string
 	for l, cut := range cuts {

@@ -19,8 +19,8 @@ import (
 )
 
 // namespace is an unnamed network namespace. It exists only while a process, a socket or our file refers to it, so the
-// kernel removes it and its links however the drill exits, and names cannot collide. nil stands for the drill's
-// original namespace.
+// kernel removes it and its links no matter how the drill exits. Names cannot collide. nil means the drill's original
+// namespace.
 type namespace struct {
 	file *os.File
 	name string // net:[INODE], as in the links of /proc

@@ -54,20 +54,20 @@ type Report struct {
 	Outside        []Signature    `json:"outside,omitempty"` // signed by a node without the lease for that slot
 	Events         []Event        `json:"events,omitempty"`
 	Epochs         []replay.Epoch `json:"epochs,omitempty"` // from the raft logs
-	MissedSlots    []uint64       `json:"-"`                // all missed slots, in one sandbox
+	MissedSlots    []uint64       `json:"-"`                // all missed slots (per sandbox)
 	Dir            string         `json:"-"`                // the sandbox's folder
 
 	// how the cluster differed from the default, as display text
 	Setup           string      `json:"setup,omitempty"`
 	Limit           *int        `json:"limit,omitempty"`            // slots that one event may miss; nil for no limit
-	CostlyFailovers int         `json:"costly_failovers,omitempty"` // false failovers that cost a slot
+	CostlyFailovers int         `json:"costly_failovers,omitempty"` // needless failovers that cost a slot
 	AheadMs         Spread      `json:"ahead_ms,omitzero"`          // how far ahead of their slot times blocks were signed
 	Soak            *SoakCounts `json:"soak,omitempty"`
 
 	stalls              stallRecord
-	eventLimits         []int          // for each event of the demo and the Compose drill; nil for other drills
-	due                 []uint64       // the slots that were due, in one sandbox
-	falseFailoverEpochs []replay.Epoch // the false failovers, in one sandbox
+	eventLimits         []int          // slots that each event may miss; nil except in the demo and the Compose drill
+	due                 []uint64       // the slots that were due (per sandbox)
+	falseFailoverEpochs []replay.Epoch // per sandbox
 	ahead               []int          // the samples for AheadMs
 }
 
@@ -174,7 +174,7 @@ func (r Report) histogram() string {
 	return strings.Join(parts, ", ")
 }
 
-// writeMissedWithQuorum prints the missed slots of only the runs that kept their quorum, since no safe system can sign
+// writeMissedWithQuorum prints the slots missed in runs that kept their quorum, since no safe system can sign
 // without one. It prints nothing if no run lost its quorum.
 func (r Report) writeMissedWithQuorum(w io.Writer) {
 	kept := map[int]bool{}
