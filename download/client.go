@@ -119,11 +119,12 @@ func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.
 		err = NewProblem(ErrMissing, "check the URL, and that the server has the file",
 			"%s returned %d: file not found", name, s)
 	case s == http.StatusUnauthorized, s == http.StatusForbidden:
-		err = NewProblem(ErrSource, "check the password or token; the server may also limit requests", "%s answers %d", name, s)
+		err = NewProblem(ErrSource, "check the password or token; the server may also limit requests",
+			"%s returned %d", name, s)
 	case s == http.StatusTooManyRequests, s >= http.StatusInternalServerError:
-		err = NewProblem(ErrConnection, "try again later: the download will resume", "%s answers %d", name, s)
+		err = NewProblem(ErrConnection, "try again later: the download will resume", "%s returned %d", name, s)
 	default:
-		err = NewProblem(ErrSource, "open the URL in a browser to see why", "%s answers %d", name, s)
+		err = NewProblem(ErrSource, "open the URL in a browser to see why", "%s returned %d", name, s)
 	}
 	_ = resp.Body.Close()
 	return nil, err
