@@ -88,7 +88,7 @@ func (p *page) summary(i int, r Report) {
 	}
 }
 
-// heading starts a scenario's section with its verdict, options and findings.
+// heading starts a scenario's section with its result, options and findings.
 func (p *page) heading(i int, r Report) {
 	class := "bad"
 	if r.Passed() {

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// storedReport is the JSON form of a report. It adds the fields needed to reach the same verdict when the report is
-// read back. Without them, no missed slot would be excused by a machine stall.
+// storedReport is the JSON form of a report. It adds the fields needed to reach the same pass/fail result when the
+// report is read back. Without them, slots missed during a machine stall would count against the limits.
 type storedReport struct {
 	Report
 	Excused     int         `json:"excused"` // the number of Report.Excuses

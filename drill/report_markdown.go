@@ -43,7 +43,7 @@ func WriteMarkdown(w io.Writer, reports []Report) error {
 	return nil
 }
 
-// findings returns the number of findings that WriteTable lists, or the verdict if there are none.
+// findings returns the number of problems that WriteTable lists or, if there are none, the drill's result.
 func (r Report) findings() string {
 	if n := len(r.Failures) + len(r.Outside) + len(r.Broken()); n > 0 {
 		return fmt.Sprintf("%d findings", n)

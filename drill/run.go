@@ -28,7 +28,7 @@ type Plan struct {
 	Length    time.Duration // duration of every fault; 0 for random
 	Longest   time.Duration // caps the random length; 0 for no cap
 	Baselines bool          // also run the scenario on the conventional setups
-	InWindow  bool          // with several producers, put events in our window instead of in the gap
+	InWindow  bool          // with several producers, put events in our windows instead of between them
 	Sandbox   Options
 	Progress  io.Writer // a line per run; nil for none
 }
@@ -103,7 +103,7 @@ type drill struct {
 	machine       *stall.Monitor // nil if missed slots are not checked
 	rand          *rand.Rand
 	load          []*process
-	revived       int                                            // managers that exited on purpose and were restarted, in this run
+	revived       int                                            // managers restarted in this run after a deliberate exit
 	faultDuration time.Duration                                  // length of the current fault
 	length        func(randomLength time.Duration) time.Duration // overrides a fault's random length; may be nil
 

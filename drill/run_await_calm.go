@@ -11,9 +11,9 @@ import (
 	"roundtable/internal/feature/excuse"
 )
 
-// The missed-slot limits assume a steady state: the holder is not the raft leader [L14], and has a successor and thus a
-// one-slot reserve [L12]. A healthy cluster on a quiet machine reaches that state by itself, so the drill waits for it
-// before a fault, and fails if it is never reached.
+// The missed-slot limits assume a steady state: the holder is not the raft leader [L14], and it has a fit standby and
+// thus a one-slot reserve [L12]. A healthy cluster on a quiet machine reaches that state by itself, so the drill waits
+// for it before a fault, and fails if it is never reached.
 
 const (
 	// steadyReserve is the reserve of a holder with a fit standby.

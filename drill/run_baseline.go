@@ -17,7 +17,7 @@ import (
 // The baselines, as values of Options.Baseline.
 const (
 	LeaderSigns = "leader"     // the raft leader resumes its node; the others pause theirs
-	Keepalived  = "keepalived" // the same, with keepalived choosing; needs Options.Namespaces
+	Keepalived  = "keepalived" // keepalived chooses which node produces; needs Options.Namespaces
 )
 
 // baseline is a conventional failover setup, implemented by the program in test/baseline.
@@ -132,7 +132,6 @@ func (b baseline) addresses(m *Member) (bind, advertise string) {
 	return m.host, m.proxyHost
 }
 
-// baselineStatus is the status of a baseline's member.
 type baselineStatus struct {
 	ID       string `json:"id"`
 	Leader   string `json:"leader"`
@@ -177,7 +176,6 @@ func (b baseline) currentView(ctx context.Context, s *Sandbox) (View, error) {
 	return b.view(answers), nil
 }
 
-// view combines the members' statuses.
 func (b baseline) view(answers map[string]baselineStatus) View {
 	v := View{Heads: map[string]uint64{}}
 	var holders []string

@@ -15,7 +15,7 @@ import (
 	"roundtable/drill/stall"
 )
 
-// campaign is the set of a plan's runs on one system.
+// campaign is all runs of a Plan on one system: Roundtable or a baseline.
 type campaign struct {
 	Plan
 	scenario scenario
@@ -128,7 +128,7 @@ func (p Plan) repeatCommand(run int) string {
 	return text
 }
 
-// length returns how long a fault lasts, given its random length.
+// length applies Plan.Length and Plan.Longest to a fault's random duration.
 func (p Plan) length(randomLength time.Duration) time.Duration {
 	if p.Length > 0 {
 		return p.Length

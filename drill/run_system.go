@@ -15,7 +15,7 @@ import (
 // system is the subject of a drill: Roundtable, or a baseline to compare it with. The sandbox provides the same
 // folders, nodes, networks, clocks and faults for all.
 type system interface {
-	// name returns the system's name for reports.
+	// name is used in reports.
 	name() string
 	// writeConfig writes whatever the member's process reads at startup.
 	writeConfig(s *Sandbox, m *Member, keyFile string) error
@@ -25,8 +25,8 @@ type system interface {
 	currentView(ctx context.Context, s *Sandbox) (View, error)
 	// settled returns nil if the cluster is healthy: all members are alive, one is producing, and its blocks arrive.
 	settled(ctx context.Context, s *Sandbox) error
-	// handoff moves production to a member as an operator would, and waits until that is done. The request is sent to
-	// the member via.
+	// handoff moves production to a member as an operator would, and waits until that is done. via is the member
+	// that receives the request.
 	handoff(ctx context.Context, s *Sandbox, via *Member, to string) error
 }
 
@@ -124,7 +124,8 @@ func (roundtableSystem) settled(ctx context.Context, s *Sandbox) error {
 	return s.checkAllVote(ctx, o.Member)
 }
 
-// checkHealthy returns nil if a member is fit and, on a chain without gaps, has the newest blocks.
+// checkHealthy returns nil if a member is fit and has the newest blocks. gapped means that some slots are not ours;
+// the age of the head is then ignored.
 func (o Overview) checkHealthy(m *Member, gapped bool) error {
 	now := slotAt(time.Now())
 	v, ok := o.member(m.ID)

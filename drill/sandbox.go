@@ -29,14 +29,14 @@ type Options struct {
 	Dir        string        // root folder; a new temporary folder if empty
 	Managers   int           // default 3
 	Roundtable string        // path of the roundtable binary; default: this program
-	Nodeos     string        // path of nodeos; default: StandIn, which is part of Roundtable
+	Nodeos     string        // path of nodeos; default: the built-in stand-in
 	NodeosNext string        // path of another version of nodeos; default: see setUpVersions
 	Versions   bool          // install two versions in each member's home, for upgrades
 	Latency    time.Duration // one-way, between the members; implies Wire
 	Loss       float64       // the fraction of traffic that is lost, 0..1; implies Wire
 	Keosd      bool          // the drill runs each member's signer, and can slow, hang or kill it
 	Wire       bool          // proxies between the members, so that Cut, SetLatency and SetLoss work
-	Namespaces bool          // like Wire, but in the kernel, with a network namespace for each member; needs root
+	Namespaces bool          // like Wire, but uses a network namespace per member instead of proxies; needs root
 	LogLevel   string        // the managers' log level; default info
 	Env        []string      // NAME=VALUE, added to the managers' environment
 	Baseline   string        // an alternative to run instead of Roundtable: LeaderSigns or Keepalived
@@ -45,8 +45,8 @@ type Options struct {
 	Savanna    bool          // instant finality; always on for a real Spring with several producers or Wire
 	Outside    bool          // a non-member node, run by scripts, produces for the account; needs Secure and Producers
 
-	// Contracts is a folder with the compiled eosio.system and eosio.token of public chains, each in a subfolder of that
-	// name. The chain then runs those contracts. It needs a real nodeos and several Producers.
+	// Contracts is a folder with subfolders eosio.system and eosio.token, which hold those contracts as compiled for
+	// public chains. The sandbox's chain then runs them. It needs a real nodeos and several Producers.
 	Contracts string
 
 	// Readers is the number of additional reader members.
@@ -54,7 +54,7 @@ type Options struct {
 
 	Witnesses  int  // additional members that vote and have no node
 	FixedLease bool // use a fixed-length lease instead of the reserve
-	FullBlocks bool // every block is full, so the nodes run ahead of the clock through their window
+	FullBlocks bool // every block is full, so nodes produce ahead of the clock during their window
 
 	// Profile makes the stand-in as large and slow as a mainnet node, scaled down: "mainnet" or "bad-day".
 	Profile string
@@ -72,13 +72,13 @@ type Sandbox struct {
 	opts        Options
 	system      system
 	http        *http.Client
-	network     network         // nil without Options.Wire, and while nothing runs
+	network     network         // nil without Options.Wire, or while nothing runs
 	others      *otherProducers // nil if the members are the whole chain
 	outside     *outsideNode    // nil without Options.Outside
-	versions    []version       // in addition to genesis; none without Options.Versions
+	versions    []version       // extra nodeos versions; none without Options.Versions
 	signersOpen bool            // the signers have been started
 	secure      *secure         // nil without Options.Secure
-	traffic     *traffic        // real chains only; nil until started
+	traffic     *traffic        // sends transactions; real nodeos only; nil until started
 	key         *k1.PrivateKey  // our producer's key
 	savedBlocks []ChainBlock    // from block 2 on; see Remember
 
@@ -102,7 +102,7 @@ type Member struct {
 	client    *http.Client // the sandbox's client
 	process   *process
 	remote    bool         // started and stopped by something else, such as a container
-	pid       atomic.Int64 // process's pid, for the proxies
+	pid       atomic.Int64 // cached for the proxies
 	signer    *keySigner   // nil without Options.Keosd
 	nodePid   atomic.Int64 // cached for the proxies
 
@@ -186,8 +186,8 @@ func (s *Sandbox) chooseChain() error {
 	if s.opts.Baseline != "" {
 		return errors.New("drill: the baselines need " + StandIn + ", because a real nodeos keeps no ledger")
 	}
-	// Without votes, a chain's only producer finalizes the blocks that it signs while cut off, and its node can never
-	// rejoin. With several producers, finality would lag by about 40 blocks, and a restart would roll those back.
+	// Without finality votes, a chain's only producer finalizes the blocks that it signs while cut off, and its node can
+	// never rejoin. With several producers, finality would lag by about 40 blocks, and a restart would roll those back.
 	switch {
 	case !leap:
 		s.opts.Savanna = s.opts.Savanna || s.hasGaps() || s.opts.Wire
@@ -274,8 +274,7 @@ func (s *Sandbox) setUp() error {
 	return nil
 }
 
-// genesisKey is the chain's initial key. It is the other producers' key on a real chain that has their node, and
-// otherwise ours.
+// genesisKey is the chain's initial key: the other producers' key if they have a real nodeos, and otherwise ours.
 func (s *Sandbox) genesisKey() *k1.PrivateKey {
 	if s.others == nil || s.simulated() {
 		return s.key

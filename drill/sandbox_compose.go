@@ -75,7 +75,7 @@ func (c *Compose) docker(ctx context.Context, args ...string) (string, error) {
 	return commandOutput(ctx, nil, "docker", args...)
 }
 
-// command runs a Compose command on the project. The APIs are published on any free ports.
+// command runs a Compose command on the project. Docker picks free ports for the APIs.
 func (c *Compose) command(ctx context.Context, args ...string) (string, error) {
 	env := []string{"ROUNDTABLE_IMAGE=" + c.Image, "ROUNDTABLE_PORT_1=", "ROUNDTABLE_PORT_2=", "ROUNDTABLE_PORT_3="}
 	all := append(append(append([]string{}, c.tool[1:]...), "-f", c.File, "-p", c.Project), args...)
@@ -211,7 +211,7 @@ func (c *Compose) chain(ctx context.Context, service string) ([]ChainBlock, erro
 	return chain, nil
 }
 
-// collect copies the checker's input from a member's container to a folder.
+// collect copies a member's raft log and ledger from its container to a folder.
 func (c *Compose) collect(ctx context.Context, service, home string) error {
 	for _, name := range []string{"raft", ledgerFile} {
 		if _, err := c.docker(ctx, "cp", c.containers[service]+":"+memberHome+"/"+name,

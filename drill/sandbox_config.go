@@ -103,8 +103,8 @@ url = %q
 		own, activation), nil
 }
 
-// ledgerFile, in a member's home, lists the blocks that its node signed. The stand-in writes it itself; for a real
-// nodeos the gate does.
+// ledgerFile, in a member's home, lists the blocks that its node signed. It is written by the stand-in or, with a real
+// nodeos, by the gate.
 const ledgerFile = "ledger.jsonl"
 
 func tomlArray(items []string) string {

@@ -31,8 +31,8 @@ func (s *Sandbox) setUpJobs() error {
 	return nil
 }
 
-// The jobs that the sandbox's startup message suggests and that a soak test runs. The action job works only on the
-// stand-in's chain, which has the contract and the key that it needs.
+// Example jobs, used in the sandbox's startup message and in soak tests. The action job works only on the stand-in's
+// chain, which has the contract and the key that it needs.
 const (
 	exampleAction = `every = "5s"
 
@@ -59,7 +59,7 @@ func (s *Sandbox) exampleJobs() map[string]string {
 	return jobs
 }
 
-// suggestJob writes a job file without adding it, and returns the commands that add and show it.
+// suggestJob writes an example job file, and returns the commands that add the job to the cluster and show it.
 func (s *Sandbox) suggestJob() ([]string, error) {
 	name := "date"
 	if s.simulated() {

@@ -16,7 +16,7 @@ import (
 
 var errNoSigner = errors.New("drill: the sandbox has no signers (Options.Keosd)")
 
-// keySigner is a stand-in for the keosd of one member: it holds the producer's key and can be slow, hang, or be dead.
+// keySigner is a fake keosd for one member. It holds the producer's key, and can be slowed, hung or killed.
 type keySigner struct {
 	address   string
 	namespace func() *namespace

@@ -110,7 +110,7 @@ func (s *Sandbox) childrenOf(m *Member) (nodes, others []int, err error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("drill: %w", err)
 	}
-	for _, pid := range list { // a child may also be a check's script, or may not have executed nodeos yet
+	for _, pid := range list { // a child may also be a check script, or may not have executed nodeos yet
 		exe, err := os.Stat(proc.Default.Path(pid, "exe"))
 		if err == nil && slices.ContainsFunc(programs, func(p os.FileInfo) bool { return os.SameFile(p, exe) }) &&
 			(!os.SameFile(manager, exe) || isStandIn(pid)) && !isQuery(pid) {

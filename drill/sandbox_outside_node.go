@@ -184,8 +184,7 @@ func (s *Sandbox) openOutside() error {
 	})
 }
 
-// acceptedOutsideBlocks counts the last round's blocks that the operator's node signed and the rest of the chain
-// accepted.
+// acceptedOutsideBlocks counts the blocks from the operator's node that the other producers accepted in the last round.
 func (s *Sandbox) acceptedOutsideBlocks(ctx context.Context) (n int, err error) {
 	t, err := chainRangeOf(ctx, s.http, s.others.NodeHTTP())
 	if err != nil {

@@ -22,7 +22,7 @@ type process struct {
 	done          <-chan struct{} // closed when it has been reaped
 	stopRequested bool            // the drill killed it or asked it to stop
 
-	restarts     int // this keeper's manager restarts recorded so far
+	restarts     int // manager restarts by this keeper, as recorded so far
 	managerKills int // restarts caused by the drill and not yet recorded
 }
 
@@ -36,7 +36,7 @@ func startProcess(where *namespace, name string, args []string, dir, log string,
 	cmd := exec.Command(name, args...) //nolint:noctx // it outlives every context; stop and kill end it
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.Env = dir, out, out, append(os.Environ(), env...)
 	started := time.Now()
-	// The process group is left running so that the drill does not clean up after a manager that it has killed.
+	// SpareGroup: when the drill kills a manager, the rest of its process group must be left running.
 	c, err := child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL, SpareGroup: true, Around: where.run})
 	if err != nil {
 		return nil, fmt.Errorf("drill: start %s: %w", name, err)

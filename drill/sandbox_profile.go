@@ -36,7 +36,7 @@ func (s *Sandbox) profileArgs(m *Member) []string {
 	return args
 }
 
-// prunes reports whether the members prune their block logs. That requires a node outside the cluster to keep the
+// prunes reports whether the members prune their block logs. They do so only if a node outside the cluster keeps the
 // blocks that a member needs after rebuilding its state.
 func (s *Sandbox) prunes() bool { return s.profile().Retain > 0 && s.others != nil }
 

@@ -17,7 +17,7 @@ import (
 // genesisTag is the tag of a home's initial nodeos version.
 const genesisTag = "genesis"
 
-// version is one of the two versions that every member has in its home, in addition to genesis.
+// version is one of the two nodeos versions installed in every home besides the initial one.
 type version struct {
 	tag     string
 	reports string // the version that its binary reports

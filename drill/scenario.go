@@ -24,7 +24,7 @@ type scenario struct {
 	// keepsHolder means that the holder must not change; if it does, that is a false failover.
 	keepsHolder     bool
 	planned         bool   // a planned operation, which may start at any moment
-	mustMissNothing bool   // it must miss no slot
+	mustMissNothing bool   // no slot may be missed
 	fresh           bool   // each run gets a new cluster
 	standIn         bool   // it works only with the stand-in
 	loadsMachine    bool   // it loads the machine, and so causes stalls itself
@@ -228,7 +228,7 @@ func (d *drill) handTo(ctx context.Context, via *Member, from, to string) (Event
 func (s *Sandbox) Handoff(ctx context.Context, via *Member, to string) error {
 	limit := handoffTimeout
 	if s.hasGaps() {
-		limit += time.Duration(12*s.opts.Producers) * 500 * time.Millisecond // it waits for the gap
+		limit += time.Duration(12*s.opts.Producers) * 500 * time.Millisecond // wait for a gap between our windows
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -296,7 +296,7 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 // injectTwo injects fault f while fault g is in effect.
 func (d *drill) injectTwo(ctx context.Context, f fault, m *Member, g fault, n *Member) (Event, error) {
 	injected := g.randomize(d.rand)
-	overlap := d.logUniform(100*time.Millisecond, 4*time.Second) // too short to need a cap
+	overlap := d.logUniform(100*time.Millisecond, 4*time.Second) // short enough to ignore Plan.Longest
 	if m == n && f.name == g.name {
 		return d.inject(ctx, f, m)
 	}

@@ -21,7 +21,7 @@ import (
 // between our windows.
 const attachTimeout = 3 * time.Minute
 
-// withOutside sets up the "attach" scenario: two members, and a node of our producer that its operator runs.
+// withOutside sets up the "attach" scenario: two members, and an operator-run node that produces for our account.
 func withOutside(o *Options) {
 	o.Managers, o.Secure, o.Outside = 2, true, true
 	o.Producers = max(o.Producers, 3)

@@ -31,7 +31,7 @@ var degradedScenarios = []scenario{
 
 const (
 	slowWriteDelay   = 250 * time.Millisecond
-	slowElectionTime = 10 * time.Second // longer than the limit, so a cluster that elects no leader fails
+	slowElectionTime = 10 * time.Second // exceeds the missed-slot limit, so the run fails if no leader is elected
 	blockDelay       = 3 * time.Second
 	alertTimeout     = 10 * time.Second // for an alert to appear, on top of one round of the schedule
 )
@@ -153,8 +153,8 @@ func (d *drill) awaitAlert(ctx context.Context, code string, want bool, limit ti
 	})
 }
 
-// slowElection kills the leader, leaving two voters, one of which takes longer to vote than the initial election
-// timeout.
+// slowElection kills the leader. One of the two remaining voters takes longer than the initial election timeout to
+// vote.
 func (d *drill) slowElection(ctx context.Context) (Event, error) {
 	leader, noLeader := d.leader(ctx)
 	holder, noHolder := d.holder(ctx)

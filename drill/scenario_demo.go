@@ -75,7 +75,7 @@ func (d *drill) awaitFailover(ctx context.Context, what string, m *Member, do fu
 	return e, err
 }
 
-// Demo performs two handoffs, kills and restarts the holder, and prints the verdict. It returns an error if the demo
+// Demo performs two handoffs, kills and restarts the holder, and prints the result. It returns an error if the demo
 // failed, or if the machine was too overloaded to judge the missed slots.
 func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 	startedAt := time.Now()

@@ -87,7 +87,7 @@ func (d *drill) crash(ctx context.Context) (Event, error) {
 			return err
 		}
 		return Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
-			o, err := d.overviewOf(ctx, m) // the others may still have the previous manager's report
+			o, err := d.overviewOf(ctx, m) // other members may still show the old manager's status
 			return cmp.Or(err, o.checkHealthy(m, d.hasGaps()))
 		})
 	})

@@ -16,7 +16,6 @@ import (
 // our windows.
 const perMemberTimeout = 60 * time.Second
 
-// errNoOperations is returned for a baseline.
 var errNoOperations = errors.New("drill: the baseline has no such operation")
 
 // Begin starts an operation on a member and returns its ID.

@@ -83,7 +83,7 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 type SoakCounts struct {
 	Failovers  int     `json:"failovers"`   // new epochs of the lease
 	Elections  int     `json:"elections"`   // new raft terms, including leadership transfers
-	JobsDone   int     `json:"jobs_done"`   // job runs
+	JobsDone   int     `json:"jobs_done"`   // completed job runs
 	CPUPercent float64 `json:"cpu_percent"` // of all cores of the machine
 }
 

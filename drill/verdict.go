@@ -17,7 +17,7 @@ const (
 // noLimit is the limit of an event that may miss any number of slots.
 const noLimit = -1
 
-// stallRecord records the slots, failovers and runs that coincided with machine stalls during a drill.
+// stallRecord lists the slots, failovers and runs that coincided with stalls: pauses of the machine's CPU or disk.
 type stallRecord struct {
 	SlotsDue        int      `json:"slots_due"`
 	MissedSlots     []uint64 `json:"missed_slots,omitempty"`
@@ -72,8 +72,8 @@ func (r *Report) recordStalls(stalls []excuse.Stall) {
 	}
 }
 
-// withoutOwnLoad removes the stalls that began while the drill kept the cores busy, so that the load fault cannot
-// excuse the slots that it costs.
+// withoutOwnLoad removes the stalls that began while the drill kept the cores busy, so that slots missed because of
+// that load still count against the limits.
 func withoutOwnLoad(stalls []excuse.Stall, events []Event) []excuse.Stall {
 	return slices.DeleteFunc(slices.Clone(stalls), func(s excuse.Stall) bool {
 		return slices.ContainsFunc(events, func(e Event) bool { return !s.From.Before(e.At) && s.From.Before(e.HealedAt) })
@@ -90,8 +90,7 @@ type overrun struct {
 	verdict excuse.Verdict
 }
 
-// overruns checks every limit on missed slots. It does not cover safety, so a stall can never excuse a safety
-// violation.
+// overruns checks every limit on missed slots. Safety is checked separately, so a stall never excuses a violation.
 func (r Report) overruns() (list []overrun) {
 	check := func(count, covered, limit int, unsteady bool, format string, args ...any) {
 		o := overrun{fmt.Sprintf(format, args...), excuse.Decide(count, covered, limit, r.coverage())}
@@ -134,7 +133,6 @@ func (r Report) overruns() (list []overrun) {
 	return list
 }
 
-// overrunsWith describes the overruns that have the given verdict.
 func (r Report) overrunsWith(v excuse.Verdict) (list []string) {
 	for _, o := range r.overruns() {
 		if o.verdict == v {
@@ -158,8 +156,8 @@ func (r Report) Broken() []string { return r.overrunsWith(excuse.Failed) }
 // drill.
 func (r Report) Excuses() []string { return r.overrunsWith(excuse.Excused) }
 
-// Passed reports whether the drill is OK and every limit was met or excused. If a drill is OK and has nothing Broken,
-// yet did not pass, the machine was too overloaded to judge it.
+// Passed reports whether OK is true and every limit was met or excused (see Excuses). If OK is true and Broken is empty
+// but Passed is false, the machine was too overloaded to judge the drill.
 func (r Report) Passed() bool { return r.verdict() == verdictPassed }
 
 func (r Report) verdict() string {

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// tally attributes each finding of one sandbox to its event, finds the first block after each event, and computes the
-// totals. r.Events must be in chronological order, and r.Doubles must be set. missed and lost are the results of Missed
-// and Lost.
+// tally attributes one sandbox's missed slots, lost blocks and double signatures to its events, finds the first block
+// after each event, and computes the totals. r.Events must be chronological, and r.Doubles must be set. missed and lost
+// come from Missed and Lost.
 //
 // A slot belongs to the last event that started at or before it. An event with no LastSlot lasts until the next event.
 func (r *Report) tally(missed []uint64, lost, ledger []Signature) {

@@ -11,7 +11,7 @@ import (
 	"roundtable/internal/feature/excuse"
 )
 
-// addEvent adds an event of the demo or the Compose drill, with its limit.
+// addEvent adds an event of the demo or the Compose drill, with its missed-slot limit.
 func (r *Report) addEvent(e Event, limit int) {
 	e.Run = len(r.Events) + 1
 	r.Events, r.eventLimits = append(r.Events, e), append(r.eventLimits, limit)
