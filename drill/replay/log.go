@@ -20,7 +20,6 @@ import (
 	"roundtable/fsm"
 )
 
-// raftLog is the content of a stopped member's raft folder.
 type raftLog struct {
 	dir       string
 	entries   map[uint64]raft.Log

@@ -1,5 +1,5 @@
 // Package replay replays the raft logs of a stopped cluster, to find who could sign which slots, and whether all
-// members reached the same state. It imports fsm and, for the log format, raft. Start with Logs.
+// members reached the same state. It imports fsm, and raft for the log format. Start with Logs.
 package replay
 
 import (
@@ -192,8 +192,8 @@ func firstDifference(a, b string) string {
 	return fmt.Sprintf("...%s... here, ...%s... there", around(a), around(b))
 }
 
-// run applies entries starting at a base state. For each index that is a key of keep, it stores the encoded state
-// there. It adds epochs and refusals to r unless r is nil.
+// run applies entries starting at a base state. It fills keep with the encoded state at each index that is a key of
+// keep. It adds epochs and refusals to r unless r is nil.
 func run(base baseState, entries map[uint64]raft.Log, last uint64, keep map[uint64]string, r *Result) error {
 	state := base.state
 	for i := base.index; ; i++ {
