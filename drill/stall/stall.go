@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	// maxDelay is half the time that a handoff within a window has to spare. It is halved because a probe does almost
-	// no work, so a busy machine delays a probe less than it delays a manager.
+	// maxDelay is half the slack that a handoff has during a window. It is halved because a probe does almost no work,
+	// so a busy machine delays a probe less than it delays a manager.
 	maxDelay = 50 * time.Millisecond
 
 	probeRoundTime = 250 * time.Millisecond    // one round on an idle machine
