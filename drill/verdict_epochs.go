@@ -8,8 +8,8 @@ import (
 	"roundtable/drill/replay"
 )
 
-// Overlapping lists the pairs of epochs whose slots overlap, so that two incarnations could have signed the same slot.
-// There must be none. An epoch whose last slot precedes its first never signed.
+// Overlapping lists the pairs of epochs whose slots overlap, so that two managers could have signed the same slot.
+// There must be none. An epoch whose last slot precedes its first is empty.
 func Overlapping(epochs []replay.Epoch) [][2]replay.Epoch {
 	var pairs [][2]replay.Epoch
 	for _, p := range checker.Overlapping(checkerEpochs(epochs)) {

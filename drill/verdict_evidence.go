@@ -14,12 +14,12 @@ import (
 	"roundtable/drill/replay"
 )
 
-// evidence is the checker's input, apart from the ledgers and the raft logs.
+// evidence is the checker's input, apart from the ledgers (each node's record of what it signed) and the raft logs.
 type evidence struct {
 	first, last uint64         // the slots to count
 	chain       []ChainBlock   // from the node with the highest head, without the genesis block
 	chains      [][]ChainBlock // one per node; some may hold only the last blocks
-	closing     time.Time      // start of the shutdown, during which each holder hands off
+	closing     time.Time      // start of the shutdown, which causes handoffs
 	hasRaftLogs bool           // every manager has exited, so the raft logs can be read
 }
 
@@ -147,7 +147,6 @@ func (s *Sandbox) Replay() (replay.Result, error) {
 	return replay.Logs(dirs)
 }
 
-// signatures reads what the members' nodes signed.
 func (d *drill) signatures() ([]Signature, error) {
 	for _, m := range d.Members {
 		if _, err := os.Stat(filepath.Join(m.Home, ledgerFile)); err != nil {

@@ -17,7 +17,7 @@ import (
 
 // exposure records the costs of an event other than missed slots.
 type exposure struct {
-	// NoStandbyMs is the time during which no member reported a fit standby besides the holder.
+	// NoStandbyMs is the time during which no member reported a fit standby.
 	NoStandbyMs int64 `json:"no_standby_ms"`
 	// VotesMissed counts the blocks that we did not vote on while other finalizers kept voting; nil if not measured.
 	VotesMissed   *int `json:"votes_missed"`
@@ -26,7 +26,8 @@ type exposure struct {
 
 const exposurePollInterval = 250 * time.Millisecond
 
-// watchExposure measures exposure until the returned function is called. That function returns nil for a baseline.
+// watchExposure measures exposure until the returned function is called. That function returns nil for a baseline (a
+// setup without Roundtable).
 func (s *Sandbox) watchExposure(ctx context.Context) func() *exposure {
 	if s.system != (roundtableSystem{}) {
 		return func() *exposure { return nil }
