@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Catalogue limits.
+// Limits of the backup catalogue.
 const (
 	MaxBackups = 512 // in the catalogue
 	maxDropped = 512 // removed backups that are remembered
@@ -29,7 +29,7 @@ type Backup struct {
 	Pinned     bool        `json:"pinned,omitempty"`   // never expires
 	Verified   int64       `json:"verified,omitempty"` // Unix ms of the last successful verification
 	Trial      bool        `json:"trial,omitempty"`    // the last verification included a test restore
-	Suspect    bool        `json:"suspect,omitempty"`  // may share damaged packs with another backup; cleared by a successful verification
+	Suspect    bool        `json:"suspect,omitempty"`  // may share damaged data with another backup; cleared by a successful verification
 	Fault      string      `json:"fault,omitempty"`    // why it failed, or what is damaged
 	Why        string      `json:"why,omitempty"`      // why it expired
 }
@@ -37,8 +37,8 @@ type Backup struct {
 // BackupState is the state of a backup.
 type BackupState string
 
-// The states. Only a done backup may be restored or referenced by a newer one. Failed and expired are final: a sweep may
-// delete such a backup at any later time (docs/design/backups.md).
+// The states. Only a done backup may be restored or referenced by a newer one. Failed and expired are final: a sweep
+// (garbage collection of a repository) may delete such a backup at any later time (docs/design/backups.md).
 const (
 	BackupRunning BackupState = "running"
 	BackupDone    BackupState = "done"    // stored, read back and committed
@@ -92,7 +92,7 @@ type Dropped struct {
 // belong to another cluster.
 //
 // A sweep must use the state from the start of its step, or an earlier state, because a new backup that references the
-// condemned backup's packs may have started since.
+// condemned backup's data may have started since.
 func (s *State) Condemned(repository, id string) (condemned, known bool) {
 	if b, ok := s.Backups[id]; ok {
 		return b.Repository == repository && b.failedOrExpired(), true
@@ -169,7 +169,6 @@ func isValidBackupID(text string) bool {
 	})
 }
 
-// withKey returns a copy of a map with one value set.
 func withKey[V any](old map[string]V, key string, v V) map[string]V {
 	next := make(map[string]V, len(old)+1)
 	maps.Copy(next, old)

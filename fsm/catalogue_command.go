@@ -1,8 +1,8 @@
 package fsm
 
-// PutBackup adds a backup that a running operation found in its repository: a scan adds it as done, and a sweep adds an
-// unknown backup as expired. Thus a backup is never deleted before the state lists it as failed or expired. A backup
-// that is or was in the catalogue stays unchanged. Version 4.
+// PutBackup adds a backup that a running operation found in its repository: a scan adds it as done, and a sweep
+// (garbage collection) adds an unknown backup as expired. Thus a backup is never deleted before the state lists it as
+// failed or expired. A backup that is or was in the catalogue stays unchanged. Version 4.
 type PutBackup struct {
 	Operation   uint64 `json:"operation"`   // the running scan or sweep
 	Incarnation string `json:"incarnation"` // current incarnation of the member that runs it
@@ -78,7 +78,7 @@ func (c PutBackup) apply(s *State, e Entry) error {
 			return err
 		}
 		now := max(e.At, 1)
-		found = Backup{ // pinned: its retention settings are lost, so it might soon be deleted
+		found = Backup{ // pinned, or it might soon be deleted: its retention settings are lost
 			// A time in the future would make it the newest backup for a long time.
 			ID: b.ID, Copies: b.Copies, Repository: b.Repository, State: BackupDone, Of: b.Of, Member: b.Member, Pinned: true, Created: min(b.Created, now), Ended: min(max(b.Ended, b.Created), now),
 		}

@@ -16,8 +16,8 @@ type BackupSeries struct {
 	Verified   int64  `json:"verified,omitempty"` // Unix ms of the last verification of a backup that has expired
 
 	TestRestored int64 `json:"test_restored,omitempty"` // like Verified, for test restores. Version 11
-	// Retained is the repository's size after the last sweep, minus what the cataloged backups added, in bytes. Most of
-	// it is packs of removed backups that newer ones share. Version 11.
+	// Retained is the repository's size after the last garbage collection, minus what the cataloged backups added, in
+	// bytes. Most of it is data of removed backups that newer ones share. Version 11.
 	Retained int64 `json:"retained,omitempty"`
 }
 
@@ -42,8 +42,8 @@ func (s *State) recordSeries(b Backup, at int64) {
 	}
 }
 
-// recordRepositorySize records the size that a sweep measured. Whatever the catalogue's backups do not account for is
-// attributed to the data backups, if any, since snapshots rarely share packs.
+// recordRepositorySize records the size measured by garbage collection. Whatever the catalogue's backups do not account
+// for is attributed to the data backups, if any, since snapshots rarely share data.
 func (s *State) recordRepositorySize(repository string, size int64) {
 	for _, b := range s.Backups { // order does not matter for a sum
 		if b.Repository == repository {
@@ -60,7 +60,7 @@ func (s *State) recordRepositorySize(repository string, size int64) {
 	}
 }
 
-// pruneSeries forgets the series that have no backup left in the catalogue.
+// pruneSeries drops the series with no backup left in the catalogue.
 func (s *State) pruneSeries() {
 	var kept []BackupSeries
 	for _, r := range s.Series {

@@ -12,7 +12,7 @@ type Cluster struct {
 	Name      string   `json:"name"`
 	ChainID   string   `json:"chain_id,omitempty"` // 64 hex digits; taken from the first node, required of all others
 	Producers []string `json:"producers"`          // our producer accounts
-	Slots     uint64   `json:"slots"`              // L: the most slots that the lease extends ahead; 1..MaxLease-2
+	Slots     uint64   `json:"slots"`              // L: how many slots ahead the lease may extend; 1..MaxLease-2
 	// Maintenance stops all automatic lease moves. Planned handoffs are allowed, and the holder keeps extending.
 	Maintenance bool `json:"maintenance,omitempty"`
 
@@ -21,7 +21,7 @@ type Cluster struct {
 	Overlay  string  `json:"overlay,omitempty"`   // config.ini lines for every member's node, applied on top of its own template
 	Overlaid uint64  `json:"overlaid,omitempty"`  // index of the entry that last changed Overlay
 	Proven   *string `json:"proven,omitempty"`    // the previous overlay, kept until Overlay is rolled out to all members
-	TakeOver bool    `json:"take_over,omitempty"` // after a rollout the member restarted last takes over production
+	TakeOver bool    `json:"take_over,omitempty"` // the last member that a rollout restarts takes over production
 
 	MaintenanceUntil int64 `json:"maintenance_until,omitempty"` // Unix ms: automatic end; 0: none. Version 5
 

@@ -217,7 +217,7 @@ func Decode(b []byte) (Entry, error) {
 }
 
 // Apply returns the state after the entry and never changes s. A refused command changes only the applied index, the
-// stored idempotency keys and the log's level. A repeated key has no further effect and returns the first result.
+// stored idempotency keys and State.Level. A repeated key has no further effect and returns the first result.
 func (s *State) Apply(e Entry) (*State, Result) {
 	next := *s
 	next.Index = e.Index

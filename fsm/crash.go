@@ -2,13 +2,13 @@ package fsm
 
 import "slices"
 
-// A node may pass its health check with a new version or configuration, and crash later.
+// This file handles nodes that pass the health check after an upgrade or rollout, but crash later.
 
-// crashSince is the entry version that introduced the rules for crashes.
+// crashSince is the entry version that introduced these rules.
 const crashSince = 9
 
 // NoteCrash records that a member's node crashed after an upgrade or rollout finished changing it. If the operation is
-// still running, it must then fail, whatever happens to that member. A finished operation keeps its outcome, but a
+// still running, it must fail, whatever then happens to that member. A finished operation keeps its outcome, but a
 // rollout's configuration is still marked as refused. Version 9.
 type NoteCrash struct {
 	ID     uint64 `json:"id"`
@@ -43,7 +43,8 @@ func (c NoteCrash) apply(s *State, e Entry) error {
 }
 
 // revertAfterLateCrash rolls back a member whose node crashed with the configuration of a finished rollout. If that
-// rollout did not succeed, its other members are rolled back too, and an unproven overlay is discarded.
+// rollout did not succeed, its other members are rolled back too, and Cluster.Overlay is reverted unless it has already
+// reached all members.
 func (s *State) revertAfterLateCrash(e Entry, o Operation, crashed string) {
 	for _, id := range o.Roll.Done {
 		h, exists := s.Homes[id]
@@ -88,9 +89,9 @@ func (s *State) LastUpgrade(member, tag string) (last Operation, previous string
 	return last, previous, ok
 }
 
-// LeavesCrashedVersion reports whether an upgrade has moved a member from a version that crashed back to the previous
-// one. If this upgrade then fails, the member is not rolled back to the crashed version, because the likely cause is
-// that its node is too damaged to start.
+// LeavesCrashedVersion reports whether an upgrade has returned a member to its previous version after a newer one
+// crashed. If this upgrade then fails, the member is not rolled back to the crashed version, because the likely cause
+// is that its node is too damaged to start.
 func (s *State) LeavesCrashedVersion(r Roll, member string) bool {
 	before := r.Before[member]
 	last, previous, ok := s.LastUpgrade(member, firstNonEmpty(before.Tag, before.Runs.Tag))

@@ -12,7 +12,8 @@ import (
 // These rules are part of entry version 9, since replicas would diverge if they changed without a new version.
 const decisionsSince = 9
 
-// A subject is something that later rules look up. keep is how many of its newest operations are retained.
+// A subject groups the operations that a rule looks up, such as one member's upgrades. keep is how many of the newest
+// are retained.
 type subject struct {
 	kind, name string
 	keep       int

@@ -1,6 +1,6 @@
 package fsm
 
-// BeyondVersion1 reports that every member understands entries of version 2.
+// BeyondVersion1 reports whether every member understands entries of version 2.
 //
 // Deprecated: it is always true.
 func (s *State) BeyondVersion1() bool { return true }

@@ -15,7 +15,7 @@ type Cause string
 // The causes of a grant. Other grants have none.
 const (
 	CauseFailover Cause = "failover" // the holder was lost
-	CauseTakeOver Cause = "takeover" // an operator confirmed that the outside node is stopped
+	CauseTakeOver Cause = "takeover" // an operator confirmed that the node outside the cluster is stopped
 )
 
 // The causes of an alarm that lasts until it is fixed.
@@ -68,7 +68,6 @@ func (d Details) clipped() Details {
 	return d
 }
 
-// minVersion returns the entry version of a command that carries d.
 func (d Details) minVersion() uint32 { return versionIf(detailsVersion, d != Details{}) }
 
 // Compatible strips the details and causes from c if some member cannot read them. The text fields carry the same

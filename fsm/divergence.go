@@ -10,8 +10,8 @@ import (
 // state. As after a recovery, nobody signs until that history's lease expires [S15], and jobs are marked as possible
 // repeats [J6]. Version 9.
 type FenceHistory struct {
-	LeaseEnd chain.Slot `json:"lease_end"` // the last slot that the proposer knows to be leased in the lost history
-	Lines    []int64    `json:"lines"`     // times of that history's recent events, to find the divergence
+	LeaseEnd chain.Slot `json:"lease_end"` // the lost history's last leased slot, as far as the proposer knows
+	Lines    []int64    `json:"lines"`     // times of its recent events, to locate the divergence
 	// Ended is the time of the proposer's last entry from that history, in Unix ms; 0: unknown.
 	Ended int64 `json:"ended,omitempty"`
 }
@@ -40,11 +40,11 @@ func (c FenceHistory) apply(s *State, e Entry) error {
 
 // lostSpan returns the period in which the lost history may have fired jobs, and whether an outage already covers it.
 func (c FenceHistory) lostSpan(s *State, now int64) (lost Unrecorded, marked bool) {
-	// maxUnnoticed is how long, in ms, the lost history could continue without the proposer before our log would show
-	// an outage.
+	// maxUnnoticed is the longest time, in ms, that the lost history could have continued without the proposer. Any
+	// longer, and our log would show an outage.
 	const maxUnnoticed = 90_000
 	lost.Until = now
-	firstOwn := now // the time of our first line after the divergence
+	firstOwn := now // the time of our first event after the divergence
 	for _, line := range slices.Backward(s.History) {
 		if slices.Contains(c.Lines, line.At) {
 			lost.Since = line.At

@@ -6,7 +6,7 @@ import (
 )
 
 // Refusal is the rejection of a command. It is a deterministic result of applying an entry, and changes only the
-// applied index, the log's Level and the stored idempotency keys.
+// applied index, State.Level and the stored idempotency keys.
 //
 // The rule is the same on every member. The message and hint may be worded differently by members of different
 // versions, even in their raft snapshots, so nothing may depend on them.

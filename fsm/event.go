@@ -27,13 +27,12 @@ func (e Event) Details() Details {
 	return parseLegacyEvent(e)
 }
 
-// addHistory adds a line without details to the history.
 func (s *State) addHistory(e Entry, kind, subject, format string, args ...any) {
 	s.record(e, Event{Kind: kind, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
-// record adds a line to the history. Below level 6, an older binary may share the log, so the result must match what
-// that binary computes: no details, and only recent lines.
+// record adds a line to the history. Until the log has a version 6 entry, a member may run an older binary, so the
+// result must match that binary's: no details, and only recent lines.
 func (s *State) record(e Entry, line Event) {
 	line.Index, line.At, line.By, line.Actor = e.Index, e.At, clip(e.By), clip(e.Actor)
 	line.Kind, line.Subject, line.Text = clip(line.Kind), clip(line.Subject), clip(line.Text)

@@ -3,7 +3,7 @@ package fsm
 import "slices"
 
 // A rollout can fail for many reasons unrelated to its configuration. Marking a configuration as refused stops all
-// automatic rollouts and discards the overlay, so it requires evidence (Roll.OnEvidence).
+// automatic rollouts and discards Cluster.Overlay, so it requires evidence (Roll.OnEvidence).
 
 // evidenceSince is the entry version that introduced this rule.
 const evidenceSince = 8
@@ -39,7 +39,7 @@ func (o Operation) fixedByRollback(member string) bool {
 	return restart.Ended != 0 && !restart.Has(CauseGivenUp) && slices.Contains(o.Roll.Undone, member)
 }
 
-// partAt returns a member's part in the step of that name; the zero Part if it had none.
+// partAt returns a member's Part in the named step; zero if it had none.
 func (o Operation) partAt(name, member string) Part {
 	for _, step := range o.Steps {
 		if part, ok := step.Part(member); ok && step.Name == name {
@@ -50,7 +50,7 @@ func (o Operation) partAt(name, member string) Part {
 }
 
 // confirmOverlay forgets the previous overlay once all nodes run the current one, even if no single rollout completed.
-// Otherwise the next mistake in any file would discard the current overlay.
+// Otherwise the next bad configuration file would cause the current overlay to be discarded.
 func (s *State) confirmOverlay() {
 	missingOverlay := func(id string) bool {
 		runs := s.Homes[id].Runs

@@ -8,7 +8,7 @@ const finalizeSince = 6
 // be in the log. Instead, State.Understood validates it beforehand.
 type FinalizeUpgrade struct {
 	Version uint32 `json:"version"`
-	// Members maps each member's id to the incarnation that was seen to support Version.
+	// Members maps each member's id to the incarnation (manager process) known to support Version.
 	Members map[string]string `json:"members"`
 }
 
@@ -44,7 +44,7 @@ func (c FinalizeUpgrade) checkIncarnations(s *State) error {
 // member. Only FinalizeUpgrade raises it, because members never register with a higher version.
 func (s *State) VersionInUse() uint32 { return max(s.EntryVersion(), s.Level, MinEntryVersion) }
 
-// useVersion reports whether the state may have the fields of an entry version. If so, it raises the log's level to it.
+// useVersion reports whether the cluster may use an entry version. If so, it raises State.Level to that version.
 func (s *State) useVersion(version uint32) bool {
 	if s.VersionInUse() < version {
 		return false

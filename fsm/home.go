@@ -101,9 +101,9 @@ func (s *State) revertDesired(member, kind string, id uint64, r Roll) {
 	s.Homes = withKey(s.Homes, member, h)
 }
 
-// cleanUpHomes runs after an operation: unfinished members return to their previous version and configuration, and an
-// overlay that failed on a node is reverted. Once one member has completed a hard-fork upgrade, all stay on the new
-// version. A finished member is also reverted if it crashed later; in a rollout, one crash reverts all members.
+// cleanUpHomes runs after an operation: unfinished members return to their previous version and configuration, and
+// Cluster.Overlay is reverted if it failed on a node. Once one member has completed a hard-fork upgrade, all stay on
+// the new version. A finished member is also reverted if it crashed later; in a rollout, one crash reverts all members.
 func (s *State) cleanUpHomes(e Entry, o Operation) {
 	r, failed := o.Roll, false
 	if o.Kind == KindRestart {
@@ -143,8 +143,8 @@ func (s *State) discardOverlay(e Entry, o Operation) {
 	}
 }
 
-// forgetMember removes a deleted member from Homes and from the running operations. Its unfinished part fails if the
-// step stops a node or belongs to a backup operation; otherwise the part is dropped.
+// forgetMember removes a deleted member from Homes and from the running operations. Its unfinished Part of the current
+// step fails if the step stops a node or belongs to a backup operation, and is dropped otherwise.
 func (s *State) forgetMember(e Entry, id string) {
 	s.Homes = without(s.Homes, id)
 	s.forgetJobHost(id)

@@ -17,18 +17,18 @@ type Job struct {
 	Files map[string]string `json:"files,omitempty"` // by member: the digest of its own file
 
 	Due   int64     `json:"due,omitempty"`   // Unix ms, or a block if Spec.ByBlock; 0: no due time is stored
-	Fired int64     `json:"fired,omitempty"` // the Due of the last scheduled firing
+	Fired int64     `json:"fired,omitempty"` // the Due of the last scheduled firing (run)
 	Queue []Trigger `json:"queue,omitempty"` // events and requests waiting for a firing, oldest first
-	// DroppedAt is when a firing was last displaced (see Displaced), in Unix ms.
+	// DroppedAt is when a firing was last added to Displaced, in Unix ms.
 	DroppedAt int64 `json:"dropped_at,omitempty"`
 
 	// Displaced lists the firings that never ran, oldest first. Version 8.
 	Displaced []Displaced `json:"displaced,omitempty"`
 
 	Lost      LostLog `json:"lost,omitzero"`        // version 7
-	LostSince int64   `json:"lost_since,omitempty"` // Unix ms: start of the lost period; 0: unknown. Version 8
-	// Unproven is set if the job continues without proof from the chain that it did not run in the lost period. Its
-	// success then marks its followers as possible repeats [J6]. Version 10.
+	LostSince int64   `json:"lost_since,omitempty"` // Unix ms: start of the gap in the log; 0: unknown. Version 8
+	// Unproven is set if the job continues although the chain has not proved that it did not run during the gap. When
+	// it succeeds, the jobs that follow it are marked as possible repeats [J6]. Version 10.
 	Unproven bool `json:"unproven,omitempty"`
 
 	Firing *Firing `json:"firing,omitempty"` // the run in progress
@@ -38,8 +38,8 @@ type Job struct {
 
 	Counts    JobCounts   `json:"counts,omitzero"`
 	Results   []JobResult `json:"results,omitempty"`   // oldest first
-	Succeeded int64       `json:"succeeded,omitempty"` // Unix ms: the last firing that was done or not needed
-	Failures  int         `json:"failures,omitempty"`  // failed firings since then, or since the last "later"
+	Succeeded int64       `json:"succeeded,omitempty"` // Unix ms: the last successful or unneeded firing
+	Failures  int         `json:"failures,omitempty"`  // failed firings since then, or since the last EndLater
 	Announced bool        `json:"announced,omitempty"` // the history shows the job as failing
 	Alarmed   int64       `json:"alarmed,omitempty"`   // Unix ms of the last job.failing event
 
@@ -67,7 +67,7 @@ func (j Job) NextFiring() uint64 { return j.Counts.Done + j.Counts.Failed + j.Co
 // HasFile reports whether a member has the version of the job's file that is in effect.
 func (j Job) HasFile(member string) bool { return j.File != nil && j.Files[member] == j.File.Digest }
 
-// Orphaned reports whether the job comes from a file that no member has anymore. It keeps its record, but cannot fire.
+// Orphaned reports whether the job comes from a file that no member has anymore. It keeps its history, but cannot fire.
 func (j Job) Orphaned() bool {
 	for member := range j.Files {
 		if j.HasFile(member) {
@@ -77,7 +77,7 @@ func (j Job) Orphaned() bool {
 	return j.File != nil
 }
 
-// PutJob adds or changes a job. A changed job keeps its record.
+// PutJob adds or changes a job. A changed job keeps its run history.
 type PutJob struct {
 	Spec JobSpec `json:"spec"`
 	// Due is the first due time or block. It is ignored if the job exists with the same schedule.
@@ -98,7 +98,7 @@ type SetJob struct {
 	Due      int64  `json:"due,omitempty"` // when enabling: the next due time or block
 }
 
-// RemoveJob removes a job and its record. Without Force, it is refused while the job has items or an unknown outcome.
+// RemoveJob removes a job and its history. Without Force, it is refused while the job has items or an unknown outcome.
 type RemoveJob struct {
 	ID    string `json:"id"`
 	Force bool   `json:"force,omitempty"`
@@ -232,7 +232,6 @@ func (s *State) checkJobLimits(spec JobSpec) error {
 	return nil
 }
 
-// encodedSize returns v's size in a raft snapshot.
 func encodedSize(v any) int {
 	b, _ := json.Marshal(v) //nolint:errchkjson // the state's types always encode
 	return len(b)

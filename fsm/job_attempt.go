@@ -63,10 +63,10 @@ type ReportAttempt struct {
 	Text     string `json:"text,omitempty"`
 	End      Ending `json:"end,omitempty"`
 
-	Block uint32 `json:"block,omitempty"` // with an action's EndFinal: the irreversible block with its transaction
+	Block uint32 `json:"block,omitempty"` // for an action's EndFinal: its transaction's irreversible block
 	// BlockTime is that block's timestamp in Unix ms. JobSchedule.After counts from this time, not from finality.
 	BlockTime int64 `json:"block_time,omitempty"`
-	// Works is set with EndLater if the chain or the program itself answered "later". That shows the job works, and
+	// Works is set with EndLater if the chain or the program itself asked for the retry. That shows the job works, and
 	// clears earlier failures. Version 7.
 	Works bool `json:"works,omitempty"`
 }

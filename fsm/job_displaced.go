@@ -2,15 +2,15 @@ package fsm
 
 import "slices"
 
-// Displaced records one or more consecutive firings that never ran, because the queue was full or the job waited past
-// its due time.
+// Displaced records one or more consecutive firings (runs) of a job that were dropped, because the queue was full or
+// the job waited past its due time.
 type Displaced struct {
 	At    int64  `json:"at"`              // Unix ms: when the first was due
 	Block uint32 `json:"block,omitempty"` // Trigger.Block of the first
 	Count uint64 `json:"n"`
 }
 
-// displace records firings that will never run. A full list merges its two oldest items, so the total stays correct.
+// displace records firings that will never run. In a full list, the two oldest items are merged to preserve the total.
 func (s *State) displace(j *Job, now int64, first Trigger, count uint64) {
 	if count == 0 || !s.useVersion(8) {
 		return

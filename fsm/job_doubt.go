@@ -21,7 +21,7 @@ const (
 // InDoubt reports whether the job's action may have taken effect through a transaction that was never recorded.
 func (j Job) InDoubt() bool { return j.Firing != nil && j.Firing.Doubt != "" }
 
-// Unsettled reports whether the outcome of the job's firing is unknown. Such a firing does not fail.
+// Unsettled reports whether the outcome of the job's firing (current run) is unknown. Such a firing does not fail.
 func (j Job) Unsettled() bool { return j.InDoubt() || j.Firing != nil && j.Firing.Tx != nil }
 
 // DoubtExpires reports whether the job's firing is in doubt but may be skipped once it is late. That is the case if it
@@ -65,11 +65,11 @@ func (s *State) markInDoubt(j *Job, e Entry, reason string) {
 	s.addHistory(e, "job.in_doubt", j.Spec.ID, "firing %d: %s", j.NextFiring(), reason)
 }
 
-// markPossibleRepeats marks every firing that the lost members may have run. That includes command and worker jobs:
-// they simply run again, but an action that follows them must not. Attempts may still be running. If an earlier mark is
-// unresolved, its period is extended.
+// markPossibleRepeats marks every firing that may have run in the lost part of the log, even if it has a running
+// attempt. Command and worker jobs simply run again, but are marked because an action that follows them must not. If an
+// earlier mark is unresolved, its period is extended.
 //
-// A cluster that is held at version 6 cannot store the marks, so it disables the affected actions instead.
+// A cluster still at entry version 6 cannot store the marks, so it disables the affected actions instead.
 func (s *State) markPossibleRepeats(e Entry, lost Unrecorded) {
 	canProve, live, before := s.useVersion(proofSince), s.useVersion(outageSince), s.Jobs
 	if live {
@@ -110,7 +110,7 @@ func (s *State) markPossibleRepeats(e Entry, lost Unrecorded) {
 	}
 }
 
-// BoundLostLog tells a job with a block-based schedule which blocks the lost members cannot have seen. Version 7.
+// BoundLostLog sets LostLog.Head, a block newer than the lost log, for a job with a block-based schedule. Version 7.
 type BoundLostLog struct {
 	ID   string  `json:"id"`
 	Lost LostLog `json:"lost"`

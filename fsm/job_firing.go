@@ -40,7 +40,7 @@ type Firing struct {
 
 	// Version 7.
 	Doubt   string `json:"doubt,omitempty"`   // why its action may have taken effect; nothing is signed while it is set
-	Settled bool   `json:"settled,omitempty"` // the operator has confirmed that it did not take effect
+	Settled bool   `json:"settled,omitempty"` // the operator confirmed that the action had no effect
 
 	// Marked is the index at which the action was last marked as a possible repeat while in progress [J6]. Version 9.
 	Marked uint64 `json:"marked,omitempty"`
@@ -55,7 +55,7 @@ type Piece struct {
 
 	Attempt  *Attempt `json:"attempt,omitempty"`  // the running one
 	Failures int      `json:"failures,omitempty"` // failed or lost attempts
-	Laters   int      `json:"laters,omitempty"`   // consecutive attempts that ended with "later"
+	Laters   int      `json:"laters,omitempty"`   // consecutive attempts that ended with EndLater
 	Ended    int64    `json:"ended,omitempty"`    // Unix ms: when its last attempt, or the previous piece's, ended
 	FailedOn string   `json:"failed_on,omitempty"`
 }
@@ -238,7 +238,7 @@ func (c FireJob) apply(s *State, e Entry) error {
 	j.Firing = &Firing{Trigger: t, Started: e.At, Text: c.Skip}
 	s.displace(&j, e.At, t, c.Displaced)
 	canProve := j.NeedsProof() && s.useVersion(proofSince)
-	if canProve && j.Spec.When.After != 0 { // if this firing ends without proof, the next one still needs proof
+	if canProve && j.Spec.When.After != 0 { // the next firing needs proof [J6] too, unless this one gets it
 		j.Fired = fired
 	}
 	if c.Skip == "" {
@@ -279,7 +279,7 @@ func (c FireJob) consumeTrigger(j *Job, e Entry) (Trigger, error) {
 		return t, nil
 	case when.After != 0 && (j.Succeeded == 0 || e.At >= j.Succeeded+when.After),
 		when == JobSchedule{} && j.Spec.HasRange():
-		if j.Lost.Until != 0 { // whatever its outcome, the next firing is not a repeat
+		if j.Lost.Until != 0 { // however this firing ends, the next is not a repeat
 			j.Fired = e.At
 		}
 		return Trigger{Kind: TriggerSchedule, At: e.At}, nil

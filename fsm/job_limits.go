@@ -31,7 +31,7 @@ const (
 	maxFileFaults = 8 // per member
 
 	// announceInterval is the minimum time between a job's job.failing lines, in ms. Without it, a job that fails every
-	// other second would flush the history.
+	// other second would flood the history.
 	announceInterval = 10 * 60 * 1000
 )
 

@@ -8,11 +8,11 @@ import (
 // outageSince is the entry version that introduced State.Continuity.
 const outageSince = 9
 
-// Continuity is a leader's last confirmation that the jobs were marked as possible repeats for every gap in the log
-// [J7].
+// Continuity is a leader's last confirmation that every gap in the log has been handled by marking the jobs as possible
+// repeats [J7].
 type Continuity struct {
 	At     int64             `json:"at"`     // Unix ms; 0 if never confirmed
-	Voters map[string]string `json:"voters"` // by member: the incarnation that had this log
+	Voters map[string]string `json:"voters"` // by member: the manager process that held this log
 }
 
 // ConfirmLog renews State.Continuity. Version 9.
@@ -20,7 +20,7 @@ type ConfirmLog struct {
 	Previous int64             `json:"previous,omitempty"` // the Continuity.At that it replaces
 	Voters   map[string]string `json:"voters"`
 	// Outage is set if the cluster was down at some point after Previous. Its hosts may have been restored from VM
-	// snapshots, so the jobs are marked.
+	// snapshots, so the jobs are marked as possible repeats.
 	Outage bool `json:"outage,omitempty"`
 }
 
@@ -87,8 +87,8 @@ func (s *State) MajorityStarted() int64 {
 	return starts[(len(starts)-1)/2]
 }
 
-// markOverdueActions marks the actions that were due before a majority of the managers started. If the log was never
-// confirmed, that startup may have ended an outage.
+// markOverdueActions marks as possible repeats the actions due before a majority of the managers started. If the log
+// was never confirmed, that startup may have ended an outage.
 func (s *State) markOverdueActions(e Entry) {
 	restarted, before := min(s.MajorityStarted(), e.At), s.Jobs
 	for id := range before {

@@ -5,15 +5,14 @@ import (
 )
 
 // proofSince is the first entry version in which an action marked as a possible repeat may try to prove that it never
-// ran. Before that, it is immediately in doubt.
+// ran. In older versions, it waits for the operator.
 const proofSince = 8
 
-// unprovenSince is the first entry version in which a job's followers need their own proof, unless the chain shows that
-// the job never ran.
+// unprovenSince is the first entry version that supports Job.Unproven.
 const unprovenSince = 10
 
-// foundingSince is the first entry version to assume that an earlier cluster may have signed until this one was
-// founded.
+// foundingSince is the first entry version to assume that an earlier cluster may have run jobs right up to this one's
+// creation.
 const foundingSince = 11
 
 // Unrecorded is a period that the log has no record of, in Unix ms. Since is 0 if its start is unknown.
@@ -22,7 +21,7 @@ type Unrecorded struct {
 	Until int64 `json:"until"`
 }
 
-// followedBy returns next, merged with u if the members had no time to offer their job files in between.
+// followedBy returns next, merged with u if the members had no time to submit their job files between the two.
 func (u Unrecorded) followedBy(next Unrecorded) Unrecorded {
 	if next.Since > u.Until+inclusionWindow {
 		return next
@@ -98,8 +97,9 @@ func (s *State) lostSince(j Job) int64 {
 	return since
 }
 
-// markPreexistingJob marks a new job whose file is older than what the log covers. An earlier cluster, or members lost
-// in a recovery, may have fired it [J6]. Only After and AtBlock schedules can be due immediately.
+// markPreexistingJob marks a new job as a possible repeat if its file predates the period that the log covers. An
+// earlier cluster, or members lost in a recovery, may have fired it [J6]. Only After and AtBlock schedules can be due
+// immediately.
 func (s *State) markPreexistingJob(j *Job, e Entry) {
 	when := j.Spec.When
 	if when.After == 0 && when.AtBlock == 0 {
@@ -155,7 +155,7 @@ func (s *State) SpanOfDoubt(j Job) Unrecorded {
 func (s *State) afterLastTransaction(j Job) int64 {
 	for _, r := range slices.Backward(j.Results) {
 		if r.Outcome == JobDone || r.Outcome == JobUnneeded {
-			// A later transaction, or one that the operator has resolved, says nothing about the lost part of the log.
+			// A transaction after the gap, or one resolved by the operator, says nothing about the gap.
 			betweenGaps := s.Continuity.At != 0 && r.Ended > j.LostSince
 			if r.Block != 0 && j.Succeeded <= j.Lost.Until && !betweenGaps {
 				return j.Succeeded + 1

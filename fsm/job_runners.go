@@ -12,7 +12,7 @@ type Worker struct {
 	Actor  string   `json:"actor,omitempty"`  // its token, from the entry
 	Via    string   `json:"via"`              // the member that it contacted
 	Seen   int64    `json:"seen"`             // Unix ms; renewed about once a minute
-	Served uint64   `json:"served,omitempty"` // log index of its last attempt; the lowest goes next
+	Served uint64   `json:"served,omitempty"` // log index of its last attempt; the lowest gets work first
 	// Ended is the report that ended its last attempt. It lets the worker resend a report whose response was lost.
 	Ended LastReport `json:"ended,omitzero"`
 }

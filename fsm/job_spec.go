@@ -25,7 +25,7 @@ type JobSpec struct {
 	Kind JobKind     `json:"kind"`
 	When JobSchedule `json:"when,omitzero"`
 
-	Jitter  int64 `json:"jitter,omitempty"`   // largest random delay of a scheduled firing
+	Jitter  int64 `json:"jitter,omitempty"`   // largest random delay of a scheduled firing (run)
 	Late    int64 `json:"late,omitempty"`     // delay after which a firing is missed; 0 means at the next due time
 	CatchUp bool  `json:"catch_up,omitempty"` // run a missed firing once, later; otherwise skip it
 
@@ -46,7 +46,7 @@ type JobSpec struct {
 
 	MoreActions []ActionSpec `json:"more_actions,omitempty"` // after Action, in the same transaction. Version 7
 
-	Keep    int64 `json:"keep,omitempty"`    // default lifetime of an item; 0: forever
+	Keep    int64 `json:"keep,omitempty"`    // default lifetime of an Item; 0: forever
 	Removes bool  `json:"removes,omitempty"` // the job itself removes expired items that are not files on a member
 }
 
