@@ -14,9 +14,9 @@ const MaxLease = 16
 // uint64 would grant slots from 0 again, which an earlier epoch may have signed.
 const maxSlot = chain.Slot(1) << 40
 
-// Lease names the member and incarnation that may sign, and for which slots. The epoch is the fencing token and only
-// grows. Safety rests on one invariant: the slots that two epochs may *sign* never overlap. Its proof assumes nothing
-// about clocks, timeouts, pauses or partitions.
+// Lease names the member and incarnation (manager process) that may sign, and for which slots. The epoch is the fencing
+// token and only grows. Safety rests on one invariant: the slots that two epochs may *sign* never overlap. Its proof
+// assumes nothing about clocks, timeouts, pauses or partitions.
 //
 // An epoch may sign the range First..Last as set by its own committed entries. A granted range may overlap the next
 // epoch's only where the holder shrank its own range by a release or transfer after closing its gate.
@@ -43,7 +43,7 @@ type Grant struct {
 	Last        chain.Slot `json:"last"`
 	Reason      string     `json:"reason,omitempty"` // why this member was chosen, for the history
 	Details     Details    `json:"details,omitzero"` // for a failover or takeover: Cause, Lost, Reason. Version 6
-	// Rollback discards State.Final, because an operator chose a node that is missing that block. Version 7.
+	// Rollback discards the irreversible block in State.Final, since an operator chose a node without it. Version 7.
 	Rollback bool `json:"rollback,omitempty"`
 }
 
@@ -220,7 +220,6 @@ func (s *State) checkLeaseOwner(epoch uint64, incarnation string) error {
 	return nil
 }
 
-// release is the part that Release and Transfer share.
 func (s *State) release(epoch uint64, incarnation string, signed chain.Slot, block chain.Block) error {
 	if err := s.checkLeaseOwner(epoch, incarnation); err != nil {
 		return err

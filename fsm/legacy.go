@@ -10,7 +10,7 @@ import (
 // This file parses the strings that releases before entry version 6 stored in place of typed fields. No other code
 // parses them. The patterns match those releases' wording, and must not be updated when current messages change.
 
-// parseLegacyEvent returns the details of a line that has none stored.
+// parseLegacyEvent derives Details from the text of an event stored without them.
 func parseLegacyEvent(e Event) (d Details) {
 	switch e.Kind {
 	case "lease.granted", "lease.released":
@@ -70,7 +70,7 @@ func parseLegacyAlarm(name, text string) Details {
 	return d
 }
 
-// parseLegacyPart reads the text of a member's report.
+// parseLegacyPart derives a Cause from Part.Text.
 func parseLegacyPart(text string) Cause {
 	switch {
 	case text == "waits: it holds the lease":

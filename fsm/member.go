@@ -12,9 +12,9 @@ type Member struct {
 	P2P         string `json:"p2p,omitempty"`               // node's host:port, to tell members from other peers [L7]
 	Priority    int    `json:"priority,omitempty"`          // higher is preferred as holder
 	NoFailover  bool   `json:"nofailover,omitempty"`        // never chosen automatically; a planned handoff may name it
-	Witness     bool   `json:"witness,omitempty"`           // only votes; prefer HasNode and MaySign
+	Witness     bool   `json:"witness,omitempty"`           // only votes; check it with HasNode or MaySign
 	Maintenance bool   `json:"maintenance,omitempty"`       // not a candidate while set
-	Until       int64  `json:"maintenance_until,omitempty"` // Unix ms: automatic end; 0: none. Version 5
+	Until       int64  `json:"maintenance_until,omitempty"` // Unix ms: when it ends; 0: never. Version 5
 	// Paused means an operator moved production away; the member is not a candidate until resumed. Version 5.
 	Paused       bool     `json:"paused,omitempty"`
 	EntryVersion uint32   `json:"entry_version"`            // highest supported, capped at State.VersionInUse
@@ -40,7 +40,6 @@ func (m Member) HasNode() bool { return !m.Witness }
 // MaySign reports whether the member's role allows it to hold the lease.
 func (m Member) MaySign() bool { return !m.Witness && !m.Reader && !m.Relay }
 
-// cannotSignError explains why the member cannot be given the lease.
 func (m Member) cannotSignError() error {
 	if m.Relay {
 		return errNoProducer()
@@ -154,7 +153,7 @@ func (c PutMember) apply(s *State, e Entry) error {
 	}
 	s.Members, s.Lost = withMember(s.Members, m), without(s.Lost, m.ID)
 	if !known {
-		s.Invites = dropInvites(s.Invites, unusedInviteOf(m.ID)) // an existing member needs no unused invite
+		s.Invites = dropInvites(s.Invites, unusedInviteOf(m.ID)) // it no longer needs an invite
 	}
 	switch {
 	case !known:

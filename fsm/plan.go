@@ -128,7 +128,7 @@ func (p Plan) check(s *State) error {
 		t.Limit = MaxTask
 	}
 	if p.verifiesOneKind() {
-		t.Copies = "" // here it only filters the backups to verify
+		t.Copies = "" // in a verify plan, it only selects the backups
 	}
 	return s.validateTaskFields(p.Name, t)
 }
@@ -254,7 +254,7 @@ func (c FirePlan) apply(s *State, e Entry) error {
 	return nil
 }
 
-// hasNextDue reports whether the entry's next due time exists and is after the current one.
+// hasNextDue reports whether c sets a later due time or block.
 func (p Plan) hasNextDue(c FirePlan) bool {
 	if p.Blocks != 0 {
 		return c.NextBlock > p.DueBlock && c.Next == 0
@@ -281,7 +281,7 @@ func (p Plan) start(c StartOperation, s *State, e Entry) error {
 	return c.start(s, e, p.ID)
 }
 
-// sameTask reports whether two tasks are the same request, and neither avoids any member.
+// sameTask reports whether two tasks are the same request, and both have an empty Avoid list.
 func sameTask(a, b Task) bool {
 	return a.Member == b.Member && a.Repository == b.Repository && a.Copies == b.Copies && a.Backup == b.Backup && a.Trial == b.Trial &&
 		a.Downtime == b.Downtime &&

@@ -9,9 +9,9 @@ import (
 	"roundtable/chain"
 )
 
-// Recovery describes how a cluster that lost its majority continues with one survivor (docs/design/cluster.md).
+// Recovery describes how a cluster that lost its majority continues with one member (docs/design/cluster.md).
 type Recovery struct {
-	By   string   // the survivor
+	By   string   // the surviving member
 	Lost []string // the other members; their nodes are off
 	At   int64    // Unix ms, the survivor's clock
 	// Beyond is the last slot that the lost members may have signed. The survivor's log lacks whatever they committed
@@ -20,13 +20,13 @@ type Recovery struct {
 }
 
 // Recovered returns the state from which the survivor continues. A log entry cannot do this, since it would need a
-// quorum. The survivor becomes a voter. The lost members are removed, and can rejoin with an empty log; only
-// unconfirmed members are banned.
+// quorum. The survivor becomes a voter. The lost members are removed, and can rejoin with an empty log; only those
+// that are Unconfirmed are banned.
 //
 // The lease is fenced by a new released epoch without a holder, covering every slot that the lost members may have
-// signed. So no older lease can be extended or transferred, and the next grant starts after those slots. Actions that
-// the lost members may have sent are marked as possible repeats [J6]. Repeating a recovery has no effect except to
-// extend the ranges if Beyond is later.
+// signed. So no older lease can be extended or transferred, and the next grant starts after those slots. Jobs whose
+// actions the lost members may have sent are marked as possibly run already [J6]. Repeating a recovery only extends
+// the ranges, if Beyond is later.
 func (s *State) Recovered(r Recovery) *State {
 	next := *s
 	members, lost := map[string]Member{}, maps.Clone(s.Lost)

@@ -73,7 +73,7 @@ func classOf(e Event) retentionClass {
 	return classWarning
 }
 
-// appendRetaining appends to a copy of the history, and retains or drops the line that is no longer recent.
+// appendRetaining appends to a copy of the history, and applies retention to the line that is no longer recent.
 func appendRetaining(history []Event, line Event) []Event {
 	n := len(history) + 1 - maxHistory // lines before the recent ones
 	switch {
@@ -85,7 +85,7 @@ func appendRetaining(history []Event, line Event) []Event {
 	return slices.Concat(retain(history[:n]), history[n:], []Event{line})
 }
 
-// retention selects which old lines to keep, by index.
+// retention tracks the lines to keep, by index.
 type retention struct {
 	lines   []Event
 	details []Details
@@ -146,7 +146,7 @@ func (r *retention) dropRecounted() {
 }
 
 // keepAlarms keeps up to limit alarms. It drops the oldest alarm that has a newer duplicate, or else the oldest of the
-// most frequent kind. So a flood evicts only its own kind, and no alarm reappears because its successor was dropped.
+// most frequent kind. So a flood evicts only its own kind, and a superseded alarm never becomes the latest again.
 func (r *retention) keepAlarms(lines []int, limit int) {
 	type identity struct {
 		kind, subject string

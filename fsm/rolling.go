@@ -20,7 +20,7 @@ const (
 const (
 	StepQueued   = "queued"         // leader: waits for another operation
 	StepStage    = "stage"          // members: version is installed and verified
-	StepTrigger  = "await trigger"  // members: wait for any to see a block, protocol feature or table row
+	StepTrigger  = "await trigger"  // members: wait until one sees a block, protocol feature or table row
 	StepSnapshot = "chain snapshot" // member: before the first node is stopped
 	StepRestart  = "restart"        // member: stop, start, health check
 	StepSwitch   = "switch"         // member: like restart, with another version
@@ -52,26 +52,25 @@ type Roll struct {
 	Upgrade  *Upgrade          `json:"upgrade,omitempty"`
 	Configs  map[string]string `json:"configs,omitempty"`   // of a rollout: configuration hash for each member
 	TakeOver bool              `json:"take_over,omitempty"` // the member restarted last becomes the producer
-	// OnEvidence makes a rollout mark a configuration as refused only if there is evidence against it, not after every
-	// failure. Version 8.
+	// OnEvidence makes a failed rollout mark a configuration as refused only if there is evidence against it. Version 8.
 	OnEvidence bool `json:"on_evidence,omitempty"`
 	// Downtime lets the operation stop the cluster's only node, even if it holds the lease. Version 8.
 	Downtime bool `json:"downtime,omitempty"`
 
 	// The remaining fields are set by the state machine.
 
-	// Before holds each member's desired and actual state. It is recorded at the start, and again before that member's
-	// step.
+	// Before holds each member's desired and actual state, recorded at the start and again before that member's step.
 	Before map[string]Home `json:"before,omitempty"`
 	Done   []string        `json:"done,omitempty"`   // finished members in order, until their rollback starts
 	Undone []string        `json:"undone,omitempty"` // members that were rolled back
 	Fault  string          `json:"fault,omitempty"`  // why it failed; once set, the operation only rolls back
 	Cancel bool            `json:"cancel,omitempty"` // an operator asked to stop after the current member
-	// Overlaid is Cluster.Overlaid at the start of a rollout, if the rollout applies that overlay.
+	// Overlaid is the revision of the cluster-wide config.ini overlay (Cluster.Overlaid) at the start of a rollout, if
+	// the rollout applies that revision.
 	Overlaid  uint64            `json:"overlaid,omitempty"`
 	Crashed   map[string]string `json:"crashed,omitempty"`   // finished members whose nodes crashed later, and how. Version 9
 	Discarded uint64            `json:"discarded,omitempty"` // index at which a failure reverted the overlay. Version 9
-	Verdict   *Verdict          `json:"verdict,omitempty"`   // why its change failed the trial. Version 10
+	Verdict   *Verdict          `json:"verdict,omitempty"`   // why the change proved unstable (see Trial). Version 10
 }
 
 // Upgrade selects the version, the time and how failures are handled.
@@ -105,7 +104,7 @@ type Part struct {
 	Ended       int64  `json:"ended,omitempty"`   // Unix ms; 0: running
 	Fault       string `json:"fault,omitempty"`   // why it failed
 	Summary     string `json:"summary,omitempty"` // Fault without its hint and the node's output, if it has them. Version 6
-	Cause       Cause  `json:"cause,omitempty"`   // typed form of Text; read it through Has. Version 6
+	Cause       Cause  `json:"cause,omitempty"`   // typed form of Text; read it with Part.Has. Version 6
 }
 
 // Rolling reports whether o is a rolling operation.
@@ -165,7 +164,7 @@ func (s Step) Part(member string) (Part, bool) {
 
 func stepStopsNodes(step string) bool { return opstep.Of(step).Stops }
 
-// hasFailed reports whether the step failed: a part has failed, or the deadline passed before all ended.
+// hasFailed reports whether a part failed or is unfinished, as after a missed deadline.
 func (s Step) hasFailed() bool { return s.Faults() != "" || !s.Over() }
 
 // Working returns the operation whose current step may have stopped a member's node.

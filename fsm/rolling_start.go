@@ -48,7 +48,7 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 			return ErrAsked.with("a configuration is given for a member that does not take part")
 		}
 		if !slices.ContainsFunc(r.Members, func(id string) bool { return s.Homes[id].Runs.Overlaid != s.Cluster.Overlaid }) {
-			r.Overlaid = s.Cluster.Overlaid // otherwise the rollout is for an earlier overlay and does not test this one
+			r.Overlaid = s.Cluster.Overlaid // otherwise this rollout tests an earlier config.ini overlay
 		}
 	}
 	if u := r.Upgrade; u != nil {
@@ -137,8 +137,8 @@ func (s *State) WaitsFor(o Operation) (Operation, bool) {
 }
 
 // blocker returns the operation that a new or queued rolling operation has to wait for. An upgrade waits for another
-// upgrade; a restart or rollout waits for any operation that may stop nodes or move production; both wait for earlier
-// queued ones of their kind. A backup operation blocks them only while it has a node stopped.
+// upgrade; a restart or rollout waits for any operation that may stop nodes or move production; each also waits for
+// operations of its kind that were queued earlier. A backup operation blocks only while it has a node stopped.
 func (s *State) blocker(o Operation) (Operation, bool) {
 	for _, other := range s.RunningOperations() {
 		if other.Task != nil && !other.Disruptive() {

@@ -60,7 +60,7 @@ type TurnOperation struct {
 	Step     string   `json:"step"`
 	Members  []string `json:"members,omitempty"` // members that perform the step; empty means the leader
 	Deadline int64    `json:"deadline"`          // Unix ms
-	Fault    string   `json:"fault,omitempty"`   // reason for the rollback; with StepUndo, and with StepHandOver before it
+	Fault    string   `json:"fault,omitempty"`   // why it rolls back; set for StepUndo and a StepHandOver before it
 	Why      string   `json:"why,omitempty"`     // why a task's member was chosen; set on its first step. Version 4
 }
 

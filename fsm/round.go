@@ -82,9 +82,8 @@ func (PutWindow) Kind() string { return "round.window" }
 
 func (c PutWindow) minVersion() uint32 { return versionIf(5, c.Window.Slots != "") }
 
-// A round that is up to staleRoundWindows (a minute) behind the stored one is refused as a delayed proposal. An older
-// one is accepted: it means that the previous proposer's clock was ahead, and the round must not freeze until real time
-// catches up.
+// A round that is up to staleRoundWindows (a minute) behind the stored one is refused as delayed. One that is further
+// behind is accepted: the previous proposer's clock was ahead, and the round must not freeze until time catches up.
 const staleRoundWindows = 10
 
 func (c PutRound) apply(s *State, e Entry) error {

@@ -1,6 +1,6 @@
 package fsm
 
-// standstillTTL is how long a turn lasts unless renewed, in ms, so that a dead member cannot block the others for long.
+// standstillTTL is how long a Standstill lasts unless renewed, in ms, so a dead member cannot block others for long.
 const standstillTTL = 15_000
 
 // Standstill is a member's turn to write a local chain snapshot, during which its node processes no blocks. Only one
@@ -9,7 +9,7 @@ type Standstill struct {
 	Member string `json:"member"`
 	Since  int64  `json:"since"`            // Unix ms
 	Until  int64  `json:"until"`            // when it expires, or when it ended
-	Halted bool   `json:"halted,omitempty"` // the halt is too long for the member to get the lease
+	Halted bool   `json:"halted,omitempty"` // the node halts for so long that it must not get the lease
 	Ended  bool   `json:"ended,omitempty"`
 }
 
@@ -75,14 +75,14 @@ func (s *State) MayStandStill(member string, at int64) error {
 }
 
 // waitsForHandoff reports whether a backup cannot stop its member's node, because that member has become the holder.
-// Such a backup must not block the holder's turn, since that turn moves production away.
+// Such a backup must not block the holder's Standstill, which moves production to another member.
 func (s *State) waitsForHandoff(o Operation) bool {
 	return o.Kind == KindBackup && o.Current().Name == StepPrepare && s.Lease.Open() && s.Lease.Holder == o.Task.Member &&
 		!s.MayInterrupt(o)
 }
 
-// needsNodes reports whether an operation stops or halts a node, or may do so with its next entry. Including the latter
-// ensures that no turn can begin after an operation's planner has checked that none is active.
+// needsNodes reports whether an operation stops or halts a node, or may do so with its next entry. The latter keeps
+// a Standstill from beginning after the proposer of that entry has checked that none is active.
 func (o Operation) needsNodes() bool {
 	if o.Task != nil && !o.usesNodeData() {
 		return false

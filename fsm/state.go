@@ -60,7 +60,7 @@ type State struct {
 	// Entry version 5, which also added fields to Cluster, Member, Round and Event.
 
 	Handoffs map[string]PlannedHandoff `json:"handoffs,omitempty"` // planned ones, by id, bounded
-	Yielded  *Yielded                  `json:"yielded,omitempty"`  // nil while production is ours
+	Yielded  *Yielded                  `json:"yielded,omitempty"`  // set while a node outside the cluster produces
 
 	// Entry version 6.
 
@@ -70,13 +70,13 @@ type State struct {
 
 	// Entry version 7.
 	Final      chain.Block `json:"final,omitzero"`      // our newest block that a holder has seen become irreversible [L17]
-	Standstill Standstill  `json:"standstill,omitzero"` // the current or last turn
+	Standstill Standstill  `json:"standstill,omitzero"` // the current or last pause for a local chain snapshot
 
 	// Entry version 8.
-	Unrecorded Unrecorded `json:"unrecorded,omitzero"` // what the last recovery or outage may have lost
+	Unrecorded Unrecorded `json:"unrecorded,omitzero"` // the period that the last recovery or outage left unlogged
 
 	// Entry version 9.
-	LostLeaseEnd chain.Slot `json:"lost_lease_end,omitempty"` // the last slot that a lost history may have leased [S15]
+	LostLeaseEnd chain.Slot `json:"lost_lease_end,omitempty"` // last slot that an abandoned raft log may have leased [S15]
 	Continuity   Continuity `json:"continuity,omitzero"`
 	// Decisions are operations evicted from Operations that later rules still need, oldest first (decisions.go).
 	Decisions []Operation `json:"decisions,omitempty"`
@@ -92,7 +92,7 @@ type Request struct {
 	Refusal *Refusal `json:"refusal,omitempty"`
 }
 
-// New returns the empty state that every log starts from.
+// New returns the initial, empty state.
 func New() *State { return &State{Members: map[string]Member{}} }
 
 // clip truncates text to maxText bytes at a rune boundary, because a partial rune would not survive a raft snapshot.

@@ -14,7 +14,7 @@ const (
 const (
 	StepPrepare = "prepare" // while the node runs: store append-only files to shorten its downtime
 	StepCopy    = "copy"    // node is stopped, copied, started and checked
-	StepStore   = "store"   // the rest is stored, read back and committed
+	StepStore   = "store"   // remaining files are stored, read back and committed
 	StepFetch   = "fetch"   // the backup is downloaded next to the node's data, which stays untouched
 	StepReplace = "replace" // stop the node, move its data aside, start on the backup, check
 	StepCheck   = "check"
@@ -49,7 +49,7 @@ type Task struct {
 	Avoid      []string `json:"avoid,omitempty"`   // members to choose last, because they failed before
 	Keep       int64    `json:"keep,omitempty"`    // for a backup: lifetime in ms from its end; 0: left to retention
 	Limit      int64    `json:"limit"`             // ms that a step may take
-	// Prompt exempts an automatic restore from the hourly limit, unless the member has had several that day. Version 8.
+	// Prompt exempts an automatic restore from the hourly limit, up to maxPromptRestores a day. Version 8.
 	Prompt bool `json:"prompt,omitempty"`
 	// Downtime lets the operation stop the cluster's only node, even if it holds the lease. Version 8.
 	Downtime bool `json:"downtime,omitempty"`
@@ -79,8 +79,8 @@ const (
 	CopiesData     = "data"     // the node's data folder
 )
 
-// nextTaskSteps maps each step to the next, by the operation's kind. Where there are two, the first is for data, the
-// second for a chain snapshot.
+// nextTaskSteps maps each step to the next, by the operation's kind. Where two are listed, the first is for a data
+// backup, the second for a chain snapshot.
 var nextTaskSteps = map[string]map[string][]string{
 	KindBackup: {
 		StepQueued: {StepValidate}, StepValidate: {StepPrepare, StepSnapshot},
@@ -139,7 +139,6 @@ func (s *State) taskBlocker(o Operation) (Operation, bool) {
 	return Operation{}, false
 }
 
-// busyError returns the refusal for an operation that o blocks.
 func (o Operation) busyError() error {
 	return busyError("%s %d, at step %q", o.Kind, o.ID, o.Current().Name)
 }

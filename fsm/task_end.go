@@ -1,7 +1,7 @@
 package fsm
 
-// reportTask applies a member's report to the catalogue. This is the only place where a new backup becomes done: its
-// own operation is at StepStore, and the member's current process reports that it was stored, read back and committed.
+// reportTask applies a member's report to the catalogue. A new backup becomes BackupDone only here, when its
+// operation is at StepStore and the member's current process reports that it was stored, read back and committed.
 func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 	t, step := o.Task, o.Current()
 	good := c.Ended && c.Fault == ""
@@ -44,8 +44,8 @@ func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 	return nil
 }
 
-// markSuspect marks the other backups of a repository as suspect when one is damaged, since they may share packs. No
-// newer backup references them until they are verified; otherwise the damage would spread to every later backup.
+// markSuspect marks the other backups of a repository as suspect when one is damaged, since they may share data.
+// No newer backup references them until they are verified; otherwise the damage would spread to every later backup.
 func (s *State) markSuspect(damaged Backup) {
 	for id, b := range s.Backups {
 		if id != damaged.ID && b.Repository == damaged.Repository && b.State == BackupDone && !b.Suspect {

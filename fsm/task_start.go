@@ -74,7 +74,6 @@ func (s *State) checkCreateBackup(t Task) error {
 	return nil
 }
 
-// checkReadBackup validates a restore or verification.
 func (s *State) checkReadBackup(kind string, t Task) error {
 	b, known := s.Backups[t.Backup]
 	switch {
@@ -123,7 +122,7 @@ func (s *State) restoresInLastDay(member string, at int64) (count int) {
 }
 
 // MayRestorePromptly reports whether a member's next automatic restore can use Task.Prompt. Before entry version 9, the
-// last restore in the budget is accepted but never starts, because its first step counts it again.
+// last of the maxPromptRestores is accepted but never starts, because the check at its first step counts it too.
 func (s *State) MayRestorePromptly(member string, at int64) bool {
 	return s.VersionInUse() >= decisionsSince || s.restoresInLastDay(member, at)+1 < maxPromptRestores
 }

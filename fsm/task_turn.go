@@ -90,8 +90,8 @@ func (s *State) checkTaskMember(o Operation, step, id string) error {
 		return ErrMember.with("%q", id)
 	case o.Task.Member != "" && o.Task.Member != id:
 		return ErrStep.with("this operation must run on %q", o.Task.Member)
-	// A restore ignores the unusable lease of a dead process, since there may be no other node. StepStore is allowed on
-	// a member that has become the holder; that step waits until the lease has moved (package operations).
+	// A restore ignores a lease held by the member's previous process, since there may be no other node to take it.
+	// StepStore is allowed on a member that has become the holder; it waits for the lease to move (package operations).
 	case (o.usesNodeData() || o.Task.Trial) && step != StepStore && s.Lease.Open() && s.Lease.Holder == id && (o.Kind != KindRestore || s.Lease.Incarnation == m.Incarnation) &&
 		!s.MayInterrupt(o):
 		return ErrHolds.with("%q", id)

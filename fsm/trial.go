@@ -2,7 +2,7 @@ package fsm
 
 import "slices"
 
-// trialSince is the entry version that introduced Home.Trial.
+// trialSince is the entry version of Home.Trial.
 const trialSince = 10
 
 // Trial is an upgrade or reconfiguration that has yet to prove stable on a member's node. It begins when the member
@@ -15,7 +15,7 @@ type Trial struct {
 	Tag    string `json:"tag,omitempty"`
 	Config string `json:"config,omitempty"`
 
-	Failed bool `json:"failed,omitempty"` // failed here or on another node; this member is now only a last resort
+	Failed bool `json:"failed,omitempty"` // failed on this or another node; the member is now a last choice as holder
 }
 
 // EndTrial records that a member's trial is over. Version 10.
@@ -35,7 +35,7 @@ func (c EndTrial) apply(s *State, _ Entry) error {
 	return nil
 }
 
-// Verdict says how a changed node has failed its trial. Version 10.
+// Verdict says which node failed its trial, and why. Version 10.
 type Verdict struct {
 	Member string `json:"member"`
 	Reason string `json:"reason"`
@@ -120,7 +120,7 @@ func (s *State) TrialOf(member string) Trial {
 	return Trial{}
 }
 
-// beginTrial is called after a member reports on its step.
+// beginTrial starts a member's trial if its step changed the node.
 func (s *State) beginTrial(id uint64, member string) {
 	o, _ := s.Operation(id)
 	if t, ok := s.trialFrom(o, member); ok && s.useVersion(trialSince) {
@@ -128,7 +128,7 @@ func (s *State) beginTrial(id uint64, member string) {
 	}
 }
 
-// updateTrials is called when a rolling operation ends, or a node crashes with its change.
+// updateTrials sets or clears Trial.Failed when a rolling operation ends, or a node that it changed crashes.
 func (s *State) updateTrials(o Operation) {
 	changed := slices.ContainsFunc(o.Roll.Done, func(id string) bool { return o.ChangedAt(id) != 0 })
 	handedOver := slices.ContainsFunc(o.Steps, func(step Step) bool { return step.Name == StepHandOver })

@@ -23,7 +23,7 @@ func (s *State) Understood(c Command) error {
 		return finalize.checkIncarnations(s)
 	}
 	needs := Needs(c)
-	if needs <= max(MinEntryVersion, s.Level) { // older versions already cannot read the log
+	if needs <= max(MinEntryVersion, s.Level) { // the log already requires this version
 		return nil
 	}
 	for _, id := range s.MemberIDs() {

@@ -91,7 +91,7 @@ func (s *State) checkNotYielded(last chain.Slot) error {
 	return nil
 }
 
-// Within returns last, or the slot before a yield begins if that is earlier.
+// Within clamps a lease's last slot to the slot before Yielded.From, if set.
 func (s *State) Within(last chain.Slot) chain.Slot {
 	if s.Yielded == nil {
 		return last
