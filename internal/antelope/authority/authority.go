@@ -1,5 +1,5 @@
-// Package authority reads an account's permissions from the chain, and decides what a key can do with them. Jobs,
-// [last_resort] and [finalizer] all check their keys here. It never sees a private key.
+// Package authority reads an account's permissions from the chain, and decides what a key can do with them. It checks
+// the keys of jobs and of the [last_resort] and [finalizer] config sections. It never sees a private key.
 package authority
 
 import (
@@ -9,8 +9,8 @@ import (
 	"roundtable/node/k1"
 )
 
-// FinalizerKeyControlsAccount is reported when the [finalizer] key works but has too much authority. Unlike the key
-// check's other problems, it does not prevent switching the finalizer key.
+// FinalizerKeyControlsAccount is reported when the [finalizer] key works but has too much authority. Unlike other
+// problems with that key, it does not prevent switching the finalizer key.
 const FinalizerKeyControlsAccount = "finalizer.key_file has a key of the account's owner or active permission"
 
 // Caller is the chain API of a nodeos.
@@ -153,7 +153,7 @@ func (a Authority) DelegatesTo(actor, permission string) bool {
 	return false
 }
 
-// maxDepth is how deeply permission references may nest: the usual max_authority_depth.
+// maxDepth is the usual max_authority_depth.
 const maxDepth = 6
 
 // SatisfiedBy reports whether the key alone reaches the threshold, directly or through the permissions of other
