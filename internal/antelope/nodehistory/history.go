@@ -17,7 +17,7 @@ type Kinds uint8
 
 // The kinds of history. The values are part of the members' reports.
 const (
-	BlockLog Kinds = 1 << iota // of a relay, from block 1
+	BlockLog Kinds = 1 << iota // a relay's block log, from block 1
 	StateHistory
 	Traces
 )
@@ -49,8 +49,7 @@ type Range struct {
 
 var unboundedRange = Range{To: math.MaxUint32}
 
-// resumableRange returns the range of blocks whose snapshots let a log that holds blocks first to last resume without a
-// gap.
+// resumableRange returns the blocks whose snapshots are compatible with a log of blocks first to last.
 func resumableRange(first, last uint32) Range { return Range{max(first, 1) - 1, last} }
 
 // Empty reports whether the range has no block.
@@ -82,7 +81,7 @@ func (h History) Allows(num uint32) bool { return !h.Kept() || h.Fit.Has(num) }
 // AllowsReplay is Allows for a replay from genesis.
 func (h History) AllowsReplay() bool { return h.Allows(1) }
 
-// AllowsBackup is Allows for a backup with that head. A data backup always replaces the logs.
+// AllowsBackup is Allows for a backup with the given head block. A data backup always replaces the logs.
 func (h History) AllowsBackup(snapshot bool, head uint32) bool {
 	return !h.Kept() || snapshot && h.Fit.Has(head)
 }
@@ -102,7 +101,7 @@ func (h History) Needs() string {
 	return "only a chain snapshot of " + h.Fit.String() + " is compatible"
 }
 
-// Loss says what happens to the history if all of the node's data is replaced. The text follows "the restore".
+// Loss says what happens to the history if all of the node's data is replaced, worded to follow "the restore".
 func (h History) Loss() string {
 	text := "sets the node's block log aside"
 	if h.Kinds&StateHistory != 0 {

@@ -7,7 +7,8 @@ import (
 )
 
 // DropBadIndexes deletes each state history index whose last entry does not match its (intact) log, and returns their
-// paths. nodeos fails on such an index, but rebuilds a missing one (fact 77). The node must be stopped.
+// paths. nodeos fails on such an index, but rebuilds a missing one (docs/design/nodeos.md, fact 77). The node must be
+// stopped.
 func DropBadIndexes(dir string) (dropped []string, err error) {
 	for _, log := range stateHistoryLogs {
 		stem := filepath.Join(dir, log.name)
