@@ -16,7 +16,7 @@ import (
 type Node struct {
 	Dirs     nodedirs.Dirs
 	Settings []nodeargs.Setting
-	// Unsure means that Settings may be incomplete. Every log that exists then counts, whether its plugin is on or not.
+	// Unsure means that Settings may be incomplete. Every existing log then counts, even if its plugin is off.
 	Unsure bool
 	Relay  bool
 }
@@ -40,7 +40,7 @@ func readINI(path string) ([]nodeargs.Setting, error) {
 	return nodeargs.ParseINI(string(text))
 }
 
-// Blocks describes a block log with its retained strides.
+// Blocks describes a block log, including its retained files.
 type Blocks struct {
 	First, Last uint32 // 0: unknown, or there are none
 	Pruned      bool

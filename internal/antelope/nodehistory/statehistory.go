@@ -18,7 +18,7 @@ import (
 // stateHistoryLogs lists the state history plugin's logs and the options that enable them.
 var stateHistoryLogs = []struct {
 	option, name string
-	recreated    bool // nodeos recreates it if a replay begins before Savanna, so it may start later
+	recreated    bool // the log may start after the snapshot: nodeos recreates it in a replay from before Savanna
 }{
 	{"trace-history", "trace_history", false},
 	{"chain-state-history", "chain_state_history", false},
@@ -26,7 +26,7 @@ var stateHistoryLogs = []struct {
 }
 
 // readStateHistory returns the range of blocks whose snapshots are compatible with the named log, including its
-// retained strides.
+// retained files.
 func readStateHistory(dirs nodedirs.Dirs, name string) (Range, error) {
 	names, err := list(dirs.RetainedHistory)
 	if err != nil {
@@ -54,7 +54,7 @@ const (
 	entryHeader = 8 + 32 + 8 // magic, block id, size of the payload
 	entryMagic  = 0xc35d5000 // the upper half of the magic
 	prunedFlag  = 1 << 16    // in the magic of the first entry
-	// maxScannedEntries bounds the entries that are read one by one. Stopping early only makes a log seem shorter.
+	// maxScannedEntries limits a sequential scan. Stopping early only makes a log seem shorter.
 	maxScannedEntries = 100_000
 )
 
@@ -63,7 +63,6 @@ type logFile struct {
 	size int64
 }
 
-// entry is a complete entry of a logFile.
 type entry struct {
 	num    uint32
 	end    int64 // where the next one begins

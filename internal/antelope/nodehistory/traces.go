@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// The format of a slice's index (fact 70): a version, then entries that each begin with their kind.
+// The index format of a trace slice (fact 70): a version, then entries that each begin with their kind.
 const (
 	traceVersion = 1
 
@@ -35,7 +35,7 @@ func lastTrace(dir string) (uint32, error) {
 	return 0, errNoBlocks // nodeos serves only what an index lists
 }
 
-// firstTrace returns the first block of the oldest slice, although its traces may begin later. It returns 0 if there is
+// firstTrace returns the start of the oldest slice's block range; its traces may begin later. It returns 0 if there is
 // no slice, or the folder is unreadable.
 func firstTrace(dir string) uint32 {
 	names, _ := list(dir)
