@@ -45,8 +45,8 @@ func isNodeos(pid int) bool {
 	})
 }
 
-// Bypass sends signals directly to a wrapped nodeos, for one run. The zero value is ready to use, and safe for
-// concurrent use.
+// Bypass sends signals directly to a wrapped nodeos. Use one per nodeos run. The zero value is ready to use, and safe
+// for concurrent use.
 type Bypass struct {
 	mu       sync.Mutex
 	stopping *os.Process // remembered, since nodeos still writes files after closing its state
