@@ -20,7 +20,7 @@ const SettingWaits = "setting_waits"
 // NodeStranded is the alert code for a node whose peers probably no longer have the blocks that it needs.
 const NodeStranded = "node_stranded"
 
-// ChoreTime is the maintenance allowance: the time allowed for a reboot, or for the next step of other planned work.
+// ChoreTime is the time allowed for a reboot, or for the next step of other planned maintenance.
 const ChoreTime = 10 * time.Minute
 
 // Type holds the properties shared by all alerts with one code.
@@ -63,8 +63,7 @@ type Type struct {
 // RuleFor returns the Prometheus alert that corresponds to this type and subject, if there is one.
 func (t Type) RuleFor(subject string) string { return cmp.Or(t.RuleBySubject[subject], t.Rule) }
 
-// KeyMember returns the member that is part of an alert's identity. The identity must not change while the cause
-// persists.
+// KeyMember returns the member to use in an alert's key, which must not change while the cause persists.
 func KeyMember(a wire.Alert) string {
 	if Of(a.Code).Roams {
 		return ""

@@ -26,8 +26,8 @@ func follows(effect, cause string) bool {
 	})
 }
 
-// Covers reports whether an alert may be folded under another: nothing is hidden behind an info alert or a less severe
-// one, and an alert that needs a separate action is never hidden.
+// Covers reports whether an alert may be grouped under its cause. Nothing is hidden behind an info alert or a less
+// severe one, and an alert that needs a separate action is never hidden.
 func Covers(cause, effect wire.Alert) bool {
 	asSevere := cause.Severity == wire.Critical || cause.Severity == wire.Warning && effect.Severity != wire.Critical
 	return asSevere && Explains(cause, effect) && (!NeedsAction(effect) || effect.Hint == cause.Hint)
@@ -35,8 +35,8 @@ func Covers(cause, effect wire.Alert) bool {
 
 var readOnlyCmd = regexp.MustCompile(`^roundtable (\w+ (show|list)|status|members|operations|history|logs|doctor)\b`)
 
-// NeedsAction reports whether an alert's rule has supplied a specific command that fixes it. The default hint in
-// alerts.toml does not count: it is general advice, and fixing the cause makes it unnecessary.
+// NeedsAction reports whether an alert's hint is a specific command that fixes it. The default hint in alerts.toml does
+// not count: it is general advice, and fixing the cause makes it unnecessary.
 func NeedsAction(a wire.Alert) bool {
 	declared := strings.ReplaceAll(Of(a.Code).Hint, "MEMBER", a.Member)
 	isDeclared := declared != "" && strings.HasPrefix(a.Hint, declared) // a cluster flag may have been appended
