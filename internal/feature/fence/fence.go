@@ -1,10 +1,10 @@
-// Package fence decides when each side of a recovery may start signing, if the two sides share nothing but the chain.
-// docs/design/cluster.md has the reasoning, and fsm/model model-checks it.
+// Package fence decides when each of the two raft groups left by `roundtable recover` may start signing, if they share
+// only the chain. docs/design/cluster.md has the reasoning, and fsm/model model-checks it.
 package fence
 
 import "roundtable/chain"
 
-// Side is one of the two raft groups that can exist after a recovery.
+// Side is one of those groups: the recovered member's (Survivor) or the original one.
 type Side int
 
 // A side's value is the parity of the rounds in which it may start signing.
@@ -25,7 +25,7 @@ type Chain struct {
 	Round chain.Slot // the length of a round
 	// Ours reports whether a slot is ours under the schedule then in force.
 	Ours func(chain.Slot) bool
-	// Empty reports whether the window that begins with a slot is known to have no block.
+	// Empty reports whether the window starting at first is known to have no block.
 	Empty func(first chain.Slot) bool
 }
 
