@@ -92,7 +92,7 @@ func Dropped(home, previous, next string) string {
 	return Line(previous, generated.Key)
 }
 
-// Rescue saves a line returned by Dropped in File, which earlier releases do not read.
+// Rescue creates File with the line that Dropped returned. Earlier releases do not read File.
 func Rescue(home, line string) error {
 	if err := durable.Create(filepath.Join(home, File), []byte(header+line)); err != nil {
 		return err
@@ -155,7 +155,7 @@ func Keys(ini string) (keys []string) {
 	return keys
 }
 
-// Split separates config.ini text into its other lines and a File with its finalizer keys ("" if there are none).
+// Split removes the finalizer keys from config.ini text, and returns them as the contents of a File ("" if none).
 func Split(ini string) (rest, file string) {
 	keys := Keys(ini)
 	for _, key := range keys {
@@ -164,7 +164,7 @@ func Split(ini string) (rest, file string) {
 	return Without(ini, keys), file
 }
 
-// ActivateCommand returns the shell line that makes a key an account's active one.
+// ActivateCommand returns the shell line that activates an account's finalizer key.
 func ActivateCommand(account, key string) string {
 	return fmt.Sprintf(`cleos push action eosio actfinkey '["%[1]s", "%[2]s"]' -p %[1]s@active`, account, key)
 }
@@ -227,7 +227,7 @@ func KeepRemoved(home, previous, next string) error {
 	return nil
 }
 
-// Source names the files in which an operator finds a key's line.
+// Source names the files that contain a key's line.
 func Source(home, key string) string {
 	var names []string
 	for _, name := range []string{"nodeos.ini", File} {

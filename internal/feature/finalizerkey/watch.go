@@ -25,7 +25,7 @@ type Sample struct {
 	Syncing   bool
 }
 
-// ReadSample queries the node's votes, since the view's votes may be older than its head.
+// ReadSample queries the node's votes, since those in v may be older than v.Head.
 func ReadSample(ctx context.Context, c *node.Client, v *node.View, now chain.Slot) (Sample, error) {
 	if !v.Running || !v.ScheduleKnown {
 		return Sample{}, errors.New("the node has not responded yet")
@@ -147,5 +147,5 @@ func (w *Watch) Observe(key string, s Sample) Standing {
 	return Free
 }
 
-// Counting reports whether the last sample brought the watch closer to a result.
+// Counting reports whether the last sample counted toward the key being Free.
 func (w *Watch) Counting() bool { return w.counting }
