@@ -26,8 +26,8 @@ const (
 	JoinedFile = "joined.json" // the cluster's response, because an invitation works only once
 )
 
-// The manager logs these fields and this message so that init can detect a source with unusable content, which waiting
-// rarely fixes.
+// The manager logs these fields and this message so that init can detect that the node's initial data is unusable,
+// which waiting rarely fixes.
 const (
 	DefectKey       = "defect"                           // the field that says what is wrong with the content
 	DefectHintKey   = "defect_hint"                      // the field that says what to do; may be empty
@@ -61,7 +61,7 @@ const (
 	Synced // only CheckAddress and CheckAccounts are left
 )
 
-// StageOf returns the stage of the member that produced an overview, and its status if it has one.
+// StageOf returns the stage of the member that produced o, and its entry in o.Members, if any.
 func StageOf(o wire.Overview) (Stage, wire.Member) {
 	i := slices.IndexFunc(o.Members, func(m wire.Member) bool { return m.ID == o.Member })
 	if i < 0 {
@@ -90,8 +90,7 @@ func IsBehind(o wire.Overview, m wire.Member) bool {
 	return err != nil || now.Sub(time.UnixMilli(m.Head.Slot.UnixMilli())) > time.Minute
 }
 
-// CheckAddress checks that the founder's advertised name resolves, while it is the only member and no other has tried
-// that name.
+// CheckAddress checks that the founder's advertised name resolves. It does nothing once another member has joined.
 func CheckAddress(ctx context.Context, o wire.Overview) error {
 	if len(o.Members) != 1 {
 		return nil
