@@ -9,8 +9,8 @@ import (
 	"roundtable/cluster/health"
 )
 
-// checkChain requires a path to an outside peer for each member that might produce. A chain that has only our producers
-// needs none.
+// checkChain requires a path to an outside peer for each member that might produce. None is needed if all producers are
+// ours.
 func (l *loss) checkChain() {
 	schedule := l.State.Round.Schedule
 	if len(schedule) == 0 {
@@ -95,7 +95,7 @@ func pathsWithout(own health.Links, lost *health.Links) (paths health.Links, kno
 	switch {
 	case dialsOut(own) || lost == nil || !dialsOut(*lost):
 		return own, true
-	case own.Misdialed != "": // the peer it dropped may have been its only dialed source of blocks
+	case own.Misdialed != "": // the replaced peer may have been its only outbound source of blocks
 		return paths, true
 	}
 	notDialed := func(peer uint32) bool { return !slices.Contains(lost.Outside, peer) }
@@ -108,7 +108,7 @@ func dialsOut(links health.Links) bool {
 	return len(links.Outside)+len(links.Hosts) > 0 && !links.Incoming && links.Misdialed == ""
 }
 
-// uncountedPeersNote returns a clause that explains why a survivor's outside peers do not count, or "".
+// uncountedPeersNote returns a clause that explains why a remaining member's outside peers do not count, or "".
 func (l *loss) uncountedPeersNote() string {
 	for _, id := range l.survivors {
 		switch links := l.links(id); {

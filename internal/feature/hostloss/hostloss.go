@@ -87,7 +87,7 @@ func (l *loss) add(need, severity, format string, args ...any) {
 	l.risks = append(l.risks, wire.Risk{Need: need, Severity: severity, Text: fmt.Sprintf(format, args...)})
 }
 
-// checkMajority looks for a voter that a majority could elect.
+// checkMajority checks that a leader could still be elected.
 func (l *loss) checkMajority(severity, impact string) {
 	if len(l.Voters) == 0 {
 		l.add(Majority, Unknown, "the voters are not known")
@@ -147,7 +147,7 @@ func (l *loss) chooseProducers() {
 	}
 }
 
-// checkFinalizer checks whether our finality voting would continue on another node, which requires the next holder to
+// checkFinalizer checks that another node could take over our finality voting. That requires the next holder to
 // activate another key.
 func (l *loss) checkFinalizer() {
 	votes, configured := false, false
