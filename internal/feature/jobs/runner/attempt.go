@@ -20,8 +20,8 @@ import (
 const (
 	reportInterval = time.Second            // minimum interval between reports while the work runs
 	retryDelay     = 250 * time.Millisecond // between attempts to propose a report
-	// maxFreshAge is the maximum age at which an attempt starts immediately. An older attempt may have been abandoned
-	// without this member's knowledge, so it must commit a report first.
+	// An attempt older than maxFreshAge must commit a report before it starts, because it may have been abandoned without
+	// this member's knowledge.
 	maxFreshAge = 2 * time.Second
 )
 
@@ -91,7 +91,7 @@ func (a *attempt) run(manager, current context.Context) {
 	a.finish(current, result)
 }
 
-// extend postpones the deadline. heard is a lower bound on when the leader last received a report.
+// extend postpones the deadline. The last report reached the leader no earlier than heard.
 func (a *attempt) extend(heard time.Time) {
 	until := heard.Add(schedule.MemberPatience)
 	a.until.Store(&until)

@@ -42,7 +42,7 @@ type Result struct {
 	Block uint32 // with an action's EndFinal: the irreversible block containing its transaction
 	// BlockTime is the time of Block in Unix ms.
 	BlockTime int64
-	Works     bool // with EndLater: the chain or the program itself asked to retry later
+	Works     bool // with EndLater: the job is healthy; the chain or the program itself asked for the retry
 }
 
 // Failed returns the result of an attempt that ended with an error.

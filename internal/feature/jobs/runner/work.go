@@ -14,7 +14,7 @@ import (
 // maxReportItems limits the items per report, so that it fits into a log entry.
 const maxReportItems = 20
 
-// maxPlace is the longest path or place of an item, in bytes of JSON. The rest of the item's 512 bytes is for numbers.
+// maxPlace limits an item's Path or Place, in bytes of JSON. The rest of the item's 512 bytes is for numbers.
 const maxPlace = 320
 
 // Work returns the request for the running attempt of a piece (one part of a job's run). The caller sets Silence or
