@@ -31,8 +31,8 @@ func FirstDue(spec fsm.JobSpec, now time.Time, head uint32) (int64, error) {
 	}
 }
 
-// nextDueAfter returns a periodic schedule's first due time or block past the given one. Intervals stay aligned to
-// first.
+// nextDueAfter returns a periodic schedule's earliest due time or block beyond "after". Intervals are counted from
+// "first".
 func nextDueAfter(when fsm.JobSchedule, first, after int64) (int64, error) {
 	if when.Cron == "" {
 		return due.Step(first, max(when.Every, int64(when.Blocks)), after), nil
@@ -94,8 +94,8 @@ func lateness(j fsm.Job, now int64) (skip bool, next int64, err error) {
 	return false, next, err
 }
 
-// countDisplaced counts an action's due times in [Job.Due, next) that get no run. since is when the first was due. Due
-// times that pass during a firing that succeeds on its first attempt do not count: that is normal without Savanna.
+// countDisplaced counts an action's missed runs in [Job.Due, next). since is when the first was due. Runs missed during
+// a firing that succeeds on its first attempt do not count: that is normal without Savanna.
 func (l *planner) countDisplaced(j fsm.Job, since, next int64, skip bool) (count uint64) {
 	const maxCronTimes = 10_000
 	when, last := j.Spec.When, lastResult(j)
@@ -129,7 +129,7 @@ func dueText(j fsm.Job) string {
 const (
 	minPause      = 100    // between two attempts, whatever the job's back-off
 	firingPause   = 1000   // between the starts of two firings that have no due time
-	maxLaterPause = 30_000 // after "later", and while a transaction is unresolved
+	maxLaterPause = 30_000 // after fsm.EndLater, and while a transaction is unresolved
 	removalPause  = 10_000 // the unit of the back-off between removals of one item
 )
 

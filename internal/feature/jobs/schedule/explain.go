@@ -18,7 +18,7 @@ type Outlook struct {
 	Since time.Time // when the stuck work was due; zero if unknown
 }
 
-// Explain returns a job's outlook as the leader would see it, assuming that the leader's clock is right.
+// Explain predicts what the leader will do next with a job, assuming that the leader's clock is right.
 func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Time) Outlook {
 	l := newPlanner(s, peers, now)
 	var d, next decision

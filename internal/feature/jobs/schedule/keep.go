@@ -7,8 +7,8 @@ import (
 	"roundtable/fsm"
 )
 
-// KeepWarning returns a warning about how many items a change to a job's "keep" setting would expire immediately, or ""
-// if it would expire none. member is the one that offers the job's file.
+// KeepWarning warns how many items would expire immediately under a job's new "keep" setting, or returns "" if none
+// would. member is the member that submits the job's file.
 func KeepWarning(s *fsm.State, put fsm.PutJob, member string, now time.Time) string {
 	expired := func(s *fsm.State) (n int) {
 		for _, item := range s.Jobs[put.Spec.ID].Items {

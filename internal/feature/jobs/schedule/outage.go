@@ -55,7 +55,7 @@ func (l *leader) confirm(ctx context.Context, s *fsm.State, now time.Time, off b
 	return false, 0
 }
 
-// votersKeptRunning reports whether at least half of the last confirmed voter processes kept running through this
+// votersKeptRunning reports whether at least half of the voter processes recorded in last kept running through this
 // leader's election. Every majority includes one of them, so no committed entry existed only on disks that may have
 // been restored from VM snapshots.
 func (l *leader) votersKeptRunning(last fsm.Continuity, now time.Time) (kept, decided bool) {
@@ -76,7 +76,7 @@ func (l *leader) votersKeptRunning(last fsm.Continuity, now time.Time) (kept, de
 	return kept, kept || running+unheard < needed || now.Sub(l.since) >= voterReportTimeout
 }
 
-// voters returns the incarnations of the members that may vote. A process writes its member record once it has the log.
+// voters returns the incarnations of the members that may vote. A process records its incarnation once it has the log.
 func voters(s *fsm.State) map[string]string {
 	incarnations := map[string]string{}
 	for id, m := range s.Members {

@@ -79,7 +79,7 @@ const (
 func (l *planner) plan(j fsm.Job) decision {
 	switch {
 	case needsLostLogBound(j) && l.headIsPastOutage(j):
-		// even during a firing: waiting for it to end would put the next firing in doubt
+		// Do this even during a firing: with a later bound, the next firing would look like a possible repeat.
 		return l.boundLostLog(j)
 	case j.Firing != nil:
 		return l.proceed(j)
@@ -150,8 +150,8 @@ func (l *planner) headIsPastOutage(j fsm.Job) bool {
 	return l.headTime > j.Lost.Until+chain.WindowSlots*chain.SlotMillis
 }
 
-// boundLostLog waits for a block newer than the recorded outage. Only later blocks are certain not to have triggered
-// the job [J6].
+// boundLostLog records a block newer than the outage, once there is one. Only later blocks are certain not to have
+// triggered the job [J6].
 func (l *planner) boundLostLog(j fsm.Job) decision {
 	if !l.headIsPastOutage(j) {
 		return stuck(j.Lost.Until, "no synced node has reported a block since the cluster was down")
@@ -235,8 +235,8 @@ func (l *planner) fireWhenDue(j fsm.Job) decision {
 	return d
 }
 
-// start fills in a firing that has been due since the given time, adding its first attempt if members run the job.
-// needs is a block that must be irreversible on the chosen member's node.
+// start plans a firing that became due at "since", with its first attempt if members run the job. needs is a block that
+// must be irreversible on the chosen member's node.
 func (l *planner) start(j fsm.Job, fire fsm.FireJob, since int64, needs uint32) decision {
 	if j.Orphaned() {
 		return stuck(since, reasonOrphaned)

@@ -38,13 +38,14 @@ func (l *planner) proceed(j fsm.Job) decision {
 	return decision{command: newStart(j, p, *on), starts: true, at: at}
 }
 
-// SkipsDoubt reports whether a job's in-doubt firing is skipped once it is late; skipping can never repeat a payment.
-// If the job cannot fire, the firing stays in doubt: it blocks nothing, and the job has no alert for dropped firings.
+// SkipsDoubt reports whether a firing that may already have taken effect (fsm.Job.InDoubt) is skipped once it is late.
+// Skipping never repeats a payment. If the job cannot fire, the firing is kept: it blocks nothing, and such a job has
+// no alert for dropped firings.
 func SkipsDoubt(s *fsm.State, j fsm.Job) bool {
 	return j.DoubtExpires() && !j.Disabled && !j.Orphaned() && s.Understood(fsm.CancelFiring{InDoubt: true}) == nil
 }
 
-// planInDoubt plans an in-doubt firing: its transaction may already have been sent, and only the operator can tell.
+// planInDoubt plans a firing whose transaction may already have been sent. Only the operator can tell.
 func (l *planner) planInDoubt(j fsm.Job) decision {
 	skip := fsm.CancelFiring{
 		ID: j.Spec.ID, Firing: j.NextFiring(), Outcome: fsm.JobSkipped, InDoubt: true,
@@ -108,7 +109,7 @@ func (l *planner) giveUpOutcome(j fsm.Job) (fsm.JobOutcome, string) {
 		return fsm.JobCanceled, "the job was disabled"
 	case j.Orphaned():
 		return fsm.JobCanceled, reasonOrphaned
-	case f.Item() != "" && f.Attempts > 0: // the removal answered "later", and must not block other firings
+	case f.Item() != "" && f.Attempts > 0: // a postponed removal must not block other firings
 		return fsm.JobFailed, cmp.Or(f.Text, "the removal was postponed")
 	case f.Item() != "" && l.millis()-f.Started > WorkerSilence.Milliseconds():
 		return fsm.JobFailed, "no worker claimed the removal"
@@ -129,7 +130,7 @@ func (l *planner) dueAgain(j fsm.Job) bool {
 	return j.Spec.When.Periodic() && l.millis() >= firesAt(j)
 }
 
-// unclaimedTooLong reports whether a scheduled firing is too late. The workers get time to take their turns first.
+// unclaimedTooLong reports whether a scheduled firing is too late, after giving every worker time to claim it.
 func (l *planner) unclaimedTooLong(j fsm.Job) bool {
 	waited := l.millis() - j.Firing.Started
 	if j.Spec.Late != 0 {

@@ -64,8 +64,8 @@ func (w watch) abandon(s *fsm.State, j fsm.Job, now time.Time) fsm.Command {
 	return nil
 }
 
-// abandonReason returns why an attempt must be abandoned, or "". Members enforce the time limits themselves: while one
-// keeps reporting, its work may be running, and another attempt would overlap it [J1].
+// abandonReason returns why an attempt must be abandoned, or "". Members enforce the time limits themselves: while a
+// member keeps reporting, its work may be running, and another attempt would overlap it [J1].
 func (seen observedAttempt) abandonReason(s *fsm.State, spec fsm.JobSpec, now time.Time) string {
 	on := seen.attempt.On
 	member, known := s.Members[on.Member]
