@@ -4,13 +4,13 @@ package leaseanswer
 
 import "roundtable/fsm"
 
-// sinceVersion is the first entry version whose members can read such an answer.
+// sinceVersion is the first log entry version at which members can read that lease.
 const sinceVersion = 9
 
 // InUse reports whether leaders include the lease in their responses.
 func InUse(s *fsm.State) bool { return s.EntryVersion() >= sinceVersion }
 
-// IsNewer reports whether a leader's answer supersedes an earlier one. Answers can arrive in any order.
+// IsNewer reports whether a returned lease supersedes an earlier one. Responses can arrive in any order.
 func IsNewer(answer, earlier fsm.Lease) bool {
 	return answer.Epoch > earlier.Epoch || answer.Epoch == earlier.Epoch && answer.Last > earlier.Last
 }
