@@ -1,5 +1,5 @@
-// Package offer describes what a member provides to clients and peers, and decides whether another member can stand in
-// for it. An offer is sent in the members' reports, which is why its JSON keys are short.
+// Package offer describes the services that a member provides, and decides whether another member can replace it. An
+// Offer is sent in each member's report, so its JSON keys are short.
 package offer
 
 import (
@@ -57,13 +57,13 @@ const (
 	historyFeatures = Traces | TraceHistory | StateHistory | FinalityHistory
 )
 
-// defaultOffer is the offer assumed for a member that reports none. Its block range is unknown (see HasBlocksOf).
+// defaultOffer is assumed for a member that reports no Offer. Its block range is unknown (see HasBlocksOf).
 var defaultOffer = Offer{Port: 1, Features: Transactions | ReadOnlyTransactions}
 
 // secondBlock is the highest possible first block in the logs of a node that started from genesis.
 const secondBlock = 2
 
-// Missing names the first part of this offer that another one lacks, or returns "" if the other one covers it.
+// Missing names the first service in o that other lacks, or returns "" if other has them all.
 func (o *Offer) Missing(other *Offer) string {
 	if o == nil {
 		return ""
@@ -112,14 +112,14 @@ func lacksArchive(own, other uint32) bool {
 	return own != 0 && own <= secondBlock && other > secondBlock
 }
 
-// HasBlocksOf reports whether this offer is known to have every block that other has. If not, its "unknown block"
-// response may be wrong for other's clients. The exact block at which traces begin is never known.
+// HasBlocksOf reports whether o is known to have every block that other has. If not, its "unknown block" response may
+// be wrong for other's clients. The exact block at which traces begin is never known.
 func (o *Offer) HasBlocksOf(other *Offer) bool {
 	return o != nil && other != nil && other.Features&Traces == 0 &&
 		o.FirstBlock != 0 && o.FirstBlock <= max(other.FirstBlock, 1)
 }
 
-// Answers reports whether this offer serves path the same way as another offer, even if it lacks unrelated features.
+// Answers reports whether o serves path the same way as the Offer "like", even if it lacks unrelated features.
 func (o *Offer) Answers(path string, like *Offer) bool {
 	if o == nil {
 		o = &defaultOffer

@@ -8,7 +8,7 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 )
 
-// OfNode returns the part of an offer that follows from nodeos' settings. managerAPI is node.http.
+// OfNode returns the Offer fields that nodeos' settings determine. managerAPI is the node.http setting.
 func OfNode(settings []nodeargs.Setting, managerAPI string) Offer {
 	n := nodeSettings(settings)
 	history := nodeargs.HasPlugin(settings, "state_history_plugin")
