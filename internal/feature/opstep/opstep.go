@@ -6,7 +6,7 @@ package opstep
 type Traits struct {
 	Leader   bool // the leader performs it; no member takes part
 	Waits    bool // it may last for weeks, and does not touch the nodes
-	AllParts bool // it continues if one member's part fails, so that each member's outcome is known
+	AllParts bool // it continues if it fails on one member, so that each member's outcome is known
 
 	Stops  bool // it stops nodes
 	Halts  bool // it takes a single node out of service, so its member must not hold the lease
