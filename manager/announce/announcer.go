@@ -75,7 +75,7 @@ func New(c Config) *Announcer {
 }
 
 // Told returns the values for this member's health report: whether it has a receiver, and each receiver's state and
-// log. It never blocks.
+// sentLog. It never blocks.
 func (a *Announcer) Told() (tells bool, facts []byte) {
 	facts = a.report.Load()
 	return facts != nil, facts

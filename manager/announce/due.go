@@ -11,7 +11,7 @@ import (
 	"roundtable/internal/feature/alert"
 )
 
-// plan collects the current differences between the facts and the log.
+// plan collects the current differences between the alerts and history, and the log of what was sent.
 type plan struct {
 	*tracker
 	in     input
@@ -111,7 +111,7 @@ func (p *plan) causesFor(effect *trackedAlert) []*trackedAlert {
 	})
 }
 
-// isStillExplained reports whether an alert sent as a consequence still counts as one. A cause whose end is never sent
+// isStillExplained reports whether an alert sent as a consequence still counts as one. A one-off cause (see expires)
 // explains it only for failoverWindow.
 func (p *plan) isStillExplained(a *trackedAlert) bool {
 	observed := a.seenAt.Equal(p.in.now)
@@ -122,7 +122,7 @@ func (p *plan) isStillExplained(a *trackedAlert) bool {
 	})
 }
 
-// isReturn reports whether an alert's end means that the holder lost in the last failover is back. That is worth
+// isReturn reports whether an alert's end means that the holder that failed in the last failover is back. That is worth
 // sending even if only the failover's message reported its absence. Removing the member also ends the alert, but does
 // not count.
 func (p *plan) isReturn(a *trackedAlert) bool {
@@ -148,7 +148,7 @@ func (p *plan) addEnds(sending bool) {
 		logged, since := p.log[a.key].Alert != nil, a.endDueAt()
 		isDue := !now.Before(since) && (sending || p.in.others.isTurn(now, endTurn)) ||
 			sending && alert.Of(a.Alert.Code).Outage && now.Sub(a.Gone) >= resolveDelay
-		if !a.BeginSent { // perhaps no other member saw it, so the wait for other senders counts from the alert's start
+		if !a.BeginSent { // others may not have seen it, so senderDelay counts from its start
 			since = a.Began.Add(a.minAge(p.in))
 		}
 		partOfFailover := p.followsFailover(a) && a.Gone.Sub(p.failoverAt) < failoverWindow

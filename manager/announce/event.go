@@ -89,7 +89,7 @@ const (
 
 var severities = []string{wire.Critical, wire.Warning, wire.Info}
 
-// atLeast reports whether severity is least or worse.
+// atLeast reports whether severity is minimum or worse.
 func atLeast(severity, minimum string) bool {
 	return slices.Index(severities, severity) <= slices.Index(severities, minimum)
 }

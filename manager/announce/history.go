@@ -15,7 +15,7 @@ const (
 	maxLosses  = 3
 	lossWindow = 10 * time.Minute
 
-	// lossQuiet is how long a loss is held if it closely follows another, since an outage may be starting.
+	// lossQuiet is how long to delay reporting a loss that closely follows another: an outage may be starting.
 	lossQuiet = 20 * time.Second
 
 	codeFailover = "failover"
@@ -29,8 +29,8 @@ type cursor struct {
 	At    int64  `json:"at,omitempty"` // Unix ms; 0 in an older version's file
 }
 
-// before compares both fields: the index goes back when hosts are restored from VM snapshots, and the time when a clock
-// is set back.
+// before checks both fields, since either can go back: the index after a VM snapshot restore, the time after a clock
+// change.
 func (c cursor) before(o cursor) bool { return c.Index < o.Index || c.At != 0 && c.At < o.At }
 
 // historyEvent is a history line not yet logged as sent.
@@ -51,12 +51,12 @@ type historyReader struct {
 	failoverAt   time.Time // of the last failover
 	failedMember string
 	losses       []time.Time // the latest losses of production
-	batchUntil   time.Time   // further losses are held until then
+	batchUntil   time.Time   // further losses are batched until then
 	quorumLost   *fsm.Event  // until presumeQuorumAlert has checked it
 }
 
-// lossDelay records a loss of production and returns how long after now it is due. All members batch the same losses,
-// because the batches depend only on the history.
+// lossDelay records a loss of production and returns the delay before it is reported. All members batch the same
+// losses, because the batches depend only on the history.
 func (t *tracker) lossDelay(at, now time.Time) time.Duration {
 	t.losses = append(t.losses[max(0, len(t.losses)-maxLosses):], at)
 	if !at.Before(t.batchUntil) {

@@ -63,8 +63,8 @@ func masked(gone wire.Alert, present []wire.Alert) bool {
 	})
 }
 
-// open reports whether the operator still considers an alert active. A flapping alert's all-clear is delayed for a long
-// time, and it must not suppress other alerts throughout.
+// open reports whether the operator still considers an alert active. A flapping alert is resolved only after a long
+// delay, and must not suppress other alerts all that time.
 func (a *trackedAlert) open(now time.Time) bool {
 	return !a.Closed && !a.endAdded && (a.Gone.IsZero() || now.Sub(a.Gone) < failoverWindow)
 }

@@ -35,8 +35,8 @@ func productionOf(headline string) production {
 	return producing
 }
 
-// headline says whether and where we are producing, in the same words as the web page. troubled means that the message
-// reports a new problem.
+// headline says whether and where we are producing, in the same words as the web page. newProblem means that the
+// message reports a new problem.
 func headline(s *status.Snapshot, alerts []wire.Alert, newProblem bool) string {
 	has := func(codes ...string) bool {
 		return slices.ContainsFunc(alerts, func(a wire.Alert) bool {

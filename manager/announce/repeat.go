@@ -49,7 +49,7 @@ func (p *plan) correctionDue(a *trackedAlert) (since time.Time, needed bool) {
 		since = latest(began, last.Time).Add(minAlertAge)
 		return since, !p.in.now.Before(since)
 	}
-	if p.production == unknown { // an outage whose state became unknown is not a new event
+	if p.production == unknown { // a change to unknown does not start a new outage
 		began = a.activeSince
 	}
 	return began.Add(minAlertAge), outage && last.Time.Before(began) && p.in.now.Sub(began) >= outageConfirmation

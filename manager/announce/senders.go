@@ -10,14 +10,14 @@ import (
 
 const (
 	backupDelay     = time.Minute      // how long the second-ranked member waits for the first to send
-	backupDelayStep = 10 * time.Second // added for the third member, and again for all others
-	noLeaderDelay   = 15 * time.Second // added without a leader, since others may have one and send first
-	retryTurn       = 5 * time.Second  // each member's turn when several retry the same receiver
-	endTurn         = 3 * time.Second  // each member's turn for resolved notices, whose delays differ among members
+	backupDelayStep = 10 * time.Second // added once for the third member, twice for later ones
+	noLeaderDelay   = 15 * time.Second // added if no leader is known: others may have one and send first
+	retryTurn       = 5 * time.Second  // length of a turn when several members retry one receiver
+	endTurn         = 3 * time.Second  // length of a turn for resolutions, whose delays vary by member
 	promotionDelay  = 5 * time.Second  // a silent member keeps its rank this long, to tolerate gaps in gossip
 )
 
-// The names of the receivers.
+// Receiver names.
 const (
 	webhook = "webhook"
 	onEvent = "on_event"

@@ -159,8 +159,8 @@ func (t *tracker) observe(current wire.Alert, in input) *trackedAlert {
 	return a
 }
 
-// markActive records that an alert is active, and handles a recurrence. If its end was due, another member may have
-// sent that end without our knowledge, so the alert becomes a new incident.
+// markActive records that an alert is active, and handles a recurrence. If its resolution was due, another member may
+// have sent it without our knowledge, so the alert becomes a new incident.
 func (t *tracker) markActive(a *trackedAlert, now time.Time) {
 	if a.Gone.IsZero() {
 		a.activeSince = cmp.Or(a.activeSince, now)
@@ -178,7 +178,7 @@ func (t *tracker) markActive(a *trackedAlert, now time.Time) {
 	a.Recurrences++
 }
 
-// readLog sets BeginSent and Closed from the alert's entry.
+// readLog sets BeginSent and Closed from the alert's sentLog entry.
 func (a *trackedAlert) readLog(e entry, observed bool, now time.Time) {
 	switch resolved := e.Alert == nil && (a.BeginSent && !a.Closed || e.Time.After(a.Began)); {
 	case observed && (resolved || a.BeginSent && e.Unsure): // we missed its end, or another member is sending it
@@ -193,7 +193,7 @@ func (a *trackedAlert) readLog(e entry, observed bool, now time.Time) {
 	a.BeginSent, a.beginAdded, a.endAdded = e.isOpen() && !escalated, false, false
 }
 
-// mayForget reports whether an alert that is gone, and not open at the receiver, can be dropped.
+// mayForget reports whether an inactive alert that is not open at the receiver can be dropped.
 func (a *trackedAlert) mayForget(in input) bool {
 	goneFor := in.now.Sub(a.Gone)
 	switch {
