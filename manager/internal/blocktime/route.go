@@ -140,7 +140,7 @@ func (s *service) lookUp(ctx context.Context, query url.Values) (wire.BlockLooku
 	return v, nil
 }
 
-// estimate returns the number of the block at a future time if no slot is missed, and 0 for any other time.
+// estimate returns the block number at a future time, assuming no missed slots, and 0 for any other time.
 func (s *service) estimate(at time.Time, info node.Info) uint32 {
 	num := int64(info.HeadNum) + (at.UnixMilli()-info.HeadTime.UnixMilli())/chain.SlotMillis
 	if !at.After(s.now()) || num <= int64(info.HeadNum) || num > math.MaxUint32 {
