@@ -1,12 +1,12 @@
 // Package action executes action jobs so that each run takes effect exactly once on the chain.
 //
-// Three rules ensure this. Signed bytes leave the process only after they are committed to the log. While the log holds
-// a transaction, every attempt sends exactly those bytes. The log drops them only after irreversible blocks have been
-// searched, without gaps, past their expiry.
+// Three rules ensure this. Signed bytes leave the process only after they are committed to the raft log. While the log
+// holds a transaction, every attempt sends exactly those bytes. The log drops them only after irreversible blocks have
+// been searched, without gaps, past their expiry.
 //
 // A node without a block log forgets a block when it becomes irreversible, so its blocks are cached in advance
 // (recent.go). A run that might repeat one recorded in a lost raft log signs nothing until the chain or the operator
-// clears it (proof.go).
+// rules out a duplicate (proof.go).
 package action
 
 import (
@@ -64,8 +64,7 @@ type Config struct {
 	Node    Node
 	Cluster Cluster
 	Dir     string // the jobs folder, which key files are relative to
-	// Data runs the job's program and returns what it printed. An error that matches ErrLater ends the attempt with
-	// "later".
+	// Data runs the job's program and returns what it printed. An error that matches ErrLater postpones the run.
 	Data func(context.Context, runner.Attempt) ([]byte, error)
 	// BlockKeys returns the public keys with which this member signs blocks. It may be nil.
 	BlockKeys func() []string
@@ -82,7 +81,7 @@ type Sender struct {
 // New creates a Sender.
 func New(cfg Config) *Sender { return &Sender{cfg: cfg, recent: recent{node: cfg.Node}} }
 
-// ErrLater matches the errors that end an attempt with "later".
+// ErrLater matches the errors that postpone a run (fsm.EndLater).
 var ErrLater = errors.New("later")
 
 // laterError wraps an error so that it matches ErrLater, without changing its message.

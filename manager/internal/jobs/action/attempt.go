@@ -204,8 +204,8 @@ func (r *run) commit(ctx context.Context, signed node.Transaction, lib uint32) (
 }
 
 // propose retries a command until the run in the local state satisfies wanted, and returns the run's transaction. It
-// relies on the state alone, because a proposal's outcome may be unknown. repeated is the error that a duplicate
-// proposal gets.
+// relies on the state alone, because a proposal's outcome may be unknown. duplicateErr is the error for a duplicate
+// proposal.
 func (r *run) propose(
 	ctx context.Context, cmd fsm.Command, duplicateErr error, wanted func(*fsm.Firing) bool,
 ) (*fsm.Transaction, error) {
@@ -266,7 +266,7 @@ func asRefusal(err error) error {
 	return err
 }
 
-// classify turns a rejection listed under `not_yet` into "later", by matching the chain's error text.
+// classify turns a rejection listed under `not_yet` into fsm.EndLater, by matching the error text.
 func classify(spec fsm.JobSpec, err error) error {
 	var refused refusedError
 	if !errors.As(err, &refused) {

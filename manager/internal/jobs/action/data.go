@@ -66,7 +66,7 @@ func (r *run) actions(ctx context.Context, job fsm.JobSpec) (draft, []tx.Action,
 }
 
 // fill parses the missing action data from a program's output: one JSON value per action, or a single list. If the
-// program asked to end the attempt instead, the error is an ending.
+// program asked to end the attempt instead, the error has type ending.
 func (d draft) fill(output []byte) error {
 	values, err := jsonValues(output)
 	if err == nil && len(values) == 1 {

@@ -23,8 +23,7 @@ import (
 // maxProofBlocks limits the search for an action to an hour of blocks.
 const maxProofBlocks = 7200
 
-// Span is the block range in which a run may have taken effect. It is wider than necessary where the node is missing
-// blocks.
+// Span is the block range in which a run may have taken effect. It is overestimated if the node lacks blocks.
 type Span struct {
 	fsm.Unrecorded
 	First, Last uint32 // empty if First > Last
@@ -195,7 +194,7 @@ func (r *run) ruleOutDuplicate(ctx context.Context, job fsm.Job) error {
 	}
 	cmd := fsm.ClearFiring{ID: job.Spec.ID, Attempt: r.attempt.Work.Attempt, Unproven: doubtReason != ""}
 	if state, _ := r.cfg.Cluster.View(); cmd.Unproven && state.Understood(cmd) != nil {
-		if triggersAction(state, job.Spec.ID) { // until the upgrade is finalized, the triggered action would lose the flag
+		if triggersAction(state, job.Spec.ID) { // until the upgrade is finalized, the triggered job would lose MayRepeat
 			return r.inDoubtEnding(job, doubtReason)
 		}
 		cmd.Unproven = false

@@ -36,7 +36,7 @@ type search struct {
 	searched     uint32 // the last block read or skipped
 	time         int64  // timestamp of the last block read, in Unix ms
 	found        bool   // the last block read contains the transaction
-	firstMissing uint32 // the first block that the node lacks; after it, only success can be proven
+	firstMissing uint32 // the first block that the node lacks; if set, absence cannot be proven
 }
 
 // expired reports whether the transaction is in none of the blocks read, and cannot be in a later one.
