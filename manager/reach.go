@@ -23,7 +23,7 @@ import (
 // reachInterval is how often a member checks its connectivity to the other members and the chain.
 const reachInterval = 3 * time.Second
 
-// reachFeature reports this member's connectivity, which determines what it could still provide if another host died.
+// reachFeature reports this member's connectivity, which is used to predict the effect of losing a host.
 func (m *manager) reachFeature() feature {
 	type sample struct {
 		health.Reach

@@ -58,7 +58,7 @@ func (w *linkWatch) sample(in linkInput) *health.Links {
 	answers := in.answers()
 	if !in.started.Equal(w.started) {
 		if maps.EqualFunc(answers, w.answers, func(_, _ responder) bool { return true }) {
-			w.replaced = nil // the operator has kept the addresses
+			w.replaced = nil // the node restarted with the same addresses
 		} else if w.replaced == nil {
 			w.replaced = w.answers
 		}
@@ -140,8 +140,8 @@ func (in linkInput) answerAt(address string) responder {
 	return byNobody
 }
 
-// clients returns the number of incoming connections and the configured limit (0 if unset). nodeos' default limit
-// applies on a relay started by an older manager, but needs no warning, because restarting the node removes that limit.
+// clients returns the number of incoming connections and the configured limit (0 if unset). A relay started by an older
+// manager has nodeos' default limit, which needs no warning because a node restart removes it.
 func (in linkInput) clients() (count, limit int) {
 	for _, c := range in.connections {
 		if c.Peer == "" && c.Open { // with or without a handshake, as nodeos counts them
@@ -188,7 +188,7 @@ func (a memberAddress) onHost(c node.Connection) bool {
 	return ip != nil && !ip.IsLoopback() && ip.Equal(net.ParseIP(a.ip))
 }
 
-// classifyLinks separates members' nodes from outside peers, preferring peers that the node has dialed.
+// classifyLinks separates members' nodes from outside peers. Incoming outside peers count only if none is outgoing.
 func classifyLinks(connections []node.Connection, others []memberAddress) *health.Links {
 	members, hosts, outside := map[string]bool{}, map[string]bool{}, map[uint32]bool{}
 	dials := slices.DeleteFunc(slices.Clone(connections), func(c node.Connection) bool { return c.Peer == "" })

@@ -42,7 +42,7 @@ func OpenRecovery(c *config.Config, now func() time.Time) (*Recovery, error) {
 // Close unlocks the home.
 func (r *Recovery) Close() error { return errors.Join(r.Recovery.Close(), r.unlock()) }
 
-// maxClockSkew is how far the newest entry may be ahead of this machine's clock.
+// maxClockSkew is how far the newest raft entry may be ahead of this machine's clock.
 const maxClockSkew = 2 * time.Second
 
 // Check returns why the cluster cannot continue without the lost members, or nil. Every other member must be listed as
@@ -89,12 +89,11 @@ func (r *Recovery) Check(lost []string) error {
 	return nil
 }
 
-// Answer is an address of a lost member that accepts connections.
+// Answer is an address at which a supposedly lost member accepts connections.
 type Answer struct {
 	Member, What, Address string
 }
 
-// probeDialTimeout applies per address.
 const probeDialTimeout = 2 * time.Second
 
 // Answering probes every known address of the lost members: raft, API and p2p, including those in raft's configuration.

@@ -29,7 +29,6 @@ const (
 	yieldDuration = 2 * time.Second
 	// adoptTimeout is how long to wait for the supervisor to adopt a running node.
 	adoptTimeout = time.Second
-	// syncMarkFile stores a syncMark.
 	syncMarkFile = "synced.json"
 )
 
@@ -46,7 +45,7 @@ type service struct {
 	mustLeave atomic.Bool // stay out of service even if no other member can take the clients
 }
 
-// verdict extends serving.Verdict with facts that only the manager knows.
+// verdict is the decision on whether to serve clients, plus facts that only the manager knows.
 type verdict struct {
 	serving.Verdict
 	yielding     bool   // the node is shielded from clients so that it can produce
@@ -62,7 +61,7 @@ type syncMark struct {
 
 func (m *manager) hasClients() bool { return m.record().Relay || m.hasPublicAPI() }
 
-// serviceFeature decides whether this member serves. It needs neither a leader nor an open cluster.
+// serviceFeature decides whether this member serves clients. It needs neither a leader nor an open cluster.
 func (m *manager) serviceFeature() feature {
 	f := feature{Name: "service", Essential: true, Report: m.reportService}
 	m.service.verdict.Store(verdict{Verdict: serving.Verdict{Problem: "its manager is starting"}})
@@ -120,14 +119,14 @@ func (m *manager) openService(ctx context.Context) (func(context.Context) error,
 	w := &serviceWatcher{manager: m, markFile: filepath.Join(m.cfg.Manager.Home, syncMarkFile)}
 	text, err := os.ReadFile(w.markFile)
 	if err == nil && json.Unmarshal(text, &w.saved) == nil && w.saved.At.Before(m.opts.Now()) {
-		w.judge.Sync.Mark = w.saved.Mark // without a saved mark, the node must prove again that it is synced
+		w.judge.Sync.Mark = w.saved.Mark // otherwise the node must prove again that it is synced
 	}
 	w.chain = w.saved.Chain
 	w.sample()
 	return w.run, nil
 }
 
-// serviceWatcher keeps the verdict and the offer up to date.
+// serviceWatcher updates the verdict and the offer.Offer (what this member provides to clients and peers).
 type serviceWatcher struct {
 	*manager
 	judge    serving.Judge

@@ -11,7 +11,7 @@ import (
 	"roundtable/node"
 )
 
-// offerRefreshInterval is how often an offer's source files are reread while the node's process is unchanged.
+// offerRefreshInterval is how often the node's files are reread while its state is unchanged.
 const offerRefreshInterval = time.Minute
 
 // offerReader determines which API features this member offers, even while the node is down and others must substitute
@@ -24,7 +24,7 @@ type offerReader struct {
 
 func (r *offerReader) read(c *config.Config, st node.Status, view *node.View, kept nodehistory.History) *offer.Offer {
 	every := offerRefreshInterval
-	if r.fromFiles.KeepsHistory() && r.fromFiles.FirstHistory == 0 { // its logs are about to get their first block
+	if r.fromFiles.KeepsHistory() && r.fromFiles.FirstHistory == 0 { // the history logs are still empty
 		every = time.Second
 	}
 	if st.State != r.state || time.Since(r.readAt) >= every {

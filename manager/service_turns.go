@@ -28,8 +28,8 @@ func (m *manager) drain(ctx context.Context) {
 	}
 }
 
-// returnToService resumes serving when the node's interruption is over, or when the covering member stops serving. An
-// operation that is stuck without a quorum must not keep the last node out of service.
+// returnToService resumes serving when the node's interruption is over, or when no other member can take its clients.
+// An operation that is stuck without a quorum must not keep the last node out of service.
 func (m *manager) returnToService(covered bool) {
 	if !covered && !m.service.mustLeave.Load() {
 		m.service.leaving.Store(false)

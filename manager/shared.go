@@ -61,7 +61,7 @@ const (
 // credentialProbe distinguishes valid per-host credentials from stale ones by testing them whenever they differ from
 // another member's. If all members have the same credentials, it sends no requests.
 type credentialProbe struct {
-	isRefused func(context.Context) (bool, error) // on error, the previous result stands
+	isRefused func(context.Context) (bool, error) // on error, the previous result is kept
 
 	digests []sharedconf.Digest // of all members, when last seen
 	tries   int

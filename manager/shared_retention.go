@@ -17,8 +17,8 @@ type agreedRetention struct {
 	m *manager
 }
 
-// Expired checks agreement against the rules that it actually applied, because this member's report may still show
-// older ones.
+// Expired returns the expired backups, or nil if the members disagree. It compares the rules that it applied, since
+// this member's report may be stale.
 func (r agreedRetention) Expired(repository string, list []fsm.Backup, at time.Time) []string {
 	c := r.m.config()
 	expired := r.Runner.Expired(repository, list, at)
@@ -35,7 +35,7 @@ func (r agreedRetention) Expired(repository string, list []fsm.Backup, at time.T
 	return expired
 }
 
-// firstVersionWithSummary is the first entry version whose members report their settings.
+// firstVersionWithSummary is the first raft entry version at which members report their settings.
 const firstVersionWithSummary = 10
 
 // rulesAgree reports whether the other members agree with our retention rules. For a member that is down, its last

@@ -16,7 +16,7 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// tokensFile holds the hashes of init's initial tokens until the founder has added them to the cluster's state.
+// tokensFile holds the hashes of the tokens created by init until the founder has added them to the cluster's state.
 const tokensFile = "tokens.json"
 
 const seedRetryInterval = time.Second

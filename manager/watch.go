@@ -48,7 +48,7 @@ func withDisks(l api.Local, disks []watchdog.Space) api.Local {
 	return l
 }
 
-// withRetainedData adds the node's retained history and set-aside data to the watchdog's report.
+// withRetainedData adds the node's history and retained old data folders to the watchdog's report.
 func (m *manager) withRetainedData(w health.Watch) health.Watch {
 	k := m.local.backup.Kept()
 	w.Kept = health.Kept{Folders: k.Folders, Dir: k.Dir, What: k.What, MiB: (k.Bytes + 1<<20 - 1) >> 20}
