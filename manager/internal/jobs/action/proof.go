@@ -109,11 +109,11 @@ func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubtReason string, 
 			}
 			switch {
 			case errors.Is(err, node.ErrUnknownBlock), errors.Is(err, node.ErrUnknownEndpoint):
-				return "the node lacks blocks of that time", nil
+				return "the node lacks blocks from that period", nil
 			case err != nil:
 				return "", err
 			case r.mayHaveAction(b, job.Spec.Action):
-				return "the blocks of that time do not rule the action out", nil
+				return "the blocks from that period do not rule the action out", nil
 			}
 			seen = max(seen, num)
 		}
