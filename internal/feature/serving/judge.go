@@ -15,7 +15,7 @@ const (
 	MaxLag = 6
 	// lagTimeout is how long a node may exceed MaxLag. Blocks can arrive in bursts, and reach one node before another.
 	lagTimeout = time.Second
-	// hangTimeout is how long a node may show no sign of life, beyond the 2 or 3 s that a request waits for it.
+	// hangTimeout is how long a node may stay unresponsive, on top of a request's own timeout of 2 or 3 s.
 	hangTimeout = 5 * time.Second
 	// SettleTime is how long a member must have been in service before load balancers are sure to have noticed.
 	SettleTime = 3 * time.Second
@@ -33,10 +33,10 @@ type Input struct {
 	Stuck, Mute time.Duration
 
 	Offer  *offer.Offer
-	Others map[string]health.Peer // the other members that have clients
+	Others map[string]health.Peer // the other members that serve clients
 }
 
-// Verdict is the decision for the local member.
+// Verdict says whether the local member should serve clients.
 type Verdict struct {
 	Problem  string // why it does not serve; "" if it does
 	CaughtUp bool
@@ -44,7 +44,7 @@ type Verdict struct {
 	Settled  bool // Covered, and load balancers have had time to notice that member
 }
 
-// Judge applies the rule to the local member. The zero value is ready for use. It is not safe for concurrent use.
+// Judge decides whether the local member serves clients. The zero value is ready. It is not safe for concurrent use.
 type Judge struct {
 	Sync Sync
 

@@ -11,8 +11,7 @@ const (
 	maxLiveHeadAge = 6 * time.Second
 	// minGain is how much a node must reduce its lag behind the wall clock to count as catching up.
 	minGain = 2 * time.Second
-	// steadyTime is how long a node with an old head must fail to reduce its lag before the lag is attributed to the
-	// chain instead of the node.
+	// steadyTime is how long a node must lag without catching up before the lag is attributed to the chain.
 	steadyTime = 5 * time.Second
 	// resyncHeadAge is the head age at which a node that was already synced must catch up again.
 	resyncHeadAge = 10 * time.Minute
@@ -20,7 +19,7 @@ const (
 
 // Node is one observation of the local node.
 type Node struct {
-	Started time.Time   // of its process
+	Started time.Time   // when its process started
 	Head    chain.Block // zero until the process has answered
 
 	PeersKnown  bool
@@ -39,7 +38,7 @@ type Mark struct {
 type Sync struct {
 	Mark Mark
 
-	started  time.Time     // of the process that the next three fields describe
+	started  time.Time     // start time of the process that the next three fields describe
 	since    time.Time     // when its head was first observed
 	lag      time.Duration // its head's largest lag since gainedAt
 	gainedAt time.Time     // when its lag last decreased
