@@ -11,7 +11,7 @@ import (
 type Member struct {
 	ID      string
 	Summary *Summary // nil: unknown
-	// Optional is set for a witness or reader, which may lack the others' settings, and vice versa.
+	// Optional is set for a witness or reader, which may lack settings that others have, or have ones they lack.
 	Optional bool
 }
 
@@ -24,8 +24,8 @@ type Difference struct {
 	From    []string // the members that it differs from; none if nobody has working credentials
 }
 
-// Compare returns a Difference for each member that deviates from the most common settings. Those may be the wrong
-// ones: the first host to get a rotated secret is in the minority.
+// Compare returns a Difference for each member that deviates from the most common settings. The majority may be wrong:
+// the first host to get a rotated secret is in the minority.
 func Compare(members []Member) (list []Difference) {
 	found := make([]Difference, len(members))
 	for topic := range NumTopics {

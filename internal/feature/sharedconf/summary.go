@@ -8,10 +8,10 @@ import (
 
 const digestSize = 3
 
-// Digest is a short hash of some settings, or one of the states below.
+// Digest is a short hash of some settings, or a special value.
 type Digest uint32
 
-// The states that stand in for a hash.
+// Special values used instead of a hash.
 const (
 	Exempt  Digest = iota // unknown, irrelevant to the member's role, or listed in own_settings
 	Missing               // not configured, or a file cannot be read
@@ -25,7 +25,7 @@ func Hash(values ...string) Digest {
 	return max(decode(sum[:]), firstHash)
 }
 
-// IsHash reports whether a digest stands for settings, rather than for a state.
+// IsHash reports whether d is a real hash, not a special value.
 func (d Digest) IsHash() bool { return d >= firstHash }
 
 func decode(b []byte) Digest { return Digest(b[0])<<16 | Digest(b[1])<<8 | Digest(b[2]) }
@@ -36,7 +36,7 @@ func (d Digest) bytes() []byte { return []byte{byte(d >> 16), byte(d >> 8), byte
 // secret could be guessed from its digest, so a Summary is sent only over gossip, which is encrypted.
 type Summary struct {
 	Topics []byte `json:"t"` // a digest for each Topic
-	// Rules holds two digests per repository: of its name and of its keep rules. Repositories are compared
+	// Rules holds two digests per backup repository: of its name and of its retention rules. Repositories are compared
 	// individually, because members may deliberately have different repositories, but never different rules for the
 	// same one.
 	Rules []byte `json:"r,omitempty"`
@@ -58,12 +58,12 @@ func (s *Summary) Set(t Topic, d Digest) {
 	copy(s.Topics[t*digestSize:], d.bytes())
 }
 
-// AddRules records the keep rules of a repository.
+// AddRules records a repository's retention rules.
 func (s *Summary) AddRules(repository string, rules Digest) {
 	s.Rules = slices.Concat(s.Rules, Hash(repository).bytes(), rules.bytes())
 }
 
-// RulesOf returns the digest of a repository's keep rules, or Exempt if the member lacks it. s may be nil.
+// RulesOf returns the digest of a repository's retention rules, or Exempt for an unknown repository. s may be nil.
 func (s *Summary) RulesOf(repository string) Digest { return s.rulesByName()[Hash(repository)] }
 
 func (s *Summary) rulesByName() map[Digest]Digest {

@@ -4,7 +4,7 @@ package sharedconf
 
 import "slices"
 
-// Topic is a set of settings that is compared as a whole. Its number is its position in a Summary, so only append.
+// Topic is a set of settings that is compared as a whole. Its value indexes a Summary, so add new topics last.
 type Topic int
 
 // The topics.
