@@ -39,8 +39,7 @@ func (f Field) File() string {
 	return ""
 }
 
-// All returns every key of a configuration. Read-only repositories are only for one host's first start, and are not
-// shared.
+// All returns every key of a configuration. Read-only repositories only bootstrap one host, so they are not shared.
 func All(c *config.Config) []Field {
 	all := walk(reflect.ValueOf(c).Elem(), "", "")
 	for i, f := range all {

@@ -40,7 +40,7 @@ var features = []sharedconf.Topic{
 	sharedconf.Notifications, sharedconf.Repositories, sharedconf.Finalizer, sharedconf.LastResort,
 }
 
-// KeepRules returns the digest of a repository's keep rules.
+// KeepRules returns the digest of a repository's retention rules.
 func KeepRules(c *config.Config, repository string) sharedconf.Digest {
 	return digest(All(c), func(f Field) bool { return f.Topic == sharedconf.Retention && f.Repository == repository })
 }
