@@ -19,7 +19,7 @@ const (
 )
 
 // AtEdges counts the missed slots at the start and end of a window, where forks with the previous or next producer
-// cause misses. A fork cannot explain an empty window.
+// cause misses. A fork cannot explain a fully missed window.
 func AtEdges(slots string) (first, last int) {
 	if !strings.Contains(slots, "s") {
 		return 0, 0
@@ -39,7 +39,7 @@ func (s Series) Add(slots string, missed int) Series {
 	return Series{s.windows + 1, s.missed + missed, s.atEdges + first + last}
 }
 
-// Ordinary reports whether such losses are normal for any producer.
+// Ordinary reports whether the series' losses are normal for any producer.
 func (s Series) Ordinary() bool {
 	return s.windows < maxSeriesWindows && s.missed <= maxSeriesSlots && s.missed-s.atEdges <= Tolerated
 }
