@@ -28,7 +28,7 @@ var checksum = regexp.MustCompile(`^[0-9a-f]{64}$`)
 // IsURL reports whether a name is meant as a URL, well-formed or not.
 func IsURL(name string) bool { return strings.Contains(name, "://") }
 
-// Label returns a name without a URL's login, query and fragment. A home records its bootstrap source under this label.
+// Label strips the login, query and fragment if name is a URL. A home records its bootstrap source in this form.
 func Label(name string) string {
 	if IsURL(name) {
 		return urlmask.Label(name)
