@@ -33,7 +33,7 @@ func Check(ctx context.Context, s backup.Store, chainID string) (marked bool, er
 	data, err := s.Get(ctx, Name)
 	var m mark
 	switch {
-	case errors.Is(err, backup.ErrNotFound), errors.Is(err, store.Permission): // a policy may allow only blocks
+	case errors.Is(err, backup.ErrNotFound), errors.Is(err, store.Permission): // access may be limited to blocks
 		return false, nil
 	case err != nil:
 		return false, err
