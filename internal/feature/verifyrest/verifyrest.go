@@ -1,5 +1,5 @@
-// Package verifyrest keeps a frequent verify plan from downloading a whole data backup repeatedly. The planner,
-// the alert about overdue verifications and the estimate of a plan's traffic share its rule.
+// Package verifyrest keeps a frequently scheduled verification (a plan) from downloading a whole data backup every
+// time. The planner, the overdue-verification alert and the traffic estimate all use it.
 package verifyrest
 
 import (
@@ -24,9 +24,9 @@ func Kinds(s *fsm.State, t fsm.Task) (kinds []string) {
 	return slices.Compact(kinds)
 }
 
-// Until returns the time (Unix ms) until which a plan's task skips a kind of backup. It skips only data backups, only
-// if there are snapshots too, and not while the newest data backup is suspect. Older suspect backups do not count:
-// newer ones are always verified first, so they may stay suspect until they expire.
+// Until returns when (Unix ms) a plan's task stops skipping a kind of backup. It skips only data backups, only if there
+// are snapshots too, and not while the newest data backup is suspect. Older suspect backups are ignored: they may stay
+// suspect until they expire, since newer ones are always verified first.
 func Until(s *fsm.State, t fsm.Task, kind string) int64 {
 	if kind != fsm.CopiesData || len(Kinds(s, t)) < 2 {
 		return 0
