@@ -1,6 +1,6 @@
-// Package wiring creates the cluster and controllers of a manager or simulated member. For backward compatibility,
-// their own constructors accept a missing option or method and disable the rule that needs it. The constructors here
-// return an error instead.
+// Package wiring creates the cluster and controllers of a manager or simulated member. If an option or method is
+// missing, the underlying constructors disable the safety rule that needs it, for backward compatibility. These
+// wrappers return an error instead.
 package wiring
 
 import (
