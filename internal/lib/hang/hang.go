@@ -8,15 +8,15 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// effort is the work a process has done since it started, as counted by the kernel.
+// effort holds the kernel's totals for a process.
 type effort struct {
 	ticks          uint64 // CPU time, user and system
-	pages          uint64 // pages first touched, or read from or written to disk
-	waitingForDisk bool   // currently waiting for a disk: the only sign of an msync of the state
+	pages          uint64 // pages faulted in, read from disk or written to disk
+	waitingForDisk bool   // right now; the only sign that nodeos is msyncing its state
 }
 
-// Workload is the effort of a process, its descendants and its group, by pid: nodeos may run under a script and have
-// helpers.
+// Workload holds the counters of a process, its descendants and its group, by pid. nodeos may run under a script and
+// have helpers.
 type Workload map[int]effort
 
 // WorkloadOf reads /proc; unreadable processes count as zero.
@@ -54,7 +54,7 @@ func effortOf(s proc.Stat) effort {
 // which takes a few pages and ticks.
 const (
 	minPagesPerSecond = 32
-	minTicksPerSecond = 5 // out of 100; a busy machine may not grant more
+	minTicksPerSecond = 5 // 5% of a core; nodeos may get no more on a busy machine
 )
 
 // Since compares w with an earlier workload. advances means that data was processed; busy means only that CPU time was
@@ -78,7 +78,7 @@ func (w Workload) Since(before Workload, d time.Duration) (advances, busy bool) 
 // Limits are the timeouts after which a starting or stopping nodeos is considered hung.
 type Limits struct {
 	Still  time.Duration // neither log lines nor work
-	Busy   time.Duration // only CPU use: nodeos spins forever on a truncated state (fact 21)
+	Busy   time.Duration // only CPU use: nodeos spins forever on a truncated state (docs/design/nodeos.md, fact 21)
 	Silent time.Duration // working without log lines; 0: no limit
 	Whole  time.Duration // in total; 0: no limit
 }
