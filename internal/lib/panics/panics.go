@@ -18,7 +18,7 @@ func WithHandler(ctx context.Context, h Handler) context.Context {
 }
 
 // Recover stops a panic and passes it to ctx's handler. Without a handler the panic continues. Defer it directly at the
-// start of a goroutine, and after deferring any wait for other goroutines, since that wait would otherwise block the
+// start of a goroutine. If a wait for other goroutines is also deferred, defer Recover after it, or the wait blocks the
 // panic until ctx is canceled.
 func Recover(ctx context.Context) {
 	h, ok := ctx.Value(handlerKey{}).(Handler)
