@@ -9,12 +9,12 @@ import (
 // key (51 characters, or fewer on a truncated line).
 var nodeKeys = regexp.MustCompile(`KEY:[^\s"',\]}]+|PVT_[A-Z0-9]+_[A-Za-z0-9_\-+/=]+|\b5[HJK][1-9A-HJ-NP-Za-km-z]{20,}`)
 
-// optionsLine begins the line that lists nodeos' startup options. nodeos masks only private keys in it, not other
-// potentially secret values from node.args.
+// optionsLine begins the line that lists nodeos' startup options. nodeos masks private keys there, but not other
+// secrets from node.args.
 const optionsLine = "Non-default options: "
 
 // NodeLine replaces private keys in nodeos' output, and its list of options, with ***. nodeos prints the full value of
-// a signature-provider that fails to parse or match (fact 6).
+// a signature-provider that fails to parse or match (docs/design/nodeos.md, fact 6).
 func NodeLine(s string) string {
 	if !MayHoldKey(s) {
 		return s

@@ -5,9 +5,9 @@ import (
 	"os"
 )
 
-// CheckPath returns an error, which omits the path, if path does not name a file. Call it before opening a file named
-// by a setting that can hold a secret, and name the setting in the error: the path may be the secret itself, or a
-// malformed URL. A path that passes is safe to print.
+// CheckPath fails if path does not name a file. The error omits the path, which may really be a secret or a malformed
+// URL. Call it before opening a file named by a setting that can hold a secret, and name the setting in the error. A
+// path that passes is safe to print.
 func CheckPath(path string) error {
 	_, err := os.Stat(path)
 	return errors.Unwrap(err)
