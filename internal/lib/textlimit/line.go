@@ -6,7 +6,7 @@ import (
 	"io"
 )
 
-// MaxLine is the maximum size in bytes of an answer to a prompt, or of a join string, on stdin.
+// MaxLine is the byte limit for a line on stdin: a prompt's answer, or the string for joining a cluster.
 const MaxLine = 64 << 10
 
 // ErrLongLine means that a line exceeds MaxLine.

@@ -13,7 +13,7 @@ const MaxNesting = 128
 // ErrTooDeep means that a TOML document exceeds MaxNesting.
 var ErrTooDeep = fmt.Errorf("it is nested more than %d levels deep", MaxNesting)
 
-// UnmarshalTOML is toml.Unmarshal after CheckTOML.
+// UnmarshalTOML calls CheckTOML, then toml.Unmarshal.
 func UnmarshalTOML(text []byte, v any) error {
 	if err := CheckTOML(text); err != nil {
 		return err

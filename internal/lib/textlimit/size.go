@@ -17,7 +17,7 @@ const MaxSize = 16 << 20
 var ErrTooLarge = hint.New(fmt.Sprintf("it is larger than %d MiB, the limit for a text file", MaxSize>>20),
 	"check that this is the right file")
 
-// ReadFile is os.ReadFile up to MaxSize.
+// ReadFile is like os.ReadFile, but fails above MaxSize.
 func ReadFile(name string) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -27,7 +27,7 @@ func ReadFile(name string) ([]byte, error) {
 	return ReadAll(f, name)
 }
 
-// ReadAll is io.ReadAll up to MaxSize. The name is for the error.
+// ReadAll is like io.ReadAll, but fails above MaxSize. name appears in the error.
 func ReadAll(r io.Reader, name string) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(r, MaxSize+1))
 	if len(text) > MaxSize {
