@@ -1,4 +1,4 @@
-// Package urlmask makes URLs safe to print. Stores have their own rule, store.Mask, which keeps harmless parameters.
+// Package urlmask makes URLs safe to print. For object stores, use store.Mask, which keeps harmless parameters.
 package urlmask
 
 import (
@@ -27,8 +27,8 @@ func Mask(s string) string {
 	return Label(s)
 }
 
-// Label returns a URL without its login, query and fragment. Homes record bootstraps and downloads under this form, so
-// it must never change for a valid URL. Errors use Mask.
+// Label returns a URL without its login, query and fragment. The result is persisted to identify bootstraps and
+// downloads, so it must never change for a valid URL. Use Mask in errors.
 func Label(s string) string {
 	if u, err := url.Parse(s); strings.Contains(s, "@") && (err != nil || u.Opaque != "") {
 		return Hidden // it is unclear where the password ends
