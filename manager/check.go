@@ -58,8 +58,7 @@ func CheckRaftFolder(c *config.Config) error {
 	return cluster.MayStart(dir, createsCluster, c.Manager.Join)
 }
 
-// Verdict is the result of checking a job or the last resort. The check passed if Problem, Warning and Unchecked are
-// empty.
+// Verdict is the result of checking a job or [last_resort]. It passes if Problem, Warning and Unchecked are empty.
 type Verdict struct {
 	Subject   string // the job, or its file name if the file was rejected
 	Passed    string // what was verified

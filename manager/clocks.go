@@ -15,7 +15,8 @@ import (
 // clockCheckInterval is how often the machine's clocks are compared: once per slot.
 const clockCheckInterval = chain.SlotMillis * time.Millisecond
 
-// watchClocks returns an error when check reports a clock jump: only a new process, with a new incarnation, may sign or lead again [S9].
+// watchClocks returns an error when check reports a clock jump. After a jump, only a new process, with a new
+// incarnation ID, may sign or lead [S9].
 func watchClocks(ctx context.Context, check func() time.Duration) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

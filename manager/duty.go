@@ -2,7 +2,7 @@ package manager
 
 import "roundtable/manager/localnode"
 
-// duty returns this member's duty according to the raft log, and a channel that is closed at the next change.
+// duty returns what the raft log requires of this member, and a channel that is closed at the next change.
 func (m *manager) duty() (localnode.Duty, <-chan struct{}) {
 	s, changed := m.cluster.View()
 	id := m.cfg.Manager.ID

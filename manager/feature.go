@@ -56,7 +56,7 @@ const (
 	afterLease                // startup is complete; on shutdown, the feature closes before the lease is released
 )
 
-// listFeatures is called before the node opens, so use m's parts only inside a feature's functions.
+// listFeatures runs before the node opens, so use m's components only inside a feature's callbacks.
 func (m *manager) listFeatures() []feature {
 	lease := feature{
 		Name: "lease", Essential: true,
@@ -139,7 +139,6 @@ func (m *manager) openFeature(ctx context.Context, f feature) (err error) {
 	return nil
 }
 
-// addReports connects the features to this member's gossip reports.
 func (m *manager) addReports(conf *control.Config) {
 	for _, f := range m.features {
 		if f.Report != nil {
@@ -148,7 +147,6 @@ func (m *manager) addReports(conf *control.Config) {
 	}
 }
 
-// addExtensions connects the features to the API.
 func (m *manager) addExtensions(conf *api.Config) {
 	for _, f := range m.features {
 		if f.Expose != nil {

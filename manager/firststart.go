@@ -9,8 +9,8 @@ import (
 	"roundtable/logkey"
 )
 
-// firstStartFeature records when a member created by init --start first becomes ready. From then on, init no longer
-// modifies its home.
+// firstStartFeature records the first time that a member created by `init --start` is ready. From then on, init no
+// longer modifies its home.
 func (m *manager) firstStartFeature() feature {
 	run := func(ctx context.Context) error {
 		for home := m.cfg.Manager.Home; firststart.Pending(home) && clock.Sleep(ctx, time.Second) == nil; {
@@ -30,7 +30,6 @@ func (m *manager) firstStartFeature() feature {
 	}
 }
 
-// hasBecomeReady reports whether this member looks ready or has signed a block.
 func (m *manager) hasBecomeReady(ctx context.Context) bool {
 	if m.cfg.MaySign() && m.local.Gate.Brief().Signatures > 0 {
 		return true

@@ -15,9 +15,9 @@ const EnvHold = "ROUNDTABLE_SANDBOX_HOLD"
 // wall clock (package clock).
 const EnvClock = "ROUNDTABLE_SANDBOX_CLOCK"
 
-// EnvStall is an environment variable for sandboxes only: the path of a file. While the file exists, writes to the raft
-// log, the term and vote, and the canary all hang, as on an unresponsive disk. If the file contains a duration, each
-// write takes that long.
+// EnvStall is an environment variable for sandboxes only: the path of a file. While the file exists, raft's writes
+// (log, term, vote and disk probe) hang, as on an unresponsive disk. If the file contains a duration, each write takes
+// that long.
 const EnvStall = "ROUNDTABLE_SANDBOX_STALL"
 
 const stallPollInterval = 10 * time.Millisecond

@@ -138,8 +138,8 @@ type manager struct {
 	local          *local           // nil for a witness
 	reading        *reading.Reading // nil except for a reader
 	usedTokens     tokenuse.Log
-	certs          *security.CertManager // nil on a plain loopback cluster
-	gossipKeys     [][]byte              // the first one encrypts; nil on a plain loopback cluster
+	certs          *security.CertManager // nil without TLS (loopback)
+	gossipKeys     [][]byte              // the first is used to encrypt; nil without TLS (loopback)
 	alarms         chan fsm.RaiseAlarm   // waiting to be added to the history
 	cluster        *cluster.Cluster
 	control        *control.Manager
@@ -169,8 +169,8 @@ func (m *manager) fail(err error) {
 	}
 }
 
-// giveUp terminates the process after a cluster error. It tells the keeper not to retry, because the error would recur,
-// unless the cause is a stalled disk or a diverged history.
+// giveUp terminates the process after a cluster error. Unless the cause is a stalled disk or a diverged history, the
+// error would recur, so it tells the keeper not to retry.
 func (m *manager) giveUp(err error) {
 	if !errors.Is(err, cluster.ErrStalled) && !errors.Is(err, cluster.ErrDiverged) {
 		m.opts.Keeper.GiveUp()
@@ -178,8 +178,8 @@ func (m *manager) giveUp(err error) {
 	m.fail(err)
 }
 
-// onRecordRefused terminates the process if the cluster rejects this member's record. If the cause is a finalizer key,
-// it stops only the node, so that an operator can remove the key.
+// onRecordRefused terminates the process if the cluster rejects this member's registration. If the cause is a finalizer
+// key, it stops only the node, so that an operator can remove the key.
 func (m *manager) onRecordRefused(err error) {
 	if errors.Is(err, fsm.ErrFinalizer) && m.local != nil {
 		if s, _ := m.cluster.View(); m.local.update.Clash(s) {
@@ -260,7 +260,7 @@ func (m *manager) openNode(ctx context.Context) (err error) {
 	return err
 }
 
-// record returns this member's record for the raft log.
+// record returns this member's registration for the raft log.
 func (m *manager) record() fsm.Member {
 	c := m.cfg
 	record := fsm.Member{
@@ -285,7 +285,7 @@ func (m *manager) openControl(context.Context) (err error) {
 	c := m.cfg
 	check := (&jumpDetector{jumps: clock.NewJumps(m.clock.Shift)}).check
 	if c.MaySign() {
-		check = m.local.Gate.CheckClocks // also seals the gate
+		check = m.local.Gate.CheckClocks // a jump also stops the gate from signing
 	}
 	check() // sets the baseline for later checks
 	conf := control.Config{

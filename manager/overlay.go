@@ -9,8 +9,8 @@ import (
 
 const alertLinesDropped = "lines_dropped"
 
-// droppedLinesAlert reports list entries in this member's template that an overlay overrides. Other members cannot see
-// the template.
+// droppedLinesAlert reports list entries in this member's nodeos config template that the cluster-wide settings (the
+// overlay) override. Only this member sees the template.
 func droppedLinesAlert(c api.Config) api.Extension {
 	check := func(s *status.Snapshot, alerts *status.Alerts) {
 		if c.Dropped == nil {

@@ -37,7 +37,7 @@ func (m *manager) publicFeature() feature {
 	}
 	server := sync.OnceValue(m.newPublic)
 	m.service.public = server
-	openStage := afterNode // it then closes last, which keeps the outage of a reload short
+	openStage := afterNode // opening early means closing last, so a reload causes less downtime
 	if m.cfg.MaySign() {
 		openStage = afterLease
 	}
@@ -158,9 +158,8 @@ func (m *manager) publicMetrics(s *publicapi.Server) *api.PublicAPI {
 	}
 }
 
-// substitutes returns the members that may answer a request on this member's behalf. If the node is only being shielded
-// from load while it produces, it still serves other requests, so a substitute only has to offer the same service for
-// this path.
+// substitutes returns the members that may answer a request on this member's behalf. If producing is set, the node is
+// only shedding load and still serves other requests, so a substitute needs to match it only for this path.
 func (m *manager) substitutes(path string, producing bool) []offer.Substitute {
 	others := m.otherMembers(m.service.verdict.Load().chain)
 	if len(others) == 0 {
