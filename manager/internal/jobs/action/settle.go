@@ -27,14 +27,14 @@ func (e *expiredError) Error() string {
 
 func (e *expiredError) Unwrap() error { return e.cause }
 
-// delivery is what an attempt knows about a committed transaction.
+// delivery tracks a transaction that is committed to the raft log.
 type delivery struct {
 	search
 	sent    time.Time
 	refusal error // error from the last send
 }
 
-// sendUntilFinal resends a committed transaction until it expires or is irreversible, and returns its block.
+// sendUntilFinal resends a transaction from the raft log until it expires or is irreversible, and returns its block.
 func (r *run) sendUntilFinal(ctx context.Context, t fsm.Transaction) (inclusion, error) {
 	d := &delivery{search: search{node: r.cfg.Node, recent: &r.recent, tx: t, searched: t.LIB}}
 	r.log("transaction %s is committed, and expires at %s", t.ID, time.UnixMilli(t.Expires).UTC().Format(time.RFC3339))

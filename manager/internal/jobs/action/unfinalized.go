@@ -6,9 +6,9 @@ import (
 	"roundtable/fsm"
 )
 
-// markUnfinalized stands in for rule [J7] until an upgrade has been finalized and the log's continuity has been
-// confirmed for the first time. It returns a copy of the job marked MayRepeat if its run was due before a majority of
-// the managers started.
+// markUnfinalized stands in for rule [J7] (an outage may have lost log entries) until an upgrade is finalized and a
+// leader first records State.Continuity. It returns a copy of the job marked MayRepeat if its run was due before a
+// majority of the managers started.
 func (r *run) markUnfinalized(ctx context.Context, job fsm.Job) (fsm.Job, error) {
 	state, _ := r.cfg.Cluster.View()
 	canReportDoubt := state.Understood(fsm.ReportAttempt{End: fsm.EndInDoubt}) == nil
@@ -32,7 +32,7 @@ func (r *run) markUnfinalized(ctx context.Context, job fsm.Job) (fsm.Job, error)
 		if head, _, err := r.blockAt(ctx, info, restarted); err != nil || f.Trigger.Block > head {
 			return job, err
 		}
-		due = 0 // the span starts at the block where the run was due
+		due = 0 // the gap in the log starts at the run's due block
 	}
 	if due < restarted {
 		f.Trigger.MayRepeat = true
