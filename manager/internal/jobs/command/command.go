@@ -43,7 +43,7 @@ func New(cfg Config) *Executor { return &Executor{cfg: cfg} }
 // retried.
 var ErrChanged = errors.New("the job's file has changed on this member")
 
-// Execute runs a job's program, or its `remove` program, and forwards its reports.
+// Execute runs a job's program, or its `remove` program, and forwards the JSON reports that it prints.
 func (e *Executor) Execute(ctx context.Context, a runner.Attempt) runner.Result {
 	reports := &reports{attempt: a}
 	stdout := reports.line
@@ -57,7 +57,7 @@ func (e *Executor) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 	return reports.finalResult(err)
 }
 
-// Data runs the program of an action job, and returns its stdout.
+// Data runs the program that supplies an action's data, and returns its stdout.
 func (e *Executor) Data(ctx context.Context, a runner.Attempt) ([]byte, error) {
 	var data []byte
 	err := e.run(ctx, a, func(line []byte, truncated bool) error {

@@ -29,7 +29,7 @@ const (
 	maxProcesses    = 512
 )
 
-// Main runs the launcher and exits if this process was started as one. Call it first in main.
+// Main runs the launcher and exits, but only if this process was started as a launcher. Call it first in main.
 func Main() {
 	if len(os.Args) != 2 || os.Args[1] != launcherArg {
 		return

@@ -13,8 +13,8 @@ import (
 	"roundtable/internal/feature/jobs/runner"
 )
 
-// reports parses the reports in a command's stdout. A bad line never stops the program, which may be halfway through
-// its work.
+// reports parses the JSON report lines in a command's stdout. A bad line never stops the program, which may be halfway
+// through its work.
 type reports struct {
 	attempt runner.Attempt
 	lines   int

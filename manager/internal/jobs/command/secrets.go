@@ -18,7 +18,7 @@ import (
 	"roundtable/manager/internal/secrets"
 )
 
-// maxReasonBytes is the maximum length of a result's message, in bytes. Truncation happens after redaction.
+// maxReasonBytes limits a result's message, which is truncated after redaction.
 const maxReasonBytes = 400
 
 // nameListPattern matches a list of names such as wax-producer-1, with optional ports.
@@ -52,7 +52,7 @@ func secretsInArguments(c spec.Command) (values []string) {
 	return values
 }
 
-// secretsInValue returns a variable's value and its parts, unless the value is a path on this host.
+// secretsInValue returns value and the possible secrets within it, or nil if it is a path on this host.
 func secretsInValue(value string) []string {
 	if path, _, _ := strings.Cut(value, ":"); filepath.IsAbs(path) {
 		if _, err := os.Stat(path); err == nil {
@@ -138,7 +138,6 @@ func newPlaceholders(env map[string]string) placeholders {
 	}
 }
 
-// replace swaps a report's secrets for placeholders.
 func (p placeholders) replace(w wire.WorkReport) wire.WorkReport {
 	hide := func(text string) string { return redact.Keys(p.hide.Replace(text)) }
 	w.State, w.Items = []byte(redact.JSON(string(w.State), hide)), slices.Clone(w.Items)
