@@ -26,8 +26,8 @@ const (
 	leaderTimeout   = 2 * time.Second        // time without a leader before the worker must try another member
 	electionGrace   = 500 * time.Millisecond // extra wait for a leader; leader transfers are routine
 	raceRetryDelay  = 20 * time.Millisecond  // after a rejected proposal, so that a claim can never flood the log
-	// turnTimeout is how long a claim without ?wait= waits for its turn when work is ready. Otherwise a polling worker
-	// would get nothing whenever it was the turn of a worker that is not requesting work.
+	// Workers take turns. turnTimeout is how long a claim without ?wait= waits for its turn when work is ready. Without
+	// this wait, a polling worker would get nothing during the turn of a worker that is not polling.
 	turnTimeout = time.Second
 )
 
@@ -40,7 +40,7 @@ type claimant struct {
 	key string
 }
 
-// claim assigns the next work that a worker can do, long-polling if the worker requests it.
+// claim assigns a worker its next task, long-polling if ?wait= is set.
 func (s *server) claim(r *api.Request) (api.Response, error) {
 	c, err := parseClaim(r)
 	if err != nil {

@@ -17,12 +17,13 @@ import (
 
 // Config is what the routes need besides the API's own configuration.
 type Config struct {
-	// Logs is the output of this member's attempts.
+	// Logs is the output of the jobs run on this member.
 	Logs runner.Logs
 	// Check checks an action's key, permission and data against the chain, like action.Sender.Check. It is nil on a
 	// member without a node.
 	Check func(context.Context, fsm.JobSpec) error
-	// SpanOfDoubt returns the blocks in which a run may have taken effect. It is nil on a member without a node.
+	// SpanOfDoubt returns the blocks in which a run with an unknown outcome may have taken effect. It is nil on a
+	// member without a node.
 	SpanOfDoubt func(context.Context, fsm.Job) (action.Span, error)
 }
 
@@ -116,7 +117,6 @@ func badInput(hint, format string, args ...any) error {
 	return &wire.Error{Status: http.StatusBadRequest, Code: wire.CodeBadInput, Message: message, Hint: hint}
 }
 
-// checkName rejects an invalid name for a job, worker or capability.
 func checkName(field, name string) error {
 	if fsm.JobName(name) {
 		return nil

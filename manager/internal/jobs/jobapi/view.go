@@ -14,7 +14,7 @@ import (
 	"roundtable/internal/feature/jobs/schedule"
 )
 
-// jobView returns the clients' view of a job. It shows only a transaction's id, because anyone with the signed bytes
+// jobView returns the clients' view of a job. A transaction is shown by id only, because anyone with the signed bytes
 // could broadcast them.
 func jobView(state *fsm.State, peers map[string]health.Peer, j fsm.Job, now time.Time) wire.Job {
 	v := wire.Job{
