@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// An expired item raises an alert after this many failed removals, or after this delay (for example, if its member
-	// is lost).
+	// An expired item (a job's artifact) raises an alert after this many failed removals, or after this delay (for
+	// example, if its member is lost).
 	maxRemovalFailures = 3
 	maxRemovalDelay    = 6 * time.Hour
 
@@ -23,8 +23,7 @@ func (j job) checkRemovals() {
 	var first fsm.Item
 	stuck, problem := 0, ""
 	for _, item := range j.Items {
-		// A delay does not count while the job is running: removals wait for a long run, or for a slow job's other
-		// removals.
+		// Ignore the delay while the job is running: a removal may be queued behind a long run or other slow removals.
 		late := item.Expires != 0 && age(j.snapshot, item.Expires) > maxRemovalDelay && j.Firing.Running() == 0
 		if item.Failures >= maxRemovalFailures || late && !j.snapshot.Leaderless() {
 			first, stuck = cmp.Or(first, item), stuck+1

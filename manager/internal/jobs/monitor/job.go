@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// maxStartDelay is how long due work may wait for a runner. It outlasts a failover and most node restarts.
+	// maxStartDelay is how long a due run may wait to start. It outlasts a failover and most node restarts.
 	maxStartDelay = 5 * time.Minute
 	// maxPostponement is how far beyond its period a job may keep answering "later". After a manual reward claim, a
 	// daily claim job legitimately does so for a day.
@@ -28,12 +28,12 @@ const (
 	// maxFailedSearches is how many attempts may fail to find an expired transaction: enough for one on each member of
 	// a typical cluster.
 	maxFailedSearches = 5
-	// A range job is behind if it lags by more than its period plus maxExtraLag.
+	// A block-range job is behind if it lags by more than its period plus maxExtraLag.
 	maxExtraLag          = 10 * time.Minute
 	droppedAlertDuration = time.Hour
 )
 
-// job checks one job in one evaluation.
+// job checks a job against one snapshot.
 type job struct {
 	fsm.Job
 	snapshot *status.Snapshot
