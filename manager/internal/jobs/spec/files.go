@@ -49,12 +49,12 @@ type Files struct {
 
 	// The remaining fields are owned by Run.
 	seen        map[string]*fileState // by file name
-	mtimes      map[string]time.Time  // by job: the file's mtime before the job was orphaned
+	mtimes      map[string]time.Time  // by job: the file's mtime before all members lost the job's current file
 	folderErr   *Error
 	folderScans int                    // consecutive scans in which reading the folder failed
 	logged      map[fsm.FileFault]bool // the current faults
 	waiting     bool                   // already logged that we are waiting for older members
-	failures    int                    // consecutive rounds with a failed proposal
+	failures    int                    // consecutive syncs with a failed proposal
 }
 
 type version struct {
@@ -99,7 +99,7 @@ func (f *Files) Run(ctx context.Context) {
 }
 
 // Lookup returns this member's version of a job. The caller must compare its digest with the cluster's current one, and
-// must not modify it. While the cluster state rejects a changed file, Lookup returns the previous version.
+// must not modify the job. While the cluster state rejects a changed file, Lookup returns the previous version.
 func (f *Files) Lookup(id string) (Job, bool) {
 	state, _ := f.cfg.Cluster.View()
 	f.mu.Lock()

@@ -78,7 +78,7 @@ func (r *syncRound) propose(ctx context.Context, cmd fsm.Command) {
 	}
 }
 
-// withdrawFiles withdraws this member's listed files that it can no longer run.
+// withdrawFiles removes from the state the files that this member can no longer run.
 func (r *syncRound) withdrawFiles(ctx context.Context) {
 	jobs := r.state().Jobs
 	for _, id := range slices.Sorted(maps.Keys(jobs)) {
@@ -89,8 +89,8 @@ func (r *syncRound) withdrawFiles(ctx context.Context) {
 	}
 }
 
-// putJob offers a file that the state does not list, or that should replace the current version. An older version is
-// offered only once, so that the job does not flip-flop between members' different files. The older version stays
+// putJob proposes a file that the state does not list, or that should replace the current version. An older version is
+// proposed only once, so that the job does not flip-flop between members' different files. The older version stays
 // unused even if the newer one disappears.
 func (r *syncRound) putJob(ctx context.Context, v version) {
 	id, state := v.job.Spec.ID, r.state()
@@ -132,7 +132,7 @@ func (r *syncRound) putJob(ctx context.Context, v version) {
 
 var errSuperseded = errors.New("it is older than the version that was last in effect")
 
-// reinstatesOld reports whether offering a file would reinstate an older version, as when a host returns after the
+// reinstatesOld reports whether proposing a file would reinstate an older version, as when a host returns after the
 // newer file was lost. A file that replaces the newer one while the manager is running is assumed to be intentional.
 func (r *syncRound) reinstatesOld(job fsm.Job, v version) bool {
 	if job.File == nil || v.job.Digest == job.File.Digest || r.offered[job.Spec.ID].Digest == job.File.Digest {
@@ -142,8 +142,8 @@ func (r *syncRound) reinstatesOld(job fsm.Job, v version) bool {
 	return older && (job.Orphaned() || job.HasFile(r.cfg.Member))
 }
 
-// wasTouched reports whether a file was modified after its job was orphaned. Such a file counts as the newest version,
-// even if a wrong clock gave the lost version a future timestamp.
+// wasTouched reports whether a file was modified after all members lost the job's current version. Such a file counts
+// as the newest version, even if a wrong clock gave the lost version a future timestamp.
 func (r *syncRound) wasTouched(job fsm.Job, v version) bool {
 	before, seen := r.mtimes[v.job.Spec.ID]
 	if !seen || !job.Orphaned() {
@@ -153,8 +153,7 @@ func (r *syncRound) wasTouched(job fsm.Job, v version) bool {
 	return v.modified.After(before)
 }
 
-// prepare dry-runs the command on the local state. Otherwise a rejected entry would be appended to the log every
-// second.
+// prepare builds a PutJob and dry-runs it locally, so that a rejected entry is not appended to the log every second.
 func (r *syncRound) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
 	spec := v.job.Spec
 	put := fsm.PutJob{Spec: spec, File: &fsm.JobFile{Digest: v.job.Digest, Modified: v.modified.UnixMilli()}}
@@ -173,7 +172,7 @@ func (r *syncRound) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
 	return put, &Error{File: spec.ID + extension, Cause: refusal.Message, Hint: refusal.Hint, rule: refusal}
 }
 
-// putHost reports this member's faults. It adds no log entry in a cluster that does not use jobs.
+// putHost reports this member's rejected files. It adds no log entry in a cluster that does not use jobs.
 func (r *syncRound) putHost(ctx context.Context) {
 	state := r.state()
 	stored, known := state.JobHosts[r.cfg.Member]
@@ -190,7 +189,7 @@ func (r *syncRound) putHost(ctx context.Context) {
 	}
 }
 
-// logFaults logs each fault once, when it appears.
+// logFaults logs only new faults.
 func (f *Files) logFaults(faults []fsm.FileFault) {
 	current := make(map[fsm.FileFault]bool, len(faults))
 	for _, fault := range faults {

@@ -69,8 +69,8 @@ func parse(id string, text []byte, dir string) (Job, *Error) {
 	return job, nil
 }
 
-// ParseRequest parses a definition sent through the API, which must not specify a program or a key outside the jobs
-// folder. The error is an *Error; for a program it wraps fsm.ErrJobProgram.
+// ParseRequest parses a definition sent through the API, which may name neither a program nor a key file outside the
+// jobs folder. The error is an *Error; for a program it wraps fsm.ErrJobProgram.
 func ParseRequest(id string, text []byte) (fsm.JobSpec, error) {
 	doc, err := decode(id, text)
 	if err != nil {
