@@ -33,7 +33,6 @@ var (
 	errHung         = fmt.Errorf("it has not reported for %s", hungAfter)
 )
 
-// childState is what is known of the child process.
 type childState struct {
 	last       wire.Reader // the newest status, possibly of an earlier process
 	lastReport time.Time   // when this process last reported, if ever
@@ -46,8 +45,8 @@ func (c childState) isCurrent(now time.Time) bool {
 	return !c.lastReport.IsZero() && now.Sub(c.lastReport) < staleAfter
 }
 
-// supervise keeps a child running until ctx ends. There is no crash budget: the backlog limit bounds the cost of a
-// crash loop.
+// supervise keeps a child running until ctx ends. Restarts are unlimited: reader.max_backlog bounds the cost of a crash
+// loop.
 func (r *Reading) supervise(ctx context.Context) {
 	pauses := backoff.Backoff{First: minRestartDelay, Max: maxRestartDelay}
 	for {
@@ -97,7 +96,7 @@ func (r *Reading) runChild(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// sendJobs sends the child its job, and resends it whenever the cluster-derived part changes.
+// sendJobs sends the child its settings, and resends them whenever the cluster-derived part changes.
 func (r *Reading) sendJobs(ctx context.Context, w io.Writer, job reader.Job) {
 	for {
 		a, changed := r.access.Watch()

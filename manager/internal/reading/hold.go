@@ -23,7 +23,7 @@ var (
 
 type holdInput struct {
 	current hold
-	last    wire.Reader // the latest status, however old: a failure and the spool outlast the child's exit
+	last    wire.Reader // the latest status, however old: failures and pending uploads survive a child's exit
 	backlog int64
 	limit   int64
 }
@@ -48,8 +48,7 @@ func planHold(in holdInput) hold {
 }
 
 const (
-	// resyncDelay gives the child time to reach the output of a node restart that has already happened, such as after a
-	// power loss.
+	// resyncDelay lets the child catch up first, in case the node has already restarted, such as after a power loss.
 	resyncDelay         = 5 * time.Second
 	resyncRetryInterval = 10 * time.Minute
 	// caughtUpBacklog is the backlog below which the child counts as caught up.

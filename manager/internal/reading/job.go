@@ -11,7 +11,7 @@ import (
 	"roundtable/node/reader"
 )
 
-// access is the part of a job that comes from the cluster's state. It changes without a restart of the child.
+// access is the part of the child's settings (reader.Job) that comes from the cluster state. Changes need no restart.
 type access struct {
 	chainID  string
 	tokens   map[string]fsm.Token
@@ -49,7 +49,7 @@ func (r *Reading) Follow(ctx context.Context, view func() (*fsm.State, <-chan st
 	})
 }
 
-// configuredJob returns the part of a job that comes from config.toml. The child is restarted when that changes.
+// configuredJob returns the child's settings from config.toml. The child is restarted when they change.
 func (r *Reading) configuredJob() reader.Job {
 	c := r.cfg.Settings()
 	s := c.Reader

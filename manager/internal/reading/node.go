@@ -10,7 +10,7 @@ import (
 	"roundtable/node/reader"
 )
 
-// causeHeld means that the reader is preventing the node from starting.
+// causeHeld means that the reader keeps the node stopped.
 const causeHeld node.Cause = "held by the reader"
 
 const (
@@ -26,8 +26,7 @@ func (r *Reading) DeepMind() *node.DeepMind {
 }
 
 // Admit is called before each node start. If the node must stay stopped, it returns a *node.HeldError, which does not
-// count against the crash budget. Otherwise it rotates the deep-mind file, so that a torn line can only be at the end
-// of a segment.
+// count as a crash. Otherwise it rotates the deep-mind file, so that a torn line can only be at the end of a segment.
 func (r *Reading) Admit(ctx context.Context) error {
 	r.awaitFirstStatus(ctx)
 	r.mu.Lock()
@@ -78,7 +77,7 @@ func (r *Reading) awaitHoldChange(ctx context.Context) {
 	}
 }
 
-// manageNode stops the node if it must be held, and otherwise rotates its deep-mind file.
+// manageNode stops the node if it must not run, and otherwise rotates its deep-mind file.
 func (r *Reading) manageNode(n Node) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -122,7 +121,7 @@ func (r *Reading) logFolderError(err error) {
 	}
 }
 
-// decideHold publishes and returns planHold's decision. The caller holds r.mu.
+// decideHold decides whether the node must stay stopped, and publishes the result. The caller holds r.mu.
 func (r *Reading) decideHold() hold {
 	child := r.child.Load()
 	in := holdInput{

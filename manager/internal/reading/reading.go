@@ -54,7 +54,7 @@ type Reading struct {
 	consoleOverflow atomic.Bool            // the node is stuck on a contract's oversized console output
 	replayBlocker   atomic.Pointer[string] // why the node cannot replay a gap
 
-	mu              sync.Mutex // serializes rotations and decisions about the hold
+	mu              sync.Mutex // serializes rotations and decisions to keep the node stopped
 	reloadPending   bool       // nodeos has not been notified of the last rotation
 	lastFolderError string     // the last problem with the folder that was logged
 }

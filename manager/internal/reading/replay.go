@@ -18,7 +18,8 @@ import (
 	"roundtable/node"
 )
 
-// A replay interrupts the live stream, so it is used only when nothing else fills a gap, and only once per gap.
+// A replay interrupts the live stream, so it is used only when nothing else fills a gap in the reader's blocks, and
+// only once per gap.
 const (
 	// storeFillDelay and peerFillDelay are how long the gaps must stay unchanged before a replay, since the store or
 	// another reader may fill them.
@@ -75,7 +76,7 @@ func (p *replayPlanner) plan(in replayInput) []wire.BlockRange {
 	return gaps
 }
 
-// hadReplay reports whether a gap is what remains of a gap that was already replayed.
+// hadReplay reports whether a gap lies within one that was already replayed.
 func (p *replayPlanner) hadReplay(gap wire.BlockRange) bool {
 	return slices.ContainsFunc(p.replayed, func(r wire.BlockRange) bool { return r.From <= gap.From && gap.To <= r.To })
 }
