@@ -162,7 +162,7 @@ func (s *server) update(r *api.Request) (api.Response, error) {
 	}
 	if body.Disabled == nil {
 		return api.Response{}, badInput(`send {"disabled":true} or {"disabled":false}`,
-			"the request names nothing to change")
+			"the request does not say what to change")
 	}
 	index, err := s.change(r, body, func(j fsm.Job) (_ fsm.Command, err error) {
 		set := fsm.SetJob{ID: j.Spec.ID, Disabled: *body.Disabled}
