@@ -193,7 +193,7 @@ func (s *State) setCluster(e Entry, n Cluster) error {
 	case n.Slots < 1 || n.Slots > MaxSlots:
 		return ErrConfig.with("the lease has %d slots, but must have 1 to %d", n.Slots, MaxSlots)
 	case n.NoProducer && len(n.Producers) > 0, s.Cluster.Name != "" && n.NoProducer != s.Cluster.NoProducer:
-		return ErrConfig.with("whether a cluster produces is decided when it is founded").withHint("create a new cluster")
+		return ErrConfig.with("whether a cluster produces is decided when it is founded").withHint("found another cluster")
 	case len(n.Producers) == 0 && !n.NoProducer || slices.Contains(n.Producers, ""):
 		return ErrConfig.with("at least one producer is required, and each needs a name")
 	case s.Cluster.ChainID != "" && n.ChainID != s.Cluster.ChainID:

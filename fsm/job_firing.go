@@ -354,7 +354,7 @@ func (c CancelFiring) apply(s *State, e Entry) error {
 	case j.Firing == nil || c.Firing != j.NextFiring() || c.Item != j.Firing.Item() || j.Firing.Running() > 0:
 		return ErrJobStale.with("firing %d of %q is running or has ended", c.Firing, c.ID)
 	case c.InDoubt && (!j.DoubtExpires() || c.Outcome != JobSkipped):
-		return ErrJobStale.with("firing %d of %q is not an in-doubt firing that can be skipped", c.Firing, c.ID)
+		return ErrJobStale.with("firing %d of %q has no doubt that can expire", c.Firing, c.ID)
 	case j.InDoubt() && !c.InDoubt:
 		return ErrJobInDoubt.with("%q", c.ID)
 	case !slices.Contains([]JobOutcome{JobFailed, JobSkipped, JobCanceled, JobUnknown}, c.Outcome),
