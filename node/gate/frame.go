@@ -6,12 +6,12 @@ const maxMessageSize = 64 << 10
 // pipeBuf is the size of a full packet. Only a longer message continues in the next packet.
 const pipeBuf = 4096
 
-// trust is how much a message on nodeos' stdout may affect the announced block.
+// trust is how much a message on nodeos' stdout may affect the announced block (the one nodeos says it is building).
 type trust int
 
 const (
 	untrusted trust = iota // no effect
-	doubtful               // may be a continuation: can arm or void the block, but not set a slot
+	doubtful               // may be a continuation: can mark the block ready to sign or void, but not set a slot
 	trusted                // any effect: the text is known to start a nodeos message
 )
 
@@ -41,7 +41,7 @@ type framer struct {
 }
 
 // midStreamFramer returns a framer that joins a stream midway. The first packets may be the tail of a long message that
-// a peer controls, so they are treated as such until a message ends [S5].
+// a peer controls, so they are untrusted until a message ends [S5].
 func midStreamFramer(leap5 bool) framer {
 	return framer{open: true, full: true, exceptions: leap5, twoWrites: leap5}
 }

@@ -17,8 +17,8 @@ import (
 	"roundtable/notify"
 )
 
-// Permit is what this manager's applied state allows it to sign: the lease, if it belongs to this incarnation and was
-// not released. The zero Permit allows nothing.
+// Permit is what the applied raft state allows this manager to sign: the lease, if it belongs to this incarnation (run
+// of the manager) and was not released. The zero Permit allows nothing.
 type Permit struct {
 	Epoch uint64     `json:"epoch"`
 	First chain.Slot `json:"first"` // inclusive
@@ -32,7 +32,7 @@ type Signed struct {
 	Slot   chain.Slot `json:"slot"`
 	Num    uint32     `json:"num"`
 	Digest string     `json:"digest"`       // 64 hex digits
-	ID     string     `json:"id,omitempty"` // the block's id: the digest itself under Savanna, otherwise the id attached by Produced, or ""
+	ID     string     `json:"id,omitempty"` // the digest under Savanna, otherwise the block id attached by Produced, or ""
 	Given  bool       `json:"given"`
 	At     time.Time  `json:"at"`
 }
@@ -206,7 +206,7 @@ func (g *Gate) Seal(reason string) {
 	g.seal(reason)
 }
 
-// seal is Seal for a caller that holds g.mu.
+// seal requires g.mu.
 func (g *Gate) seal(reason string) {
 	if g.sealed == "" {
 		g.sealed = reason
@@ -292,8 +292,8 @@ func (g *Gate) LastStarted() chain.Slot {
 }
 
 // Events returns a channel that is closed at the next change: a request starts waiting, a slot is recorded, a signature
-// is issued, is overdue or fails, a block id is attached, or the gate is permitted, closed or sealed. To avoid missing
-// a change, get the channel before reading Status.
+// is issued, is overdue or fails, a block id is attached, the permit changes, or the gate is closed or sealed. To
+// avoid missing a change, get the channel before reading Status.
 func (g *Gate) Events() <-chan struct{} {
 	_, changed := g.changed.Watch()
 	return changed
@@ -304,7 +304,6 @@ func (g *Gate) notify() {
 	g.changed.Store(struct{}{})
 }
 
-// open reports whether a block in the permit's range could be signed.
 func (g *Gate) open() bool { return g.sealed == "" && g.permit.Epoch > g.closed }
 
 // lastOf returns the newest record of an epoch, or the zero Signed if there is none. Records of old epochs may be gone,

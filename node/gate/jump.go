@@ -6,9 +6,9 @@ import (
 )
 
 // CheckClocks detects a jump of the wall clock relative to the time since boot, and seals the gate if there was one. It
-// returns the first jump ever detected. Each request checks the clocks itself; the manager also calls CheckClocks
-// between requests, about once a slot and before each proposal that depends on the clock, and restarts after a jump to
-// get a new incarnation.
+// returns the first jump ever detected. Each request checks the clocks itself. The manager also calls CheckClocks about
+// once a slot and before each raft proposal that depends on the clock. After a jump, it restarts to get a new
+// incarnation (process identity).
 func (g *Gate) CheckClocks() time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -16,7 +16,7 @@ func (g *Gate) CheckClocks() time.Duration {
 	return g.firstJump
 }
 
-// checkClocks is CheckClocks for a caller that holds g.mu.
+// checkClocks requires g.mu.
 func (g *Gate) checkClocks() time.Duration {
 	jump := g.jumps.Look()
 	if jump != 0 {

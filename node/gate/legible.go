@@ -17,8 +17,8 @@ const (
 	// newBlockAge is the maximum age, in slots, at which a block counts as new. A node that is catching up starts no
 	// blocks.
 	newBlockAge = 4
-	// maxUnannouncedRequests limits consecutive requests without an announcement. A garbled line occasionally causes a
-	// single such request.
+	// maxUnannouncedRequests limits consecutive signature requests for a block that the log has not announced. A
+	// garbled line occasionally causes one.
 	maxUnannouncedRequests = 3
 	// failureSlots is how many slots a failed signing attempt counts against the node. The failure must expire, because
 	// an unfit member never gets the lease to try again.
@@ -28,8 +28,8 @@ const (
 )
 
 // logHealth collects evidence that the gate cannot follow the log of one nodeos run. Each item lasts until the log
-// disproves it or nodeos restarts. timer and unannounced also expire, unless they are caused by stdoutProblem, which
-// lasts as long as the process.
+// disproves it or nodeos restarts. The timer and unannounced fields also expire, unless their cause is a stdoutProblem,
+// which lasts as long as the process.
 type logHealth struct {
 	start         string // what is wrong with the newest `Starting block` line
 	timer         string // what is wrong with the newest `Produce block timer` line
@@ -42,7 +42,6 @@ type logHealth struct {
 	silentFrom, silentTo chain.Slot
 }
 
-// read updates the evidence from a trusted line.
 func (l *logHealth) read(line logLine, now chain.Slot) {
 	switch {
 	case line.kind == lineStart:

@@ -37,13 +37,13 @@ const (
 	lineVoid              // Aborting block..., or one of the lines above in an unknown form
 )
 
-// logLine is the relevant content of a trusted line.
+// logLine is a parsed log line. An announcement is a line that says which block nodeos is building.
 type logLine struct {
 	kind            lineKind
 	num             uint32
 	slot            chain.Slot
 	producer        string
-	thread          string // set if a lineVoid is void only because of its thread
+	thread          string // set if the line is lineVoid only because the wrong thread logged it
 	unknown         string // the message of an announcement in an unknown form
 	derived         bool   // a Leap 5 announcement, which does not state the slot
 	oneWrite        bool   // the line and its newline arrived in one packet
@@ -159,7 +159,7 @@ func parseNum(s string) (uint32, bool) {
 	return uint32(n), err == nil && (s == "0" || s[0] >= '1' && s[0] <= '9')
 }
 
-// isName reports whether s is a valid account name.
+// isName validates an account name.
 func isName(s string) bool {
 	if s == "" || len(s) > 13 {
 		return false
@@ -178,7 +178,7 @@ const (
 	phaseNone    blockPhase = iota // no announcement in this run
 	phaseStarted                   // announced; the timer has not fired, so no request can belong to it yet
 	phaseArmed                     // announced, and the timer has fired, so a request belongs to this block
-	phaseVoid                      // aborted, finished or in doubt
+	phaseVoid                      // aborted, finished or uncertain
 )
 
 func (p blockPhase) String() string {
@@ -201,7 +201,7 @@ type announced struct {
 	sigs     map[string]string // signature issued for digest, by key
 }
 
-// next returns the announcement after a trusted line; the same pointer if the line changes nothing.
+// next applies a trusted line. It returns a new value for a lineStart; otherwise it updates and returns a.
 func (a *announced) next(l logLine) *announced {
 	switch l.kind {
 	case lineStart:

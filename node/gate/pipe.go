@@ -69,7 +69,6 @@ func (g *Gate) Adopt(fd int, leap5 bool) {
 	g.begin(&run{fd: fd, adopted: true, frame: midStreamFramer(leap5), leap: leapLog{active: leap5, step: stepUnread}})
 }
 
-// begin initializes a run and makes it current.
 func (g *Gate) begin(r *run) {
 	r.block, r.lines, r.watch = &announced{}, make(chan []byte, lineQueueSize), watchClock()
 	r.delivered, r.pipe = make(chan struct{}), pipeName(r.fd)
@@ -210,8 +209,8 @@ func (g *Gate) packet(r *run, p []byte) {
 	}
 }
 
-// doubtfulLine handles a line that may be forged. A start line must still void the previous announcement; otherwise the
-// following timer line would arm the wrong block.
+// doubtfulLine handles a line that may be forged. A `Starting block` line must still void the previous announcement;
+// otherwise the following timer line would mark the wrong block as ready to sign.
 func (r *run) doubtfulLine(text string) {
 	l := parseLine(text, r.main)
 	if l.kind == lineStart {

@@ -54,11 +54,11 @@ const (
 	// second. Once a slot has floodThreshold refusals, each response is delayed by floodDelay.
 	floodThreshold = 4
 	floodDelay     = 200 * time.Millisecond
-	// causeWindow is how long LastRefusal keeps a refusal of another kind as the cause of later lease refusals.
+	// causeWindow is how long LastRefusal keeps a non-lease refusal, as the likely cause of later lease refusals.
 	causeWindow = time.Minute
 )
 
-// refusals tracks recent refusals under the gate's lock.
+// refusals is guarded by the gate's lock.
 type refusals struct {
 	last  Refusal
 	slot  chain.Slot // current slot by the clock
@@ -81,7 +81,7 @@ func (r Refusal) isLeaseRefusal() bool {
 }
 
 // LastRefusal returns the last refusal of a block, or the zero value. If a refusal made the holder release the lease,
-// the resulting lease refusals do not replace it.
+// later refusals for lack of a lease do not replace it.
 func (g *Gate) LastRefusal() Refusal {
 	g.mu.Lock()
 	defer g.mu.Unlock()

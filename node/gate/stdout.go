@@ -27,7 +27,7 @@ func stdoutOf(pid int) stdout {
 	return stdout{target: target, packets: err == nil && flags&unix.O_DIRECT != 0}
 }
 
-// pipeName returns the name of a pipe in /proc, or "".
+// pipeName returns a pipe's name in /proc, or "".
 func pipeName(fd int) string {
 	var st unix.Stat_t
 	if unix.Fstat(fd, &st) != nil {
@@ -37,8 +37,8 @@ func pipeName(fd int) string {
 }
 
 // stdoutProblem returns why a request may have reached the gate ahead of its log lines, or "" [S8]. If the requester
-// cannot be inspected, an announcement made in two writes is accepted, since an output filter would usually (but not
-// always) have merged the two writes.
+// cannot be inspected, it is accepted if its `Starting block` line and the newline came as separate writes: an output
+// filter would usually, but not always, merge them.
 func (r *run) stdoutProblem(from stdout) string {
 	switch {
 	case from.target != "" && from.target != r.pipe:
