@@ -16,7 +16,7 @@ func (a *Archive) adopt(ctx context.Context, found ranges) error {
 	if len(found) == 0 {
 		return nil
 	}
-	// Where we hold blocks of unknown finality, we must read the bundle to learn which are on abandoned forks.
+	// If a bundle overlaps our blocks of unknown finality, we must read it to learn which are on abandoned forks.
 	var undecided ranges
 	a.mu.Lock()
 	for number := range a.chain.entries {

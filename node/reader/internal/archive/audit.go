@@ -13,8 +13,8 @@ import (
 // auditPause is the delay after each page of an audit, so a mainnet's 4,500 pages take about half an hour.
 const auditPause = 200 * time.Millisecond
 
-// Audit runs until ctx ends. It slowly lists the whole store. After that, it lists any bundles that a survey only
-// assumed to exist. Missing bundles become gaps, and empty ones become conflicts.
+// Audit checks the store for missing and empty bundles until ctx ends. It slowly lists the whole store once, and then
+// only the bundles that a partial listing assumed to exist. Missing bundles become gaps, and empty ones conflicts.
 func (a *Archive) Audit(ctx context.Context) {
 	for ctx.Err() == nil {
 		_, progressed := a.progress.Watch()
@@ -29,7 +29,7 @@ func (a *Archive) Audit(ctx context.Context) {
 	}
 }
 
-// unchecked returns the block ranges of bundles that we assume to exist, but have neither uploaded nor audited.
+// unchecked returns the blocks whose bundles we assume exist, but have neither uploaded nor audited.
 func (a *Archive) unchecked() ranges {
 	return a.chain.bundled.without(a.spool.blocks()).without(a.listed)
 }
@@ -73,7 +73,7 @@ func (a *Archive) audit(ctx context.Context) error {
 	return nil
 }
 
-// markMissing turns the bundles that have disappeared from the store into a gap. The caller holds a.mu.
+// markMissing turns bundles that are gone from the store into a gap. The caller holds a.mu.
 func (a *Archive) markMissing(gone ranges) {
 	a.listed = a.listed.without(gone)
 	if gone = gone.within(a.chain.bundled).without(a.spool.blocks()); len(gone) > 0 {

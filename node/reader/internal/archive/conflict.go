@@ -36,7 +36,7 @@ type savedConflict struct {
 	Lacks string `json:"lacks,omitempty"`
 }
 
-// recentlyChecked reports whether a file was found damaged too recently to be worth downloading again.
+// recentlyChecked reports whether it is too soon to download a damaged file again.
 func (c conflict) recentlyChecked() bool {
 	return dbin.IsBad(c.err) && time.Since(c.seen) < min(max(c.seen.Sub(c.first)/4, searchInterval), maxRecheckInterval)
 }

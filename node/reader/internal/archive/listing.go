@@ -22,14 +22,14 @@ const (
 	pageDigits = 5  // a prefix this long matches at most one page of bundles
 	nameDigits = 10 // digits in a bundle's name
 
-	// endPages is how many pages a survey reads at each end of a range.
+	// endPages is how many pages surveyBundles reads at each end of a range.
 	endPages = 5
 )
 
 // Listing describes a store's bundles.
 type Listing struct {
 	Found []Range  // the block ranges they cover
-	Empty []uint32 // the bases of empty bundles
+	Empty []uint32 // the base block numbers of empty bundles
 
 	large map[uint32]int64 // sizes above minTransfer, by base; a store can have millions of smaller bundles
 }
@@ -67,7 +67,6 @@ func surveyBundles(ctx context.Context, s backup.Store, r Range) (ranges, error)
 	return low.found, nil
 }
 
-// lister finds the bundles of a range.
 type lister struct {
 	store  backup.Store
 	wanted Range

@@ -4,7 +4,7 @@ import "slices"
 
 const (
 	maxAheadBundles = 32
-	maxAheadBytes   = 96 << 20 // in the shelf cache
+	maxAheadBytes   = 96 << 20 // in the bundle cache (shelf)
 )
 
 // readAhead tracks the bundles prefetched for one client.
@@ -22,7 +22,7 @@ func (s *shelf) window(r *readAhead) int {
 	return r.window
 }
 
-// resize adapts a client's window to the bundle that it has reached.
+// resize adjusts a client's read-ahead window when it reaches bundle b.
 func (s *shelf) resize(r *readAhead, b *cachedBundle, waited bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,9 +55,9 @@ func (s *shelf) prefetchFor(r *readAhead, base uint32) bool {
 	return true
 }
 
-// revoke drops the last prefetched bundle of the client that would hold the most memory afterward, provided that client
-// would still hold at least floor bytes. The client's window shrinks too; otherwise a slow client would keep refetching
-// the bundle. The caller holds s.mu.
+// revoke drops one client's last prefetched bundle. It picks the client left with the most memory, which must be at
+// least floor bytes. The client's window shrinks too; otherwise a slow client would keep refetching the
+// bundle. The caller holds s.mu.
 func (s *shelf) revoke(floor int) bool {
 	var largest *readAhead
 	for r := range s.streams {
