@@ -41,13 +41,13 @@ type Status struct {
 
 	Sidecars []SidecarStatus `json:"sidecars,omitempty"` // of the current or last run
 
-	servedSeq   uint64 // the latest order this status reflects
-	restart     uint64 // the restart order the current process belongs to
+	servedSeq   uint64 // the latest start or stop order that this status reflects
+	restart     uint64 // order.restart when the current process was started
 	runReturned bool
 }
 
-// isCrash reports whether a node crashed. Refused starts (as on a dirty state) do not count, nor do requested stops, or
-// exits caused by a full disk or a stop block.
+// isCrash reports whether a node crashed. A refusal to start (as with a dirty database) does not count, nor does a
+// requested stop, or an exit caused by a full disk or a stop block.
 func isCrash(e Exit) bool {
 	died := e.up || e.Signal != 0 || e.Cause == CauseUnknown && !e.AtStart() || e.Suspect && !e.Damaged()
 	return died && !e.Asked && e.Cause != CauseStopBlock && !e.causedByFullDisk()

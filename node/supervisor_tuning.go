@@ -4,11 +4,11 @@ import "time"
 
 // Tuning holds the Supervisor settings that may change while it runs.
 type Tuning struct {
-	StartTimeout time.Duration // limit for startup without output or activity; 0 = 60 s (fact 21)
-	StartLimit   time.Duration // limit for startup with activity but without output; 0 = 6 h
-	StopTimeout  time.Duration // time without activity between SIGTERM and SIGKILL; 0 = 60 s
+	StartTimeout time.Duration // how long startup may show no output or activity; 0 = 60 s (fact 21)
+	StartLimit   time.Duration // how long startup may show activity but no output; 0 = 6 h
+	StopTimeout  time.Duration // idle time after SIGTERM that triggers SIGKILL; 0 = 60 s
 	StopLimit    time.Duration // maximum time between SIGTERM and SIGKILL, regardless of activity; 0 = 1 h
-	Budget       Budget        // for the node, and separately for each sidecar
+	Budget       Budget        // restart budget for the node, and separately for each sidecar
 }
 
 const defaultStopLimit = time.Hour
