@@ -31,7 +31,7 @@ import (
 // it is never shown; its hash does not reveal them.
 type configuration struct {
 	Path     string            `json:"path,omitempty"`     // node.path, used for versions without their own binary
-	Template string            `json:"template,omitempty"` // the template or ConfigMap text, then finalizerkey.File
+	Template string            `json:"template,omitempty"` // the template or ConfigMap text, plus finalizerkey.File
 	Overlay  string            `json:"overlay,omitempty"`  // the cluster's overlay, applied over the template
 	Logging  string            `json:"logging,omitempty"`  // text of the operator's logging.json
 	Args     []string          `json:"args,omitempty"`     // node.args
@@ -69,7 +69,6 @@ func normalizeINI(lines string) string {
 	return strings.Join(list, "\n")
 }
 
-// compact removes white space from JSON; invalid JSON stays unchanged.
 func compact(text string) string {
 	var b bytes.Buffer
 	if json.Compact(&b, []byte(text)) != nil {
@@ -108,7 +107,7 @@ func (u *Updater) read(overlay string, previous configuration, v version) (local
 }
 
 // ownLines returns all config.ini lines that this host supplies: the template and the finalizer key file. from is the
-// config.toml key that refers to the template.
+// template's config.toml key.
 func (u *Updater) ownLines() (lines, from string, err error) {
 	if lines, from, err = u.template(); err == nil && u.Config().MaySign() {
 		lines, err = finalizerkey.AddTo(lines, u.Config().Manager.Home)
@@ -130,11 +129,11 @@ type built struct {
 // build generates the files that nodeos needs to start version v. Later layers take precedence: template, cluster
 // overlay, version overlay, roundtable's settings.
 func (c configuration) build(settings node.Settings, v version) (built, error) {
-	// A key in the overlay would appear in the cluster's log and in every API response that includes the configuration.
+	// A private key in the overlay would appear in the cluster's log and in API responses with the configuration.
 	if key := privateKeyOption(c.Overlay); key != "" {
 		return built{}, &node.ConfigError{Key: key, Text: "is in the cluster's overlay, which anyone can read", Hint: "keys belong in each member's own node.config_template; treat this key as compromised"}
 	}
-	// A key in a version would be the same on all members, and two nodes that share a key cast conflicting votes.
+	// A version's overlay is the same on all members, and two nodes that share a key cast conflicting votes.
 	if key := privateKeyOption(v.Overlay); key != "" {
 		return built{}, &node.ConfigError{Key: key, Text: "is in the config of run.toml, version " + v.Tag + ", which is the same for all members", Hint: "keys belong in each member's own node.config_template; treat this key as compromised"}
 	}

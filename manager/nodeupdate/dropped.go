@@ -7,8 +7,8 @@ import (
 	"roundtable/node"
 )
 
-// Dropped returns the list entries, such as those of actor-blacklist, that the node would lose because the overlay
-// replaces the whole list. It never blocks.
+// Dropped returns the values of repeatable options, such as actor-blacklist, that the node would lose because the
+// overlay replaces all values of an option. It never blocks.
 func (u *Updater) Dropped(overlay string) []string {
 	l := u.layers.Load()
 	if l == nil {

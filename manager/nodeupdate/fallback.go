@@ -42,9 +42,9 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 }
 
 // fallbackConfig returns the configuration to try for a node that cannot start, or "". It picks the on-disk
-// configuration if that was written while the node could not start, or if the adopted one has never worked. It picks
-// the adopted one again if the start was prevented by a finalizer key shared with another member. It never picks a
-// configuration that has failed here before.
+// configuration if that was written while the node could not start, or if the adopted (currently selected) one has
+// never worked. It retries the adopted one if a finalizer key shared with another member prevented the start. It never
+// picks a configuration that has failed here before.
 func (u *Updater) fallbackConfig(st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -110,8 +110,8 @@ func failsToStart(st node.Status) bool {
 	return cannotStart(st)
 }
 
-// cannotStart reports whether a node is down for a reason that another binary or configuration may fix. That excludes a
-// dirty state.
+// cannotStart reports whether a node is down for a reason that another binary or configuration may fix. A dirty state
+// database is not such a reason.
 func cannotStart(st node.Status) bool {
 	if st.LastExit != nil && st.LastExit.Dirty() {
 		return false

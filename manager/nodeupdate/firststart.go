@@ -9,13 +9,12 @@ import (
 	"roundtable/node"
 )
 
-// A node that has never run gets the cluster's overlay without a rollout. That risks nothing, and the node may need the
-// overlay to start at all, for example to set its state size.
+// A node that has never run gets the cluster's config.ini overlay without a rollout. That risks nothing, and the node
+// may need the overlay to start at all, for example to set its state size.
 
-// overlayTimeout is how long the first start of a joining member's node waits for the cluster's state.
+// overlayTimeout is how long a joining member waits for the cluster's state before first starting its node.
 const overlayTimeout = 10 * time.Second
 
-// awaitOverlay delays a joining node's first start for up to overlayTimeout.
 func (u *Updater) awaitOverlay(ctx context.Context) {
 	u.mu.Lock()
 	first := u.configs.Worked == "" && u.configs.Started == "" && !u.Successor
@@ -45,8 +44,8 @@ func (u *Updater) applyFirstOverlay() error {
 	return u.amend(conf)
 }
 
-// applyOverlayWhileWaiting is applyFirstOverlay for a node that is waiting to start, such as while attach stops the old
-// nodeos. Otherwise the overlay would trigger a rollout. The caller holds u.mu, which blocks the next start.
+// applyOverlayWhileWaiting is applyFirstOverlay for a node that is waiting to start, for example while `attach` stops
+// the old nodeos. Otherwise the overlay would trigger a rollout. The caller holds u.mu, which blocks the next start.
 func (u *Updater) applyOverlayWhileWaiting() {
 	if u.Node.Supervisor == nil {
 		return

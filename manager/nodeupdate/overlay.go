@@ -9,11 +9,12 @@ import (
 )
 
 // CheckOverlay rejects a cluster overlay from which no node's config.ini could be built, or that sets options which
-// roundtable overrides. The error is a *fsm.Refusal and contains no key. The check needs no node, so it also works on a
-// witness.
+// roundtable overrides. The error is a *fsm.Refusal and contains no private key. The check needs no node, so it also
+// works on a witness.
 func CheckOverlay(lines string) error { return checkOverlay(lines, false) }
 
-// OverlayCheck returns a variant of CheckOverlay. sendsTransactions is true for a cluster with [finalizer].
+// OverlayCheck returns a check like CheckOverlay. If sendsTransactions is set, as in a cluster with [finalizer], the
+// check also rejects an overlay that turns off api-accept-transactions.
 func OverlayCheck(sendsTransactions bool) func(lines string) error {
 	return func(lines string) error { return checkOverlay(lines, sendsTransactions) }
 }

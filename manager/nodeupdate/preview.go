@@ -16,7 +16,7 @@ import (
 // Preview describes how the node would start, given the files in a home.
 type Preview struct {
 	node.Setup
-	Template string   // the operator's lines with both overlays; may contain BLS keys
+	Template string   // the template plus the cluster and version overlays; may contain BLS keys
 	BLSKeys  []string // public keys only
 	Notes    []string // template lines that roundtable replaces
 }

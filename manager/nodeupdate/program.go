@@ -31,7 +31,7 @@ func (p program) mergedWith(other program) program {
 // tag identifies the program in a report.
 func (p program) tag() uint32 { return crc32.ChecksumIEEE([]byte(p.String())) }
 
-// Identify returns a string that changes whenever a start would run a different program, even behind a wrapper.
+// Identify returns a fingerprint of the program that a start would run, including a binary behind a wrapper script.
 func (u *Updater) Identify(p node.Program) string {
 	return p.Tag + " " + program{File: u.checksums.Of(p.Path), Exe: u.checksums.Of(u.stability.exePath())}.String()
 }

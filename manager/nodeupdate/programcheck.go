@@ -17,7 +17,7 @@ import (
 	"roundtable/node"
 )
 
-// checkStart tests a program against the gate and, concurrently, against the configuration that it would run with.
+// checkStart checks, concurrently, that a program works with the gate and that it accepts the configuration.
 func (u *Updater) checkStart(ctx context.Context, p node.Program, v version, conf configuration) (string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -108,7 +108,7 @@ func (u *Updater) checkReplacements(ctx context.Context) {
 	}
 }
 
-// reportCheck adds the check result for a replaced program to a report.
+// reportCheck adds the result of CheckNextProgram to a report if the nodeos binary was replaced.
 func (u *Updater) reportCheck(report *health.Stability, next program) {
 	report.Checks = report.Replaced
 	if verdict := u.lastProgramCheck.Load(); report.Checks && verdict != nil && verdict.files == next {

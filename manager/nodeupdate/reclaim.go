@@ -9,8 +9,8 @@ import (
 	"roundtable/node"
 )
 
-// ReclaimVersions removes all downloaded versions on a folder's disk except the current and previous ones, ignoring
-// upgrade.keep. It returns a description of what it removed, or "".
+// ReclaimVersions frees space on dir's disk by removing all downloaded versions except the current and previous ones,
+// ignoring upgrade.keep. It returns a description of what it removed, or "".
 func (u *Updater) ReclaimVersions(dir string) (removed string, err error) {
 	s, ok := u.State()
 	if !ok || slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Rolling) || !node.SameDisk(dir, filepath.Join(u.Config().Manager.Home, "versions")) {

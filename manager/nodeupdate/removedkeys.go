@@ -16,10 +16,10 @@ import (
 // A configuration that omits one of the node's finalizer keys is rejected, unless the chain shows that the key is not
 // registered, or the operator has retired it and the chain shows that it is not active.
 
-// keyFileVersion is the lowest raft entry version that guarantees that every member's release reads finalizerkey.File.
+// keyFileVersion is the lowest raft entry version at which all members are sure to read finalizerkey.File.
 const keyFileVersion = 9
 
-// removedKeys tracks the check of removed keys. Updater.mu guards it.
+// removedKeys holds the on-chain status of removed keys. Updater.mu guards it.
 type removedKeys struct {
 	missing    []string        // keys missing from the configuration on disk
 	registered map[string]bool // by key, according to the chain; absent if unknown

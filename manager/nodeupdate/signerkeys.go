@@ -17,9 +17,8 @@ import (
 // For an external signer, these are the previous configuration's keys plus those that the signer reports now. None is
 // removed, because a locked wallet's keys are not reported, and an extra key does no harm.
 //
-// For a key file, they are the keys added since the manager started; the others are in roundtable's settings. Keys
-// added under an earlier manager are kept while they are in the file, so that a new manager does not see a
-// configuration change.
+// For a key file, they are the keys added since the manager started; the others are in u.Settings. Keys added under an
+// earlier manager are kept as long as they are in the file, so that a new manager does not see a configuration change.
 func (u *Updater) signerKeys(previous configuration) []string {
 	keys, remote := u.Node.RemoteKeys()
 	if remote {

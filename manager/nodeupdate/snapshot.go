@@ -27,9 +27,9 @@ func (u *Updater) SnapshotReason(ctx context.Context, tag string) string {
 	return string(u.compatibilityOf(ctx, tag))
 }
 
-// SnapshotBefore makes a chain snapshot from which a version can start, and keeps it for a rollback. If nodeos cannot
-// make one, an earlier snapshot is used. Only a node that is down may proceed without a snapshot, since the new version
-// may fix it.
+// SnapshotBefore makes a chain snapshot from which the new version can start, and keeps it for a rollback. If nodeos
+// cannot make one, an earlier snapshot is used. Only a node that is down may proceed without a snapshot, since the new
+// version may fix it.
 func (u *Updater) SnapshotBefore(ctx context.Context, tag string) (summary string, err error) {
 	if u.KeepSnapshot == nil {
 		return u.Snapshot(ctx)

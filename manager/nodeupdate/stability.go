@@ -23,14 +23,15 @@ import (
 // watches its node after each change, and reports the result. The record is kept on disk, so that a restart cannot
 // erase a crash.
 
-// stabilityFile is stored in the configurations folder. It has no extension, because releases prune *.json there.
+// stabilityFile is stored in the configurations folder. It has no extension, because configs.prune deletes *.json
+// there.
 const stabilityFile = "stability"
 
 const (
 	// crashReportWindow is how long a crash is reported. Two host-caused exits within this time count as a crash.
 	crashReportWindow = time.Hour
-	// readyReportWindow is how long a node keeps reporting the time at which it became proven (stable). A waiting
-	// operation bases its schedule on that time.
+	// readyReportWindow is how long ProvenAt, the time at which a node proved stable, is reported. A waiting operation
+	// bases its schedule on that time.
 	readyReportWindow = 5 * time.Minute
 )
 
@@ -63,8 +64,8 @@ func (r *runRecord) proven() bool {
 	return r.Proven == r.Setup && !r.Program.differsFrom(r.ProvenProgram)
 }
 
-// start records the setup of a node that is being started or adopted. It is called again when more is known about the
-// program.
+// start records the setup of a node that is being started, or taken over while running. It is called again when more is
+// known about the program.
 func (r *runRecord) start(setup string, p program, now time.Time) {
 	switch {
 	case r.Setup == "":
@@ -163,10 +164,9 @@ func (u *Updater) Stability() health.Stability {
 	return u.stability.report
 }
 
-// NewProgramAt returns when the node first started a replaced program; zero if its last change was something else.
+// NewProgramAt returns when the node first started after its binary was replaced; zero if something else changed last.
 func (u *Updater) NewProgramAt() time.Time { return u.observeRun().NewProgramAt }
 
-// observeStart records the setup of a node that is being started or adopted.
 func (u *Updater) observeStart(p program) {
 	view, s := u.View(), &u.stability
 	s.mu.Lock()

@@ -12,7 +12,7 @@ import (
 	"roundtable/node/versions"
 )
 
-// resolveTimeout is the timeout for looking up a version's checksum. It is short because an operator is waiting.
+// resolveTimeout limits the lookup of a version's checksum. It is short because an operator is waiting.
 const resolveTimeout = 20 * time.Second
 
 // Resolve asks the release source for the checksum that all members must use. As in Stage, an existing or configured

@@ -126,7 +126,7 @@ func (u *Updater) publishSetup(b built) {
 	u.layers.Store(&ownLayers{u.adopted.Template, u.starting.Overlay})
 }
 
-// settingsFor completes roundtable's settings with those that depend on how the program was built.
+// settingsFor returns u.Settings plus the settings that depend on how the program was built.
 func (u *Updater) settingsFor(ctx context.Context, p node.Program) (s node.Settings, err error) {
 	if s = u.Settings; s.DeepMind != nil {
 		s.DeepMind = new(*s.DeepMind)
@@ -167,7 +167,7 @@ func (u *Updater) version(tag string) (version, error) {
 	return out, node.CheckArgs(v.Args)
 }
 
-// withHint adds the hint to an error from package versions.
+// withHint attaches versions.Hint to an error.
 func withHint(err error) error {
 	if advice := versions.Hint(err); advice != "" {
 		return &summarizedError{err, advice}

@@ -47,7 +47,7 @@ type Updater struct {
 	layers     atomic.Pointer[ownLayers] // from the node's last start
 	peers      atomic.Pointer[[]string]  // p2p-peer-address entries of config.toml at that start
 
-	cluster atomic.Pointer[stateView] // set once its View shows the current state
+	cluster atomic.Pointer[stateView] // nil until the cluster's state is current
 
 	lastFormatTest   atomic.Pointer[formatTrial]    // the latest result, or nil
 	lastProgramCheck atomic.Pointer[programVerdict] // likewise
@@ -67,7 +67,7 @@ type Updater struct {
 	adopted        configuration
 	onDisk         string   // hash of the configuration on disk; "" if it is invalid
 	pending        string   // hash of the configuration written while the node could not start
-	outdated       bool     // an adopted node differs from what would be started now
+	outdated       bool     // a node taken over while running differs from what would be started now
 	keyTaken       bool     // the last start was refused because of another member's key
 	starting       version  // chosen by Program for Prepare
 	overlaid       uint64   // kept.Overlaid at the last check
@@ -105,16 +105,17 @@ type Options struct {
 	Now        func() time.Time
 	Log        *slog.Logger
 
-	Successor bool // started after a crash or a reload, so changed files wait for a rollout
+	Successor bool // this manager started after a crash or reload, so changed files wait for a rollout
 
 	// KeepSnapshot makes the chain snapshot before a version change. If nil, the snapshot stays in nodeos' own folder.
 	KeepSnapshot func(context.Context, operations.UpgradeSnapshot) (node.SnapshotFile, error)
 }
 
-// Open adopts the configuration on disk. It omits a cluster overlay that has not been rolled out, because after a power
-// failure that overlay would take effect on all members at once. If the configuration failed here before, does not
-// produce a valid config.ini, or has another member's finalizer key, Open uses the last adopted one, or returns an
-// error if there is none. With Options.Successor set, it always keeps the adopted configuration.
+// Open creates an Updater and adopts the configuration on disk, that is, selects it for the node's next start. It omits
+// a cluster overlay that has not been rolled out, because after a power failure that overlay would take effect on all
+// members at once. If the configuration failed here before, does not produce a valid config.ini, or has another
+// member's finalizer key, Open uses the last adopted one, or returns an error if there is none. With Options.Successor
+// set, it always keeps the adopted configuration.
 func Open(c *config.Config, o Options) (*Updater, error) {
 	u := &Updater{wake: make(chan struct{}, 1), clashed: make(chan struct{}, 1), unrecorded: make(chan struct{}, 1), Options: o, step: func(string) {}}
 	u.conf.Store(c)
@@ -169,7 +170,6 @@ func (u *Updater) Configure(c *config.Config) {
 	}
 }
 
-// poke wakes Run for a complete check.
 func (u *Updater) poke() {
 	select {
 	case u.wake <- struct{}{}:
@@ -177,7 +177,6 @@ func (u *Updater) poke() {
 	}
 }
 
-// open adopts the configuration on disk, or keeps the adopted one.
 func (u *Updater) open() error {
 	previous, previousErr := u.configs.get(u.configs.Adopted)
 	u.adopted = previous
@@ -265,7 +264,7 @@ func (u *Updater) Finalizers() []string { return *u.finalizers.Load() }
 // Peers returns the p2p-peer-address entries at the node's last start.
 func (u *Updater) Peers() []string { return *u.peers.Load() }
 
-// View returns the updater's current view. It never blocks.
+// View returns the node's version and configuration, as reported to the controllers. It never blocks.
 func (u *Updater) View() operations.UpdaterView { return u.view.Load() }
 
 // Changed returns a channel that is closed at the next change of the view.
@@ -274,7 +273,7 @@ func (u *Updater) Changed() <-chan struct{} {
 	return changed
 }
 
-// publishView updates and publishes the view. The caller holds u.mu, unless nothing is running yet.
+// publishView updates View's result. The caller holds u.mu, unless nothing is running yet.
 func (u *Updater) publishView(change func(*operations.UpdaterView)) {
 	old := u.view.Load()
 	next := old
@@ -309,7 +308,7 @@ func (u *Updater) configOf(hash string) (configuration, error) {
 	return u.configs.get(hash)
 }
 
-// Become restarts the node with the given version and configuration, holding Changing.
+// Become restarts the node with the given version and configuration, while holding Node.Changing.
 func (u *Updater) Become(ctx context.Context, tag, config string, progress func(percent int, text string)) error {
 	u.Node.Changing.Lock() // automatic restarts do not hold this lock
 	defer u.Node.Changing.Unlock()

@@ -208,7 +208,7 @@ func (u *Updater) voteLayout() node.Layout {
 const lostVotesHint = "put the file back or give the node a new key; read \"Lost record of votes\" in the manual " +
 	"before you override this with: roundtable finalizer reset"
 
-// maxReasonSize bounds the reason in an alarm, so that the history does not truncate the text that follows it.
+// maxReasonSize bounds the reason in an alarm, so that the hint after it is not truncated in the history.
 const maxReasonSize = 220
 
 // checkVotes blocks the start of a node that has lost its vote record. The caller holds u.mu.

@@ -31,8 +31,8 @@ type stateView interface {
 	Barrier(ctx context.Context) error
 }
 
-// Run watches the files and the cluster's state until ctx ends, and reports any configuration that differs from the
-// node's as pending a rollout.
+// Run watches the files and the cluster's state until ctx ends, and reports a pending rollout when the configuration on
+// disk differs from the node's.
 func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -106,7 +106,6 @@ func (u *Updater) watch(ctx context.Context, files []string) (changed <-chan []s
 	}
 }
 
-// files returns the files that make up a configuration.
 func (u *Updater) files() []string {
 	c := u.Config()
 	list := []string{loggingFile(c), filepath.Join(c.Manager.Home, finalizerkey.File)}
