@@ -15,9 +15,9 @@ const (
 	maxReconnectDelay  = 10 * time.Minute // maximum delay between reconnects
 	restartDelay       = time.Minute      // time without a new block, despite reconnects, before a restart
 	minReconnects      = 3                // reconnects before a restart
-	stuckRestartDelay  = 10 * time.Minute // replaces restartDelay for a busy main thread, as during a large snapshot
+	stuckRestartDelay  = 10 * time.Minute // restartDelay if the main thread is busy, e.g. with a large snapshot
 	minRestartInterval = 6 * time.Hour    // minimum time between restarts
-	minSlotGap         = 10 * time.Second // minimum time to our next slot before disturbing the holder's node
+	minSlotGap         = 10 * time.Second // leave the holder's node alone if our next slot is closer than this
 )
 
 // action is the response to a stalled head.
@@ -34,7 +34,7 @@ type headSample struct {
 	now            time.Time
 	since          time.Time  // the later of the node's start and its newest block's arrival; zero if not running
 	head           chain.Slot // slot of that block
-	others         chain.Slot // newest head of another member
+	others         chain.Slot // newest head among the other members
 	stuck          bool       // its main thread is not responding
 	free           bool       // production does not need the node now
 	holder         bool

@@ -14,7 +14,7 @@ import (
 
 // stateDescriber is a Node that knows how its state database is set up.
 type stateDescriber interface {
-	// describeState returns everything except the free space.
+	// describeState describes the state database, omitting its free space.
 	describeState() health.Room
 }
 
@@ -39,8 +39,8 @@ func (l *local) describeState() health.Room {
 	return room
 }
 
-// withStateSetup completes the state database's entry. It adds one if the node has stopped because of a full state,
-// since only a running node can be queried.
+// withStateSetup merges state into the state database's entry in rooms. It adds the entry if a full database has
+// stopped the node, since only a running node can be queried.
 func withStateSetup(rooms []health.Room, state health.Room) []health.Room {
 	isState := func(r health.Room) bool { return r.Dir == "" }
 	if state.Exhausted {

@@ -33,7 +33,7 @@ type Config struct {
 	Log      *slog.Logger
 }
 
-// Reclaim removes something expendable that Roundtable keeps on a folder's disk. It returns a description of what it
+// Reclaim removes some of Roundtable's expendable data from dir's disk. It returns a description of what it
 // removed, or "" if there is nothing left.
 type Reclaim func(dir string) (removed string, err error)
 
@@ -227,7 +227,7 @@ func (w *Watchdog) reconnect(ctx context.Context, behind time.Duration) {
 	w.reconnectPending(ctx)
 }
 
-// reconnectPending reconnects the disconnected peers. nodeos forgets a disconnected peer, so each must be added back.
+// reconnectPending adds the disconnected peers back, because nodeos forgets them.
 func (w *Watchdog) reconnectPending(ctx context.Context) {
 	w.pendingPeers = slices.DeleteFunc(w.pendingPeers, func(peer string) bool {
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
