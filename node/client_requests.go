@@ -139,7 +139,7 @@ type Schedules struct {
 	Proposed *Schedule `json:"proposed"` // nil if no schedule is proposed
 }
 
-// Feature is a protocol feature of get_activated_protocol_features.
+// Feature is one entry in the response of get_activated_protocol_features.
 type Feature struct {
 	Digest        string `json:"feature_digest"`
 	Ordinal       uint32 `json:"activation_ordinal"`

@@ -43,7 +43,7 @@ func (c *Client) SendTransaction(ctx context.Context, t Transaction) (block uint
 }
 
 // ComputeTransaction executes a transaction on the node and discards its effects. A rejection is an *APIError, as with
-// SendTransaction. nodeos checks the permission's link and bills CPU and NET, but does not require the signatures.
+// SendTransaction. nodeos checks linkauth and bills CPU and NET, but does not require the signatures.
 func (c *Client) ComputeTransaction(ctx context.Context, t Transaction) error {
 	const path = "/v1/chain/compute_transaction"
 	in := struct {

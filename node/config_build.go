@@ -40,7 +40,7 @@ type Settings struct {
 	Socket       string   // the gate's unix socket, absolute
 	SignerMillis int      // keosd-provider-timeout; 0 = 1600. nodeos' default of 5 loses blocks (fact 43); a negative value would hang it
 
-	SendsTransactions bool // the manager sends transactions through this node: [finalizer]
+	SendsTransactions bool // the manager sends transactions through this node, for [finalizer]
 
 	Leap5 bool // the node is Leap 5 and signs through the gate, which needs BuildLeapLogging
 
@@ -59,10 +59,9 @@ type Built struct {
 	BLSKeys  []string // public BLS keys in the template; no two members may share one (fact 36)
 	K1Keys   []string // public keys in the template whose private keys nodeos holds (FencePause)
 	Notes    []string // replaced template settings, for the log
-	Replaced []string // the key of each note
+	Replaced []string // the option that each note refers to
 }
 
-// replace records that a template setting was overridden.
 func (b *Built) replace(key, how string) {
 	b.Notes, b.Replaced = append(b.Notes, key+": "+how), append(b.Replaced, key)
 }

@@ -6,8 +6,8 @@ import (
 )
 
 // IsLeap5 reports whether a program identifies as Leap 5.0, which needs [BuildLeapLogging] under the gate. It is false
-// if the version cannot be read. The gate normally reads the version from the log, but an adopted node's version line
-// is long gone.
+// if the version cannot be read. The gate normally reads the version from the log, but that line is long gone if the
+// node was started by an earlier manager.
 func IsLeap5(ctx context.Context, p Program) bool {
 	out, err := runWithFlag(ctx, p.Path, "--full-version", p.Env)
 	return err == nil && isLeap5Version(out)

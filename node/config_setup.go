@@ -25,7 +25,7 @@ func (s Setup) asArgs() (args []string) {
 // Layout returns the folders that the node would use.
 func (s Setup) Layout() Layout { return LayoutOf(os.DevNull, s.DataDir, s.asArgs()) }
 
-// Spaces is Supervisor.Spaces for this setup.
+// Spaces reports the free space on the disks that the node would use.
 func (s Setup) Spaces(statfs func(string, *unix.Statfs_t) error) []Space {
 	idle := Supervisor{cfg: Config{ConfigDir: os.DevNull, DataDir: s.DataDir, Statfs: statfs}, lastArgs: s.asArgs()}
 	return idle.Spaces()

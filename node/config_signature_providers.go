@@ -33,7 +33,7 @@ func (p provider) forPeers() Setting {
 }
 
 // checkProvider refuses a signature-provider that bypasses the gate. gossipEnabled means that the node advertises its
-// address to other producers; nodeos' manual configures the key that signs those advertisements as a
+// address to other producers; nodeos' manual says to put the key that signs those advertisements in a
 // signature-provider.
 func (s Settings) checkProvider(value string, gossipEnabled bool) error {
 	p, ok := parseProvider(value)

@@ -37,7 +37,7 @@ func hasUnindexedBlocks(path string) bool {
 	if err != nil {
 		return true
 	}
-	if head.last == 0 { // only a block, not a header, ends with a position
+	if head.last == 0 { // a block ends with its file offset, whereas a header does not
 		return end > maxLogHeader || last > 0 && last < end
 	}
 	index, err := os.Open(indexPath(path))
@@ -53,9 +53,9 @@ func hasUnindexedBlocks(path string) bool {
 	return err != nil || indexed != last || last <= 0 || end-last > maxBlockSize
 }
 
-// Supersedes reports whether another block log, or a stride of one, can be deleted without losing blocks. It can if
-// this layout has the same blocks, or if the log has at most one block or is pruned and therefore expendable. soon is
-// true if this layout lacks only the log's newest blocks, which the node will get from its peers.
+// Supersedes reports whether another block log, or one file (stride) of a split log, can be deleted without losing
+// blocks. now is true if l has the same blocks, or if the log has at most one block or is pruned and therefore
+// expendable. soon is true if l lacks only the log's newest blocks, which the node will get from its peers.
 func (l Layout) Supersedes(log string) (now, soon bool) {
 	if hasUnindexedBlocks(log) {
 		return false, false
