@@ -312,9 +312,11 @@ func (s Settings) check(template []Setting) error {
 	case deepMind:
 		return &ConfigError{Key: "deep-mind", Text: "a producing node cannot run deep-mind; nodeos refuses it too", Hint: "run deep-mind on an observer"}
 	case s.Fence == FencePause && signers == 0:
-		return &ConfigError{Key: "signature-provider", Text: "producers without a key", Hint: "with fence \"pause\" the template needs `signature-provider = PUB=KEY:...`"}
+		return &ConfigError{Key: "signature-provider", Text: "producers are configured, but no signing key is set",
+			Hint: "with fence \"pause\" the template needs `signature-provider = PUB=KEY:...`"}
 	case s.Fence == FenceGate && len(s.Keys) == 0:
-		return &ConfigError{Key: "signature-provider", Text: "producers without a key", Hint: "configure [signer]"}
+		return &ConfigError{Key: "signature-provider", Text: "producers are configured, but no signing key is set",
+			Hint: "configure [signer]"}
 	}
 	return nil
 }
