@@ -82,7 +82,7 @@ func (s server) fetchStatus(r *api.Request, m fsm.Member) (wire.Reader, error) {
 	switch {
 	case m.ID == s.self && s.local != nil:
 		return s.ownState(), nil
-	case m.ID == s.self: // it restarted, and its record is stale
+	case m.ID == s.self: // this member restarted, and its record is stale
 	case r.Forwarded():
 		return wire.Reader{}, errors.New("the request has already been forwarded")
 	default:

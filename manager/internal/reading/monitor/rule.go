@@ -65,7 +65,7 @@ func (r reader) checkProcess() {
 	default: // includes states added by newer versions
 		d = r.add(wire.AlertReaderDown, "reader %s does not report its state")
 	}
-	// Skip the grace period, because a crash-looping process is never down for that long at a time.
+	// On an error, skip the alert's grace period: a crash-looping process is never down that long at a time.
 	if r.Error != "" {
 		d.Detail(": %s", r.Error).Severity(wire.Warning)
 	}
