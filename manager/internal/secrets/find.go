@@ -31,9 +31,9 @@ func IsSecretName(name string) bool {
 	return secretName.MatchString(name) && name != "PWD" && name != "OLDPWD"
 }
 
-// InText returns the candidate secrets in text that contains keys, URLs, NAME=value pairs or JSON: its lines, and any
-// parts that a program may print separately. The raft log refers to them by position, so the list returned for a given
-// text must never change.
+// InText returns the candidate secrets in text: its lines, and any parts that a program may print separately. text may
+// contain keys, URLs, NAME=value pairs or JSON. The raft log refers to the candidates by position, so the result for a
+// given text must never change.
 func InText(text string) (values []string) {
 	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\"',;&=", r) }
 	for line := range strings.Lines(strings.ReplaceAll(text, `\n`, "\n")) {
