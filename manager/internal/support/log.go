@@ -28,7 +28,7 @@ import (
 const (
 	maxClassBytes = 1 << 20  // per class of lines
 	maxTextBytes  = 24 << 10 // for a message, and for its fields
-	maxPageBytes  = 64 << 10 // one more line and JSON escapes still fit in a response between members
+	maxPageBytes  = 64 << 10 // leaves room for one more line and JSON escapes in a response between members
 	lineOverhead  = 128
 )
 
@@ -148,7 +148,7 @@ func (l *Log) rawPage(q Query) wire.LogPage {
 		}
 	}
 	for s, id := range l.lost {
-		// Block lines are discarded all the time, so only the page on which they resume reports that gap.
+		// Block lines are discarded all the time, so their gap is reported only on the page where they resume.
 		reportable := !s.blocks || id <= page.Next && slices.Contains(wanted, "info")
 		page.Gap = page.Gap || fromSource(s.source) && q.After > 0 && id > q.After && reportable
 	}
