@@ -26,7 +26,7 @@ type admissionReading struct {
 	start  int // the node's start count when it was read
 }
 
-// current returns the digest, or nil once a restarted node is healthy, since the rules may have changed.
+// current returns the digest, or nil if the node has since restarted and is healthy, as its rules may have changed.
 func (r admissionReading) current(healthy bool, start int) []byte {
 	if healthy && start != r.start {
 		return nil

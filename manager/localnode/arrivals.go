@@ -10,8 +10,8 @@ import (
 // Arrivals reports how late recent blocks reached the node.
 func (n *Node) Arrivals() *slotloss.Arrivals { return &n.arrivals }
 
-// recordArrival records a block that nodeos logged as received, or as the best head while producing. The node's own
-// blocks are skipped; it reapplies them when it switches back to their fork.
+// recordArrival records a block that nodeos logged as received or, while producing, as the best head. It skips the
+// node's own blocks, which nodeos reapplies when it switches back to their fork.
 func (n *Node) recordArrival(b chain.Block, producer string, latency time.Duration) {
 	if n.Gate != nil {
 		if _, own := n.Gate.Record(b.Slot); own {

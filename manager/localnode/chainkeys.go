@@ -31,7 +31,7 @@ type chainKeys struct {
 	keepUntil map[string]time.Time
 }
 
-// stagedKeys are a producer's keys at one stage.
+// stagedKeys are a producer's keys at one stage: registered, proposed, pending or active.
 type stagedKeys struct {
 	node.Producer
 	stage health.Stages
@@ -50,7 +50,7 @@ func (c *chainKeys) add(stage health.Stages, producers ...node.Producer) {
 	}
 }
 
-// keys lists the expected keys, including duplicates.
+// keys may return duplicates.
 func (c chainKeys) keys() (keys []string) {
 	for _, a := range c.authorities {
 		keys = append(keys, a.keys...)

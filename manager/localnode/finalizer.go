@@ -17,7 +17,7 @@ import (
 	"roundtable/node/tx"
 )
 
-// finalizer sends actfinkey with the permission in [finalizer]. The key never leaves this process.
+// finalizer sends actfinkey, signed with the key of the permission in [finalizer]. The key never leaves this process.
 type finalizer struct {
 	client *node.Client
 	cfg    config.Finalizer

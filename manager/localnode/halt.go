@@ -12,7 +12,7 @@ const causeHalted node.Cause = "in maintenance"
 
 // halt keeps the node stopped while its member is in maintenance.
 type halt struct {
-	requestIndex atomic.Uint64 // log index at which maintenance began; 0 keeps the node running
+	requestIndex atomic.Uint64 // raft index at which maintenance began; 0 keeps the node running
 	held         atomic.Bool   // no process may start
 	wake         chan struct{}
 
@@ -32,17 +32,17 @@ func (n *Node) Halt(index uint64) {
 	}
 }
 
-// Duty is what the cluster's log currently requires of this member.
+// Duty is what the raft log currently requires of this member.
 type Duty struct {
 	Maintenance bool
 	Needed      bool // it is producing or about to, or an operation is using its node
 }
 
-// FollowMaintenance carries out Halt requests and restarts the node afterwards, until ctx ends. view's channel is
-// closed at the next change.
+// FollowMaintenance carries out Halt requests and restarts the node afterwards, until ctx ends. view returns the
+// current Duty, and a channel that is closed at the next change.
 func (n *Node) FollowMaintenance(ctx context.Context, view func() (Duty, <-chan struct{})) error {
 	for prepared := false; ; {
-		request := n.halt.requestIndex.Load() // read first, so that the state includes that entry
+		request := n.halt.requestIndex.Load() // read first, so that duty reflects that log entry
 		duty, changed := view()
 		switch {
 		case request == 0:

@@ -22,7 +22,7 @@ import (
 // One goroutine calls reload; all other methods are safe for concurrent use.
 type keyFile struct {
 	path string
-	copy string // path of the retained keys' copy
+	copy string // file with the retained keys
 	log  *slog.Logger
 	ring atomic.Pointer[keyRing]
 

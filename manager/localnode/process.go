@@ -89,9 +89,9 @@ func waitsForData(st node.Status) bool {
 	return (st.State == node.StateFailed || st.State == node.StateStopped) && st.LastExit != nil && st.LastExit.Damaged()
 }
 
-// Outlast waits out a host fault. If err, from StartNode or Ended, was caused by the host (such as a killed process or
-// a full disk), it waits for the node to recover and returns nil. The timeout counts only the time in which no process
-// is running, which excludes a rebuild. It gives up at the next crash, since each crash may cost another rebuild.
+// Outlast waits for the node to recover, and then returns nil, if err (from StartNode or Ended) was caused by a host
+// fault such as a killed process or a full disk. The timeout runs only while there is no nodeos process, so a rebuild
+// does not count. Outlast gives up at the next crash, since each crash may cost another rebuild.
 func (n *Node) Outlast(ctx context.Context, err error, timeout time.Duration) error {
 	const interval = 100 * time.Millisecond
 	var first *exitError
@@ -202,7 +202,8 @@ func (e *exitError) Error() string { return e.text }
 func (e *exitError) Summary() string { return e.summary }
 
 // Rejected reports whether nodeos itself refused to start, with its configuration as the only known cause. A rejection
-// stops automatic rollouts, but a new overlay is discarded only if the previous overlay does not fail in the same way.
+// stops automatic rollouts, but a new config.ini overlay is discarded only if the previous one does not fail the same
+// way.
 func (e *exitError) Rejected() bool {
 	causes := []node.Cause{
 		node.CauseConfig, node.CauseBadSigner, node.CauseStopBlock, node.CauseNoMemory, node.CauseGenesis, node.CauseUnknown,

@@ -154,7 +154,6 @@ func (n *Node) RemoteKeys() (keys []string, remote bool) {
 // they are known.
 const UnknownKey = "-"
 
-// providedKeys returns the keys to use in Settings.
 func (n *Node) providedKeys() []string {
 	if n.remote.keosd != nil {
 		return []string{UnknownKey}

@@ -51,7 +51,6 @@ func (n *Node) NeedsRestartToSign() bool {
 	})
 }
 
-// ownProducers returns this member's producers in a schedule.
 func (n *Node) ownProducers(s node.Schedule) (list []node.Producer) {
 	for _, p := range s.Producers {
 		if slices.Contains(n.cfg.Node.Producers, p.Name) {
@@ -142,7 +141,7 @@ func (s keySet) state(key string) health.KeyState {
 }
 
 // describe compares the keys with those that the chain expects. If they do not all fit in a report, unused keys are
-// dropped. Recently added keys are dropped last, since an operator may be waiting for them.
+// omitted, recently added ones last, since an operator may be waiting for them.
 func (s keySet) describe(expected chainKeys, added []string) health.Signing {
 	r := health.Signing{Known: expected.known, Unregistered: expected.unregistered}
 	for _, w := range expected.authorities {
@@ -180,7 +179,7 @@ func (n *Node) followKeys(ctx context.Context) {
 		}
 		if f != nil {
 			f.reload(func(key string) bool {
-				query() // drop a key only based on chain data read after the file
+				query() // a key may be dropped only on chain data that is read after the file
 				return expected.mustKeep(key, n.now())
 			})
 		}
@@ -217,7 +216,6 @@ func (n *Node) publishKeys(expected chainKeys) {
 	s.report.Store(&r)
 }
 
-// signingReport is the member's report on its keys and its gate.
 func (n *Node) signingReport() (r health.Signing) {
 	if last := n.signing.report.Load(); last != nil {
 		r = *last

@@ -67,8 +67,8 @@ func (n *Node) followWork(ctx context.Context) {
 	}
 }
 
-// measureProcess measures the progress of a node that is starting or stopping. CPU time counts as progress, since the
-// supervisor kills a node that is stuck in a busy loop. The text is nodeos' own progress report, if it has logged one
+// measureProcess measures the progress of a node that is starting or stopping. CPU time can safely count as progress,
+// since the supervisor kills a node stuck in a busy loop. The text is nodeos' own progress report, if it has logged one
 // in this state.
 func (m *workMeter) measureProcess(pid int, took time.Duration, logged work) (text string, advanced bool) {
 	before := m.load
