@@ -269,7 +269,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 	if err != nil {
 		return err
 	}
-	if !j.Asked { // otherwise new files come from an earlier attempt
+	if !j.Asked { // on a retry, any new files were made by the earlier attempt
 		for _, f := range before.Snapshots {
 			j.Files = append(j.Files, f.Path)
 		}
@@ -327,7 +327,6 @@ func (b *backups) snapshotOfHaltedChain() (node.SnapshotFile, bool) {
 	return node.SnapshotFile{}, false
 }
 
-// reuseSnapshot uses a local snapshot for a backup.
 func (b *backups) reuseSnapshot(ctx context.Context, t operations.BackupTask, j *journal, f node.SnapshotFile) error {
 	block, err := b.node.Client.BlockInfo(ctx, f.Num)
 	if err != nil {
@@ -432,7 +431,6 @@ func (b *backups) store(ctx context.Context, t operations.BackupTask, report pro
 	return s, nil
 }
 
-// storedOf converts a backup's description to its catalogue form.
 func storedOf(i backup.Info) fsm.Stored {
 	m := i.Meta
 	return fsm.Stored{

@@ -135,9 +135,9 @@ func (s *starter) wantsBootstrap() bool {
 	return false
 }
 
-// serveBootstraps performs the pending bootstrap. While the node is held for lack of chain data, it keeps checking for
-// a source, since [bootstrap] may be added or the repository may get its first chain snapshot. It also starts over when
-// the operator removes an unloadable snapshot from [bootstrap].
+// serveBootstraps performs the pending bootstrap. While the node is kept stopped for lack of chain data, it keeps
+// checking for a source, since [bootstrap] may be added or the repository may get its first chain snapshot. It also
+// starts over when the operator removes an unloadable snapshot from [bootstrap].
 func (s *starter) serveBootstraps(ctx context.Context) {
 	// A node adopted from an earlier manager may still be using the data to be replaced.
 	if s.startBlocked() && errors.Is(s.node.Supervisor.Stop(ctx), node.ErrClosed) || ctx.Err() != nil {
@@ -168,7 +168,7 @@ func (s *starter) serveBootstraps(ctx context.Context) {
 	}
 }
 
-// stopIfWithdrawn stops the node for a new bootstrap if it keeps failing on a snapshot that b no longer names.
+// stopIfWithdrawn stops the node for a new bootstrap if it keeps failing on a snapshot that is no longer set in b.
 func (s *starter) stopIfWithdrawn(ctx context.Context, b config.Bootstrap) {
 	st := s.node.Supervisor.Status()
 	down := st.LastExit != nil && (st.State == node.StateBackoff || st.State == node.StateFailed)
@@ -233,14 +233,14 @@ func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 	}
 }
 
-// boot installs the chosen source, if it comes from [bootstrap].
+// boot installs the best data source, if it comes from [bootstrap].
 func (s *starter) boot(ctx context.Context) error {
 	s.node.Changing.Lock()
 	defer s.node.Changing.Unlock()
 	if _, err := readBootRecord(s.bootPath()); err != nil {
 		return err
 	}
-	// The configuration now names a different source.
+	// Commit or roll back a pending bootstrap whose source is no longer configured.
 	if swap, ok := s.data.Unsettled(); ok && swap.Operation == 0 && swap.Backup != sourceLabel(s.cfg().Bootstrap) {
 		finish := s.data.PutBack
 		if swap.Up {

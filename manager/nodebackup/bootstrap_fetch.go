@@ -31,7 +31,7 @@ type initialData struct {
 
 var errNoLatest = errors.New("the repository has no chain snapshot")
 
-// fetchInitial downloads and checks a source of [bootstrap].
+// fetchInitial downloads and checks a [bootstrap] source.
 func (s *starter) fetchInitial(
 	ctx context.Context, source startplan.Source, b config.Bootstrap,
 ) (data initialData, err error) {
@@ -75,8 +75,8 @@ func (s *starter) chain() (string, error) {
 	return state.Cluster.ChainID, nil
 }
 
-// bootBackup fetches a backup from the default repository. It requires the cluster's state, which holds the manifest's
-// checksum; for a backup that is not in the catalog, the repository is trusted.
+// bootBackup fetches a backup from the default repository. It needs the cluster's state for the manifest's checksum;
+// for a backup that is not in the catalog, it trusts the repository.
 func (s *starter) bootBackup(ctx context.Context, id string, snapshot bool) (staging, file string, err error) {
 	chain, err := s.chain()
 	if err != nil {
@@ -125,7 +125,7 @@ func (s *starter) repository() string {
 // latest finds the newest chain snapshot of the cluster's chain; "" if there is none. The catalog is authoritative. The
 // repository is listed only if the catalog has no backup from it, as in a new cluster.
 func (s *starter) latest(ctx context.Context) (string, error) {
-	l, _ := readLogs(s.paths) // a node without blocks may still have a history
+	l, _ := readLogs(s.paths) // a node without blocks may still have state history or traces
 	chain, err := s.chain()
 	if err != nil {
 		return "", err

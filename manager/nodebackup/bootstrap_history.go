@@ -11,8 +11,8 @@ import (
 	"roundtable/node"
 )
 
-// On a node that keeps a history, a [bootstrap] source replaces only the state. If the source is incompatible with the
-// existing logs, the node waits.
+// On a node that keeps a history (see package nodehistory), a [bootstrap] source replaces only the state. If the source
+// is incompatible with the existing logs, the node waits.
 
 func bootMismatch(l logs, label string) error {
 	return hint.With(&mismatchError{"the " + label, l.History},
@@ -33,7 +33,7 @@ func (s *starter) checkBootBackup(id string) error {
 }
 
 // install installs a source. If the node keeps a history or has lost its state, a compatible snapshot replaces only the
-// state. Otherwise all data is replaced, because a source may be meant to move a healthy node off a wrong fork.
+// state. Otherwise all data is replaced, because the operator may want to move a healthy node off a wrong fork.
 func (s *starter) install(source startplan.Source, data initialData) error {
 	v, _ := s.survey() // on error, all snapshots are incompatible
 	l, file := v.logs, describeSnapshot(data.snapshot)

@@ -214,8 +214,7 @@ func (b *backups) scan(
 	return fmt.Sprintf("the repository holds %d backups", len(all)) + unreadableText(unreadable), nil
 }
 
-// byPriority orders backups in case the catalog cannot hold them all: the newest of each kind, then the others, newest
-// first.
+// byPriority puts the newest backup of each kind first, in case the catalog fills up. The rest follow, newest first.
 func byPriority(all []backup.Info) []backup.Info {
 	slices.SortFunc(all, func(a, b backup.Info) int {
 		return cmp.Or(cmp.Compare(b.Meta.Created, a.Meta.Created), cmp.Compare(b.ID, a.ID))

@@ -101,7 +101,7 @@ func restoring(s *fsm.State, member string) bool {
 	})
 }
 
-// wouldRestore reports whether a backup is the chosen source for the node's damaged state.
+// wouldRestore reports whether startplan would repair the node's damaged state from a backup.
 func (s *starter) wouldRestore() bool {
 	v, _ := s.survey() // on error, all snapshots are incompatible
 	v.restoreTimedOut = false
@@ -111,7 +111,7 @@ func (s *starter) wouldRestore() bool {
 // catalogTimeout is how long a manager that has just started waits for the cluster's state.
 const catalogTimeout = 10 * time.Second
 
-// awaitCatalog waits for the backup catalogue, but only if the best possible backup would change the start plan.
+// awaitCatalog waits for the backup catalogue, but only if an ideal backup would change how the node starts.
 func (s *starter) awaitCatalog(state startplan.State) {
 	v, err := s.survey()
 	if _, unsettled := s.data.Unsettled(); err != nil || unsettled || v.cluster != nil || !v.mayRestore() {
@@ -134,8 +134,8 @@ func (s *starter) awaitCatalog(state startplan.State) {
 	}
 }
 
-// stopForRestore keeps the node stopped for a restore that was chosen over a local source. If the restore fails or
-// never starts, the local source is used instead. Without a local source it returns false; the node then fails and
+// stopForRestore keeps the node stopped when a restore was chosen over a local rebuild, which remains the fallback if
+// the restore fails or never starts. If no local rebuild is possible, it returns false; the node then fails and
 // requests the restore.
 func (s *starter) stopForRestore(f startplan.Facts) bool {
 	backup := f.Backup
@@ -153,7 +153,7 @@ func (s *starter) stopForRestore(f startplan.Facts) bool {
 	return true
 }
 
-// replay makes nodeos replay its blocks if they are sufficient and no other operation is using the node.
+// replay makes nodeos replay its blocks if the block log allows it and no other operation is using the node.
 func (s *starter) replay() {
 	d := s.dirty.Load()
 	s.dirty.Store(&dirtyState{d.reason, s.now(), d.replays + 1}) // delays the next attempt

@@ -4,7 +4,7 @@
 // Runner (runner.go) only wires up three components and delegates to them:
 //
 //   - backups (backup.go) performs the steps of backup operations, and makes local chain snapshots.
-//   - starter (starter.go) starts the node from the source that startplan.Choose picks, given a survey (survey.go).
+//   - starter (starter.go) starts the node from the source that startplan.Choose picks, given the facts in survey.go.
 //   - nodedata.Mover is the only code that moves, replaces or deletes the node's data. The other two call it.
 //
 // The first two share the repository client (repositories.go) and the free-space checks (space.go).

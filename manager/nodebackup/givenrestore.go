@@ -26,7 +26,7 @@ import (
 // Restoring an operator-supplied ("given") snapshot (fsm.Task.Given) differs from restoring a backup in how the data is
 // fetched. Errors and progress are stored in the raft log, so they never include the URL, even masked.
 
-// givenSource is the file or URL of a restore. It is stored beside the restore's journal, and removed with it.
+// givenSource is the file or URL to restore from. It is stored beside the restore's journal, and removed with it.
 type givenSource struct {
 	Name   string `json:"name"`
 	SHA256 string `json:"sha256,omitempty"`
@@ -151,8 +151,8 @@ func transferProgress(report progressFunc) func(done, size int64, text string) {
 	}
 }
 
-// checkChain verifies the started node's chain id, which not every snapshot reveals. An empty chain argument allows any
-// chain.
+// checkChain verifies the started node's chain id, since not every snapshot file reveals it. If chain is "", any is
+// accepted.
 func (b *backups) checkChain(ctx context.Context, chain string) error {
 	for {
 		info, err := b.node.Client.Info(ctx)

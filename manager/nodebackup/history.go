@@ -25,14 +25,14 @@ import (
 // No automatic action shortens a node's history (package nodehistory). Every code path that rebuilds the state consults
 // startplan. If no snapshot is compatible, a node with a history waits, and reports what it needs.
 
-// logs describes the node's logs on disk.
+// logs describes the node's block, state-history and trace logs.
 type logs struct {
 	nodehistory.History
 	blocks node.Contents
 	layout node.Layout
 }
 
-// readLogs inspects the node's logs. On error it still returns the history, with which no snapshot is compatible.
+// readLogs inspects the node's logs. On error it still returns the history, but no snapshot counts as compatible.
 func readLogs(paths nodedata.Paths) (logs, error) {
 	c, err := paths.Contents()
 	return logs{paths.History(), c, paths.Layout()}, err
@@ -73,7 +73,7 @@ func (e *mismatchError) Error() string {
 	return fmt.Sprintf("%s does not continue the node's %s: %s", e.source, e.history.Kinds, e.history.Needs())
 }
 
-// describeSnapshot describes a chain snapshot, including its block if the content or the name reveals it.
+// describeSnapshot returns a chain snapshot's size and, if its content or name reveals it, its block.
 func describeSnapshot(path string) node.SnapshotFile {
 	f := node.SnapshotFile{Path: path}
 	if info, err := os.Stat(path); err == nil {
@@ -115,7 +115,7 @@ func rejectionOf(l node.Layout) rejection {
 	}
 }
 
-// currentRejection returns the current block log's rejection, or nil.
+// currentRejection returns nil unless nodeos has rejected the current block log.
 func (s *starter) currentRejection() *rejection {
 	r := s.rejection.Load()
 	if r == nil {
