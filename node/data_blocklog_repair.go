@@ -12,8 +12,8 @@ import (
 
 // Killing nodeos in the middle of an append leaves blocks.log and blocks.index out of sync, and nodeos refuses to
 // start. In the log each block is followed by its own position, and the index holds the same positions, so the ends can
-// be aligned without reading a block. A pruned log ends with its number of blocks, which each append overwrites (fact
-// 72). nodeos syncs neither file, so after a power loss both may also end with zeros.
+// be aligned without reading a block. A pruned log ends with its block count, which each append overwrites (fact 72).
+// nodeos fsyncs neither file, so after a power loss both may also end with zeros.
 
 // maxTailBlocks limits how far back to search for a block common to both files.
 const maxTailBlocks = 1000
@@ -96,7 +96,8 @@ func alignEnds(log, index *os.File, head logHead, maxLookback int64) (change str
 		return "", nil // the log is intact; the index is outdated or belongs to another log
 	}
 	intact := found
-	// The index no longer marks the end of the last complete block, so search for it. Positions end in zero bytes.
+	// The index no longer marks the end of the last complete block, so search for it.
+	// It may be up to 7 bytes past the last nonzero byte, because a position ends in zeros.
 	for at := min(size, logData+7); !found && lost > 0 && at > max(last, logData-maxBlockSize); at-- {
 		end = at
 		missing, found = blocksAfter(log, last, end, maxLookback+lost)

@@ -77,7 +77,7 @@ func (l Layout) Holds() (Contents, error) {
 	if head, err := readLogHead(l.log()); err == nil {
 		c.First, c.Last, c.Pruned = head.first, head.last, head.pruned
 	}
-	for _, s := range slices.Backward(strides) { // only strides that join the existing blocks without a gap
+	for _, s := range slices.Backward(strides) { // count only strides contiguous with the blocks found so far
 		switch {
 		case c.Last == 0:
 			c.First, c.Last = s.first, s.last

@@ -45,7 +45,6 @@ func (s *Supervisor) Spaces() (all []Space) {
 	return s.spacesOf(s.monitoredDirs()...)
 }
 
-// monitoredDirs returns the folders whose disks nodeos watches.
 func (s *Supervisor) monitoredDirs() []string {
 	return nodedirs.Of(s.cfg.ConfigDir, s.cfg.DataDir, s.settings("")).Monitored()
 }
@@ -103,7 +102,7 @@ func SameDisk(a, b string) bool { return nodedirs.SameDevice(a, b) }
 
 const stateGuard = "chain-state-db-guard-size-mb"
 
-// StateGuard returns the state database's free space, in bytes, below which nodeos stops.
+// StateGuard returns how many bytes must stay free in the state database, or nodeos stops.
 func (s *Supervisor) StateGuard() uint64 {
 	mb := uint64(128)
 	for _, set := range s.settings(stateGuard) {
@@ -151,8 +150,8 @@ const holdPollInterval = 2 * time.Second
 
 // holdCondition describes a condition that delays a node's automatic start.
 type holdCondition struct {
-	cause      Cause         // for the hint
-	log        string        // log message
+	cause      Cause // selects Status.Hint
+	log        string
 	suffix     string        // appended to Status.Reason
 	why        func() string // the current reason; "" if the node may start
 	awaitClear func(context.Context)
@@ -186,8 +185,7 @@ func (s *Supervisor) hold(ctx context.Context, exit Exit, w holdCondition) {
 	}
 }
 
-// idleUntil waits for an order other than seq, or until gone returns. If gone is nil, it waits at most
-// holdPollInterval.
+// idleUntil waits until order seq is superseded or gone returns. If gone is nil, it waits at most holdPollInterval.
 func (s *Supervisor) idleUntil(ctx context.Context, seq uint64, gone func(context.Context)) {
 	if gone == nil {
 		s.idle(ctx, seq, holdPollInterval)

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// FileKind is how nodeos changes a data file.
+// FileKind describes how nodeos changes a data file.
 type FileKind string
 
 // File kinds are only hints for copying: no file is certain to stay unchanged until the node has stopped.
@@ -35,8 +35,8 @@ type DataFile struct {
 // An appended file can start over: with blocks-log-stride, a full blocks.log is renamed to a stride and replaced by an
 // empty one. So check a file's size and first bytes before resuming a partial upload.
 //
-// Not included: snapshots, finalizers (never backed up), archived strides (nodeos no longer reads them), state history,
-// and data moved aside by a recovery.
+// Not included: snapshots, finalizers/ (never backed up), archived strides (nodeos no longer reads them), state
+// history, and data moved aside by a recovery.
 func (l Layout) Files() ([]DataFile, error) {
 	var all []DataFile
 	growing := FileAppended

@@ -32,9 +32,9 @@ var ErrSafetyFile = errors.New("the record of votes cannot be read")
 // SafetyFile is where nodeos records the votes of its current and previous BLS keys.
 func (l Layout) SafetyFile() string { return filepath.Join(l.Finalizers, "safety.dat") }
 
-// LastVotes returns the slot of each given BLS key's last vote in the safety file, omitting keys that never voted; nil
-// if there is no file. For a newer file format it returns the slot of the file's last write. If sync is true, it fsyncs
-// the file, so that those votes survive a power loss.
+// LastVotes returns the slot of each given BLS key's last vote in the safety file, omitting keys that never voted, or
+// nil if there is no file. If the file's format is too new to parse, its modification time stands in for the last vote.
+// If sync is true, LastVotes fsyncs the file so that the votes survive a power loss.
 func (l Layout) LastVotes(keys []string, sync bool) (map[string]chain.Slot, error) {
 	f, err := os.Open(l.SafetyFile())
 	if errors.Is(err, fs.ErrNotExist) {

@@ -9,7 +9,7 @@ import (
 	"roundtable/internal/antelope/nodehistory"
 )
 
-// HistoryOf returns the history that a node keeps. If the block log cannot be inspected, its blocks count as unknown.
+// HistoryOf describes the chain history that a node stores. If the block log is unreadable, its range is unknown.
 func HistoryOf(n nodehistory.Node) nodehistory.History {
 	l := layoutOf(n.Dirs)
 	c, err := l.Holds()
@@ -25,8 +25,7 @@ const (
 	headerProducers = headerPrevious + 3*32 + 4 // an optional schedule; the extensions follow
 )
 
-// BlockID returns the id of a block in the block log, or of the one just before the log's first. It returns "" if the
-// id is unknown.
+// BlockID returns the id of block num, or "" if unknown. The block must be in the block log or directly precede it.
 func (l Layout) BlockID(num uint32) string {
 	for _, log := range l.logFiles() {
 		if next := readBlock(log, num+1); follows(next, num) {

@@ -22,10 +22,10 @@ func (l Layout) usingProcess() (pid int, used bool) {
 }
 
 // ReservationName is a file in the data directory. While a process holds a POSIX lock on it, a supervisor does not
-// start its node. attach holds it until the old node's stop command finishes.
+// start its node. `roundtable attach` holds the lock until the command that stops the old node finishes.
 const ReservationName = "roundtable.reserved"
 
-// reservationError returns why the node must wait while its data is reserved, or nil.
+// reservationError returns an error if the data is reserved, or else nil.
 func (l Layout) reservationError() *HeldError {
 	file := filepath.Join(l.Data, ReservationName)
 	why := func() string {
@@ -41,7 +41,7 @@ func (l Layout) reservationError() *HeldError {
 	return &HeldError{Cause: CauseInUse, Text: text, Why: why, Gone: func(ctx context.Context) { awaitUnlocked(ctx, file) }}
 }
 
-// inUseError returns why the node must wait for another nodeos using its data, or nil.
+// inUseError returns an error if the data is in use or reserved, or else nil.
 func (l Layout) inUseError() *HeldError {
 	pid, used := l.usingProcess()
 	if !used {

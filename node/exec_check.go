@@ -38,7 +38,7 @@ const (
 	checkTimeout      = time.Minute // a check takes about two seconds on an idle machine
 	checkStopTimeout  = 10 * time.Second
 	checkPollInterval = 20 * time.Millisecond
-	maxCheckBlocks    = 12 // the standby must log its lines within this many blocks
+	maxCheckBlocks    = 12 // the standby must log the expected lines within this many blocks
 )
 
 // CheckGate is CheckProgram for a path, without the warnings.
@@ -141,7 +141,7 @@ func (c *programCheck) unsupportedError(ctx context.Context) error {
 
 // exercise takes the nodes through signing a block, receiving a block, a refused signature and shutdown.
 func (c *programCheck) exercise(ctx context.Context) error {
-	// A wrapper around the nodeos simulator may set its own schedule. Then only the block announcements can be checked.
+	// A wrapper around the nodeos simulator may set its own schedule. Then only "Starting block" lines can be checked.
 	produces := c.producer.gate.Brief().Block.Producer == gateCheckProducer
 	if produces {
 		if err := c.await(ctx, c.standbyIsDone); err != nil {
@@ -184,7 +184,7 @@ func (c *programCheck) require(seen bool, line, purpose string) {
 	}
 }
 
-// checkLines checks for the log lines that a successful signature does not exercise.
+// checkLines checks for required log lines that signing alone does not depend on.
 func (c *programCheck) checkLines() {
 	if c.producer.stderr() == "" {
 		c.warn("it writes nothing to stderr, where the manager expects its log; remove any redirection")

@@ -152,7 +152,7 @@ func (n *checkNode) openGate(ctx context.Context) error {
 	return nil
 }
 
-// spawn starts nodeos with its stdout on the gate, as a manager does.
+// spawn starts nodeos and pipes its stdout to the gate, as a manager does.
 func (n *checkNode) spawn(c checkChain) error {
 	stderr, err := os.Create(filepath.Join(n.dir, "stderr"))
 	if err != nil {
@@ -191,7 +191,6 @@ func (n *checkNode) stderr() string {
 	return strings.TrimSpace(string(text))
 }
 
-// loggedEvent reports whether the node logged an event of this kind.
 func (n *checkNode) loggedEvent(kind EventKind) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -218,7 +217,7 @@ func (n *checkNode) exitSummary() string {
 	return describeExit(n.child)
 }
 
-// stop returns why SIGTERM does not stop the node cleanly, or "".
+// stop sends SIGTERM. It returns "" if the node stops cleanly, or else the problem.
 func (n *checkNode) stop(ctx context.Context) string {
 	if !n.child.Running() {
 		return "it exited by itself after a few blocks (" + n.exitSummary() + ")"
@@ -239,7 +238,6 @@ func (n *checkNode) stop(ctx context.Context) string {
 	return ""
 }
 
-// exeContains reports whether a process's executable contains text.
 func exeContains(pid int, text string) (bool, error) {
 	f, err := os.Open(proc.Default.Path(pid, "exe"))
 	if err != nil {

@@ -64,7 +64,7 @@ func RunHookInput(ctx context.Context, path string, args, env []string, input []
 	defer stdin.Close()
 	redact.Refresh()
 	begun := time.Now()
-	var lines []string // owned by the reader until finish
+	var lines []string // owned by the reader until finish returns
 	c, finish, err := startHelper(path, args, helperEnv(nil, env), stdin, func(b []byte) { lines = lastLines(lines, b) })
 	if err != nil {
 		return nil, &HookError{Path: path, Text: err.Error(), Err: err}

@@ -17,7 +17,7 @@ import (
 
 // TrialConfig configures Trial, a test run of a temporary node.
 type TrialConfig struct {
-	Program  Program   // used without sidecars; trialArgs drops arguments that reach outside Dir
+	Program  Program   // used without sidecars; trialArgs drops arguments with effects outside Dir
 	Dir      string    // scratch folder: the chain's files are in Dir/data, config.ini is written to Dir/config
 	Snapshot string    // start from this chain snapshot; Dir/data/state must not exist then (fact 20). "" = from the existing data
 	StateMB  int       // chain-state-db-size-mb: at least what the chain needs; 0 = nodeos' default. An argument takes precedence
@@ -51,8 +51,8 @@ func Trial(ctx context.Context, cfg TrialConfig) (Info, error) {
 	return info, err
 }
 
-// ReadsState reports whether a program can load the state that cfg.Program writes. The format depends only on the
-// build, so both run on a new chain in the empty scratch folder, which takes seconds and little memory. An error means
+// ReadsState reports whether program can load the state that cfg.Program writes. The format depends only on the build,
+// so both are run on a new chain in the empty scratch folder, which takes seconds and little memory. An error means
 // that the answer is unknown.
 func ReadsState(ctx context.Context, cfg TrialConfig, program Program) (bool, error) {
 	if _, err := Trial(ctx, cfg); err != nil {

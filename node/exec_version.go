@@ -78,7 +78,7 @@ func runWithFlag(ctx context.Context, path, flag string, env []string) ([]byte, 
 	select {
 	case <-c.Done():
 	case <-ctx.Done():
-		_ = c.SignalGroup(syscall.SIGTERM) // a wrapper that drops the flag starts a node in the default folder
+		_ = c.SignalGroup(syscall.SIGTERM) // a wrapper may have dropped the flag and started a node in the default folder
 		closedWithin(c.Done(), time.Second)
 		c.Kill()
 		<-c.Done()

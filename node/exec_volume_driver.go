@@ -16,8 +16,8 @@ import (
 // reads from that image. The driver is called with absolute paths, from any working directory, and inherits this
 // process's environment except for ROUNDTABLE_*:
 //
-//	PATH take ID DIR   create an image of the folder DIR in its current state, and print the folder where it can be read as the last
-//	                   line of stdout. The same ID again returns the same image, or recreates it if it was not finished
+//	PATH take ID DIR   create an image of the folder DIR in its current state, and print the image's folder as the last
+//	                   line of stdout. Repeating an ID returns the same image, or recreates it if it was not finished
 //	PATH release ID    remove the image and everything created for it; an unknown ID is not an error
 //
 // Exit code 0 means success; otherwise the last lines of stderr give the reason. When its context ends, the driver gets
@@ -38,7 +38,7 @@ var volumeID = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 // ErrVolume means that a driver failed or violated its contract. The message has details.
 var ErrVolume = errors.New("volume driver failed")
 
-// Take creates the image and returns its folder, which exists. After any error call Release, because there may be leftovers.
+// Take creates the image and returns its folder, verified to exist. After any error, call Release to remove leftovers.
 func (v Volume) Take(ctx context.Context, id, dir string) (mountpoint string, err error) {
 	dir, err = filepath.Abs(dir)
 	if err != nil {

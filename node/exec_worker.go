@@ -79,7 +79,7 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 	setDefault(&cfg.Patience, workerStopTimeout)
 	cmd := exec.Command(cfg.Path, cfg.Args...) //nolint:noctx // it is stopped by signals, SIGTERM first
 	cmd.Env, cmd.Stdin = helperEnv(nil, cfg.Env), cfg.Stdin
-	cmd.WaitDelay = time.Second // applies to Stdin
+	cmd.WaitDelay = time.Second // limits the wait for Stdin to be copied
 
 	var stderrLines []string // owned by the stderr reader until finish returns
 	tooLong := false         // owned by stdout's reader

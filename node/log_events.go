@@ -16,7 +16,7 @@ type EventKind string
 const (
 	EventProduced         EventKind = "produced"          // Block (16-digit id), Producer, LIB, Transactions
 	EventReceived         EventKind = "received"          // Block (16-digit id), Producer, LIB, Transactions, Latency; not every block is logged
-	EventNotProducing     EventKind = "not_producing"     // Reason, and Block.Slot if the line has one: once per own slot (fact 24)
+	EventNotProducing     EventKind = "not_producing"     // Reason, and Block.Slot if the line has one: once for each of our slots (fact 24)
 	EventPaused           EventKind = "paused"            // `Producer paused.`
 	EventResumed          EventKind = "resumed"           // `Producer resumed.`
 	EventDoubleProduced   EventKind = "double_produced"   // Producer, Block.Num; logged by peers, not by the faulty node
@@ -41,8 +41,8 @@ const (
 	EventStopBlock        EventKind = "stop_block"        // Message; reached terminate-at-block, exits with code 0
 )
 
-// Event is an event from nodeos' log. Log text is not authenticated: a p2p peer can forge a line on stderr with a newline in its handshake
-// [S5]. Nothing that protects the lease may depend on an Event; the gate reads its own stream.
+// Event is an event from nodeos' log. Log text is not authenticated: a p2p peer can forge a stderr line by putting a
+// newline in its handshake [S5]. Nothing that protects the lease may depend on an Event; the gate reads its own stream.
 type Event struct {
 	Kind         EventKind
 	Time         time.Time // nodeos' timestamp, UTC; zero for lines without one

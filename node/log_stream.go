@@ -101,7 +101,7 @@ func (p *Pipeline) Line(name string, b []byte) {
 }
 
 // unsafeString returns b as a string without copying, since most lines are only inspected. It is valid until the next
-// read; copyString, log and keep copy what must outlive that.
+// read. The methods copyString, log and keep copy any text that must live longer.
 func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // consume processes complete lines.

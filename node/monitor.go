@@ -17,17 +17,17 @@ import (
 type MonitorConfig struct {
 	Client    *Client
 	Watch     func() (Status, <-chan struct{}) // Supervisor.Watch; nil = the process is not watched
-	Producers []string                         // this member's producers, for Stalled
+	Producers []string                         // this member's producers, for View.Stalled
 
 	// Finalizer is the producer whose votes View.Votes follows; "" = the first of Producers that is a finalizer.
 	Finalizer string
 
-	// Poll is the get_info polling interval; 0 = 250 ms. If the pipeline reports blocks (Event), each one triggers a
-	// request instead, and the interval triples.
+	// Poll is the get_info polling interval; 0 = 250 ms. While Monitor.Event receives blocks from the log, each block
+	// triggers a request instead, and the interval triples.
 	Poll       time.Duration
 	Slow       time.Duration // poll interval for pause state, peers, votes and stuck-thread detection; 0 = 2 s
 	Rare       time.Duration // interval for schedule, finality and state size; 0 = 10 s
-	StallSlots int           // 0 = 6
+	StallSlots int           // missed slots before View.Stalled is set; 0 = 6
 	MaxGap     uint32        // longest gap to backfill for OnBlock; 0 = 240 blocks (two minutes)
 	Back       uint32        // number of blocks before the first head that OnBlock also receives
 
@@ -142,7 +142,6 @@ func (m *Monitor) pollHeadSoon() {
 	}
 }
 
-// update publishes a changed copy of the view.
 func (m *Monitor) update(change func(*View)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -350,7 +349,7 @@ func (m *Monitor) queryMainThread(ctx context.Context, call func(context.Context
 	return err == nil, stuck
 }
 
-// pollSlow requests the pause state and connections; it returns false if further requests are pointless.
+// pollSlow requests the pause state and connections; it returns false if a request timed out.
 func (m *Monitor) pollSlow(ctx context.Context) bool {
 	var paused bool
 	ok, stuck := m.queryMainThread(ctx, func(ctx context.Context) (err error) {

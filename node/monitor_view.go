@@ -29,7 +29,7 @@ type View struct {
 	PausedKnown bool
 	Paused      bool
 	PausedSince time.Time // when Paused got its current value; zero while unknown
-	Stalled     bool      // unpaused, but missed StallSlots of its slots, and the head has not moved (fact 12)
+	Stalled     bool      // unpaused, but it missed StallSlots slots and the head has not moved (fact 12)
 	Stuck       bool      // get_info responds, but the main thread timed out
 	Syncing     bool      // the chain has other producers, and the head is an old block that has just arrived
 
@@ -47,7 +47,7 @@ type View struct {
 	// Voters maps each public BLS key in the active and pending finalizer policies to the slot of the newest block it
 	// voted for, or 0. It is empty without Savanna, and nil unless the node is running and answered the last poll.
 	Voters map[string]chain.Slot
-	// LIBSlot is the slot of block LIB, or 0 if unknown.
+	// LIBSlot is the slot of the LIB, or 0 if unknown.
 	LIBSlot chain.Slot
 
 	LastProduced       chain.Block // from the log: 16-digit id, not authenticated
@@ -125,7 +125,6 @@ func (v *View) syncing(ours []string, now time.Time) bool {
 		v.Lag(v.HeadAt) > maxLiveBlockAge && now.Sub(v.HeadAt) < maxSyncSilence
 }
 
-// setHealth sets Healthy and Reason.
 func (v *View) setHealth(process State) {
 	v.Healthy, v.Reason = false, ""
 	switch {

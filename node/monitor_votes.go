@@ -113,7 +113,7 @@ func pauseOf(reason string) VotePause {
 	return OwnAndOthers
 }
 
-// VotePause is the kind of pause according to LastNotProducing.
+// VotePause returns the kind of pause that LastNotProducing reports.
 func (v *View) VotePause() VotePause { return pauseOf(v.LastNotProducing) }
 
 func (m *Monitor) pollVotes(ctx context.Context) (stuck bool) {

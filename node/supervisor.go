@@ -20,7 +20,7 @@ import (
 // Errors returned by Start and Restart. The message describes the exit and includes a hint.
 var (
 	ErrExited    = errors.New("nodeos exited")     // it exited before its API came up; the supervisor may keep trying
-	ErrFailed    = errors.New("nodeos stays down") // the crash budget is used up
+	ErrFailed    = errors.New("nodeos stays down") // the crash budget (Config.Budget) is used up
 	ErrClosed    = errors.New("supervisor has shut down")
 	ErrOvertaken = errors.New("a later request superseded this one") // a Stop arrived during a Start, or a Start during a Stop
 	ErrInUse     = errors.New("data directory is in use by another nodeos")
@@ -76,10 +76,10 @@ type Config struct {
 	AdoptStdout func(fd int)
 
 	StartDown     bool          // wait for Start instead of starting immediately
-	StartTimeout  time.Duration // as in Tuning, until Tune is called
+	StartTimeout  time.Duration // initial value; see Tuning and Tune
 	StartLimit    time.Duration // likewise
-	ReplayTimeout time.Duration // replaces a shorter StartTimeout with --snapshot, --replay-blockchain or --hard-replay-blockchain; 0 = 30 min
-	StopTimeout   time.Duration // as in Tuning, until Tune is called
+	ReplayTimeout time.Duration // minimum StartTimeout when starting with --snapshot, --replay-blockchain or --hard-replay-blockchain; 0 = 30 min
+	StopTimeout   time.Duration // initial value; see Tuning and Tune
 	StopLimit     time.Duration // likewise
 	Budget        Budget        // likewise
 	TermEvery     time.Duration // interval for repeating SIGTERM; 0 = 5 s
@@ -101,9 +101,8 @@ type Config struct {
 	Now func() time.Time // nil = time.Now; only for timestamps
 }
 
-// Supervisor controls one nodeos process. Run does the work; the other methods only submit a request, called an order.
-// All methods except Status, Watch, Kill and Reload wait until the order is carried out. They are safe for concurrent
-// use.
+// Supervisor controls one nodeos process. Run does the work. Start, Stop and Restart only submit a request, called an
+// order, and wait until it is carried out. Status, Watch, Kill and Reload do not wait. All are safe for concurrent use.
 //
 // The node always starts paused (`--pause-on-startup`), even after a crash; the supervisor never resumes production.
 type Supervisor struct {
@@ -139,7 +138,8 @@ type order struct {
 	args    []string // for the next start only
 }
 
-// New locks the data directory (ErrLocked) and checks the configuration. It starts nothing; if Run is never called, Close releases the lock.
+// New checks the configuration and locks the data directory, which may fail with ErrLocked. It starts nothing; if Run
+// is never called, Close releases the lock.
 func New(cfg Config) (*Supervisor, error) {
 	if cfg.Path == "" && cfg.Program == nil || cfg.ConfigDir == "" || cfg.DataDir == "" || cfg.Pipeline == nil || cfg.Client == nil && cfg.Ready == nil {
 		return nil, errors.New("node: Config needs ConfigDir, DataDir, Pipeline, Path or Program, and Client or Ready")
@@ -248,8 +248,9 @@ func (s *Supervisor) Restart(ctx context.Context, args ...string) error {
 	return s.await(ctx, func(st Status) bool { return st.restart >= n }, s.isUp)
 }
 
-// Kill sends SIGKILL to the node's process group immediately. The exit is Suspect and counts against the crash budget;
-// the node restarts unless Stop was requested. Kill is meant for enforcing the fence, and for a second shutdown signal.
+// Kill sends SIGKILL to the node's process group immediately. The exit sets Exit.Suspect and counts against the crash
+// budget; the node restarts unless Stop was requested. Use Kill to keep a node without a lease from signing (see
+// Fence), or on a second shutdown signal.
 func (s *Supervisor) Kill() {
 	s.mu.Lock()
 	c := s.child
@@ -286,7 +287,6 @@ func (s *Supervisor) currentOrder() order {
 	return s.order
 }
 
-// set publishes a new status.
 func (s *Supervisor) set(change func(*Status)) Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -342,7 +342,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 			s.log.Warn("data directory lock not released", "err", err)
 		}
 	}()
-	defer func() { <-s.sidecars.ended }() // also returns if some survived SIGKILL
+	defer func() { <-s.sidecars.ended }() // returns even if a sidecar survived SIGKILL
 	s.kept = s.cfg.Keeper.Kept()
 	if err := s.reapOrphan(ctx); err != nil {
 		if ctx.Err() != nil {

@@ -86,8 +86,8 @@ func (s *Supervisor) tryAdopt(ctx context.Context, n keeper.Node, o order) error
 	return nil
 }
 
-// setupDigest fingerprints the program and these configuration files, excluding one-off arguments. If a release
-// computes it differently, a reload to that release triggers a rollout.
+// setupDigest fingerprints the program and these configuration files, excluding one-off arguments. If a new release
+// changes this computation, reloading the manager into that release triggers a rollout.
 func (s *Supervisor) setupDigest(config, logging []byte) string {
 	env := slices.Sorted(slices.Values(environment(s.program.Env)))
 	all := fmt.Appendf(nil, "%q %q %q %q %q %q", s.program.Tag, s.program.Path, s.args(plan{}), env, config, logging)

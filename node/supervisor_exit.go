@@ -251,7 +251,7 @@ var optionErrorRE = regexp.MustCompile(
 // forkDBErrorRE matches the exception context that Leap logs when reading fork_db.dat fails.
 var forkDBErrorRE = regexp.MustCompile(`^ +\{"fork_db_dat":`)
 
-// Together, these indicate a state that would fit in memory if rebuilt with the configured size.
+// If both match, the state would fit in memory if it were rebuilt with the configured size.
 var (
 	notShrunkRE = regexp.MustCompile(`^CHAINBASE: .* will not be shrunk`)
 	mapErrorRE  = regexp.MustCompile(`interprocess_exception.*Cannot allocate memory|Failed to (map|mlock) database`)

@@ -29,9 +29,8 @@ const (
 // their timestamps (fact 29), so two may arrive 0.9 s apart. A missed slot has no effect, since it shifts time and slot
 // equally. The full blocks of a busy chain, which arrive up to twelve slots early, also count.
 //
-// Catch-up blocks from a peer arrive as fast as they can be applied. They are late, and each one is another half second
-// ahead of the pace set by the first, so the third block resets the count. A fork switch or a stopped node also resets
-// it.
+// Catch-up blocks from a peer arrive as fast as they can be applied. They are late, and each gains another half second
+// on the pace of a live chain, so the third block resets the count. A fork switch or a stopped node also resets it.
 type Proof struct {
 	Blocks int // required blocks; 0 = 5
 	Peers  int // required p2p peers; 0 = none

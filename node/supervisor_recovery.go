@@ -41,13 +41,13 @@ func (s *Supervisor) waitOrRescue(ctx context.Context, exit Exit) bool {
 	return replaced || wait != ""
 }
 
-// plan is how the next run differs from a normal one.
+// plan describes how the next run differs from a normal one.
 type plan struct {
 	args   []string
 	replay bool
 }
 
-// takeArgs moves an order's one-off arguments into the plan.
+// takeArgs moves a start request's one-off arguments into the plan.
 func (s *Supervisor) takeArgs(o order, p *plan) {
 	if len(o.args) == 0 {
 		return
@@ -107,7 +107,7 @@ func (s *Supervisor) backOff(ctx context.Context, exit Exit, failure string) {
 	budget := s.tuning.Budget
 	exits, wait, ok := budget.next(s.exits, s.cfg.Now())
 	s.exits = exits
-	rebuilds, seq := s.rebuilds, s.status.servedSeq // a newer order takes effect immediately
+	rebuilds, seq := s.rebuilds, s.status.servedSeq // a newer request takes effect immediately
 	s.mu.Unlock()
 	state, reason := StateFailed, exit.String()
 	switch rebuildDelay := budget.afterRebuilds(rebuilds, exit.rebuilt); {
@@ -145,12 +145,12 @@ func (s *Supervisor) countRebuild(exit Exit) {
 func (s *Supervisor) giveUp(ctx context.Context, exit Exit, text string) {
 	s.log.Error("node stays down until it is told to start", "reason", text, "last", exit.String(), "hint", exit.Hint())
 	s.mu.Lock()
-	seq := s.status.servedSeq // a newer order takes effect immediately
+	seq := s.status.servedSeq // a newer request takes effect immediately
 	s.mu.Unlock()
 	s.markDown(ctx, seq, exit, text+": "+exit.String())
 }
 
-// markDown marks the node as failed and waits until order seq is superseded.
+// markDown marks the node as failed and waits for a start or stop request newer than seq.
 func (s *Supervisor) markDown(ctx context.Context, seq uint64, exit Exit, reason string) {
 	s.set(func(st *Status) { st.State, st.servedSeq, st.Reason, st.Hint = StateFailed, seq, reason, exit.Hint() })
 	s.idle(ctx, seq, 0)

@@ -96,7 +96,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	if err := s.lock.SetChild(0); err != nil {
 		s.log.Warn("lock file", "err", err)
 	}
-	lines := s.cfg.Pipeline.since(mark) // before Ended: late lines from stdout must not displace the error on stderr
+	lines := s.cfg.Pipeline.since(mark) // read before Ended, so that late stdout lines cannot evict the error on stderr
 	if s.cfg.Ended != nil {
 		s.cfg.Ended()
 	}
@@ -125,7 +125,6 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	return exit
 }
 
-// publishExit publishes an exit.
 func (s *Supervisor) publishExit(exit Exit) Exit {
 	exit = exit.withCorrectedCause()
 	s.mu.Lock()
@@ -250,7 +249,7 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 	return c, s.drain(ours), nil
 }
 
-// drain reads the pipes until EOF. Their order determines their names: stderr, stdout.
+// drain reads the pipes until EOF. The first is stderr; the second, if any, is stdout.
 func (s *Supervisor) drain(pipes []*os.File) chan struct{} {
 	drained := make(chan struct{})
 	finished := make(chan struct{}, len(pipes))
