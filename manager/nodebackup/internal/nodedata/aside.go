@@ -158,7 +158,7 @@ func (m *Mover) asideFolders() []string {
 	return all
 }
 
-// settledAside returns when a folder was set aside. ok is false if Roundtable did not create it, or if a swap may still
+// settledAside returns when a folder was set aside. ok is false if Roundtable did not create it, or if a Swap may still
 // restore it.
 func (m *Mover) settledAside(name string) (at time.Time, ok bool) {
 	at, err := time.Parse(asideTimeLayout, name[:min(len(asideTimeLayout), len(name))])
@@ -167,7 +167,7 @@ func (m *Mover) settledAside(name string) (at time.Time, ok bool) {
 }
 
 // droppable is like settledAside, but ok also means that the folder's expendable files may be deleted. They are kept
-// while another swap is uncommitted, because the blocks that supersede them could still be discarded.
+// while another Swap is uncommitted, because the blocks that supersede them could still be discarded.
 func (m *Mover) droppable(dir string) (at time.Time, ok bool) {
 	name := filepath.Base(dir)
 	at, ok = m.settledAside(name)
@@ -190,8 +190,8 @@ func (m *Mover) Kept() Kept { return *m.kept.Load() }
 // keptCheckInterval is how often Run checks whether an operator has removed kept data.
 const keptCheckInterval = 5 * time.Second
 
-// PruneExpired prunes expired set-aside folders, updates Kept, and returns the time until the next one expires; 0 means
-// never.
+// PruneExpired prunes expired set-aside folders, updates Kept, and returns the time until the next folder expires, or 0
+// if none will.
 func (m *Mover) PruneExpired(ctx context.Context) (next time.Duration) {
 	var kept Kept
 	for _, folder := range m.asideFolders() {
@@ -250,7 +250,6 @@ var keptFileKinds = []struct {
 	{regexp.MustCompile(``), "unknown files"},
 }
 
-// add counts a folder if it has files.
 func (k *Kept) add(dir string, files []file) {
 	if len(files) == 0 {
 		return

@@ -33,7 +33,7 @@ func (p Paths) Data(elements ...string) string {
 // for rescues until the node has made its own snapshot.
 func (p Paths) BootSnapshot() string { return filepath.Join(p.LocalFolder(), "bootstrap.bin") }
 
-// Layout returns the location of the node's files according to the configuration of its last start.
+// Layout returns where the node's files are, as configured at its last start.
 func (p Paths) Layout() node.Layout {
 	c := p.Config().Node
 	return node.LayoutOf(c.ConfigDir, c.DataDir, c.Args)
@@ -46,10 +46,10 @@ func (p Paths) history() string {
 	return dirs.StateHistory
 }
 
-// History returns the history that the node currently keeps.
+// History returns the history (state history, traces or a relay's full block log) that the node keeps.
 func (p Paths) History() nodehistory.History { return node.HistoryOf(p.historySettings()) }
 
-// WritesHistory reports whether the node would keep a history if it restarted without data. allBlocks means that it
+// WritesHistory reports whether the node would keep history if it restarted without data. allBlocks means that it
 // would receive every block since the genesis.
 func (p Paths) WritesHistory(allBlocks bool) bool {
 	n := p.historySettings()
@@ -69,8 +69,8 @@ func (p Paths) historySettings() nodehistory.Node {
 // Contents describes the data that the node has now.
 func (p Paths) Contents() (node.Contents, error) { return p.Layout().Holds() }
 
-// LocalFolder returns the folder for local chain snapshots. It is a subfolder of nodeos' snapshot folder, whose files
-// belong to the operator, and is on the same file system.
+// LocalFolder returns the folder for local chain snapshots. It is inside nodeos' snapshot folder (whose files belong to
+// the operator), on the same file system.
 func (p Paths) LocalFolder() string { return filepath.Join(p.Layout().Snapshots, "local") }
 
 // SnapshotChain returns the chain ID of the local chain snapshots, or "" if it is unknown.

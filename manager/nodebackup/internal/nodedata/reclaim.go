@@ -14,8 +14,8 @@ import (
 	"roundtable/node"
 )
 
-// ReclaimSnapshots removes the local chain snapshots on a folder's disk, except the newest, the one from the last
-// upgrade, and those that a reader may need. It returns a description of what it removed, or "".
+// ReclaimSnapshots removes the local chain snapshots if they are on dir's disk, except the newest, the one from the
+// last upgrade, and those that a reader may need. It returns a description of what it removed, or "".
 func (m *Mover) ReclaimSnapshots(dir string) (removed string, err error) {
 	if !node.SameDisk(dir, m.paths.LocalFolder()) {
 		return "", nil
@@ -58,8 +58,8 @@ func (m *Mover) ExpireUpgradeSnapshots() {
 	}
 }
 
-// hasReplacement reports whether there is a newer local snapshot that dir's nodeos version can read: one in the same or
-// an older format.
+// hasReplacement reports whether there is a newer local snapshot that dir's nodeos version can read (same or older
+// format).
 func (m *Mover) hasReplacement(dir string) bool {
 	local := m.paths.LocalSnapshots()
 	if len(local) == 0 || !modTime(local[0].Path).After(modTime(dir)) {
@@ -104,7 +104,7 @@ func modTime(path string) time.Time {
 	return info.ModTime()
 }
 
-// ReclaimAside prunes set-aside data on a folder's disk before it expires, except what may be the only copy.
+// ReclaimAside prunes set-aside data on dir's disk before it expires, but keeps anything that may be the only copy.
 func (m *Mover) ReclaimAside(dir string) (removed string, err error) {
 	for _, folder := range m.asideFolders() {
 		if !node.SameDisk(dir, folder) {

@@ -11,9 +11,9 @@ import (
 	"roundtable/node"
 )
 
-// A node that is configured to delete old blocks would soon have deleted those of a set-aside log anyway, so that log
-// expires once the node is past its end. A log that exceeds the node's block limit, for example because it predates the
-// setting, may be the only copy.
+// If a node is configured to delete old blocks, it would soon have deleted the blocks in a set-aside log anyway. Such a
+// log expires once the node is past its last block. A log that exceeds the node's block limit, for example because it
+// predates the setting, may be the only copy.
 
 // blockLimit returns the maximum number of blocks that the node keeps. It returns false if the node keeps or archives
 // them all.
@@ -32,7 +32,7 @@ func (p Paths) blockLimit() (int64, bool) {
 	return stride * (files + 1), split && limited && p.Layout().Archive == ""
 }
 
-// indexEntrySize is the size of a block's entry in the index of a block log.
+// indexEntrySize is the size of one entry in a block log's index.
 const indexEntrySize = 8
 
 // isShortLog reports whether a set-aside block log, including its strides (segments), is within the node's block limit.

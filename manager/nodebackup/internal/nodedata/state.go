@@ -25,8 +25,8 @@ func (m *Mover) forkDB() string {
 	return filepath.Join(m.paths.Layout().Blocks, "reversible", "fork_db.dat")
 }
 
-// SetForkDBAside moves the fork database next to the uncommitted swap's previous state, so that a rollback restores
-// both. It reports whether it moved one. The reversible blocks then come from peers.
+// SetForkDBAside moves the fork database next to the state that the uncommitted Swap set aside, so that a rollback
+// restores both. It reports whether it did so. The reversible blocks then come from peers.
 func (tx Tx) SetForkDBAside() bool {
 	m := tx.m
 	if !Exists(m.forkDB()) || len(m.swap.Only) != 1 {

@@ -17,7 +17,7 @@ import (
 )
 
 // A data folder may be a separate mount (a faster disk, a tmpfs) or a symlink to one, which cannot be replaced by
-// renaming. The contents of such a fixed folder are moved in two steps that the journal distinguishes:
+// renaming. Such a folder is called fixed. Its contents move in two phases, recorded in the journal:
 //
 //   - until its name is in Swap.Emptied, everything in the folder is previous data, and so is everything in its
 //     set-aside folder.
