@@ -43,7 +43,7 @@ type Plan struct {
 }
 
 // Choose returns what a node starts from: a source that an operator has just configured, otherwise its own state,
-// otherwise the newest source that preserves its history.
+// otherwise the newest source that preserves its history (see package nodehistory).
 func Choose(f Facts) Plan {
 	initial := Plan{Source: f.Initial.Source}
 	empty := f.State == Missing && f.Log.Empty()
@@ -64,7 +64,7 @@ func Choose(f Facts) Plan {
 	return plan
 }
 
-// fromThisHost returns the best way to rebuild the state from the host's own files.
+// fromThisHost returns the best rebuild that uses only local files.
 func (f Facts) fromThisHost() Plan {
 	usable := slices.DeleteFunc(slices.Clone(f.Snapshots), func(s Snapshot) bool {
 		return s.OtherFork || f.History.Kept() && (s.Tried || !Fits(f.Log, f.History, s))
@@ -102,7 +102,7 @@ func (f Facts) prefersBackupTo(local Plan) bool {
 		return false
 	case local.Source == Nothing:
 		return true
-	case b.Late || f.State == OtherBuild: // the upgrade has made a snapshot, and is waiting for the rebuild
+	case b.Late || f.State == OtherBuild: // an upgrade has made a snapshot, and awaits the rebuild
 		return false
 	case local.Source == Replay && b.Preferred:
 		return true
@@ -154,7 +154,7 @@ func (f Facts) prefersInitialTo(other Plan, made time.Time) bool {
 // Fits reports whether nodeos can rebuild its state from a snapshot while all logs stay in place. The block log must
 // contain the snapshot's block or the next one.
 func Fits(log Log, history nodehistory.History, s Snapshot) bool {
-	if s.Block == 0 { // nodeos rejects a snapshot past the block log, but would leave a gap in a shorter history
+	if s.Block == 0 { // unknown: nodeos rejects a snapshot past the log's end, but not one that leaves a history gap
 		return history.Allows(log.Last)
 	}
 	continues := log.Last == 0 || log.First <= s.Block+1 && s.Block <= log.Last
@@ -172,10 +172,10 @@ const (
 	logMargin = 3 * time.Hour
 )
 
-// ReplayTime estimates how long a node takes to apply that many mainnet blocks.
+// ReplayTime estimates how long it takes to apply that many mainnet blocks.
 func ReplayTime(blocks uint32) time.Duration { return time.Duration(blocks) * blockReplayTime }
 
-// timeSaved estimates how much sooner a backup is ready than a rebuild from a local source at a block.
+// timeSaved estimates how much faster restoring b is than rebuilding from the block numbered local.
 func timeSaved(b Backup, local uint32) time.Duration {
 	return ReplayTime(b.Block) - ReplayTime(local) - time.Duration(b.Size/downloadRate)*time.Second
 }

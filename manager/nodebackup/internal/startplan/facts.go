@@ -11,7 +11,7 @@ type Facts struct {
 	State   State
 	Log     Log
 	History nodehistory.History
-	// WritesHistory means that the node is configured to keep a history, even if it has none now.
+	// WritesHistory means that the node is configured to keep history (see History), even if it has none now.
 	WritesHistory bool
 
 	Snapshots []Snapshot // the node's chain snapshots on this host
@@ -32,7 +32,7 @@ const (
 	BadLog                  // it may be intact, but nodeos has rejected the block log
 )
 
-// Log describes a block log with its retained strides.
+// Log describes a block log and its retained segments.
 type Log struct {
 	First, Last uint32 // both 0 if it has no blocks or no index
 	Unindexed   bool   // it may hold blocks that First and Last do not include
@@ -49,7 +49,7 @@ type Snapshot struct {
 	Made      time.Time
 	Own       bool // the node made it, or has started from it
 	OtherFork bool // the block log has a different block at that number
-	Tried     bool // nodeos failed to load it against the block log, which may be at fault
+	Tried     bool // nodeos failed to load it, perhaps because of the block log
 }
 
 // Backup is a backup in the cluster's catalog.
