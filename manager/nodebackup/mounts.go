@@ -65,7 +65,7 @@ func (s *starter) missingMountReason() string {
 	return ""
 }
 
-// isUnmounted reports whether a folder is empty and now lies on a file system mounted above its previous mount point.
+// isUnmounted reports whether a folder is empty and its mount point is now an ancestor of the recorded one.
 func (was folderMount) isUnmounted(folder string, mounts nodedirs.Mounts) bool {
 	if _, err := os.Stat(folder); err == nil && nodedirs.Resolve(folder) != was.Real {
 		return false // a symlink was changed

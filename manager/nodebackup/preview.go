@@ -49,7 +49,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 		return o, hint.With(err, "check the data folder and its permissions")
 	}
 	b := c.Bootstrap
-	v, _ := newSurvey(pathsOf(c), time.Now()) // v has the last start's folders; s has the next start's
+	v, _ := newSurvey(pathsOf(c), time.Now()) // its folders are the last start's; use those of s instead
 	v.logs.blocks, v.logs.layout, v.oneOffArgs = data, s.Layout(), oneOffArgs
 	if _, err := readBootRecord(v.paths.Journal(bootRecordFile)); err != nil && (sourceLabel(b) != "" || data.Empty()) {
 		return o, err
@@ -94,7 +94,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	return o, err
 }
 
-// setFile sets the origin to name, a path or URL that comes from the setting key. check may be nil.
+// setFile sets the origin to name, a path or URL from the setting named by key. check may be nil.
 func (o *Origin) setFile(key, kind, name string, check func(*os.File) error) error {
 	if o.Unseen = source.IsURL(name) && key != "bootstrap.genesis"; o.Unseen { // the genesis cannot be a URL
 		o.Text = kind + " " + urlmask.Mask(name)

@@ -81,7 +81,7 @@ func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 }
 
 // maxStoreOutage is how long a store may be unavailable before a transfer, which can take hours, is abandoned. The
-// step's time limit still applies. Outages are not waited out while a node is stopped.
+// step's time limit still applies. A job does not wait out an outage while the node is stopped.
 const maxStoreOutage = time.Hour
 
 // job builds a job for a repository from its configuration, its secrets and the catalog's manifest checksums.
@@ -132,8 +132,7 @@ func (r *repositories) job(repository, do, id string) (worker.Job, error) {
 const maxWorkerAttempts = 3
 
 // run runs a job and reports its progress, scaled to the range from..to. A worker that is killed, for example by the
-// OOM killer, is restarted and resumes, unless it has already delivered a result, which the callback would then receive
-// twice.
+// OOM killer, is restarted and resumes, unless it has already delivered a result: the callback would get that twice.
 func (r *repositories) run(
 	ctx context.Context, j worker.Job, report progressFunc, from, to int, on func(worker.Line),
 ) error {
@@ -241,7 +240,7 @@ func (r *repositories) info(ctx context.Context, repository, id string) (info ba
 	return info, err
 }
 
-// list returns a repository's backups and its unusable manifests. If names is true, it returns only IDs. A missing
+// list returns a repository's backups and its unusable manifests. If idsOnly is true, it returns only IDs. A missing
 // repository is treated as empty, unless it is known to have existed.
 func (r *repositories) list(
 	ctx context.Context, repository string, known, idsOnly bool, report progressFunc,
@@ -361,7 +360,6 @@ func fetchedSnapshot(staging, kind string) (string, error) {
 	return found[0], nil
 }
 
-// prove implements Runner.Prove.
 func (r *repositories) prove(ctx context.Context, list []fsm.Backup, report progressFunc) ([]error, error) {
 	job, err := r.job(list[0].Repository, worker.DoProve, "")
 	if err != nil {

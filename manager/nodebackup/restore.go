@@ -18,7 +18,6 @@ import (
 	"roundtable/node"
 )
 
-// fetch implements Runner.Fetch.
 func (b *backups) fetch(ctx context.Context, t operations.BackupTask, report progressFunc) error {
 	j, err := b.load(t)
 	if err != nil {
@@ -55,7 +54,6 @@ func (b *backups) fetch(ctx context.Context, t operations.BackupTask, report pro
 	return b.save(j, "fetched")
 }
 
-// restoreSource returns a human-readable name for what a task restores.
 func restoreSource(t operations.BackupTask) string {
 	if t.Given {
 		return "the snapshot"
@@ -75,7 +73,6 @@ func (b *backups) fetchedPath(t operations.BackupTask, j *journal, staging strin
 	return "", hint.With(fmt.Errorf("%s has not been downloaded completely", restoreSource(t)), "start the restore again")
 }
 
-// replace implements Runner.Replace.
 func (b *backups) replace(ctx context.Context, t operations.BackupTask, report progressFunc) error {
 	b.node.Changing.Lock() // automatic restarts do not hold this lock
 	defer b.node.Changing.Unlock()
@@ -146,8 +143,8 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 }
 
 // planReplace reports whether a restore replaces only the stopped node's state, leaving its logs in place. snapshot is
-// "" for a data backup. It refuses to shorten a history unless the operator was warned. If the snapshot is within the
-// logs' range, the operator is warned that the logs may be on another fork.
+// "" for a data backup. It refuses to shorten the node's history (see package nodehistory) unless the operator was
+// warned. For a snapshot within the logs' range, the warning is that they may be on another fork.
 func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backup.Meta) (stateOnly bool, err error) {
 	l, err := readLogs(b.paths)
 	head := node.SnapshotFile{Num: of.Head, ID: cmp.Or(t.Record.Of.HeadID, of.HeadID)}
@@ -239,13 +236,13 @@ func (b *backups) startSwapped(ctx context.Context, t operations.BackupTask, j *
 }
 
 // mayDropLog reports whether a restore may continue without the logs after the node failed to start with them. Only a
-// manual restore may drop a history, and only if the history is on a different fork than the backup.
+// manual restore may drop the node's history, and only if it is on a different fork than the backup.
 func (b *backups) mayDropLog(t operations.BackupTask) bool {
 	last := b.node.Supervisor.Status().LastExit
 	return !b.paths.History().Kept() || !t.Auto && last != nil && isUnlinkable(*last)
 }
 
-// startWithoutLog turns a state-only swap into a full swap, and starts the node.
+// startWithoutLog replaces all of the node's data, not just its state, and starts the node.
 func (b *backups) startWithoutLog(ctx context.Context, s nodedata.Swap) error {
 	if err := b.stop(ctx); err != nil {
 		return err
@@ -322,8 +319,9 @@ func (b *backups) startOnPrevious(ctx context.Context, t operations.BackupTask) 
 	return b.start(ctx)
 }
 
-// stopAndSettle commits or rolls back an abandoned swap. It keeps the new data if the node has run on it, unless that
-// data was cleared to start over from the chain snapshot (see launchArgs). The caller holds Changing.
+// stopAndSettle commits or rolls back an abandoned nodedata.Swap. It keeps the new data if the node has run on it,
+// unless that data was cleared to start over from the chain snapshot (see launchArgs). The caller holds
+// b.node.Changing.
 func (b *backups) stopAndSettle(ctx context.Context, s nodedata.Swap) error {
 	if s.Up && (s.Snapshot == "" || b.node.Supervisor.Status().State == node.StateRunning) {
 		return b.data.Settle()

@@ -184,7 +184,7 @@ func (r *Runner) Settle(ctx context.Context, t operations.BackupTask, back bool)
 	return r.backups.settle(ctx, t, back)
 }
 
-// RestoreStore returns the store for the sources and records of restores from a file or URL.
+// RestoreStore returns the store that holds the source and the record of each restore from a file or URL.
 func (r *Runner) RestoreStore() capability.RestoreStore { return givenRestores{r.backups, r.starter} }
 
 // Check reads an entire backup. With t.Trial it also restores the backup into a scratch folder and starts a nodeos on
@@ -244,7 +244,7 @@ func (r *Runner) Program(ctx context.Context) (node.Program, error) { return r.s
 // Recover is the supervisor's policy for a dirty database.
 func (r *Runner) Recover() node.Recover { return r.starter.recoverPolicy() }
 
-// Dirty returns a reason if the node cannot start because nodeos found its database dirty. It does so only if the node
+// Dirty returns a reason if the node cannot start because nodeos found its database dirty, provided that the node
 // stays down, no other process has its data open, and neither its program nor its configuration is at fault.
 func (r *Runner) Dirty() (reason string, restore bool) { return r.starter.dirtyReason() }
 
@@ -266,13 +266,13 @@ func (r *Runner) KeepSnapshotsFor(blocks func() (list []uint32, known bool)) {
 	r.data.KeepSnapshotsFor(blocks)
 }
 
-// ReclaimSnapshots removes the local chain snapshots on a folder's disk, except the newest and those that a reader may
-// need. It returns a description of what it removed, or "".
+// ReclaimSnapshots removes the local chain snapshots if they are on dir's disk, except the newest and those that a
+// reader may need. It returns a description of what it removed, or "".
 func (r *Runner) ReclaimSnapshots(dir string) (removed string, err error) {
 	return r.data.ReclaimSnapshots(dir)
 }
 
-// ReclaimAside prunes set-aside data on a folder's disk before it expires, except what may be the only copy.
+// ReclaimAside prunes set-aside data on dir's disk before it expires, but keeps anything that may be the only copy.
 func (r *Runner) ReclaimAside(dir string) (removed string, err error) {
 	return r.data.ReclaimAside(dir)
 }

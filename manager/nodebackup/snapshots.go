@@ -24,8 +24,8 @@ import (
 	"roundtable/node"
 )
 
-// Local chain snapshots: the node creates one per config.SnapshotInterval, and the last node.snapshot_keep are kept in
-// Paths.LocalFolder. A node that did not start at block 1 recovers from them after a power loss (rescue.go). nodeos
+// Local chain snapshots: the node creates one per config.SnapshotInterval. The newest (up to node.snapshot_keep) stay
+// in Paths.LocalFolder. A node that did not start at block 1 recovers from them after a power loss (rescue.go). nodeos
 // processes no blocks while writing one, so package operations schedules them.
 
 const (
@@ -66,7 +66,6 @@ func (b *backups) updateRequest(change func(*snapshotRequest)) error {
 	return durable.Write(b.paths.Journal("snapshot.json"), append(text, '\n'))
 }
 
-// collectSnapshots calls collectSnapshot periodically until ctx ends.
 func (b *backups) collectSnapshots(ctx context.Context) {
 	for ctx.Err() == nil {
 		_ = b.collectSnapshot(ctx) // the published state reports the error
@@ -88,7 +87,7 @@ func (b *backups) checkInterval() time.Duration {
 	return idleCheckInterval
 }
 
-// collectSnapshot keeps the requested snapshot if nodeos has finished it, and publishes the snapshots' state.
+// collectSnapshot stores the requested snapshot if nodeos has finished it, and publishes the snapshots' state.
 func (b *backups) collectSnapshot(ctx context.Context) error {
 	b.collecting.Lock()
 	defer b.collecting.Unlock()
@@ -128,7 +127,7 @@ func newestTime(list []node.SnapshotFile) time.Time {
 	return time.Time{}
 }
 
-// mayStillFinish reports whether nodeos may still finish a snapshot. nodeos never removes one that it failed to write.
+// mayStillFinish reports whether nodeos may still finish a partial snapshot. nodeos never removes a failed one.
 func (b *backups) mayStillFinish(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && (awaitsFinality(path) || time.Since(info.ModTime()) < b.cfg().Backup.SnapshotTimeout.D())
@@ -213,7 +212,7 @@ func (b *backups) withIdleTimeout(
 }
 
 // awaitRequested waits until any earlier request is finished, so that two snapshots are never confused. The caller
-// holds the snapshot lock, Shooting.
+// holds the snapshot lock, b.node.Shooting.
 func (b *backups) awaitRequested(ctx context.Context) error {
 	ctx, cancel := b.withIdleTimeout(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotTimeout)
 	defer cancel()
@@ -249,8 +248,8 @@ func (b *backups) makeSnapshot(ctx context.Context) error {
 	return b.collectSnapshot(ctx)
 }
 
-// writeSnapshot implements Runner.WriteSnapshot. It does not wait for finality: that takes minutes on Leap, but the
-// node keeps running meanwhile.
+// writeSnapshot implements Runner.WriteSnapshot. It does not wait for finality, which takes minutes on Leap and does
+// not stall the node.
 func (b *backups) writeSnapshot(ctx context.Context) error {
 	writing, stop := context.WithCancel(ctx)
 	defer stop()

@@ -29,7 +29,7 @@ import (
 )
 
 // diskSpace does all disk and memory accounting. It checks that a task fits without taking resources that nodeos needs.
-// space_sizes.go estimates states and snapshots, and space_needs.go lists each task's requirements.
+// space_sizes.go estimates state and snapshot sizes, and space_needs.go lists each task's requirements.
 type diskSpace struct {
 	node   *localnode.Node
 	paths  nodedata.Paths
@@ -38,7 +38,7 @@ type diskSpace struct {
 	log    *slog.Logger                     // for checkStateFrom
 }
 
-// need is the space required in a folder, which may not exist yet.
+// need is the space required in a folder. The folder may not exist yet.
 type need struct {
 	label, dir string
 	bytes      int64
@@ -47,7 +47,7 @@ type need struct {
 // work is a task's peak resource use. Needs on the same disk add up, and those on a tmpfs also count as memory.
 type work struct {
 	needs         []need
-	memory        int64  // in addition to files
+	memory        int64  // not counting files
 	optional      bool   // optional work must also leave a safety margin
 	mayUseSwap    bool   // may also evict the node's state from the page cache
 	ignoresMemory bool   // there is no running node to protect
@@ -110,7 +110,7 @@ func (d diskSpace) check(w work) error {
 	return d.checkMemory(w, need{label: strings.Join(names, " and "), bytes: memory})
 }
 
-// sumByDisk merges the needs of each disk into one, whose dir is an existing folder.
+// sumByDisk returns one summed need per disk, whose dir is an existing folder.
 func sumByDisk(needs []need) (sums []need) {
 	for _, n := range needs {
 		n.dir = fsutil.NearestExisting(n.dir)
@@ -204,7 +204,7 @@ func (d diskSpace) guarded(ctx context.Context, w work, run func(context.Context
 	return err
 }
 
-// reserve returns how much must stay free on a folder's disk: the threshold below which nodeos stops, and the part of
+// reserve returns how much must stay free on a folder's disk: the threshold below which nodeos stops, plus the part of
 // its state that it has yet to write there.
 func (d diskSpace) reserve(dir string) int64 {
 	if d.node.Supervisor == nil || d.unknownThreshold() { // no node, as in file-only tests

@@ -15,10 +15,10 @@ import (
 
 // The requirements of each kind of work, for the checks in space.go.
 
-// checkStateFrom returns an error if the state built from a snapshot of this size would not fit even in place of the
-// current state, if any. otherWrites lists other pending writes. If the node is down, trying costs nothing, so a
-// shortage that is only an estimate is logged instead of returned. stateShortageFor determines whether the current
-// state can be kept as well.
+// checkStateFrom returns an error if the state built from a snapshot of this size would not fit, even if it replaced
+// the current state. otherWrites lists other pending writes. If the node is down, trying costs nothing, so a shortage
+// that is only an estimate is logged instead of returned. stateShortageFor determines whether the current state can be
+// kept as well.
 func (d diskSpace) checkStateFrom(snapshot int64, otherWrites ...need) error {
 	s := d.state()
 	bytes, measured := s.builtFrom(snapshot, d.ownSnapshotSize())
@@ -114,8 +114,8 @@ func (d diskSpace) checkStop() error {
 	return d.check(work{needs: []need{{"stopping the node", d.paths.Layout().State, 0}}})
 }
 
-// checkImage checks the free space for the files copied into a local image. Cloned files need no space at first, but
-// may grow to their full size, because the node writes to its state while the image exists.
+// checkImage checks the free space for a backup's local copy of the data. Cloned files need no space at first, but may
+// grow to their full size, because the node writes to its state while the copy exists.
 func (d diskSpace) checkImage(copied int64) error {
 	return d.check(work{needs: []need{{"a local copy", d.paths.Data(), copied}}, optional: true, mayUseSwap: true})
 }

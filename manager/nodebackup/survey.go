@@ -19,8 +19,7 @@ import (
 	"roundtable/node"
 )
 
-// survey holds the facts for startplan.Choose. Collecting them changes nothing, so commands can do it without a
-// manager.
+// survey holds the inputs of startplan.Choose. Collecting them is read-only, so commands can do it without a manager.
 type survey struct {
 	paths           nodedata.Paths
 	now             time.Time
@@ -46,7 +45,7 @@ func newSurvey(paths nodedata.Paths, now time.Time) (survey, error) {
 	}, err
 }
 
-// facts describes the node, assuming the given condition of its state.
+// facts describes the node as if its state were in the given condition.
 func (v survey) facts(state startplan.State) startplan.Facts {
 	f := startplan.Facts{State: state, Log: v.logs.blockLog(), History: v.logs.History}
 	if state == startplan.Good {
@@ -54,7 +53,7 @@ func (v survey) facts(state startplan.State) startplan.Facts {
 	}
 	for _, file := range v.snapshots() {
 		snapshot := v.logs.candidate(file)
-		if file.Path != v.paths.BootSnapshot() { // its mtime is only the download time
+		if file.Path != v.paths.BootSnapshot() { // that file's mtime is just its download time
 			snapshot.Made, snapshot.Own = modTime(file.Path), strings.HasPrefix(file.Path, v.paths.LocalFolder()+"/")
 		}
 		f.Snapshots = append(f.Snapshots, snapshot)
@@ -86,7 +85,7 @@ func (v survey) bootFacts() startplan.Facts {
 	return f
 }
 
-// localPlan chooses among this host's files. The snapshots in tried already failed to load against this block log.
+// localPlan picks a source on this host. The snapshots in tried already failed to load against this block log.
 func (v survey) localPlan(tried []string) startplan.Plan {
 	f := v.facts(startplan.Dirty)
 	f.Backup, f.Initial = startplan.Backup{}, startplan.Initial{}
@@ -113,7 +112,7 @@ func (v survey) snapshots() (all []node.SnapshotFile) {
 		if listed || err != nil || !filepath.IsAbs(path) || !info.Mode().IsRegular() || !snapshotfile.Readable(path) {
 			continue
 		}
-		// A file whose block number is unknown is tried only if it is configured or the node keeps a history.
+		// A file whose block number is unknown is tried only if it is configured or the node keeps history.
 		if f := describeSnapshot(path); f.Num != 0 || v.logs.Kept() || slices.Contains(configured, path) {
 			all = append(all, f)
 		}

@@ -13,9 +13,8 @@ import (
 )
 
 // An older nodeos may be unable to read a newer one's state and snapshots. So the pre-upgrade snapshot is linked into a
-// folder named after the version that wrote it, which is exempt from the retention policy for local snapshots.
+// folder named after the version that wrote it. That folder is exempt from the retention policy for local snapshots.
 
-// keepForUpgrade implements Runner.KeepForUpgrade.
 func (b *backups) keepForUpgrade(
 	ctx context.Context, order operations.UpgradeSnapshot,
 ) (f node.SnapshotFile, err error) {
