@@ -15,7 +15,7 @@ import (
 )
 
 // inheritedTag returns the version of the node that an earlier manager left running, if the supervisor is adopting that
-// node. Otherwise it returns "", which stands for `current`.
+// node. Otherwise it returns "", meaning the version that the `current` link points to.
 func (u *Updater) inheritedTag() string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -25,10 +25,10 @@ func (u *Updater) inheritedTag() string {
 	return ""
 }
 
-// Adopt is the counterpart of Prepare for a node that is already running, and writes none of nodeos' files. Even with
-// the same adopted configuration, a freshly started node may differ from the running one, because config.toml, run.toml
-// or Roundtable itself may have changed. The member then reports a pending rollout. untrustedReason is why the node
-// must not sign until that rollout, or "".
+// Adopt is Prepare for a node that is already running, but writes none of nodeos' files. Even if u.adopted is
+// unchanged, a restart may configure the node differently, because config.toml, run.toml or Roundtable itself may have
+// changed. The member then reports a pending rollout. untrustedReason is why the node must not sign until that rollout,
+// or "".
 func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason string) {
 	defer u.checkDisk()
 	settings, err := u.settingsFor(ctx, k.Program)

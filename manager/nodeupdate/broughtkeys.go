@@ -35,15 +35,15 @@ type suppliedKeys struct {
 	problem    string    // why the node runs without a key, if an operator should be told
 }
 
-// inheritKeys accepts without a check the keys that the node had under an earlier release, or before attach (which
-// stops the nodeos that was using them). It is called before anything runs.
+// inheritKeys skips the check for keys that the node had under an earlier release, or before `roundtable attach` (which
+// stops the nodeos that used them). It is called before anything runs.
 func (u *Updater) inheritKeys() {
 	c := u.Config()
 	if u.configs.Started != "" || u.configs.Worked != "" {
-		ini, _ := os.ReadFile(filepath.Join(c.Node.ConfigDir, "config.ini")) // if it is unreadable, the chain decides
+		ini, _ := os.ReadFile(filepath.Join(c.Node.ConfigDir, "config.ini")) // if unreadable, all keys are checked
 		u.supplied.written = finalizerkey.Keys(string(ini))
 	} else if exists(filepath.Join(c.Manager.Home, attachRecord)) {
-		lines, _, _ := u.ownLines() // open reports an error
+		lines, _, _ := u.ownLines() // open reports any error
 		u.supplied.written = finalizerkey.Keys(lines)
 	}
 	for _, key := range u.supplied.written {
@@ -68,13 +68,13 @@ func (u *Updater) setStanding(key string, s finalizerkey.Standing) {
 	}
 }
 
-// withheldKeys returns the keys of the adopted configuration that the node must not use. The caller holds u.mu.
+// withheldKeys returns the keys in u.adopted that the node must not use. The caller holds u.mu.
 func (u *Updater) withheldKeys() []string {
 	usable := func(key string) bool { return u.standing(key).Usable() }
 	return slices.DeleteFunc(finalizerkey.Keys(u.adopted.Template), usable)
 }
 
-// permittedConfig returns the adopted configuration without the withheld keys. The caller holds u.mu.
+// permittedConfig returns the next start's configuration without the withheld keys. The caller holds u.mu.
 func (u *Updater) permittedConfig() configuration {
 	conf := u.adopted
 	conf.Template = finalizerkey.Without(conf.Template, u.withheldKeys())
@@ -150,7 +150,7 @@ func (u *Updater) followSuppliedKeys(ctx context.Context, s *fsm.State) {
 	}
 }
 
-// observeKey updates the standing of a key that the node does not have yet. The caller holds u.mu.
+// observeKey updates the status of a key that the node does not have yet. The caller holds u.mu.
 func (u *Updater) observeKey(key string, sample finalizerkey.Sample) {
 	before := u.standing(key)
 	if before == finalizerkey.Own || before == finalizerkey.Taken {
@@ -234,8 +234,8 @@ func (u *Updater) planKeyRestart(s *fsm.State) bool {
 	return false
 }
 
-// AllowFinalizer extends ResetFinalizer: if no vote record was lost, it releases the withheld keys, on the operator's
-// word that no other node has them. It rejects a key that is seen voting, or whose votes this node could not observe.
+// AllowFinalizer extends ResetFinalizer: if no vote record was lost, it lets the node use the withheld keys, on the
+// operator's word that no other node has them. It rejects a key that is voting, or whose votes this node cannot see.
 func (u *Updater) AllowFinalizer() ([]string, error) {
 	if keys, err := u.ResetFinalizer(); err != nil || len(keys) > 0 {
 		return keys, err
