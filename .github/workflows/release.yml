@@ -8,6 +8,14 @@ permissions:
   contents: read
 
 jobs:
+  maintainer: # without one, the packages would name an example address
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    env:
+      MAINTAINER: ${{ vars.MAINTAINER }}
+    steps:
+      - run: ': "${MAINTAINER:?set the repository variable MAINTAINER to NAME <ADDRESS>}"'
+
   fast:
     uses: ./.github/workflows/ci.yml
 
@@ -36,7 +44,7 @@ jobs:
       - run: .ci/as-root .ci/full real --nodeos /srv/leap/usr/bin/nodeos --nodeos /srv/spring/usr/bin/nodeos
 
   packages:
-    needs: [fast, real]
+    needs: [maintainer, fast, real]
     permissions:
       contents: write # for the release
     runs-on: ubuntu-24.04
@@ -44,8 +52,6 @@ jobs:
     env:
       MAINTAINER: ${{ vars.MAINTAINER }}
     steps:
-      - name: Require a maintainer, or the packages would name an example address
-        run: ': "${MAINTAINER:?set the repository variable MAINTAINER to NAME <ADDRESS>}"'
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # for the version, and for the tests of upgrades

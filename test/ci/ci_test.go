@@ -106,7 +106,9 @@ func TestTheNightlyWorkflowRunsEverySuiteOfTheFullTier(t *testing.T) {
 
 func TestTheReleaseWorkflowRequiresTheSuiteRealAndAMaintainer(t *testing.T) {
 	workflow := files.Read(t, "../../.github/workflows/release.yml")
-	for _, want := range []string{".ci/get-nodeos", ".ci/full real --nodeos", "needs: [fast, real]", "${MAINTAINER:?"} {
+	for _, want := range []string{
+		".ci/get-nodeos", ".ci/full real --nodeos", "needs: [maintainer, fast, real]", "${MAINTAINER:?",
+	} {
 		if !strings.Contains(workflow, want) {
 			t.Errorf("release.yml lacks %q", want)
 		}
