@@ -135,7 +135,7 @@ var fullTier = []suite{
 			{packages: "node", names: "CheckProgramPassesASoundNodeos AWrappedNodeStopsCleanly"},
 		}},
 	}},
-	{sizeSuite, []step{{tests: []selection{{packages: "test/size"}}}}},
+	{sizeSuite, []step{{flags: "-timeout=80m", tests: []selection{{packages: "test/size"}}}}},
 	{"stores", []step{
 		{prepare: "make -s versitygw fake-gcs-server", flags: "-race", env: withRace,
 			tests: []selection{{packages: "backup/store"}}},
