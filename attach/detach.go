@@ -15,11 +15,14 @@ import (
 func (r *Record) Back(keep bool) string { return "- " + strings.Join(r.detachSummary(keep), "\n- ") }
 
 func (r *Record) detachSummary(keep bool) []string {
-	old := r.Owner.String()
+	old, untouched := r.Owner.String(), r.Owner.String()+" keeps its node."
+	if r.Owner.Stop != "" { // String would name the stop command
+		old, untouched = "The old node", "The old node is left as it is."
+	}
 	leaves, starts := r.Member+" leaves the cluster and is stopped.", old+" starts with its old configuration."
 	switch {
 	case r.Step == Preparing:
-		return []string{old + " keeps its node.", "The manager is stopped, and its home is renamed."}
+		return []string{untouched, "The manager is stopped, and its home is renamed."}
 	case r.Relay && keep:
 		return []string{r.Member + " leaves the cluster.", old + " stays stopped."}
 	case r.Relay:
