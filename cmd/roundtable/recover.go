@@ -151,14 +151,16 @@ func printUncertainJobs(con *console, before, after *fsm.State) {
 		}
 	}
 	const warning = "The lost members may have sent the actions of these jobs: "
+	step := 3
 	if len(waiting) > 0 {
-		con.out.Line("  3. %s", term.Yellow.Paint(warning+strings.Join(waiting, ", ")+"."))
+		con.out.Line("  %d. %s", step, term.Yellow.Paint(warning+strings.Join(waiting, ", ")+"."))
+		step++
 		con.out.Line("     None is sent again unless the chain or you confirm it is not a repeat. For each one that")
 		con.out.Line("     `roundtable status` names, search the chain over the range that `roundtable job show NAME` gives,")
 		con.out.Line("     and run `roundtable job settle NAME --done`, or `--not-done`.")
 	}
 	if len(disabled) > 0 {
-		con.out.Line("  3. %s", term.Yellow.Paint(warning+strings.Join(disabled, ", ")+"."))
+		con.out.Line("  %d. %s", step, term.Yellow.Paint(warning+strings.Join(disabled, ", ")+"."))
 		con.out.Line("     They are now disabled. Check the chain before you run `roundtable job enable NAME`.")
 	}
 }
