@@ -48,10 +48,15 @@ func (s *Supervisor) StoppedCleanly() error {
 
 // checkUnused returns ErrInUse if another process is using the chain's files.
 func (l Layout) checkUnused() error {
-	if pid, used := l.usingProcess(); used {
-		return fmt.Errorf("%w: pid %d (in our PID namespace) has files open in %s; stop it first", ErrInUse, pid, l.Data)
+	pid, used := l.usingProcess()
+	if !used {
+		return nil
 	}
-	return nil
+	who := fmt.Sprintf("pid %d", pid)
+	if pid <= 0 {
+		who = "a process outside this container"
+	}
+	return fmt.Errorf("%w: %s has files open in %s; stop it first", ErrInUse, who, l.Data)
 }
 
 // lockHolderPID returns the process that holds a POSIX lock on a file; pid <= 0 means outside this container.
