@@ -118,7 +118,8 @@ func (o Operation) writesRepository() bool {
 	return o.Task != nil && (o.Kind == KindBackup || o.Kind == KindSweep)
 }
 
-// conflictsWith reports whether two backup operations cannot run at the same time. Nothing may read a repository during a sweep.
+// conflictsWith reports whether two backup operations cannot run at the same time. A sweep excludes scans and
+// other writers of its repository.
 func (o Operation) conflictsWith(other Operation) bool {
 	return o.Task.Repository == other.Task.Repository &&
 		(o.writesRepository() && other.writesRepository() || o.Kind == KindScan && other.Kind == KindSweep || o.Kind == KindSweep && other.Kind == KindScan) ||

@@ -30,7 +30,7 @@ type View struct {
 	Paused      bool
 	PausedSince time.Time // when Paused got its current value; zero while unknown
 	Stalled     bool      // unpaused, but it missed StallSlots slots and the head has not moved (fact 12)
-	Stuck       bool      // get_info responds, but the main thread timed out
+	Stuck       bool      // a request that needs the main thread, or get_info itself, timed out
 	Syncing     bool      // the chain has other producers, and the head is an old block that has just arrived
 
 	PeersKnown    bool

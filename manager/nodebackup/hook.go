@@ -30,8 +30,7 @@ func (b *backups) preHook(ctx context.Context, j *journal) error {
 	return b.save(j, "note the hook")
 }
 
-// postHook runs backup.post_hook, at most once per operation and only if the pre-hook could have run. A failure raises
-// an alarm but undoes nothing.
+// postHook runs backup.post_hook, at most once per operation. A failure raises an alarm but undoes nothing.
 func (b *backups) postHook(ctx context.Context, j *journal, outcome string) {
 	hook := b.cfg().Backup.PostHook
 	if hook == "" || j.Over {

@@ -4,11 +4,11 @@
 //
 // It tracks the highest slot ever recorded, keeps closed epochs closed, and owns the socket and the read end of nodeos'
 // stdout (the only trusted source of the slot, [S5]). It does not decide who may sign (the caller sets Permit), makes
-// no raft proposals, does not start or pause a node, and imports no sibling package except node/k1 and chain.
+// no raft proposals, and does not start or pause a node.
 //
-// The rules are in docs/design/lease.md; tags like [S1] refer to them. Read gate.go first (permits, records, closing), then decide.go (the
-// path of a request), wait.go, pipe.go, frame.go, stdout.go, line.go and leap.go (the source of the slot),
-// serve.go and request.go (the socket).
+// The rules are in docs/design/lease.md; tags like [S1] refer to them. Read gate.go first (permits, records, closing),
+// then decide.go (the path of a request), wait.go, pipe.go, frame.go, stdout.go, line.go and leap.go (the source of the
+// slot), serve.go and request.go (the socket).
 //
 // Facts about nodeos are in docs/design/nodeos.md; the layout of its log lines is also in Spring's
 // libraries/libfc/src/log/console_appender.cpp and plugins/producer_plugin/producer_plugin.cpp.
