@@ -1,4 +1,4 @@
-// Command genfields prints package field: a constant for the number of each field of a block and its envelope.
+// Command genfields prints the source of package field: the protobuf field numbers of a block and its envelope.
 package main
 
 import (
