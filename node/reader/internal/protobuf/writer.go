@@ -1,4 +1,4 @@
-// Package protobuf writes the protobuf wire format directly. A decoder that uses generated types spends most of its
+// Package protobuf writes the protobuf wire format directly, because with generated types a decoder spends most of its
 // time building messages.
 package protobuf
 
