@@ -42,7 +42,6 @@ func (s *scanner) peek() byte {
 	return 0
 }
 
-// accept consumes c if it comes next.
 func (s *scanner) accept(c byte) bool {
 	if s.peek() != c {
 		return false

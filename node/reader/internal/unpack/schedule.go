@@ -33,7 +33,6 @@ func authoritySchedule(w *protobuf.Writer, f protobuf.Field, r *Reader) {
 	w.End(start)
 }
 
-// signingAuthority writes a BlockSigningAuthority.
 func signingAuthority(w *protobuf.Writer, f protobuf.Field, r *Reader) {
 	if version := r.Varuint(); version != 0 {
 		r.Fail(fmt.Errorf("a block signing authority has the unknown version %d", version))

@@ -21,7 +21,7 @@ const (
 	asString
 	asTime
 	asMessage
-	asPermission // a message that also gets the id from the line
+	asPermission // a message with converter.permissionID as its id
 	asStrings
 	asMessages
 )

@@ -83,8 +83,8 @@ func (v variant) members() []member {
 	return slices.CompactFunc(all, func(a, b member) bool { return bytes.Equal(a.key, b.key) })
 }
 
-// appendJSON appends the value as encoding/json would write it from maps and slices, to match other readers. The
-// field's type is bytes, so key order and escapes matter.
+// appendJSON appends the value as encoding/json would write it from maps and slices, to match other Firehose
+// readers. The protobuf field holds bytes, so key order and escapes matter.
 func (v variant) appendJSON(dst []byte) []byte {
 	r := NewReader(v.content)
 	switch v.kind {
