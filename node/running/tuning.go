@@ -25,7 +25,7 @@ type Tuning struct {
 	Groups       []int             // supplementary
 	Capabilities uint64            // effective
 	Limits       map[string]string // soft limits by their names in /proc, such as "stack size"
-	Quotas       map[string]string // limits of its control group by file, such as memory.max
+	Quotas       map[string]string // its cgroup limits by file name, such as memory.max
 	Log          string            // target of its stderr: a path, or e.g. socket:[123]
 }
 
@@ -33,7 +33,7 @@ var schedulers = map[int]string{
 	unix.SCHED_FIFO: "fifo", unix.SCHED_RR: "rr", unix.SCHED_BATCH: "batch", unix.SCHED_IDLE: "idle",
 }
 
-// Tuning reads the tuning of a process.
+// Tuning reads a process's Tuning.
 func (p Proc) Tuning(pid int) Tuning {
 	read := func(name string) string {
 		b, _ := p.fs().Read(pid, name)
