@@ -6,5 +6,5 @@
 //	signed, err := tx.Sign(info, time.Minute, key, act)
 //	_, err = client.SendTransaction(ctx, signed)
 //
-// Format: libraries/chain/include/eosio/chain/transaction.hpp of nodeos, little endian throughout.
+// The format is little endian throughout; see nodeos' libraries/chain/include/eosio/chain/transaction.hpp.
 package tx
