@@ -2,7 +2,7 @@ package versions
 
 import "path"
 
-// CheckSource rejects a source that is invalid for every tag.
+// CheckSource rejects a download source that is invalid regardless of the version tag.
 func CheckSource(source string) error {
 	h := Home{cfg: Config{Release: "https://api.github.com"}}
 	_, err := h.locate(source, "v1.0.0")

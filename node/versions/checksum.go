@@ -25,8 +25,8 @@ func parseSum(s string) (string, error) {
 	return strings.ToLower(sum), nil
 }
 
-// findSum finds a file's SHA-256 in a checksum file: lines of sha256sum ("HEX  name"), of BSD ("SHA256 (name) = HEX"),
-// or a single HEX. It returns "" if the checksum is missing or ambiguous.
+// findSum finds a file's SHA-256 in a checksum file, which has sha256sum lines ("HEX  name"), BSD lines
+// ("SHA256 (name) = HEX") or a single HEX. It returns "" if the checksum is missing or ambiguous.
 func findSum(text, name string) string {
 	var found []string
 	lines, bareSum := 0, ""
