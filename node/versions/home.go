@@ -21,7 +21,7 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// Names in a home.
+// File names in a home.
 const (
 	versionsName  = "versions"
 	currentName   = "current"
@@ -108,7 +108,7 @@ func (h *Home) staging(tag string) string { return h.folder(stagingPrefix + tag)
 // idempotent and safe to interrupt at any point. It removes a killed process's leftovers, except downloads, which
 // resume.
 //
-// It repairs the link only if it is missing. A link that dangles or points to a broken version was set by a switch or
+// It repairs the link only if it is missing. A link that dangles or points to a broken version was set by Switch or
 // an operator, and replacing it with genesis would run an older nodeos on newer data. In that case Ensure succeeds,
 // Current reports the problem, and the caller fixes it with Switch, using the version in the replicated state. If
 // `current` is not a link, Switch cannot replace it, and an operator must remove it.

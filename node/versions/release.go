@@ -32,7 +32,7 @@ func (r releaseAsset) asset() Asset {
 	return a
 }
 
-// release finds the release of the tag and the matching asset, and also returns all assets.
+// release returns the matching asset of the tag's release, and a list of all its assets.
 func (h *Home) release(
 	ctx context.Context, c *download.Client, p location, req Request,
 ) (Asset, []releaseAsset, error) {

@@ -215,7 +215,6 @@ func (h *Home) queryVersion(ctx context.Context, binary, tag string) (string, er
 	return strings.TrimSpace(reported), nil
 }
 
-// discard deletes a version's download.
 func (h *Home) discard(tag string) {
 	download.Discard(h.downloads(tag))
 	h.step("discard the download")

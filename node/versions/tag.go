@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Genesis is the first version of every home: config.toml's node.path.
+// Genesis is the tag of every home's first version, which by default runs config.toml's node.path.
 const Genesis = "genesis"
 
 // maxTag limits the length of a tag in bytes: it is used as a folder name and within other names.

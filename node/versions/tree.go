@@ -24,7 +24,7 @@ const (
 type limits struct {
 	asset    int64 // download size in bytes
 	unpacked int64 // unpacked size in bytes
-	ratio    int64 // unpacked to packed size; checked only beyond slack bytes
+	ratio    int64 // compression ratio; checked only once more than slack bytes are unpacked
 	slack    int64
 	entries  int
 }
