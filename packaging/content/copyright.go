@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// program is the package whose dependencies are linked in.
+// program is the main package whose dependencies' licenses are listed.
 const program = "./cmd/roundtable"
 
 const preamble = `Roundtable, and the documentation in this folder, are licensed under the
