@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Condition is the known state of the local node.
+// Condition is the local node's known state. It controls the gate, which admits public requests to the node.
 type Condition struct {
 	Down  string // why it is not serving public requests; empty if it is
 	Final uint32 // number of its last irreversible block

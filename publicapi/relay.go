@@ -29,7 +29,7 @@ const (
 
 var errClosed = errors.New("no node is ready")
 
-// relay sends queries to the local node, or to a substitute if the gate is closed or the node fails or is producing.
+// relay sends queries to the local node, or to another member if the node is not ready, fails or is producing.
 type relay struct {
 	server    *Server
 	transport *http.Transport
@@ -177,7 +177,6 @@ func (r *relay) sendToNode(ctx context.Context, q query) (response, error) {
 	return resp, err
 }
 
-// post sends a query to the node or a member.
 func (r *relay) post(ctx context.Context, q query, addr string) (resp response, err error) {
 	ctx, cancel := context.WithDeadline(ctx, q.deadline)
 	defer resp.whenDone(cancel)

@@ -96,7 +96,7 @@ type Config struct {
 	// Members returns the host:port of the public APIs that may answer any request. It may be nil.
 	Members func() []string
 
-	// Fallback reports whether the node may be queried despite a closed gate if no member responds. Nil means never.
+	// Fallback reports whether the node may be queried while not ready, if no member responds. Nil means never.
 	Fallback func() bool
 
 	// Producing reports whether the node is producing blocks or is about to. Other members serve public requests
@@ -106,7 +106,6 @@ type Config struct {
 	Now func() time.Time // Deprecated: it is ignored.
 }
 
-// substitutes is the default for Substitutes.
 func (c Config) substitutes(string, bool) (list []offer.Substitute) {
 	if c.Members != nil {
 		for _, address := range c.Members() {
@@ -126,7 +125,7 @@ type rules struct {
 // Server serves the public API.
 type Server struct {
 	cfg         Config
-	closed      atomic.Pointer[string] // why the gate is closed; nil if it is open
+	closed      atomic.Pointer[string] // why the node is not ready; nil if it is
 	rules       atomic.Pointer[rules]
 	relay       *relay
 	connections connections
@@ -140,7 +139,7 @@ type Server struct {
 	seconds  *meter.Histogram
 }
 
-// New returns a Server whose gate stays closed until Serve finds the node ready.
+// New returns a Server that treats the node as not synced until Serve finds it ready.
 func New(cfg Config) *Server {
 	if cfg.Substitutes == nil {
 		cfg.Substitutes = cfg.substitutes
@@ -194,7 +193,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	}
 	var watching sync.WaitGroup
 	defer watching.Wait()
-	open, stop := context.WithCancel(context.WithoutCancel(ctx)) // the gate stays open for the last requests
+	open, stop := context.WithCancel(context.WithoutCancel(ctx)) // keep using the node for the last requests
 	defer stop()
 	s.refreshGate()
 	watching.Go(func() {
@@ -217,7 +216,6 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 
 type connKey struct{}
 
-// accept registers a new connection.
 func (s *Server) accept(ctx context.Context, conn net.Conn) context.Context {
 	for _, evicted := range s.connections.add(conn, s.rules.Load().Connections) {
 		s.outcomes.Add(tooManyConnections.outcome, 1)
