@@ -17,7 +17,7 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// OpenError reports that users other than its owner and root have access to a file.
+// OpenError reports that a file is accessible to users other than its owner and root.
 type OpenError struct {
 	Path  string // the file, or one of the folders that lead to it
 	Mode  fs.FileMode
@@ -73,8 +73,8 @@ func OpenToWriters(path string) (open []*OpenError) {
 	return open
 }
 
-// ClosedToReaders returns an *OpenError if users other than its owner and root may read a file. Pipes and terminals are
-// accepted.
+// ClosedToReaders returns an *OpenError if a file is readable by users other than its owner and root. Pipes and
+// terminals are accepted.
 func ClosedToReaders(file string) error {
 	info, err := os.Stat(file)
 	if err != nil || !info.Mode().IsRegular() || !othersHave(file, info, mayRead) {

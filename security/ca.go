@@ -29,9 +29,9 @@ const (
 	// MemberLife is the lifetime of a member's certificate. A running manager renews the certificate when a third of
 	// its lifetime remains.
 	MemberLife = 90 * 24 * time.Hour
-	// backdateMargin allows for clocks that are behind the signer's.
+	// backdateMargin allows for clocks that are behind the issuer's.
 	backdateMargin = 5 * time.Minute
-	// maxClockSkew is the largest tolerated difference between the clocks of two signers.
+	// maxClockSkew is the largest tolerated difference between the clocks of two issuers.
 	maxClockSkew = time.Minute
 )
 

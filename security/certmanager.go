@@ -108,8 +108,8 @@ func (k *CertManager) Client(member string) *tls.Config {
 	m := k.loaded.Load()
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, Time: k.cfg.Now,
-		// Send our certificate regardless of which CAs the server requests, so that a foreign server's TLS alert gives
-		// the reason for refusing it.
+		// Send our certificate regardless of which CAs the server requests, so that a server of another cluster says
+		// in its TLS alert why it refuses us.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &m.pair, nil },
 		InsecureSkipVerify:   true, // VerifyConnection checks the member's ID instead
 		VerifyConnection: func(s tls.ConnectionState) error {

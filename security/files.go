@@ -32,7 +32,7 @@ type Files struct {
 	GossipKey string
 }
 
-// InHome returns the paths that init uses.
+// InHome returns the paths that `roundtable init` uses.
 func InHome(home string) Files {
 	dir := filepath.Join(home, "tls")
 	return Files{CA: filepath.Join(dir, "ca.pem"), CAKey: filepath.Join(dir, "ca.key"), Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem"), GossipKey: filepath.Join(dir, "gossip.key")}
@@ -121,7 +121,6 @@ func (m *credentials) parseCAs(name string) (err error) {
 	return nil
 }
 
-// same reports whether the files have not changed.
 func (m *credentials) same(o *credentials) bool {
 	return slices.EqualFunc(m.text[:], o.text[:], bytes.Equal)
 }

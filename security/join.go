@@ -62,7 +62,7 @@ func ParseJoin(text string) (Join, error) {
 	return j, j.check()
 }
 
-// check rejects a join that could point to anything other than a cluster over TLS.
+// check rejects a Join that is incomplete or malformed, or has a non-https URL.
 func (j Join) check() error {
 	if j.Member == "" || len(j.APIs) == 0 || len(j.CAs) == 0 {
 		return fmt.Errorf("%w: its member, address or CA is missing", ErrJoin)

@@ -89,8 +89,8 @@ func (k *CertManager) admitted(member string) int64 {
 	return 0
 }
 
-// Predates reports whether a certificate was issued before its member was admitted by an invite (Unix ms; 0 if it was
-// not). Such a certificate belongs to a machine that previously had the member's ID.
+// Predates reports whether a certificate was issued before its member was admitted, and so belongs to a machine that
+// previously had the member's ID. admitted is in Unix ms, or 0 if the member joined without an invite.
 func Predates(c *x509.Certificate, admitted int64) bool {
 	return admitted != 0 && c.NotBefore.Add(backdateMargin+maxClockSkew).Before(time.UnixMilli(admitted))
 }
