@@ -29,7 +29,7 @@ func trails(paths []string) []string {
 }
 
 // trail returns the directory entries that a path's content depends on: every symlink along the path, and the file
-// itself or the first missing entry. Their parent folders are resolved.
+// itself or the first missing entry. Their parent paths contain no symlinks.
 func trail(path string) []string {
 	var names []string
 	at, rest, links := "/", parts(path), 0

@@ -114,7 +114,6 @@ func (w *watcher) run(ctx context.Context) {
 	}
 }
 
-// changed checks all files and returns those that changed.
 func (w *watcher) changed() []string {
 	var list []string
 	for _, path := range w.paths {
