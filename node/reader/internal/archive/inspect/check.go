@@ -42,7 +42,7 @@ const (
 	UnknownFormat = "unknown_format" // it may be intact, but this version cannot read it
 )
 
-// Problem describes a problem with a range of blocks.
+// Problem is a defect in a range of blocks.
 type Problem struct {
 	Kind   string `json:"kind"` // missing, damaged, short, broken_link, unreadable or unknown_format
 	First  uint32 `json:"first"`
@@ -53,7 +53,7 @@ type Problem struct {
 // Report is the result of a check.
 type Report struct {
 	First    uint32    `json:"first"`   // the first block of the first bundle found; 0 if there is none
-	Last     uint32    `json:"last"`    // the last block of the last one
+	Last     uint32    `json:"last"`    // the last block of the last bundle
 	Bundles  int       `json:"bundles"` // found in the range
 	Read     int       `json:"read"`    // bundles whose content was checked
 	Problems []Problem `json:"problems"`
