@@ -21,7 +21,7 @@ const searchInterval = 15 * time.Second
 type survey struct {
 	missingBlock atomic.Uint32 // a block whose bundle was not found in the store, or 0
 
-	checked          bool      // the expected bundles have been checked
+	checked          bool      // check has looked for the bundles that should be in the store
 	empty            bool      // the store had no bundles at that check
 	compared         bool      // nothing suggests that the store holds another chain
 	explored         bool      // the bundles before our first block have been imported since that check
@@ -115,8 +115,8 @@ func (a *Archive) probe(ctx context.Context) error {
 	return err
 }
 
-// check marks expected bundles as missing if they are not in the store. In a large store it checks only the oldest, the
-// newest, and those around a bundle that was found missing.
+// check marks bundles as missing if they should be in the store but are not. In a large store it checks only the
+// oldest, the newest, and those around a bundle that was found missing.
 func (a *Archive) check(ctx context.Context) (err error) {
 	v := &a.survey
 	if v.empty, err = a.remote.isEmpty(ctx); err != nil {
@@ -211,7 +211,7 @@ func (a *Archive) searchGap(ctx context.Context, gap Range) error {
 	return nil
 }
 
-// loadEdges reads the ids that a gap's blocks must link to. These ids are unknown if the gap is a lost bundle.
+// loadEdges reads the ids at both ends of a gap from the adjacent bundles. They are unknown after a bundle is lost.
 func (a *Archive) loadEdges(ctx context.Context, gap Range) error {
 	c := &a.chain
 	for _, side := range []struct{ neighbor, edge uint32 }{{gap.First - 1, gap.First - 1}, {gap.Last + 1, gap.Last}} {

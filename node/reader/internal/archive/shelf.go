@@ -127,8 +127,7 @@ func (s *shelf) claim(ctx context.Context, base uint32) (*cachedBundle, error) {
 	return s.hold(base), nil
 }
 
-// linger briefly keeps a borrowed bundle that has an overflow file, which releaseBundle would otherwise discard
-// immediately.
+// linger briefly keeps a borrowed bundle that spilled to disk, which releaseBundle would otherwise discard at once.
 func (s *shelf) linger(b *cachedBundle) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -167,7 +166,7 @@ func (s *shelf) reserve(size int) bool {
 	return true
 }
 
-// load downloads and unpacks a bundle in the background, and then releases its weight. The caller holds s.mu.
+// load downloads and unpacks a bundle in the background, then releases weight to limiter. The caller holds s.mu.
 func (s *shelf) load(base uint32, limiter *weighted.Weighted, weight int64) {
 	b := &cachedBundle{unpacked: unpacked{dir: s.dir, reserve: s.reserve}, base: base, users: 1,
 		ready: make(chan struct{})}
@@ -217,7 +216,6 @@ func (s *shelf) drop(b *cachedBundle) {
 	}
 }
 
-// removeIdle removes a bundle from the idle list, if it is there.
 func (s *shelf) removeIdle(b *cachedBundle) {
 	if b.idleElem != nil {
 		s.idle.Remove(b.idleElem)

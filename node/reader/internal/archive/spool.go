@@ -125,7 +125,7 @@ func (a *Archive) pack(ctx context.Context) error {
 			if entries == nil {
 				break
 			}
-			// A damaged block has left a gap, and its bundle must wait until the gap is filled.
+			// After errBadRecord, the damaged block is a gap, and its bundle waits until that is filled.
 			if err := a.packBundle(entries); err != nil && !errors.Is(err, errBadRecord) {
 				return fmt.Errorf("write the bundle %s: %w", dbin.BundleName(entries[0].Number()), err)
 			}

@@ -16,7 +16,7 @@ type unpacked struct {
 	dir     string
 	reserve func(size int) bool // reserves memory
 
-	blocks   []*unpackedBlock // at least one, once it is filled
+	blocks   []*unpackedBlock // not empty once fill has succeeded
 	size     int              // total compressed size
 	reserved int
 	overflow *os.File // unlinked file for blocks that did not fit in memory; usually nil

@@ -28,7 +28,7 @@ const (
 	uploadBatch     = 500      // blocks uploaded between checks of the spool
 )
 
-// syncWithStore syncs the archive and the store in both directions.
+// syncWithStore imports missing blocks and uploads pending files.
 func (a *Archive) syncWithStore(ctx context.Context) error {
 	for {
 		if ready, err := a.search(ctx); err != nil || !ready {
@@ -228,7 +228,7 @@ func (a *Archive) uploadBlocks(ctx context.Context) (count int, err error) {
 	if err := cmp.Or(group.Wait(), err); err != nil {
 		return 0, err
 	}
-	if len(pendingFiles) >= uploadBatch { // after an outage, sync now instead of at the next bundle
+	if len(pendingFiles) >= uploadBatch { // a backlog from an outage: sync now, not at the next bundle
 		err = a.Sync()
 	}
 	return len(pendingFiles), err
