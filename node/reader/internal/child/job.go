@@ -7,8 +7,8 @@ import (
 	"roundtable/security"
 )
 
-// Job is one line of JSON on the child's stdin. The manager resends it whenever ChainID or one of the fields after it
-// changes; the other fields are read only from the first line.
+// Job is the child's configuration, sent as a line of JSON on stdin. The manager resends it whenever ChainID or a later
+// field changes; the other fields are read only from the first line.
 type Job struct {
 	Dir      string // the reader's own folder, HOME/reader
 	Member   string

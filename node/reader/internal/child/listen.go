@@ -18,7 +18,7 @@ const (
 	maxSilentConns   = 256 // connections that have not sent their first byte
 )
 
-// listen serves gRPC until the server is drained, and retries while it cannot listen.
+// listen serves gRPC until the server is drained, and retries if listening fails.
 func (c *child) listen(ctx context.Context) {
 	for c.job.Load().Listen != "" {
 		listener, err := c.openListener(ctx)
@@ -134,7 +134,6 @@ func (l *mixedListener) Close() error {
 	return l.Listener.Close()
 }
 
-// peekedConn replays the peeked bytes first.
 type peekedConn struct {
 	net.Conn
 	reader *bufio.Reader

@@ -47,7 +47,7 @@ type child struct {
 	certificates *certificates
 	tokens       tokenuse.Log
 
-	mu        sync.Mutex                // serializes updates of own
+	mu        sync.Mutex                // serializes updates of ownStatus
 	ownStatus notify.Value[wire.Reader] // the status fields for state, errors and address
 }
 
@@ -103,7 +103,7 @@ func spawn(ctx context.Context, functions ...func(context.Context)) (stop func()
 	}
 }
 
-// receiveJobs applies the manager's updates until stdin ends.
+// receiveJobs applies job updates until stdin ends.
 func (c *child) receiveJobs(jobs *json.Decoder) {
 	for {
 		var update Job
