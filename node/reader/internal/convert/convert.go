@@ -16,7 +16,7 @@ const (
 	progressInterval = 200 * time.Millisecond
 	// readAhead is how many blocks the decoder may run ahead of the outputs.
 	readAhead = 8
-	// throttleInterval is how often, in blocks, reading waits for a lagging store.
+	// throttleInterval is the number of blocks between upload backlog checks.
 	throttleInterval = 100
 )
 
@@ -44,7 +44,7 @@ type Options struct {
 // Summary describes a conversion so far. A block number of 0 means none.
 type Summary struct {
 	Lines, Bytes int64  // size of the decompressed input
-	Blocks       int64  // between Start and Stop, including duplicates and forked blocks
+	Blocks       int64  // count from Start to Stop, including duplicates and forked blocks
 	First, Last  uint32 // the lowest and the highest of those blocks
 	Final        uint32 // the last of those blocks that is irreversible
 
