@@ -17,7 +17,7 @@ const (
 	fieldTypeURL, fieldValue = 1, 2
 )
 
-// Before firehose-core 1.0, an envelope held a protocol number and the block as plain bytes.
+// Before firehose-core 1.0, an envelope (sf.bstream.v1.Block) held a protocol number and the block as plain bytes.
 const (
 	fieldLegacyKind, fieldLegacyPayload = 6, 8
 	legacyAntelope                      = 1

@@ -68,7 +68,7 @@ func (d *Decoder) Blocks(r io.Reader) iter.Seq2[*block.Block, error] {
 	}
 }
 
-// Bundle is like Blocks, for the bundle containing a block. It checks that the blocks form a chain through the end of
+// Bundle is like Blocks, for the bundle containing block number. It checks that the blocks form a chain to the end of
 // the bundle. They may start mid-bundle, as in a store that starts mid-chain.
 func (d *Decoder) Bundle(r io.Reader, number uint32) iter.Seq2[*block.Block, error] {
 	first, last := Bounds(number)
