@@ -25,7 +25,7 @@ type openBlock struct {
 	actions      uint64
 	inputActions uint64
 
-	// Scratch space, kept for its capacity.
+	// Reusable scratch buffers.
 	binary          []byte
 	trace, failed   trace
 	scratch, shared protobuf.Writer
@@ -147,7 +147,7 @@ func (d *Decoder) acceptSavanna(w *wordReader) *block.Block {
 	return d.accept(w, header)
 }
 
-// accept completes the open block, whose own fields are in its scratch buffer.
+// accept completes the open block. Its block-level fields must be in scratch.
 func (d *Decoder) accept(w *wordReader, header block.Header) *block.Block {
 	b := &d.open
 	switch {

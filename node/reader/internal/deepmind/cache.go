@@ -15,7 +15,7 @@ const (
 	// The other limits apply to an ABI's weight: its raw size plus its memory use when parsed.
 	cacheWeight = 64 << 20
 	// blockWeight and transactionWeight limit how much ABI parsing a block may cause, regardless of the cache. Each
-	// transaction adds its own allowance, so that a hostile one cannot deprive later ones of their JSON.
+	// transaction adds to the budget, so that a hostile one cannot deprive later ones of their JSON.
 	blockWeight       = 32 << 20
 	transactionWeight = 512 << 10
 )
@@ -27,13 +27,13 @@ type contract struct {
 	broken bool
 
 	// asNodeos is the same ABI parsed by nodeos' rules, for data that Firehose's dialect cannot decode. It is created
-	// on demand, with plain set and no asNodeos of its own.
+	// on demand, with nodeosRules set and no asNodeos of its own.
 	asNodeos    *contract
 	nodeosRules bool
 
 	parsed *abi.ABI      // nil unless it is in the cache
 	entry  *list.Element // nil unless it is in the cache
-	round  uint64        // the last round in which it was charged
+	round  uint64        // the last round in which it was charged; see cache
 }
 
 // newContract returns nil for an empty or oversized ABI.

@@ -9,8 +9,8 @@ import (
 	"unique"
 )
 
-// Catalog holds the ABIs that saved states refer to. They are stored separately, length-prefixed, so that each is
-// written only once. The zero Catalog is empty.
+// Catalog holds the ABIs that a Decoder's saved states refer to. They are stored separately, length-prefixed, so that
+// each is written only once. The zero Catalog is empty.
 type Catalog struct {
 	abis    []unique.Handle[string]
 	numbers map[unique.Handle[string]]int // 1-based

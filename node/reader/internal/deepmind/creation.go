@@ -30,7 +30,7 @@ type creation struct {
 	children span // indexes into the list of creations
 }
 
-// readCreation reads: kind action.
+// readCreation parses the fields "kind action".
 func readCreation(w *wordReader) (c creation) {
 	switch kind := w.next("kind of creation"); string(kind) {
 	case "ROOT":
@@ -107,7 +107,7 @@ func (t *creationTree) executeNext() {
 }
 
 func (t *creationTree) writeRoot(out *protobuf.Writer, root int) {
-	// Earlier roots have written one entry for each node before this one.
+	// Every node before root already has one entry in the output.
 	position := root
 	for t.walk = append(t.walk[:0], walkStep{root, -1}); len(t.walk) > 0; position++ {
 		step := t.walk[len(t.walk)-1]

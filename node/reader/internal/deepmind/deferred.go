@@ -45,7 +45,7 @@ func (o *transactionOps) reset() {
 	o.list, o.written = o.list[:0], 0
 }
 
-// add completes the operation whose fields begin at from, with the transaction at the end of the line.
+// add reads the transaction that ends the line, and records the operation whose fields begin at offset from.
 func (o *transactionOps) add(w *wordReader, kind *transactionKind, action uint32, from int, scratch *protobuf.Writer) {
 	op := transactionOp{kind: kind, action: action, fields: span{from, len(o.Buf)}}
 	o.Buf = w.unhex(o.Buf, "transaction", w.last("transaction"))
@@ -56,10 +56,10 @@ func (o *transactionOps) add(w *wordReader, kind *transactionKind, action uint32
 	w.check("transaction", kind.write(scratch, kind.transaction, op.transaction.of(o.Buf), nil))
 }
 
-// skip keeps the operations read so far from being written.
+// skip omits all operations read so far from the output.
 func (o *transactionOps) skip() { o.written = len(o.list) }
 
-// write writes the operations up to and including an action's, except those already written or skipped.
+// write writes the operations of all actions up to and including action, unless already written or skipped.
 func (o *transactionOps) write(out *protobuf.Writer, action uint32, json unpack.ActionJSON) {
 	for ; o.written < len(o.list) && o.list[o.written].action <= action; o.written++ {
 		op := &o.list[o.written]
@@ -70,7 +70,7 @@ func (o *transactionOps) write(out *protobuf.Writer, action uint32, json unpack.
 	}
 }
 
-// readImplicit reads: CREATE onblock|onerror id transaction.
+// readImplicit parses "CREATE onblock|onerror id transaction".
 func (b *openBlock) readImplicit(w *wordReader) {
 	if op := w.next("operation"); string(op) != "CREATE" {
 		w.unknown("operation", op)
@@ -93,7 +93,8 @@ var deferredOperations = enum{
 	"MODIFY_CREATE": int32(antelope.DTrxOp_OPERATION_MODIFY_CREATE),
 }
 
-// readDeferred reads: FAILED action, or operation action sender sender-id payer published delay expiry id transaction.
+// readDeferred parses "FAILED action" or
+// "operation action sender sender-id payer published delay expiry id transaction".
 func (b *openBlock) readDeferred(w *wordReader) {
 	op := antelope.DTrxOp_Operation(w.enum("operation", deferredOperations))
 	action := w.uint32("action index")

@@ -8,9 +8,9 @@ import (
 	"roundtable/node/reader/internal/unpack"
 )
 
-// Limits on a block's JSON, in bytes. A failed conversion still counts against them. Each value adds an allowance that
-// covers ordinary data, so that a hostile transaction cannot deprive later ones of their JSON. The allowance is based
-// on data size, not line length, which differs between nodes.
+// Limits on a block's JSON, in bytes. Failed conversions count too. Each value raises the budget by enough for ordinary
+// data, so that a hostile transaction cannot deprive later ones of their JSON. The increase is based on data size, not
+// line length, which differs between nodes.
 const (
 	blockJSON    = 4 << 20
 	valueJSON    = 512
@@ -86,7 +86,7 @@ func (a *abis) writeJSON(out *protobuf.Writer, f protobuf.Field, account unpack.
 	}
 }
 
-// appendData appends Firehose's JSON for data, falling back to nodeos' JSON if there is none.
+// appendData appends data as JSON, decoded by Firehose's rules or, if that fails, by nodeos'.
 func (a *abis) appendData(dst []byte, account unpack.Name, find lookup, name, data []byte) []byte {
 	for k := a.current[account]; ; k = k.nodeosDialect() {
 		parsed := a.cache.get(k)

@@ -87,7 +87,6 @@ func (b *openBlock) readOperation(kind []byte, w *wordReader) bool {
 	return true
 }
 
-// opType reads INS, UPD or REM.
 func (w *wordReader) opType() uint64 {
 	word := w.next("operation")
 	switch string(word) {
@@ -104,7 +103,7 @@ func (w *wordReader) opType() uint64 {
 
 func (w *wordReader) actionIndex() uint64 { return uint64(w.uint32("action index")) }
 
-// readLimit reads: kind INS|UPD json.
+// readLimit parses "kind INS|UPD json".
 func (b *openBlock) readLimit(w *wordReader) {
 	kind := w.next("kind of limit")
 	out, f := &b.pending.limits, protobuf.Field(field.TransactionTrace_RlimitOps)
@@ -121,7 +120,7 @@ func (b *openBlock) readLimit(w *wordReader) {
 	out.End(start)
 }
 
-// readTable reads: INS|REM action code scope table payer.
+// readTable parses "INS|REM action code scope table payer".
 func readTable(out *protobuf.Writer, w *wordReader) {
 	const tableRemove = 2 // a table has no update
 	op := w.opType()
@@ -141,7 +140,7 @@ func readTable(out *protobuf.Writer, w *wordReader) {
 	out.End(start)
 }
 
-// readPermission reads: INS|UPD|REM action [id] json.
+// readPermission parses "INS|UPD|REM action [id] json".
 func readPermission(out *protobuf.Writer, w *wordReader) {
 	op := w.opType()
 	start := out.Begin(field.TransactionTrace_PermOps)
@@ -162,7 +161,7 @@ func readPermission(out *protobuf.Writer, w *wordReader) {
 	out.End(start)
 }
 
-// readFeature reads: ACTIVATE digest json, or PRE_ACTIVATE action digest json.
+// readFeature parses "ACTIVATE digest json" or "PRE_ACTIVATE action digest json".
 func readFeature(out *protobuf.Writer, w *wordReader) {
 	kind := w.next("operation")
 	start := out.Begin(field.TransactionTrace_FeatureOps)

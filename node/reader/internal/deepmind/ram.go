@@ -44,7 +44,7 @@ type ramOps struct {
 	undone   int    // before this offset, only removals are written
 }
 
-// read reads: action key namespace change tag payer usage delta.
+// read parses "action key namespace change tag payer usage delta".
 func (o *ramOps) read(w *wordReader) {
 	from := len(o.Buf)
 	start := o.Begin(field.TransactionTrace_RamOps)
@@ -97,7 +97,7 @@ func (o *ramOps) write(out *protobuf.Writer, selected ramSelection) {
 	}
 }
 
-// readRAMCorrection reads: action id key payer delta.
+// readRAMCorrection parses "action id key payer delta".
 func readRAMCorrection(out *protobuf.Writer, w *wordReader) {
 	w.actionIndex() // the protobuf message has no field for it
 	start := out.Begin(field.TransactionTrace_RamCorrectionOps)

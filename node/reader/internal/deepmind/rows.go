@@ -27,7 +27,7 @@ func (o *rowOps) reset() {
 	o.list = o.list[:0]
 }
 
-// read reads: INS|UPD|REM action payer code scope table key data. In an update, payer and data have the form old:new.
+// read parses "INS|UPD|REM action payer code scope table key data". In an update, payer and data are old:new pairs.
 func (o *rowOps) read(w *wordReader) {
 	row := rowOp{fields: span{from: len(o.Buf)}}
 	op := w.opType()

@@ -47,7 +47,7 @@ type actionTrace struct {
 	contextFree bool
 	console     []byte
 	origin      []byte // the transaction's id, and the block's number, time and optional id
-	ramDeltas   []byte // pairs
+	ramDeltas   []byte // name-number pairs
 	returnValue []byte
 	failure
 }
@@ -56,7 +56,7 @@ type actionReceipt struct {
 	receiver                         unpack.Name
 	digest                           []byte
 	globalSequence, receiverSequence uint64
-	authSequences                    []byte // pairs
+	authSequences                    []byte // name-number pairs
 	codeSequence, abiSequence        uint32
 }
 

@@ -48,8 +48,8 @@ func (d *Decoder) applyTransaction(w *wordReader) {
 	ops.reset()
 }
 
-// addFailed adds the deferred transaction embedded in an onerror handler's trace to the block, as a separate entry. Its
-// only operations are the RAM removals.
+// addFailed adds a separate trace for the failed deferred transaction embedded in an onerror handler's trace. Its only
+// operations are the RAM operations that dequeue it.
 func (d *Decoder) addFailed() {
 	b, t := &d.open, &d.open.failed
 	if !t.hasReceipt {
