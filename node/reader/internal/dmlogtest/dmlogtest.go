@@ -109,7 +109,7 @@ func (c *Chain) trace(number uint32, sequence uint64) []byte {
 		p.Raw(place)
 		p.Uint8(1)                   // it has a receipt
 		p.Raw(make([]byte, 6+8+8+1)) // executed, with no usage, and not scheduled
-		p.Raw([]byte{1, 1, 0, 0, 1}) // one action: its three ordinals, and it has a receipt
+		p.Raw([]byte{1, 1, 0, 0, 1}) // one action, its three ordinals, its receipt flag
 		p.Name(contract)
 		p.Raw(digest[:])
 		p.Uint64(sequence)
