@@ -21,7 +21,7 @@ const writeChunk = 128 << 10
 // quota counts the running calls of one kind. Server.mu guards it.
 type quota struct{ used, limit int }
 
-// call is a running request, and the writer of its response.
+// call is a running request and its response writer.
 type call struct {
 	http.ResponseWriter
 	server      *Server
@@ -191,7 +191,7 @@ func (c *call) Flush() {
 	_ = http.NewResponseController(c.ResponseWriter).Flush()
 }
 
-// drop resets the stream of a client that has stopped reading, since a status could not reach it.
+// drop resets the stream of a client that has stopped reading, since a gRPC status would not reach it.
 func (c *call) drop() {
 	c.control(func(rc *http.ResponseController) error {
 		c.server.refused.Add(ReasonSlow, 1)

@@ -32,7 +32,7 @@ type Config struct {
 	// AskPeers asks other readers for a block on an abandoned fork that Source lacks. It returns block.ErrNotFound only
 	// if every reader does. It may be nil.
 	AskPeers func(context.Context, block.ID) (*block.Block, error)
-	// Restarted means that relayers may have received the Source's blocks from an earlier process.
+	// Restarted means that an earlier process may have sent the Source's blocks to Firehose relayers.
 	Restarted bool
 	Limits    Limits
 	Log       *slog.Logger
@@ -44,7 +44,7 @@ type Credentials struct {
 	Certificate *x509.Certificate // as verified by Config.TLS
 }
 
-// ErrNotReady can be wrapped by Authorize while it cannot check credentials. The client is told to retry.
+// ErrNotReady, returned or wrapped by Authorize, means that it cannot check credentials. The client is told to retry.
 var ErrNotReady = errors.New("this reader cannot check credentials now")
 
 // Limits bound what clients can use. Zero fields use their defaults.
@@ -59,7 +59,7 @@ type Limits struct {
 const DefaultStreams = 100
 
 const (
-	minCalls        = 128      // limit on concurrent calls to each non-stream service; Limits.Streams if higher
+	minCalls        = 128      // concurrent calls per non-stream service, unless Limits.Streams is higher
 	maxRequest      = 16 << 10 // one message, after decompression
 	maxRequestBody  = 1 << 20  // all messages of a call; only reflection has several
 	maxHeader       = 16 << 10
