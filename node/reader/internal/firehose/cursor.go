@@ -15,10 +15,10 @@ import (
 
 // position describes the blocks that a client has received and not undone, from block number start to tip.
 type position struct {
-	start uint32   // 0 if unknown, or irrelevant because that block is final
+	start uint32   // 0 if unknown, or if that block is final and so no longer matters
 	tip   block.ID // zero while the client has no block
 	// final is the newest irreversible block at or below tip; zero if unknown. It identifies the chain. No reader may
-	// undo it, even a reader that is on an abandoned fork.
+	// undo it, not even one on an abandoned fork.
 	final block.ID
 }
 
@@ -54,7 +54,7 @@ func (p *position) retreat(parent block.ID) {
 type cursor struct {
 	position
 	block block.ID
-	// undone means that the client has undone the tip, but the cursor does not name its parent.
+	// undone means that the client has undone tip, whose parent is not in the cursor.
 	undone    bool
 	finalTime time.Time // zero if the cursor omits it
 }

@@ -20,7 +20,7 @@ func errOtherChain(number uint32) error {
 		"this chain; check the address, or omit the cursor and set start_block_num", number)
 }
 
-// errPending means that the client needs blocks before our first, and they may still arrive.
+// errPending means that the client needs blocks below span.First, which may still arrive.
 func errPending(span block.Span) error {
 	if span.Searching {
 		return errorf(connect.CodeUnavailable, "this reader does not yet know which blocks before %d are in its store: "+

@@ -56,7 +56,7 @@ func (s *Server) lookUp(ctx context.Context, req *pbfirehose.SingleBlockRequest)
 			return nil, errorf(connect.CodeNotFound, "that hash belongs to block %d, not %d: fix the num field",
 				id.Number(), number)
 		}
-		// Readers send this request to each other, so forwarding it would loop.
+		// Do not ask peers: they send this same request, so it would loop.
 		return s.cfg.Source.ByID(ctx, id)
 	case *pbfirehose.SingleBlockRequest_Cursor_:
 		c, err := parseCursor(ref.Cursor.GetCursor())

@@ -55,7 +55,7 @@ type follower struct {
 	unverified bool      // at.final is from a cursor, and is not yet known to be final here
 	finalTime  time.Time // timestamp of at.final, if the cursor had one
 	undone     bool      // the client has already undone at.tip
-	unknownTip block.ID  // a tip above the head that the Source lacked
+	unknownTip block.ID  // a tip above our head that Source.ByID did not return
 }
 
 // run sends blocks until the stop block, an error or the end of a drain.
@@ -105,7 +105,7 @@ func (f *follower) run(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// step sends at least one response, or returns why it cannot.
+// step sends at least one response, or returns an error.
 func (f *follower) step(ctx context.Context, span block.Span) error {
 	if span.First == 0 {
 		return errIdle
@@ -141,7 +141,7 @@ func (f *follower) step(ctx context.Context, span block.Span) error {
 	return errIdle
 }
 
-// forward sends the next block, or a run of them if they are old.
+// forward sends the next block, or a run of them if isOld holds.
 func (f *follower) forward(ctx context.Context, span block.Span) error {
 	next := f.at.next()
 	if !isOld(next, span) {

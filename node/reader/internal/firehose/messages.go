@@ -22,7 +22,7 @@ func metadata(h block.Header) *pbfirehose.BlockMetadata {
 	}
 }
 
-// envelope returns a block for a relayer, without the payload.
+// envelope returns the message for a Firehose relayer, minus the payload.
 func envelope(b block.Header) *bstream.Block {
 	return &bstream.Block{
 		Number: uint64(b.Number()), Id: b.ID.String(),

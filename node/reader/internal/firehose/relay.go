@@ -17,8 +17,8 @@ import (
 // relayerRetention is how long a relayer can be disconnected and still get the blocks it missed.
 const relayerRetention = 10 * time.Minute
 
-// relayers remembers where relayers left off. A reconnecting relayer asks only for new blocks, and stalls at a gap
-// unless it finds the missing blocks in one-block files. It ignores duplicates.
+// relayers records where Firehose relayers left off. A reconnecting relayer asks only for new blocks, and stalls at a
+// gap unless it finds the missing blocks in one-block files. It ignores duplicates.
 type relayers struct {
 	open atomic.Int64
 

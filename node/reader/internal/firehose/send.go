@@ -44,8 +44,7 @@ func startResponse[Res any](ctx context.Context, out *connect.ServerStream[Res])
 	return s, nil
 }
 
-// send writes rest, with the block added as an Any in the given field. The message may stay buffered until the next
-// flush.
+// send writes the message rest, adding b as an Any in the given field. It may stay buffered until the next flush.
 func (s *sender) send(rest proto.Message, field protowire.Number, b *block.Block) (err error) {
 	defer runtime.KeepAlive(b) // so that other clients can share this copy
 	if s.head, err = appendHead(s.head[:0], rest, field, len(b.Payload)); err != nil {
@@ -111,8 +110,8 @@ func (s *sender) flush() error {
 	return err
 }
 
-// packedMessages lets clients share large in-flight compressed messages. The key is the encoding plus the message head,
-// which identifies the block.
+// packedMessages lets clients share large in-flight compressed messages. The key is the encoding plus the bytes before
+// the payload, which identify the block.
 type packedMessages struct {
 	mu       sync.Mutex
 	messages map[string]weak.Pointer[block.Shared[bytes.Buffer]]

@@ -85,7 +85,6 @@ func (s *Server) startAt(ctx context.Context, start int64, stop uint32) (positio
 
 func hasBlocks(span block.Span) bool { return span.First != 0 }
 
-// await waits until the span satisfies ready.
 func (s *Server) await(ctx context.Context, ready func(block.Span) bool) (block.Span, error) {
 	for {
 		draining := s.draining.Err() != nil
