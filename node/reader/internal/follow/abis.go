@@ -13,7 +13,7 @@ import (
 )
 
 // abiFile stores the checkpoint's ABIs. New ABIs are appended, and the checkpoint records how much of the file is
-// durable. Once many are obsolete, the live ones are written to a second file, and the two swap roles.
+// durable. Once many ABIs are obsolete, the live ones are written to a second file, which takes over.
 type abiFile struct {
 	abiExtent
 	folder  Folder

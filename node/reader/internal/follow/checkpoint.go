@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	// checkpointName holds only a position, in the format of earlier releases, so that a downgraded reader can resume
-	// the next time nodeos starts. Those releases also stored the decoder's state and all ABIs in it.
+	// The checkpoint file holds only a position, in the format of earlier releases, so that a downgraded reader can
+	// resume when nodeos next starts. Those releases also stored the decoder's state and all ABIs in it.
 	checkpointName  = "checkpoint"
 	checkpointMagic = 0x52544301 // "RTC" and the format's version
-	// stateName holds a copy of the position, an abiExtent and the decoder's state. It is written before the
+	// The state file holds a copy of the position, an abiExtent and the decoder's state. It is written before the
 	// checkpoint, and is absent if lines were lost before the position.
 	stateName  = "state"
 	stateMagic = 0x52544302
@@ -29,7 +29,7 @@ const (
 
 var errDamaged = errors.New("it is damaged, or from a later release")
 
-// position is a line boundary.
+// position is a line boundary in a piece, one numbered file of the log.
 type position struct {
 	Piece  uint64
 	Offset int64

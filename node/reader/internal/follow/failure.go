@@ -89,7 +89,7 @@ func (f Folder) loadFailure() *Failure {
 	return nil
 }
 
-// saveFailure ignores errors, since the failure may be a full disk. The next process then rediscovers it.
+// saveFailure ignores errors, since the disk may be full. The next process then rediscovers the failure.
 func (f Folder) saveFailure(failure *Failure) {
 	if failure == nil {
 		_ = os.Remove(f.path(failureName))

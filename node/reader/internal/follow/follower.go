@@ -44,7 +44,7 @@ type Config struct {
 	Stop uint32
 }
 
-// Follower decodes the pieces of a folder as they grow. Only one may use a folder at a time.
+// Follower decodes a folder's deep-mind log files as they grow. Only one may use a folder at a time.
 type Follower struct {
 	cfg Config
 

@@ -12,7 +12,7 @@ import (
 
 var errShort = errors.New("the piece ends before the position")
 
-// locate returns the first piece whose number is at least `from`, or 0. The piece is complete if nodeos has written to
+// locate returns the first piece (log file) with a number >= from, or 0. It is complete if nodeos has written to
 // a later one.
 func (f Folder) locate(from uint64) (number uint64, complete bool, err error) {
 	numbers, err := f.pieces()

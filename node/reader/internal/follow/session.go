@@ -16,7 +16,7 @@ type session struct {
 	changes *watcher
 
 	at       position
-	decoder  *deepmind.Decoder // nil until a piece begins with nodeos' startup lines
+	decoder  *deepmind.Decoder // nil until a piece (log file) begins with nodeos' startup lines
 	abis     *abiFile
 	torn     bool     // the previous piece ended mid-line, so nodeos must have restarted
 	midBlock bool     // the last line did not complete a block, so the decoder cannot be saved
@@ -47,7 +47,7 @@ func (s *session) run(ctx context.Context) (err error) {
 		}
 		return s.cfg.Sink.Sync() // needed for any blocks after the last checkpoint
 	}
-	// Sync, because the operator may delete the input that the blocks before the failure came from.
+	// Sync the blocks read before the failure, because the operator may delete their input.
 	return errors.Join(err, s.cfg.Sink.Sync())
 }
 
@@ -173,7 +173,7 @@ func (s *session) decode(ctx context.Context, line []byte, end position) error {
 	return ctx.Err() // stop only between blocks, where a checkpoint is possible
 }
 
-// idle waits for the folder to change once all input has been read.
+// idle waits for more input once all of it has been read.
 func (s *session) idle(ctx context.Context) (err error) {
 	if s.idleAt != s.at || s.idleFrom.IsZero() {
 		s.idleAt, s.idleFrom = s.at, time.Now()
@@ -213,7 +213,7 @@ func (s *session) checkpoint() error {
 	}
 	s.saved, s.unsaved = s.at, 0
 	err := s.cfg.Folder.deleteBefore(s.at.Piece)
-	// nodeos does not handle SIGHUP during a replay, so one piece can grow without limit.
+	// During a replay, nodeos does not reopen its log on SIGHUP, so one piece can grow without limit.
 	if s.at.Offset >= s.cfg.CheckpointBytes {
 		err = errors.Join(err, s.cfg.Folder.punchHole(s.at))
 	}
