@@ -349,7 +349,7 @@ paths:
       x-role: operate
       summary: Create a backup
       description: |
-        Runs on the named or best standby, never on the holder or a node whose window is near; 409 `backup.refused`
+        Runs on the named or least needed standby, never on the holder or a node whose window is near; 409 `backup.refused`
         explains why none is fit. Uploads only what the repository lacks. The backup is `done` once it has been read
         back in full. The operation contains the backup's ID.
 
@@ -2687,7 +2687,7 @@ components:
       properties:
         accept_downtime: {type: boolean, description: "Allow stopping a node that no other node can cover for"}
         kind: {type: string, enum: [data, snapshot]}
-        member: {type: string, description: "Member ID; default: the best standby"}
+        member: {type: string, description: "Member ID; default: the least needed standby"}
         repository: {type: string, description: "Name of a repository in config.toml; empty: the default repository"}
         keep: {type: string, description: "Backup lifetime, such as 30d, up to 3650d; empty: repository retention applies"}
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}

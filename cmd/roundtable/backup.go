@@ -34,7 +34,7 @@ repository directly, without a manager.`,
 func backupCreateCommand() *cobra.Command {
 	var req wire.BackupRequest
 	cmd := withWait(remote(&cobra.Command{
-		Use: "create", Aliases: []string{"make"}, Short: "Back up the best standby", Args: cobra.NoArgs,
+		Use: "create", Aliases: []string{"make"}, Short: "Back up a standby", Args: cobra.NoArgs,
 		Long: `Backs up the node of a standby. There are two kinds of backup (--kind).
 
 A data backup has the block log and the state, but no state history or traces. The member stops the
@@ -56,7 +56,7 @@ waits for the operation to finish.`,
 	withDowntimeYes(cmd).Flags().StringVar(&req.Kind, "kind", fsm.CopiesData,
 		"kind of backup: data (blocks and state) or snapshot (chain snapshot)")
 	completeFlag(cmd, "kind", oneOf(fsm.CopiesData, fsm.CopiesSnapshot))
-	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, "`ID` of the member to back up (default: the best standby)")
+	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, "`ID` of the member to back up (default: the least needed)")
 	addRepositoryFlag(cmd, &req.Repository)
 	addDurationFlag(cmd, &req.Keep, "keep",
 		"how long to keep the backup, such as 30d (default: the repository's retention rules)")
