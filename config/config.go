@@ -50,8 +50,7 @@ type Manager struct {
 	Raft      string `toml:"raft" change:"manager"`      // raft listen host:port (TCP)
 	Gossip    string `toml:"gossip" change:"manager"`    // gossip listen host:port (TCP and UDP)
 	Advertise string `toml:"advertise" change:"manager"` // host advertised to other members; default: the listen host
-	// other members' gossip host:port; if empty, this manager creates the cluster, provided that its home is authorized
-	// to
+	// other members' gossip host:port; if empty, this manager creates the cluster, if its home permits that
 	Join []string `toml:"join" change:"manager"`
 	// the fit member with the highest priority is preferred as holder
 	Priority int `toml:"priority" change:"live"`
