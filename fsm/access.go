@@ -14,7 +14,8 @@ const (
 	RoleAdmin   = "admin"
 )
 
-// RoleWorker is the role of a remote worker's token, which may claim and report work, and nothing else. Version 6.
+// RoleWorker is the role of a remote worker's token, which may claim and report work, and nothing else.
+// Since version 6.
 const RoleWorker = "worker"
 
 // Token is an API token. Only its owner knows the secret; the state stores its SHA-256.

@@ -13,7 +13,7 @@ const (
 	maxDropped = 512 // removed backups that are remembered
 )
 
-// Backup is one entry of the catalogue. Version 4.
+// Backup is one entry of the catalogue. Since version 4.
 type Backup struct {
 	ID         string      `json:"id"`
 	Copies     string      `json:"copies"`     // CopiesSnapshot or CopiesData
@@ -81,7 +81,7 @@ func (c Stored) check(chain string) error {
 }
 
 // Dropped is a backup that was removed from the catalogue and its repository. A process that was frozen at the time may
-// still write parts of it. The next sweep deletes those parts, and scans ignore them. Version 4.
+// still write parts of it. The next sweep deletes those parts, and scans ignore them. Since version 4.
 type Dropped struct {
 	ID         string `json:"id"`
 	Repository string `json:"repository"`

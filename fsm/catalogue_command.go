@@ -2,14 +2,14 @@ package fsm
 
 // PutBackup adds a backup that a running operation found in its repository: a scan adds it as done, and a sweep
 // (garbage collection) adds an unknown backup as expired. Thus a backup is never deleted before the state lists it as
-// failed or expired. A backup that is or was in the catalogue stays unchanged. Version 4.
+// failed or expired. A backup that is or was in the catalogue stays unchanged. Since version 4.
 type PutBackup struct {
 	Operation   uint64 `json:"operation"`   // the running scan or sweep
 	Incarnation string `json:"incarnation"` // current incarnation of the member that runs it
 	Backup      Backup `json:"backup"`      // State and Expires are ignored; a sweep uses only the id
 }
 
-// SetBackup changes a backup's operator-controlled settings. Nil fields are left unchanged. Version 4.
+// SetBackup changes a backup's operator-controlled settings. Nil fields are left unchanged. Since version 4.
 type SetBackup struct {
 	ID      string `json:"id"`
 	Pinned  *bool  `json:"pinned,omitempty"`
@@ -17,7 +17,7 @@ type SetBackup struct {
 }
 
 // ExpireBackup marks a backup for deletion by the next sweep. Refused for a pinned backup and for one that is being
-// restored or verified. Version 4.
+// restored or verified. Since version 4.
 type ExpireBackup struct {
 	ID  string `json:"id"`
 	Why string `json:"why,omitempty"`
@@ -27,7 +27,8 @@ type ExpireBackup struct {
 	Expires   int64 `json:"expires,omitempty"` // with Retention: the expiry time that the decision was based on
 }
 
-// DropBackup removes a failed or expired backup from the catalogue after its removal from the repository. Version 4.
+// DropBackup removes a failed or expired backup from the catalogue after its removal from the repository.
+// Since version 4.
 type DropBackup struct {
 	ID string `json:"id"`
 }

@@ -8,16 +8,16 @@ const (
 )
 
 // BackupSeries is what the state remembers about the backups of one kind in one repository. It is needed because
-// retention often removes a verified backup long before the next verification is due. Version 10.
+// retention often removes a verified backup long before the next verification is due. Since version 10.
 type BackupSeries struct {
 	Repository string `json:"repository"`
 	Copies     string `json:"copies"`
 	Since      int64  `json:"since"`              // Unix ms; verifications are tracked from this time on
 	Verified   int64  `json:"verified,omitempty"` // Unix ms of the last verification of a backup that has expired
 
-	TestRestored int64 `json:"test_restored,omitempty"` // like Verified, for test restores. Version 11
+	TestRestored int64 `json:"test_restored,omitempty"` // like Verified, for test restores. Since version 11
 	// Retained is the repository's size after the last garbage collection, minus what the cataloged backups added, in
-	// bytes. Most of it is data of removed backups that newer ones share. Version 11.
+	// bytes. Most of it is data of removed backups that newer ones share. Since version 11.
 	Retained int64 `json:"retained,omitempty"`
 }
 

@@ -23,13 +23,14 @@ type Cluster struct {
 	Proven   *string `json:"proven,omitempty"`    // the previous overlay, kept until Overlay is rolled out to all members
 	TakeOver bool    `json:"take_over,omitempty"` // the last member that a rollout restarts takes over production
 
-	MaintenanceUntil int64 `json:"maintenance_until,omitempty"` // Unix ms: automatic end; 0: none. Version 5
+	MaintenanceUntil int64 `json:"maintenance_until,omitempty"` // Unix ms: automatic end; 0: none. Since version 5
 
 	// FixedLease keeps the lease Slots ahead at all times (see State.FixedLease). The first SetCluster sets it;
-	// afterward only PatchCluster changes it. Version 6.
+	// afterward only PatchCluster changes it. Since version 6.
 	FixedLease bool `json:"fixed_lease,omitempty"`
 
-	// NoProducer is set permanently in a cluster of relays and API nodes. It has no Producers and no lease. Version 8.
+	// NoProducer is set permanently in a cluster of relays and API nodes. It has no Producers and no lease.
+	// Since version 8.
 	NoProducer bool `json:"no_producer,omitempty"`
 }
 
@@ -74,15 +75,16 @@ type SetCluster struct {
 
 func (SetCluster) Kind() string { return "cluster.set" }
 
-// PatchCluster changes parts of the configuration. Nil fields are left unchanged. Version 2.
+// PatchCluster changes parts of the configuration. Nil fields are left unchanged. Since version 2.
 type PatchCluster struct {
 	Producers   *[]string `json:"producers,omitempty"`
 	Slots       *uint64   `json:"slots,omitempty"`
 	Maintenance *bool     `json:"maintenance,omitempty"`
-	Overlay     *string   `json:"overlay,omitempty"`           // version 3
-	TakeOver    *bool     `json:"take_over,omitempty"`         // version 3
-	Until       int64     `json:"maintenance_until,omitempty"` // Unix ms: end of maintenance; 0: indefinite. Version 5
-	// ChainID binds the cluster to another chain, and discards the state of the previous chain. Version 6.
+	Overlay     *string   `json:"overlay,omitempty"`   // version 3
+	TakeOver    *bool     `json:"take_over,omitempty"` // version 3
+	// Until: Unix ms: end of maintenance; 0: indefinite. Since version 5.
+	Until int64 `json:"maintenance_until,omitempty"`
+	// ChainID binds the cluster to another chain, and discards the state of the previous chain. Since version 6.
 	ChainID *string `json:"chain_id,omitempty"`
 	// Any non-nil FixedLease, even false, requires version 6.
 	FixedLease *bool `json:"fixed_lease,omitempty"`
@@ -225,7 +227,7 @@ func (s *State) setCluster(e Entry, n Cluster) error {
 }
 
 // NoteLeader records in the history that an operator moved raft's leadership. It is proposed once the new leader has
-// committed an entry. Version 2.
+// committed an entry. Since version 2.
 type NoteLeader struct {
 	Leader string `json:"leader"`
 	Term   uint64 `json:"term"`
@@ -247,7 +249,7 @@ type RaiseAlarm struct {
 	Subject string `json:"subject"`
 	Text    string `json:"text"`
 
-	Details Details `json:"details,omitzero"` // Cause and Critical. Version 6
+	Details Details `json:"details,omitzero"` // Cause and Critical. Since version 6
 }
 
 func (RaiseAlarm) Kind() string { return "alarm.raise" }

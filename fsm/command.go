@@ -37,7 +37,7 @@ type Entry struct {
 	At      int64  // Unix ms, the proposer's clock
 	By      string // member id of the proposer
 	Key     string // idempotency key, "" for none
-	Actor   string // who requested it, such as "token:alice"; "" for the cluster's own actions. Version 2
+	Actor   string // who requested it, such as "token:alice"; "" for the cluster's own actions. Since version 2
 	Command Command
 }
 

@@ -9,7 +9,7 @@ const crashSince = 9
 
 // NoteCrash records that a member's node crashed after an upgrade or rollout finished changing it. If the operation is
 // still running, it must fail, whatever then happens to that member. A finished operation keeps its outcome, but a
-// rollout's configuration is still marked as refused. Version 9.
+// rollout's configuration is still marked as refused. Since version 9.
 type NoteCrash struct {
 	ID     uint64 `json:"id"`
 	Member string `json:"member"`

@@ -8,7 +8,7 @@ import (
 
 // FenceHistory records a divergent history that is missing from the log because hosts were restored to an earlier
 // state. As after a recovery, nobody signs until that history's lease expires [S15], and jobs are marked as possible
-// repeats [J6]. Version 9.
+// repeats [J6]. Since version 9.
 type FenceHistory struct {
 	LeaseEnd chain.Slot `json:"lease_end"` // the lost history's last leased slot, as far as the proposer knows
 	Lines    []int64    `json:"lines"`     // times of its recent events, to locate the divergence

@@ -8,5 +8,5 @@
 // read state.go (what is stored), command.go (how an entry is encoded and applied) and operation.go (the framework for
 // long operations).
 //
-// "Version N" in a comment is the entry version that introduced a command or field (see EntryVersion).
+// "Since version N" in a comment gives the entry version that introduced a command or field (see EntryVersion).
 package fsm

@@ -12,8 +12,8 @@ type Event struct {
 	Text    string `json:"text,omitempty"`  // human-readable; code should use Details
 	Actor   string `json:"actor,omitempty"` // who requested it; absent for the cluster's own actions
 	Since   int64  `json:"since,omitempty"` // Unix ms: when the reported event began
-	Until   int64  `json:"until,omitempty"` // when it ended, if it had a duration. Version 5
-	Times   int    `json:"times,omitempty"` // how often it happened, if more than once. Version 5
+	Until   int64  `json:"until,omitempty"` // when it ended, if it had a duration. Since version 5
+	Times   int    `json:"times,omitempty"` // how often it happened, if more than once. Since version 5
 
 	// Data is written once the log has an entry of version 6. Read it through Details, which covers older lines too.
 	Data Details `json:"data,omitzero"`

@@ -4,7 +4,7 @@ import (
 	"slices"
 )
 
-// Home holds the desired and the reported version and configuration of a member's node. Version 3.
+// Home holds the desired and the reported version and configuration of a member's node. Since version 3.
 type Home struct {
 	Tag     string `json:"tag,omitempty"`     // version to run; "" keeps the current one
 	Config  string `json:"config,omitempty"`  // hash of the configuration to run; "" keeps the current one
@@ -26,7 +26,7 @@ type Runs struct {
 	Overlaid uint64 `json:"overlaid,omitempty"` // the overlay revision (Cluster.Overlaid) that this report reflects
 }
 
-// PutHome reports the version and configuration of a member's node. Version 3.
+// PutHome reports the version and configuration of a member's node. Since version 3.
 type PutHome struct {
 	Member string `json:"member"`
 	Runs   Runs   `json:"runs"`

@@ -11,7 +11,7 @@ const (
 )
 
 // NoteIncident adds an incident to the history. A duplicate is refused, whichever member reports it. If Joins is set,
-// the incident replaces the newest related line, so that recurring incidents do not fill the history. Version 5.
+// the incident replaces the newest related line, so that recurring incidents do not fill the history. Since version 5.
 type NoteIncident struct {
 	Name    string `json:"name"`
 	Subject string `json:"subject,omitempty"` // the member; "" for the quorum

@@ -22,13 +22,13 @@ type Job struct {
 	// DroppedAt is when a firing was last added to Displaced, in Unix ms.
 	DroppedAt int64 `json:"dropped_at,omitempty"`
 
-	// Displaced lists the firings that never ran, oldest first. Version 8.
+	// Displaced lists the firings that never ran, oldest first. Since version 8.
 	Displaced []Displaced `json:"displaced,omitempty"`
 
 	Lost      LostLog `json:"lost,omitzero"`        // version 7
-	LostSince int64   `json:"lost_since,omitempty"` // Unix ms: start of the gap in the log; 0: unknown. Version 8
+	LostSince int64   `json:"lost_since,omitempty"` // Unix ms: start of the gap in the log; 0: unknown. Since version 8
 	// Unproven is set if the job continues although the chain has not proved that it did not run during the gap. When
-	// it succeeds, the jobs that follow it are marked as possible repeats [J6]. Version 10.
+	// it succeeds, the jobs that follow it are marked as possible repeats [J6]. Since version 10.
 	Unproven bool `json:"unproven,omitempty"`
 
 	Firing *Firing `json:"firing,omitempty"` // the run in progress

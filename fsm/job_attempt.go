@@ -67,7 +67,7 @@ type ReportAttempt struct {
 	// BlockTime is that block's timestamp in Unix ms. JobSchedule.After counts from this time, not from finality.
 	BlockTime int64 `json:"block_time,omitempty"`
 	// Works is set with EndLater if the chain or the program itself asked for the retry. That shows the job works, and
-	// clears earlier failures. Version 7.
+	// clears earlier failures. Since version 7.
 	Works bool `json:"works,omitempty"`
 }
 

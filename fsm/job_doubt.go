@@ -110,7 +110,8 @@ func (s *State) markPossibleRepeats(e Entry, lost Unrecorded) {
 	}
 }
 
-// BoundLostLog sets LostLog.Head, a block newer than the lost log, for a job with a block-based schedule. Version 7.
+// BoundLostLog sets LostLog.Head, a block newer than the lost log, for a job with a block-based schedule.
+// Since version 7.
 type BoundLostLog struct {
 	ID   string  `json:"id"`
 	Lost LostLog `json:"lost"`
@@ -132,7 +133,7 @@ func (c BoundLostLog) apply(s *State, _ Entry) error {
 }
 
 // SettleFiring is the operator's decision on a firing whose outcome is unknown. Unless Done is set, the firing
-// continues and may sign its action again. Version 7.
+// continues and may sign its action again. Since version 7.
 type SettleFiring struct {
 	ID     string `json:"id"`
 	Firing uint64 `json:"firing"`

@@ -19,11 +19,11 @@ type Trigger struct {
 	Kind    TriggerKind `json:"kind"`
 	Index   uint64      `json:"index,omitempty"`   // log index of the entry that queued it
 	At      int64       `json:"at"`                // Unix ms: when it was due or queued
-	Block   uint32      `json:"block,omitempty"`   // the due block, or the block of the followed job's result
-	Subject string      `json:"subject,omitempty"` // the event's subject, or the name of the item or followed job
+	Block   uint32      `json:"block,omitempty"`   // the due block, or JobResult.Block of the job this one follows
+	Subject string      `json:"subject,omitempty"` // the event's subject, the item's name, or the job this one follows
 	First   uint32      `json:"first,omitempty"`   // the blocks to process
 	Last    uint32      `json:"last,omitempty"`
-	// MayRepeat is set if it may have fired in a part of the log that was lost [J6]. Version 7.
+	// MayRepeat is set if it may have fired in a part of the log that was lost [J6]. Since version 7.
 	MayRepeat bool `json:"may_repeat,omitempty"`
 }
 
@@ -35,14 +35,15 @@ type Firing struct {
 	Pieces   []Piece      `json:"pieces"`
 	Attempts int          `json:"attempts,omitempty"` // started so far
 	Text     string       `json:"text,omitempty"`     // the last message or error
-	Failed   bool         `json:"failed,omitempty"`   // a piece is out of retries; the firing ends once no attempt runs
+	Failed   bool         `json:"failed,omitempty"`   // a piece is out of retries; the firing ends after running attempts
 	Tx       *Transaction `json:"tx,omitempty"`       // signed, and neither irreversible nor expired yet
 
-	// Version 7.
+	// Since version 7.
 	Doubt   string `json:"doubt,omitempty"`   // why its action may have taken effect; nothing is signed while it is set
 	Settled bool   `json:"settled,omitempty"` // the operator confirmed that the action had no effect
 
-	// Marked is the index at which the action was last marked as a possible repeat while in progress [J6]. Version 9.
+	// Marked is the log index of the last entry that flagged this firing, after it had started, as possibly repeating
+	// an action that is missing from the log [J6]. Since version 9.
 	Marked uint64 `json:"marked,omitempty"`
 }
 
@@ -94,7 +95,7 @@ const (
 	JobSkipped  JobOutcome = "skipped"
 	JobCanceled JobOutcome = "canceled"
 	JobUnknown  JobOutcome = "unknown"  // abandoned while its transaction was unresolved
-	JobUnneeded JobOutcome = "unneeded" // the program of an action found nothing to do. Version 7
+	JobUnneeded JobOutcome = "unneeded" // the program of an action found nothing to do. Since version 7
 )
 
 // JobResult is the record of a finished firing. Its keys are short because a snapshot holds up to 512 of them.
@@ -136,7 +137,7 @@ type FireJob struct {
 	Skip string  `json:"skip,omitempty"` // why nothing is started
 	On   *Runner `json:"on,omitempty"`   // starts the first attempt immediately
 
-	// Displaced counts the due times, starting at Due, that were skipped because the job had to wait. Version 8.
+	// Displaced counts the due times, starting at Due, that were skipped because the job had to wait. Since version 8.
 	Displaced uint64 `json:"displaced,omitempty"`
 }
 
@@ -147,7 +148,8 @@ type CancelFiring struct {
 	Item    string     `json:"item,omitempty"` // identifies a removal, which has no firing number
 	Outcome JobOutcome `json:"outcome"`        // anything but done; unknown if and only if a transaction is unresolved
 	Reason  string     `json:"reason"`
-	// InDoubt skips a firing for which Job.DoubtExpires is true. An operator's decision takes precedence. Version 10.
+	// InDoubt skips a firing for which Job.DoubtExpires is true. An operator's decision takes precedence.
+	// Since version 10.
 	InDoubt bool `json:"in_doubt,omitempty"`
 }
 
@@ -194,14 +196,14 @@ func (c QueueJob) apply(s *State, e Entry) error {
 	return nil
 }
 
-// queueEvent queues a firing of every job that this history line triggers. This happens in the same entry, so a leader
+// queueEvent queues a firing of every job that this history event triggers. This happens in the same entry, so a leader
 // change cannot lose or repeat it.
 func (s *State) queueEvent(line Event) {
 	t := Trigger{Kind: TriggerEvent, Index: line.Index, At: line.At, Subject: jobText(line.Subject, maxOlderText)}
 	s.queueAll(t, func(when JobSchedule) bool { return when.On == line.Kind })
 }
 
-// queueAll queues a trigger for every enabled job whose schedule waits for it.
+// queueAll queues a trigger for every enabled job whose schedule matches.
 func (s *State) queueAll(t Trigger, waits func(JobSchedule) bool) {
 	for _, j := range s.Jobs {
 		switch {
@@ -238,7 +240,8 @@ func (c FireJob) apply(s *State, e Entry) error {
 	j.Firing = &Firing{Trigger: t, Started: e.At, Text: c.Skip}
 	s.displace(&j, e.At, t, c.Displaced)
 	canProve := j.NeedsProof() && s.useVersion(proofSince)
-	if canProve && j.Spec.When.After != 0 { // the next firing needs proof [J6] too, unless this one gets it
+	// Until this firing is cleared to sign (clearMark), the next one also counts as a possible repeat [J6].
+	if canProve && j.Spec.When.After != 0 {
 		j.Fired = fired
 	}
 	if c.Skip == "" {
@@ -370,7 +373,8 @@ func (c CancelFiring) apply(s *State, e Entry) error {
 	return nil
 }
 
-// endFiring fills in r from the firing and records it. An action that may have taken effect waits instead of failing.
+// endFiring fills in r from the firing and records it. If a failed action may already have taken effect, the firing
+// does not end: it is marked as in doubt and waits for the operator.
 func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 	f := j.Firing
 	// A "failed" outcome would tempt the operator to run it again.
@@ -412,7 +416,7 @@ func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 	s.recordJobHealth(j, e, r.Text)
 }
 
-// recordJobHealth adds a history line when a job starts failing or recovers. Individual results get no line.
+// recordJobHealth adds a history event when a job starts failing or recovers, but not for each result.
 func (s *State) recordJobHealth(j *Job, e Entry, reason string) {
 	switch {
 	case j.Failures == 0 && j.Announced:

@@ -15,7 +15,7 @@ type Continuity struct {
 	Voters map[string]string `json:"voters"` // by member: the manager process that held this log
 }
 
-// ConfirmLog renews State.Continuity. Version 9.
+// ConfirmLog renews State.Continuity. Since version 9.
 type ConfirmLog struct {
 	Previous int64             `json:"previous,omitempty"` // the Continuity.At that it replaces
 	Voters   map[string]string `json:"voters"`

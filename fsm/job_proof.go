@@ -166,11 +166,12 @@ func (s *State) afterLastTransaction(j Job) int64 {
 	return 0
 }
 
-// ClearFiring lets a firing sign, after an attempt has proved from the chain that it is not a repeat. Version 8.
+// ClearFiring lets a firing sign, after an attempt has proved from the chain that it is not a repeat. Since version 8.
 type ClearFiring struct {
 	ID      string `json:"id"`
 	Attempt uint64 `json:"attempt"`
-	// Unproven is set if the contract shows only that a repeat is harmless, not that the action never ran. Version 10.
+	// Unproven is set if the contract shows only that a repeat is harmless, not that the action never ran.
+	// Since version 10.
 	Unproven bool `json:"unproven,omitempty"`
 }
 

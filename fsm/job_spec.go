@@ -44,7 +44,7 @@ type JobSpec struct {
 	Params     string     `json:"params,omitempty"` // JSON, passed to each attempt
 	Range      RangeSpec  `json:"range,omitzero"`
 
-	MoreActions []ActionSpec `json:"more_actions,omitempty"` // after Action, in the same transaction. Version 7
+	MoreActions []ActionSpec `json:"more_actions,omitempty"` // after Action, in the same transaction. Since version 7
 
 	Keep    int64 `json:"keep,omitempty"`    // default lifetime of an Item; 0: forever
 	Removes bool  `json:"removes,omitempty"` // the job itself removes expired items that are not files on a member
@@ -60,7 +60,7 @@ type JobSchedule struct {
 	Blocks  uint32 `json:"blocks,omitempty"`
 	AtBlock uint32 `json:"at_block,omitempty"`
 	On      string `json:"on,omitempty"`      // a kind of Event
-	Follows string `json:"follows,omitempty"` // the job whose successes trigger this one. Version 7
+	Follows string `json:"follows,omitempty"` // the job whose successes trigger this one. Since version 7
 }
 
 // Periodic reports whether each firing has a next due time or block.
@@ -79,7 +79,7 @@ type ActionSpec struct {
 	Data       string   `json:"data,omitempty"`    // JSON; "" if a program supplies it
 	NotYet     []string `json:"not_yet,omitempty"` // error substrings that mean "retry later"
 
-	Cosigners []Signer `json:"cosigners,omitempty"` // additional permissions that authorize it. Version 7
+	Cosigners []Signer `json:"cosigners,omitempty"` // additional permissions that authorize it. Since version 7
 }
 
 // Signer is a permission that authorizes an action, and the file with its key.

@@ -383,19 +383,19 @@ func frozenJobSteps() []step {
 		reportOn(101, ReportAttempt{Cursor: 104, Progress: 9, Items: []Item{{Place: "s3://b/k", First: 101, Last: 104}}}),
 		as(QueueJob{"j", 90, 99}), as(RemoveJob{ID: "j", Force: true}),
 
-		// Version 7.
+		// Since version 7.
 		follower("k", "j"), putJob(cosigned), request, fireJob(), reportOn(0, ReportAttempt{End: EndLater, Works: true}),
 		startPiece(0), reportOn(0, ReportAttempt{End: EndInDoubt, Text: "block 7 has it"}), settle(false), startPiece(0),
 		signTx("c"), settle(true), request, fireJob(), reportOn(0, ReportAttempt{End: EndUnneeded}),
 		as(BoundLostLog{"j", LostLog{Until: 1, Head: 2}}),
 
-		// Version 8.
+		// Since version 8.
 		fireJob(func(c *FireJob) { c.Displaced = 2 }), clearFiring, reportOn(0, ReportAttempt{End: EndUnneeded}),
 
-		// Version 9.
+		// Since version 9.
 		confirmLog(false), request, fireJob(), confirmLog(true), clearFiring, failPiece(0), as(ConfirmLog{}),
 
-		// Version 10.
+		// Since version 10.
 		startPiece(0), clearByContract, signTx("d"), succeed, fireJob(), skipDoubt, doubt, skipDoubt,
 		fireJob(), clearByContract,
 	)

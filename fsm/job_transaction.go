@@ -11,7 +11,7 @@ type Transaction struct {
 	Expires   int64  `json:"expires"` // Unix ms; no later block can include it
 	LIB       uint32 `json:"lib"`     // its reference block; only later blocks can include it
 
-	Cosignatures []string `json:"cosignatures,omitempty"` // signatures of additional keys. Version 7
+	Cosignatures []string `json:"cosignatures,omitempty"` // signatures of additional keys. Since version 7
 }
 
 // CommitTransaction stores an attempt's transaction. It is refused if the firing already has one.

@@ -42,8 +42,9 @@ type Grant struct {
 	First       chain.Slot `json:"first"`
 	Last        chain.Slot `json:"last"`
 	Reason      string     `json:"reason,omitempty"` // why this member was chosen, for the history
-	Details     Details    `json:"details,omitzero"` // for a failover or takeover: Cause, Lost, Reason. Version 6
-	// Rollback discards the irreversible block in State.Final, since an operator chose a node without it. Version 7.
+	Details     Details    `json:"details,omitzero"` // for a failover or takeover: Cause, Lost, Reason. Since version 6
+	// Rollback discards the irreversible block in State.Final, since an operator chose a node without it.
+	// Since version 7.
 	Rollback bool `json:"rollback,omitempty"`
 }
 
@@ -53,7 +54,7 @@ type Extend struct {
 	Epoch       uint64      `json:"epoch"`
 	Incarnation string      `json:"incarnation"`
 	Last        chain.Slot  `json:"last"`
-	Final       chain.Block `json:"final,omitzero"` // advances State.Final. Version 7
+	Final       chain.Block `json:"final,omitzero"` // advances State.Final. Since version 7
 }
 
 // Release shrinks the lease to what was signed and ends it. Accepted like an extension, with First-1 <= Signed <= Last.
@@ -65,7 +66,7 @@ type Release struct {
 	Signed      chain.Slot  `json:"signed"`
 	Block       chain.Block `json:"block"`
 	Reason      string      `json:"reason,omitempty"`
-	Final       chain.Block `json:"final,omitzero"` // advances State.Final. Version 7
+	Final       chain.Block `json:"final,omitzero"` // advances State.Final. Since version 7
 }
 
 // Transfer is a release and the next grant in one entry: the single commit of a handoff. It is validated as a Release,

@@ -14,8 +14,8 @@ type Member struct {
 	NoFailover  bool   `json:"nofailover,omitempty"`        // never chosen automatically; a planned handoff may name it
 	Witness     bool   `json:"witness,omitempty"`           // only votes; check it with HasNode or MaySign
 	Maintenance bool   `json:"maintenance,omitempty"`       // not a candidate while set
-	Until       int64  `json:"maintenance_until,omitempty"` // Unix ms: when it ends; 0: never. Version 5
-	// Paused means an operator moved production away; the member is not a candidate until resumed. Version 5.
+	Until       int64  `json:"maintenance_until,omitempty"` // Unix ms: when it ends; 0: never. Since version 5
+	// Paused means an operator moved production away; the member is not a candidate until resumed. Since version 5.
 	Paused       bool     `json:"paused,omitempty"`
 	EntryVersion uint32   `json:"entry_version"`            // highest supported, capped at State.VersionInUse
 	Version      string   `json:"version,omitempty"`        // of the roundtable binary
@@ -72,9 +72,10 @@ type SetMember struct {
 	Priority    *int   `json:"priority,omitempty"`
 	NoFailover  *bool  `json:"nofailover,omitempty"`
 	Maintenance *bool  `json:"maintenance,omitempty"`
-	Nonvoter    *bool  `json:"nonvoter,omitempty"`          // version 2; refused for the last member with a vote
-	Until       int64  `json:"maintenance_until,omitempty"` // Unix ms: when maintenance ends; 0: indefinite. Version 5
-	Paused      *bool  `json:"paused,omitempty"`            // version 5
+	Nonvoter    *bool  `json:"nonvoter,omitempty"` // version 2; refused for the last member with a vote
+	// Until: Unix ms: when maintenance ends; 0: indefinite. Since version 5.
+	Until  int64 `json:"maintenance_until,omitempty"`
+	Paused *bool `json:"paused,omitempty"` // version 5
 }
 
 // RemoveMember removes a member. Refused for the holder of an open lease. Ban (version 2) blocks the id until an invite

@@ -132,9 +132,9 @@ type StartOperation struct {
 	Queue    bool     `json:"queue,omitempty"`  // wait for the blocking operation until Deadline instead of being refused; version 3
 	Deadline int64    `json:"deadline"`         // of the first step, Unix ms
 	// Vacant marks a handoff that starts while no member can sign. In that case the lease may already be released, and
-	// the leader moves it (GrantHandoff). Version 6.
+	// the leader moves it (GrantHandoff). Since version 6.
 	Vacant bool `json:"vacant,omitempty"`
-	// Strict means that an operator chose the time limit, so progress does not extend it. Version 7.
+	// Strict means that an operator chose the time limit, so progress does not extend it. Since version 7.
 	Strict bool `json:"strict,omitempty"`
 }
 

@@ -7,7 +7,7 @@ const (
 )
 
 // Plan is a recurring backup operation, due at a time or at a block. One entry fires it and sets the next due time, so
-// that it fires once even if several members believe they are the leader. Version 4.
+// that it fires once even if several members believe they are the leader. Since version 4.
 type Plan struct {
 	ID     string `json:"id"`
 	Name   string `json:"kind"`             // kind of operation: backup, verify or sweep
@@ -22,7 +22,7 @@ type Plan struct {
 	CatchUp  bool  `json:"catch_up,omitempty"` // run a missed firing once, later; otherwise skip it
 	Late     int64 `json:"late,omitempty"`     // ms after which a firing counts as missed; 0: at the next due time
 	Tries    int   `json:"tries,omitempty"`    // maximum retries of a failed operation; 0: see State.PlanRetries
-	NoRetry  bool  `json:"no_retry,omitempty"` // Tries was explicitly set to 0. Version 10
+	NoRetry  bool  `json:"no_retry,omitempty"` // Tries was explicitly set to 0. Since version 10
 	Disabled bool  `json:"disabled,omitempty"`
 
 	// The remaining fields are set by the state machine.
@@ -51,12 +51,12 @@ func (s *State) PlanRetries(p Plan) int {
 }
 
 // PutPlan adds or changes a plan; a changed plan keeps its run history. Due or DueBlock says when it first fires.
-// Version 4.
+// Since version 4.
 type PutPlan struct {
 	Plan Plan `json:"plan"`
 }
 
-// SetPlan enables or disables a plan; the entry sets the next due time. Version 4.
+// SetPlan enables or disables a plan; the entry sets the next due time. Since version 4.
 type SetPlan struct {
 	ID       string `json:"id"`
 	Disabled bool   `json:"disabled"`
@@ -64,14 +64,14 @@ type SetPlan struct {
 	DueBlock uint32 `json:"due_block,omitempty"`
 }
 
-// RemovePlan removes a plan; a running operation continues. Version 4.
+// RemovePlan removes a plan; a running operation continues. Since version 4.
 type RemovePlan struct {
 	ID string `json:"id"`
 }
 
 // FirePlan starts or skips a due operation. Due, DueBlock and Try must match the plan's current values, so that only
 // the first of several proposals takes effect. A retry (Again) or a manual run (Now) leaves the next due time
-// unchanged. Version 4.
+// unchanged. Since version 4.
 type FirePlan struct {
 	ID        string          `json:"id"`
 	Due       int64           `json:"due,omitempty"`
@@ -133,7 +133,7 @@ func (p Plan) check(s *State) error {
 	return s.validateTaskFields(p.Name, t)
 }
 
-// verifiesOneKind reports whether p is a verify plan that is limited to one kind of backup. Version 11.
+// verifiesOneKind reports whether p is a verify plan that is limited to one kind of backup. Since version 11.
 func (p Plan) verifiesOneKind() bool {
 	return p.Name == KindVerify && (p.Task.Copies == CopiesData || p.Task.Copies == CopiesSnapshot)
 }

@@ -9,7 +9,8 @@ import (
 
 const maxHandoffs = 16
 
-// PlannedHandoff is a handoff scheduled for a given time. It blocks nothing until then, and fires once. Version 5.
+// PlannedHandoff is a handoff scheduled for a given time. It blocks nothing until then, and fires once.
+// Since version 5.
 type PlannedHandoff struct {
 	To    string `json:"to,omitempty"` // "" means the best standby at that time
 	When  string `json:"when"`         // as in Handoff
@@ -19,13 +20,13 @@ type PlannedHandoff struct {
 }
 
 // PlanHandoff adds a planned handoff, whose id is derived from this entry's index (see HandoffID). Like other plans, it
-// is removed by RemovePlan. Version 5.
+// is removed by RemovePlan. Since version 5.
 type PlanHandoff struct {
 	Handoff PlannedHandoff `json:"handoff"`
 }
 
 // FireHandoff starts or skips a planned handoff and removes the plan, so only the first of several proposals takes
-// effect. If the operation is refused, the plan remains. Version 5.
+// effect. If the operation is refused, the plan remains. Since version 5.
 type FireHandoff struct {
 	ID    string          `json:"id"`
 	Skip  string          `json:"skip,omitempty"` // why nothing is started

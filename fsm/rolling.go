@@ -8,7 +8,7 @@ import (
 )
 
 // The kinds of rolling operations. They handle the members' nodes one at a time; the holder's comes last, after a handoff.
-// Version 3.
+// Since version 3.
 const (
 	KindRestart = "restart" // stop and start
 	KindUpgrade = "upgrade" // with a different version of nodeos
@@ -45,16 +45,17 @@ const (
 	maxPartText = 200 // bytes of a part's text
 )
 
-// Roll is the request and progress of a rolling operation. Version 3.
+// Roll is the request and progress of a rolling operation. Since version 3.
 type Roll struct {
 	Members  []string          `json:"members,omitempty"` // members to handle; a request defaults to all with a node
 	Limit    int64             `json:"limit"`             // ms per member, from stopping to the health check
 	Upgrade  *Upgrade          `json:"upgrade,omitempty"`
 	Configs  map[string]string `json:"configs,omitempty"`   // of a rollout: configuration hash for each member
 	TakeOver bool              `json:"take_over,omitempty"` // the member restarted last becomes the producer
-	// OnEvidence makes a failed rollout mark a configuration as refused only if there is evidence against it. Version 8.
+	// OnEvidence makes a failed rollout mark a configuration as refused only if there is evidence against it.
+	// Since version 8.
 	OnEvidence bool `json:"on_evidence,omitempty"`
-	// Downtime lets the operation stop the cluster's only node, even if it holds the lease. Version 8.
+	// Downtime lets the operation stop the cluster's only node, even if it holds the lease. Since version 8.
 	Downtime bool `json:"downtime,omitempty"`
 
 	// The remaining fields are set by the state machine.
@@ -67,10 +68,13 @@ type Roll struct {
 	Cancel bool            `json:"cancel,omitempty"` // an operator asked to stop after the current member
 	// Overlaid is the revision of the cluster-wide config.ini overlay (Cluster.Overlaid) at the start of a rollout, if
 	// the rollout applies that revision.
-	Overlaid  uint64            `json:"overlaid,omitempty"`
-	Crashed   map[string]string `json:"crashed,omitempty"`   // finished members whose nodes crashed later, and how. Version 9
-	Discarded uint64            `json:"discarded,omitempty"` // index at which a failure reverted the overlay. Version 9
-	Verdict   *Verdict          `json:"verdict,omitempty"`   // why the change proved unstable (see Trial). Version 10
+	Overlaid uint64 `json:"overlaid,omitempty"`
+	// Crashed: finished members whose nodes crashed later, and how. Since version 9.
+	Crashed map[string]string `json:"crashed,omitempty"`
+	// Discarded: index at which a failure reverted the overlay. Since version 9.
+	Discarded uint64 `json:"discarded,omitempty"`
+	// Verdict: why the change proved unstable (see Trial). Since version 10.
+	Verdict *Verdict `json:"verdict,omitempty"`
 }
 
 // Upgrade selects the version, the time and how failures are handled.
@@ -103,8 +107,9 @@ type Part struct {
 	Text        string `json:"text,omitempty"`    // progress or result
 	Ended       int64  `json:"ended,omitempty"`   // Unix ms; 0: running
 	Fault       string `json:"fault,omitempty"`   // why it failed
-	Summary     string `json:"summary,omitempty"` // Fault without its hint and the node's output, if it has them. Version 6
-	Cause       Cause  `json:"cause,omitempty"`   // typed form of Text; read it with Part.Has. Version 6
+	// Summary: Fault without its hint and the node's output, if it has them. Since version 6.
+	Summary string `json:"summary,omitempty"`
+	Cause   Cause  `json:"cause,omitempty"` // typed form of Text; read it with Part.Has. Since version 6
 }
 
 // Rolling reports whether o is a rolling operation.

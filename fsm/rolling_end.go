@@ -6,7 +6,7 @@ import (
 	"roundtable/internal/feature/opstep"
 )
 
-// ReportOperation reports a member's progress in the current step, or its result. Version 3.
+// ReportOperation reports a member's progress in the current step, or its result. Since version 3.
 type ReportOperation struct {
 	ID          uint64 `json:"id"`
 	Number      int    `json:"number"`
@@ -27,12 +27,12 @@ type ReportOperation struct {
 }
 
 // CancelOperation ends a rolling operation immediately if no node is stopped, otherwise after the current member.
-// Without EndBy, it is refused during a rollback or after a hard fork has been armed. Version 3.
+// Without EndBy, it is refused during a rollback or after a hard fork has been armed. Since version 3.
 type CancelOperation struct {
 	ID     uint64 `json:"id"`
 	Reason string `json:"reason,omitempty"`
 	// EndBy is when the leader ends the operation even if a member has not finished, in Unix ms. If it is set, the
-	// cancellation is accepted at any step. Version 8.
+	// cancellation is accepted at any step. Since version 8.
 	EndBy int64 `json:"end_by,omitempty"`
 }
 

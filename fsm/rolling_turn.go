@@ -53,7 +53,7 @@ func disruptive(kind, step string) bool {
 // TurnOperation advances a rolling operation to its next step. Accepted iff Number is the current step's number, Step
 // may follow it, and the current step is over or past its deadline. A failed or late step can only be followed by the
 // rollback. A step that stops a node is refused for the holder of the open lease and during a handoff. The first
-// disruptive step is refused while another disruptive operation runs. Version 3.
+// disruptive step is refused while another disruptive operation runs. Since version 3.
 type TurnOperation struct {
 	ID       uint64   `json:"id"`
 	Number   int      `json:"number"`
@@ -61,7 +61,8 @@ type TurnOperation struct {
 	Members  []string `json:"members,omitempty"` // members that perform the step; empty means the leader
 	Deadline int64    `json:"deadline"`          // Unix ms
 	Fault    string   `json:"fault,omitempty"`   // why it rolls back; set for StepUndo and a StepHandOver before it
-	Why      string   `json:"why,omitempty"`     // why a task's member was chosen; set on its first step. Version 4
+	// Why: why a task's member was chosen; set on its first step. Since version 4.
+	Why string `json:"why,omitempty"`
 }
 
 func (TurnOperation) Kind() string { return "operation.turn" }

@@ -30,9 +30,9 @@ type Round struct {
 	Producers map[string]ProducerRound `json:"producers"`       // our producers only
 	Window    uint64                   `json:"window"`          // window number (slot/12) that this was committed for
 	Windows   []Window                 `json:"windows"`         // finished windows of ours, oldest first, bounded
-	Hours     []Hour                   `json:"hours,omitempty"` // hourly totals, oldest first, bounded. Version 5
+	Hours     []Hour                   `json:"hours,omitempty"` // hourly totals, oldest first, bounded. Since version 5
 
-	// Version 6:
+	// Since version 6:
 	Final   []chain.Slot `json:"final,omitempty"`   // first slots of the Windows whose counts are final
 	Gaps    []Gap        `json:"gaps,omitempty"`    // ranges missing from Hours, oldest first, bounded
 	Skipped chain.Slot   `json:"skipped,omitempty"` // end of the newest gap, even if that has been filled
@@ -51,7 +51,7 @@ type Window struct {
 	Due      int        `json:"due"`    // slots; fewer than 12 if the cluster did not see the whole window
 	Signed   int        `json:"signed"` // blocks of the window in the chain
 	Missed   int        `json:"missed"`
-	Slots    string     `json:"slots,omitempty"` // per slot: s signed, m missed, . not ours or unknown. Version 5
+	Slots    string     `json:"slots,omitempty"` // per slot: s signed, m missed, . not ours or unknown. Since version 5
 }
 
 // Hour sums the slots of our windows that began in one hour.

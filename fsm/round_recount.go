@@ -23,17 +23,18 @@ func (g Gap) isValid() bool {
 }
 
 // SettleWindow stores a window's final result from the irreversible chain. It replaces the first count, which may have
-// come from an abandoned fork. Version 6.
+// come from an abandoned fork. Since version 6.
 type SettleWindow struct {
 	Window Window `json:"window"`
 }
 
-// NoteGap records that some of our windows passed uncounted, so the totals are not mistaken for complete. Version 6.
+// NoteGap records that some of our windows passed uncounted, so the totals are not mistaken for complete.
+// Since version 6.
 type NoteGap struct {
 	Gap Gap `json:"gap"`
 }
 
-// FillGap adds a member's local slot counts for all or part of a gap to the totals. Version 6.
+// FillGap adds a member's local slot counts for all or part of a gap to the totals. Since version 6.
 type FillGap struct {
 	Gap   Gap    `json:"gap"`
 	Hours []Hour `json:"hours"`

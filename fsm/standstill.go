@@ -4,7 +4,7 @@ package fsm
 const standstillTTL = 15_000
 
 // Standstill is a member's turn to write a local chain snapshot, during which its node processes no blocks. Only one
-// member has a turn at a time, and no turn begins while an operation needs the nodes. Version 7.
+// member has a turn at a time, and no turn begins while an operation needs the nodes. Since version 7.
 type Standstill struct {
 	Member string `json:"member"`
 	Since  int64  `json:"since"`            // Unix ms
@@ -18,7 +18,7 @@ func (t Standstill) Active(at int64) bool {
 	return !t.Ended && at < t.Until && t.Until-at <= 2*standstillTTL
 }
 
-// SetStandstill begins, renews or ends its proposer's turn. Version 7.
+// SetStandstill begins, renews or ends its proposer's turn. Since version 7.
 type SetStandstill struct {
 	Halted bool `json:"halted,omitempty"`
 	End    bool `json:"end,omitempty"`

@@ -1,6 +1,6 @@
 package fsm
 
-// The kinds of backup operations. Each is performed by one member. Version 4.
+// The kinds of backup operations. Each is performed by one member. Since version 4.
 const (
 	KindBackup  = "backup"
 	KindRestore = "restore" // of one member's node
@@ -36,7 +36,7 @@ const maxKeep = 100 * 365 * 24 * MaxStep
 // autoRestoreInterval is the minimum time between automatic restores of a member's node, in ms.
 const autoRestoreInterval = 3_600_000
 
-// Task is the request for a backup operation. Version 4.
+// Task is the request for a backup operation. Since version 4.
 type Task struct {
 	Member     string   `json:"member,omitempty"` // who runs it; if empty, the leader chooses. A restore needs it
 	Repository string   `json:"repository,omitempty"`
@@ -49,17 +49,18 @@ type Task struct {
 	Avoid      []string `json:"avoid,omitempty"`   // members to choose last, because they failed before
 	Keep       int64    `json:"keep,omitempty"`    // for a backup: lifetime in ms from its end; 0: left to retention
 	Limit      int64    `json:"limit"`             // ms that a step may take
-	// Prompt exempts an automatic restore from the hourly limit, up to maxPromptRestores a day. Version 8.
+	// Prompt exempts an automatic restore from the hourly limit, up to maxPromptRestores a day. Since version 8.
 	Prompt bool `json:"prompt,omitempty"`
-	// Downtime lets the operation stop the cluster's only node, even if it holds the lease. Version 8.
+	// Downtime lets the operation stop the cluster's only node, even if it holds the lease. Since version 8.
 	Downtime bool `json:"downtime,omitempty"`
 	// ReplaceHistory makes a restore replace the node's logs even if the backup is a snapshot that matches them.
-	// Version 9.
+	// Since version 9.
 	ReplaceHistory bool `json:"replace_history,omitempty"`
-	// KeepHistory makes a restore fail if the node's logs no longer cover the backup once it is fetched. Version 9.
+	// KeepHistory makes a restore fail if the node's logs no longer cover the backup once it is fetched.
+	// Since version 9.
 	KeepHistory bool `json:"keep_history,omitempty"`
 	// Given makes a restore use an operator-supplied chain snapshot instead of a repository. Backup holds its id; only
-	// Member knows its file or URL. Version 10.
+	// Member knows its file or URL. Since version 10.
 	Given bool `json:"given,omitempty"`
 
 	// The remaining fields are set by the state machine.

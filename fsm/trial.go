@@ -6,7 +6,7 @@ import "slices"
 const trialSince = 10
 
 // Trial is an upgrade or reconfiguration that has yet to prove stable on a member's node. It begins when the member
-// finishes its step. A rollback restores the previous trial. Version 10.
+// finishes its step. A rollback restores the previous trial. Since version 10.
 type Trial struct {
 	Operation uint64 `json:"operation"` // the operation that made the change; 0 if nothing is on trial
 	Since     int64  `json:"since"`     // Unix ms at which the member's step began
@@ -18,7 +18,7 @@ type Trial struct {
 	Failed bool `json:"failed,omitempty"` // failed on this or another node; the member is now a last choice as holder
 }
 
-// EndTrial records that a member's trial is over. Version 10.
+// EndTrial records that a member's trial is over. Since version 10.
 type EndTrial struct {
 	Member    string `json:"member"`
 	Operation uint64 `json:"operation"`
@@ -35,7 +35,7 @@ func (c EndTrial) apply(s *State, _ Entry) error {
 	return nil
 }
 
-// Verdict says which node failed its trial, and why. Version 10.
+// Verdict says which node failed its trial, and why. Since version 10.
 type Verdict struct {
 	Member string `json:"member"`
 	Reason string `json:"reason"`
@@ -43,7 +43,7 @@ type Verdict struct {
 
 // FailTrial records a verdict in the running operation that waited for the trial. It marks every member's trial as
 // failed, because the change may span several operations, but skips the members that this operation has yet to handle.
-// Version 10.
+// Since version 10.
 type FailTrial struct {
 	ID      uint64  `json:"id"`
 	Verdict Verdict `json:"verdict"`

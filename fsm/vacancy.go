@@ -3,7 +3,7 @@ package fsm
 // GrantHandoff moves the lease for a handoff whose source cannot transfer it: the holder is dead, cut off, or has
 // released the lease. It is validated as a Grant, so it begins after the current range and takes no slot from the
 // holder [S3]. The handoff must name this target and must not have transferred yet; the same commit moves it to its
-// start step. Version 6.
+// start step. Since version 6.
 type GrantHandoff struct {
 	Grant     Grant  `json:"grant"`
 	Operation uint64 `json:"operation"`

@@ -11,7 +11,7 @@ const (
 )
 
 // Yielded records that a node outside the cluster produces for our account. Until a Reclaim, every lease ends before
-// From. Version 5.
+// From. Since version 5.
 type Yielded struct {
 	From   chain.Slot `json:"from"` // the first slot that the other node may sign
 	Index  uint64     `json:"index"`
@@ -22,7 +22,7 @@ type Yielded struct {
 }
 
 // Yield gives production to a node outside the cluster. That node begins at From, or after the current lease if that
-// ends later. Repeating it changes nothing. Version 5.
+// ends later. Repeating it changes nothing. Since version 5.
 type Yield struct {
 	From   chain.Slot `json:"from"`
 	Reason string     `json:"reason,omitempty"`
@@ -30,7 +30,7 @@ type Yield struct {
 
 // Reclaim takes production back, once an operator has confirmed that the other node is stopped. It also grants the lease,
 // unless a member still holds it. Yield must equal Yielded.Index, so that a delayed Reclaim cannot end a later yield.
-// Version 5.
+// Since version 5.
 type Reclaim struct {
 	Yield uint64 `json:"yield"`
 	Grant *Grant `json:"grant,omitempty"`
