@@ -23,7 +23,8 @@ import (
 	"roundtable/node"
 )
 
-// attempt records the last run of init. It is stored in a marker file, which exists until the member is first ready.
+// attempt records the last run of init. It is stored in a marker file, which is removed when the member becomes ready
+// for the first time.
 type attempt struct {
 	Options  string `json:"options"`  // fingerprint of the options
 	Snapshot string `json:"snapshot"` // a checksum, or a URL
@@ -53,8 +54,8 @@ func updateAttempt(home string, change func(*attempt)) error {
 	return durable.Write(filepath.Join(home, firststart.MarkFile), text)
 }
 
-// installPending creates a home, or recreates the parts affected by corrected options or files. It deletes nothing. The
-// marker is updated last, so that a rerun can finish an interrupted run.
+// installPending creates a home, or recreates the parts affected by options or files that have changed since the last
+// run of init. It deletes nothing. The marker is updated last, so that a rerun can finish an interrupted run.
 func installPending(ctx context.Context, host Host, opts Options, in Inputs, options []byte, stop func() error) error {
 	home := opts.Home
 	last, err := readAttempt(home)
@@ -244,7 +245,8 @@ func resetMembership(home string, last attempt, sameCluster, regenerate bool) er
 	return permitFounding(home, last.Tokens)
 }
 
-// regenerateConfig sets an earlier config.toml aside, and completes the home.
+// regenerateConfig sets an earlier config.toml aside, and runs setup again to write a new one and any other missing
+// files.
 func regenerateConfig(ctx context.Context, host Host, opts Options, options []byte) error {
 	if err := updateAttempt(opts.Home, func(a *attempt) {
 		a.Options, a.Join, a.Founds = "", opts.Join, opts.foundingIdentity()
