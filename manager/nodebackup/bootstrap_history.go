@@ -11,8 +11,8 @@ import (
 	"roundtable/node"
 )
 
-// On a node that keeps a history (see package nodehistory), a [bootstrap] source replaces only the state. If the source
-// is incompatible with the existing logs, the node waits.
+// On a node that keeps history (state history, traces or a relay's full block log; see package nodehistory), a
+// [bootstrap] source replaces only the state. If the source is incompatible with the existing logs, the node waits.
 
 func bootMismatch(l logs, label string) error {
 	return hint.With(&mismatchError{"the " + label, l.History},
@@ -25,17 +25,17 @@ func (s *starter) checkBootBackup(id string) error {
 	if !known {
 		return nil
 	}
-	l, _ := readLogs(s.paths) // on error, all snapshots are incompatible
+	l, _ := readLogs(s.paths) // if the logs cannot be read, no snapshot counts as compatible
 	if b := state.Backups[id]; b.Of.Head != 0 && !l.accepts(b) {
 		return bootMismatch(l, "backup "+id)
 	}
 	return nil
 }
 
-// install installs a source. If the node keeps a history or has lost its state, a compatible snapshot replaces only the
+// install installs a source. If the node keeps history or has lost its state, a compatible snapshot replaces only the
 // state. Otherwise all data is replaced, because the operator may want to move a healthy node off a wrong fork.
 func (s *starter) install(source startplan.Source, data initialData) error {
-	v, _ := s.survey() // on error, all snapshots are incompatible
+	v, _ := s.survey() // if the logs cannot be read, no snapshot counts as compatible
 	l, file := v.logs, describeSnapshot(data.snapshot)
 	fits := data.snapshot != "" && !v.failed.has(v.now, data.snapshot) && l.compatible(file)
 	if l.Kept() && !fits {

@@ -114,8 +114,9 @@ func (d diskSpace) checkStop() error {
 	return d.check(work{needs: []need{{"stopping the node", d.paths.Layout().State, 0}}})
 }
 
-// checkImage checks the free space for a backup's local copy of the data. Cloned files need no space at first, but may
-// grow to their full size, because the node writes to its state while the copy exists.
+// checkImage checks the free space for a backup's local copy of the data. Only copied files count, not hard links.
+// Cloned files need no space at first, but may grow to their full size, because the node writes to its state while the
+// copy exists.
 func (d diskSpace) checkImage(copied int64) error {
 	return d.check(work{needs: []need{{"a local copy", d.paths.Data(), copied}}, optional: true, mayUseSwap: true})
 }

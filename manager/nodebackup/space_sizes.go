@@ -21,7 +21,8 @@ const (
 	modePrivate mapMode = "mapped_private"
 )
 
-// A state is about 4.3 times as large as its snapshot on a mainnet. Large rows make the two nearly equal.
+// Ratios of the chain state's size to its snapshot's size. About 4.3 is typical on a mainnet; the ratio is close to 1
+// if the tables have large rows.
 const (
 	typicalStateRatio = 4.3
 	minStateRatio     = 0.9
@@ -31,14 +32,14 @@ const (
 // stateSize is what is known about the size of the node's state, in bytes.
 type stateSize struct {
 	reported int64 // last reported by nodeos; 0 if never
-	file     int64 // disk usage of the state's file
+	file     int64 // disk usage of the state file, shared_memory.bin
 	mode     mapMode
 	running  bool
 }
 
 func (s stateSize) bytes() int64 { return max(s.reported, s.file) }
 
-// unwritten returns how much nodeos will add to the state's file when it stops.
+// unwritten returns how many bytes of state are only in memory; nodeos adds them to the state file when it stops.
 func (s stateSize) unwritten() int64 {
 	if !s.running || s.mode == modeMapped {
 		return 0
@@ -46,8 +47,8 @@ func (s stateSize) unwritten() int64 {
 	return s.bytes() - s.file
 }
 
-// cached returns how much of an on-disk state nodeos accesses through the page cache, which the kernel counts as
-// available memory.
+// cached returns how many bytes of the state file nodeos accesses through the page cache. The kernel reports that
+// memory as available, although nodeos is using it.
 func (s stateSize) cached() int64 {
 	if s.mode != modeMapped && s.mode != modePrivate {
 		return 0
@@ -55,10 +56,11 @@ func (s stateSize) cached() int64 {
 	return s.bytes() - s.unwritten()
 }
 
-// builtFrom returns the size of the state built from a snapshot, and whether that size is based on a measurement. own
-// is the size of the node's newest snapshot, or 0.
+// builtFrom estimates the size of the state that nodeos would build from a snapshot of the given size. measured is
+// true if the estimate is the node's known state size and is plausible for that snapshot. own is the size of the node's
+// newest snapshot, or 0.
 func (s stateSize) builtFrom(snapshot, own int64) (bytes int64, measured bool) {
-	behind := own > 0 && snapshot > withGrowth(own) // the node's state may be much older
+	behind := own > 0 && snapshot > withGrowth(own) // if so, the node's state may be much older than the snapshot
 	if s.reported == 0 || behind || s.bytes() < times(snapshot, minStateRatio) {
 		return max(s.bytes(), times(snapshot, typicalStateRatio)), false
 	}
