@@ -23,8 +23,8 @@ const (
 	withheldAfter  = 10 * time.Second // shorter withholding, as in a handoff, is not logged
 )
 
-// Heartbeat calls an outside monitor while the cluster is producing and can deliver notifications, so that the monitor
-// raises an alarm when the calls stop.
+// Heartbeat calls an outside monitor while the cluster is known to be producing and can deliver notifications, so that
+// the monitor raises an alarm when the calls stop.
 //
 // Members report the age of their last accepted call. One interval after the newest call, the live member with the
 // lowest ID calls again. The others follow a few seconds apart, unless they hear of a call first.
