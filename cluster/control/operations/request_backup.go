@@ -43,7 +43,7 @@ type RestoreRequest struct {
 // VerifyRequest asks to check a backup.
 type VerifyRequest struct {
 	Backup string
-	Member string // defaults to the standby least needed for production
+	Member string // the member that reads the backup; defaults to the standby least needed for production
 	Trial  bool   // also start a node from it in a scratch folder
 	Limit  time.Duration
 	Queue  time.Duration

@@ -182,7 +182,7 @@ const stopPollInterval = 200 * time.Millisecond
 
 // runExclusive runs work that stops the node, as soon as that is allowed. Meanwhile this member reports itself unfit
 // and no other work may touch the node. It first waits for any earlier operation that is still starting the node.
-// onPoll runs before every wait.
+// After that, onPoll runs only when the stop is found to be blocked, once per check.
 func (c *stepRunner) runExclusive(ctx context.Context, j *stepRun, onPoll func(), work func() error) error {
 	for !c.stopMu.TryLock() {
 		j.report(0, "waits: an earlier operation is still starting the node")

@@ -4,7 +4,7 @@ import (
 	"sync"
 )
 
-// waits stores why operations or plans are waiting, based on this member's last decisions as the leader. Safe for
+// waits stores why operations or plans are waiting, as last determined while this member was the leader. Safe for
 // concurrent use.
 type waits[K comparable] struct {
 	mu   sync.Mutex
@@ -23,12 +23,12 @@ func (w *waits[K]) get(key K) string {
 	return w.text[key]
 }
 
-// OperationReason returns why a rolling or backup operation is waiting, according to this member as the leader; "" if
-// it is not waiting or this member does not lead.
+// OperationReason returns why a rolling or backup operation is waiting. It returns "" if the operation is not waiting
+// or this member is not the leader.
 func (m *Coordinator) OperationReason(id uint64) string { return reason(m, &m.waiting, id) }
 
-// PlanReason returns why a due plan is not firing, or when it is retried, according to this member as the leader; "" if
-// unknown.
+// PlanReason returns why a scheduled plan has not started although it is due, or when it will be retried. It returns
+// "" if the reason is unknown or this member is not the leader.
 func (m *Coordinator) PlanReason(id string) string { return reason(m, &m.plans, id) }
 
 func reason[K comparable](m *Coordinator, reasons *waits[K], key K) string {
