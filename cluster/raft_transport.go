@@ -39,17 +39,22 @@ type transport struct {
 	pace time.Duration             // heartbeat interval; a fraction of a slot
 	node atomic.Pointer[raft.Raft] // nil until raft is created
 	stop <-chan struct{}
-	// rpcs feeds raft's main loop with the network's requests, and with this member's own nomination (election.go).
+	// rpcs feeds raft's main loop with requests from the network, and with the local request that makes this member
+	// start an election (election.go).
 	rpcs chan raft.RPC
 	// election is raft's election timeout.
 	election time.Duration
-	// filling reports whether this member must not vote yet (membership_lost_log.go).
+	// filling reports whether this member started without a log and is still catching up, so it must not vote yet
+	// (membership_lost_log.go).
 	filling func() bool
-	// rejectedBy is a follower whose state says that this member cannot lead (election_step_aside.go); nil: none.
+	// rejectedBy is a follower that refused a heartbeat because it considers this member removed or never made a voter
+	// (election_step_aside.go); nil if there is none.
 	rejectedBy atomic.Pointer[raft.ServerID]
-	// rivalTerm is the term of the last heartbeat that went to raft's main loop, which may hang (raft_heartbeat.go).
+	// rivalTerm is the term of the last heartbeat passed to raft's main loop instead of the fast path. It reveals a
+	// newer leader even while that loop is blocked on the disk (raft_heartbeat.go).
 	rivalTerm atomic.Uint64
-	// check and rivals shield raft from diverged logs (divergence.go).
+	// check detects leaders whose logs have diverged from this member's, and rivals tracks them so that their requests
+	// are refused before they reach raft (divergence.go).
 	check  *historyCheck
 	rivals *rivals
 
