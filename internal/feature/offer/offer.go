@@ -21,7 +21,7 @@ type Offer struct {
 	Retains      uint32 `json:"r,omitempty"` // how many blocks it keeps; 0: all
 }
 
-// Substitute is a member that may answer a request for another one.
+// Substitute is a member that can serve a public API request on behalf of another member.
 type Substitute struct {
 	Address      string // of its public API
 	HasAllBlocks bool   // see HasBlocksOf
@@ -60,7 +60,7 @@ const (
 // defaultOffer is assumed for a member that reports no Offer. Its block range is unknown (see HasBlocksOf).
 var defaultOffer = Offer{Port: 1, Features: Transactions | ReadOnlyTransactions}
 
-// secondBlock is the highest possible first block in the logs of a node that started from genesis.
+// secondBlock is used to recognize complete logs: on a node that started from genesis, they begin at block 1 or 2.
 const secondBlock = 2
 
 // Missing names the first service in o that other lacks, or returns "" if other has them all.
@@ -106,8 +106,9 @@ func (o *Offer) missingBlocks(other *Offer) string {
 // KeepsHistory reports whether the offer includes state history or traces.
 func (o *Offer) KeepsHistory() bool { return o.Features&historyFeatures != 0 }
 
-// lacksArchive reports whether one log has the whole chain and another is known not to, given their first blocks. A log
-// that starts later is not compared: its first block only reflects when the node was set up, and guarantees nothing.
+// lacksArchive reports whether own's log goes back to genesis while other's is known not to. The arguments are the
+// logs' first blocks. If own is later than that, the result is false: it only reflects when the node was set up, and
+// guarantees nothing.
 func lacksArchive(own, other uint32) bool {
 	return own != 0 && own <= secondBlock && other > secondBlock
 }
