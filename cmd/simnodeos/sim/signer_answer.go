@@ -8,8 +8,8 @@ import (
 	"roundtable/node/k1"
 )
 
-// This file turns a signer's response into a signature, or into the exception that nodeos logs for that response in the
-// recording e-signature-provider.
+// This file turns a signer's response into a signature, or into the exception that nodeos logs for that response. The
+// exceptions are copied from logs recorded from a real nodeos (the set named "e-signature-provider").
 
 // read parses the response. Any status other than 404 and 500 counts as success.
 func (p *keosdProvider) read(status int, body string) (string, error) {
@@ -55,7 +55,8 @@ func parseSignatureBody(body string) (string, error) {
 	if _, err := k1.ParseSignature(text); err == nil {
 		return text, nil
 	}
-	if strings.Contains(text, "_") { // only one malformed signature was recorded; reuse its first error entry
+	// The recorded logs cover only one malformed signature with a "_", so its first error entry is used for all.
+	if strings.Contains(text, "_") {
 		return "", newError(8, "out_of_range_exception", "Out of Range", "read datastream of length 6 over by -5",
 			`{"method":"read","len":6,"over":-5}`, site{"datastream.cpp", 6, "throw_datastream_range_error"})
 	}
