@@ -33,7 +33,7 @@ type output struct {
 	size   uint64
 	last   []string // latest stderr lines
 	crash  string   // a Go program's crash message, which precedes its stack traces
-	denial string   // the last error line that the confinement may have caused
+	denial string   // the last line that suggests the sandbox denied access to a file
 	err    error    // why the command must be stopped
 }
 
