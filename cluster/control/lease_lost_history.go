@@ -9,8 +9,9 @@ import (
 	"roundtable/fsm"
 )
 
-// A log restored from a VM snapshot lacks the leases granted since. No grant may overlap them, not even a takeover: an
-// operator can confirm that an outside node has stopped, but cannot override a member that is signing [S15].
+// A log restored from a VM snapshot lacks the leases granted since. A new lease must not overlap those missing leases,
+// even in a takeover: an operator can confirm that an outside node has stopped, but cannot override a member that is
+// signing [S15].
 
 // lostLeaseReason returns why a lease that is missing from the log may still be active, or "".
 func lostLeaseReason(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
