@@ -75,7 +75,7 @@ func TestAnExchangedBackup(t *testing.T) {
 	for name, use := range map[string]func() error{
 		"verify":    func() error { _, err := v.Check(ctx, verify, quiet); return err },
 		"restore":   func() error { return v.Fetch(ctx, restore, quiet) },
-		"bootstrap": func() error { _, _, err := v.starter.bootBackup(ctx, dataID, false); return wrapDamaged(err) },
+		"bootstrap": func() error { _, _, err := v.starter.bootstrapBackup(ctx, dataID, false); return wrapDamaged(err) },
 	} {
 		if err := use(); !errors.Is(err, backup.ErrExchanged) || !errors.Is(err, operations.ErrDamaged) || !strings.Contains(err.Error(), "hint: somebody else has write access") {
 			t.Errorf("%s: %v", name, err)

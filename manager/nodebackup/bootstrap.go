@@ -24,24 +24,24 @@ import (
 	"roundtable/node"
 )
 
-// bootFolder is the subfolder of nodedata.StagingFolder for bootstrap data from an archive or a script. For a backup,
-// the backup's id is appended to the name.
-const bootFolder = "bootstrap"
+// bootstrapFolder is the subfolder of nodedata.StagingFolder for bootstrap data from an archive or a script. For a
+// backup, the backup's id is appended to the name.
+const bootstrapFolder = "bootstrap"
 
 // The initial and maximum delay between bootstrap attempts.
 const (
-	bootRetryDelay    = 2 * time.Second
-	maxBootRetryDelay = 5 * time.Minute
+	bootstrapRetryDelay    = 2 * time.Second
+	maxBootstrapRetryDelay = 5 * time.Minute
 )
 
-// bootRecord is HOME/backup/bootstrap.json: the bootstrap sources that the node has successfully started from.
-type bootRecord struct {
+// bootstrapRecord is HOME/backup/bootstrap.json: the bootstrap sources that the node has successfully started from.
+type bootstrapRecord struct {
 	Applied []string `json:"applied"`
 }
 
-const bootRecordFile = "bootstrap.json"
+const bootstrapRecordFile = "bootstrap.json"
 
-func (s *starter) bootPath() string { return s.paths.Journal(bootRecordFile) }
+func (s *starter) bootstrapPath() string { return s.paths.Journal(bootstrapRecordFile) }
 
 // readJSON reads a file into v. A missing file leaves v unchanged.
 func readJSON(path string, v any) error {
@@ -58,7 +58,7 @@ func readJSON(path string, v any) error {
 	return nil
 }
 
-func readBootRecord(path string) (b bootRecord, err error) {
+func readBootstrapRecord(path string) (b bootstrapRecord, err error) {
 	err = readJSON(path, &b)
 	if errors.Is(err, fs.ErrPermission) {
 		return b, hint.With(err, "the home's owner must be able to read this file")
@@ -67,15 +67,15 @@ func readBootRecord(path string) (b bootRecord, err error) {
 		"this file; otherwise they will replace the node's data again")
 }
 
-// markBootApplied records that the node started successfully from a source, so that it is not applied again.
-func (s *starter) markBootApplied(label string) error {
-	b, err := readBootRecord(s.bootPath())
+// markBootstrapApplied records that the node started successfully from a source, so that it is not applied again.
+func (s *starter) markBootstrapApplied(label string) error {
+	b, err := readBootstrapRecord(s.bootstrapPath())
 	if err != nil || slices.Contains(b.Applied, label) {
 		return err
 	}
 	b.Applied = append(b.Applied, label)
 	text, _ := json.MarshalIndent(b, "", "  ") // cannot fail
-	if err := durable.Write(s.bootPath(), append(text, '\n')); err != nil {
+	if err := durable.Write(s.bootstrapPath(), append(text, '\n')); err != nil {
 		return err
 	}
 	s.step("note the bootstrap")
@@ -93,8 +93,8 @@ func sourceLabel(b config.Bootstrap) string {
 	return ""
 }
 
-// bootLabel is the label under which a source is recorded; "" if it cannot be derived from the configuration.
-func bootLabel(source startplan.Source, b config.Bootstrap) string {
+// bootstrapLabel is the label under which a source is recorded; "" if it cannot be derived from the configuration.
+func bootstrapLabel(source startplan.Source, b config.Bootstrap) string {
 	switch source {
 	case startplan.Named:
 		return sourceLabel(b)
@@ -115,12 +115,12 @@ func (s *starter) wantsBootstrap() bool {
 	if v.bootstrap == (config.Bootstrap{}) || s.missingMountReason() != "" {
 		return false
 	}
-	f := v.bootFacts()
+	f := v.bootstrapFacts()
 	if swap, unsettled := s.data.Unsettled(); unsettled { // a source is already installed, so continue with it
 		f.State, unreadable = startplan.Good, nil
 		f.Initial.New = f.Initial.New && (swap.Operation != 0 || swap.Backup != sourceLabel(v.bootstrap))
 	}
-	if _, err := readBootRecord(s.bootPath()); err != nil {
+	if _, err := readBootstrapRecord(s.bootstrapPath()); err != nil {
 		s.log.Warn("cannot tell whether [bootstrap] has been applied", logkey.Err, err)
 		f.Initial.New = false // it may have been applied long ago, so a node that has data keeps it
 	}
@@ -143,7 +143,7 @@ func (s *starter) serveBootstraps(ctx context.Context) {
 	if s.startBlocked() && errors.Is(s.node.Supervisor.Stop(ctx), node.ErrClosed) || ctx.Err() != nil {
 		return
 	}
-	tick := time.NewTicker(s.bootRetryDelay)
+	tick := time.NewTicker(s.bootstrapRetryDelay)
 	defer tick.Stop()
 	var tried config.Bootstrap
 	var triedAt time.Time
@@ -163,7 +163,7 @@ func (s *starter) serveBootstraps(ctx context.Context) {
 		}
 		// Only a bootstrap from bootstrap.latest can finish without finding any data, so only that one is retried after
 		// a delay.
-		due := !b.Latest || b != tried || s.now().Sub(triedAt) > maxBootRetryDelay
+		due := !b.Latest || b != tried || s.now().Sub(triedAt) > maxBootstrapRetryDelay
 		wanted = s.startBlocked() || heldForData(st) && due && s.wantsBootstrap()
 	}
 }
@@ -195,14 +195,14 @@ func (s *starter) stopIfWithdrawn(ctx context.Context, b config.Bootstrap) {
 // attempt.
 func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 	reported, began := "", s.now()
-	pauses := backoff.Backoff{First: s.bootRetryDelay, Max: maxBootRetryDelay}
+	pauses := backoff.Backoff{First: s.bootstrapRetryDelay, Max: maxBootstrapRetryDelay}
 	for {
 		tried := s.cfg().Bootstrap
-		err := s.boot(ctx)
+		err := s.tryBootstrap(ctx)
 		if ctx.Err() != nil {
 			return tried
 		}
-		s.recordBootMismatch(err)
+		s.recordBootstrapMismatch(err)
 		if err == nil {
 			s.blockStart("")
 			s.node.Changing.Lock()
@@ -225,19 +225,20 @@ func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 			reported = text
 			s.alarm("bootstrap", fsm.CauseNodeNotStarted, "the node is not started: "+text)
 		}
-		for ; pause > 0 && s.cfg().Bootstrap == tried; pause -= s.bootRetryDelay { // a configuration change cuts the wait short
-			if clock.Sleep(ctx, min(pause, s.bootRetryDelay)) != nil {
+		// A configuration change cuts the wait short.
+		for ; pause > 0 && s.cfg().Bootstrap == tried; pause -= s.bootstrapRetryDelay {
+			if clock.Sleep(ctx, min(pause, s.bootstrapRetryDelay)) != nil {
 				return tried
 			}
 		}
 	}
 }
 
-// boot installs the best data source, if it comes from [bootstrap].
-func (s *starter) boot(ctx context.Context) error {
+// tryBootstrap installs the best data source, if it comes from [bootstrap].
+func (s *starter) tryBootstrap(ctx context.Context) error {
 	s.node.Changing.Lock()
 	defer s.node.Changing.Unlock()
-	if _, err := readBootRecord(s.bootPath()); err != nil {
+	if _, err := readBootstrapRecord(s.bootstrapPath()); err != nil {
 		return err
 	}
 	// Commit or roll back a pending bootstrap whose source is no longer configured.
@@ -257,17 +258,17 @@ func (s *starter) boot(ctx context.Context) error {
 	if err = cmp.Or(ctx.Err(), err); err != nil {
 		return err
 	}
-	return s.bootFrom(ctx, v)
+	return s.bootstrapFrom(ctx, v)
 }
 
-func (s *starter) bootFrom(ctx context.Context, v survey) error {
-	plan := startplan.Choose(v.bootFacts())
+func (s *starter) bootstrapFrom(ctx context.Context, v survey) error {
+	plan := startplan.Choose(v.bootstrapFacts())
 	if plan.Source.IsBootstrap() {
 		data, err := s.fetchInitial(ctx, plan.Source, v.bootstrap)
 		if errors.Is(err, errNoLatest) {
 			s.log.Info("there is no chain snapshot in the repository yet", "repository", s.repository())
 			v.bootstrap.Latest, v.bootstrap.Backup, v.bootstrap.Snapshot = false, "", ""
-			return s.bootFrom(ctx, v)
+			return s.bootstrapFrom(ctx, v)
 		}
 		own, better := v.betterThanFetched(data, err)
 		switch {
@@ -299,7 +300,7 @@ func (s *starter) bootFrom(ctx context.Context, v survey) error {
 // betterThanFetched reconsiders a source that was fetched only because it might be newer than the node's own snapshots.
 // It picks a local snapshot if the source turns out to be older, or could not be fetched.
 func (v survey) betterThanFetched(data initialData, failure error) (own startplan.Plan, better bool) {
-	f := v.bootFacts()
+	f := v.bootstrapFacts()
 	f.Initial.Made, f.Backup = time.Time{}, startplan.Backup{}
 	own = startplan.Choose(f)
 	if own.Source != startplan.LocalSnapshot || own.Snapshot.Path == v.bootstrap.Snapshot {

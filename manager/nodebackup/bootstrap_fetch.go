@@ -35,22 +35,22 @@ var errNoLatest = errors.New("the repository has no chain snapshot")
 func (s *starter) fetchInitial(
 	ctx context.Context, source startplan.Source, b config.Bootstrap,
 ) (data initialData, err error) {
-	data.label = bootLabel(source, b)
-	staging := s.paths.Data(nodedata.StagingFolder, bootFolder)
+	data.label = bootstrapLabel(source, b)
+	staging := s.paths.Data(nodedata.StagingFolder, bootstrapFolder)
 	switch id := cmp.Or(b.Backup, b.Snapshot); {
 	case source == startplan.Named && b.Backup == "" && b.SnapshotFile():
 		data.snapshot, err = s.unpacker.chainSnapshot(ctx, b)
 	case source == startplan.Named:
-		if err := s.checkBootBackup(id); err != nil {
+		if err := s.checkBootstrapBackup(id); err != nil {
 			return data, err
 		}
-		data.staging, data.snapshot, err = s.bootBackup(ctx, id, b.Backup == "")
+		data.staging, data.snapshot, err = s.bootstrapBackup(ctx, id, b.Backup == "")
 	case source == startplan.Latest:
 		if id, err = s.latest(ctx); err != nil || id == "" {
 			return data, cmp.Or(err, errNoLatest)
 		}
 		data.label = "chain snapshot " + id
-		data.staging, data.snapshot, err = s.bootBackup(ctx, id, true)
+		data.staging, data.snapshot, err = s.bootstrapBackup(ctx, id, true)
 	case source == startplan.Archive:
 		data.staging, err = s.unpacker.archive(ctx, b, staging)
 	case source == startplan.Script:
@@ -75,9 +75,9 @@ func (s *starter) chain() (string, error) {
 	return state.Cluster.ChainID, nil
 }
 
-// bootBackup fetches a backup from the default repository. It needs the cluster's state for the manifest's checksum;
-// for a backup that is not in the catalog, it trusts the repository.
-func (s *starter) bootBackup(ctx context.Context, id string, snapshot bool) (staging, file string, err error) {
+// bootstrapBackup fetches a backup from the default repository. It needs the cluster's state for the manifest's
+// checksum; for a backup that is not in the catalog, it trusts the repository.
+func (s *starter) bootstrapBackup(ctx context.Context, id string, snapshot bool) (staging, file string, err error) {
 	chain, err := s.chain()
 	if err != nil {
 		return "", "", err
@@ -85,7 +85,7 @@ func (s *starter) bootBackup(ctx context.Context, id string, snapshot bool) (sta
 	if state, _ := s.clusterState(); state.Backups[id].Of.Manifest == "" {
 		s.log.Warn("this backup is not in the cluster's catalog: trusting the repository's copy", "backup", id)
 	}
-	staging = s.paths.Data(nodedata.StagingFolder, bootFolder+"-"+id) // prefixed, so that Forget leaves it alone
+	staging = s.paths.Data(nodedata.StagingFolder, bootstrapFolder+"-"+id) // prefixed, so that Forget leaves it alone
 	info, err := s.repos.fetch(ctx, s.repository(), id, chain, staging, func(percent int, text string) {
 		s.log.Debug("fetching the backup that the node starts from", "percent", percent, "text", text)
 	})

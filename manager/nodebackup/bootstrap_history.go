@@ -14,20 +14,20 @@ import (
 // On a node that keeps history (state history, traces or a relay's full block log; see package nodehistory), a
 // [bootstrap] source replaces only the state. If the source is incompatible with the existing logs, the node waits.
 
-func bootMismatch(l logs, label string) error {
+func bootstrapMismatch(l logs, label string) error {
 	return hint.With(&mismatchError{"the " + label, l.History},
 		"change or remove the source in [bootstrap]; to discard the history, move its folders elsewhere")
 }
 
-// checkBootBackup avoids downloading a backup that the catalog shows to be incompatible.
-func (s *starter) checkBootBackup(id string) error {
+// checkBootstrapBackup avoids downloading a backup that the catalog shows to be incompatible.
+func (s *starter) checkBootstrapBackup(id string) error {
 	state, known := s.clusterState()
 	if !known {
 		return nil
 	}
 	l, _ := readLogs(s.paths) // if the logs cannot be read, no snapshot counts as compatible
 	if b := state.Backups[id]; b.Of.Head != 0 && !l.accepts(b) {
-		return bootMismatch(l, "backup "+id)
+		return bootstrapMismatch(l, "backup "+id)
 	}
 	return nil
 }
@@ -37,14 +37,14 @@ func (s *starter) checkBootBackup(id string) error {
 func (s *starter) install(source startplan.Source, data initialData) error {
 	v, _ := s.survey() // if the logs cannot be read, no snapshot counts as compatible
 	l, file := v.logs, describeSnapshot(data.snapshot)
-	fits := data.snapshot != "" && !v.failed.has(v.now, data.snapshot) && l.compatible(file)
-	if l.Kept() && !fits {
-		return bootMismatch(l, data.label)
+	compatible := data.snapshot != "" && !v.failed.has(v.now, data.snapshot) && l.compatible(file)
+	if l.Kept() && !compatible {
+		return bootstrapMismatch(l, data.label)
 	}
 	if data.snapshot != "" {
 		s.warnIfStateMayNotFit(data.snapshot)
 	}
-	if l.Kept() || fits && file.Num != 0 && l.blocks.Last != 0 && !l.blocks.Clean() {
+	if l.Kept() || compatible && file.Num != 0 && l.blocks.Last != 0 && !l.blocks.Clean() {
 		s.log.Info("the node's state is replaced, and its history stays", "from", data.label)
 		return s.data.ReplaceState(0, data.label, data.staging, data.snapshot)
 	}
@@ -62,14 +62,14 @@ func (s *starter) revertBootstrap(tx nodedata.Tx, swap nodedata.Swap, exit node.
 	s.log.Error("the node does not start from the snapshot and its logs", "from", swap.Backup, logkey.Reason, exit.String())
 	s.failedSnapshots.add(s.now(), []string{swap.Snapshot})
 	s.blockedReason = "nodeos rejected the " + swap.Backup
-	s.bootMismatch.Store(true)
+	s.bootstrapMismatch.Store(true)
 	return tx.Revert()
 }
 
-// recordBootMismatch records a bootstrap attempt's result for the history report.
-func (s *starter) recordBootMismatch(err error) {
+// recordBootstrapMismatch records a bootstrap attempt's result for the history report.
+func (s *starter) recordBootstrapMismatch(err error) {
 	_, mismatch := errors.AsType[*mismatchError](err)
-	s.bootMismatch.Store(mismatch)
+	s.bootstrapMismatch.Store(mismatch)
 	select {
 	case s.historyChanged <- struct{}{}:
 	default:

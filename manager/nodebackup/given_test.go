@@ -93,7 +93,7 @@ func serving(t *testing.T, handle http.HandlerFunc) string {
 
 func unpackArchive(t *testing.T, r *testRunner, b config.Bootstrap) (string, error) {
 	t.Helper()
-	return r.starter.unpacker.archive(t.Context(), b, r.paths.Data(nodedata.StagingFolder, bootFolder))
+	return r.starter.unpacker.archive(t.Context(), b, r.paths.Data(nodedata.StagingFolder, bootstrapFolder))
 }
 
 // wantState checks the state in an unpacked folder.

@@ -212,7 +212,7 @@ func (s *starter) historyReport(st node.Status) *nodehistory.Report {
 	if !l.Kept() || st.State == node.StateRunning {
 		return r
 	}
-	r.Rejected, r.Bootstrap = s.currentRejection() != nil, s.bootMismatch.Load()
+	r.Rejected, r.Bootstrap = s.currentRejection() != nil, s.bootstrapMismatch.Load()
 	if r.Bootstrap || s.needsSnapshot(st, l) {
 		r.Folder = l.layout.Snapshots
 	}

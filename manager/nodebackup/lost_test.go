@@ -88,7 +88,7 @@ func TestALostRepository(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, _, err = v.starter.bootBackup(ctx, id, true)
+	_, _, err = v.starter.bootstrapBackup(ctx, id, true)
 	refused("latest", err)
 
 	// No backups are known: the first one creates the repository.

@@ -51,10 +51,10 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	b := c.Bootstrap
 	v, _ := newSurvey(pathsOf(c), time.Now()) // its folders are the last start's; use those of s instead
 	v.logs.blocks, v.logs.layout, v.oneOffArgs = data, s.Layout(), oneOffArgs
-	if _, err := readBootRecord(v.paths.Journal(bootRecordFile)); err != nil && (sourceLabel(b) != "" || data.Empty()) {
+	if _, err := readBootstrapRecord(v.paths.Journal(bootstrapRecordFile)); err != nil && (sourceLabel(b) != "" || data.Empty()) {
 		return o, err
 	}
-	facts := v.bootFacts()
+	facts := v.bootstrapFacts()
 	plan := startplan.Choose(facts)
 	switch from := plan.Source; {
 	case from == startplan.Named && b.Backup == "" && b.SnapshotFile():

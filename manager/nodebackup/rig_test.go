@@ -101,8 +101,8 @@ func openTestRunner(n *localnode.Node, u Updater, alarm func(name, subject, text
 		runJob: func(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 			return r.runJob(ctx, j, on)
 		},
-		step:           func(op string) { r.step(op) },
-		bootRetryDelay: 100 * time.Millisecond,
+		step:                func(op string) { r.step(op) },
+		bootstrapRetryDelay: 100 * time.Millisecond,
 	})
 	return r, err
 }

@@ -45,19 +45,19 @@ type Runner struct {
 
 // system holds a Runner's operating system dependencies. Tests replace parts of it.
 type system struct {
-	now            func() time.Time
-	free           func(dir string) (uint64, error) // bytes available to this user
-	rename         func(from, to string) error
-	sync           func(path string) error
-	runJob         jobFunc
-	step           func(op string) // called after each change on disk; tests kill the process there
-	bootRetryDelay time.Duration   // initial delay between bootstrap attempts
+	now                 func() time.Time
+	free                func(dir string) (uint64, error) // bytes available to this user
+	rename              func(from, to string) error
+	sync                func(path string) error
+	runJob              jobFunc
+	step                func(op string) // called after each change on disk; tests kill the process there
+	bootstrapRetryDelay time.Duration   // initial delay between bootstrap attempts
 }
 
 func realSystem(now func() time.Time) system {
 	return system{
 		now: now, free: fsutil.Available, rename: os.Rename, sync: durable.Sync, runJob: runWorker, step: func(string) {},
-		bootRetryDelay: bootRetryDelay,
+		bootstrapRetryDelay: bootstrapRetryDelay,
 	}
 }
 
@@ -106,7 +106,7 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 		node: n, cfg: u.Config, clusterState: u.State, nextProgram: u.Program, identify: identifierOf(u),
 		paths: paths, data: data, space: space, repos: repos,
 		unpacker: &unpacker{paths: paths, data: data, space: space, now: sys.now, step: sys.step, log: log},
-		alarm:    alarm, now: sys.now, step: sys.step, bootRetryDelay: sys.bootRetryDelay, log: log,
+		alarm:    alarm, now: sys.now, step: sys.step, bootstrapRetryDelay: sys.bootstrapRetryDelay, log: log,
 		historyChanged: make(chan struct{}, 1),
 	}
 	s.dirty.Store(new(dirtyState))

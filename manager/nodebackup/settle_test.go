@@ -225,7 +225,7 @@ func TestForgetAndABootstrap(t *testing.T) {
 		return err
 	}
 	r.updater.cluster.Store(fsm.New())
-	side, _, err := v.starter.bootBackup(ctx, dataID, false)
+	side, _, err := v.starter.bootstrapBackup(ctx, dataID, false)
 	if err != nil {
 		t.Fatal(err)
 	}

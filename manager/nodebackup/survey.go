@@ -25,7 +25,7 @@ type survey struct {
 	now             time.Time
 	logs            logs
 	bootstrap       config.Bootstrap
-	bootRecord      bootRecord
+	bootstrapRecord bootstrapRecord
 	oneOffArgs      oneOffs     // from the node's arguments
 	failed          failedFiles // chain snapshots that nodeos could not load
 	cluster         *fsm.State  // nil if unknown
@@ -37,11 +37,11 @@ type survey struct {
 // node's history.
 func newSurvey(paths nodedata.Paths, now time.Time) (survey, error) {
 	l, err := readLogs(paths)
-	applied, _ := readBootRecord(paths.Journal(bootRecordFile)) // the bootstrap reports the error, and applies nothing
+	applied, _ := readBootstrapRecord(paths.Journal(bootstrapRecordFile)) // the bootstrap reports the error, and applies nothing
 	_, oneOffArgs := splitOneOffs(paths.Config().Node.Args)
 	return survey{
 		paths: paths, now: now, logs: l, bootstrap: paths.Config().Bootstrap,
-		bootRecord: applied, oneOffArgs: oneOffArgs,
+		bootstrapRecord: applied, oneOffArgs: oneOffArgs,
 	}, err
 }
 
@@ -78,8 +78,9 @@ func (v survey) state() startplan.State {
 	return startplan.Missing
 }
 
-// bootFacts describes the node at manager startup, when a newly configured [bootstrap] source replaces even good data.
-func (v survey) bootFacts() startplan.Facts {
+// bootstrapFacts describes the node at manager startup, when a newly configured [bootstrap] source replaces even good
+// data.
+func (v survey) bootstrapFacts() startplan.Facts {
 	f := v.facts(v.state())
 	f.Initial = v.initial()
 	return f
@@ -139,7 +140,7 @@ func (v survey) isFromOtherChain(path string, configured bool) bool {
 // about to copy data in, or want it to sync from the genesis.
 func (v survey) mayRestore() bool {
 	c := v.paths.Config().Backup
-	hasRun := !v.logs.blocks.Empty() || len(v.bootRecord.Applied) > 0 || nodedata.Exists(v.paths.Journal(stateSizeFile))
+	hasRun := !v.logs.blocks.Empty() || len(v.bootstrapRecord.Applied) > 0 || nodedata.Exists(v.paths.Journal(stateSizeFile))
 	return hasRun && c.AutoRestore != config.RestoreOff && len(c.Repositories) > 0
 }
 
@@ -202,7 +203,7 @@ func (v survey) initial() startplan.Initial {
 	b, assumedTime := v.bootstrap, v.now.Add(-assumedAge)
 	initialFrom := func(kind startplan.Source, made time.Time) startplan.Initial {
 		return startplan.Initial{
-			Source: kind, Made: made, New: !slices.Contains(v.bootRecord.Applied, bootLabel(kind, b)),
+			Source: kind, Made: made, New: !slices.Contains(v.bootstrapRecord.Applied, bootstrapLabel(kind, b)),
 		}
 	}
 	named, gone := initialFrom(startplan.Named, time.Time{}), false

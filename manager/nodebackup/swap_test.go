@@ -53,7 +53,7 @@ func TestNothingMovesIntoWhatMayVanish(t *testing.T) {
 		}
 	}
 
-	side := v.paths.Data(nodedata.StagingFolder, bootFolder)
+	side := v.paths.Data(nodedata.StagingFolder, bootstrapFolder)
 	archive := r.File("a.tar", string(archiveOf(t, tar.Header{Name: "x/blocks/blocks.log", Typeflag: tar.TypeReg, Size: 100}, tar.Header{Name: "x/state/shared_memory.bin", Typeflag: tar.TypeReg, Size: 3})))
 	script := r.File("fill", "#!/bin/sh\nmkdir -p $ROUNDTABLE_FOLDER/x/blocks $ROUNDTABLE_FOLDER/x/state\necho b > $ROUNDTABLE_FOLDER/x/blocks/blocks.log\necho s > $ROUNDTABLE_FOLDER/x/state/shared_memory.bin\n")
 	for what, fill := range map[string]func() (string, error){
