@@ -256,7 +256,7 @@ func (c SetJob) apply(s *State, e Entry) error {
 		return nil
 	case c.Disabled:
 		for _, t := range j.Queue {
-			s.displace(&j, e.At, t, 1)
+			s.recordDisplaced(&j, e.At, t, 1)
 		}
 		j.Queue = nil
 	default:

@@ -10,8 +10,9 @@ type Displaced struct {
 	Count uint64 `json:"n"`
 }
 
-// displace records firings that will never run. In a full list, the two oldest items are merged to preserve the total.
-func (s *State) displace(j *Job, now int64, first Trigger, count uint64) {
+// recordDisplaced records firings that will never run. In a full list, the two oldest items are merged to preserve the
+// total.
+func (s *State) recordDisplaced(j *Job, now int64, first Trigger, count uint64) {
 	if count == 0 || !s.useVersion(8) {
 		return
 	}

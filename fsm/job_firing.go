@@ -204,14 +204,14 @@ func (s *State) queueEvent(line Event) {
 }
 
 // queueAll queues a trigger for every enabled job whose schedule matches.
-func (s *State) queueAll(t Trigger, waits func(JobSchedule) bool) {
+func (s *State) queueAll(t Trigger, matches func(JobSchedule) bool) {
 	for _, j := range s.Jobs {
 		switch {
-		case !waits(j.Spec.When) || j.Disabled:
+		case !matches(j.Spec.When) || j.Disabled:
 			continue
 		case len(j.Queue) >= maxJobQueue:
 			j.Counts.Dropped, j.DroppedAt = j.Counts.Dropped+1, t.At
-			s.displace(&j, t.At, t, 1)
+			s.recordDisplaced(&j, t.At, t, 1)
 		default:
 			j.Queue = appendBounded(j.Queue, t, maxJobQueue)
 		}
@@ -238,7 +238,7 @@ func (c FireJob) apply(s *State, e Entry) error {
 	}
 	t.MayRepeat = mayRepeat
 	j.Firing = &Firing{Trigger: t, Started: e.At, Text: c.Skip}
-	s.displace(&j, e.At, t, c.Displaced)
+	s.recordDisplaced(&j, e.At, t, c.Displaced)
 	canProve := j.NeedsProof() && s.useVersion(proofSince)
 	// Until this firing is cleared to sign (clearMark), the next one also counts as a possible repeat [J6].
 	if canProve && j.Spec.When.After != 0 {
@@ -365,7 +365,7 @@ func (c CancelFiring) apply(s *State, e Entry) error {
 		return ErrJob.with("firing %d of %q cannot end as %q", c.Firing, c.ID, c.Outcome)
 	}
 	if c.Outcome == JobSkipped && j.Spec.Kind == JobAction {
-		s.displace(&j, e.At, j.Firing.Trigger, 1)
+		s.recordDisplaced(&j, e.At, j.Firing.Trigger, 1)
 	}
 	j.Firing.Text = c.Reason
 	s.endFiring(&j, e, JobResult{Outcome: c.Outcome})
