@@ -70,11 +70,11 @@ type Coordinator struct {
 	log             *slog.Logger
 	hold            func(step string) bool
 
-	backupIDs atomic.Uint64 // number of backup ids created
-	stopMu    sync.Mutex    // held while an operation has the node stopped
-	turnMu    sync.Mutex    // held during this member's turn for a chain snapshot
-	waiting   waits[uint64] // why operations are waiting
-	plans     waits[string] // why due plans have not fired
+	backupIDs atomic.Uint64       // number of backup ids created
+	stopMu    sync.Mutex          // held while an operation has the node stopped
+	turnMu    sync.Mutex          // held during this member's turn for a chain snapshot
+	waiting   waitReasons[uint64] // why operations are waiting
+	plans     waitReasons[string] // why due plans have not fired
 
 	snapshotWait notify.Value[string] // see SnapshotReason
 	restores     *snapshotRestores

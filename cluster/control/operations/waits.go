@@ -4,23 +4,23 @@ import (
 	"sync"
 )
 
-// waits stores why operations or plans are waiting, as last determined while this member was the leader. Safe for
+// waitReasons stores why operations or plans are waiting, as last determined while this member was the leader. Safe for
 // concurrent use.
-type waits[K comparable] struct {
-	mu   sync.Mutex
-	text map[K]string
+type waitReasons[K comparable] struct {
+	mu      sync.Mutex
+	reasons map[K]string
 }
 
-func (w *waits[K]) set(text map[K]string) {
+func (w *waitReasons[K]) set(reasons map[K]string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.text = text
+	w.reasons = reasons
 }
 
-func (w *waits[K]) get(key K) string {
+func (w *waitReasons[K]) get(key K) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.text[key]
+	return w.reasons[key]
 }
 
 // OperationReason returns why a rolling or backup operation is waiting. It returns "" if the operation is not waiting
@@ -31,7 +31,7 @@ func (m *Coordinator) OperationReason(id uint64) string { return reason(m, &m.wa
 // "" if the reason is unknown or this member is not the leader.
 func (m *Coordinator) PlanReason(id string) string { return reason(m, &m.plans, id) }
 
-func reason[K comparable](m *Coordinator, reasons *waits[K], key K) string {
+func reason[K comparable](m *Coordinator, reasons *waitReasons[K], key K) string {
 	if !m.cluster.IsLeader() {
 		return ""
 	}
