@@ -85,7 +85,8 @@ func installPending(ctx context.Context, host Host, opts Options, in Inputs, opt
 			return err
 		}
 		if !firststart.Pending(home) {
-			return exit.New(exit.Failed, "the member became ready just now, and was stopped", "run this command again")
+			return exit.New(exit.Failed, "the member finished its first start while init was stopping it, and is now stopped",
+				"run this command again")
 		}
 	}
 	if newChain {
@@ -133,8 +134,8 @@ func checkCorrection(opts Options, last attempt, regenerate bool) error {
 	}
 	if last.Join != "" {
 		return exit.New(exit.Failed, "this host has joined a cluster, and init would create another: nothing was changed",
-			"correct the cluster on its founder's host; to create one here, remove this member there, stop the service, "+
-				"and empty "+hint.Quote(opts.Home))
+			"to change the cluster's options, run init on the host that created it; to create a cluster here, "+
+				"remove this member there, stop the service, and empty "+hint.Quote(opts.Home))
 	}
 	return exit.New(exit.Failed,
 		"other members have joined this one, so --cluster, --id and --producers cannot change: nothing was changed",
