@@ -144,7 +144,7 @@ func (r *importResult) print(w *term.Printer) {
 	case len(r.Changes) == 0 && len(r.Warnings) > 0:
 		w.Line("nothing was changed, but the settings still differ from those on %s", r.From)
 	case len(r.Changes) == 0:
-		w.Line("nothing to change for the settings of %s", r.From)
+		w.Line("nothing to change: the settings exported by %s are already in place", r.From)
 	case !r.Written:
 		w.Line("dry run: the settings of %s are valid here, and nothing was changed", r.From)
 	case r.Kept != "":
@@ -195,7 +195,7 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 	}
 	check := strictestCheck(ctx, cl)
 	if err := keeper.Reload(ctx, after.Manager.Home); err != nil {
-		return hint.With(fmt.Errorf("the settings are written, but the reload failed: %w", err), "see the service's log")
+		return hint.With(fmt.Errorf("the settings were saved, but the reload failed: %w", err), "see the service's log")
 	}
 	r.Reloaded = true
 	return awaitCheck(ctx, con, cl, check)

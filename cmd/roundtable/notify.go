@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"path/filepath"
 
@@ -67,9 +66,12 @@ responses. The heartbeat is sent even if the cluster is not producing.`,
 		}
 		err = con.showValue(list, func(w *term.Printer) {
 			for _, t := range list {
-				if t.OK {
-					w.Line("%s: sent; it answered: %s", t.Receiver, cmp.Or(t.Answer, "nothing"))
-				} else {
+				switch {
+				case t.OK && t.Answer == "":
+					w.Line("%s: sent; the response was empty", t.Receiver)
+				case t.OK:
+					w.Line("%s: sent; it answered: %s", t.Receiver, t.Answer)
+				default:
 					w.Line("%s: %s", t.Receiver, term.Red.Paint("not sent: "+t.Error))
 				}
 			}
