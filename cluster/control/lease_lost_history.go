@@ -16,7 +16,8 @@ import (
 // lostLeaseReason returns why a lease that is missing from the log may still be active, or "".
 func lostLeaseReason(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	if now <= s.LostLeaseEnd {
-		return "waiting for a lease from the lost history to expire at " + chain.Clock(s.LostLeaseEnd.UnixMilli())
+		return "waiting for a lease that is missing from the Raft log (lost history) to expire at " +
+			chain.Clock(s.LostLeaseEnd.UnixMilli())
 	}
 	for _, id := range s.MemberIDs() {
 		// A later report may be on its way. Implausible slots are ignored, so they cannot stop production forever.
