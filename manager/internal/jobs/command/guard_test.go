@@ -84,7 +84,7 @@ func TestADenialPointsToReadAndWrite(t *testing.T) {
 	} {
 		if _, err := findProgram(args[0], defaultPath); err == nil {
 			r.command.Memory = 8 << 30
-			expect(t, r.run(t.Context(), args...), fsm.EndError, "missing from read or write in [command]")
+			expect(t, r.run(t.Context(), args...), fsm.EndError, `missing from "read" or "write" in [command]`)
 		}
 	}
 }

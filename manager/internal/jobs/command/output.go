@@ -57,7 +57,7 @@ func (o *output) recordStderr(line []byte, _ bool) error {
 		case strings.HasPrefix(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
 			o.crash = text
 		case strings.HasPrefix(text, "SIGSEGV: "): // Go's runtime does not check every allocation
-			o.crash = text + "; it may have reached its limit, set by memory in [command]"
+			o.crash = text + `; it may have reached the "memory" limit in [command]`
 		}
 	}
 	return nil
@@ -87,7 +87,8 @@ func (o *output) explain(problem string) string {
 	defer o.mu.Unlock()
 	if o.denial != "" && o.crash == "" {
 		lines := slices.Compact(append([]string{o.denial}, o.last[max(len(o.last)-1, 0):]...))
-		return problem + ", perhaps because a path is missing from read or write in [command]: " + strings.Join(lines, " | ")
+		return problem + `, perhaps because a path is missing from "read" or "write" in [command]: ` +
+			strings.Join(lines, " | ")
 	}
 	for len(o.last) > 1 && len(strings.Join(o.last, " | ")) > maxTailBytes {
 		o.last = o.last[1:]
@@ -128,7 +129,7 @@ func (w *lineWriter) split(p []byte) uint64 {
 		}
 	}
 	if len(allowed) < len(p) {
-		w.fail(fmt.Errorf("the command printed more than %d bytes; raise output in [command]", w.limit))
+		w.fail(fmt.Errorf(`the command printed more than %d bytes; raise "output" in [command]`, w.limit))
 	}
 	return w.size
 }
