@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Job is a job's definition and its bounded run history. The rules are in docs/design/jobs.md. Version 6, like all of
-// the job types.
+// Job is a job's definition and its bounded run history. The rules are in docs/design/jobs.md. Since version 6, like
+// all of the job types.
 type Job struct {
 	Spec     JobSpec `json:"spec"`
 	Revision uint64  `json:"revision"` // index of the entry that last changed Spec

@@ -35,7 +35,7 @@ type Firing struct {
 	Pieces   []Piece      `json:"pieces"`
 	Attempts int          `json:"attempts,omitempty"` // started so far
 	Text     string       `json:"text,omitempty"`     // the last message or error
-	Failed   bool         `json:"failed,omitempty"`   // a piece is out of retries; the firing ends after running attempts
+	Failed   bool         `json:"failed,omitempty"`   // a piece is out of retries; the firing ends when Running is 0
 	Tx       *Transaction `json:"tx,omitempty"`       // signed, and neither irreversible nor expired yet
 
 	// Since version 7.

@@ -69,11 +69,11 @@ type Roll struct {
 	// Overlaid is the revision of the cluster-wide config.ini overlay (Cluster.Overlaid) at the start of a rollout, if
 	// the rollout applies that revision.
 	Overlaid uint64 `json:"overlaid,omitempty"`
-	// Crashed: finished members whose nodes crashed later, and how. Since version 9.
+	// Crashed lists the finished members whose nodes crashed later, and how. Since version 9.
 	Crashed map[string]string `json:"crashed,omitempty"`
-	// Discarded: index at which a failure reverted the overlay. Since version 9.
+	// Discarded is the index at which a failure reverted the overlay. Since version 9.
 	Discarded uint64 `json:"discarded,omitempty"`
-	// Verdict: why the change proved unstable (see Trial). Since version 10.
+	// Verdict says why the change proved unstable (see Trial). Since version 10.
 	Verdict *Verdict `json:"verdict,omitempty"`
 }
 
@@ -107,7 +107,7 @@ type Part struct {
 	Text        string `json:"text,omitempty"`    // progress or result
 	Ended       int64  `json:"ended,omitempty"`   // Unix ms; 0: running
 	Fault       string `json:"fault,omitempty"`   // why it failed
-	// Summary: Fault without its hint and the node's output, if it has them. Since version 6.
+	// Summary is Fault without its hint and the node's output, if it has them. Since version 6.
 	Summary string `json:"summary,omitempty"`
 	Cause   Cause  `json:"cause,omitempty"` // typed form of Text; read it with Part.Has. Since version 6
 }
