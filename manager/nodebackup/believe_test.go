@@ -73,9 +73,12 @@ func TestAnExchangedBackup(t *testing.T) {
 	r.forged(dataID, other, backup.Meta{Kind: fsm.CopiesData, ChainID: of.ChainID, Member: "m1", Head: of.Head, Created: time.Now().UnixMilli()})
 	starts := r.Supervisor.Status().Starts
 	for name, use := range map[string]func() error{
-		"verify":    func() error { _, err := v.Check(ctx, verify, quiet); return err },
-		"restore":   func() error { return v.Fetch(ctx, restore, quiet) },
-		"bootstrap": func() error { _, _, err := v.starter.bootstrapBackup(ctx, dataID, false); return wrapDamaged(err) },
+		"verify":  func() error { _, err := v.Check(ctx, verify, quiet); return err },
+		"restore": func() error { return v.Fetch(ctx, restore, quiet) },
+		"bootstrap": func() error {
+			_, _, err := v.starter.bootstrapBackup(ctx, dataID, false)
+			return wrapDamaged(err)
+		},
 	} {
 		if err := use(); !errors.Is(err, backup.ErrExchanged) || !errors.Is(err, operations.ErrDamaged) || !strings.Contains(err.Error(), "hint: somebody else has write access") {
 			t.Errorf("%s: %v", name, err)

@@ -51,7 +51,8 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	b := c.Bootstrap
 	v, _ := newSurvey(pathsOf(c), time.Now()) // its folders are the last start's; use those of s instead
 	v.logs.blocks, v.logs.layout, v.oneOffArgs = data, s.Layout(), oneOffArgs
-	if _, err := readBootstrapRecord(v.paths.Journal(bootstrapRecordFile)); err != nil && (sourceLabel(b) != "" || data.Empty()) {
+	if _, err := readBootstrapRecord(v.paths.Journal(bootstrapRecordFile)); err != nil &&
+		(sourceLabel(b) != "" || data.Empty()) {
 		return o, err
 	}
 	facts := v.bootstrapFacts()

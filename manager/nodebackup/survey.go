@@ -37,7 +37,8 @@ type survey struct {
 // node's history.
 func newSurvey(paths nodedata.Paths, now time.Time) (survey, error) {
 	l, err := readLogs(paths)
-	applied, _ := readBootstrapRecord(paths.Journal(bootstrapRecordFile)) // the bootstrap reports the error, and applies nothing
+	// On error, the bootstrap reports it and applies nothing.
+	applied, _ := readBootstrapRecord(paths.Journal(bootstrapRecordFile))
 	_, oneOffArgs := splitOneOffs(paths.Config().Node.Args)
 	return survey{
 		paths: paths, now: now, logs: l, bootstrap: paths.Config().Bootstrap,
@@ -140,7 +141,8 @@ func (v survey) isFromOtherChain(path string, configured bool) bool {
 // about to copy data in, or want it to sync from the genesis.
 func (v survey) mayRestore() bool {
 	c := v.paths.Config().Backup
-	hasRun := !v.logs.blocks.Empty() || len(v.bootstrapRecord.Applied) > 0 || nodedata.Exists(v.paths.Journal(stateSizeFile))
+	hasRun := !v.logs.blocks.Empty() || len(v.bootstrapRecord.Applied) > 0 ||
+		nodedata.Exists(v.paths.Journal(stateSizeFile))
 	return hasRun && c.AutoRestore != config.RestoreOff && len(c.Repositories) > 0
 }
 
