@@ -85,8 +85,8 @@ func installPending(ctx context.Context, host Host, opts Options, in Inputs, opt
 			return err
 		}
 		if !firststart.Pending(home) {
-			return exit.New(exit.Failed, "the member finished its first start while init was stopping it, and is now stopped",
-				"run this command again")
+			return exit.New(exit.Failed,
+				"the member became ready while init was running, and init has stopped it", "run this command again")
 		}
 	}
 	if newChain {
