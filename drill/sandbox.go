@@ -157,6 +157,10 @@ func NewSandbox(o Options) (*Sandbox, error) {
 	if o.Dir, err = filepath.Abs(o.Dir); err != nil {
 		return nil, fmt.Errorf("drill: %w", err)
 	}
+	if _, err := os.Lstat(filepath.Join(o.Dir, "producer.key")); err == nil {
+		return nil, hint.New(o.Dir+" already has a producer.key, which a new sandbox would overwrite",
+			"choose another --dir; or, if the folder is an earlier sandbox, stop that and remove the folder")
+	}
 	if o.Nodeos == "" {
 		if o.Nodeos, err = linkStandIn(o.Dir, o.Roundtable); err != nil {
 			return nil, err

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"roundtable/test/binaries"
+	"roundtable/test/files"
 )
 
 // TestOneProgram: a lone copy of roundtable runs a cluster with its nodes and prints how to use it. The sandbox
@@ -98,5 +99,20 @@ func TestScenariosFor(t *testing.T) {
 	}
 	if got := ScenariosFor("/usr/bin/nodeos"); !slices.Contains(got, "handoff") || slices.Contains(got, "disk-full") {
 		t.Errorf("a real nodeos: %v", got)
+	}
+}
+
+func TestASandboxDoesNotOverwriteAnother(t *testing.T) {
+	options := Options{Dir: t.TempDir(), Managers: 1}
+	if _, err := NewSandbox(options); err != nil {
+		t.Fatal(err)
+	}
+	keyFile := filepath.Join(options.Dir, "producer.key")
+	key := files.Read(t, keyFile)
+	if _, err := NewSandbox(options); err == nil || !strings.Contains(err.Error(), "already has a producer.key") {
+		t.Errorf("a second sandbox in the same folder: got %v, want a refusal", err)
+	}
+	if files.Read(t, keyFile) != key {
+		t.Error("the second sandbox replaced the key of the first")
 	}
 }
