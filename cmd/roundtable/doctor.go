@@ -66,9 +66,7 @@ not be made. The "deletion" check, which tests whether a bucket frees space, nev
 		if ctx.Err() != nil {
 			return exit.New(exit.Failed, "interrupted before all checks were made", "")
 		}
-		for i, c := range report.Checks {
-			report.Checks[i].Fix = clusterSelectorOf(cmd).rewriteHint(c.Fix)
-		}
+		clusterSelectorOf(cmd).rewriteFixes(report.Checks)
 		return showReport(con, report, strict, quiet)
 	})
 	f := cmd.Flags()

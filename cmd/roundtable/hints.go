@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/internal/feature/instance"
 	"roundtable/internal/lib/hint"
 )
@@ -115,4 +116,15 @@ func (n clusterSelector) rewriteAlerts(alerts []wire.Alert) []wire.Alert {
 		alerts[i].Text, alerts[i].Hint = n.rewriteAlertText(a.Member, a.Text), n.rewriteAlertText(a.Member, a.Hint)
 	}
 	return alerts
+}
+
+// rewriteFixes rewrites doctor's advice. This member's home means nothing on another member's host.
+func (n clusterSelector) rewriteFixes(checks []doctor.Check) {
+	for i, c := range checks {
+		if c.OtherMember != "" {
+			checks[i].Fix = n.rewriteAlertText(c.OtherMember, c.Fix)
+		} else {
+			checks[i].Fix = n.rewriteHint(c.Fix)
+		}
+	}
 }

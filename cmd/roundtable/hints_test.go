@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/internal/feature/alert"
 	"roundtable/test/files"
 )
@@ -137,6 +138,16 @@ func TestAHintForAnotherHostGetsNoHome(t *testing.T) {
 	} {
 		if got := n.rewriteAlertText("b", hint); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestDoctorsFixForAnotherHostGetsNoHome(t *testing.T) {
+	n := clusterSelector{flag: "home", words: " --home /srv/a", root: rootCommand()}
+	for member, want := range map[string]string{"": "roundtable reload --home /srv/a", "b": "roundtable reload"} {
+		checks := []doctor.Check{{Fix: "roundtable reload", OtherMember: member}}
+		if n.rewriteFixes(checks); checks[0].Fix != want {
+			t.Errorf("other member %q: got %q, want %q", member, checks[0].Fix, want)
 		}
 	}
 }

@@ -237,6 +237,11 @@ func (e *exam) checkAlerts() {
 			e.checkFor("cluster", "").fail(fix, "%s", a.Text)
 		case wire.Warning:
 			e.checkFor("cluster", "").warn(fix, "%s", a.Text)
+		default:
+			continue
+		}
+		if a.Member != e.cfg.Manager.ID {
+			e.checks[len(e.checks)-1].OtherMember = a.Member
 		}
 	}
 	if len(e.checks) == before {

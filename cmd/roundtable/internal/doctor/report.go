@@ -35,6 +35,8 @@ type Check struct {
 	Status  Status `json:"status"`
 	Detail  string `json:"detail"` // what was measured, or why the check was skipped
 	Fix     string `json:"fix,omitempty"`
+
+	OtherMember string `json:"-"` // set if the check reports an alert about another member
 }
 
 // Report is the result of Examine.
