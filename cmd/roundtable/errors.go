@@ -103,7 +103,7 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error 
 	case errors.Is(e, fs.ErrPermission):
 		hint = "only the manager's user may use the socket: run this as that user, or use --server with a token"
 	case errors.Is(e, syscall.ENOENT):
-		hint = "no manager is running with that home; select any member with --server URL, or a context"
+		hint = "no manager is running with that home; start it, or select another member with --server URL or a context"
 	}
 	return exit.New(exit.Unreachable, e.Error(), hint)
 }

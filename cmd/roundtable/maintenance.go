@@ -40,7 +40,7 @@ without --for removes the time limit. Without arguments, the command shows the c
 		}
 		on := args[0] == "on"
 		if !on && args[0] != "off" {
-			return exit.Usagef("example: roundtable maintenance on", "expected on or off, not %q", args[0])
+			return exit.Usagef("example: roundtable maintenance on m2 --for 2h", "expected on or off, not %q", args[0])
 		}
 		member, err := memberArg(cmd, args[1:], "member")
 		if err != nil {
