@@ -108,7 +108,7 @@ func TestAProgramThatCannotRun(t *testing.T) {
 func TestARemovalRunsItsOwnProgram(t *testing.T) {
 	r := newRig(t)
 	r.request.Remove = &wire.WorkItem{Place: "s3://b/x"}
-	expect(t, r.run(t.Context(), "true"), fsm.EndError, "set remove")
+	expect(t, r.run(t.Context(), "true"), fsm.EndError, `set "remove"`)
 	r.command.Remove = []string{"grep", "-q", "s3://b/x"}
 	expect(t, r.run(t.Context(), "false"), fsm.EndFinal, "")
 }

@@ -106,7 +106,7 @@ func (r *ruleList) addRequested(p plan, c spec.Command) error {
 				"give it a folder of its own", path)
 		}
 		if _, err := os.Stat(target); err != nil {
-			return fmt.Errorf("every path listed under write in [command] must exist: %w", err)
+			return fmt.Errorf(`every path listed under "write" in [command] must exist: %w`, err)
 		}
 		r.rules = append(r.rules, rule{target, accessWrite})
 	}

@@ -48,7 +48,7 @@ func (e *Executor) Check(c spec.Command, dir string) (program string, err error)
 func (e *Executor) plan(c spec.Command, args []string, dir, temp string) (plan, error) {
 	p := plan{Args: args, Dir: dir, Memory: cmp.Or(c.Memory, defaultMemory)}
 	if len(p.Args) == 0 {
-		return p, errors.New("the job's file has no program for removals; set remove in [command]")
+		return p, errors.New(`the job's file has no program for removals; set "remove" in [command]`)
 	}
 	env := map[string]string{"PATH": defaultPath, "HOME": dir, "TMPDIR": temp, "LANG": "C.UTF-8"}
 	maps.Copy(env, c.Env)
@@ -87,7 +87,7 @@ func (p plan) checkScript() error {
 	case err != nil:
 		return fmt.Errorf("%s cannot run its script: %w", filepath.Base(p.Program), err)
 	case info.Mode().IsRegular() && !p.mayRead(script):
-		return fmt.Errorf("cannot run %s: list it under read in [command]", script)
+		return fmt.Errorf(`cannot run %s: list it under "read" in [command]`, script)
 	}
 	return nil
 }
@@ -154,7 +154,7 @@ func (p plan) checkExecutable(file string) error {
 	case !info.Mode().IsRegular() || unix.Access(file, unix.X_OK) != nil:
 		return fmt.Errorf("cannot run %s: make it executable, on a file system without noexec", file)
 	case !p.mayRead(file):
-		return fmt.Errorf("cannot run %s: list it under read in [command]", file)
+		return fmt.Errorf(`cannot run %s: list it under "read" in [command]`, file)
 	}
 	return nil
 }

@@ -69,7 +69,7 @@ func checkUsage(pids []int, memory uint64) error {
 	}
 	if used > memory {
 		return fmt.Errorf("the command was killed, because it used %d MiB of memory and may use %d MiB; "+
-			"raise memory in [command]", used>>20, memory>>20)
+			`raise "memory" in [command]`, used>>20, memory>>20)
 	}
 	return nil
 }
