@@ -115,7 +115,6 @@ func (b *s3Bucket) erase(ctx context.Context, name string) error {
 	return nil
 }
 
-// checkEndpoint rejects invalid URLs and URLs that contain credentials.
 func checkEndpoint(endpoint string) error {
 	if endpoint == "" {
 		return nil

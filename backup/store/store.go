@@ -2,9 +2,9 @@
 // Azure.
 //
 // It provides conditional writes, so that no object is ever replaced; bandwidth limits; stall detection; retries of
-// temporary errors only; and errors with hints. It does not interpret objects, and keeps only the current one in
-// memory. It deletes nothing on its own except unfinished files left by dead processes. Errors never contain secrets.
-// Read bucket.go first, then file.go as a sample driver.
+// temporary errors only; and errors with hints. It does not interpret objects, and holds only the one being transferred
+// in memory. It deletes nothing on its own except unfinished files left by dead processes. Errors never contain
+// secrets. Read bucket.go first, then file.go as a sample driver.
 package store
 
 import (
@@ -25,8 +25,8 @@ type Options struct {
 	Limits   *Limits       // may be shared by several stores; nil: none
 	Stall    time.Duration // time without data after which a transfer is aborted and retried; 0: 1 min
 	Patience time.Duration // how long temporary errors are retried; 0: 2 min, negative: not at all
-	// Outage replaces Patience once the store has responded: its URL is then known to be right, and the transfer so far is
-	// worth keeping. 0: the same as Patience.
+	// Outage replaces Patience as the retry limit once the store has responded, because the URL is then known to be
+	// right and giving up would waste progress. 0: the same as Patience.
 	Outage    time.Duration
 	MaxObject int64       // bytes; Get refuses larger objects; 0: 1 GiB
 	Retry     func(Retry) // called before each retry, on the retrying goroutine; nil: ignored
@@ -43,7 +43,7 @@ type Retry struct {
 type driver interface {
 	put(ctx context.Context, name string, body []byte) error
 	get(ctx context.Context, name string, limit int64) ([]byte, error)
-	// page returns some objects, starting at from; next is "" at the end.
+	// page lists one page of objects, starting at the cursor from; next is "" on the last page.
 	page(ctx context.Context, prefix, from string) (objects []backup.Object, next string, err error)
 	remove(ctx context.Context, name string) error
 	diagnose(err error) diagnosis

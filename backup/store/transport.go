@@ -70,7 +70,7 @@ func (t *transport) closeIdle() {
 	t.uploads.CloseIdleConnections()
 }
 
-// client does not follow redirects, because requests are signed for their host.
+// client returns a client that follows no redirects, since each request is signed for one host.
 func (t *transport) client() *http.Client {
 	return &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
