@@ -58,7 +58,6 @@ func expectBody(t *testing.T, s backup.Store, name string, want []byte) {
 	}
 }
 
-// names returns the listed names, sorted.
 func names(t *testing.T, s backup.Store, prefix string) []string {
 	t.Helper()
 	var all []string
