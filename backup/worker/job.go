@@ -28,7 +28,7 @@ const (
 	// Line.Damaged for each.
 	DoProve = "prove"
 	DoImage = "image" // build an image of Source in Folder (see backup.Image); needs no repository
-	// DoRules sends a Line.Deletion if the store reveals whether a lifecycle rule endangers backups.
+	// DoRules checks whether a lifecycle rule endangers backups, and sends a Line.Deletion if it can tell.
 	DoRules = "rules"
 )
 
@@ -40,7 +40,7 @@ type Job struct {
 	IDs        []string       `json:"ids,omitempty"`
 	Source     *backup.Source `json:"source,omitempty"`
 	Folder     string         `json:"folder,omitempty"`
-	Names      bool           `json:"names,omitempty"` // DoList: only IDs; fast regardless of backup size
+	Names      bool           `json:"names,omitempty"` // DoList sends only IDs, which is fast at any backup size
 	Keep       *backup.Keep   `json:"keep,omitempty"`
 	Create     bool           `json:"create,omitempty"` // create the repository if the store is empty
 	Parallel   int            `json:"parallel,omitempty"`
@@ -79,7 +79,7 @@ type Line struct {
 // Failure is a backup or store error, serialized for the pipe. errors.Is still matches package backup's sentinel
 // errors, and errors.As still finds a *backup.Damage.
 type Failure struct {
-	Code    string   `json:"code"` // one of codes, or a store.Code
+	Code    string   `json:"code"` // from the codes table, or a store.Code
 	Text    string   `json:"text"`
 	Hint    string   `json:"hint,omitempty"`
 	Objects []string `json:"objects,omitempty"` // the damaged objects
@@ -117,7 +117,7 @@ var codes = []struct {
 // Error returns the text with its hint.
 func (f *Failure) Error() string { return hint.Format(f.Text, f.Hint) }
 
-// Is matches the original error of package backup.
+// Is matches the backup package's sentinel error for f.Code.
 func (f *Failure) Is(target error) bool {
 	for _, c := range codes {
 		if c.code == f.Code {

@@ -28,7 +28,7 @@ func (w *worker) progress(p backup.Progress) {
 	}
 }
 
-// sendProgress sends the last report. The caller holds progressMu.
+// sendProgress sends w.last. The caller holds progressMu.
 func (w *worker) sendProgress() {
 	p := w.last
 	if w.yielding && p.Percent < 100 {

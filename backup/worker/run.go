@@ -231,7 +231,7 @@ func (h warnings) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// failure converts an error for the pipe.
+// failure converts an error to a serializable Failure.
 func failure(err error) *Failure {
 	var f *Failure
 	if errors.As(err, &f) {
