@@ -60,9 +60,9 @@ func (a *ABI) lookup(types map[string]*node, name string) (Type, bool) {
 }
 
 // Encode returns the binary form of one JSON value. As in cleos, a struct may be given as a list of its values, an
-// integer as 7312.0, and a string as a whole number. Unlike cleos, Encode rejects unknown, repeated and missing fields,
-// out-of-range numbers, and times that would need rounding. An error begins with the field's path, such as
-// quotes[2].pair, and never quotes a value.
+// integer may be written as 7312.0, and a whole number is accepted for a string. Unlike cleos, Encode rejects unknown,
+// repeated and missing fields, out-of-range numbers, and times that would need rounding. An error begins with the
+// field's path, such as quotes[2].pair, and never quotes a value.
 func (t Type) Encode(text []byte) ([]byte, error) {
 	if t.root == nil {
 		return nil, errNoType

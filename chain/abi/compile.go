@@ -97,7 +97,7 @@ func (c compiler) resolve(typ string) *node {
 	return &node{err: errDepth}
 }
 
-// cutSuffix removes the type's last suffix and returns its wrapper node, with elem unset, or nil if there is no suffix.
+// cutSuffix removes the type's last suffix. wrapper is the suffix's node, with elem unset, or nil if there is none.
 func cutSuffix(typ string) (inner string, wrapper *node) {
 	if inner, ok := strings.CutSuffix(typ, "?"); ok {
 		return inner, &node{kind: kindOptional}

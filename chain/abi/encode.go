@@ -188,7 +188,7 @@ func packScalar(dst []byte, n *node, v *value) ([]byte, error) {
 	case kindFloat:
 		return packFloat(dst, n.size, v.text)
 	}
-	// cleos also accepts booleans and whole numbers as strings. Fractions are rejected, since cleos would reformat
+	// Like cleos, accept a boolean or whole number for a string. Fractions are rejected, since cleos would reformat
 	// them.
 	isWord := v.form == formBoolean || v.form == formNumber && !strings.ContainsAny(v.text, ".eE")
 	if err := v.expect(formString); err != nil && (!isWord || n.kind != kindString && n.kind != kindName) {

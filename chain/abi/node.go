@@ -44,7 +44,7 @@ type node struct {
 	size   uint64  // bytes of a number or a checksum; elements of a fixed array
 	elem   *node   // the element, the base of a struct, or the target of an alias
 	fields []field // a struct's fields, or a variant's alternatives
-	err    error   // why it is broken
+	err    error   // set for kindBroken
 }
 
 type field struct {
