@@ -2,7 +2,7 @@ package chain
 
 import "time"
 
-// UTC formats Unix milliseconds for display. Every time that a member shows to others includes its time zone.
+// UTC formats Unix milliseconds for display. Times shown to others always include the time zone.
 func UTC(unixMilli int64) string {
 	return time.UnixMilli(unixMilli).UTC().Format("2006-01-02 15:04:05 UTC")
 }
