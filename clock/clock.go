@@ -79,7 +79,8 @@ func drift(elapsed, rate int64) int64 {
 	return elapsed/second*rate + elapsed%second*rate/second
 }
 
-// Write shifts a file's clock: by offset now, and by ratePPB nanoseconds per second from now on. Only one process may write at a time.
+// Write sets a clock file's shift to offset, plus a drift of ratePPB nanoseconds per second from now on. Only one
+// process may write at a time.
 func Write(path string, offset time.Duration, ratePPB int64) error {
 	p, err := open(path)
 	if err != nil {

@@ -21,7 +21,7 @@ type Jumps struct {
 	initialized bool
 }
 
-// NewJumps compares the machine's clocks, with the wall clock shifted by shift; nil means no shift.
+// NewJumps returns a Jumps for the machine's clocks. If shift is not nil, it is added to the wall clock.
 func NewJumps(shift func() time.Duration) *Jumps {
 	if shift == nil {
 		return Compare(readClocks)
@@ -53,7 +53,6 @@ func readClocks() (wall, boot time.Duration) { return readTogether(readClock) }
 // jump.
 const maxReadTime = 10 * time.Millisecond
 
-// readTogether reads both clocks at the same moment.
 func readTogether(read func(id int32) time.Duration) (wall, boot time.Duration) {
 	for {
 		boot, wall = read(unix.CLOCK_BOOTTIME), read(unix.CLOCK_REALTIME)
