@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Step returns the first of first, first+period, first+2*period... that is greater than after. The unit may be
+// Step returns the smallest value first+n*period (n >= 0) that is greater than after. The unit may be
 // milliseconds or blocks.
 func Step(first, period, after int64) int64 {
 	if after < first {
