@@ -16,9 +16,9 @@ import (
 // Config configures a member of the group. The field comments give the defaults.
 type Config struct {
 	ID  string // this member's id, never reused for another member
-	Dir string // raft's folder: log, snapshots, Canary's file. May be empty only if Stores is set
-	// Incarnation identifies this process. A member that lost its log has caught up once its member record shows
-	// this incarnation (membership_lost_log.go).
+	Dir string // raft's folder: log, snapshots, disk test file. May be empty only if Stores is set
+	// Incarnation identifies this process. A member that lost its log has caught up once its record in the replicated
+	// state shows this incarnation (membership_lost_log.go).
 	Incarnation string
 	API         string // URL of this manager's API, spread by gossip
 	Name        string // the cluster's name; members with another name are ignored. May be empty
@@ -50,7 +50,8 @@ type Config struct {
 
 	Network Network // nil: real TCP and UDP
 	Stores  Stores  // zero: files in Dir
-	// Hold simulates a hanging disk: each write of the log, term or vote, and Canary, calls it first. It may be nil.
+	// Hold simulates a hanging disk: it is called before Canary and before each write of the log, term or vote. It may
+	// be nil.
 	Hold func()
 
 	// Alerts returns the alerts that only this member can raise, to share with the others. It must not block, and may

@@ -14,7 +14,7 @@ import (
 	"roundtable/logkey"
 )
 
-// raftLogger passes raft's log lines to slog. Library info lines are logged as debug. Warnings are logged as info, each
+// raftLogger passes raft's log lines to slog. Its info lines are logged as debug. Warnings are logged as info, each
 // at most once a minute, or as debug if they concern port probes. This package logs the important changes itself:
 // leadership, membership, managers found and lost, and a stalled disk.
 func raftLogger(l *slog.Logger) hclog.Logger {

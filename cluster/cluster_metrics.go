@@ -35,7 +35,7 @@ type Metrics struct {
 	Elections    uint64
 	Recent       int           // group-wide elections in the last minute, successful or not
 	Led          bool          // this member knows a leader, or did within the last second
-	Heartbeat    time.Duration // raft's timeout
+	Heartbeat    time.Duration // raft's heartbeat timeout
 	Voters       []string      // ids, from this member's view of the configuration
 	Proposals    uint64
 	Refused      map[string]uint64  // proposals refused by the state machine, by rule

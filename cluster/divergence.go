@@ -46,7 +46,7 @@ type rival struct {
 	sender
 	address     string
 	reason      string
-	incarnation string // its incarnation at detection; a new one means that the rival has adopted our history
+	incarnation string // its incarnation when detected; a new one means that it has adopted our history
 	heard       time.Time
 }
 
@@ -110,7 +110,7 @@ func (r *rivals) refuses(id string, leading *sender) bool {
 type screen struct {
 	*transport
 	last      sender   // sender of the last request that was compared
-	committed position // our commit position at that sender's first request; a leader never contradicts itself
+	committed position // our commit position at that sender's first request; its later commits cannot conflict
 }
 
 // refuse rejects a request from another history, and reports whether it did.
@@ -169,7 +169,7 @@ func (s *screen) drain() {
 	}
 }
 
-// InstallSnapshot implements raft.Transport. It adds this leader's stamp.
+// InstallSnapshot implements raft.Transport. It adds this leader's process id as a stamp.
 func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, req *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	stamped := *req

@@ -17,7 +17,7 @@ import (
 type historyCheck struct {
 	stores           Stores
 	node             atomic.Pointer[raft.Raft] // nil until raft is created
-	process          uint64                    // see stamp
+	process          uint64                    // this process's random id
 	committedAtStart uint64
 }
 
@@ -62,7 +62,7 @@ func (h *historyCheck) committed() (p position) {
 	return p
 }
 
-// excludes reports whether no log can contain both positions. Terms never decrease along a log.
+// excludes reports whether two positions cannot be in the same log, given that terms never decrease.
 func (p position) excludes(other position) bool {
 	return other.Index <= p.Index && other.Term > p.Term || other.Index >= p.Index && other.Term < p.Term
 }

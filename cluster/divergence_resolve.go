@@ -90,7 +90,7 @@ func (c *Cluster) concede(r rival) (err error) {
 	return c.stores.Stable.Set(divergedKey, []byte(".diverged-"+c.cfg.Now().UTC().Format(copyTimeFormat)))
 }
 
-// proposeTo asks a rival to commit a command, at most once per process.
+// proposeTo asks a rival to commit a command. Retries by this process are deduplicated.
 func (c *Cluster) proposeTo(ctx context.Context, r rival, cmd fsm.Command) error {
 	key := fmt.Sprintf("diverged-%x-%s", c.check.process, cmd.Kind())
 	body, err := fsm.Encode(fsm.Entry{At: c.cfg.Now().UnixMilli(), By: c.cfg.ID, Key: key, Command: cmd})

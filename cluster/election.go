@@ -123,7 +123,7 @@ func (c *Cluster) awaitElection(term uint64, candidate motionReply, voters int) 
 	}
 }
 
-// electorate returns the voters to poll about a leader, and the total number of voters.
+// electorate returns the voters to poll about replacing leader, and the total number of voters.
 func (c *Cluster) electorate(leader string) (asked []string, voters int) {
 	state, _ := c.View()
 	for _, s := range c.servers() {

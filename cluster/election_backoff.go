@@ -8,7 +8,7 @@ import (
 	"roundtable/logkey"
 )
 
-// maxElectionFactor caps the election timeout, at 2.4 s by default.
+// maxElectionFactor caps the election timeout's growth; the default cap is 2.4 s.
 const maxElectionFactor = 8
 
 // planElectionTimeout doubles the timeout with each term since the last one that had a leader.

@@ -34,7 +34,7 @@ type leadership struct {
 	logged      string     // the last leader logged; guarded by mu
 	now         notify.Value[leaderState]
 	elections   atomic.Uint64 // times this member has become the leader
-	steppedDown atomic.Bool   // after a fatal error: never leads again, whatever raft reports
+	steppedDown atomic.Bool   // set by a fatal error; this member then never leads, whatever raft reports
 	terms       terms
 	newest      atomic.Pointer[leaderTerm] // the last leader that was known; nil: none yet
 	lost        atomic.Pointer[time.Time]  // when we last lost the leader; nil: never
@@ -353,7 +353,6 @@ func (c *Cluster) confirmLeader(ctx context.Context, before, to string) error {
 	}
 }
 
-// server returns a member's entry in raft's configuration.
 func (c *Cluster) server(id string) (raft.Server, bool) {
 	for _, s := range c.servers() {
 		if string(s.ID) == id {

@@ -26,7 +26,7 @@ func (m motion) asNomination(log position) motion {
 	return m
 }
 
-// motionReply is a member's answer to a motion. The zero value means no. Stood is set if it has campaigned.
+// motionReply is a member's answer to a motion. The zero value means no. Stood means that it started an election.
 type motionReply struct {
 	Agrees bool     `json:"agrees,omitempty"` // it would vote or campaign
 	Stood  bool     `json:"stood,omitempty"`
