@@ -26,7 +26,7 @@ import (
 
 const (
 	tickInterval  = time.Second
-	startupDelay  = 10 * time.Second // to learn from the peers what was already sent
+	startupDelay  = 10 * time.Second // time to learn from the peers what was already sent
 	rejoinDelay   = time.Minute      // longest wait to catch up with the raft log after a start
 	checkInterval = 10 * time.Second
 	saveInterval  = 10 * time.Minute // the state is also saved whenever it changes
@@ -154,7 +154,7 @@ func (l *loop) findDue(r *receiver, in input) []notification {
 	return due
 }
 
-// maySend reports whether something is due, and the receiver may be tried now.
+// maySend reports whether a notification is due and the receiver may be tried now.
 func (l *loop) maySend(r *receiver, due []notification, in input) bool {
 	wait := maxRetry
 	if in.heartbeatWaits {
@@ -260,7 +260,6 @@ func (l *loop) start(ctx context.Context, r *receiver, due []notification, now t
 	})
 }
 
-// finish records the result of a send.
 func (l *loop) finish(res result) {
 	now, r := l.cfg.Now(), res.to
 	r.done(res, now)

@@ -1,7 +1,7 @@
 // Package announce notifies operators of failovers and alerts, through a webhook or a program of their own.
 //
-// Every member logs what was sent to each receiver, and merges in its peers' logs. Once a second it compares the facts
-// (the alerts and the history) with that log. Any difference is due to be sent. Nothing is queued, so a failed delivery
+// Every member logs what was sent to each receiver, and merges in its peers' logs. Once a second it compares the alerts
+// and the cluster's history with that log. Any difference is due to be sent. Nothing is queued, so a failed delivery
 // leaves the difference for the next attempt. A message that may not have arrived is sent again.
 //
 // The live member with the lowest ID sends what is due. The others wait, and send it if the log still does not show it
@@ -9,7 +9,7 @@
 //
 // Nothing in the manager waits for this package: it polls published state and sends in the background.
 //
-// Read log.go for the log, tracker.go for the facts, due.go and repeat.go for the difference, senders.go for which
-// member sends, and webhook.go and format.go for how. heartbeat.go is separate: it tells an outside monitor that all
-// is well.
+// Read log.go for the log, tracker.go for the alerts, due.go and repeat.go for the difference, senders.go for which
+// member sends, and webhook.go and format.go for delivery. heartbeat.go is separate: it tells an outside monitor that
+// all is well.
 package announce

@@ -11,7 +11,7 @@ import (
 	"roundtable/internal/feature/alert"
 )
 
-// plan collects the current differences between the alerts and history, and the log of what was sent.
+// plan collects the alert changes and history lines that have not been sent yet.
 type plan struct {
 	*tracker
 	in     input
@@ -111,8 +111,8 @@ func (p *plan) causesFor(effect *trackedAlert) []*trackedAlert {
 	})
 }
 
-// isStillExplained reports whether an alert sent as a consequence still counts as one. A one-off cause (see expires)
-// explains it only for failoverWindow.
+// isStillExplained reports whether an alert sent as a consequence still counts as one. If the cause is a one-off event,
+// that lasts only for failoverWindow.
 func (p *plan) isStillExplained(a *trackedAlert) bool {
 	observed := a.seenAt.Equal(p.in.now)
 	return !observed || a.expires() || slices.ContainsFunc(p.causesFor(a), func(cause *trackedAlert) bool {
@@ -122,9 +122,9 @@ func (p *plan) isStillExplained(a *trackedAlert) bool {
 	})
 }
 
-// isReturn reports whether an alert's end means that the holder that failed in the last failover is back. That is worth
-// sending even if only the failover's message reported its absence. Removing the member also ends the alert, but does
-// not count.
+// isReturn reports whether an alert's end means that the holder lost in the last failover is back. That is worth
+// sending even if its absence was reported only in the failover message. Removing the member also ends the alert, but
+// does not count.
 func (p *plan) isReturn(a *trackedAlert) bool {
 	removed := func(e fsm.Event) bool {
 		return e.Kind == "member.removed" && e.Subject == a.Alert.Member && e.At >= p.failoverAt.UnixMilli()
@@ -132,9 +132,9 @@ func (p *plan) isReturn(a *trackedAlert) bool {
 	return a.Alert.Code == wire.AlertMemberDown && p.followsFailover(a) && !slices.ContainsFunc(p.in.history, removed)
 }
 
-// addEnds adds the alerts that have been resolved long enough, each with its resolved consequences. If a message is
-// going out anyway, it also adds resolutions still waiting for this member's turn, and outage resolutions delayed by
-// flapping, since the message will say that we are producing.
+// addEnds adds resolutions for alerts that have been inactive long enough, and for their inactive consequences. If
+// sending is set, a message is going out anyway, so it also adds resolutions that await this member's turn, and outage
+// resolutions delayed by flapping, since the message will say that we are producing.
 func (p *plan) addEnds(sending bool) {
 	now := p.in.now
 	gone := slices.DeleteFunc(slices.Clone(p.sorted), func(a *trackedAlert) bool {

@@ -35,13 +35,13 @@ type Event struct {
 	Hint     string `json:"hint,omitempty"`   // a command to run
 	Link     string `json:"link,omitempty"`   // to the manual, relative to docs/
 	Cause    string `json:"cause,omitempty"`  // the code of another alert, which explains this one
-	Host     string `json:"host,omitempty"`   // of Member
+	Host     string `json:"host,omitempty"`   // Member's host
 	Key      string `json:"key"`              // the same for an alert's start and end, whoever sends them
 	Once     bool   `json:"once,omitempty"`   // no end will follow
 	Repeat   bool   `json:"repeat,omitempty"` // the alert was sent before, and is still open
 
 	summary string // Text without the details, for a resolved alert
-	began   string // replaces Since in the duration of a resolved alert
+	began   string // overrides Since when computing a resolved alert's duration
 }
 
 func (a *trackedAlert) event(state, cause string) Event {

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	heartbeatTurn  = 3 * time.Second  // how long a member waits per member ahead of it
-	heartbeatRetry = 15 * time.Second // after a failed call, while no other member succeeds
-	withheldAfter  = 10 * time.Second // shorter withholding, as in a handoff, is not logged
+	heartbeatTurn  = 3 * time.Second  // delay for each calling member with a lower ID
+	heartbeatRetry = 15 * time.Second // retry delay while no member's call succeeds
+	withheldAfter  = 10 * time.Second // shorter pauses, as in a handoff, are not logged
 )
 
 // Heartbeat calls an outside monitor while the cluster is known to be producing and can deliver notifications, so that
@@ -37,9 +37,9 @@ type Heartbeat struct {
 
 	// The remaining fields are owned by Run.
 	newest      time.Time     // the last accepted call of any member
-	withheldAt  time.Time     // when withholding a due call began
+	withheldAt  time.Time     // when a due call was first withheld
 	unhealthyAt time.Time     // when the cluster was last seen not producing
-	delay       time.Duration // wait for the members ahead of this one
+	delay       time.Duration // time given to members with lower IDs
 	logged      bool          // the withholding was logged
 }
 

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// After maxLosses losses of production within lossWindow, further ones are sent in one message per lossWindow.
+	// A loss is a failover or an unplanned lease release. After maxLosses within lossWindow, further losses are batched
+	// into one message per lossWindow.
 	maxLosses  = 3
 	lossWindow = 10 * time.Minute
 
@@ -29,8 +30,8 @@ type cursor struct {
 	At    int64  `json:"at,omitempty"` // Unix ms; 0 in an older version's file
 }
 
-// before checks both fields, since either can go back: the index after a VM snapshot restore, the time after a clock
-// change.
+// before reports whether c precedes o in either field, since either can go back: the index after a VM snapshot restore,
+// the time after a clock change.
 func (c cursor) before(o cursor) bool { return c.Index < o.Index || c.At != 0 && c.At < o.At }
 
 // historyEvent is a history line not yet logged as sent.
@@ -52,7 +53,7 @@ type historyReader struct {
 	failedMember string
 	losses       []time.Time // the latest losses of production
 	batchUntil   time.Time   // further losses are batched until then
-	quorumLost   *fsm.Event  // until presumeQuorumAlert has checked it
+	quorumLost   *fsm.Event  // kept until presumeQuorumAlert checks it
 }
 
 // lossDelay records a loss of production and returns the delay before it is reported. All members batch the same
@@ -68,7 +69,7 @@ func (t *tracker) lossDelay(at, now time.Time) time.Duration {
 	return max(0, t.batchUntil.Sub(now))
 }
 
-// readHistory updates the pending events from the new lines and the log.
+// readHistory queues new history lines, and drops those already sent.
 func (t *tracker) readHistory(in input) {
 	read := t.cursor
 	for _, e := range in.history {

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	keepResolved = 72 * time.Hour // so that a member that was offline does not resolve the alert again
-	maxEntries   = 512            // accepted from peers
+	keepResolved = 72 * time.Hour // keeps a member that was offline from resolving an alert again
+	maxEntries   = 512            // limit when merging peers' logs
 
 	// An alert's key is its code, member and subject. The other keys begin with a dot.
 	productionKey = ".production"
@@ -21,18 +21,19 @@ type entry struct {
 	// At orders the entries for a key, in Unix ms. It is always greater than the replaced entry's At, despite clock
 	// skew.
 	At   int64     `json:"at"`
-	Time time.Time `json:"time"` // of the message; never in this member's future
+	Time time.Time `json:"time"` // when it was sent; capped at the local time
 
 	// Tried is when this member last tried to send an update. A send that failed may still have arrived.
 	Tried time.Time `json:"tried,omitzero"`
 
 	Alert *wire.Alert `json:"alert,omitempty"` // nil once it is resolved
 	Cause string      `json:"cause,omitempty"` // the code of the alert reported as its cause
-	// Unsure is set if the receiver may or may not consider the alert open. Its start, end or both must then be sent.
+	// Unsure is set if we do not know whether the receiver considers the alert open. Its start, end or both must then
+	// be sent.
 	Unsure bool `json:"unsure,omitempty"`
 
 	Line       cursor     `json:"line,omitzero"`        // the last history event sent with this code
-	Production production `json:"production,omitempty"` // what the last message said
+	Production production `json:"production,omitempty"` // as reported in the last message
 }
 
 // isOpen reports whether the receiver is known to have received the alert's start, but not its end.

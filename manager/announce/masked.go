@@ -53,7 +53,7 @@ func (t *tracker) isDowngraded(current wire.Alert, in input) bool {
 		(a.downgradedAt.IsZero() || in.now.Sub(a.downgradedAt) <= definition.Grace.Duration+alert.ChoreTime)
 }
 
-// masked reports whether an alert may have disappeared only because a related one hides it. It is not resolved then.
+// masked reports whether an alert may merely be hidden by a related one, and so must not be resolved.
 func masked(gone wire.Alert, present []wire.Alert) bool {
 	return slices.ContainsFunc(present, func(a wire.Alert) bool {
 		t := alert.Of(a.Code)

@@ -12,8 +12,8 @@ import (
 // "producing" since the last log entry, and then been cut off or died before telling its peers.
 const outageConfirmation = 45 * time.Second
 
-// addRepeats resends the open critical alerts when a repeat interval has passed, or when the last message may be wrong
-// about production. In the latter case, an outage is no longer suppressed by its cause.
+// addRepeats resends the open critical alerts when a repeat interval has passed, or when the last message may have
+// misstated whether we are producing. In the latter case, an outage alert is sent even if its cause was suppressing it.
 func (p *plan) addRepeats() {
 	now := p.in.now
 	open := slices.DeleteFunc(slices.Clone(p.sorted), func(a *trackedAlert) bool {

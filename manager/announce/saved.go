@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// maxAbsence is how long notifications may be off before the events of that period are skipped.
+// If notifications were off for maxAbsence or longer, the events of that period are skipped.
 const maxAbsence = time.Hour
 
 var errFailedEarlier = errors.New("the last attempt before the manager's restart failed")
@@ -31,7 +31,7 @@ type savedState struct {
 	Failing bool                     `json:"failing,omitempty"`
 }
 
-// load restores a receiver. If the file is missing or damaged, or lacks the receiver, it starts from the current state.
+// load restores a receiver. If the file is missing or damaged, or lacks the receiver, past events are skipped.
 func load(file, name string, now time.Time) *receiver {
 	var f savedFile
 	if text, err := os.ReadFile(file); err != nil || json.Unmarshal(text, &f) != nil {
@@ -77,7 +77,8 @@ func (r *receiver) saved(now time.Time) savedState {
 	return s
 }
 
-// save does not fsync: the file need not survive a power loss, and an fsync would delay the raft log on the same disk.
+// save writes without fsync: the file need not survive a power loss, and an fsync would delay the raft log on the same
+// disk.
 func save(file string, receivers map[string]*receiver, now time.Time) error {
 	f := savedFile{Receivers: map[string]savedState{}}
 	for name, r := range receivers {

@@ -12,8 +12,8 @@ const (
 	backupDelay     = time.Minute      // how long the second-ranked member waits for the first to send
 	backupDelayStep = 10 * time.Second // added once for the third member, twice for later ones
 	noLeaderDelay   = 15 * time.Second // added if no leader is known: others may have one and send first
-	retryTurn       = 5 * time.Second  // length of a turn when several members retry one receiver
-	endTurn         = 3 * time.Second  // length of a turn for resolutions, whose delays vary by member
+	retryTurn       = 5 * time.Second  // each member's turn when several retry one receiver
+	endTurn         = 3 * time.Second  // each member's turn to send resolutions, whose due times vary by member
 	promotionDelay  = 5 * time.Second  // a silent member keeps its rank this long, to tolerate gaps in gossip
 )
 
@@ -29,7 +29,7 @@ type senderReport map[string]receiverReport
 type receiverReport struct {
 	Failing bool     `json:"failing,omitempty"`
 	Log     sentLog  `json:"log,omitempty"`
-	Active  []string `json:"active,omitempty"` // see tracker.active
+	Active  []string `json:"active,omitempty"` // keys of the open alerts it observes
 }
 
 // decodeReport parses a member's last report, and tolerates invalid input. Members on an older release share no
@@ -51,7 +51,6 @@ type senders struct {
 	failing bool     // at least one cannot deliver to the receiver
 }
 
-// findSenders reads the peers' reports about one receiver.
 func findSenders(name, self string, peers map[string]health.Peer, now time.Time) (s senders) {
 	for member, p := range peers {
 		if member == self {

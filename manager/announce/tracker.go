@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	minAlertAge     = 6 * time.Second  // before an alert is sent; some become critical after 5 s
+	minAlertAge     = 6 * time.Second  // wait before sending an alert; some become critical after 5 s
 	resolveDelay    = 30 * time.Second // an alert must be gone this long to be resolved; doubles with each recurrence
 	maxResolveDelay = time.Hour
 	failoverWindow  = 2 * time.Minute // how long a cause may suppress an alert; also the window around a failover
@@ -20,7 +20,7 @@ const (
 	// maxCriticalResolveDelay is short, because a recurrence is not reported while the alert is still open.
 	maxCriticalResolveDelay = 2 * time.Minute
 
-	maxAlerts = 128 // tracked at a time, not counting outages
+	maxAlerts = 128 // limit on tracked alerts; outages are exempt
 )
 
 // trackedAlert is an alert from its first appearance to its end. The exported fields are saved across restarts.
@@ -36,9 +36,9 @@ type trackedAlert struct {
 	key                  string
 	order                int       // position in the list of alerts, worst first
 	beginAdded, endAdded bool      // in the message that is being planned
-	activeSince          time.Time // start of its current unbroken activity, as far as this process knows
-	heldAt               time.Time // when a cause last explained it
-	seenAt               time.Time // when it last passed the filter
+	activeSince          time.Time // when it last became active, as far as this process knows
+	heldAt               time.Time // when it was last suppressed by its cause
+	seenAt               time.Time // when last seen here at a notifiable severity
 	downgradedAt         time.Time // when it fell below the notification threshold
 }
 
@@ -178,10 +178,9 @@ func (t *tracker) markActive(a *trackedAlert, now time.Time) {
 	a.Recurrences++
 }
 
-// readLog sets BeginSent and Closed from the alert's sentLog entry.
 func (a *trackedAlert) readLog(e entry, observed bool, now time.Time) {
 	switch resolved := e.Alert == nil && (a.BeginSent && !a.Closed || e.Time.After(a.Began)); {
-	case observed && (resolved || a.BeginSent && e.Unsure): // we missed its end, or another member is sending it
+	case observed && (resolved || a.BeginSent && e.Unsure): // we missed its end, or a peer is sending the end
 		a.restart(now)
 	case resolved:
 		a.Closed = true

@@ -17,7 +17,6 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// Limits of one request to a webhook.
 const (
 	postTimeout   = 15 * time.Second
 	maxResponse   = 4 << 10   // bytes read from a response
@@ -98,7 +97,7 @@ func (p *poster) do(r *http.Request, to *url.URL, key string) (string, error) {
 	return "", &postError{to.Host + " answered " + status, min(backoff.RetryAfter(resp.Header), maxRetryAfter)}
 }
 
-// minSecret is the shortest part of a URL that may be a secret.
+// minSecret is the minimum length of a URL part that may be secret.
 const minSecret = 6
 
 // redact masks all parts of u that occur in text, except the host.
