@@ -1,11 +1,11 @@
 // Package action executes action jobs so that each run takes effect exactly once on the chain.
 //
 // Three rules ensure this. Signed bytes leave the process only after they are committed to the raft log. While the log
-// holds a transaction, every attempt sends exactly those bytes. The log drops them only after irreversible blocks have
-// been searched, without gaps, past their expiry.
+// holds a transaction, every attempt sends exactly those bytes. The log drops them only after a search of every
+// irreversible block up to and past the transaction's expiry.
 //
 // A node without a block log forgets a block when it becomes irreversible, so its blocks are cached in advance
-// (recent.go). A run that might repeat one recorded in a lost raft log signs nothing until the chain or the operator
+// (recent.go). A run that may already have happened in a lost raft log signs nothing until the chain or the operator
 // rules out a duplicate (proof.go).
 package action
 
@@ -89,7 +89,7 @@ type laterError struct{ error }
 
 func (laterError) Is(target error) bool { return target == ErrLater }
 
-// ending is a result from the chain or the job's program that ends an attempt without failing it.
+// ending is an outcome, from the chain or the job's program, that ends an attempt without failing it.
 type ending struct {
 	end  fsm.Ending
 	text string

@@ -50,8 +50,8 @@ func (s *Sender) Execute(ctx context.Context, a runner.Attempt) runner.Result {
 	return runner.Failed(err)
 }
 
-// deliver sends the run's transaction, and returns the irreversible block that contains it. It commits at most one
-// transaction, so a run whose transactions keep expiring uses up retries and moves to other members.
+// deliver sends the run's transaction, and returns the irreversible block that contains it. An attempt commits at most
+// one transaction, so a run whose transactions keep expiring uses up retries and moves to other members.
 func (r *run) deliver(ctx context.Context) (inclusion, error) {
 	job, err := r.job()
 	if err != nil {

@@ -81,7 +81,7 @@ func (s *Sender) blockAt(ctx context.Context, info node.Info, at int64) (low, hi
 // matching action [J6]. It returns why the proof failed, or "".
 func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubtReason string, err error) {
 	var final, seen uint32         // the last block read while irreversible, and the highest block read
-	last := uint32(math.MaxUint32) // end of the span; the bound gets looser as the node drops blocks
+	last := uint32(math.MaxUint32) // end of the span; kept, since estimates loosen as the node drops blocks
 	for {
 		info, err := r.cfg.Node.Info(ctx)
 		if err != nil {
@@ -182,8 +182,8 @@ func (r *run) rejectsDuplicates(ctx context.Context, info node.Info, d draft, ac
 	return false, err
 }
 
-// ruleOutDuplicate allows a run marked MayRepeat to sign if the chain shows that it is not a duplicate. Otherwise it
-// returns an error, which ends the attempt.
+// ruleOutDuplicate lets a possibly repeated run (MayRepeat) sign if the chain shows that it is not a duplicate.
+// Otherwise it returns an error, which ends the attempt.
 func (r *run) ruleOutDuplicate(ctx context.Context, job fsm.Job) error {
 	doubtReason, err := r.searchSpan(ctx, job)
 	if err == nil && doubtReason != "" {

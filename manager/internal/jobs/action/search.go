@@ -162,7 +162,7 @@ func (s *search) inRawBlock(b block) (found, certain bool) {
 	return found, found || certain
 }
 
-// packedPrefix returns up to size bytes of an uncompressed transaction. It fails if the header is incomplete.
+// packedPrefix decompresses a transaction and returns up to size bytes. It fails if the header is incomplete.
 func packedPrefix(t node.Transaction, size int64) (beginning []byte, ok bool) {
 	packed, err := hex.DecodeString(t.Packed)
 	if err != nil || !slices.Contains([]string{"none", "zlib"}, t.Compression) {
