@@ -94,7 +94,7 @@ func announcedAddress(endpoint string) string {
 
 func addressTag(address string) uint32 { return crc32.ChecksumIEEE([]byte(address)) }
 
-// links returns the node's peer links, or nil unless the process with this start time is running and responding.
+// links returns the node's peer links. It returns nil if the process with this start time is down or unresponsive.
 func (m *manager) links(ctx context.Context, watch *linkWatch, started time.Time) *health.Links {
 	ctx, cancel := context.WithTimeout(ctx, reachInterval)
 	defer cancel()

@@ -18,9 +18,9 @@ import (
 // configured peers answer. Package hostloss interprets this.
 
 const (
-	maxReportedPeers = 2 // maximum outside peers in a report
-	// manyPeers exceeds both the number of producers per relay and of relays per producer, so a node with that many
-	// peers must have one that leads to the rest of the chain.
+	maxReportedPeers = 2 // limit on reported peers from outside the cluster
+	// manyPeers is more than the producers per relay or the relays per producer, so a node with that many peers must
+	// have one that leads to the rest of the chain.
 	manyPeers = 5
 	// fullHoldTime is how long a node still counts as full (at max-clients) after a connection frees up. Refused peers
 	// redial within that time.
@@ -49,7 +49,7 @@ const (
 type linkWatch struct {
 	started   time.Time
 	answers   map[string]responder // from the latest sample
-	replaced  map[string]responder // from before the addresses changed; nil once the change is resolved
+	replaced  map[string]responder // answers before the peer addresses changed; kept while one is misdialed
 	hasDialed bool                 // an outside peer has answered at a configured address
 	fullAt    time.Time
 }
@@ -188,7 +188,8 @@ func (a memberAddress) onHost(c node.Connection) bool {
 	return ip != nil && !ip.IsLoopback() && ip.Equal(net.ParseIP(a.ip))
 }
 
-// classifyLinks separates members' nodes from outside peers. Incoming outside peers count only if none is outgoing.
+// classifyLinks separates members' nodes from outside peers. Incoming outside peers count only if there are no outgoing
+// ones.
 func classifyLinks(connections []node.Connection, others []memberAddress) *health.Links {
 	members, hosts, outside := map[string]bool{}, map[string]bool{}, map[uint32]bool{}
 	dials := slices.DeleteFunc(slices.Clone(connections), func(c node.Connection) bool { return c.Peer == "" })

@@ -98,7 +98,7 @@ const probeDialTimeout = 2 * time.Second
 
 // Answering probes every known address of the lost members: raft, API and p2p, including those in raft's configuration.
 // A member that answers is not lost, but a lack of response proves nothing. In a cluster without a producer only raft
-// counts, because a relay may keep serving if it stays out of the old group.
+// is probed, because a relay may keep serving if it stays out of the old raft group.
 func (r *Recovery) Answering(ctx context.Context, lost []string) []Answer {
 	f := r.Found()
 	var targets []Answer

@@ -29,7 +29,7 @@ type reloader struct {
 	started           *config.Config                // as of startup; manager-class keys never change
 	current           atomic.Pointer[config.Config] // the configuration in effect
 	pending           atomic.Pointer[[]string]      // keys waiting for the next start
-	ok                atomic.Bool                   // health.Report.ConfigOK
+	ok                atomic.Bool                   // reported as health.Report.ConfigOK
 	invalid           atomic.Bool                   // the file was rejected
 	backupFileMissing atomic.Bool                   // a file for backup operations is missing
 	onLive            func(old, now *config.Config) // called by run's goroutine
@@ -137,8 +137,8 @@ func (r *reloader) reload() error {
 	return nil
 }
 
-// reportMissing warns once about each missing resource that backups need. Startup continues, because nothing else needs
-// them.
+// reportMissing warns once about each missing resource that backups need. Startup continues, since only backups are
+// affected.
 func (r *reloader) reportMissing() {
 	err := r.current.Load().Missing()
 	r.ok.Store(err == nil)
@@ -158,7 +158,7 @@ func (r *reloader) reportMissing() {
 	r.alarm("backup", fsm.CauseBackupFileMissing, health.BackupFilesMissing+": "+config.Words(err, 1))
 }
 
-// reportPending logs, once, the keys that wait for the next start.
+// reportPending logs the pending keys whenever they change.
 func (r *reloader) reportPending(keys []string) {
 	before := *r.pending.Load()
 	if slices.Equal(before, keys) {
@@ -172,7 +172,6 @@ func (r *reloader) reportPending(keys []string) {
 	r.log.Info("changed configuration waits for this manager's next start", "keys", joinKeys(keys))
 }
 
-// maxReportedProblems limits the problems listed for a rejected file.
 const maxReportedProblems = 5
 
 // reportInvalid reports an invalid file, once per problem.

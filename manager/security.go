@@ -69,7 +69,6 @@ func (m *manager) client() *http.Client {
 	return &http.Client{Transport: m.certs.Transport(m.memberAt)}
 }
 
-// memberAt returns the member whose API is at address.
 func (m *manager) memberAt(address string) (member string, ok bool) {
 	state, _ := m.cluster.View()
 	for id, record := range state.Members {
@@ -80,7 +79,7 @@ func (m *manager) memberAt(address string) (member string, ok bool) {
 	return "", false
 }
 
-// signRequestTimeout applies per member asked.
+// signRequestTimeout limits each request to a member.
 const signRequestTimeout = 5 * time.Second
 
 // requestCertificate requests a signature from another member that has the CA's key.

@@ -108,7 +108,8 @@ func (m *manager) serviceProblem() string {
 	return m.service.public().Closed()
 }
 
-// openService computes a verdict before the public API listens, so that a reload does not close a serving node's port.
+// openService decides whether to serve before the public API listens, so that a reload does not close a serving node's
+// port.
 func (m *manager) openService(ctx context.Context) (func(context.Context) error, error) {
 	for began := time.Now(); m.inheritedNode && m.local.Supervisor.Status().PID == 0 &&
 		time.Since(began) < adoptTimeout; {

@@ -14,8 +14,8 @@ import (
 // offerRefreshInterval is how often the node's files are reread while its state is unchanged.
 const offerRefreshInterval = time.Minute
 
-// offerReader determines which API features this member offers, even while the node is down and others must substitute
-// for it.
+// offerReader determines which API features this member offers. It also works while the node is down, when others must
+// take over.
 type offerReader struct {
 	state     node.State
 	readAt    time.Time

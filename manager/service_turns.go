@@ -42,8 +42,8 @@ func (m *manager) returnToService(covered bool) {
 	}
 }
 
-// announcesNodeStop reports whether load balancers are warned before the node stops. That is pointless if they have no
-// alternative, but an operator who set manager.stop_delay may have nodes outside the cluster.
+// announcesNodeStop reports whether load balancers are warned before the node stops. That is pointless if no other node
+// can take the clients, but an operator who set manager.stop_delay may have such nodes outside the cluster.
 func (m *manager) announcesNodeStop() bool {
 	return m.service.verdict.Load().Covered || m.config().StopDelayIsSet() || !m.hasClients()
 }

@@ -51,7 +51,7 @@ func (m *manager) othersDigests(topic sharedconf.Topic) (digests []sharedconf.Di
 	return digests
 }
 
-// Probes are frequent after a change, because the old secret is likely to be revoked soon.
+// Credentials are probed often after a change, because the old secret is likely to be revoked soon.
 const (
 	probeTimeout       = 10 * time.Second
 	firstProbeInterval = 12 * time.Second
@@ -63,7 +63,7 @@ const (
 type credentialProbe struct {
 	isRefused func(context.Context) (bool, error) // on error, the previous result is kept
 
-	digests []sharedconf.Digest // of all members, when last seen
+	digests []sharedconf.Digest // all members' digests, as last seen
 	tries   int
 	next    time.Time
 	refused atomic.Uint32 // digest of the rejected credentials

@@ -30,7 +30,7 @@ func movableJobs(s *fsm.State) (jobs []fsm.JobSpec) {
 	return jobs
 }
 
-// summarizeJobs adds the scripts and keys that this member has for the cluster's jobs. The definitions themselves are
+// summarizeJobs adds digests of this member's job scripts and keys to summary. The definitions themselves are
 // compared through the raft log.
 func summarizeJobs(summary *sharedconf.Summary, dir string, s *fsm.State) {
 	jobs := movableJobs(s)

@@ -17,8 +17,8 @@ type agreedRetention struct {
 	m *manager
 }
 
-// Expired returns the expired backups, or nil if the members disagree. It compares the rules that it applied, since
-// this member's report may be stale.
+// Expired returns the expired backups, or nil if the members disagree. It compares the others' rules with those it just
+// applied, since this member's own report may be stale.
 func (r agreedRetention) Expired(repository string, list []fsm.Backup, at time.Time) []string {
 	c := r.m.config()
 	expired := r.Runner.Expired(repository, list, at)
@@ -38,8 +38,8 @@ func (r agreedRetention) Expired(repository string, list []fsm.Backup, at time.T
 // firstVersionWithSummary is the first raft entry version at which members report their settings.
 const firstVersionWithSummary = 10
 
-// rulesAgree reports whether the other members agree with our retention rules. For a member that is down, its last
-// report counts. If it has none, another member's agreement suffices, so that a dead host cannot cause the store to
+// rulesAgree reports whether the other members agree with our retention rules. A member that is down is judged by its
+// last report. If there is none, another member's agreement suffices, so that a dead host cannot cause the store to
 // fill up.
 func rulesAgree(repository string, own sharedconf.Digest, others []health.Peer) bool {
 	anyUnreported, confirmed := false, false

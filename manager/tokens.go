@@ -33,7 +33,6 @@ func KeepTokens(home string, tokens []fsm.Token) error {
 	return durable.Write(filepath.Join(home, tokensFile), append(b, '\n'))
 }
 
-// readInitialTokens reads tokensFile, if it exists.
 func readInitialTokens(home string) ([]fsm.Token, error) {
 	b, err := os.ReadFile(filepath.Join(home, tokensFile))
 	if errors.Is(err, fs.ErrNotExist) {
