@@ -21,7 +21,7 @@ const formatVersion = 1
 type format struct {
 	version int
 	id      string // 32 hex digits
-	check   []byte // if encrypted: the ID as an age file, decryptable with any repository key
+	check   []byte // the ID, age-encrypted, for checking keys; nil in an unencrypted repository
 }
 
 const (
@@ -88,7 +88,6 @@ func parseFormat(object []byte) (format, error) {
 	return f, nil
 }
 
-// newFormat returns the format object for a new repository.
 func newFormat(k keys) (format, error) {
 	var id [16]byte
 	_, _ = rand.Read(id[:]) // never fails

@@ -124,7 +124,6 @@ func copyFile(ctx context.Context, f *sourceFile, to string, onCopied func(n int
 	return errors.Join(out.Chmod(fs.FileMode(f.Mode)), setTime(f, to), out.Sync(), out.Close())
 }
 
-// setTime gives a copy the original's modification time.
 func setTime(f *sourceFile, to string) error {
 	at := time.Unix(0, f.MTime)
 	return os.Chtimes(to, at, at)
@@ -140,7 +139,7 @@ func copyData(ctx context.Context, out, in *os.File, size int64, onCopied func(n
 	}
 	for end := int64(0); end < size; {
 		offset, err := in.Seek(end, unix.SEEK_DATA)
-		if errors.Is(err, syscall.ENXIO) { // a hole up to the end
+		if errors.Is(err, syscall.ENXIO) { // the rest of the file is a hole
 			return nil
 		}
 		if err == nil {
@@ -168,7 +167,7 @@ func copyChunk(ctx context.Context, out, in *os.File, offset, n int64) error {
 	if err := errors.Join(ierr, oerr); err != nil {
 		return err
 	}
-	if _, err := io.CopyN(out, in, n); err != nil { // in the kernel, if possible
+	if _, err := io.CopyN(out, in, n); err != nil { // copies within the kernel, if possible
 		return err
 	}
 	if err := out.Sync(); err != nil {

@@ -22,7 +22,7 @@ type manifest struct {
 	Meta       Meta      `json:"meta"`
 	Size       int64     `json:"size"`
 	Data       int64     `json:"data"`
-	Entries    int64     `json:"entries"` // total for all files
+	Entries    int64     `json:"entries"` // number of segments in all files
 	Files      []file    `json:"files"`   // sorted by path; includes folders
 	Packs      []packRef `json:"packs"`
 	Tables     []packRef `json:"tables"`
@@ -38,11 +38,11 @@ type file struct {
 	Dir   bool        `json:"dir,omitempty"`
 	Mode  uint32      `json:"mode"`            // permissions
 	MTime int64       `json:"mtime"`           // Unix ns
-	CTime int64       `json:"ctime,omitempty"` // Unix ns; 0 if so recent that a later write might not change it
+	CTime int64       `json:"ctime,omitempty"` // Unix ns; 0 if too recent to reveal a later write
 	Inode uint64      `json:"inode,omitempty"`
 	Size  int64       `json:"size,omitempty"`
 	Shift segmentSize `json:"shift,omitempty"` // determines the segment size
-	First int64       `json:"first,omitempty"` // index of its first table entry; the rest follow
+	First int64       `json:"first,omitempty"` // table index of its first segment; the others follow
 }
 
 func (f *file) count() int64 { return f.Shift.count(f.Size) }
@@ -177,7 +177,7 @@ func (m *manifest) info() Info {
 	return i
 }
 
-// manifest reads a manifest under manifestsPrefix, pendingPrefix or aheadPrefix. It returns ErrNotFound or a *Damage.
+// manifest reads a manifest under manifestsPrefix, pendingPrefix or aheadPrefix. Errors: ErrNotFound, *Damage.
 func (r *Repository) manifest(ctx context.Context, prefix, id string) (*manifest, error) {
 	object, err := r.manifestObject(ctx, prefix, id)
 	if err != nil {

@@ -20,7 +20,7 @@ const (
 type pack struct {
 	body      []byte
 	directory []entry
-	index     uint32 // in the manifest's packs
+	index     uint32 // index into manifest.Packs
 }
 
 func (p *pack) reset() {
@@ -28,7 +28,7 @@ func (p *pack) reset() {
 	p.directory = p.directory[:0]
 }
 
-// add appends the stored form of a segment of n bytes with checksum s.
+// add appends a possibly compressed segment. s and n are its original checksum and size.
 func (p *pack) add(s sum, stored []byte, n int) entry {
 	e := entry{sum: s, pack: uint32(n), off: uint32(len(p.body)), len: uint32(len(stored))}
 	p.body = append(p.body, stored...)

@@ -83,7 +83,7 @@ func (p *packer) all() []packRef {
 	return p.refs
 }
 
-// add adds the stored form of a segment of n bytes to a pack.
+// add packs a possibly compressed segment. s and n are its original checksum and size.
 func (p *packer) add(ctx context.Context, s sum, stored []byte, n int) (entry, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -103,7 +103,7 @@ func (p *packer) add(ctx context.Context, s sum, stored []byte, n int) (entry, e
 		}
 		p.current.reset()
 		p.current.index = uint32(len(p.refs))
-		p.refs = append(p.refs, packRef{Of: p.id}) // numbered when stored
+		p.refs = append(p.refs, packRef{Of: p.id}) // its number is assigned on upload
 	}
 	return p.current.add(s, stored, n), nil
 }

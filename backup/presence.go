@@ -13,8 +13,8 @@ import (
 var errVanished = hint.New("the repository has disappeared from its store",
 	"check that its disk is mounted, and try again")
 
-// lookupAttempts is how many lookups must miss before an object is reported missing, since the disk may be remounted
-// between a miss and the check that the repository still exists.
+// lookupAttempts is how many lookups must fail before an object is reported missing, since the disk may be remounted
+// between a failed lookup and the check that the repository still exists.
 const lookupAttempts = 2
 
 // presentStore is the store of an open repository. It reports an object as missing only if the repository itself still

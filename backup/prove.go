@@ -37,7 +37,7 @@ func (r *Repository) Prove(ctx context.Context, ids []string, visit func(id stri
 // Manifests with at least largeManifest files and packs in total (about 10 MiB) are loaded one at a time.
 const largeManifest = 1 << 17
 
-// prove checks one backup. sizes lists all packs, tables and manifests.
+// prove checks one backup. sizes has the size of every pack, table and manifest, by name.
 func (r *Repository) prove(ctx context.Context, id string, sizes map[string]int64) (Info, error) {
 	if err := validID(id); err != nil {
 		return Info{}, err

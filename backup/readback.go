@@ -19,8 +19,8 @@ import (
 // verifiedSuffix is appended to a backup's ID to name its journal of verified packs. IDs never contain '+'.
 const verifiedSuffix = "+verified"
 
-// readbackGrace is how long readBackEarly may continue after the last upload. Readback verifies the remaining packs,
-// with progress reports.
+// readbackGrace is how long readBackEarly may continue after the last upload. Any packs still unverified are left
+// to Repository.Readback, which reports progress.
 const readbackGrace = time.Minute
 
 // streamer is a Store that can read an object without holding it in memory.
@@ -28,15 +28,14 @@ type streamer interface {
 	Stream(ctx context.Context, name string) (io.ReadCloser, error)
 }
 
-// storedPack is an uploaded pack with its directory.
 type storedPack struct {
 	ref       packRef
 	directory []entry
 }
 
 // readBackEarly verifies the packs passed to add, and records the intact ones in a journal. A pack that fails for any
-// reason, or arrives when the queue is full, is left to Readback, so uploads are never delayed. Calling wait stops the
-// verification.
+// reason, or arrives when the queue is full, is left to Readback, so uploads are never delayed. wait lets the queue
+// drain for up to readbackGrace.
 func (w *writer) readBackEarly(ctx context.Context) (add func(storedPack), wait func()) {
 	if !w.src.ReadBack || w.r.streamer == nil || w.r.cache == "" {
 		return func(storedPack) {}, func() {}

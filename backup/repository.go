@@ -33,7 +33,7 @@ type Repository struct {
 	fetching  *semaphore.Weighted // limits the bytes of manifests being downloaded
 	reserve   int64
 
-	manifests map[string]string // see Options
+	manifests map[string]string // Options.Manifests: expected checksums by backup ID
 }
 
 // defaultTransfers is enough for 1 Gbit/s at a round trip of 100 ms, with Linux's default TCP buffers. Transfers are

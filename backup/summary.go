@@ -36,7 +36,7 @@ type run struct {
 
 const (
 	summaryMagic = "RTSUMM1\n"
-	maxSummary   = 1 << 18 // limits both the JSON and the object; a larger summary is ignored
+	maxSummary   = 1 << 18 // bytes, both as JSON and as stored; a larger summary is ignored
 
 	// maxRequests is how many small requests run concurrently. A remote store takes tens of milliseconds for each.
 	maxRequests = 32
@@ -78,7 +78,7 @@ func runsOf(refs []packRef) []run {
 	return slices.Clip(runs)
 }
 
-// summary summarizes a manifest that was read from the store.
+// summary requires that m was read from the store.
 func (m *manifest) summary() *summary {
 	return &summary{Version: formatVersion, Repository: m.Repository, Size: m.bytes, Info: m.info(),
 		Packs: runsOf(m.Packs), Tables: runsOf(m.Tables), computed: true}

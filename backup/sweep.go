@@ -27,7 +27,7 @@ type sweep struct {
 	now      time.Time // by the store's clock
 
 	items     []item               // sorted
-	roots     map[string][]string  // ID -> prefixes under which it has a manifest, including pending and ahead
+	roots     map[string][]string  // ID -> which of manifests/, pending/ and ahead/ hold a manifest for it
 	newest    map[string]time.Time // ID -> when its newest object was written
 	sizes     map[string]int64     // sizes of the manifests and summaries, by object name
 	summaries map[string]bool      // IDs that have a summary
@@ -50,12 +50,14 @@ func (p item) compare(o item) int {
 	return cmp.Or(cmp.Compare(p.prefix, o.prefix), cmp.Compare(p.id, o.id), cmp.Compare(p.number, o.number))
 }
 
-// Sweep deletes the backups in Keep.Drop, then the packs and tables that no manifest refers to. It spares a backup in
-// Keep.Keep that has no manifest yet, and a backup in neither list if it has a manifest or is younger than Keep.Grace.
+// Sweep deletes the backups in Keep.Drop, then the packs and tables that no manifest refers to. It spares the objects
+// of a backup in Keep.Keep that has no manifest yet. A backup in neither list is spared if it has a manifest or is
+// younger than Keep.Grace.
+//
 // If a manifest that must be kept is unreadable, its references are unknown, so Sweep fails after deleting only
 // Keep.Drop. If Sweep is killed, the next call resumes the work.
 //
-// Keep.Keep must list every finished or running backup, and the bases of the running ones.
+// Keep.Keep must list every finished or running backup, and the backups that the running ones build on.
 func (r *Repository) Sweep(ctx context.Context, keep Keep, report func(Progress)) (Swept, error) {
 	s := &sweep{
 		r: r, keep: map[string]bool{}, drop: map[string]bool{}, grace: keep.Grace, progress: newProgress(report, "sweeping", 0),
@@ -296,7 +298,7 @@ func (s *sweep) markRoot(ctx context.Context, m root) error {
 		return err
 	}
 	if refs.computed && m.prefix == manifestsPrefix {
-		if s.summaries[m.id] { // the stored summary is unusable, but harmless if deletion fails
+		if s.summaries[m.id] { // the stored summary is unusable; failing to delete it is harmless
 			_ = s.r.store.Delete(ctx, summariesPrefix+m.id)
 		}
 		s.r.writeSummary(ctx, refs)

@@ -10,7 +10,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// A table holds tableEntries entries, compressed with zstd. A manifest's last table may have fewer.
+// A table holds tableEntries entries, one per segment, compressed with zstd. A manifest's last table may have fewer.
 const tableEntries = 1 << 16
 
 // tableWriter writes the tables of a backup in order. It is not safe for concurrent use.
@@ -106,7 +106,6 @@ func (r *Repository) table(ctx context.Context, m *manifest, i int) ([]entry, er
 	return entries, nil
 }
 
-// parseTable reads a table of n entries.
 func parseTable(body []byte, n int64) ([]entry, error) {
 	d := newDecoder(tableEntries * entryBytes)
 	defer d.Close()

@@ -91,7 +91,6 @@ func (w *walker) folder(p, diskPath string, info fs.FileInfo) error {
 	return nil
 }
 
-// visit handles one entry of a folder.
 func (w *walker) visit(p, diskPath string, d fs.DirEntry) error {
 	if !w.wanted(p) {
 		return nil
@@ -187,7 +186,7 @@ func fromFileInfo(info fs.FileInfo) (*sourceFile, error) {
 	return f, nil
 }
 
-// sameMetadata reports whether a and b are the same unmodified file, not two files with the same name and inode number.
+// sameMetadata reports whether a and b are the same unmodified file. A matching name and inode alone do not prove it.
 func sameMetadata(a, b *file) bool {
 	return a.Size == b.Size && a.MTime == b.MTime && a.CTime == b.CTime && a.CTime != 0 && a.Inode == b.Inode
 }
