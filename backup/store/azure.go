@@ -97,7 +97,6 @@ func (b azureBucket) erase(ctx context.Context, name string) error {
 	return withPermission("blobs/delete", err)
 }
 
-// value returns *p, or the zero value if p is nil.
 func value[T any](p *T) (v T) {
 	if p != nil {
 		v = *p
@@ -122,7 +121,7 @@ var azureCodes = map[bloberror.Code]diagnosis{
 	bloberror.ResourceNotFound:                {code: NoBucket},
 	bloberror.BlobAlreadyExists:               {code: Exists},
 	bloberror.ConditionNotMet:                 {code: Exists},
-	// a shared access signature with create but not write permission
+	// returned if a shared access signature permits create but not write
 	bloberror.UnauthorizedBlobOverwrite: {code: Exists},
 	bloberror.ServerBusy:                {code: Throttled, temporary: true},
 	bloberror.OperationTimedOut:         {code: Server, temporary: true},

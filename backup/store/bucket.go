@@ -88,7 +88,7 @@ func (b *Bucket) Get(ctx context.Context, name string) (body []byte, err error) 
 	return body, err
 }
 
-// Stream opens an object for reading, without retries. It returns errors.ErrUnsupported for a folder.
+// Stream opens an object for reading, without retries. A file:// store returns errors.ErrUnsupported.
 func (b *Bucket) Stream(ctx context.Context, name string) (io.ReadCloser, error) {
 	c, ok := b.driver.(*cloud)
 	if !ok {
@@ -170,7 +170,6 @@ func (b *Bucket) try(ctx context.Context, op string, do func() error) error {
 	}
 }
 
-// problem converts a driver error into a Problem.
 func (b *Bucket) problem(op string, err error) (*Problem, diagnosis) {
 	v := b.driver.diagnose(err)
 	text := v.text

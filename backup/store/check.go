@@ -11,7 +11,7 @@ import (
 	"roundtable/backup"
 )
 
-// leftoverAge is the age at which a check's object counts as a leftover: no check takes that long.
+// leftoverAge is the age at which Check's test object counts as abandoned: no check takes that long.
 const leftoverAge = time.Hour
 
 // Check tests everything a repository needs: it writes an object, checks that overwriting it is refused, then reads,

@@ -35,7 +35,6 @@ var (
 	errUnset = errors.New("the value refers to a variable that is not set: if the $ is literal, use single quotes")
 )
 
-// envParser reads a credentials file.
 type envParser struct {
 	rest string
 	env  []string

@@ -245,8 +245,8 @@ func (f *folder) get(ctx context.Context, name string, limit int64) ([]byte, err
 	return body, nil
 }
 
-// page lists a folder in two pages, so that a caller who needs only a few names does not wait for millions. Folder
-// listings are unordered, so next holds the first page's names, which the second page skips.
+// page returns the first pageSize objects, then all the rest, so that a caller who needs only a few does not wait for
+// millions. Folder listings are unordered, so next holds the first page's names, which the second page skips.
 func (f *folder) page(ctx context.Context, prefix, from string) (objects []backup.Object, next string, err error) {
 	if err := f.checkRoot(); err != nil {
 		return nil, "", err

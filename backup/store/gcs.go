@@ -155,7 +155,6 @@ func drain(resp *http.Response) error {
 	return err
 }
 
-// gcsError is an unsuccessful response.
 type gcsError struct {
 	status          int
 	message, reason string
@@ -199,8 +198,8 @@ func (*gcsBucket) classify(err error) (diagnosis, bool) {
 	v.text = answer.message
 	switch {
 	case answer.status == http.StatusNotFound && !strings.Contains(answer.message, "No such object"):
-		// For a request about an object the message is "No such object: bucket/name"; for one about a bucket, or about an
-		// object in a missing bucket, "The specified bucket does not exist." An emulator may only return Not Found.
+		// A missing object gives "No such object: bucket/name". A missing bucket gives "The specified bucket does not
+		// exist.", even in a request for an object. An emulator may return only "Not Found".
 		if strings.Contains(strings.ToLower(answer.message), "bucket") {
 			v.code = NoBucket
 		}

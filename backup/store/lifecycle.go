@@ -31,7 +31,7 @@ type lifecycle interface {
 type expiry struct {
 	prefix string
 	days   int
-	// danger is set to a warning if the rule may instead delete or archive current objects under the prefix.
+	// danger, if set, warns that the rule may instead delete or archive current objects under the prefix.
 	danger string
 }
 

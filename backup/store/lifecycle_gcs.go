@@ -26,7 +26,7 @@ type gcsRule struct {
 		DaysSinceNoncurrentTime *int
 		MatchesPrefix           []string
 
-		// Each of these exempts some or all deleted objects.
+		// With any of these, the rule skips some or all deleted objects.
 		NumNewerVersions                                      int
 		DaysSinceCustomTime                                   *int
 		CreatedBefore, CustomTimeBefore, NoncurrentTimeBefore string

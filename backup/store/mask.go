@@ -28,7 +28,7 @@ func Mask(raw string) string {
 		}
 		return scheme + "://" + hidden
 	}
-	if parameters[u.Scheme] != nil && strings.Contains(u.Host, ":") { // credentials with a /, misparsed as a bucket
+	if parameters[u.Scheme] != nil && strings.Contains(u.Host, ":") { // a / in a login makes it parse as the bucket
 		return u.Scheme + "://" + hidden
 	}
 	shown := *u
@@ -85,7 +85,7 @@ func (s secrets) mask(text string) string {
 		text = strings.ReplaceAll(text, secret, hidden)
 	}
 	text = signaturePattern.ReplaceAllString(text, "${1}${2}"+hidden)
-	text = strings.ReplaceAll(text, "://"+hidden, "://") // a user name and password
+	text = strings.ReplaceAll(text, "://"+hidden, "://") // drop a masked user name and password
 	text = strings.Join(strings.Fields(text), " ")
 	if len(text) > maxDetail {
 		text = strings.ToValidUTF8(text[:maxDetail], "") + "..."

@@ -14,10 +14,10 @@ const (
 	drainGain = 0.8
 )
 
-// floor is a lower bound on the window size. It keeps delay caused by other traffic from starving a transfer. If
-// slowing down does not reduce the delay, the floor holds the rate near that of the last period. It raises the rate as
-// long as throughput keeps rising. Then it lowers the rate until throughput has fallen, which shows that our own queue
-// has drained.
+// floor is a lower bound on the window size. Windows shrink as the RTT grows, so without a floor, delay caused by other
+// traffic would starve a transfer. If slowing down does not reduce the delay, the floor holds the rate near that of the
+// last period. It raises the rate as long as throughput keeps rising. Then it lowers the rate until throughput has
+// fallen, which shows that our own queue has drained.
 //
 // All connections to a store share one floor per direction. It is safe for concurrent use.
 type floor struct {

@@ -34,7 +34,7 @@ type window struct {
 	floor   *floor // nil: the window is off
 	lowest  bool   // the window is at its minimum size
 	size    int    // bytes; 0: no limit
-	last    flow   // at the start of this round
+	last    flow   // the sample taken at the start of this round
 	settled bool   // a queue was seen, so the rate is near the link's capacity
 	shrunk  bool   // the window shrank in the last round
 
@@ -95,7 +95,7 @@ func (w *window) update(f flow) {
 		w.size = max(w.size, 4*bytesIn(base+queueTarget))
 	}
 	w.size = max(w.size, least)
-	// The floor is needed only at a high RTT; w.ambientRTT allows for smaller delays. The queuing delay alone is
+	// The floor is needed only at a high RTT; w.ambientRTT handles smaller delays. The queuing delay alone is
 	// unreliable: a connection opened while the link was busy has never measured the idle RTT.
 	if w.lowest && w.delayed > persistentRounds/2 && f.rtt > maxSlack+queueTarget {
 		w.floor.recordYielding(f.at)
