@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The length of the pruned block log that the manual recommends.
+// The documented recommendation for a pruned block log's length, in time and in blocks.
 const (
 	Kept   = 48 * time.Hour
 	Blocks = 345_600
