@@ -28,8 +28,8 @@ type Input struct {
 	Node Node
 	// Received is the newest block in the node's log. A busy node logs a block long before its API shows it.
 	Received uint32
-	// Stuck is how long the node's main thread has neither responded nor applied a block. Mute is how long the node has
-	// not responded to any request, whether our get_info or a client's.
+	// Stuck is the time since the node's main thread last responded or applied a block. Mute is the time since the node
+	// last answered any request, whether our get_info or a client's.
 	Stuck, Mute time.Duration
 
 	Offer  *offer.Offer
@@ -41,7 +41,7 @@ type Verdict struct {
 	Problem  string // why it does not serve; "" if it does
 	CaughtUp bool
 	Covered  bool // another member can stand in for it
-	Settled  bool // Covered, and load balancers have had time to notice that member
+	Settled  bool // load balancers have had time to notice that other member
 }
 
 // Judge decides whether the local member serves clients. The zero value is ready. It is not safe for concurrent use.

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// maxLiveHeadAge is the maximum age of a head block that proves that a node has caught up.
+	// maxLiveHeadAge is how recent a node's head block must be to prove that it has caught up.
 	maxLiveHeadAge = 6 * time.Second
 	// minGain is how much a node must reduce its lag behind the wall clock to count as catching up.
 	minGain = 2 * time.Second
@@ -40,7 +40,7 @@ type Sync struct {
 
 	started  time.Time     // start time of the process that the next three fields describe
 	since    time.Time     // when its head was first observed
-	lag      time.Duration // its head's largest lag since gainedAt
+	lag      time.Duration // its largest lag behind the wall clock since gainedAt
 	gainedAt time.Time     // when its lag last decreased
 
 	head   uint32
