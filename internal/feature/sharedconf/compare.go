@@ -48,7 +48,7 @@ func Compare(members []Member) (list []Difference) {
 	return list
 }
 
-// compare adds the differences in one digest to found, which is parallel to members.
+// compare compares one digest across members, and records the differences of members[i] in found[i].
 func compare(members []Member, found []Difference, topic Topic, digest func(*Summary) Digest) {
 	owners := map[Digest][]string{}
 	common, required := Exempt, false
