@@ -34,8 +34,8 @@ func Summarize(c *config.Config) *sharedconf.Summary {
 	return s
 }
 
-// features has one topic per feature, so that a member without a repository is not also reported as lacking backup
-// keys.
+// features lists the topics reported as Missing when their feature is off. There is one per feature, so that a member
+// without a repository is not also reported as lacking backup keys.
 var features = []sharedconf.Topic{
 	sharedconf.Notifications, sharedconf.Repositories, sharedconf.Finalizer, sharedconf.LastResort,
 }
