@@ -17,7 +17,7 @@ type Arrival struct {
 	Latency time.Duration // relative to its slot's time; negative for a block produced early, as most are
 }
 
-// Received holds the first and last blocks of a window, by slot, that reached the node.
+// Received holds the arrivals with the lowest and highest slot in one window.
 type Received struct {
 	Producer    string
 	First, Last Arrival

@@ -2,8 +2,8 @@ package slotloss
 
 import "roundtable/chain"
 
-// These interfaces are optional, because adding methods to package control's released ones would break compatibility.
-// Without them, a missed slot is logged in less detail.
+// These interfaces are optional, because adding methods to package control's published interfaces would break
+// compatibility. Without them, a missed slot is logged in less detail.
 
 // Signer is a control.Gate that remembers what it has signed.
 type Signer interface {

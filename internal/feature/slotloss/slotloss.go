@@ -12,8 +12,8 @@ const (
 	// Tolerated is how many missed slots are accepted as a transient glitch.
 	Tolerated = 3
 	// Forks with an adjacent producer no longer count as random once they cause misses in maxSeriesWindows consecutive
-	// windows, or cost more than maxSeriesSlots. If forks occur in three rounds out of ten, eight in a row happen about
-	// once a month.
+	// windows, or cost more than maxSeriesSlots. If three rounds in ten have a fork, eight such rounds in a row occur
+	// about once a month.
 	maxSeriesWindows = 8
 	maxSeriesSlots   = 2 * chain.WindowSlots
 )
