@@ -21,7 +21,7 @@ type Member struct {
 }
 
 // Check adds an info alert as soon as a snapshot is postponed, and a warning after two intervals without a snapshot. A
-// deliberate delay needs no warning while the member can recover from a backup by itself. A member that cannot take its
+// postponement needs no warning while the member can recover from a backup by itself. A member that cannot take its
 // next snapshot, for example for lack of space, gets a warning immediately, because waiting will not help.
 func (m Member) Check(s *status.Snapshot, alerts *status.Alerts) {
 	age, limit := m.Snapshots.Age(s.Now), 2*m.Snapshots.Every
