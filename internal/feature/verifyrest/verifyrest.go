@@ -24,9 +24,9 @@ func Kinds(s *fsm.State, t fsm.Task) (kinds []string) {
 	return slices.Compact(kinds)
 }
 
-// Until returns when (Unix ms) a plan's task stops skipping a kind of backup. It skips only data backups, only if there
-// are snapshots too, and not while the newest data backup is suspect. Older suspect backups are ignored: they may stay
-// suspect until they expire, since newer ones are always verified first.
+// Until returns the time (Unix ms) until which a plan's task skips a kind of backup, or 0. Only data backups are
+// skipped, and only if the task also verifies snapshots and the newest data backup is not suspect (possibly damaged).
+// Older suspect backups are ignored: they may stay suspect until they expire, since newer ones are verified first.
 func Until(s *fsm.State, t fsm.Task, kind string) int64 {
 	if kind != fsm.CopiesData || len(Kinds(s, t)) < 2 {
 		return 0
