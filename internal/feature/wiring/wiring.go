@@ -26,7 +26,7 @@ func SetCluster(m *control.Manager, c Cluster) { m.SetCluster(c) }
 func OpenCluster(ctx context.Context, c cluster.Config) (*cluster.Cluster, error) {
 	err := capability.Require("cluster.Config", map[string]bool{
 		"Admit":       c.Admit != nil,               // the leader bounds each lease [L6]
-		"Incarnation": c.Incarnation != "",          // a member without a log does not vote
+		"Incarnation": c.Incarnation != "",          // a member with no raft log must not vote
 		"Founded":     c.Founded != nil || !c.Found, // a cluster is founded only once
 		"OnFatal":     c.OnFatal != nil,
 	})
@@ -60,7 +60,7 @@ func NewOperations(c operations.Config) (*operations.Coordinator, error) {
 	snapshots := capability.Has[capability.Snapshotter](c.Updater)
 	err := capability.Require("operations.Config", map[string]bool{
 		"Updater.SnapshotBefore": c.Node == nil || snapshots,           // an upgrade can be rolled back
-		"BeforeStop":             c.Node == nil || c.BeforeStop != nil, // the active finalizer key moves away first
+		"BeforeStop":             c.Node == nil || c.BeforeStop != nil, // moves the active finalizer key off the node
 		"Backups.WriteSnapshot":  c.Backups == nil || capability.Has[capability.LocalSnapshotter](c.Backups),
 	})
 	if err != nil {
