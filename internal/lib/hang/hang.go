@@ -12,7 +12,7 @@ import (
 type effort struct {
 	ticks          uint64 // CPU time, user and system
 	pages          uint64 // pages faulted in, read from disk or written to disk
-	waitingForDisk bool   // right now; the only sign that nodeos is msyncing its state
+	waitingForDisk bool   // when sampled; the only sign that nodeos is msyncing its state
 }
 
 // Workload holds the counters of a process, its descendants and its group, by pid. nodeos may run under a script and
@@ -77,8 +77,8 @@ func (w Workload) Since(before Workload, d time.Duration) (advances, busy bool) 
 
 // Limits are the timeouts after which a starting or stopping nodeos is considered hung.
 type Limits struct {
-	Still  time.Duration // neither log lines nor work
-	Busy   time.Duration // only CPU use: nodeos spins forever on a truncated state (docs/design/nodeos.md, fact 21)
+	Still  time.Duration // with no log output and no activity
+	Busy   time.Duration // using only CPU, as nodeos does forever on a truncated state (docs/design/nodeos.md, fact 21)
 	Silent time.Duration // working without log lines; 0: no limit
 	Whole  time.Duration // in total; 0: no limit
 }
