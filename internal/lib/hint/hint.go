@@ -114,7 +114,7 @@ func takeHint(err error) (hint string, bare error) {
 		return "", err
 	}
 	field, ok := value.Type().FieldByName("Hint")
-	if !ok || len(field.Index) > 1 || field.Type.Kind() != reflect.String { // a promoted field may be shared
+	if !ok || len(field.Index) > 1 || field.Type.Kind() != reflect.String { // a copy may share a promoted field
 		return "", err
 	}
 	if hint = value.FieldByIndex(field.Index).String(); hint == "" {

@@ -4,5 +4,5 @@ import "regexp"
 
 var hostCommand = regexp.MustCompile(`^ (certificate|config check|doctor|finalizer|home|init|notify|reload)\b`)
 
-// NeedsHost reports whether a command acts on the local member rather than on the cluster. args is as in EditCommands.
+// NeedsHost reports whether a command acts on the local member rather than on the cluster. args starts with a space.
 func NeedsHost(args string) bool { return hostCommand.MatchString(args) }
