@@ -51,7 +51,7 @@ func (s *Set) Summary(name, help string, labels ...string) *Metric {
 	return s.add("summary", prefix+name, help, labels)
 }
 
-// Describe implements half of prometheus.Collector.
+// Describe implements prometheus.Collector.Describe.
 func (s *Set) Describe(ch chan<- *prometheus.Desc) {
 	for _, m := range *s {
 		ch <- m.desc
@@ -89,7 +89,7 @@ func (out Writer) Flag(m *Metric, set bool, labels ...string) {
 	out.Value(m, value, labels...)
 }
 
-// Histogram writes a distribution of durations in seconds. A bound without a count is an empty bucket.
+// Histogram writes a distribution of durations in seconds. Buckets missing from d.Counts are empty.
 func (out Writer) Histogram(m *Metric, d meter.Distribution) {
 	buckets, sum := map[float64]uint64{}, uint64(0)
 	for i, bound := range d.Bounds {
