@@ -18,8 +18,8 @@ func WithHandler(ctx context.Context, h Handler) context.Context {
 }
 
 // Recover stops a panic and passes it to ctx's handler. Without a handler the panic continues. Defer it directly at the
-// start of a goroutine. If a wait for other goroutines is also deferred, defer Recover after it, or the wait blocks the
-// panic until ctx is canceled.
+// start of a goroutine. If it also defers a wait for other goroutines, defer Recover after that wait, which would
+// otherwise hold up the panic until ctx is canceled.
 func Recover(ctx context.Context) {
 	h, ok := ctx.Value(handlerKey{}).(Handler)
 	if !ok {
