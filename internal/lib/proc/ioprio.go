@@ -10,5 +10,5 @@ const (
 	IOPrioClassBestEffort = 2
 	IOPrioClassIdle       = 3
 
-	IOPrioClassShift = 13 // the class is stored above the level
+	IOPrioClassShift = 13 // the priority level occupies the lower bits
 )

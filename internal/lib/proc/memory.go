@@ -37,7 +37,7 @@ func FreeMemory(root fs.FS) (Memory, error) {
 		}
 		applyLimit(&m.Available, "memory.max", "memory.current", cache)
 		applyLimit(&m.Available, "memory.high", "memory.current", cache)
-		applyLimit(&m.Available, "memory.limit_in_bytes", "memory.usage_in_bytes", cache) // version 1
+		applyLimit(&m.Available, "memory.limit_in_bytes", "memory.usage_in_bytes", cache) // cgroup v1
 		applyLimit(&m.Swap, "memory.swap.max", "memory.swap.current", 0)
 	}
 	return m, nil
@@ -59,7 +59,7 @@ func Allocatable(root fs.FS) (int64, error) {
 // Installed is a host's total memory, in bytes. It is zero if unknown.
 type Installed struct {
 	RAM, Swap   uint64
-	Overcommits bool // the kernel may grant a private mapping that is larger than both
+	Overcommits bool // the kernel may grant a private mapping larger than RAM plus swap
 }
 
 // InstalledMemory returns the host's memory, regardless of this process's limits.

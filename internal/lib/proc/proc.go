@@ -71,7 +71,7 @@ func (f FS) Args(pid int) ([]string, error) { return f.list(pid, "cmdline") }
 // Environ returns the environment that a process was started with.
 func (f FS) Environ(pid int) ([]string, error) { return f.list(pid, "environ") }
 
-// list reads a file of NUL-terminated strings. Unlike procfs, it keeps empty strings at the end: --agent-name "".
+// list reads a file of NUL-terminated strings. Unlike procfs, it keeps trailing empty ones, as in --agent-name "".
 func (f FS) list(pid int, name string) ([]string, error) {
 	data, err := f.Read(pid, name)
 	if err != nil || len(data) == 0 {
