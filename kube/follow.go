@@ -99,7 +99,6 @@ type object struct {
 	Message    string            `json:"message"`
 }
 
-// report passes the key's value to the callback.
 func (m ConfigMap) report(o object, report func([]byte, error)) {
 	text, ok := o.BinaryData[m.Key]
 	if s, plain := o.Data[m.Key]; plain {
@@ -143,7 +142,7 @@ func (p Pod) list(ctx context.Context, c *http.Client, m ConfigMap, report func(
 // watch reports the changes after a version, and returns the last version when the server ends the watch.
 func (p Pod) watch(ctx context.Context, c *http.Client, m ConfigMap, version string, report func([]byte, error)) (last string, err error) {
 	begun := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, watchDuration+responseTimeout) // in case the server does not support pings
+	ctx, cancel := context.WithTimeout(ctx, watchDuration+responseTimeout) // in case HTTP/2 pings are unavailable
 	defer cancel()
 	body, err := p.request(ctx, c, m, url.Values{
 		"watch": {"true"}, "allowWatchBookmarks": {"true"}, "resourceVersion": {version},
