@@ -89,7 +89,7 @@ func requireRules(c api.Config) error {
 	return capability.Require("api.Config", map[string]bool{
 		"Cluster.Barrier": capability.Has[control.Cluster](c.Cluster), // changes are never checked against stale state
 		"Overlay":         c.Overlay != nil,                           // no private key enters the log
-		"BeforeRemove":    c.BeforeRemove != nil || c.Local == nil,    // the active finalizer key moves away first
+		"BeforeRemove":    c.BeforeRemove != nil || c.Local == nil,    // moves the active finalizer key off the member
 	})
 }
 

@@ -7,8 +7,8 @@ import (
 	"roundtable/config"
 )
 
-// config returns the current configuration. Code that uses a live (hot-reloadable) key must call it each time; all
-// other keys match m.cfg.
+// config returns the current configuration. Code that uses a live (hot-reloadable) key must call it each time; for
+// other keys, m.cfg will do.
 func (m *manager) config() *config.Config { return m.reload.Current() }
 
 // applyLive implements reloader.onLive: it passes changed live keys to the components that do not call m.config.

@@ -20,7 +20,7 @@ import (
 // creator's affinity, and nodeos starts its thread pools before its API answers.
 func (m *manager) followCPU(ctx context.Context) {
 	var pinned config.CPUs
-	var startedAt time.Time // start time of the process that pinned applies to
+	var startedAt time.Time // start time of the process that was pinned
 	for clock.Sleep(ctx, clock.NextTick(time.Second)) == nil {
 		status, want := m.local.Supervisor.Status(), m.config().Node.CPU
 		if !status.StartedAt.Equal(startedAt) {

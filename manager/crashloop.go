@@ -65,7 +65,7 @@ func blameRecentUpgrade(s *status.Snapshot, d *status.Draft) {
 	tag := s.State.Homes[s.Self].Runs.Tag
 	o, previous, _ := s.State.LastUpgrade(s.Self, tag)
 	_, beforePrevious, _ := s.State.LastUpgrade(s.Self, previous)
-	if previous == "" || beforePrevious == tag || o.Roll.Upgrade.HardFork { // already rolled back, or cannot be
+	if previous == "" || beforePrevious == tag || o.Roll.Upgrade.HardFork { // rollback is done or impossible
 		return
 	}
 	if o.Crashed() || s.Now.Sub(time.UnixMilli(o.Ended)) < recentUpgradeAge {

@@ -33,7 +33,7 @@ type feature struct {
 	// Lead runs while this member is the raft leader. since is when it finished applying earlier leaders' entries.
 	Lead func(ctx context.Context, since time.Time)
 
-	// Report sets the callbacks that feed this member's gossip reports, each wrapped by guarded. It is called once,
+	// Report sets the callbacks that feed this member's gossip reports, each wrapped with guarded(). It is called once,
 	// after the node has opened.
 	Report func(*control.Config, *guard)
 	// Expose sets the callbacks that feed the API's built-in routes and metrics. It is called after the cluster has

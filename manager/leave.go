@@ -112,10 +112,10 @@ func (m *manager) leave(ctx context.Context) error {
 	return err
 }
 
-// transferKeyBeforeLease and transferKey are the shutdown steps before and after the lease is released. One of them
-// keeps the node voting until the active finalizer key has moved to another member. Normally that is transferKey,
-// because the handoff is more urgent. But if no member will produce afterward, activating the new key may need our
-// blocks, and waiting for it after the release would cost slots.
+// transferKeyBeforeLease moves the active finalizer key to another member before the lease is released,
+// if no member will produce afterward. Activating the new key may then need our blocks, and waiting for it after the
+// release would cost slots. Otherwise the handoff is more urgent, and transferKey moves the key after the release.
+// Either way, the node keeps voting until the key has moved.
 func (m *manager) transferKeyBeforeLease(ctx context.Context) error {
 	s, _ := m.cluster.View()
 	standby := func(c control.Candidate) bool { return c.Fit && c.ID != s.Lease.Holder }

@@ -124,7 +124,7 @@ func (m *manager) problems() health.Problems {
 var errFatal = errors.New("manager: fatal")
 
 type manager struct {
-	cfg            *config.Config // as of startup; config returns the current one
+	cfg            *config.Config // as of startup; m.config() returns the current one
 	reload         *reloader
 	opts           Options
 	log            *slog.Logger
@@ -148,8 +148,8 @@ type manager struct {
 	listener       net.Listener // for the API
 	server         *api.Server
 	status         *status.Evaluator // shared by the API, notifications and heartbeat
-	hasStatus      atomic.Bool       // status is set; gossip starts earlier
-	hasCluster     atomic.Bool       // cluster is set; a relay starts serving earlier
+	hasStatus      atomic.Bool       // true once status is set; gossip starts before that
+	hasCluster     atomic.Bool       // true once cluster is set; a relay serves before that
 	isolationErr   error             // why the raft folder is unusable, or nil
 	inheritedNode  bool              // the previous manager left its node running
 	service        service
@@ -158,7 +158,7 @@ type manager struct {
 	transferKeyOnce  sync.Once
 	mayDelay         atomic.Bool // the cluster is open, and the shutdown has not applied the stop delay yet
 
-	shared atomic.Pointer[sharedconf.Summary] // for this member's report
+	shared atomic.Pointer[sharedconf.Summary] // digests of the shared settings, for gossip
 }
 
 // fail terminates the process.
@@ -467,7 +467,7 @@ func checkAdvertised(addr string) error {
 	return nil
 }
 
-// listen listens on addr. key is its configuration key, for error messages.
+// listen binds addr. key is its configuration key, for errors.
 func listen(ctx context.Context, key, addr string) (net.Listener, error) {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
 	if err != nil {

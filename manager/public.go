@@ -137,7 +137,6 @@ func (m *manager) listenPublic(ctx context.Context, s *publicapi.Server) (func(c
 	}, nil
 }
 
-// listenWhenFree listens on a port as soon as it is free.
 func listenWhenFree(ctx context.Context, key, addr string) (net.Listener, error) {
 	for {
 		listener, err := listen(ctx, key, addr)
@@ -159,7 +158,7 @@ func (m *manager) publicMetrics(s *publicapi.Server) *api.PublicAPI {
 }
 
 // substitutes returns the members that may answer a request on this member's behalf. If producing is set, the node is
-// only shedding load and still serves other requests, so a substitute needs to match it only for this path.
+// only shedding load and still serves other requests, so a substitute only has to support this path.
 func (m *manager) substitutes(path string, producing bool) []offer.Substitute {
 	others := m.otherMembers(m.service.verdict.Load().chain)
 	if len(others) == 0 {
