@@ -60,7 +60,7 @@ type halfPipe struct {
 	abandoned bool // the reader closed
 	deadline  time.Time
 	waiting   bool          // the reader is waiting
-	next      time.Time     // the reader's wake-up time; zero: at the next change
+	next      time.Time     // when the reader wakes; if zero, at the next change
 	timer     *time.Timer   // for the reader's waits
 	wake      chan struct{} // capacity 1
 }
