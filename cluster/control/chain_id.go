@@ -23,10 +23,9 @@ type chainController struct{ *Manager }
 
 func (*chainController) Name() string { return "chain" }
 
-// Reconcile proposes planBinding's command.
 func (c *chainController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	own := c.node.View().ChainID
-	if own == s.Cluster.ChainID || s.Members[c.id].Incarnation != c.incarnation { // the latter: still replaying the log
+	if own == s.Cluster.ChainID || s.Members[c.id].Incarnation != c.incarnation { // incarnations differ during replay
 		return 0, nil
 	}
 	if change := planBinding(s, c.cluster.Peers(), own, c.Holds(s.Lease)); change != nil {

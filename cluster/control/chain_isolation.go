@@ -49,7 +49,7 @@ func planIsolation(
 // blocks changes directly from unconfirmed to missed.
 const rejoinSlots = 3 * countIntervalSlots
 
-// updateIsolation updates the isolation in this member's reports.
+// updateIsolation records whether the node is isolated, for this member's reports.
 func (c *reportController) updateIsolation(s *fsm.State, now chain.Slot) {
 	next := planIsolation(s, c.node.View(), c.node.Signed, now, c.last.Isolation)
 	if next.Absent > 0 {

@@ -14,15 +14,15 @@ const (
 	keptSchedules = 8
 )
 
-// recentBlocks holds the newest blocks of the local node's chain with their producers, and the node's schedules. They
-// identify the producer of a past slot, even after a schedule change, and any blocks by our producers that this cluster
-// cannot have signed. Safe for concurrent use.
+// recentBlocks holds the newest blocks of the local node's chain with their producers, and the node's schedules. It is
+// used to find the producer of a past slot, even after a schedule change, and to detect foreign blocks: blocks by our
+// producers that this cluster cannot have signed. Safe for concurrent use.
 type recentBlocks struct {
 	mu        sync.Mutex
 	blocks    map[chain.Slot]seenBlock
 	newest    chain.Slot
 	schedules []seenSchedule // ascending
-	since     chain.Slot     // first slot of the current series of blocks found by foreign; 0: none
+	since     chain.Slot     // first slot of the current run of foreign blocks; 0: none
 }
 
 // seenSchedule is a schedule and the head slot at which the node first reported it; it may have been active earlier.

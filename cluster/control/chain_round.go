@@ -12,8 +12,8 @@ import (
 	"roundtable/fsm"
 )
 
-// roundController commits the production round whenever it changes. It is active on the holder, or on the leader while
-// there is no holder.
+// roundController commits the schedule and our producers' status whenever they change. It is active on the holder, or
+// on the leader while there is no holder.
 type roundController struct {
 	*Manager
 	olderSince time.Time // when the node's schedule fell behind the state's; zero: it is current
@@ -29,7 +29,7 @@ const countDelaySlots = 4
 // catches up quickly, but a chain that lost the newer schedule in a fork keeps the older one.
 const olderScheduleDelay = 30 * time.Second
 
-// current returns the node's view, using the replicated schedule if the node's own is older.
+// current returns the node's view, substituting the replicated schedule if that is newer.
 func (c *roundController) current(s *fsm.State, node NodeView) NodeView {
 	switch now := c.now(); {
 	case !node.Healthy && node.Head.Slot+keptSlots < chain.SlotAt(now.UnixMilli()):
@@ -133,8 +133,8 @@ func oldestCountable(now chain.Slot) chain.Slot {
 	return (now - min(now, countDelaySlots+maxLateWindows*chain.WindowSlots)).WindowFirst()
 }
 
-// planGap returns the range of our windows that will go uncounted: those that are too old, and those before next that
-// the node does not remember. next is the first slot of the next countable window, or 0.
+// planGap returns the range of our windows that will go uncounted because they are too old, or because they precede
+// next and the node has no data on them. next is the first slot of the next countable window, or 0.
 func planGap(s *fsm.State, now, next chain.Slot, owner func(chain.Slot) (string, bool),
 	signed func(first, last chain.Slot) (int, bool),
 ) (fsm.NoteGap, bool) {

@@ -25,7 +25,7 @@ type countController struct {
 	*Manager
 	slot       chain.Slot          // slot of the last run that had nothing to propose
 	readySince time.Time           // when an entry became ready to propose; zero: there is none
-	corrected  map[chain.Slot]bool // windows corrected here while older releases prevent marking them final
+	corrected  map[chain.Slot]bool // windows corrected by this member, in case they cannot be marked final
 }
 
 func (*countController) Name() string { return "count" }
@@ -105,7 +105,6 @@ func (c *countController) finalSlot(ctx context.Context, node NodeView) chain.Sl
 	return b.Slot
 }
 
-// has reports whether the node has reported a block.
 func (k *recentBlocks) has(b chain.Block) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -113,7 +112,7 @@ func (k *recentBlocks) has(b chain.Block) bool {
 }
 
 // ownerOf returns a function that finds the producer of a slot. For old slots it uses the node's schedule, as searching
-// nearby blocks is too slow. They are counted only if the chain has halted, so that schedule still applies.
+// nearby blocks is too slow. Such slots are counted only if the chain has halted, so that schedule still applies.
 func (c *countController) ownerOf(node NodeView, now chain.Slot) func(chain.Slot) (string, bool) {
 	return func(slot chain.Slot) (string, bool) {
 		if slot+keptSlots < now {
@@ -123,7 +122,6 @@ func (c *countController) ownerOf(node NodeView, now chain.Slot) func(chain.Slot
 	}
 }
 
-// plan returns the next entry to propose, or nil.
 func (c *countController) plan(s *fsm.State, local localChain, now chain.Slot) fsm.Command {
 	if entry := planRecount(s, local, c.Holds(s.Lease), c.corrected); entry != nil {
 		return entry
