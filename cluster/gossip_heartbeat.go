@@ -22,7 +22,7 @@ type beat struct {
 	Stuck   bool   `json:"k,omitempty"`
 	Leaving bool   `json:"y,omitempty"` // memberlist's events do not distinguish a departure from a death
 
-	Liveness *health.Report `json:"p,omitempty"` // see splitReport; nil unless there is a new report
+	Liveness *health.Report `json:"p,omitempty"` // first part of a new report (see splitReport), or nil
 	Has      []uint32       `json:"h,omitempty"` // checksums of the documents received from the recipient
 
 	// Report and Alert are exchanged only with older managers: see gossip_legacy.go.
@@ -33,7 +33,7 @@ type beat struct {
 // exchange is the state of the heartbeats and documents between this manager and another.
 type exchange struct {
 	split        bool      // the peer accepts reports in two parts (see splitReport)
-	acknowledged checksums // our documents that it has received
+	acknowledged checksums // our documents that the peer has received
 
 	arriving      [numDocuments]assembly
 	received      checksums
@@ -44,7 +44,7 @@ type exchange struct {
 	notifications []byte
 }
 
-// recipient holds the data needed to send to a manager, copied under the lock.
+// recipient is a copy of the data needed to send to a manager.
 type recipient struct {
 	node                   memberlist.Node
 	split                  bool
@@ -59,8 +59,8 @@ func (g *gossip) exchangeWith(id string) *exchange {
 	return g.exchanges[id]
 }
 
-// sendHeartbeats sends a heartbeat for each new report, at most every minBeatInterval and at least about every
-// maxBeatInterval.
+// sendHeartbeats sends a heartbeat for each new report. Heartbeats are at least minBeatInterval and at most about
+// maxBeatInterval apart.
 func (g *gossip) sendHeartbeats(ctx context.Context) {
 	ticker := time.NewTicker(maxBeatInterval)
 	defer ticker.Stop()

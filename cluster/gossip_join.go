@@ -13,9 +13,9 @@ import (
 	"roundtable/internal/lib/backoff"
 )
 
-// join keeps looking for other managers: at configured addresses without a known manager, and at the addresses of known
-// managers that are silent. Known addresses are saved in a file, so that the founder, which has no join addresses,
-// finds the others after a restart.
+// join keeps trying to reach other managers: it contacts configured addresses where none is known, and known managers
+// that are silent. Known addresses are saved in a file, so that the founder, which has no join addresses, finds the
+// others after a restart.
 func (g *gossip) join(ctx context.Context) {
 	wait := rejoinInterval / 4
 	logged := false

@@ -15,7 +15,7 @@ import (
 
 const maxAlertBytes = 1000
 
-// sendLegacy sends a heartbeat to an older manager, with the report and the alerts if asked to.
+// sendLegacy sends a heartbeat to an older manager, optionally with the report and the alerts.
 func (g *gossip) sendLegacy(
 	to *memberlist.Node, b beat, withReport bool, report health.Report, withAlerts bool, alerts []health.Alert,
 ) {

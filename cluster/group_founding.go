@@ -35,7 +35,7 @@ type storedState struct {
 	existing bool   // raft has a term, an entry or a snapshot
 	empty    bool   // neither an entry nor a snapshot
 	group    string // "" if the member was never in a group
-	filling  bool   // see membership_lost_log.go
+	filling  bool   // the log is still being copied from a leader (membership_lost_log.go)
 }
 
 func readStoredState(s Stores) (h storedState, err error) {
@@ -87,8 +87,8 @@ func MayStart(dir string, found bool, join []string) error {
 	return errors.Join(err, stores.Close())
 }
 
-// openGroup loads the group's id and decides what a member without a raft state does. founds is true if it must found the
-// group now, before raft is opened.
+// openGroup loads the group's id and decides how a member without raft state starts. founds is true if it must found
+// the group now, before raft is opened.
 func (c *Cluster) openGroup() (founds bool, err error) {
 	h, err := readStoredState(c.stores)
 	if err == nil {
@@ -139,7 +139,6 @@ func (c *Cluster) openGroup() (founds bool, err error) {
 // currentTerm is raft's stable store key for the term.
 var currentTerm = []byte("CurrentTerm")
 
-// soloConfiguration returns the initial configuration of a new group.
 func (c *Cluster) soloConfiguration() raft.Configuration {
 	return raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(c.cfg.ID), Address: raft.ServerAddress(c.streams.advertise)}}}
 }
@@ -221,7 +220,6 @@ const (
 	giveUp
 )
 
-// String returns the text for the log.
 func (f founding) String() string { return [...]string{"wait", "found", "join the others"}[f] }
 
 // planFound decides from gossip whether to found the group. unheard lists the join addresses without a known manager;

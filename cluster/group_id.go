@@ -49,7 +49,7 @@ func lineage(group string) (origin string, recoveries int, ok bool) {
 }
 
 // supersedes reports whether their group replaces ours: it has the same origin and more recoveries. A tie means that
-// two survivors were recovered by mistake, and is broken arbitrarily, since only one may continue.
+// recovery was mistakenly run on two members. It is broken arbitrarily, since only one may continue.
 func supersedes(theirs, ours string) bool {
 	origin, n, ok := lineage(theirs)
 	ourOrigin, m, ourOK := lineage(ours)

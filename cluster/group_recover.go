@@ -24,8 +24,9 @@ var quiet = slog.New(slog.DiscardHandler)
 // lost its majority. Not safe for concurrent use.
 //
 // Raft has no safe way to do this: all entries in the log count as committed, whether they were or not, and the
-// configuration is reduced to this member. Two things prevent double signing: the fence in fsm.State.Recovered, and the
-// shutdown of the lost members' nodes, which only the operator can confirm.
+// configuration is reduced to this member. Two things prevent double signing: fsm.State.Recovered, which blocks every
+// slot that the lost members may have signed, and the shutdown of the lost members' nodes, which only the operator can
+// confirm.
 type Recovery struct {
 	dir, id string
 	stores  Stores
@@ -215,7 +216,7 @@ func (r *Recovery) Run(how fsm.Recovery, address string, now time.Time) (saved s
 	if err := r.step(stepFinish); err != nil {
 		return saved, err
 	}
-	// The survivor must be able to vote, whether or not it has all committed entries.
+	// This member must be able to vote, whether or not it has all committed entries.
 	if err := r.stores.Stable.Set(fillingKey, nil); err != nil {
 		return saved, fmt.Errorf("cluster: let the survivor vote: %w", err)
 	}

@@ -21,8 +21,8 @@ type claim struct {
 const (
 	claimCheckInterval = time.Second      // minimum interval between checks of one member's claim
 	claimAlarmInterval = 10 * time.Minute // minimum interval between alarms about a claim
-	// claimConfirmPeriod is how long a claim must keep passing verification if this process has seen the member in our
-	// group. It may come from a copy of the member's home while the member is merely restarting.
+	// claimConfirmPeriod is how long a claim must keep passing verification if this process has seen the claimant in
+	// our group. The claim may come from a copy of the member's home while the member is merely restarting.
 	claimConfirmPeriod = 30 * time.Second
 )
 

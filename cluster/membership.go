@@ -17,7 +17,7 @@ import (
 const (
 	membershipInterval = 500 * time.Millisecond
 	promotionDelay     = 1500 * time.Millisecond // how long a nonvoter must be alive before it gets a vote
-	maxPromotionLag    = 128                     // how many entries it may be behind when promoted
+	maxPromotionLag    = 128                     // how many entries a nonvoter may be behind when promoted
 	// minVoters is the fewest voters that an automatic removal may leave.
 	minVoters = 3
 )
@@ -48,7 +48,7 @@ type membershipInput struct {
 	nodes     map[string]Node      // known to gossip, without this member
 	since     map[string]time.Time // when this leader last saw each member's liveness change
 	removed   map[string]bool      // removed by an operator
-	nonvoter  map[string]bool      // an operator revoked their votes
+	nonvoter  map[string]bool      // members whose vote an operator revoked
 	applied   uint64
 	now       time.Time
 	deadAfter time.Duration

@@ -20,8 +20,8 @@ import (
 //     every majority that included this member. So no later leader was elected with its forgotten vote, and whatever was
 //     committed with its forgotten acknowledgements is in that leader's log. A leader that was cut off or frozen meanwhile
 //     cannot prove this.
-//  2. It neither votes nor stands for election until it has applied its member record with this process's random id
-//     (incarnation). Such a leader appended that entry after the loss, so it follows all entries committed earlier.
+//  2. It neither votes nor stands for election until it has applied the member record that has this process's random id
+//     (incarnation). A leader that passed step 1 appended that entry after the loss, so it follows all earlier commits.
 //
 // docs/design/cluster.md has the proof. A new member also starts out filling, which takes a few milliseconds.
 
@@ -137,7 +137,7 @@ func (t *transport) Consumer() <-chan raft.RPC {
 	return t.rpcs
 }
 
-// deny refuses a request that a filling member must not serve, and reports whether it did.
+// deny refuses election requests while this member is filling, and reports whether it did.
 func (t *transport) deny(rpc raft.RPC) bool {
 	if !t.filling() {
 		return false

@@ -27,9 +27,9 @@ const (
 // key is an idempotency key, "" for none. The state machine applies a key at most once, so after a lost response the
 // proposal can be retried until ctx ends. The newest 256 keys are remembered.
 //
-// The error is a *fsm.Refusal if the state refused the command; ErrNoLeader or ErrClosed if it certainly did not take
-// effect; ErrUnknownOutcome if that is unknown; ErrLagging (with the index) if it took effect but is not applied here
-// yet. Safe for concurrent use; a ctx without a deadline gets 10 s.
+// The error is a *fsm.Refusal if the state machine refused the command; ErrNoLeader or ErrClosed if it certainly did
+// not take effect; ErrUnknownOutcome if that is unknown; ErrLagging (with the index) if it took effect but is not
+// applied here yet. Safe for concurrent use; a ctx without a deadline gets 10 s.
 func (c *Cluster) Propose(ctx context.Context, cmd fsm.Command, key string) (uint64, error) {
 	return c.propose(ctx, cmd, key, key != "", c.submit)
 }
@@ -145,10 +145,8 @@ type outcomeError struct{ kind, cause error }
 
 func (u *outcomeError) Error() string { return u.kind.Error() + ": " + u.cause.Error() }
 
-// Is matches the kind.
 func (u *outcomeError) Is(target error) bool { return target == u.kind }
 
-// Unwrap returns the cause.
 func (u *outcomeError) Unwrap() error { return u.cause }
 
 // appendEntry appends an entry here, on the leader, and waits for its result.
@@ -173,7 +171,7 @@ func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) 
 			return 0, err
 		}
 	}
-	if _, ok := e.Command.(fsm.FenceHistory); ok { // At limits how long signing is blocked: use our clock
+	if _, ok := e.Command.(fsm.FenceHistory); ok { // use our clock: e.At limits how long signing is blocked
 		e.At = c.cfg.Now().UnixMilli()
 	}
 	data, err := fsm.Encode(e)

@@ -5,7 +5,7 @@ import (
 	"roundtable/internal/feature/leaseanswer"
 )
 
-// AnsweredLease returns this process's newest lease as returned by a leader in response to a lease extension, and a
+// AnsweredLease returns the newest lease that a leader sent in response to this process's lease extensions, and a
 // channel that is closed when it changes. That lease is committed, but may not be applied here yet [S16].
 func (c *Cluster) AnsweredLease() (fsm.Lease, <-chan struct{}) { return c.answered.Watch() }
 

@@ -8,8 +8,8 @@ import (
 	"roundtable/fsm"
 )
 
-// Insist is like Propose, for the holder's lease extension, which is idempotent [L15]. It resends the command as soon
-// as a new leader is known, so a refusal may mean that an earlier attempt took effect.
+// Insist is like Propose, but for the holder's lease extension, which is idempotent [L15]. It resends the command as
+// soon as a new leader is known, so a refusal may mean that an earlier attempt took effect.
 //
 // If the command is still unanswered after timeout, and the leader's disk hangs, the holder starts an election. timeout
 // may be zero or negative, since each leader gets at least 1.5 times Config.LeaderLease to respond. No election is
@@ -69,7 +69,7 @@ func (c *Cluster) watchDisk(ctx context.Context, leader string, due time.Time) {
 	}
 }
 
-// queryHungIndex returns the leader's hungAt, or 0 if it does not respond.
+// queryHungIndex returns the leader's last index if it reports a hung disk, otherwise 0.
 func (c *Cluster) queryHungIndex(leader string) uint64 {
 	if leader == c.cfg.ID {
 		return c.hungAt()

@@ -39,7 +39,7 @@ const (
 	opTransfer op = "transfer" // transfer the leadership to Member; "": any ready voter
 	opRemove   op = "remove"   // remove Member from the group
 	opSigned   op = "signed"   // list the blocks that this member signed in Slot
-	opMotion   op = "motion"   // answer Motion, a call to replace the leader; sent only if supported (election.go)
+	opMotion   op = "motion"   // answer a proposal to replace the leader; sent only if supported (election.go)
 	opHung     op = "hung"     // return the leader's last index if its disk hangs; sent only if supported
 	opPing     op = "ping"     // no operation; a member that does not lead answers with an error, as always
 )
@@ -49,7 +49,7 @@ type request struct {
 	Op      op              `json:"op"`
 	Entry   json.RawMessage `json:"entry,omitempty"`
 	Member  string          `json:"member,omitempty"`
-	Actor   string          `json:"actor,omitempty"` // for opRemove; an entry has its own
+	Actor   string          `json:"actor,omitempty"` // for opRemove; an entry carries its own actor
 	Slot    chain.Slot      `json:"slot,omitempty"`  // for opSigned
 	Motion  *motion         `json:"motion,omitempty"`
 	LimitMs int64           `json:"limit_ms"` // how long the sender waits
@@ -63,7 +63,7 @@ type response struct {
 	Text    string        `json:"text,omitempty"`
 	Blocks  []chain.Block `json:"blocks,omitempty"`
 	Stance  *motionReply  `json:"stance,omitempty"`
-	Lease   *fsm.Lease    `json:"lease,omitempty"` // see propose_answer.go
+	Lease   *fsm.Lease    `json:"lease,omitempty"` // the holder's committed lease, in reply to an extension
 }
 
 // codes lists the errors that are sent by name, so that errors.Is works on the other side.
@@ -348,8 +348,8 @@ func (f *forwarding) to(ctx context.Context, id, addr string) (*forwardPeer, err
 	return p, nil
 }
 
-// forwardPeer is a stream to one member. Its reader notices when an idle stream closes, so requests are rarely written
-// to a dead stream.
+// forwardPeer is a stream to one member. Its read loop notices when an idle stream closes, so requests are rarely
+// written to a dead stream.
 type forwardPeer struct {
 	conn net.Conn
 
@@ -393,7 +393,7 @@ func (p *forwardPeer) read() {
 func (p *forwardPeer) do(ctx context.Context, req request) (response, error) {
 	answer := make(chan response, 1)
 	p.mu.Lock()
-	if err := p.dead; err != nil { // read under the lock: the reader may still store the reason
+	if err := p.dead; err != nil { // read under the lock: the read loop may still write p.dead
 		p.mu.Unlock()
 		return response{}, notAppended(err)
 	}

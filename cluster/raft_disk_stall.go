@@ -45,7 +45,7 @@ func (w canaryWrites) provesHealthy(now time.Time, limit time.Duration) bool {
 	return now.Sub(w.quick) < limit && now.Sub(w.bad) >= 2*limit
 }
 
-// proven reports whether the canary proves that the disk works. Without a canary there is nothing to prove.
+// proven reports whether the canary proves that the disk works. It is true if there is no canary.
 func (d *diskMonitor) proven() bool {
 	return d.canary == nil || d.written.Load().provesHealthy(time.Now(), d.limit)
 }

@@ -24,7 +24,7 @@ type machine struct {
 	wanted        chan struct{} // capacity 1: a snapshot is due
 }
 
-// applied is Apply's result for the leader's future.
+// applied is Apply's result, which the leader reads from its raft.ApplyFuture.
 type applied struct {
 	fsm.Result
 	term uint64

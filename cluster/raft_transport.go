@@ -14,7 +14,7 @@ import (
 // rpcTimeout bounds one raft RPC. Heartbeats have streams of their own, so that a slow disk does not delay them.
 const rpcTimeout = 2 * time.Second
 
-// transport is raft's network transport with four changes for which raft has no other hook. There are more in
+// transport is raft's network transport with four changes that raft offers no other way to make. There are more in
 // membership_lost_log.go (for refilling a lost log), election_transfer.go, raft_heartbeat.go and divergence.go.
 //
 // 1. Raft backs off for up to 10 s after repeated failures to reach a follower (failureWait), so a restarted member
@@ -47,14 +47,14 @@ type transport struct {
 	// filling reports whether this member started without a log and is still catching up, so it must not vote yet
 	// (membership_lost_log.go).
 	filling func() bool
-	// rejectedBy is a follower that refused a heartbeat because it considers this member removed or never made a voter
-	// (election_step_aside.go); nil if there is none.
+	// rejectedBy is a follower that refused a heartbeat because it believes that this member was removed or was never a
+	// voter (election_step_aside.go); nil if there is none.
 	rejectedBy atomic.Pointer[raft.ServerID]
 	// rivalTerm is the term of the last heartbeat passed to raft's main loop instead of the fast path. It reveals a
 	// newer leader even while that loop is blocked on the disk (raft_heartbeat.go).
 	rivalTerm atomic.Uint64
-	// check detects leaders whose logs have diverged from this member's, and rivals tracks them so that their requests
-	// are refused before they reach raft (divergence.go).
+	// check detects leaders whose logs have diverged from ours. rivals tracks them, so that their requests never reach
+	// raft (divergence.go).
 	check  *historyCheck
 	rivals *rivals
 

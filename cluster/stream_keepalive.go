@@ -14,7 +14,7 @@ import (
 
 // Opening a stream takes three round trips, too slow for an election or a leadership transfer. Also, a vote request
 // would be lost on a pooled stream to a member that has restarted. So the streams that the next leader and the holder
-// will need are opened in advance [L15]. They are probed only when their conditions (type link) change, and once per
+// will need are opened in advance [L15]. They are probed only when a member's link (see below) changes, and once per
 // keepaliveInterval.
 
 const (
@@ -28,7 +28,7 @@ const (
 type link struct {
 	incarnation string
 	mayCampaign bool         // this member is a non-leading voter, so raft's streams are idle but needed
-	stream      *forwardPeer // its reader notices a broken connection, which raft's pool does not; nil: none
+	stream      *forwardPeer // forwarding stream, or nil; unlike raft's pool, it detects a broken connection
 }
 
 // streamCheck records when the streams to a member last worked. The zero value means never.
@@ -48,9 +48,10 @@ func needsStreams(a, b raft.Server, holder string) bool {
 	return a.ID != b.ID && urgent(a) && urgent(b)
 }
 
-// warmStreams keeps the streams to the other voters and to the holder open.
+// warmStreams keeps the streams to the other voters and to the holder open. It checks members concurrently, so that a
+// dead one delays no others.
 func (c *Cluster) warmStreams() {
-	known := map[raft.ServerID]*atomic.Pointer[streamCheck]{} // nil mid-check; a dead member must not delay others
+	known := map[raft.ServerID]*atomic.Pointer[streamCheck]{} // nil while a background check is running
 	for clock.Sleep(c.ctx, clock.NextTick(2*tick)) == nil {
 		state, _ := c.View()
 		wanted := map[raft.ServerID]*atomic.Pointer[streamCheck]{}
