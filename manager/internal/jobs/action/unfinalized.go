@@ -6,9 +6,9 @@ import (
 	"roundtable/fsm"
 )
 
-// markUnfinalized stands in for rule [J7] (an outage may have lost log entries) until an upgrade is finalized and a
-// leader first records State.Continuity. It returns a copy of the job marked MayRepeat if its run was due before a
-// majority of the managers started.
+// markUnfinalized marks a copy of the job as MayRepeat if its run was due before a majority of the managers started,
+// since an outage may have lost log entries. Rule [J7] takes over once an upgrade is finalized and a leader has
+// recorded State.Continuity.
 func (r *run) markUnfinalized(ctx context.Context, job fsm.Job) (fsm.Job, error) {
 	state, _ := r.cfg.Cluster.View()
 	canReportDoubt := state.Understood(fsm.ReportAttempt{End: fsm.EndInDoubt}) == nil
