@@ -30,7 +30,7 @@ type Config struct {
 	Check func(program string) error
 }
 
-// Executor runs commands. It implements runner.Executor, and must be used through Redacting.
+// Executor runs commands. It implements runner.Executor, and must be wrapped with Redacting.
 type Executor struct {
 	cfg   Config
 	clean sync.Once
@@ -69,7 +69,7 @@ func (e *Executor) Data(ctx context.Context, a runner.Attempt) ([]byte, error) {
 	return data, err
 }
 
-// run runs the attempt's program to completion. It stops the program if stdout returns an error for a line.
+// run runs the attempt's program to completion. It stops the program if the stdout callback fails.
 func (e *Executor) run(ctx context.Context, a runner.Attempt, stdout func(line []byte, truncated bool) error) error {
 	job, ok := e.cfg.Lookup(a.Job.Spec.ID)
 	if !ok || job.Command == nil || a.Job.File == nil || job.Digest != a.Job.File.Digest {

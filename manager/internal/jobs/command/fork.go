@@ -9,7 +9,7 @@ import (
 
 // call is a system call that a forked child makes.
 type call struct {
-	purpose string // completes "cannot ..."
+	purpose string // follows "cannot" in the error message
 	trap    uintptr
 	args    [5]uintptr // pointer arguments must be pinned
 }

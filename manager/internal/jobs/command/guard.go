@@ -123,7 +123,7 @@ func (r *ruleList) isSecret(path string) bool {
 }
 
 // grantRead grants read access to a path, minus any secrets in it. Landlock has no deny rules, so a folder that
-// contains a secret is granted entry by entry. So is the jobs folder, since a key may be added while the command runs.
+// contains a secret gets one rule per entry. So does the jobs folder, since a key may be added while the command runs.
 func (r *ruleList) grantRead(path string) {
 	if r.isSecret(path) {
 		return

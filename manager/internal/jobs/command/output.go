@@ -96,7 +96,7 @@ func (o *output) explain(problem string) string {
 	return strings.TrimSuffix(problem+": "+cmp.Or(o.crash, strings.Join(o.last, " | ")), ": ")
 }
 
-// lineWriter is one stream of an output.
+// lineWriter splits stdout or stderr into lines.
 type lineWriter struct {
 	*output
 	onLine    func(line []byte, truncated bool) error

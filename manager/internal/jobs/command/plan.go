@@ -33,7 +33,8 @@ type plan struct {
 	Rules   []rule   `json:"rules"`
 }
 
-// Check validates a command as an attempt in working folder dir would, and returns the program's path. It runs nothing.
+// Check validates a command as a real attempt would, but runs nothing. dir is the working folder. It returns the
+// program's path.
 func (e *Executor) Check(c spec.Command, dir string) (program string, err error) {
 	if len(c.Remove) > 0 {
 		if _, err := e.plan(c, c.Remove, dir, e.cfg.Temp); err != nil {
