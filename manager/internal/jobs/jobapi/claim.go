@@ -20,14 +20,14 @@ import (
 )
 
 const (
-	maxPolls        = 4 * fsm.MaxWorkers     // per member; a reconnected worker may leave stale polls
+	maxPolls        = 4 * fsm.MaxWorkers     // per member; reconnecting workers may leave stale long polls
 	renewInterval   = time.Minute            // how often a waiting worker's record is renewed
 	recheckInterval = time.Second            // how often the leader and token are rechecked if the state is idle
 	leaderTimeout   = 2 * time.Second        // time without a leader before the worker must try another member
 	electionGrace   = 500 * time.Millisecond // extra wait for a leader; leader transfers are routine
-	raceRetryDelay  = 20 * time.Millisecond  // after a rejected proposal, so that a claim can never flood the log
-	// Workers take turns. turnTimeout is how long a claim without ?wait= waits for its turn when work is ready. Without
-	// this wait, a polling worker would get nothing during the turn of a worker that is not polling.
+	raceRetryDelay  = 20 * time.Millisecond  // pause after a rejected proposal, so claims cannot flood the log
+	// Workers take turns. If work is ready, a claim without ?wait= waits up to turnTimeout for its turn. Otherwise it
+	// would get nothing whenever it is the turn of a worker that is not polling.
 	turnTimeout = time.Second
 )
 

@@ -19,7 +19,7 @@ import (
 
 const (
 	reportInterval = time.Second     // minimum time between commits of an attempt's non-final reports
-	catchUpTimeout = 3 * time.Second // for this member to learn of an attempt claimed elsewhere
+	catchUpTimeout = 3 * time.Second // how long to wait to learn of an attempt claimed at another member
 )
 
 // report commits a worker's report. The attempt ID and sequence number deduplicate it, so it needs no idempotency key.
@@ -148,7 +148,7 @@ func (p *pacer) wait(ctx context.Context, attempt uint64) error {
 	}
 }
 
-// take claims the attempt's next slot in the rate limit, or returns how long to wait for it.
+// take records a report and returns 0 if the rate limit allows it, or else returns how long to wait.
 func (p *pacer) take(attempt uint64) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
