@@ -16,7 +16,7 @@ import (
 const (
 	// maxStartDelay is how long a due run may wait to start. It outlasts a failover and most node restarts.
 	maxStartDelay = 5 * time.Minute
-	// maxPostponement is how far beyond its period a job may keep answering "later". After a manual reward claim, a
+	// maxPostponement is how long beyond its period a job may keep postponing a run. After a manual reward claim, a
 	// daily claim job legitimately does so for a day.
 	maxPostponement = time.Hour
 	// maxPostponedRuns is how many consecutive periodic runs may be skipped because each was still postponed when the
@@ -25,15 +25,15 @@ const (
 	// maxFinalityDelay is how long after its expiry a transaction may be unresolved. Without Savanna, a block takes
 	// three minutes to become irreversible.
 	maxFinalityDelay = 10 * time.Minute
-	// maxFailedSearches is how many attempts may fail to find an expired transaction: enough for one on each member of
-	// a typical cluster.
+	// maxFailedSearches limits the failed searches for an expired transaction. It allows one per member of a typical
+	// cluster.
 	maxFailedSearches = 5
 	// A block-range job is behind if it lags by more than its period plus maxExtraLag.
 	maxExtraLag          = 10 * time.Minute
 	droppedAlertDuration = time.Hour
 )
 
-// job checks a job against one snapshot.
+// job checks one job for alerts, using a status snapshot.
 type job struct {
 	fsm.Job
 	snapshot *status.Snapshot
