@@ -81,8 +81,8 @@ func (d *document) fail(key string, repeat int, hint, cause string) {
 	}
 }
 
-// line returns the line number of a key or its innermost enclosing table, or 0. For repeated sections, it searches only
-// the one at the 1-based index repeat.
+// line returns the line number of a key or its innermost enclosing table, or 0. If the section is repeated, repeat
+// (1-based) selects the one to search.
 func (d *document) line(key string, repeat int) int {
 	var p unstable.Parser
 	p.Reset(d.text)

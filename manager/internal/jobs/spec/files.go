@@ -15,7 +15,7 @@ const (
 	scanInterval = time.Second
 	// A changed file is accepted after this many identical scans in a row, because a half-written file may still parse.
 	scansToAccept = 2
-	// An invalid or missing file takes effect only after this many scans. Meanwhile its last good version stays in use.
+	// A file counts as invalid or missing only after this many scans. Meanwhile its last good version stays in use.
 	scansToReject = 5
 )
 
@@ -49,7 +49,7 @@ type Files struct {
 
 	// The remaining fields are owned by Run.
 	seen        map[string]*fileState // by file name
-	mtimes      map[string]time.Time  // by job: the file's mtime before all members lost the job's current file
+	mtimes      map[string]time.Time  // by job: our file's mtime when some member last had the current version
 	folderErr   *Error
 	folderScans int                    // consecutive scans in which reading the folder failed
 	logged      map[fsm.FileFault]bool // the current faults
@@ -67,7 +67,7 @@ type fileState struct {
 	fileContent
 	job     Job
 	problem *Error // read or parse error
-	fault   *Error // the last persistent problem
+	fault   *Error // the last problem that lasted for scansToReject scans
 	refusal *Error // why the cluster state rejects the job
 	scans   int    // consecutive scans with this content
 	missing int    // consecutive scans without the file

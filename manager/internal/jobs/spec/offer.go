@@ -119,8 +119,8 @@ func (r *syncRound) putJob(ctx context.Context, v version) {
 		}
 		return
 	}
-	if s := r.seen[id+extension]; s.scans >= scansToReject { // ignore brief refusals (a short run, a starting node)
-		if s.refusal == nil || !errors.Is(problem, s.refusal.rule) { // its text may change with every scan
+	if s := r.seen[id+extension]; s.scans >= scansToReject { // ignore brief refusals, as during a run or node startup
+		if s.refusal == nil || !errors.Is(problem, s.refusal.rule) { // compare rules, as the text may vary
 			s.refusal = problem
 		}
 		r.faults = append(r.faults, s.refusal.fault())
