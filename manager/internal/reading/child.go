@@ -21,10 +21,10 @@ import (
 )
 
 const (
-	minRestartDelay = 250 * time.Millisecond // before a restart; doubles while the child keeps exiting
+	minRestartDelay = 250 * time.Millisecond // doubles while the child keeps exiting
 	maxRestartDelay = 30 * time.Second
 	stableUptime    = time.Minute     // uptime after which the backoff resets
-	staleAfter      = 5 * time.Second // the child reports several times a second
+	staleAfter      = 5 * time.Second // maximum age of a status; the child sends several a second
 	hungAfter       = 2 * time.Minute
 )
 
@@ -40,7 +40,6 @@ type childState struct {
 	restarts   uint64
 }
 
-// isCurrent reports whether c.last is up to date.
 func (c childState) isCurrent(now time.Time) bool {
 	return !c.lastReport.IsZero() && now.Sub(c.lastReport) < staleAfter
 }

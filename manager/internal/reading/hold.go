@@ -55,7 +55,7 @@ const (
 	caughtUpBacklog = 1 << 20
 )
 
-// resync decides when to restart the node if the child cannot use its output without a restart.
+// resync decides when to restart the node after some of its deep-mind output was lost.
 type resync struct {
 	next time.Time // earliest time to restart; zero if no restart is needed
 }

@@ -16,7 +16,8 @@ const causeHeld node.Cause = "held by the reader"
 const (
 	// maxSegmentSize is the size at which the deep-mind file is rotated, unless the backlog limit is small.
 	maxSegmentSize = 64 << 20
-	// firstStatusTimeout is how long the node's first start waits to learn whether the reader has failed or finished.
+	// firstStatusTimeout limits the wait for the reader's status (it may have failed or finished) before the node first
+	// starts.
 	firstStatusTimeout = 5 * time.Second
 )
 

@@ -30,7 +30,7 @@ const (
 	replayRetryDelay = time.Minute
 )
 
-// replayedFile, in the reader's folder, lists the open gaps that were already replayed.
+// replayedFile, in the reader's folder, lists the unfilled gaps that were already replayed.
 const replayedFile = "replayed.json"
 
 type replayInput struct {
