@@ -26,7 +26,7 @@ const (
 // "up" if this member passes the health check named by role, otherwise "down" and the reason. Like /health it needs no
 // token.
 //
-// It also supports the protocol of the health checker that many producers run next to HAProxy: a query such as
+// It also supports the protocol of a separate health checker that many producers run next to HAProxy: a query such as
 // `v1|http://host:8888|10` gets a bare "up" or "down". The address in the query is ignored; the result always describes
 // this member.
 func (s *Server) ServeAgent(ctx context.Context, l net.Listener, role string) error {

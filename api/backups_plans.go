@@ -75,7 +75,7 @@ func findPlan(state *fsm.State, id string) (fsm.Plan, error) {
 
 // postPlan adds a plan, or replaces the plan with the same id while keeping its run history.
 func (b *backups) postPlan(r *Request) (Response, error) {
-	const omitted = math.MinInt // an explicit 0 turns the default retry off
+	const omitted = math.MinInt // differs from an explicit 0, which disables the default retry
 	body := wire.PlanRequest{Tries: omitted}
 	if err := r.Decode(&body); err != nil {
 		return Response{}, err
@@ -135,7 +135,7 @@ func (b *backups) patchPlan(r *Request) (Response, error) {
 // patchedPlan returns the request that would create p with the patch applied.
 func patchedPlan(p fsm.Plan, c wire.PlanPatch) wire.PlanRequest {
 	v := status.Plan(fsm.New(), p)
-	if c.Every != nil || c.Cron != nil || c.Blocks != nil { // replaces the old schedule, of whatever kind
+	if c.Every != nil || c.Cron != nil || c.Blocks != nil { // any of these replaces the whole old schedule
 		v.Every, v.Cron, v.Blocks = "", "", 0
 	}
 	return wire.PlanRequest{

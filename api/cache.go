@@ -8,7 +8,7 @@ import (
 	"roundtable/api/status"
 )
 
-// responseTTL is too short for a person to notice, but makes thousands of requests per second cheap.
+// responseTTL is short enough to go unnoticed, yet makes thousands of requests per second cheap.
 const responseTTL = 50 * time.Millisecond
 
 // cached returns a handler for a view that is the same for all clients. It reuses the encoded response for responseTTL,
@@ -17,7 +17,7 @@ func (s *Server) cached(view func(*status.Snapshot) any) Handler {
 	var (
 		mu   sync.Mutex
 		last = new(status.Snapshot)
-		at   time.Time // by the real clock, because Config.Now may be frozen
+		at   time.Time // real time, because Config.Now may be frozen
 		body rawBody
 	)
 	return func(*Request) (Response, error) {

@@ -100,7 +100,7 @@ func (s *Server) overlayDropWarning(overlay *string) string {
 // log entry that contains it.
 func (s *Server) changeConfig(ctx context.Context, key string, patch fsm.PatchCluster) (uint64, error) {
 	if patch.FixedLease != nil && !*patch.FixedLease {
-		// Another member may have just enabled it.
+		// Catch up first: another member may have just enabled FixedLease.
 		if c, ok := s.cfg.Cluster.(barrier); ok {
 			if err := c.Barrier(ctx); err != nil {
 				return 0, err

@@ -25,7 +25,7 @@ const (
 	streamWriteTimeout  = 5 * time.Second
 	keepAliveInterval   = 15 * time.Second       // lets both ends detect a dead connection
 	alertPollInterval   = time.Second            // alerts can change without a state change
-	progressInterval    = 250 * time.Millisecond // between progress events of a step, and between catalog comparisons
+	progressInterval    = 250 * time.Millisecond // minimum gap between a step's progress events, or catalog checks
 )
 
 // endOf returns a cursor just past the last event in state.
@@ -93,7 +93,7 @@ func (s *Server) getEvents(w http.ResponseWriter, r *Request) error {
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	for _, o := range state.Operations { // the history covers finished operations
+	for _, o := range state.Operations { // skip finished operations, which are in the history
 		if o.Outcome != fsm.Running {
 			e.operations[o.ID] = sentProgress{progress: progress{outcome: o.Outcome}}
 		}
@@ -135,12 +135,12 @@ type eventStream struct {
 	w       http.ResponseWriter
 	server  *Server
 	pending bytes.Buffer
-	wait    time.Duration // until the next check; shortened when an event is held back
+	wait    time.Duration // until the next check; shortened when an event is throttled
 
 	cursor     wire.Cursor // position of the last history event
 	lease      *leaseKey
 	operations map[uint64]sentProgress
-	backups    map[string]fsm.Backup // initially the catalog when the stream opened
+	backups    map[string]fsm.Backup // the catalog as last compared, or when the stream opened
 	plans      map[string]fsm.Plan
 	comparedAt time.Time  // when backups and plans were last compared
 	alerts     []alertKey // nil until first sent
@@ -277,6 +277,6 @@ func (e *eventStream) event(name, id string, data any) {
 func (e *eventStream) flush() bool {
 	setWriteDeadline(e.w, streamWriteTimeout)
 	_, err := e.w.Write(e.pending.Bytes())
-	e.pending = bytes.Buffer{} // releases the memory of a long history
+	e.pending = bytes.Buffer{} // frees the buffer, which may be large
 	return err == nil && http.NewResponseController(e.w).Flush() == nil
 }

@@ -48,7 +48,7 @@ type Handler func(*Request) (Response, error)
 type Response struct {
 	Status   int    // defaults to 200
 	Location string // the Location header, if any
-	Body     any    // a string is sent as a line of text, anything else as JSON; nothing with status 204
+	Body     any    // a string is sent as a line of text, anything else as JSON; omitted for status 204
 }
 
 // checkExtensions refuses extensions that are incomplete, or whose names or routes conflict.

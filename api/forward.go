@@ -42,7 +42,7 @@ func (r *Request) Forwarded() bool { return r.Header.Get(viaHeader) != "" }
 // StatusError is the HTTP status of a member's unsuccessful response.
 type StatusError int
 
-// Error returns a message with the status code and its text.
+// Error returns the status code and its text.
 func (e StatusError) Error() string {
 	return fmt.Sprintf("it answered %d %s", int(e), http.StatusText(int(e)))
 }

@@ -37,7 +37,7 @@ func (s *Server) getTimeline(r *Request) (Response, error) {
 	return Response{Body: list[:limit]}, err
 }
 
-// listLimit returns how many of a list's elements ?limit= asks for.
+// listLimit returns the value of ?limit=, capped at length.
 func listLimit(r *Request, length int) (int, error) {
 	text := r.URL.Query().Get("limit")
 	if text == "" {

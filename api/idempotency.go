@@ -16,8 +16,8 @@ import (
 const maxKeyLength = 100
 
 // idempotencyKey derives the log entry's key from the client's Idempotency-Key, or returns "" if there is none. It
-// hashes the client and the whole request, so that reusing a key for another request does not skip that request, and so
-// that no client can collide with the key of another client or of a controller.
+// hashes the client and the whole request, so that a different request with the same key is not taken for a retry, and
+// so that a client's key cannot collide with another client's or a controller's.
 func (r *Request) idempotencyKey(body any) (string, error) {
 	const hint = "send one key, such as a UUID"
 	given := r.Header.Values("Idempotency-Key")

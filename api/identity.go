@@ -12,7 +12,7 @@ import (
 	"roundtable/security"
 )
 
-// roleOrder lists the roles that a client can have, except wire.Worker. Each includes the ones before it.
+// roleOrder lists the client roles, except wire.Worker. Each includes the ones before it.
 var roleOrder = []wire.Role{wire.None, wire.Read, wire.Operate, wire.Admin}
 
 func hasRole(have, required wire.Role) bool {
@@ -31,7 +31,7 @@ type Identity struct {
 	Actor  string // as recorded in the history: token:NAME, member:ID, local:UID, sandbox; "" if anonymous
 	Role   wire.Role
 	Member string // the member's id, if it authenticated with a member's certificate
-	OnHost bool   // the client is on the manager's host and owns the manager's home; always true in a sandbox
+	OnHost bool   // the client is on the manager's host and owns its home; always true in a sandbox
 }
 
 // identify authenticates the client by the local socket, a token, the web page's cookie or a certificate, in that

@@ -111,8 +111,8 @@ func (s *Server) checkJoin(body wire.JoinRequest) (fsm.UseInvite, error) {
 }
 
 // joinCommands returns the commands that admit a member. If the invite was created with an API token, the member is
-// recorded as a nonvoter before it gets a certificate, and remains one when it registers itself. So no leader, whatever
-// its version, makes it a voter until an operator promotes it from a member's host.
+// recorded as a nonvoter before it gets a certificate, and remains one when it registers itself. That way no leader, of
+// any version, makes it a voter until an operator promotes it from a member's host.
 func (s *Server) joinCommands(use fsm.UseInvite) []fsm.Command {
 	if !s.state().Invites[use.ID].ByToken() {
 		return []fsm.Command{use}

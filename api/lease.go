@@ -14,7 +14,7 @@ import (
 	"roundtable/fsm"
 )
 
-// Limits of a handoff that does not start immediately.
+// Limits of a queued or scheduled handoff.
 const (
 	maxHandoffQueue = time.Hour
 	maxHandoffAhead = 366 * day
@@ -47,7 +47,7 @@ func (s *Server) postHandoff(r *Request) (Response, error) {
 		if queue == 0 {
 			return s.cfg.Control.Handoff(ctx, body.To, body.When, key)
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), queue+proposeTimeout) // the given ctx is too short
+		ctx, cancel := context.WithTimeout(r.Context(), queue+proposeTimeout) // the given ctx expires too soon
 		defer cancel()
 		return s.queueHandoff(ctx, queue, body, key)
 	})
@@ -66,7 +66,7 @@ func (s *Server) queueHandoff(
 			if !errors.Is(err, fsm.ErrBusy) {
 				return id, err
 			}
-			blocker = "another handoff" // which won the race
+			blocker = "another handoff" // it started after the check above
 			if key != "" {
 				key += "+" // the same key would get the cached refusal again
 			}

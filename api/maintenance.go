@@ -9,7 +9,7 @@ import (
 	"roundtable/internal/feature/hostloss"
 )
 
-// Allowed duration of a maintenance period that ends automatically.
+// Allowed length of a timed maintenance period.
 const (
 	minMaintenance = time.Minute
 	maxMaintenance = 30 * day
@@ -62,7 +62,7 @@ func stopWarning(s *status.Snapshot, member string) string {
 			if loss.Member != member || risk.Severity != wire.Warning {
 				continue
 			}
-			if risk.Need != hostloss.Settings || s.RestartRisk(member) == "" { // RestartRisk outranks a settings risk
+			if risk.Need != hostloss.Settings || s.RestartRisk(member) == "" { // prefer RestartRisk to a settings warning
 				return "without the host of " + member + ", " + risk.Text
 			}
 		}

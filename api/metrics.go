@@ -84,7 +84,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	c.totals.collect(v, out)
 }
 
-// alerts writes the alert metrics. It uses the last evaluation, which is at most a second old, because reevaluating
+// alerts writes the metrics of the last alert evaluation, which is at most a second old, because reevaluating
 // could block on the disk.
 func (c *collector) alerts(out metrics.Writer) { collectAlerts(c.server.status.LatestAlerts(), out) }
 

@@ -24,7 +24,7 @@ type LocalNode struct {
 	Restarts uint64            // starts after an unexpected exit
 	Lines    map[string]uint64 // log lines by level
 	Unknown  uint64            // lines in no known format
-	Dropped  uint64            // lines that did not reach our log
+	Dropped  uint64            // lines not copied to the manager's log
 	DB       status.LocalDB    // zero if unknown
 	Disks    []LocalDisk
 

@@ -25,7 +25,7 @@ const assumeFinalAfter = 4 * time.Minute
 // signed slot is added only when its window is final. A missed slot is added immediately, since alerts depend on it.
 type slotCounters struct {
 	after                          chain.Slot
-	added                          map[chain.Slot]addedWindow // windows still in the state or control.OwnCount
+	added                          map[chain.Slot]addedWindow // windows still in the replicated or the local count
 	due, signed, missed, recovered int
 }
 
@@ -50,7 +50,7 @@ func (c *slotCounters) collect(v *status.Snapshot, out metrics.Writer) {
 
 func (c *slotCounters) update(v *status.Snapshot) {
 	windows := map[chain.Slot]fsm.Window{}
-	for _, list := range [][]fsm.Window{v.OwnCount.Windows, v.State.Round.Windows} { // the replicated count wins
+	for _, list := range [][]fsm.Window{v.OwnCount.Windows, v.State.Round.Windows} { // replicated overrides local
 		for _, w := range list {
 			if w.First > c.after {
 				windows[w.First] = w

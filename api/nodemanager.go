@@ -94,7 +94,7 @@ func (s *Server) errNoNode() error {
 // pendingCommand describes what to wait for after a command has started.
 type pendingCommand struct {
 	operation uint64                         // id of the operation that must succeed first, or 0
-	done      func(*fsm.State) (bool, error) // then polled until it returns true; may be nil
+	done      func(*fsm.State) (bool, error) // polled after the operation until it returns true; may be nil
 	undo      fsm.Command                    // proposed if the operation fails; may be nil
 	timeout   time.Duration                  // defaults to maxWait
 }
@@ -143,8 +143,8 @@ func parseSync(r *Request) (time.Duration, error) {
 	return maxWait, nil
 }
 
-// acceptsDowntime reports whether a command may stop this member's node when no other node can cover for it. On a
-// relay, sending the command implies consent. A producer would miss slots, so there the caller must consent explicitly.
+// acceptsDowntime reports whether a command may stop this member's node when no other node can cover for it. On a relay
+// that is the default. A producer would miss slots, so the caller must allow it explicitly.
 func acceptsDowntime(r *Request) (bool, error) {
 	return parseBoolParam(r, "accept_downtime", r.server.self().Relay,
 		"allows stopping a node that no other node can cover for")
@@ -202,7 +202,7 @@ func (s *Server) startSafeHandoff(r *Request, to string) (uint64, error) {
 	})
 }
 
-// moveProductionAway starts a handoff to the best standby, and returns its id; 0 if this member is not the holder.
+// moveProductionAway starts a handoff to the best standby, and returns its id, or 0 if this member is not the holder.
 func (s *Server) moveProductionAway(r *Request) (uint64, error) {
 	state := s.state()
 	switch o, running := state.HandoffOf(s.cfg.Self); {

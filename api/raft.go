@@ -72,7 +72,7 @@ func (s *Server) postTransfer(r *Request) (Response, error) {
 	_, err := r.Change(body, func(ctx context.Context, key string) (_ uint64, err error) {
 		moved, err = s.transfers.once(ctx, key, func() (wire.LeaderMoved, error) {
 			err := s.cfg.Cluster.TransferLeadership(ctx, body.To)
-			leader, _ := s.cfg.Cluster.Leader() // may lag, whereas body.To has confirmed the transfer
+			leader, _ := s.cfg.Cluster.Leader() // may be stale, so prefer body.To, which confirmed the transfer
 			leader = cmp.Or(body.To, leader)
 			raft := s.cfg.Cluster.Metrics()
 			return wire.LeaderMoved{
@@ -84,8 +84,8 @@ func (s *Server) postTransfer(r *Request) (Response, error) {
 	return Response{Body: moved}, err
 }
 
-// retransferReason returns why a new leader will transfer the leadership again [L14], or "". It keeps the leadership if
-// there are fewer than three voters, since the other voters are then not a majority.
+// retransferReason returns why a new leader will transfer the leadership again [L14], or "". With fewer than three
+// voters the leader does not, since the other voters are not a majority.
 func retransferReason(state *fsm.State, leader string, voters int) string {
 	if state.FixedLease() || !state.Lease.Open() || state.Lease.Holder != leader || voters < 3 {
 		return ""

@@ -106,7 +106,6 @@ func (r *Request) startAndWait(body any, wait time.Duration, do ChangeFunc) (Res
 	return Response{Status: http.StatusAccepted, Location: operationPath(id), Body: started}, nil
 }
 
-// propose proposes one command through Change.
 func (r *Request) propose(body any, c fsm.Command) (uint64, error) {
 	return r.Change(body, func(ctx context.Context, key string) (uint64, error) {
 		return r.server.cfg.Control.Change(ctx, c, key)

@@ -38,7 +38,7 @@ func (s *Server) router() http.Handler {
 			continue
 		}
 		e.Add(http.MethodHead, rt.Path, s.serve(rt))
-		if isHealthPath(rt.Path) { // HAProxy checks with OPTIONS by default, to which echo would always reply 204
+		if isHealthPath(rt.Path) { // HAProxy's checks default to OPTIONS, which echo would always answer with 204
 			e.Add(http.MethodOptions, rt.Path, s.serve(rt))
 		}
 	}

@@ -56,7 +56,7 @@ type Server struct {
 	localRestores resultCache[uint64]
 	joinAlarms    *rate.Limiter
 	stopping      atomic.Bool // set by Drain, never cleared
-	caughtUp      atomic.Bool // see isCatchingUp
+	caughtUp      atomic.Bool // set once isCatchingUp has returned false
 }
 
 // New returns a Server. It starts nothing.

@@ -49,7 +49,8 @@ type Control interface {
 	Candidates() []control.Candidate
 	LeaseReason() string
 	Doubled() uint64
-	// Marks returns which slots of one of our windows the local node saw signed or missed; see wire.Window.Slots.
+	// Marks returns each slot's status (signed, missed or unknown) in one of our windows, according to the local node;
+	// see wire.Window.Slots.
 	Marks(first chain.Slot) string
 	// Owner returns the producer of a recent slot, according to the local node.
 	Owner(slot chain.Slot) (producer string, known bool)
@@ -90,9 +91,9 @@ type Config struct {
 	Control Control
 	// Operations defaults to Control, if Control implements it. Otherwise requests that need it fail with 501.
 	Operations Operations
-	// Extensions add routes, alerts and metrics. Backups is added if it is not listed.
+	// Extensions add routes, alerts and metrics. The Backups extension is added if it is missing.
 	Extensions []Extension
-	// Status is the result of NewEvaluator for this Config, if the caller needs it too. If nil, New creates one.
+	// Status lets the caller share the result of NewEvaluator for this Config. If nil, New creates one.
 	Status *status.Evaluator
 
 	// The next four fields are nil on a member without a node.
@@ -115,7 +116,8 @@ type Config struct {
 	MinSlots func(heartbeat time.Duration) int
 	// Sandbox makes every client an admin. Use it on loopback only.
 	Sandbox bool
-	// Overlay validates the config.ini lines that all nodes share. Its *fsm.Refusal must not quote a private key.
+	// Overlay validates the config.ini lines that all nodes share. Its error, an *fsm.Refusal, must not quote a private
+	// key.
 	Overlay func(lines string) error
 	// Dropped returns the entries of the local node's list options that an overlay would drop; nil without a node.
 	Dropped func(overlay string) []string

@@ -8,7 +8,7 @@ import (
 )
 
 // NewEvaluator returns an evaluator with the built-in alert rules and those of cfg's extensions. Set it as cfg.Status,
-// so that the API and its other users agree on when each alert started.
+// so that the API and the evaluator's other users agree on when each alert started.
 func NewEvaluator(cfg Config) (*status.Evaluator, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (s *source) snapshot() *status.Snapshot {
 	return v
 }
 
-// quickSnapshot omits the raft servers, which are read from the disk, so that health checks and scrapes never wait.
+// quickSnapshot omits raft's server list, which is read from disk, so that health checks and scrapes never wait.
 func (s *source) quickSnapshot() *status.Snapshot {
 	c, now := s.cfg, s.cfg.Now()
 	raft := c.Cluster.Metrics()
