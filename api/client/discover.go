@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// Home holds the addresses and credentials, from a manager's home, needed to query other members without a token.
+// Home holds the addresses and credentials in a manager's home. They allow querying other members without a token.
 type Home struct {
 	Member string            // the local member's id
 	APIs   map[string]string // API URLs by member id, as the manager last saved them

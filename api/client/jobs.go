@@ -30,7 +30,7 @@ func (c *Client) Job(ctx context.Context, id string, opts ...Option) (wire.Job, 
 }
 
 // AddJob adds a job. If a job of the same name was added through the API, AddJob replaces it but keeps its stored
-// state. For an action job, the responding member checks the key on chain, so it needs a node and the key file.
+// state. For an action job, the responding member needs a node and the key file to check the key on chain.
 func (c *Client) AddJob(ctx context.Context, req wire.JobRequest, opts ...Option) (wire.JobSet, error) {
 	return call[wire.JobSet](ctx, c, http.MethodPost, "/cluster/jobs", req, opts)
 }

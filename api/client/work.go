@@ -38,8 +38,8 @@ func (c *Client) Claim(
 	return work, true, nil
 }
 
-// Report sends an attempt's next report. Repeating the last report is safe. If something other than that report
-// has ended the attempt, the error has the code job.attempt, and the work must stop.
+// Report sends an attempt's next report. Repeating the last report is safe. If the attempt has already ended for
+// another reason, the error has the code job.attempt, and the work must stop.
 func (c *Client) Report(ctx context.Context, req wire.ReportRequest, opts ...Option) (wire.Reported, error) {
 	return call[wire.Reported](ctx, c, http.MethodPost, "/cluster/work/report", req, opts)
 }
