@@ -12,7 +12,7 @@ import (
 
 const remoteMarksTTL = 500 * time.Millisecond
 
-// remoteMarks caches the holder's marks for our current window: one character per slot, as in wire.Window.Slots. A
+// remoteMarks caches the holder's slot outcomes (marks) for our current window, encoded as in wire.Window.Slots. A
 // member uses them if its own node is missing or behind.
 type remoteMarks struct {
 	cfg *Config
