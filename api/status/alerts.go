@@ -96,7 +96,8 @@ func (d *Draft) Since(ms int64) *Draft {
 	return d
 }
 
-// SinceAbout is Since for an estimate. The first estimate is kept, so that the alert's start does not jitter.
+// SinceAbout is like Since, for an estimated time. The first estimate is kept, so that the alert's start does not
+// jitter.
 func (d *Draft) SinceAbout(ms int64) *Draft {
 	d.start, d.estimated = ms, true
 	return d

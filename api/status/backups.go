@@ -79,7 +79,7 @@ func BackupSummaries(state *fsm.State, now int64) []*BackupSummary {
 			continue
 		}
 		s.Stored += r.Retained
-		// Without a plan, one manual verification would leave the next one overdue forever.
+		// Only with a verify plan: otherwise, after one manual verification, the next would look overdue forever.
 		if hasVerifyPlan(state, r.Repository, r.Copies) {
 			s.trackedSince, s.VerifiedAt = r.Since, max(s.VerifiedAt, r.Verified)
 			s.Verified = wire.FormatMillis(s.VerifiedAt)
@@ -107,7 +107,7 @@ func hasVerifyPlan(state *fsm.State, repository, kind string) bool {
 	return false
 }
 
-// add must be called for the newest backup first.
+// add must be called in order, newest backup first.
 func (s *BackupSummary) add(b fsm.Backup, now int64) {
 	s.States[b.State]++
 	s.Stored += b.Of.Stored

@@ -78,7 +78,7 @@ func (e *Evaluator) Types() (types []AlertType) {
 	return types
 }
 
-// NameCluster makes the commands suggested in alerts target this cluster on a host that runs several. flag is the
+// NameCluster makes the commands in alerts select this cluster, for hosts that run several clusters. flag is the
 // roundtable option that selects the cluster, with a leading space; nodeAPI is the local nodeos address. Call it before
 // the first evaluation.
 func (e *Evaluator) NameCluster(flag, nodeAPI string) { e.flag, e.nodeAPI = flag, nodeAPI }

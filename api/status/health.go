@@ -17,7 +17,7 @@ const maxSyncedLag = 2
 //	ready    it is a member, it knows the leader, and its node, if it has one, is running
 //	synced   its node is healthy, and its head is close to the highest head
 //	holder   it may sign the current slot
-//	standby  it does not hold the lease, but is fit to
+//	standby  it is not the holder, but could take over
 //	leader   it is the raft leader
 //	yielded  it knows the leader, production was yielded to a node outside the cluster, and no member may sign
 //

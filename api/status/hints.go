@@ -35,7 +35,7 @@ func (s *Snapshot) makeHintsSafe(alerts *Alerts) {
 	}
 }
 
-// hasIrreplaceableNode reports whether some node has no substitute.
+// hasIrreplaceableNode reports whether a node is the only one, or is a relay with a unique capability.
 func (s *Snapshot) hasIrreplaceableNode() bool {
 	unique := func(id string) bool { return serving.Unique(s.State, s.Peers, id) != "" }
 	return s.State.OnlyNode() != "" || slices.ContainsFunc(s.State.MemberIDs(), unique)

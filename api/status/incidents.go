@@ -15,7 +15,7 @@ import (
 const (
 	blameBeforeMs = 15_000  // a lease grant is blamed for slots missed up to this long before it
 	blameAfterMs  = 2_000   // and up to this long after it
-	handoffLeadMs = 1_000   // a holder signs until about this long before its transfer is committed
+	handoffLeadMs = 1_000   // a holder stops signing about this long before its lease transfer commits
 	seriesGapMs   = 600_000 // events closer than this can belong to one incident
 )
 
@@ -67,7 +67,7 @@ func incidents(history []fsm.Event, now int64) []*incident {
 	return slices.DeleteFunc(list, func(i *incident) bool { return i.routine && i.missed == 0 })
 }
 
-// extendOverVacancy attributes the slots between a lease release and a much later grant to that grant's incident.
+// extendOverVacancy extends a grant's incident back to the lease release, if that came much earlier.
 func (i *incident) extendOverVacancy(released fsm.Event) {
 	if i.Kind != "lease.granted" || released.At == 0 || released.At >= i.blameFrom {
 		return

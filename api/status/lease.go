@@ -24,7 +24,7 @@ func (s *Snapshot) Held() bool {
 	return l.Open() && l.Last+s.lateSlots() >= s.slot() && s.State.Members[l.Holder].Incarnation == l.Incarnation
 }
 
-// lateSlots returns for how many slots after its end a lease that is extended slot by slot [L11] still counts as held.
+// lateSlots returns how many slots past its end a lease still counts as held, if it is extended slot by slot [L11].
 // The gate waits for the extension [L4], and a block may be one slot late. Other members may see the extension one slot
 // later still.
 func (s *Snapshot) lateSlots() chain.Slot {
@@ -90,7 +90,7 @@ func (s *Snapshot) leaseReason() string {
 	case s.holderSilent():
 		return s.silenceText() + "; " + s.silenceOutlook()
 	case elsewhere != "" && !s.Held() && s.State.Yielded == nil && !s.stateIsStale():
-		return elsewhere // checked first: it lasts longer than a new leader's initial delay
+		return elsewhere // an outside producer comes first: it outlasts a new leader's initial delay
 	case s.Leading && s.LeaseCause == control.LeaseNoCandidate:
 		return reasonNoCandidate
 	case s.Leading && s.LeaseReason != "" && !stale:

@@ -14,8 +14,8 @@ import (
 	"roundtable/fsm"
 )
 
-// Operation returns the view of an operation. It depends only on the state, so it omits why an operation is
-// blocked, which the leader decides. now is in Unix milliseconds.
+// Operation returns the view of an operation. It uses only the state, so it omits why the operation is blocked: the
+// leader decides that. now is in Unix milliseconds.
 func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 	end := cmp.Or(o.Ended, now)
 	view := wire.Operation{

@@ -10,7 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-// Plan returns the view of a plan. It leaves Waits empty, because only the leader knows that value.
+// Plan returns the view of a plan. It omits Waits (why a due run has not started), which only the leader knows.
 func Plan(state *fsm.State, p fsm.Plan) wire.Plan {
 	t := p.Task
 	last, _ := state.Operation(p.Operation)

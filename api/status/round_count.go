@@ -14,7 +14,7 @@ import (
 
 const (
 	month           = 30 * day
-	countGraceSlots = chain.WindowSlots // how many slots after its end a window may remain uncounted
+	countGraceSlots = chain.WindowSlots // slots allowed for counting a window after it ends
 )
 
 // ownWindows returns the windows that only the local member has counted, oldest first.
@@ -46,8 +46,8 @@ func (s *Snapshot) finishedWindow(w fsm.Window) wire.Window {
 	return view
 }
 
-// hours returns the hourly slot totals, oldest first. Older versions do not store totals, so it uses the sum of an
-// hour's stored windows if that covers more slots than the stored total.
+// hours returns the hourly slot totals, oldest first. Older versions store no totals, so it sums an hour's stored
+// windows instead if they cover more slots than the stored total.
 func (s *Snapshot) hours() []fsm.Hour {
 	byStart := map[int64]fsm.Hour{}
 	add := func(windows []fsm.Window) {
@@ -113,7 +113,7 @@ func (s *Snapshot) firstUncounted(grace chain.Slot) (chain.Slot, bool) {
 func (s *Snapshot) uncounted() (list []wire.Uncounted) {
 	grace := chain.Slot(countGraceSlots)
 	if s.Leaderless() {
-		grace = 0 // no count can be waiting to commit
+		grace = 0 // without a leader, no count is about to be committed
 	}
 	if first, ok := s.firstUncounted(grace); ok {
 		list = append(list, wire.Uncounted{Since: format.Slot(first)})

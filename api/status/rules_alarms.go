@@ -15,7 +15,7 @@ import (
 type configProblem struct {
 	flag    health.Problems
 	code    string
-	cause   fsm.Cause // the cause in its alarms; "" matches any
+	cause   fsm.Cause // the cause that a matching alarm has; "" for any
 	subject string
 	text    string // shown if the history has no alarm
 	hint    string
@@ -141,7 +141,7 @@ func (s *Snapshot) alarmCausePresent(e fsm.Event, problem *configProblem, headAt
 		}
 		return true, s.entryVersion(m.ID) >= configOKVersion && e.At >= m.Started
 	case problem != nil:
-		return false, s.entryVersion(m.ID) > configOKVersion && r.At > e.At // older versions do not report these
+		return false, s.entryVersion(m.ID) > configOKVersion && r.At > e.At // older versions do not report it
 	case e.Details().Cause == fsm.CauseNodeNotStarted:
 		ranSince := headAt > e.At
 		return !ranSince, ranSince || r.Node != "running" && e.At >= m.Started

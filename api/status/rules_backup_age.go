@@ -51,7 +51,7 @@ func (s *Snapshot) checkVerificationAges(alerts *Alerts, p fsm.Plan) {
 		return b.Repository != p.Task.Repository || !slices.Contains(planned, b.Kind)
 	})
 	if p.Count+p.Skipped < uint64(len(kinds)) {
-		return // a new plan has not reached every kind yet
+		return // a new plan has not yet run for every kind
 	}
 	runs := len(kinds) + 1
 	var overdue, commands []string

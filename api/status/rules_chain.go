@@ -10,7 +10,7 @@ import (
 const isolationVersion = 7
 
 // lostChain reports whether all running nodes lack recent blocks from over a third of the producers, and returns the
-// Isolation that began last. A member without a quorum cannot determine this.
+// most recent Isolation. A member without a quorum cannot determine this.
 func (s *Snapshot) lostChain() (latest health.Isolation, lost bool) {
 	if s.quorumLost() {
 		return latest, false
@@ -77,7 +77,7 @@ func (s *Snapshot) isolationCause(isolation health.Isolation) string {
 }
 
 // unconfirmedFrom returns the first slot whose block may exist only on our nodes; 0 while they follow the chain. The
-// window before the first empty one is unconfirmed too, since no producer has built on it.
+// window before the first one without blocks counts too, since no producer has built on it.
 func (s *Snapshot) unconfirmedFrom() chain.Slot {
 	isolation, lost := s.lostChain()
 	if !lost {

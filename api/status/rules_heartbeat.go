@@ -11,11 +11,11 @@ import (
 	"roundtable/internal/feature/slotloss"
 )
 
-// Vitals reports whether the cluster is confirmed to be alive and producing, and if not, why. Producing requires a
-// leader, a fit holder, and more than half of the slots signed in the latest window of each scheduled producer. This
-// tolerates a failover or a late block from the adjacent producer, but not an outage. An unscheduled producer has no
-// slots, so it only has to be ready to sign. Anything unknown counts as not producing. In a cluster without a producer,
-// a node must serve recent blocks instead.
+// Vitals reports whether the cluster is confirmed to be alive and producing, and if not, why. That requires a leader, a
+// fit holder, and that each scheduled producer signed over half the slots of its latest window. This tolerates a
+// failover or a late block from the adjacent producer, but not an outage. An unscheduled producer has no slots, so it
+// only has to be ready to sign. Anything unknown counts as not producing. In a cluster without a producer, a node must
+// serve recent blocks instead.
 func (s *Snapshot) Vitals() (ok bool, problem string) {
 	if s.NoProducer() {
 		current := func(id string) bool { return !s.hasOldHead(s.Peers[id].Report) }
@@ -59,8 +59,8 @@ func (s *Snapshot) Vitals() (ok bool, problem string) {
 	return true, ""
 }
 
-// lostToNeighbors reports whether a producer's latest window missed slots only at its start or end, which the adjacent
-// producers routinely cause.
+// lostToNeighbors reports whether a producer's latest window missed slots only at its start or end. Adjacent producers
+// routinely cause such losses.
 func (s *Snapshot) lostToNeighbors(latest fsm.Window) bool {
 	var series slotloss.Series
 	for _, w := range s.windows() {

@@ -46,7 +46,7 @@ func (s *Snapshot) StopRisk(member string) string {
 	return ""
 }
 
-// specificAlerts lists, for each risk, the alerts that are more specific than the one from checkHostLosses.
+// specificAlerts lists, for each risk, the alerts that replace the generic alert of checkHostLosses.
 var specificAlerts = map[string][]string{
 	hostloss.Majority: {
 		wire.AlertNoQuorumMargin, wire.AlertNoMajority, wire.AlertNoLeader, wire.AlertOneMember, wire.AlertTwoMembers,

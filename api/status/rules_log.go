@@ -55,7 +55,7 @@ func (s *Snapshot) knownMembers() []string {
 	return slices.Compact(ids)
 }
 
-// historyConflict returns two members, of which id is alive and rejects the raft history of other; "" if none.
+// historyConflict returns a live member and the other member whose raft history it rejects; "" if there are none.
 func (s *Snapshot) historyConflict() (id, other string) {
 	for _, id := range s.knownMembers() {
 		if p := s.Peers[id]; p.Alive && p.Report.DisagreesWith != "" {

@@ -78,7 +78,7 @@ func (s *Snapshot) checkMembers(alerts *Alerts) {
 	}
 }
 
-// checkMargin reports a cluster that cannot lose another voter. A voter counts only while its log advances.
+// checkMargin reports a cluster with no voter to spare. A voter counts only while its log advances.
 func (s *Snapshot) checkMargin(alerts *Alerts, members []wire.Member, down []string, planned bool) {
 	voters, working, state := 0, 0, "are alive"
 	for _, m := range members {
@@ -112,7 +112,7 @@ func (s *Snapshot) checkFit(alerts *Alerts, m wire.Member, planned bool) {
 	switch report := s.Peers[m.ID].Report; {
 	case m.Fit || m.Sealed != "" || m.Role == wire.RoleWitness:
 	case report.LogProblem != "": // checkLogs reports it
-	case !s.Held(): // each member's reason explains why none may sign
+	case !s.Held(): // no holder: report why each member is unfit
 		add("member", m.Reason)
 	case m.Role != wire.RoleStandby || m.Maintenance:
 	case !m.NoFailover:

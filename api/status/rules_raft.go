@@ -38,7 +38,7 @@ func (s *Snapshot) leaderFlapping() bool {
 	return s.Elections >= limit
 }
 
-// checkElections reports members that reach each other but cannot keep a leader. It returns whether it added an alert.
+// checkElections reports members that can reach each other but have no stable leader. It returns true if it did.
 func (s *Snapshot) checkElections(alerts *Alerts) bool {
 	if !s.quorumAlive() {
 		return false
