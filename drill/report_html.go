@@ -34,7 +34,7 @@ func (p *page) add(format string, values ...any) {
 	fmt.Fprintf(p, format, values...)
 }
 
-// class appends the attribute that highlights a cell with a bad value.
+// class appends the attribute that highlights a bad value.
 func (p *page) class(wrong bool) {
 	if wrong {
 		p.add(` class="bad"`)
@@ -45,7 +45,7 @@ func (p *page) class(wrong bool) {
 // each timeline is drawn when it is expanded.
 func WriteHTML(w io.Writer, reports []Report) error {
 	var rows, scenarios page
-	plots := []*Timeline{} // in the order of data-plot
+	plots := []*Timeline{} // indexed by the data-plot attribute
 	for i, r := range reports {
 		rows.summary(i, r)
 		scenarios.heading(i, r)

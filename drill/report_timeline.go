@@ -11,7 +11,7 @@ import (
 // Timeline is the plot of one run: a row for each member, and one for the chain. Slots are relative to First, to save
 // space.
 type Timeline struct {
-	First   uint64   `json:"first"` // slot
+	First   uint64   `json:"first"` // the first slot shown
 	Slots   int      `json:"slots"`
 	Members []string `json:"members"`
 	// Signed has a row per member, a letter per slot: '.' nothing, 's' signed and kept, 'o' signed and orphaned, 'd' signed twice.
@@ -32,7 +32,7 @@ type Mark struct {
 const maxTimelineSlots = 400
 
 // timeline builds the plot of an event from slot first to last. Its rows are the event's members and any other node
-// that held the lease or signed. The event's missed slots must already have been set by tally.
+// that held the lease or signed. Report.tally must have set the event's missed slots.
 func timeline(e Event, ledger []Signature, chain []ChainBlock, epochs []replay.Epoch, first, last uint64) Timeline {
 	last = min(max(last, first), first+maxTimelineSlots-1)
 	t := Timeline{First: first, Slots: int(last - first + 1)}

@@ -23,12 +23,12 @@ type Plan struct {
 	Scenario  string
 	Runs      int
 	Only      int           // repeat only this run; 0 for all
-	Seed      int64         // for all random choices; run N depends only on Seed and N
+	Seed      int64         // seeds all random choices; run N depends only on Seed and N
 	Parallel  int           // concurrent sandboxes, which share the runs; default 1
 	Length    time.Duration // duration of every fault; 0 for random
 	Longest   time.Duration // caps the random length; 0 for no cap
 	Baselines bool          // also run the scenario on the conventional setups
-	InWindow  bool          // with several producers, put events in our windows instead of between them
+	InWindow  bool          // with several producers, act during our windows instead of between them
 	Sandbox   Options
 	Progress  io.Writer // a line per run; nil for none
 }
@@ -38,7 +38,7 @@ const (
 	stableTime         = time.Second      // how long a cluster must stay healthy to count as settled
 	settlePollInterval = 200 * time.Millisecond
 	handoffTimeout     = 15 * time.Second
-	trailingSlots      = 4 // slots that are watched after an event has ended
+	trailingSlots      = 4 // slots watched after a fault or operation ends
 )
 
 // Run runs a scenario on new sandboxes and checks the result. Failed runs are part of the report. An error means that
@@ -108,7 +108,7 @@ type drill struct {
 	length        func(randomLength time.Duration) time.Duration // overrides a fault's random length; may be nil
 
 	inWindow       bool // Plan.InWindow
-	faultsInWindow bool // inWindow with an unplanned scenario, so the holder may change mid-window
+	faultsInWindow bool // inWindow and the scenario is a fault, so the holder may change mid-window
 }
 
 // runOnce performs the scenario once and waits until the cluster has recovered.
@@ -116,14 +116,14 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 	if err := d.waitForSeparateLeader(ctx); err != nil {
 		return Event{}, err
 	}
-	if s.pickVictim != nil { // choosing the victim takes time, which must not shift the fault's timing
+	if s.pickVictim != nil { // choose the target first: that takes time and must not delay the fault
 		if _, err := s.pickVictim(d, ctx); err != nil {
 			return Event{What: s.name}, err
 		}
 	}
 	at := d.randomEventTime(time.Now(), s.planned)
 	unsteady, err := d.awaitFault(ctx, s.limits, func(ctx context.Context) error {
-		for at.Before(time.Now()) { // retry at the same position a round later, so that the seed still determines it
+		for at.Before(time.Now()) { // if late, wait a whole round, so that the seed still determines the offset
 			at = at.Add(d.roundTime())
 		}
 		return clock.Sleep(ctx, time.Until(at))

@@ -124,7 +124,7 @@ func (b baseline) writeConfig(s *Sandbox, m *Member, keyFile string) error {
 	return nil
 }
 
-// addresses returns the address on which the member listens, and the one that the others use. VRRP has no ports.
+// addresses returns the member's listen and advertised addresses. For keepalived (VRRP) they have no port.
 func (b baseline) addresses(m *Member) (bind, advertise string) {
 	if b.kind == LeaderSigns {
 		return m.raftBind(), m.raftAddress()

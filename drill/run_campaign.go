@@ -15,7 +15,7 @@ import (
 	"roundtable/drill/stall"
 )
 
-// campaign is all runs of a Plan on one system: Roundtable or a baseline.
+// campaign performs all runs of a Plan on one system: Roundtable or a baseline.
 type campaign struct {
 	Plan
 	scenario scenario
@@ -106,7 +106,6 @@ func (p Plan) setup() string {
 // With longRoundProducers or more producers, starting a new cluster is quicker than waiting for our next window.
 const longRoundProducers = 8
 
-// repeatCommand returns the command that repeats a run.
 func (p Plan) repeatCommand(run int) string {
 	text := fmt.Sprintf("drill %s --seed %d --runs %d --only %d", p.Scenario, p.Seed, p.Runs, run)
 	for _, f := range []struct {

@@ -79,8 +79,8 @@ func vrrpPriority(s *Sandbox, m *Member) int {
 	return 250 - 240*slices.Index(s.Members, m)/max(1, len(s.Members)-1)
 }
 
-// belongsToKeepalived reports whether a process is a member's keepalived or was started by it; these have their own PID
-// namespace. Faults treat them as part of the manager.
+// belongsToKeepalived reports whether a process is a member's keepalived or was started by it. Such processes have
+// their own PID namespace. Faults treat them as part of the manager.
 func (s *Sandbox) belongsToKeepalived(pid int) bool {
 	if s.opts.Baseline != Keepalived {
 		return false

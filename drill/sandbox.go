@@ -41,9 +41,9 @@ type Options struct {
 	Env        []string      // NAME=VALUE, added to the managers' environment
 	Baseline   string        // an alternative to run instead of Roundtable: LeaderSigns or Keepalived
 	Secure     bool          // TLS, tokens and encrypted gossip, as in production; rules out clock and disk faults
-	Producers  int           // default 1; one is ours, and one extra node signs for the others
+	Producers  int           // producer accounts, default 1; one is ours, and an extra node signs for the rest
 	Savanna    bool          // instant finality; always on for a real Spring with several producers or Wire
-	Outside    bool          // a non-member node, run by scripts, produces for the account; needs Secure and Producers
+	Outside    bool          // a script-run non-member node produces for our account; needs Secure and Producers > 1
 
 	// Contracts is a folder with subfolders eosio.system and eosio.token, which hold those contracts as compiled for
 	// public chains. The sandbox's chain then runs them. It needs a real nodeos and several Producers.
@@ -56,7 +56,7 @@ type Options struct {
 	FixedLease bool // use a fixed-length lease instead of the reserve
 	FullBlocks bool // every block is full, so nodes produce ahead of the clock during their window
 
-	// Profile makes the stand-in as large and slow as a mainnet node, scaled down: "mainnet" or "bad-day".
+	// Profile makes the stand-in imitate the size and slowness of a mainnet node, scaled down: "mainnet" or "bad-day".
 	Profile string
 
 	needsOthers bool // a node outside the cluster must follow the chain, even if ours is the only producer
@@ -80,7 +80,7 @@ type Sandbox struct {
 	secure      *secure         // nil without Options.Secure
 	traffic     *traffic        // sends transactions; real nodeos only; nil until started
 	key         *k1.PrivateKey  // our producer's key
-	savedBlocks []ChainBlock    // from block 2 on; see Remember
+	savedBlocks []ChainBlock    // irreversible blocks from 2 on, cached by Remember
 
 	witnesses        []*Member
 	schedulePosition int // our producer's position in the schedule
@@ -102,7 +102,7 @@ type Member struct {
 	client    *http.Client // the sandbox's client
 	process   *process
 	remote    bool         // started and stopped by something else, such as a container
-	pid       atomic.Int64 // cached for the proxies
+	pid       atomic.Int64 // cached for the network proxies
 	signer    *keySigner   // nil without Options.Keosd
 	nodePid   atomic.Int64 // cached for the proxies
 
@@ -116,9 +116,9 @@ type Member struct {
 	mu     sync.Mutex
 	frozen []int // processes that Freeze stopped
 
-	crashes  []string    // see recordCrash
-	replaced int         // managers that exited deliberately and that the keeper replaced, since the last Revive
-	orphan   *os.Process // the node of the last keeper that was killed
+	crashes  []string    // messages about the manager's crashes
+	replaced int         // managers that the keeper replaced after a deliberate exit, since the last Revive
+	orphan   *os.Process // the node left behind when the keeper was last killed
 }
 
 // chainEpoch is slot 0 of the chain in Unix milliseconds; the drill computes slots independently (see doc.go).
@@ -174,7 +174,7 @@ func NewSandbox(o Options) (*Sandbox, error) {
 	return s, s.setUp()
 }
 
-// chooseChain checks the options of the chain, and decides whether it has instant finality.
+// chooseChain checks the chain's options and decides whether it has instant finality.
 func (s *Sandbox) chooseChain() error {
 	if s.opts.Contracts != "" && (s.simulated() || s.opts.Producers < 2) {
 		return errors.New("drill: the system contract needs a real nodeos and several producers")
@@ -302,7 +302,7 @@ func (s *Sandbox) writeGenesis(key string) error {
 	return os.WriteFile(filepath.Join(s.Dir, "genesis.json"), b, 0o600)
 }
 
-// Ledgers is a glob pattern that matches the nodes' ledgers.
+// Ledgers returns a glob pattern for the nodes' ledgers (logs of signed blocks).
 func (s *Sandbox) Ledgers() string { return filepath.Join(s.Dir, "*", ledgerFile) }
 
 // Repository is the folder of the members' backup repository, named "default".

@@ -105,7 +105,6 @@ func (c *Compose) down(ctx context.Context) error {
 	return err
 }
 
-// inspect returns the state of a service's container.
 func (c *Compose) inspect(ctx context.Context, service string) (v struct {
 	RestartCount int
 	State        struct {
@@ -173,7 +172,6 @@ func (c *Compose) address(ctx context.Context, service string) (netip.Addr, erro
 	return netip.Addr{}, errors.Join(err, fmt.Errorf("drill: the container of %s is not on any network", service))
 }
 
-// network returns the members' shared network.
 func (c *Compose) network(ctx context.Context, service string) (string, error) {
 	v, err := c.inspect(ctx, service)
 	if err != nil {
@@ -185,7 +183,7 @@ func (c *Compose) network(ctx context.Context, service string) (string, error) {
 	return "", fmt.Errorf("drill: the container of %s is not on any network", service)
 }
 
-// cut disconnects a running member from the network. The returned function reconnects it under its name.
+// cut disconnects a running member from the network. The returned function reconnects it under its service name.
 func (c *Compose) cut(ctx context.Context, service string) (heal func(context.Context) error, err error) {
 	name, err := c.network(ctx, service)
 	if err == nil {
@@ -211,7 +209,7 @@ func (c *Compose) chain(ctx context.Context, service string) ([]ChainBlock, erro
 	return chain, nil
 }
 
-// collect copies a member's raft log and ledger from its container to a folder.
+// collect copies a member's raft log and ledger (log of signed blocks) out of its container.
 func (c *Compose) collect(ctx context.Context, service, home string) error {
 	for _, name := range []string{"raft", ledgerFile} {
 		if _, err := c.docker(ctx, "cp", c.containers[service]+":"+memberHome+"/"+name,
@@ -222,7 +220,7 @@ func (c *Compose) collect(ctx context.Context, service, home string) error {
 	return nil
 }
 
-// logs writes every container's log into the folder.
+// logs saves every container's log in c.Dir.
 func (c *Compose) logs(ctx context.Context) error {
 	var all error
 	for service, id := range c.containers {

@@ -31,7 +31,7 @@ func (s *Sandbox) setUpJobs() error {
 	return nil
 }
 
-// Example jobs, used in the sandbox's startup message and in soak tests. The action job works only on the stand-in's
+// Example jobs, used in the sandbox's startup message and in soak tests. exampleAction works only on the stand-in's
 // chain, which has the contract and the key that it needs.
 const (
 	exampleAction = `every = "5s"

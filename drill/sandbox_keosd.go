@@ -27,14 +27,13 @@ type keySigner struct {
 	served  chan struct{}
 	delay   time.Duration
 	hangs   bool
-	changed chan struct{} // closed at the next change of delay or hangs
+	changed chan struct{} // closed when the delay or hangs field is next set
 }
 
 func newKeySigner(address string, where func() *namespace, key *k1.PrivateKey) *keySigner {
 	return &keySigner{address: address, namespace: where, key: key, changed: make(chan struct{})}
 }
 
-// open starts the server unless it is running.
 func (k *keySigner) open() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -49,7 +48,7 @@ func (k *keySigner) open() error {
 	k.server, k.served = server, served
 	go func() {
 		defer close(served)
-		_ = server.Serve(l) // until close
+		_ = server.Serve(l) // runs until k.close
 	}()
 	return nil
 }

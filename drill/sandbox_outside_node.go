@@ -26,7 +26,7 @@ import (
 )
 
 // outsideNode is a node that its operator runs with scripts, without Roundtable and with the producer's key in its
-// config.ini. It produces for the account while no member does.
+// config.ini. It produces for our account while no member does.
 type outsideNode struct {
 	*Member               // the member it becomes when attached; holds the node's ports
 	dir            string // holds the node's data, its configuration and the scripts
@@ -44,7 +44,6 @@ const (
 	stopManager  = "stop-manager"
 )
 
-// setUpOutside prepares the node if Options.Outside is set.
 func (s *Sandbox) setUpOutside() (err error) {
 	if !s.opts.Outside {
 		return nil
@@ -266,7 +265,7 @@ var producedLine = regexp.MustCompile(
 	`^\S+ +(\S+) .* Produced block ([0-9a-f]{16})\.\.\. #(\d+) @ (\S+) signed by (\S+) `)
 
 // signedBlocks lists the blocks that the node signed while its operator ran it. They come from its log, since a node
-// with its own key has no gate to keep a ledger. The node may build a slot's block several times, which is not the
+// with its own key has no gate to record them. The node may build a slot's block several times, which is not the
 // cluster's fault, so only the last one counts.
 func (o *outsideNode) signedBlocks(producer string) ([]Signature, error) {
 	text, err := os.ReadFile(filepath.Join(o.dir, "nodeos.log"))

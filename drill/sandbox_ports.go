@@ -33,7 +33,7 @@ func freePort() (int, error) {
 	defer ports.Unlock()
 	for range 1000 {
 		port := 12000 + rand.IntN(20000)
-		// Reserve the port with an abstract socket, which has the same scope as the port, belongs to no user, and
+		// Reserve the port with an abstract Unix socket, which is per network namespace like the port, has no owner, and
 		// disappears with its process.
 		name := "@roundtable-port-" + strconv.Itoa(port)
 		reservation, err := net.ListenPacket("unixgram", name) //nolint:noctx // never blocks

@@ -68,7 +68,6 @@ func (p *process) stop(ctx context.Context) error {
 	}
 }
 
-// kill sends SIGKILL and waits for the process.
 func (p *process) kill() error {
 	if !p.running() {
 		p.stopRequested = true

@@ -24,7 +24,8 @@ func (s *Sandbox) checkProfile() error {
 	return err
 }
 
-// profileArgs returns a node's arguments for the profile. As in WAX's guide, blocks are stored outside the data folder.
+// profileArgs returns a node's arguments for Options.Profile, which makes the stand-in imitate a mainnet node. As in
+// WAX's guide, blocks are stored outside the data folder.
 func (s *Sandbox) profileArgs(m *Member) []string {
 	if s.opts.Profile == "" {
 		return nil

@@ -45,7 +45,7 @@ func (m *Member) Firehose() string {
 	return hostPort(m.proxyHost, m.firehose)
 }
 
-// SettleReaders waits until every reader is listening and has caught up with a recent head of its node.
+// SettleReaders waits until every reader is listening and has reached a recent head block of its node.
 func (s *Sandbox) SettleReaders(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()

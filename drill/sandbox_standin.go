@@ -11,8 +11,8 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// StandIn is the name of the program that simulates nodeos and keeps a ledger. It is a separate program, and also part
-// of roundtable, which acts as the stand-in when it is started under this name.
+// StandIn is the name of the program that simulates nodeos and logs the blocks it signs. It exists as a separate
+// program, but roundtable also acts as the stand-in when started under this name.
 const StandIn = "simnodeos"
 
 func (s *Sandbox) simulated() bool { return isSimulated(s.opts.Nodeos) }
@@ -20,7 +20,7 @@ func (s *Sandbox) simulated() bool { return isSimulated(s.opts.Nodeos) }
 // isSimulated reports whether a value of Options.Nodeos means the stand-in.
 func isSimulated(nodeos string) bool { return nodeos == "" || filepath.Base(nodeos) == StandIn }
 
-// runsOn reports whether a scenario works with nodeos; "" means the stand-in.
+// runsOn reports whether a scenario works with the given nodeos; "" is the stand-in.
 func (s scenario) runsOn(nodeos string) bool {
 	return !s.standIn || isSimulated(nodeos)
 }

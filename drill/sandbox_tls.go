@@ -27,7 +27,7 @@ type secure struct {
 // caAge makes the CA older than the members' certificates, as in a real cluster.
 const caAge = 24 * time.Hour
 
-// setUpSecurity creates the cluster's CA and every member's certificate, and stores the first tokens with the founder.
+// setUpSecurity creates the cluster's CA and every member's certificate, and saves the initial tokens on the founder.
 func (s *Sandbox) setUpSecurity() error {
 	if !s.opts.Secure {
 		return nil
@@ -77,8 +77,8 @@ func (s *Sandbox) Token(role string) string {
 // admin token to requests that have none.
 func (m *Member) Client() *http.Client { return m.client }
 
-// APIClient returns a direct client for this member's API (see client.Config.Direct), with the credentials and the
-// timeout of Client. It panics if API has been set to an invalid URL.
+// APIClient returns a client for this member's API only, without retries (client.Config.Direct). It has Client's
+// credentials and timeout. It panics if API has been set to an invalid URL.
 func (m *Member) APIClient() *client.Client {
 	c, err := client.New(client.Config{
 		Servers: []string{m.API}, Transport: m.client.Transport, Timeout: m.client.Timeout, Direct: true,

@@ -61,7 +61,7 @@ func (s *Sandbox) setUpVersions(ctx context.Context) error {
 	return nil
 }
 
-// writeVersion writes a version's folder, including its binary if that is a script.
+// writeVersion writes a version's folder and, if script is set, its executable.
 func (m *Member) writeVersion(v version, binary, script string) error {
 	dir := filepath.Join(m.Home, "versions", v.tag)
 	if err := os.MkdirAll(dir, 0o700); err != nil {

@@ -19,7 +19,7 @@ type scenario struct {
 	help       string         // shown in the command's help
 	needs      func(*Options) // sets the options that it requires
 	act        func(d *drill, ctx context.Context) (Event, error)
-	pickVictim victim  // the target of its single fault; nil for other scenarios
+	pickVictim victim  // picks the target of a single-fault scenario; otherwise nil
 	limits     *limits // nil if it may miss any number of slots
 	// keepsHolder means that the holder must not change; if it does, that is a false failover.
 	keepsHolder     bool
@@ -211,7 +211,7 @@ func (d *drill) handoff(ctx context.Context) (Event, error) {
 	return d.handTo(ctx, d.anyMember(), v.Holder, d.other(v.Holder).ID)
 }
 
-// handTo hands production over and then watches a few more slots.
+// handTo performs a handoff and then watches a few more slots.
 func (d *drill) handTo(ctx context.Context, via *Member, from, to string) (Event, error) {
 	e := Event{What: "handoff to " + to, From: from, To: to, At: time.Now()}
 	e.FirstSlot = slotAt(e.At)
@@ -272,7 +272,7 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 	if m, err := d.Member(v.Holder); err == nil && d.rand.IntN(2) == 0 { // the holder is the most important target
 		target = m
 	}
-	if d.rand.IntN(4) == 0 { // a request that may be refused or lost
+	if d.rand.IntN(4) == 0 { // also request a handoff, which may be refused or lost
 		via, to := d.anyMember(), d.other(v.Holder).ID
 		lead := time.Duration(d.rand.IntN(1200)) * time.Millisecond
 		done := make(chan struct{})
@@ -296,7 +296,7 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 // injectTwo injects fault f while fault g is in effect.
 func (d *drill) injectTwo(ctx context.Context, f fault, m *Member, g fault, n *Member) (Event, error) {
 	injected := g.randomize(d.rand)
-	overlap := d.logUniform(100*time.Millisecond, 4*time.Second) // short enough to ignore Plan.Longest
+	overlap := d.logUniform(100*time.Millisecond, 4*time.Second) // so short that Plan.Longest is not applied
 	if m == n && f.name == g.name {
 		return d.inject(ctx, f, m)
 	}

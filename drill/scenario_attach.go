@@ -46,8 +46,8 @@ func (s *Sandbox) yieldToOutsideNode(ctx context.Context) error {
 	})
 }
 
-// attach makes the operator's node a member, hands production over, and detaches the node again. It uses the commands
-// that an operator would.
+// attach makes the operator's node a member, performs a handoff, and detaches the node again, using an operator's
+// commands.
 func (d *drill) attach(ctx context.Context) (Event, error) {
 	o := d.outside
 	e := Event{What: "attach, handoff and detach", From: outsideNodeName, At: time.Now()}

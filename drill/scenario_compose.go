@@ -30,7 +30,6 @@ const (
 	disconnectDuration = 8 * time.Second
 )
 
-// composeDrill is the drill on the containers of docker-compose.yml.
 type composeDrill struct {
 	*drill
 	compose *Compose
@@ -98,7 +97,7 @@ func (d *composeDrill) run(ctx context.Context, machine *stall.Monitor) error {
 	d.printf("the cluster is up; %s holds the lease, %s leads the raft group", v.Holder, v.Leader)
 	first := slotAt(time.Now()) + 1
 
-	planned := &limits{} // a planned operation misses nothing
+	planned := &limits{} // a planned operation may miss no slot
 	steps := []composeStep{
 		{"handoff", "POST /cluster/handoff, over TLS with a token", planned, d.handOver},
 		{"kill", "docker kill the holder", holderLost, d.killContainer},

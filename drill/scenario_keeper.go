@@ -76,7 +76,7 @@ const exitPanic = 2
 
 const crashScenario = "crash-manager"
 
-// crash kills the holder's manager. The event lasts until its member is fit again.
+// crash kills the holder's manager. The event lasts until that member is fit again.
 func (d *drill) crash(ctx context.Context) (Event, error) {
 	m, err := d.holder(ctx)
 	if err != nil {
@@ -109,7 +109,7 @@ func (d *drill) reload(ctx context.Context) (Event, error) {
 	})
 }
 
-// runKeepingNodes performs an event, and fails if any node was restarted.
+// runKeepingNodes calls do, and fails if any node was restarted.
 func (d *drill) runKeepingNodes(ctx context.Context, what string, do func(context.Context) error) (Event, error) {
 	before, err := d.pids()
 	if err != nil {

@@ -76,7 +76,7 @@ func (d *drill) rollingOperation(ctx context.Context, what string, start starter
 		})
 }
 
-// operation runs do within a time limit, which is extended by the wait for a gap between our windows. No manager may
+// operation runs do within a time limit, plus the time to wait for a gap between our windows. No manager may
 // exit meanwhile. checkNode then checks each member's node; kept means that it was not restarted.
 func (d *drill) operation(
 	ctx context.Context, what string, limit time.Duration, do func(context.Context, View, *Event) error,
@@ -134,7 +134,6 @@ func (s *Sandbox) pids() ([]pids, error) {
 	return list, nil
 }
 
-// restart restarts every node in one operation.
 func (d *drill) restart(ctx context.Context) (Event, error) {
 	return d.rollingOperation(ctx, "restart of all nodes", func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
 		return c.Restart(ctx, apiwire.RestartRequest{Rolling: true})

@@ -20,9 +20,9 @@ type SoakPlan struct {
 	Progress io.Writer     // nil for none
 }
 
-// Soak runs two clusters side by side, one with the adaptive lease and one with the fixed lease, while transactions and
-// jobs run and every core is kept busy. It returns a report for each. If ctx is canceled early, the reports cover the
-// time up to that point.
+// Soak runs two clusters side by side, one with the default (adaptive) lease and one with a fixed-length lease, while
+// transactions and jobs run and every core is kept busy. It returns a report for each. If ctx is canceled early, the
+// reports cover the time up to that point.
 func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 	if p.Length <= 0 || p.Every < 0 || p.Sandbox.Dir == "" {
 		return nil, errors.New("drill: a soak test needs a length and a folder")

@@ -43,7 +43,7 @@ func fullSpaceScenario(name, help string, act func(*drill, context.Context) (Eve
 		skipBaselines: reasonNoWatchdogs}
 }
 
-// needMuting adds network proxies for a real nodeos. The stand-in can ignore its peers without them.
+// needMuting adds the network proxies that silence a real nodeos' peers. The stand-in needs none.
 func needMuting(o *Options) { o.Wire = o.Wire || !isSimulated(o.Nodeos) }
 
 // nextBlockTimeout bounds the wait for a muted node's next block. The watchdog waits a minute before it restarts the

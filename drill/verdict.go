@@ -22,7 +22,7 @@ type stallRecord struct {
 	SlotsDue        int      `json:"slots_due"`
 	MissedSlots     []uint64 `json:"missed_slots,omitempty"`
 	CostlyFailovers int      `json:"costly_failovers,omitempty"`
-	RestlessRuns    []int    `json:"restless_runs,omitempty"` // stalls prevented a steady state before the fault
+	RestlessRuns    []int    `json:"restless_runs,omitempty"` // runs in which stalls prevented a steady state
 	Causes          []string `json:"causes,omitempty"`        // the stalls that could have caused a missed slot
 }
 
@@ -90,7 +90,8 @@ type overrun struct {
 	verdict excuse.Verdict
 }
 
-// overruns checks every limit on missed slots. Safety is checked separately, so a stall never excuses a violation.
+// overruns checks every limit on missed slots. Safety is checked separately, so a stall never excuses a safety
+// violation.
 func (r Report) overruns() (list []overrun) {
 	check := func(count, covered, limit int, unsteady bool, format string, args ...any) {
 		o := overrun{fmt.Sprintf(format, args...), excuse.Decide(count, covered, limit, r.coverage())}
@@ -148,7 +149,7 @@ func (r Report) OK() bool {
 	return r.Doubled == 0 && r.Unrecovered == 0 && r.Forks == 0 && len(r.Outside) == 0 && len(r.Failures) == 0
 }
 
-// Broken lists the limits on missed slots that were exceeded, even allowing for machine stalls: a planned operation or
+// Broken lists the missed-slot limits that were exceeded, even allowing for machine stalls: a planned operation or
 // a false failover that cost a slot, or a fault that cost more than its limit. A soak test has no such limits.
 func (r Report) Broken() []string { return r.overrunsWith(excuse.Failed) }
 
@@ -177,7 +178,7 @@ func (r Report) verdictText() string {
 	return r.verdict()
 }
 
-// stallNotes describes how machine stalls affected the verdict.
+// stallNotes describes how machine stalls affected the result.
 func (r Report) stallNotes() (lines []string) {
 	const shownCauses = 3
 	for _, text := range r.Excuses() {

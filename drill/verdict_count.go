@@ -8,7 +8,7 @@ import (
 
 // tally attributes one sandbox's missed slots, lost blocks and double signatures to its events, finds the first block
 // after each event, and computes the totals. r.Events must be chronological, and r.Doubles must be set. missed and lost
-// come from Missed and Lost.
+// are the results of the functions Missed and Lost.
 //
 // A slot belongs to the last event that started at or before it. An event with no LastSlot lasts until the next event.
 func (r *Report) tally(missed []uint64, lost, ledger []Signature) {
@@ -124,7 +124,7 @@ type signing struct {
 	slot uint64
 }
 
-// chronological sorts a ledger by the nodes' clocks. It omits lines without a time.
+// chronological sorts signatures by the time that their nodes recorded, omitting those with none.
 func chronological(ledger []Signature) []signing {
 	list := make([]signing, 0, len(ledger))
 	for _, s := range ledger {
