@@ -1,8 +1,8 @@
 // Package stall detects when the machine itself stops running processes or completing writes. No cluster on that
 // machine can produce during a stall, so a stall explains missed slots and delays. It never excuses a safety violation.
 //
-// The probes are independent of the product: each repeats a fixed task, on one CPU or on the disk, and records the
-// rounds that took too long.
+// The probes are independent of the product: each repeats a fixed task (a round), on one CPU or on the disk, and
+// records the rounds that took too long.
 package stall
 
 import (
@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	// maxDelay is half the slack that a handoff has during a window. It is halved because a probe does almost no work,
-	// so a busy machine delays a probe less than it delays a manager.
+	// maxDelay is half the delay that a mid-window handoff tolerates. It is halved because a probe does almost no work,
+	// so a busy machine delays it less than a manager.
 	maxDelay = 50 * time.Millisecond
 
 	probeRoundTime = 250 * time.Millisecond    // one round on an idle machine
