@@ -55,7 +55,7 @@ func (d *drill) count(r *Report, e evidence, chainErr error) error {
 		members = append(members, m.ID)
 	}
 	signers := members
-	if d.outside != nil { // it was a member for part of the drill
+	if d.outside != nil { // the outside node was a member for part of the drill
 		members = append(members, d.outside.ID)
 		signers = append(slices.Clone(members), outsideNodeName)
 	}
@@ -129,7 +129,7 @@ func (r *Report) checkEpochs(replayed replay.Result, ledger []Signature, members
 	for _, e := range r.Events {
 		to := e.RecoveredAt
 		if e.Harmless {
-			to = e.At // its preparation may have included a handoff
+			to = e.At // preparing the event may have caused a handoff
 		}
 		busy = append(busy, Interval{From: e.PreparedAt, To: to})
 	}

@@ -19,8 +19,7 @@ var (
 	leaderDiskHung   = &limits{adaptive: 0, fixed: 4, adaptiveFull: 0, fixedFull: 12, holderUnaffected: true}
 )
 
-// maxAdaptiveLatency is the longest one-way latency for which the adaptive limits hold. Beyond it, the fixed-lease
-// limits apply.
+// maxAdaptiveLatency is the longest one-way latency for the adaptive limits. Beyond it, the fixed limits apply.
 const maxAdaptiveLatency = 20 * time.Millisecond
 
 func (l *limits) limitFor(o Options) int {
