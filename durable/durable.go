@@ -1,8 +1,8 @@
 // Package durable writes small files that must survive a crash: keys, certificates, configurations.
 //
 // Writes are atomic, even across a machine crash, and only the owner may read the files. Root writes only to paths that
-// no other user can redirect, because otherwise a folder's owner could substitute a symlink for what root is about to
-// write or chown. The package never appends, and never keeps a file open.
+// no other user can redirect, because otherwise a folder's owner could swap in a symlink just before root writes or
+// chowns a file. The package never appends, and never keeps a file open.
 package durable
 
 import (
