@@ -9,7 +9,7 @@ import (
 
 // Limits of the backup catalogue.
 const (
-	MaxBackups = 512 // in the catalogue
+	MaxBackups = 512
 	maxDropped = 512 // removed backups that are remembered
 )
 
@@ -58,7 +58,7 @@ type Stored struct {
 	Version  string `json:"version,omitempty"` // of nodeos
 	Files    int64  `json:"files"`
 	Size     int64  `json:"size"`     // apparent size of its files in bytes
-	Data     int64  `json:"data"`     // bytes without holes
+	Data     int64  `json:"data"`     // bytes, excluding sparse holes
 	Stored   int64  `json:"stored"`   // bytes that it added to the repository
 	Manifest string `json:"manifest"` // hash of the manifest object
 }

@@ -79,7 +79,7 @@ func (c PutBackup) apply(s *State, e Entry) error {
 			return err
 		}
 		now := max(e.At, 1)
-		found = Backup{ // pinned, or it might soon be deleted: its retention settings are lost
+		found = Backup{ // pinned against early deletion, since its retention settings are lost
 			// A time in the future would make it the newest backup for a long time.
 			ID: b.ID, Copies: b.Copies, Repository: b.Repository, State: BackupDone, Of: b.Of, Member: b.Member, Pinned: true, Created: min(b.Created, now), Ended: min(max(b.Ended, b.Created), now),
 		}

@@ -13,11 +13,11 @@ type BackupSeries struct {
 	Repository string `json:"repository"`
 	Copies     string `json:"copies"`
 	Since      int64  `json:"since"`              // Unix ms; verifications are tracked from this time on
-	Verified   int64  `json:"verified,omitempty"` // Unix ms of the last verification of a backup that has expired
+	Verified   int64  `json:"verified,omitempty"` // Unix ms: the latest verification among expired backups
 
 	TestRestored int64 `json:"test_restored,omitempty"` // like Verified, for test restores. Since version 11
 	// Retained is the repository's size after the last garbage collection, minus what the cataloged backups added, in
-	// bytes. Most of it is data of removed backups that newer ones share. Since version 11.
+	// bytes. Most of it is data that newer backups share with removed ones. Since version 11.
 	Retained int64 `json:"retained,omitempty"`
 }
 

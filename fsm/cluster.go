@@ -16,14 +16,14 @@ type Cluster struct {
 	// Maintenance stops all automatic lease moves. Planned handoffs are allowed, and the holder keeps extending.
 	Maintenance bool `json:"maintenance,omitempty"`
 
-	// Entry version 3; only PatchCluster changes these.
+	// Since version 3; only PatchCluster changes these.
 
 	Overlay  string  `json:"overlay,omitempty"`   // config.ini lines for every member's node, applied on top of its own template
 	Overlaid uint64  `json:"overlaid,omitempty"`  // index of the entry that last changed Overlay
 	Proven   *string `json:"proven,omitempty"`    // the previous overlay, kept until Overlay is rolled out to all members
 	TakeOver bool    `json:"take_over,omitempty"` // the last member that a rollout restarts takes over production
 
-	MaintenanceUntil int64 `json:"maintenance_until,omitempty"` // Unix ms: automatic end; 0: none. Since version 5
+	MaintenanceUntil int64 `json:"maintenance_until,omitempty"` // Unix ms; 0: indefinite. Since version 5
 
 	// FixedLease keeps the lease Slots ahead at all times (see State.FixedLease). The first SetCluster sets it;
 	// afterward only PatchCluster changes it. Since version 6.
@@ -60,8 +60,8 @@ const MaxOverlay = 8 << 10
 // (measured: with 300 ms timeouts, elections take up to 820 ms).
 const DefaultSlots = 4
 
-// MaxSlots is the largest L. It is below MaxLease because MaxLease is measured from slot(now), and the slot being built
-// may be later.
+// MaxSlots is the largest L. It is below MaxLease because MaxLease counts from the current slot, and the block being
+// built may be for a later one.
 const MaxSlots = MaxLease - 2
 
 // Ours reports whether the producer is one of the cluster's.

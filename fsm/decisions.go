@@ -100,7 +100,7 @@ func (s *State) keepDecisions(before []Operation) {
 }
 
 // Remembered returns Operations and Decisions, oldest first. A rule that depends on a finished operation must read this
-// list, and have a subject in subjectsOf. The caller must not modify the result.
+// list, and subjectsOf must cover that operation. The caller must not modify the result.
 func (s *State) Remembered() []Operation {
 	if len(s.Decisions) == 0 {
 		return s.Operations

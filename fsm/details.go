@@ -6,7 +6,7 @@ import (
 	"roundtable/chain"
 )
 
-// detailsVersion is the entry version that introduced Details, causes and the retention of old history lines.
+// detailsVersion is the entry version that introduced Details, causes and the retention of old history events.
 const detailsVersion = 6
 
 // Cause is the machine-readable reason for a grant, an alarm or a report. The values are stored.
@@ -34,7 +34,7 @@ const (
 	CauseRejected      Cause = "rejected"       // nodeos refused to start with the configuration
 	CauseCrashed       Cause = "crashed"        // the node crashed with the version or configuration
 	CauseDamaged       Cause = "damaged"        // the step left a node that cannot load its data
-	CauseGivenUp       Cause = "given_up"       // the leader gave up, so the node may not be at fault
+	CauseGivenUp       Cause = "given_up"       // the leader gave up on the member; the node may be fine
 )
 
 // Details is the typed content of an Event. Each field's comment names the event kinds that set it.

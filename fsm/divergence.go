@@ -6,12 +6,12 @@ import (
 	"roundtable/chain"
 )
 
-// FenceHistory records a divergent history that is missing from the log because hosts were restored to an earlier
-// state. As after a recovery, nobody signs until that history's lease expires [S15], and jobs are marked as possible
-// repeats [J6]. Since version 9.
+// FenceHistory records that a branch of the raft history was lost because hosts were restored to an earlier state. As
+// after a recovery, nobody signs until that history's lease expires [S15], and jobs are marked as possible repeats
+// [J6]. Since version 9.
 type FenceHistory struct {
-	LeaseEnd chain.Slot `json:"lease_end"` // the lost history's last leased slot, as far as the proposer knows
-	Lines    []int64    `json:"lines"`     // times of its recent events, to locate the divergence
+	LeaseEnd chain.Slot `json:"lease_end"` // the lost history's last leased slot known to the proposer
+	Lines    []int64    `json:"lines"`     // times of its recent events, to find where it diverged
 	// Ended is the time of the proposer's last entry from that history, in Unix ms; 0: unknown.
 	Ended int64 `json:"ended,omitempty"`
 }
@@ -38,10 +38,10 @@ func (c FenceHistory) apply(s *State, e Entry) error {
 	return nil
 }
 
-// lostSpan returns the period in which the lost history may have fired jobs, and whether an outage already covers it.
+// lostSpan returns the period in which the lost history may have fired jobs, and whether a recorded outage covers it.
 func (c FenceHistory) lostSpan(s *State, now int64) (lost Unrecorded, marked bool) {
-	// maxUnnoticed is the longest time, in ms, that the lost history could have continued without the proposer. Any
-	// longer, and our log would show an outage.
+	// maxUnnoticed is the longest time, in ms, that the lost history could have continued without the proposer. A longer
+	// time would show in our log as an outage.
 	const maxUnnoticed = 90_000
 	lost.Until = now
 	firstOwn := now // the time of our first event after the divergence

@@ -2,7 +2,7 @@ package fsm
 
 import "fmt"
 
-// Event is one line of the history.
+// Event is one record (a line) of the cluster's history.
 type Event struct {
 	Index   uint64 `json:"index"` // log index of the entry that caused it
 	At      int64  `json:"at"`    // Unix ms, the proposer's clock
@@ -31,8 +31,8 @@ func (s *State) addHistory(e Entry, kind, subject, format string, args ...any) {
 	s.record(e, Event{Kind: kind, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
-// record adds a line to the history. Until the log has a version 6 entry, a member may run an older binary, so the
-// result must match that binary's: no details, and only recent lines.
+// record adds a line to the history. Until the log has a version 6 entry, a member may run an older binary, so record
+// must behave like it: store no details, and keep only recent lines.
 func (s *State) record(e Entry, line Event) {
 	line.Index, line.At, line.By, line.Actor = e.Index, e.At, clip(e.By), clip(e.Actor)
 	line.Kind, line.Subject, line.Text = clip(line.Kind), clip(line.Subject), clip(line.Text)

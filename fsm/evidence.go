@@ -3,14 +3,15 @@ package fsm
 import "slices"
 
 // A rollout can fail for many reasons unrelated to its configuration. Marking a configuration as refused stops all
-// automatic rollouts and discards Cluster.Overlay, so it requires evidence (Roll.OnEvidence).
+// automatic rollouts and discards Cluster.Overlay (the shared config.ini lines), so it requires evidence
+// (Roll.OnEvidence).
 
 // evidenceSince is the entry version that introduced this rule.
 const evidenceSince = 8
 
 // evaluateConfig decides and records whether to mark a configuration as refused after its rollout failed on a member.
-// It is refused if nodeos rejects it or crashes with it, but not with the previous one, or if it has failed twice while
-// the previous one works.
+// It is refused if nodeos rejects it or crashes with it but does not do so with the previous one, or if it failed twice
+// and the previous one works.
 func (s *State) evaluateConfig(o Operation, member string) (refused bool) {
 	config := o.Roll.Configs[member]
 	failedBefore := slices.ContainsFunc(s.Remembered(), func(earlier Operation) bool {

@@ -18,7 +18,7 @@ func (c FinalizeUpgrade) minVersion() uint32 { return c.Version }
 
 func (c FinalizeUpgrade) apply(s *State, e Entry) error {
 	for id, m := range s.Members {
-		if c.Members[id] == m.Incarnation && m.EntryVersion < c.Version { // a newer process updates its own record
+		if c.Members[id] == m.Incarnation && m.EntryVersion < c.Version { // a restarted manager updates its own record
 			m.EntryVersion = c.Version
 			s.Members = withMember(s.Members, m)
 		}

@@ -101,9 +101,10 @@ func (s *State) revertDesired(member, kind string, id uint64, r Roll) {
 	s.Homes = withKey(s.Homes, member, h)
 }
 
-// cleanUpHomes runs after an operation: unfinished members return to their previous version and configuration, and
-// Cluster.Overlay is reverted if it failed on a node. Once one member has completed a hard-fork upgrade, all stay on
-// the new version. A finished member is also reverted if it crashed later; in a rollout, one crash reverts all members.
+// cleanUpHomes runs after an operation. Members that did not finish it return to their previous version and
+// configuration, and Cluster.Overlay is reverted if it failed on a node. Once one member has completed a hard-fork
+// upgrade, all stay on the new version. A member that finished is reverted if it crashed later; in a rollout, one crash
+// reverts all members.
 func (s *State) cleanUpHomes(e Entry, o Operation) {
 	r, failed := o.Roll, false
 	if o.Kind == KindRestart {

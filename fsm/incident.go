@@ -2,7 +2,7 @@ package fsm
 
 import "slices"
 
-// The incidents that no other entry records. Each is also a kind of history line.
+// The incidents that no other log entry records. Each is also an Event.Kind.
 const (
 	MemberLost         = "member.lost"         // a member became unreachable
 	MemberBack         = "member.back"         // it is reachable again
@@ -11,7 +11,7 @@ const (
 )
 
 // NoteIncident adds an incident to the history. A duplicate is refused, whichever member reports it. If Joins is set,
-// the incident replaces the newest related line, so that recurring incidents do not fill the history. Since version 5.
+// the incident replaces the newest related event, so that recurring incidents do not fill the history. Since version 5.
 type NoteIncident struct {
 	Name    string `json:"name"`
 	Subject string `json:"subject,omitempty"` // the member; "" for the quorum
@@ -19,7 +19,7 @@ type NoteIncident struct {
 	Since   int64  `json:"since"`           // Unix ms
 	Until   int64  `json:"until,omitempty"` // 0: ongoing
 	Times   int    `json:"times,omitempty"` // number of merged incidents
-	Joins   uint64 `json:"joins,omitempty"` // index of the line that this one replaces
+	Joins   uint64 `json:"joins,omitempty"` // Index of the event that this one replaces
 
 	Details Details `json:"details,omitzero"` // version 6
 }
@@ -33,7 +33,7 @@ func (c NoteIncident) clipped() Command {
 	return c
 }
 
-// relatedKinds returns the kinds of lines that describe the same condition; nil for an unknown incident.
+// relatedKinds returns the event kinds that describe the same condition; nil for an unknown incident.
 func relatedKinds(name string) []string {
 	switch name {
 	case MemberLost, MemberBack:
@@ -44,7 +44,7 @@ func relatedKinds(name string) []string {
 	return nil
 }
 
-// Incident returns the newest history line related to an incident; zero if there is none.
+// Incident returns the newest event related to an incident; zero if there is none.
 func (s *State) Incident(name, subject string) Event {
 	kinds := relatedKinds(name)
 	for i := len(s.History) - 1; i >= 0; i-- {

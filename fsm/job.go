@@ -22,13 +22,13 @@ type Job struct {
 	// DroppedAt is when a firing was last added to Displaced, in Unix ms.
 	DroppedAt int64 `json:"dropped_at,omitempty"`
 
-	// Displaced lists the firings that never ran, oldest first. Since version 8.
+	// Displaced lists the dropped firings, oldest first. Since version 8.
 	Displaced []Displaced `json:"displaced,omitempty"`
 
-	Lost      LostLog `json:"lost,omitzero"`        // version 7
-	LostSince int64   `json:"lost_since,omitempty"` // Unix ms: start of the gap in the log; 0: unknown. Since version 8
-	// Unproven is set if the job continues although the chain has not proved that it did not run during the gap. When
-	// it succeeds, the jobs that follow it are marked as possible repeats [J6]. Since version 10.
+	Lost      LostLog `json:"lost,omitzero"`        // end of a gap in the log. Since version 7
+	LostSince int64   `json:"lost_since,omitempty"` // Unix ms: start of that gap; 0: unknown. Since version 8
+	// Unproven is set if the job continues without on-chain proof that it did not run during the gap. When it succeeds,
+	// the jobs that it triggers are marked as possible repeats [J6]. Since version 10.
 	Unproven bool `json:"unproven,omitempty"`
 
 	Firing *Firing `json:"firing,omitempty"` // the run in progress
@@ -39,7 +39,7 @@ type Job struct {
 	Counts    JobCounts   `json:"counts,omitzero"`
 	Results   []JobResult `json:"results,omitempty"`   // oldest first
 	Succeeded int64       `json:"succeeded,omitempty"` // Unix ms: the last successful or unneeded firing
-	Failures  int         `json:"failures,omitempty"`  // failed firings since then, or since the last EndLater
+	Failures  int         `json:"failures,omitempty"`  // failed firings since then, or since ReportAttempt.Works
 	Announced bool        `json:"announced,omitempty"` // the history shows the job as failing
 	Alarmed   int64       `json:"alarmed,omitempty"`   // Unix ms of the last job.failing event
 

@@ -16,7 +16,8 @@ type Runner struct {
 // Name returns the member's or the worker's name.
 func (r Runner) Name() string { return cmp.Or(r.Worker, r.Member) }
 
-// Attempt is one execution of a Piece. Only the running attempt's reports are accepted [J3].
+// Attempt is one execution of a Piece, the unit of work of a job's firing (run). Only the running attempt's reports are
+// accepted [J3].
 type Attempt struct {
 	ID      uint64 `json:"id"` // index of the entry that started it; never reused
 	On      Runner `json:"on"`
@@ -33,10 +34,10 @@ type Ending string
 // The endings of an attempt.
 const (
 	EndFinal Ending = "final"
-	EndLater Ending = "later" // retry without raising an alarm or using up a retry
+	EndLater Ending = "later" // try again later, without an alarm or using up a retry
 	EndError Ending = "error"
 
-	// The endings of actions in version 7.
+	// For action jobs only. Since version 7.
 	EndUnneeded Ending = "unneeded" // the job's program found nothing to do
 	EndInDoubt  Ending = "in_doubt" // the chain cannot rule out that the firing is a repeat
 )
@@ -63,7 +64,7 @@ type ReportAttempt struct {
 	Text     string `json:"text,omitempty"`
 	End      Ending `json:"end,omitempty"`
 
-	Block uint32 `json:"block,omitempty"` // for an action's EndFinal: its transaction's irreversible block
+	Block uint32 `json:"block,omitempty"` // with EndFinal: the irreversible block with the transaction
 	// BlockTime is that block's timestamp in Unix ms. JobSchedule.After counts from this time, not from finality.
 	BlockTime int64 `json:"block_time,omitempty"`
 	// Works is set with EndLater if the chain or the program itself asked for the retry. That shows the job works, and
@@ -297,7 +298,7 @@ func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 		f.Failed = f.Failed || p.Failures > j.Spec.Retries && !j.Unsettled() || f.Trigger.Kind == TriggerRemoval
 	}
 	j.advance()
-	for i, next := range f.Pieces { // record when a piece became available; used to order the workers
+	for i, next := range f.Pieces { // record when a piece became available, for scheduling workers
 		if next.Waiting() && next.Ended == 0 {
 			f.Pieces[i].Ended = e.At
 		}

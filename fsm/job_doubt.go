@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// LostLog bounds the part of the log that a recovery or an outage may have lost. The job may have fired in it without a
-// record [J6].
+// LostLog is the end of a gap in the raft log that a recovery or an outage may have left. The job may have fired (run)
+// during the gap without a record [J6].
 type LostLog struct {
 	Until int64  `json:"until"`          // Unix ms
 	Head  uint32 `json:"head,omitempty"` // a block after Until, for a block-based schedule; 0 if none was seen yet
@@ -14,7 +14,7 @@ type LostLog struct {
 
 const (
 	lostLogReason = "it was due in the part of the log that was lost with the majority"
-	// inclusionWindow is how long after it was signed a transaction can still get into a block, in ms.
+	// inclusionWindow is how long a signed transaction can still get into a block, in ms.
 	inclusionWindow = 30_000
 )
 
@@ -66,8 +66,8 @@ func (s *State) markInDoubt(j *Job, e Entry, reason string) {
 }
 
 // markPossibleRepeats marks every firing that may have run in the lost part of the log, even if it has a running
-// attempt. Command and worker jobs simply run again, but are marked because an action that follows them must not. If an
-// earlier mark is unresolved, its period is extended.
+// attempt. Command and worker jobs simply run again, but are marked because an action job that they trigger must not be
+// repeated. If an earlier mark is unresolved, its period is extended.
 //
 // A cluster still at entry version 6 cannot store the marks, so it disables the affected actions instead.
 func (s *State) markPossibleRepeats(e Entry, lost Unrecorded) {

@@ -23,7 +23,7 @@ type Trigger struct {
 	Subject string      `json:"subject,omitempty"` // the event's subject, the item's name, or the job this one follows
 	First   uint32      `json:"first,omitempty"`   // the blocks to process
 	Last    uint32      `json:"last,omitempty"`
-	// MayRepeat is set if it may have fired in a part of the log that was lost [J6]. Since version 7.
+	// MayRepeat is set if it may have fired in a lost part of the log [J6]. Since version 7.
 	MayRepeat bool `json:"may_repeat,omitempty"`
 }
 
@@ -31,19 +31,19 @@ type Trigger struct {
 type Firing struct {
 	Trigger Trigger `json:"trigger"`
 	Started int64   `json:"started"`
-	// Pieces are the lowest unfinished parts of the range, in order. A job without a range has one empty piece.
+	// Pieces are the first unfinished parts of the block range, in order. A job without a range has one empty piece.
 	Pieces   []Piece      `json:"pieces"`
 	Attempts int          `json:"attempts,omitempty"` // started so far
 	Text     string       `json:"text,omitempty"`     // the last message or error
 	Failed   bool         `json:"failed,omitempty"`   // a piece is out of retries; the firing ends when Running is 0
-	Tx       *Transaction `json:"tx,omitempty"`       // signed, and neither irreversible nor expired yet
+	Tx       *Transaction `json:"tx,omitempty"`       // signed, but not yet irreversible or expired
 
 	// Since version 7.
 	Doubt   string `json:"doubt,omitempty"`   // why its action may have taken effect; nothing is signed while it is set
 	Settled bool   `json:"settled,omitempty"` // the operator confirmed that the action had no effect
 
-	// Marked is the log index of the last entry that flagged this firing, after it had started, as possibly repeating
-	// an action that is missing from the log [J6]. Since version 9.
+	// Marked is the index of the last entry that flagged this firing, while in progress, as a possible repeat of an
+	// unrecorded action [J6]. Since version 9.
 	Marked uint64 `json:"marked,omitempty"`
 }
 
@@ -127,7 +127,7 @@ type FireJob struct {
 	Revision uint64 `json:"revision"`
 	Firing   uint64 `json:"firing"` // Job.NextFiring
 
-	// At most one of Queued and Item is set. With neither, the schedule fires.
+	// At most one of Queued and Item is set. With neither, it is a scheduled firing.
 	Queued uint64 `json:"queued,omitempty"` // Trigger.Index of the first queued trigger
 	Item   string `json:"item,omitempty"`   // the name of an expired item
 	Due    int64  `json:"due,omitempty"`    // Job.Due
@@ -321,7 +321,7 @@ func (j *Job) initPieces(lib uint32) {
 	f.addPieces(r, f.Trigger.First-1)
 }
 
-// addPieces appends the pieces that follow a block, up to the parallelism limit.
+// addPieces appends the pieces after the given block, up to the parallelism limit.
 func (f *Firing) addPieces(r RangeSpec, after uint32) {
 	for len(f.Pieces) < r.Parallel && after < f.Trigger.Last {
 		last := after + min(r.Piece, f.Trigger.Last-after)

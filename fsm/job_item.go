@@ -32,7 +32,7 @@ func (i Item) Expired(at int64) bool { return i.Expires != 0 && i.Expires <= at 
 // liveKeepSince is the first entry version in which changing a job's Keep affects existing items.
 const liveKeepSince = 11
 
-// expiryAfter returns when the item expires under a job's Keep.
+// expiryAfter returns when the item expires, given a lifetime (JobSpec.Keep).
 func (i Item) expiryAfter(keep int64) int64 {
 	if keep == 0 {
 		return 0

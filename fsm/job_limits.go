@@ -30,7 +30,7 @@ const (
 	maxRunner     = 64
 	maxFileFaults = 8 // per member
 
-	// announceInterval is the minimum time between a job's job.failing lines, in ms. Without it, a job that fails every
+	// announceInterval is the minimum time between a job's job.failing events, in ms. Otherwise a job that fails every
 	// other second would flood the history.
 	announceInterval = 10 * 60 * 1000
 )

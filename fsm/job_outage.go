@@ -8,8 +8,8 @@ import (
 // outageSince is the entry version that introduced State.Continuity.
 const outageSince = 9
 
-// Continuity is a leader's last confirmation that every gap in the log has been handled by marking the jobs as possible
-// repeats [J7].
+// Continuity is a leader's last confirmation that all job runs that may have been lost in a gap in the raft log are
+// marked as possible repeats [J7].
 type Continuity struct {
 	At     int64             `json:"at"`     // Unix ms; 0 if never confirmed
 	Voters map[string]string `json:"voters"` // by member: the manager process that held this log
@@ -43,9 +43,9 @@ func (c ConfirmLog) apply(s *State, e Entry) error {
 	return nil
 }
 
-// completeUntil returns the time up to which the log is complete: the last confirmation, or a later firing or executed
-// action, since those happen only after a confirmation. Other entries prove nothing, because they may follow an outage
-// that has not been marked.
+// completeUntil returns the time up to which the log is complete: the last confirmation, or a later job run or executed
+// action, since those need a confirmation. Other entries prove nothing: they may follow an outage that is not yet
+// recorded.
 func (s *State) completeUntil() int64 {
 	at := s.Continuity.At
 	for _, j := range s.Jobs {

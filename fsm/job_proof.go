@@ -4,18 +4,18 @@ import (
 	"slices"
 )
 
-// proofSince is the first entry version in which an action marked as a possible repeat may try to prove that it never
-// ran. In older versions, it waits for the operator.
+// proofSince is the first entry version in which an action marked as a possible repeat may be cleared by proof that it
+// never ran. In older versions, it waits for the operator.
 const proofSince = 8
 
-// unprovenSince is the first entry version that supports Job.Unproven.
+// unprovenSince is the entry version that added Job.Unproven.
 const unprovenSince = 10
 
 // foundingSince is the first entry version to assume that an earlier cluster may have run jobs right up to this one's
 // creation.
 const foundingSince = 11
 
-// Unrecorded is a period that the log has no record of, in Unix ms. Since is 0 if its start is unknown.
+// Unrecorded is a gap in the raft log, as a period in Unix ms. Since is 0 if its start is unknown.
 type Unrecorded struct {
 	Since int64 `json:"since,omitempty"`
 	Until int64 `json:"until"`
@@ -37,8 +37,8 @@ func (u Unrecorded) joined(other Unrecorded) Unrecorded {
 	return Unrecorded{Since: min(u.Since, other.Since), Until: max(u.Until, other.Until)}
 }
 
-// NeedsProof reports whether the job's firing must not sign, because it may repeat an action that is missing from the
-// log [J6].
+// NeedsProof reports whether the job's firing (run) must not sign, because it may repeat an action that is missing from
+// the log [J6].
 func (j Job) NeedsProof() bool {
 	return j.Spec.Kind == JobAction && j.Firing != nil && j.Firing.Trigger.MayRepeat
 }
@@ -69,7 +69,7 @@ func (s *State) lastRecorded() int64 {
 // earliestOpenLoss returns the earliest time at which a job may have fired without a record, considering both earlier
 // unresolved gaps and a new gap that starts at since.
 func earliestOpenLoss(jobs map[string]Job, id string, since int64) int64 {
-	inherited := false // a followed job has a marked firing, but no lost period of its own
+	inherited := false // a job in the trigger chain may have fired, but has no gap of its own
 	for _, name := range followedJobs(jobs, id) {
 		j := jobs[name]
 		open := inherited || j.MayHaveFired() || j.dueInLostLog()
@@ -83,7 +83,7 @@ func earliestOpenLoss(jobs map[string]Job, id string, since int64) int64 {
 	return since
 }
 
-// lostSince is earliestOpenLoss for entry version 8.
+// lostSince replaces earliestOpenLoss at entry version 8.
 func (s *State) lostSince(j Job) int64 {
 	since := s.Unrecorded.Since
 	if j.Firing != nil {
@@ -114,7 +114,7 @@ func (s *State) markPreexistingJob(j *Job, e Entry) {
 	case modified < s.Unrecorded.Until:
 		lost = s.Unrecorded
 	}
-	if when.After != 0 { // an earlier success would not delay this firing
+	if when.After != 0 { // a success before that would not delay this firing
 		lost.Since = max(lost.Since, e.At-when.After)
 	}
 	if lost.Until > 0 && lost.Since < lost.Until+inclusionWindow && s.useVersion(proofSince) {
@@ -131,7 +131,7 @@ func (s *State) SpanOfDoubt(j Job) Unrecorded {
 	if f.Trigger.MayRepeat {
 		span = Unrecorded{Until: f.Started + inclusionWindow}
 		jobs, lost := withKey(s.Jobs, j.Spec.ID, j), Unrecorded{}
-		for _, id := range followedJobs(jobs, j.Spec.ID) { // an inherited mark may be wider than the follower's own
+		for _, id := range followedJobs(jobs, j.Spec.ID) { // a triggering job's gap may be wider than j's
 			if marked := jobs[id]; marked.Lost.Until != 0 {
 				lost = lost.joined(Unrecorded{Since: marked.LostSince, Until: marked.Lost.Until})
 				span = Unrecorded{Since: max(lost.Since-clockMargin, 0), Until: lost.Until + inclusionWindow}

@@ -26,7 +26,7 @@ type JobSpec struct {
 	When JobSchedule `json:"when,omitzero"`
 
 	Jitter  int64 `json:"jitter,omitempty"`   // largest random delay of a scheduled firing (run)
-	Late    int64 `json:"late,omitempty"`     // delay after which a firing is missed; 0 means at the next due time
+	Late    int64 `json:"late,omitempty"`     // delay after which a firing counts as missed; 0: the next due time
 	CatchUp bool  `json:"catch_up,omitempty"` // run a missed firing once, later; otherwise skip it
 
 	Member string `json:"member,omitempty"` // the only member that may run it; "" rotates among fit standbys
