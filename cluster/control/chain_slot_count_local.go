@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// tallySlots is how far back a member counts locally, and the longest range of one fsm.FillGap: a day.
+	// tallySlots (one day) limits how far back a member counts locally, and the range of one fsm.FillGap.
 	tallySlots = 24 * 60 * 60 * 1000 / chain.SlotMillis
 	// tallyDelaySlots is how many slots a member waits before it counts a finished window that is missing from the
 	// state, so that the holder can count it first.
@@ -32,7 +32,7 @@ type OwnCount struct {
 // OwnCount returns this member's local tally. It does not wait for the node or the cluster.
 func (m *Manager) OwnCount() OwnCount { return m.tally.read() }
 
-// tally maintains the OwnCount. One goroutine updates it; any may read it.
+// tally maintains the OwnCount. One goroutine updates it; any goroutine may read it.
 type tally struct {
 	mu        sync.Mutex
 	published OwnCount // immutable

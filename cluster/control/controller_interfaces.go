@@ -80,7 +80,7 @@ type NodeView struct {
 	FinalSlot chain.Slot
 
 	ForkedAt  time.Time // when nodeos last logged that a peer is on another fork; zero: not in this run
-	Admission []byte    // see health.Report
+	Admission []byte    // hashes of its transaction admission options
 
 	Started time.Time // process start, which may predate this manager
 	// WorkedAt is when the node last made progress in starting, stopping, writing a chain snapshot or catching up. Work
@@ -92,11 +92,11 @@ type NodeView struct {
 // Votes shows how our finalizer and the others vote, according to the node's chain.
 type Votes struct {
 	Key, Next   string     // active public BLS key of our finalizer, and a pending one; "" for none
-	Own, Others chain.Slot // newest block voted for by ours, and by any other; 0: none seen
+	Own, Others chain.Slot // slot of the newest vote by our finalizer, and by any other; 0: none seen
 	HasOthers   bool       // there are other finalizers
 }
 
-// Refusal is nodeos' reason for not producing in one of our slots.
+// Refusal is nodeos' reason for skipping one of our slots.
 type Refusal struct {
 	Reason string    // nodeos' message
 	At     time.Time // by our clock; zero: never
@@ -127,8 +127,8 @@ func (noGate) Seal(string)                           {}
 func (noGate) View() GateView                        { return GateView{} }
 func (noGate) Changed() <-chan struct{}              { return nil }
 
-// Record is the highest slot of an epoch that a gate recorded. It counts as signed even if no signature was issued
-// [S4].
+// Record is the highest slot that a gate recorded in an epoch. The slot counts as signed even if no signature was
+// issued [S4].
 type Record struct {
 	Epoch uint64
 	Block chain.Block // zero Slot: none; the ID may be unknown yet
@@ -138,7 +138,7 @@ type Record struct {
 type GateView struct {
 	Permitted uint64     // epoch that may sign; 0 for none
 	Closed    uint64     // highest permanently closed epoch
-	Started   chain.Slot // slot of our newest block that the node started
+	Started   chain.Slot // slot of the newest block that the node began to build
 	Signed    Record     // the most recent Record
 	Given     chain.Slot // newest slot for which a signature was issued
 	Wanted    chain.Slot // newest slot whose request had to wait for an extension [L4]

@@ -29,7 +29,6 @@ func (t *heartbeats) end(c Controller) {
 	delete(t.at, c)
 }
 
-// slowest returns the controller with the oldest heartbeat.
 func (t *heartbeats) slowest() (name string, ago time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

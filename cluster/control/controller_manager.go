@@ -32,7 +32,8 @@ type Config struct {
 	Problems func() health.Problems
 	// Stability returns health.Report.Stability. If nil, the node always counts as stable. It must not block.
 	Stability func() health.Stability
-	// Told returns the notification fields for reports. It is nil if notifications are off, and must not block.
+	// Told returns whether this member has a notification receiver, and its notification log. It is nil if notifications
+	// are off, and must not block.
 	Told func() (tells bool, told []byte)
 	// Heartbeat returns health.Report.Heartbeat. It may be nil, and must not block.
 	Heartbeat func() health.Heartbeat
@@ -44,7 +45,7 @@ type Config struct {
 	Reader func() health.Reader
 	// Service returns health.Report.Service and Unserved. It is nil if the cluster has a producer. It must not block.
 	Service func() (health.Service, string)
-	// Offer returns health.Report.Offer. It may be nil, and must not block.
+	// Offer returns the services that this member provides. It may be nil, and must not block.
 	Offer func() *offer.Offer
 	// AwaitTakeover makes a cluster founded by this member leave production to an outside node until TakeOver.
 	AwaitTakeover bool
@@ -55,9 +56,8 @@ type Config struct {
 	OnFatal   func(error) // called when this manager and its node must stop; if nil, the error is only logged
 	Now       func() time.Time
 	Log       *slog.Logger
-	// Hold lets tests stop a process at an exact moment of a handoff. It is called at each of this member's steps
-	// ("transfer" is between closing the gate and proposing the entry), and the member waits while it returns true. It
-	// may be nil.
+	// Hold lets tests pause a handoff at an exact moment. It is called at each of this member's steps ("transfer" is
+	// between closing the gate and proposing the entry), and the member waits while it returns true. It may be nil.
 	Hold func(step string) bool
 	// Jumped reports whether this machine's wall clock has jumped since the process started. After a jump, no lease is
 	// granted or extended. It may be nil.
@@ -105,8 +105,8 @@ type Manager struct {
 
 	clocks           clocks
 	busy             atomic.Bool   // an operation has stopped the node or is starting it
-	resumes          atomic.Uint64 // resume calls to the node; each cancels a scheduled pause
-	transferEpoch    atomic.Uint64 // epoch whose gate a handoff closed and whose transfer is in progress
+	resumes          atomic.Uint64 // counts Resume calls; each cancels a scheduled pause
+	transferEpoch    atomic.Uint64 // epoch that a handoff is closing and transferring
 	stopping         atomic.Bool   // the manager is stopping and must not get the lease
 	doubled          atomic.Uint64 // blocks by our producers that this cluster did not sign, or signed differently
 	extensions       *meter.Histogram
@@ -126,7 +126,7 @@ type Manager struct {
 	reported         reportedBlocks
 	seenBlocks       recentBlocks
 	tally            tally
-	proof            atomic.Pointer[seenBlock] // our newest block that differs from the one signed here
+	proof            atomic.Pointer[seenBlock] // our newest block on the chain that differs from the one signed here
 	started          chain.Slot
 	incidents        incidents
 }
@@ -278,7 +278,7 @@ func (m *Manager) Run(ctx context.Context) {
 	start(m.watch)
 }
 
-// Lead runs the leader's controllers until ctx ends. since is when the leadership's barrier completed.
+// Lead runs the leader's controllers until ctx ends. since is when the new leader's raft barrier completed.
 func (m *Manager) Lead(ctx context.Context, since time.Time) {
 	m.incidents.observeLeader(m.id, since)
 	var wg sync.WaitGroup

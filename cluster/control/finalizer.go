@@ -33,7 +33,7 @@ var (
 // production can move as often as needed. A member that stops intentionally activates another member's key itself
 // (finalizer_planned_stop.go).
 const (
-	downMemberTimeout  = 10 * time.Second // for a member that disappeared without notice; about the length of a restart
+	downMemberTimeout  = 10 * time.Second // for a member that vanished without notice; about as long as a restart
 	silentVoterTimeout = time.Minute      // for a member that looks healthy although its votes are not counted
 	activationTimeout  = 30 * time.Second // from transaction to new policy; a few seconds while finality works
 	requestTimeout     = 5 * time.Second  // for the requests of one attempt or check
@@ -136,7 +136,7 @@ type finalizerController struct {
 	tries   int       // consecutive attempts after which our finalizer still did not vote
 	next    time.Time // earliest time of the next attempt
 	sent    string    // the key of the last attempt, until it becomes active
-	failed  []string  // keys that became active but did not vote, since our last vote
+	failed  []string  // keys activated since our last vote that did not vote
 	repairs int       // finalizerSetup.repairs at the last attempt
 
 	key, owner string // the active key and its member, kept after that member is removed
@@ -150,7 +150,7 @@ func retryAfter(tries int) time.Duration {
 	return backoff.Delay(activationTimeout, time.Hour, tries-1)
 }
 
-// Reconcile activates another key if planFinalizer returns a reason to.
+// Reconcile activates another key if planFinalizer gives a reason.
 func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now, n := c.now(), c.node.View()
 	nextRun := c.untilSlot(c.slotNow() + 1)
@@ -211,7 +211,6 @@ func (c *finalizerController) trackActiveKey(s *fsm.State, n NodeView) {
 	}
 }
 
-// timeSinceVote returns how long our finalizer has gone without voting.
 func (m *Manager) timeSinceVote(now time.Time) time.Duration {
 	m.voteState.mu.Lock()
 	defer m.voteState.mu.Unlock()

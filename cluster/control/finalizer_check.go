@@ -40,7 +40,7 @@ type finalizerSetup struct {
 	problem        string
 	unregistered   health.KeySet
 	checkRequested bool // the chain has refused a transaction since the last check
-	repairs        int  // number of checks that found an improvement
+	repairs        int  // number of checks that found a problem fixed
 }
 
 // requestCheck asks for a check after the chain refused actfinkey. key is the unregistered key, if that was the reason.
@@ -125,13 +125,11 @@ type finalizerCheckController struct {
 
 func (*finalizerCheckController) Name() string { return "finalizer check" }
 
-// Reasons why a check cannot run.
 var (
 	errNotFollowing = errors.New("its node does not follow the chain")
 	errNoRecord     = errors.New("the cluster does not have its finalizer keys yet")
 )
 
-// Reconcile runs a check if one is due.
 func (c *finalizerCheckController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now, n := c.now(), c.node.View()
 	var keys []string

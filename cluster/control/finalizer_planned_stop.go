@@ -22,7 +22,7 @@ const (
 	PassKeyTime = 10 * time.Second
 
 	transferPollInterval = 200 * time.Millisecond // interval for polling the policy
-	transferResendDelay  = 4 * time.Second        // delay after an accepted transaction had no effect
+	transferResendDelay  = 4 * time.Second        // delay before resending an accepted but ineffective transaction
 	transferRetryDelay   = time.Second            // delay after a refused transaction
 	maxRefusals          = 3                      // refusals before this member gives up
 	// finalityStallTimeout is how long finality may stall before a transfer is abandoned. It is longer than one missed
@@ -30,7 +30,6 @@ const (
 	finalityStallTimeout = 8 * time.Second
 )
 
-// Reasons why a key cannot be transferred.
 var (
 	errCannotSendActfinkey = errors.New("no [finalizer] section permits actfinkey")
 	errFinalityStalled     = errors.New("finality has stalled, so no other key can become active")

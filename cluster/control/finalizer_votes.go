@@ -23,7 +23,7 @@ type voteTracker struct {
 	setup   finalizerSetup
 	passing atomic.Int32 // calls of PassKey in progress for this member
 
-	wentBack atomic.Bool // see finalizer_went_back.go
+	wentBack atomic.Bool // this host was restored from a VM snapshot
 	timeline notify.Value[health.Timeline]
 }
 
@@ -100,8 +100,8 @@ type finalityLeader struct {
 
 func (*finalityLeader) Name() string { return "finality" }
 
-// Reconcile raises one alarm for each block at which finality stops, and one for each lease whose holder's nodeos pauses
-// itself.
+// Reconcile raises one alarm for each block at which finality stalls, and one for each lease whose holder's nodeos
+// pauses itself.
 func (c *finalityLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	const pollInterval = 2 * time.Second
 	text, key := planFinalityAlarm(s, c.cluster.Peers())

@@ -24,7 +24,8 @@ import (
 // longer.
 
 const (
-	// wentBackMargin allows for a clock that is still behind after the restore, and for blocks that arrived early.
+	// wentBackMargin is the extra wait after a detected restore. It allows for a clock that is still behind, and for
+	// blocks that arrived early.
 	wentBackMargin = 30 * slotsPerSecond
 	// voteMargin is the maximum age, at node startup, of a block that the node may still vote for, plus a few seconds
 	// (fact 68).
@@ -76,7 +77,7 @@ func (c *timelineController) Reconcile(ctx context.Context, s *fsm.State) (time.
 			c.record.Hear(id, timeline.Run{First: p.Report.Timeline.First, Last: p.Report.Timeline.Last})
 		}
 	}
-	// The keys are unknown until the node starts. Until then, an old run must not be reported as the current one.
+	// The keys are unknown until the node starts. Until then, an old uptime period must not be reported as current.
 	hasKey := len(n.Finalizers) > 0 || len(c.record.Runs) > 0
 	due := now >= c.nextSave && (hasKey || len(c.record.Heard) > 0)
 	if due && hasKey {
@@ -155,7 +156,8 @@ func (c *timelineController) evidence(n NodeView, peers map[string]health.Peer) 
 	return ""
 }
 
-// timelineReport covers a different peer each second, since not all peers fit in one report.
+// timelineReport reports the uptime of this member and of one peer. The peer changes each second, since not all fit in
+// one report.
 func (c *timelineController) timelineReport(s *fsm.State, now chain.Slot) health.Timeline {
 	t := health.Timeline{First: c.saved.First, Last: c.saved.Last}
 	restarted := slices.DeleteFunc(s.MemberIDs(), func(id string) bool { return c.record.Heard[id].Before == 0 })

@@ -25,7 +25,6 @@ type scheduledHandoffLeader struct {
 
 func (*scheduledHandoffLeader) Name() string { return "planned handoffs" }
 
-// Reconcile starts or skips the handoffs that are due.
 func (c *scheduledHandoffLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	nextRun, now := resync, c.now()
 	var errs error
@@ -46,8 +45,8 @@ func (c *scheduledHandoffLeader) Reconcile(ctx context.Context, s *fsm.State) (t
 	return nextRun, errs
 }
 
-// planScheduledHandoff decides whether a due handoff starts, is skipped, or waits for whatever blocks it. leaderSince
-// is when this member became the leader.
+// planScheduledHandoff decides whether a due handoff starts, is skipped, or waits until it is unblocked. leaderSince is
+// when this member became the leader.
 func planScheduledHandoff(
 	s *fsm.State, peers map[string]health.Peer, id string, leaderSince, now time.Time,
 ) (fsm.FireHandoff, bool) {
@@ -87,8 +86,8 @@ func planScheduledHandoff(
 	return fsm.FireHandoff{ID: id, Start: &start}, true
 }
 
-// HandoffBlocker names the running operation that blocks a handoff, such as "restart 7", or returns "". An empty to
-// means any member.
+// HandoffBlocker names the running operation that blocks a handoff, such as "restart 7", or returns "". to is the
+// target, or "" for any member.
 func HandoffBlocker(s *fsm.State, to string) string {
 	for _, o := range s.RunningOperations() {
 		if o.Handoff != nil {

@@ -16,7 +16,7 @@ import (
 // vacancyTimeout is how much longer a handoff's step may take if the leader has to wait for the holder's lease to end.
 const vacancyTimeout = (fsm.MaxLease + graceSlots) * chain.SlotMillis * time.Millisecond
 
-// vacant reports whether no member can sign in a slot.
+// vacant reports whether no member can sign in slot now.
 func vacant(s *fsm.State, now chain.Slot) bool {
 	l := s.Lease
 	return !l.Open() || s.Members[l.Holder].Incarnation != l.Incarnation || now > l.Last

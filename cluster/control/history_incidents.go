@@ -21,7 +21,7 @@ const (
 	memberLostTimeout = 10 * time.Second
 	// minWithheldTime is how long nodeos must refuse to produce before that is recorded.
 	minWithheldTime = time.Second
-	// leaderlessSlots is how many slots must pass without a signer before an election counts as an outage. An ordinary
+	// leaderlessSlots is how many slots must pass without a holder before an election counts as an outage. An ordinary
 	// election ends before the lease does.
 	leaderlessSlots = 2
 	// minLeaderlessTime is the shortest time without a known leader that counts as an outage.
@@ -33,7 +33,7 @@ type incidents struct {
 	mu      sync.Mutex
 	leader  string
 	last    time.Time // when a leader was last known here
-	before  time.Time // the value of last before the current leader took over; zero if there was none
+	before  time.Time // when the previous leader was last known here; zero if there was none
 	began   time.Time // when the current leader was first known here
 	pending []fsm.NoteIncident
 }
@@ -58,7 +58,7 @@ func (k *incidents) recordLeaderless(l fsm.Lease, since, next chain.Slot) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	first := l.Last + 1
-	if l.Fenced() { // a recovery's placeholder, which follows the last real lease
+	if l.Fenced() { // a placeholder that a recovery put after the last real lease
 		first = l.First
 	}
 	if l.Epoch == 0 || since < first+leaderlessSlots || next < first+leaderlessSlots {
@@ -77,7 +77,6 @@ func (k *incidents) recordLeaderless(l fsm.Lease, since, next chain.Slot) {
 	k.pending = append(k.pending, fsm.NoteIncident{Name: fsm.QuorumLost, Since: from, Until: next.UnixMilli()})
 }
 
-// next returns the oldest pending incident.
 func (k *incidents) next() (fsm.NoteIncident, bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -123,7 +122,7 @@ func (c *incidentController) Reconcile(ctx context.Context, s *fsm.State) (time.
 		}
 		return 0, err
 	}
-	latest := "" // the first reason may be a guess, until one of our slots is due
+	latest := "" // the initial reason may be a guess until one of our slots is due
 	if r := c.refusal.Load(); r != nil {
 		latest = *r
 	}

@@ -13,7 +13,7 @@ import (
 // historyLogger logs the new lines of the replicated history that concern this member. The history records every change
 // to the lease, members, operations and cluster, so no other code logs them.
 //
-// It starts where this process joined, because the previous process logged the earlier lines.
+// It starts at the entry with which this process joined, because the previous process logged the earlier lines.
 type historyLogger struct {
 	*Manager
 	joined bool
@@ -22,7 +22,6 @@ type historyLogger struct {
 
 func (*historyLogger) Name() string { return "history" }
 
-// Reconcile logs the new lines.
 func (c *historyLogger) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	if !c.joined {
 		if s.Members[c.id].Incarnation != c.incarnation {

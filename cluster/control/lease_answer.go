@@ -43,7 +43,7 @@ func (m *Manager) answerChanged() (changed <-chan struct{}) {
 // [L19].
 const maxLogLag = 4 * time.Second
 
-// logLag measures how long the holder's own log takes to catch up with an answer.
+// logLag measures how long the holder's own log lags behind the leader's answer.
 type logLag struct {
 	awaited chain.Slot // the end of the lease in that answer
 	since   time.Time

@@ -11,7 +11,7 @@ import (
 // On a chain without other producers, only the members' nodes have the newest blocks, and those blocks are final. After
 // all members have stopped, the first node to be ready may be one that stopped early. If it produced, the chain would
 // split permanently. The state records our last final block (lease_final_block.go). This file covers the few blocks
-// that no entry could record, because they were signed after the last extension, or before the first lease [L17].
+// that no raft entry could record, because they were signed after the last extension, or before the first lease [L17].
 
 // unrecordedBlocksReason returns why a node with this head must not produce yet, or "". If a lease was never released,
 // its holder may have signed every slot in it. Only the holder's node, or that of a member running since before the
@@ -52,8 +52,8 @@ func hasHead(p health.Peer) bool {
 	return p.Alive && p.Report.Node == "running" && p.Report.Head.Num > 0 && !p.Report.Forked
 }
 
-// coldStartSlots is how long the leader also waits for nodes that are starting: 20 seconds. After a power loss, one of
-// them may have kept a block that the last holder's node lost.
+// coldStartSlots is how long the leader waits for nodes that are starting: 20 seconds. After a power loss, one of them
+// may have kept a block that the last holder's node lost.
 const coldStartSlots = 40
 
 // newerBlocksReason returns why a candidate has to wait for the blocks of another member's node, or "".

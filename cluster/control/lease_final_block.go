@@ -57,9 +57,9 @@ func behindStateReason(s *fsm.State, id string, r health.Report, now chain.Slot)
 		"roundtable handoff " + id
 }
 
-// missingBlocks returns the maximum number of blocks between a head and the last one that we signed. Counting slots
-// would mistake a production halt for missing blocks. The first block after a halt may never reach the chain, and
-// without a holder no other would follow.
+// missingBlocks returns an upper bound on the blocks between a head and the last one that we signed. Counting slots
+// would mistake a production halt for missing blocks. The first block after a halt may never reach the chain, and if no
+// member then got the lease, no later block would follow.
 func missingBlocks(s *fsm.State, head chain.Block) int64 {
 	last, b := int64(lastSignedSlot(s)), s.LastBlock
 	slots := last - int64(head.Slot)
@@ -75,7 +75,7 @@ func missingBlocks(s *fsm.State, head chain.Block) int64 {
 	return min(slots, max(int64(b.Num)-int64(head.Num), 0)+last-int64(b.Slot))
 }
 
-// countedSince returns the maximum number of blocks in our signed windows after a slot. This equals the chain's growth
+// countedSince returns an upper bound on the blocks in our signed windows after a slot. This equals the chain's growth
 // only if nobody else produces and the stored windows reach back to the slot.
 func countedSince(s *fsm.State, slot chain.Slot) (blocks int64, known bool) {
 	r := s.Round
@@ -176,7 +176,7 @@ type forkCheck struct {
 	differs bool
 }
 
-// forkController asks the node for our last final block if it is older than the blocks in memory.
+// forkController asks the node for our last final block if that block predates the blocks in memory.
 type forkController struct{ *Manager }
 
 func (*forkController) Name() string { return "fork" }

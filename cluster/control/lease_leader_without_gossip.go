@@ -10,7 +10,7 @@ import (
 
 // A leader that receives no reports considers all other members unfit, so it can neither replace a holder nor plan an
 // operation. If gossip is blocked everywhere, the next leader is no better. So each leader waits before stepping down:
-// if the lease is vacant, just long enough to take it, and otherwise much longer.
+// just long enough to take the lease if nobody holds it, and much longer otherwise.
 const (
 	noGossipTenureVacant = (firstReportWaitSlots + graceSlots) * slotTime
 	noGossipTenure       = 20 * time.Second

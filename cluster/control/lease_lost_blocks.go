@@ -38,8 +38,8 @@ func lostSlots(w fsm.Window, l fsm.Lease) (n int) {
 }
 
 // withoutForkLosses removes the missed slots that are not the holder's fault. A window's first blocks are lost when the
-// preceding producer is late; the rest show that our blocks get through. Its last blocks are lost when the next
-// producer receives them late, and are excused if the holder sent them on time (punctual).
+// preceding producer is late; the remaining blocks show that ours get through. A window's last blocks are lost when the
+// next producer receives them late, and are excused if the holder sent them on time (punctual).
 func withoutForkLosses(w fsm.Window, punctual bool) fsm.Window {
 	first, last := slotloss.AtEdges(w.Slots)
 	if !punctual {
@@ -84,14 +84,15 @@ func faultIsShared(s *fsm.State) bool {
 }
 
 // planStepDown returns why the holder should release the lease between two windows, or "". It sums the holder's losses
-// since the last window without a miss. punctual is delivery.punctual. If the fault is shared, the lease moves only to
-// a member whose worst loss is smaller than the holder's, so it soon stops moving.
+// since the last window without a miss. punctual lists the windows whose last block was sent on time. If all members
+// share the fault, the lease moves only to a member whose worst loss is smaller than the holder's, so it soon stops
+// moving.
 func planStepDown(s *fsm.State, successors []string, now chain.Slot, punctual []chain.Slot) string {
 	if handoff, _ := handoffInProgress(s); handoff || ourSlotWithin(s, now, resumeLeadSlots) ||
 		now < s.Lease.First+countDelaySlots {
 		return ""
 	}
-	tenure := s.Lease // include earlier leases that it regained for lack of a fit successor
+	tenure := s.Lease // include its preceding leases, which it got back for lack of a fit successor
 	for i := len(s.Past) - 1; i >= 0 && s.Past[i].Incarnation == tenure.Incarnation && s.Past[i].Last+1 == tenure.First; i-- {
 		tenure.First = s.Past[i].First
 	}

@@ -20,7 +20,8 @@ func lostLeaseReason(s *fsm.State, peers map[string]health.Peer, now chain.Slot)
 			chain.Clock(s.LostLeaseEnd.UnixMilli())
 	}
 	for _, id := range s.MemberIDs() {
-		// A later report may be on its way. Implausible slots are ignored, so they cannot stop production forever.
+		// The member may have extended its lease since this report. Implausible slots are ignored, so they cannot stop
+		// production forever.
 		if last := unloggedSlot(s, peers[id].Report); last != 0 && now <= last+fsm.MaxLease && last <= now+2*fsm.MaxLease {
 			return fmt.Sprintf("member %s is signing under a lease that is not in this log: "+
 				"were hosts restored from VM snapshots?", id)

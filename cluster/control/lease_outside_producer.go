@@ -21,8 +21,8 @@ import (
 const (
 	// defaultRoundSlots is the assumed round length if the schedule is unknown.
 	defaultRoundSlots = 21 * chain.WindowSlots
-	// idleSlots is how long the lease may be free before a candidate must check the chain's last round. Nobody starts
-	// an old node during a normal failover.
+	// idleSlots is how long the lease may be free before a candidate must check the last round for such blocks. Nobody
+	// starts an old node during a normal failover.
 	idleSlots = 2 * chain.WindowSlots
 	// peerConnectSlots is how long a node may take to connect to its peers after the manager starts.
 	peerConnectSlots = 40
@@ -35,7 +35,7 @@ func roundSlots(schedule []string) chain.Slot {
 	return chain.Slot(len(schedule)) * chain.WindowSlots
 }
 
-// foreignReport reports "foreign" blocks: those signed for our producers outside this cluster; nil if there are none.
+// foreignReport describes the "foreign" blocks, signed for our producers outside this cluster; nil if there are none.
 func (m *Manager) foreignReport(s *fsm.State, n NodeView) *health.Foreign {
 	b, since, ok := m.seenBlocks.foreign(s)
 	proved := false
@@ -75,8 +75,8 @@ func (m *Manager) foreignUnknownReason(s *fsm.State, n NodeView) string {
 	return m.turnWaitReason(s, n, now)
 }
 
-// firstOwnSlot returns the first slot in from..to that may have been ours, or else the end. Only our slots can show
-// that the account produces elsewhere, and a node without a block log cannot look up the other slots.
+// firstOwnSlot returns the first slot in from..to that may have been ours, or the end of the range. Only our slots can
+// show that the account produces elsewhere, and a node without a block log cannot look up the other slots.
 func (m *Manager) firstOwnSlot(s *fsm.State, from, to chain.Slot) chain.Slot {
 	for slot := from; slot < to; slot = slot.WindowLast() + 1 {
 		if name, known := m.seenBlocks.owner(slot); !known || s.Cluster.Ours(name) {

@@ -16,7 +16,7 @@ const (
 	grantSlots = 2
 )
 
-// newLeaseSlots returns how far a grant or a transfer reaches beyond the current slot.
+// newLeaseSlots returns how far a new lease reaches beyond the current slot.
 func newLeaseSlots(s *fsm.State) uint64 {
 	if s.FixedLease() {
 		return s.Cluster.Slots

@@ -10,16 +10,16 @@ import (
 	"roundtable/internal/feature/fence"
 )
 
-// This file fences a recovered cluster from the group that it replaced (docs/design/cluster.md, "Recovery"). A group
-// that was powered off and starts without one of its members cannot know whether a recovery was run on that member
-// meanwhile. So it may resume freely only within resumeSlots. After that, the two sides may start only in alternate
-// rounds ("taking turns", package fence), or an operator decides.
+// This file keeps a recovered cluster and the old group that it replaced from both signing (the "fence";
+// docs/design/cluster.md, "Recovery"). A group that was powered off and starts without a member cannot know whether
+// `roundtable recover` was run on that member meanwhile. So it may resume freely only within resumeSlots. After that,
+// the two sides may start only in alternate rounds ("taking turns", package fence), or an operator decides.
 
 // resumeSlots is how long after its last lease a restarted group may resume without one of its members: 45 seconds. Both
 // sides of the fence rely on it, so it is not configurable.
 const resumeSlots = 90
 
-// RecoveredFrom returns the first slot in which a recovered cluster may grant its lease. s must have a fenced lease.
+// RecoveredFrom returns the first slot in which a recovered cluster may grant its lease. s.Lease.Fenced() must be true.
 func RecoveredFrom(s *fsm.State) chain.Slot {
 	return s.Lease.Last + resumeSlots + roundSlots(s.Round.Schedule) + countDelaySlots
 }
@@ -57,8 +57,8 @@ func supersededReason(s *fsm.State, peers map[string]health.Peer, now chain.Slot
 		"start %[1]s, or make sure that nobody ran it there, then run: roundtable takeover", strings.Join(missing, ", "))
 }
 
-// possibleSurvivors returns the members that may have run a recovery and could be signing by now. A recovery requires
-// all other members to be off, so any manager that ran throughout rules it out.
+// possibleSurvivors returns the members that may have been recovered into a new cluster and could be signing by now. A
+// recovery requires all other members to be off, so any manager that ran throughout rules it out.
 //
 // A recovery is unlikely if the managers were back within resumeSlots, or if the member never signs. Taking turns is
 // then enough, provided that the member's version supports it.
@@ -105,8 +105,8 @@ func (m *Manager) turnWaitReason(s *fsm.State, n NodeView, now chain.Slot) strin
 	return why + ", so it waits for up to two of our windows to stay empty; if that is ruled out: roundtable takeover"
 }
 
-// fenceView returns the local node's chain for package fence. Where others produce, only a later block shows that a
-// window is empty, because a node that is cut off has no blocks either.
+// fenceView returns the local node's chain for package fence. If there are other producers, only a later block shows
+// that a window is empty, because a node that is cut off has no blocks either.
 func (m *Manager) fenceView(s *fsm.State, n NodeView) fence.Chain {
 	return fence.Chain{
 		Round: roundSlots(n.Schedule),

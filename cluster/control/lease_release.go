@@ -21,8 +21,8 @@ const (
 	// maxSigningDelay is how long after its slot's time a block may be signed, if another member can take over [L16]. A
 	// delay of up to one slot costs nothing.
 	maxSigningDelay = slotTime + 100*time.Millisecond
-	// For successorCooldown after releasing the lease, a member does not count as a successor for early releases.
-	// Otherwise a fault that all members share would move the lease in every slot.
+	// For successorCooldown after releasing the lease, a member does not count as a successor when the next holder
+	// considers releasing early. Otherwise a fault that all members share would move the lease in every slot.
 	successorCooldown = 10 * time.Second
 )
 
@@ -40,8 +40,8 @@ type releaseInput struct {
 	pauseReason      string                          // why nodeos stays paused despite the lease; "" if it is not paused
 	finalizingMember string                          // a member whose node has newer final blocks; "" for none
 	at               time.Time
-	logLag           time.Duration // see logLag
-	long             bool          // see longLease
+	logLag           time.Duration // how long an extension has been known but not applied here
+	long             bool          // the lease is long enough to outlast a stall of this host
 	outcome          string        // why lost blocks require a release [L18]; "" if none are lost
 	hasSuccessor     bool          // a successor is available that has not just released the lease
 	excused          chain.Slot    // newest slot that passed without a lease, or during a process stall
@@ -182,8 +182,7 @@ func (c *releaseController) cutOffReason(s *fsm.State) string {
 
 func (*releaseController) Name() string { return "release" }
 
-// Reconcile releases the lease if planRelease gives a reason, and retries until the state shows that the epoch has
-// ended.
+// Reconcile releases the lease if planRelease gives a reason, and retries until the epoch has ended.
 func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	l, node, at := s.Lease, c.node.View(), c.now()
 	now := slotAt(at)

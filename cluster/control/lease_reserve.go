@@ -8,9 +8,9 @@ import (
 	"roundtable/fsm"
 )
 
-// The reserve is one slot [L12]. Until every member can read the lease from the leader's answer (lease_answer.go), the
-// holder must also ride out stalls of its own disk. Its reserve is then the second longest delay of the last 24 hours,
-// since the longest may be a fluke.
+// The reserve is one slot [L12]. Until every member can learn of an extension directly from the leader's response
+// (lease_answer.go), the holder must also ride out stalls of its own disk. Its reserve is then the second longest delay
+// of the last 24 hours, since the longest may be a fluke.
 
 // stallThreshold is the shortest delay that costs slots if the lease has no reserve.
 const stallThreshold = 700 * time.Millisecond
@@ -47,7 +47,7 @@ type delays struct {
 	lastStall time.Time // start of the last stall
 }
 
-// add records a delay, unless it is an outage that no lease would outlast.
+// add records a delay, unless it is an outage longer than any lease.
 func (d *delays) add(s *fsm.State, began, ended time.Time, cause health.ReserveCause) {
 	length := ended.Sub(began)
 	if length > time.Duration(outageSlots(s))*slotTime {
@@ -84,9 +84,9 @@ func reserveLimit(s *fsm.State) time.Duration { return time.Duration(s.Cluster.S
 // outageSlots is the length beyond which a delay counts as a failure rather than a stall.
 func outageSlots(s *fsm.State) chain.Slot { return chain.Slot(2 * s.Cluster.Slots) }
 
-// noSpareMargin is added to reserveLimit while every healthy voter is needed. A stall of any of them then stops the log,
-// and a pause causes an election. The margin is small because after a crash, a manager must wait for its old lease to
-// expire.
+// noSpareMargin is added to reserveLimit while every healthy voter is needed. A stall of any of them then stops the
+// log, and a process pause causes an election. The margin is small because after a crash, a manager must wait for its
+// old lease to expire.
 const noSpareMargin = 2 * slotTime
 
 // lacksSpareVoter reports whether there are several voters, but too few are healthy to commit without the holder.

@@ -37,7 +37,7 @@ func isYielded(s *fsm.State, now chain.Slot) bool {
 	if s.Yielded == nil {
 		return false
 	}
-	next, _ := now.Next(s.Round.Schedule, s.Cluster.Ours) // 0 for none; the block of slot(now) may be late
+	next, _ := now.Next(s.Round.Schedule, s.Cluster.Ours) // 0 for none; the current slot's block may be late
 	return now >= s.Yielded.From || next >= s.Yielded.From
 }
 

@@ -63,7 +63,7 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	want.EntryVersion = min(want.EntryVersion, s.VersionInUse()) // allow a downgrade until an upgrade is finalized
 	if c.node != nil {
 		n := c.node.View()
-		// A node that is down keeps its last version, which is used to choose a backup for it.
+		// While the node is down, the record keeps its last version, which is used to choose a backup to restore.
 		want.Node, want.Finalizers = cmp.Or(n.Version, s.Members[c.id].Node), n.Finalizers
 	}
 	if want.EntryVersion < fsm.Needs(fsm.PutMember{Member: fsm.Member{Producers: want.Producers}}) {
@@ -91,7 +91,7 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	want.Until, want.Paused = 0, false // PutMember does not change these
 	err := Propose(ctx, c.cluster, fsm.PutMember{Member: want}, "")
 	// A paused node still votes, so a node with another member's finalizer key must stop. So must a member that is too
-	// old for the log, and a reader among older members, which would mistake it for a producer.
+	// old for the log, and a reader that older members would mistake for a producer.
 	var refused *fsm.Refusal
 	switch {
 	case !errors.As(err, &refused) || c.onFatal == nil:
