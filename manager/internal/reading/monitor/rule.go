@@ -36,7 +36,6 @@ func check(s *status.Snapshot, alerts *status.Alerts) {
 	}
 }
 
-// reader checks one member's reader.
 type reader struct {
 	wire.ReaderSummary
 	member wire.Member
@@ -65,7 +64,7 @@ func (r reader) checkProcess() {
 	default: // includes states added by newer versions
 		d = r.add(wire.AlertReaderDown, "reader %s does not report its state")
 	}
-	// On an error, skip the alert's grace period: a crash-looping process is never down that long at a time.
+	// On an error, skip the alert's grace period: a crash-looping process is never down for that long at once.
 	if r.Error != "" {
 		d.Detail(": %s", r.Error).Severity(wire.Warning)
 	}
