@@ -85,7 +85,8 @@ func InPrivateFiles(path string, find func(text string) []string) (values []stri
 	return values
 }
 
-// isPrivateData excludes programs and world-readable files: in a container, the whole image can be a read-only mount.
+// isPrivateData excludes programs and world-readable files, since in a container the whole image can be a read-only
+// mount.
 func isPrivateData(file string, info os.FileInfo) bool {
 	return info.Mode().Perm()&0o117 == 0 && fileaccess.CheckPrivate(file, info) == nil
 }

@@ -15,11 +15,11 @@ var (
 	publicName = regexp.MustCompile(`(?i)(^|[_.-])(account|accountname|alias|bucket|chain|cluster|container|database|` +
 		`domain|email|endpoint|host|hostname|lang|member|name|network|node|peer|prefix|producer|profile|project|` +
 		`region|server|type|tz|user|username|zone)s?$|^project_id$|(chain|member)_id$`)
-	// credentialName matches more secret names. IsSecretName cannot be extended, since InText depends on it.
+	// credentialName matches further names of secrets. IsSecretName cannot be extended, since InText depends on it.
 	credentialName = regexp.MustCompile(`(?i)(^|[_.-])(auth|credentials?|(web)?hook(_url)?|passphrase|pin|secret_id)$`)
 	// lookalikeName matches names that only look secret. A key ID may be a user name.
 	lookalikeName = regexp.MustCompile(`(?i)(bypass|key_id|(sort|primary|public)[_-]key)$`)
-	// simpleName matches values that are too simple to contain a password. It applies to publicName variables.
+	// simpleName matches values too simple to contain a password. It is used only if publicName matches the name.
 	simpleName   = regexp.MustCompile(`^[\w.-]+(:\d+)?$`)
 	numberOrHost = regexp.MustCompile(`^(\d{1,10}|(([a-z0-9-]+\.)+[a-z]+|\d+(\.\d+){3})(:\d+)?)$`)
 	publicKey    = regexp.MustCompile(`^(EOS|PUB_)[\w-]{50,}$`)
