@@ -27,7 +27,7 @@ import (
 // Sizes in bytes.
 const (
 	maxClassBytes = 1 << 20  // per class of lines
-	maxTextBytes  = 24 << 10 // for a message, and for its fields
+	maxTextBytes  = 24 << 10 // for a message, and separately for its fields
 	maxPageBytes  = 64 << 10 // leaves room for one more line and JSON escapes in a response between members
 	lineOverhead  = 128
 )
@@ -55,7 +55,7 @@ type Log struct {
 	settings func() *config.Config
 
 	mu      sync.Mutex
-	lines   []wire.LogLine // by ID, not yet redacted
+	lines   []wire.LogLine // sorted by ID, not yet redacted
 	size    map[lineClass]int
 	lost    map[lineClass]int64 // ID of the newest discarded line
 	newest  int64
@@ -77,7 +77,7 @@ func (l *Log) add(line wire.LogLine) {
 	l.lines, l.newest = append(l.lines, line), line.ID
 	s := classOf(line)
 	if l.size[s] += sizeOf(line); l.size[s] > maxClassBytes {
-		l.lines = slices.DeleteFunc(l.lines, func(old wire.LogLine) bool { // trim an eighth, so that this is rare
+		l.lines = slices.DeleteFunc(l.lines, func(old wire.LogLine) bool { // drop an eighth, so trimming is rare
 			if l.size[s] <= maxClassBytes*7/8 || classOf(old) != s {
 				return false
 			}

@@ -25,7 +25,7 @@ const (
 
 func savedFile(home string) string { return filepath.Join(home, "log", "recent.jsonl") }
 
-// blocksFile stores nodeos' block lines, which would displace all others from savedFile within an hour.
+// blocksFile stores nodeos' per-block log lines, which would displace all others from savedFile within an hour.
 func blocksFile(home string) string { return filepath.Join(home, "log", "blocks.jsonl") }
 
 // Load reads the member's secrets, and prepends the lines saved by earlier manager processes. It returns the ID of the

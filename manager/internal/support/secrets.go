@@ -74,7 +74,7 @@ func secretSettings(c *config.Config) (values []string) {
 		values = append(values, secrets.InVariable(name, value)...)
 	}
 	rest := *c
-	rest.Node.Args, rest.Node.Env = nil, nil // these values are classified together with their names
+	rest.Node.Args, rest.Node.Env = nil, nil // handled separately, since their names matter
 	for _, address := range secrets.Tagged(rest, "url") {
 		values = append(values, secrets.Sift(address, secrets.InURL(address, false))...)
 	}
