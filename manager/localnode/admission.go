@@ -20,7 +20,7 @@ const (
 	maxAdmissionFailures = 6
 )
 
-// admissionReading is the digest of the node's transaction admission rules.
+// admissionReading is a digest of the node's admission rules, which decide what transactions it accepts.
 type admissionReading struct {
 	digest []byte
 	start  int // the node's start count when it was read
@@ -34,8 +34,7 @@ func (r admissionReading) current(healthy bool, start int) []byte {
 	return r.digest
 }
 
-// followAdmission keeps the digest of the node's transaction admission rules up to date. An unhealthy node keeps its
-// last digest.
+// followAdmission keeps the digest up to date. An unhealthy node keeps its last digest.
 func (n *Node) followAdmission(ctx context.Context) {
 	failures := 0
 	for clock.Sleep(ctx, clock.NextTick(admissionInterval)) == nil {

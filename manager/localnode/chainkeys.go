@@ -50,7 +50,7 @@ func (c *chainKeys) add(stage health.Stages, producers ...node.Producer) {
 	}
 }
 
-// keys may return duplicates.
+// keys lists the keys of all stages, possibly with duplicates.
 func (c chainKeys) keys() (keys []string) {
 	for _, a := range c.authorities {
 		keys = append(keys, a.keys...)
@@ -87,8 +87,8 @@ func (n *Node) queryChainKeys(ctx context.Context, before chainKeys) chainKeys {
 	return c
 }
 
-// readChainKeys reads the registrations before the schedules. Keys move from the former to the latter, so this order
-// misses none.
+// readChainKeys reads the registrations before the schedules. Keys move from a registration into a schedule, so this
+// order misses none.
 func (n *Node) readChainKeys(ctx context.Context, before chainKeys) (chainKeys, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()

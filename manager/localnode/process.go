@@ -83,15 +83,16 @@ func waitsForRestart(st node.Status) bool {
 	return st.State == node.StateBackoff || st.State == node.StateFailed
 }
 
-// waitsForData reports whether a node is down until its data is replaced. Its state is stopped, rather than failed, if
-// a restore is the faster repair.
+// waitsForData reports whether a node is down until its data is replaced. Its status is stopped, rather than failed, if
+// a restore is faster than a local rebuild.
 func waitsForData(st node.Status) bool {
 	return (st.State == node.StateFailed || st.State == node.StateStopped) && st.LastExit != nil && st.LastExit.Damaged()
 }
 
-// Outlast waits for the node to recover, and then returns nil, if err (from StartNode or Ended) was caused by a host
-// fault such as a killed process or a full disk. The timeout runs only while there is no nodeos process, so a rebuild
-// does not count. Outlast gives up at the next crash, since each crash may cost another rebuild.
+// Outlast rides out a host fault, such as a killed process or a full disk. If such a fault caused err (from StartNode
+// or Ended), it waits for the node to recover and returns nil. The timeout runs only while there is no nodeos process,
+// so rebuilding the state does not count. Outlast gives up at the next crash, since each crash may cost another
+// rebuild.
 func (n *Node) Outlast(ctx context.Context, err error, timeout time.Duration) error {
 	const interval = 100 * time.Millisecond
 	var first *exitError
@@ -141,8 +142,8 @@ func (n *Node) Problems() health.Problems {
 		health.NodeDamaged.If(waitsForData(n.Supervisor.Status()))
 }
 
-// flushTimeout is how long the gate may take to forward the last lines after nodeos exits. It is only reached if
-// another process keeps nodeos' stdout open.
+// flushTimeout is how long the gate may take to forward the last lines after nodeos exits. It expires only if another
+// process keeps nodeos' stdout open.
 const flushTimeout = 2 * time.Second
 
 // onExit runs after each exit. It drains that run's stdout, which would otherwise count as the next run's output.

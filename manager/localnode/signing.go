@@ -31,7 +31,7 @@ type signingKeys struct {
 	added []string // keys added to the signer since this process started, oldest first
 }
 
-// Provide records the keys that have a signature-provider in the next nodeos process.
+// Provide records the keys for which the next nodeos process has a signature-provider.
 func (n *Node) Provide(keys []string) { n.signing.provided.Store(&keys) }
 
 // AddedKeys returns the public keys added to the signer since this process started, including any since removed.
@@ -141,7 +141,7 @@ func (s keySet) state(key string) health.KeyState {
 }
 
 // describe compares the keys with those that the chain expects. If they do not all fit in a report, unused keys are
-// omitted, recently added ones last, since an operator may be waiting for them.
+// omitted. Recently added keys are the last to go, since an operator may be waiting for them.
 func (s keySet) describe(expected chainKeys, added []string) health.Signing {
 	r := health.Signing{Known: expected.known, Unregistered: expected.unregistered}
 	for _, w := range expected.authorities {
@@ -179,7 +179,7 @@ func (n *Node) followKeys(ctx context.Context) {
 		}
 		if f != nil {
 			f.reload(func(key string) bool {
-				query() // a key may be dropped only on chain data that is read after the file
+				query() // drop a key only if the chain was queried after the file was read
 				return expected.mustKeep(key, n.now())
 			})
 		}

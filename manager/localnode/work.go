@@ -35,10 +35,9 @@ type workMeter struct {
 	load    hang.Workload
 	base    int64         // load.Bytes at the first sample
 	written int64         // bytes of the chain snapshot
-	lag     time.Duration // head lag when it last shrank or grew
+	lag     time.Duration // head lag at its last recorded change
 }
 
-// followWork samples the node's progress once a second.
 func (n *Node) followWork(ctx context.Context) {
 	var m workMeter
 	for clock.Sleep(ctx, clock.NextTick(time.Second)) == nil {
