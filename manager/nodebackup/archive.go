@@ -81,7 +81,7 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, reserveSpace func(by
 		case !filepath.IsLocal(name) || strings.ContainsRune(h.Name, 0):
 			return hint.With(fmt.Errorf("%.200q points outside the archive", h.Name),
 				"do not use this archive, and find out where it comes from")
-		case strings.Contains("/"+filepath.ToSlash(name)+"/", "/finalizers/"): // see facts 38 and 39
+		case strings.Contains("/"+filepath.ToSlash(name)+"/", "/finalizers/"): // docs/design/nodeos.md, facts 38, 39
 			continue
 		case strings.HasPrefix(filepath.Base(name), "._"), strings.HasPrefix(name, "__MACOSX"): // macOS metadata
 			continue

@@ -33,7 +33,7 @@ type backups struct {
 	node          *localnode.Node
 	cfg           func() *config.Config
 	clusterState  func() (*fsm.State, bool)
-	chosenProgram func() (node.Program, error) // see Updater.Chosen
+	chosenProgram func() (node.Program, error) // the nodeos to run; see Updater.Chosen
 	paths         nodedata.Paths
 	data          *nodedata.Mover
 	space         diskSpace
@@ -315,7 +315,8 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 	return nil
 }
 
-// haltedAfter is how long finality must be stalled before a new chain snapshot is considered impossible (fact 26).
+// haltedAfter is how long finality must be stalled before a new chain snapshot is considered impossible
+// (docs/design/nodeos.md, fact 26).
 const haltedAfter = 30 * time.Second
 
 // snapshotOfHaltedChain returns the newest local snapshot if stalled finality prevents a new one.
@@ -350,7 +351,6 @@ func (b *backups) reuseSnapshot(ctx context.Context, t operations.BackupTask, j 
 	})
 }
 
-// recordSnapshot records the chain snapshot that a backup will store.
 func (b *backups) recordSnapshot(j *journal, s node.Snapshot) error {
 	j.Meta.Head, j.Meta.HeadID, j.Meta.HeadTime, j.Meta.LIB = s.HeadNum, s.HeadID, s.Time.UnixMilli(), s.HeadNum
 	j.Folder = filepath.Dir(filepath.Dir(s.Path))
@@ -411,7 +411,7 @@ func (b *backups) store(ctx context.Context, t operations.BackupTask, report pro
 	if err != nil {
 		return fsm.Stored{}, err
 	}
-	job.Manifests[t.Backup] = j.Manifest // record the checksum as written, not as it is now
+	job.Manifests[t.Backup] = j.Manifest // use the checksum from when the manifest was written
 	var info backup.Info
 	if err := b.repos.run(ctx, job, report, 60, 95, func(l worker.Line) {
 		if l.Info != nil {
@@ -440,7 +440,6 @@ func storedOf(i backup.Info) fsm.Stored {
 	}
 }
 
-// cleanUp removes the local leftovers of a stored backup.
 func (b *backups) cleanUp(ctx context.Context, j *journal) {
 	b.release(ctx, j)
 	b.dropSnapshot(j)

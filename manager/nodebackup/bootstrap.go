@@ -168,7 +168,7 @@ func (s *starter) serveBootstraps(ctx context.Context) {
 	}
 }
 
-// stopIfWithdrawn stops the node for a new bootstrap if it keeps failing on a snapshot that is no longer set in b.
+// stopIfWithdrawn stops the node for a new bootstrap if it keeps failing to load a snapshot that b no longer names.
 func (s *starter) stopIfWithdrawn(ctx context.Context, b config.Bootstrap) {
 	st := s.node.Supervisor.Status()
 	down := st.LastExit != nil && (st.State == node.StateBackoff || st.State == node.StateFailed)

@@ -100,8 +100,8 @@ func (s *starter) bootstrapBackup(ctx context.Context, id string, snapshot bool)
 	return staging, file, err
 }
 
-// hadBackup reports whether the catalogue lists a finished backup in a repository, including one awaiting the next
-// sweep. If so, the repository cannot be empty.
+// hadBackup reports whether the catalogue lists a finished backup in a repository, including one awaiting deletion. If
+// so, the repository cannot be empty.
 func hadBackup(s *fsm.State, repository string) bool {
 	for _, b := range s.Backups {
 		if b.Repository == repository && (b.State == fsm.BackupDone || b.State == fsm.BackupDamaged || b.Of.Manifest != "") {
@@ -165,7 +165,7 @@ func (s *starter) latest(ctx context.Context) (string, error) {
 	return "", nil
 }
 
-// script runs an operator's executable to fill a folder.
+// script runs bootstrap.script to fill the staging folder.
 func (s *starter) script(ctx context.Context, script, staging string) (string, error) {
 	if err := s.cfg().CheckProgram(script); err != nil {
 		return "", fmt.Errorf("bootstrap.script: %w", err)

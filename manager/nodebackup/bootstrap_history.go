@@ -32,8 +32,9 @@ func (s *starter) checkBootstrapBackup(id string) error {
 	return nil
 }
 
-// install installs a source. If the node keeps history or has lost its state, a compatible snapshot replaces only the
-// state. Otherwise all data is replaced, because the operator may want to move a healthy node off a wrong fork.
+// install puts fetched data in place. If the node keeps history or has lost its state, a compatible snapshot replaces
+// only the state. Otherwise all data is replaced, because the operator may want to move a healthy node off a wrong
+// fork.
 func (s *starter) install(source startplan.Source, data initialData) error {
 	v, _ := s.survey() // if the logs cannot be read, no snapshot counts as compatible
 	l, file := v.logs, describeSnapshot(data.snapshot)

@@ -125,7 +125,7 @@ func (b *bucketRules) refresh(ctx context.Context) {
 	b.found.Store(now)
 }
 
-// read returns nil if the store does not expose its rules.
+// read checks a repository's rules. It returns nil if the store does not expose them.
 func (b *bucketRules) read(ctx context.Context, repository string) (f *deletion.Finding, err error) {
 	j, err := b.repos.job(repository, worker.DoRules, "")
 	if err != nil {

@@ -28,7 +28,7 @@ func (b *backups) check(ctx context.Context, t operations.BackupTask, report pro
 	if err != nil {
 		return "", err
 	}
-	if err := b.save(j, "check"); err != nil { // Forget removes the leftovers
+	if err := b.save(j, "check"); err != nil { // so that Forget can clean up later
 		return "", err
 	}
 	b.repos.rules.request(t.Repository)

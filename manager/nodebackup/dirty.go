@@ -32,7 +32,7 @@ type dirtyState struct {
 }
 
 // restoreTimeout is how long a node with a dirty database waits for a restore if the policy prefers that to a replay.
-// It doubles with each replay that does not help.
+// The wait doubles after each failed replay.
 const (
 	restoreTimeout = 10 * time.Minute
 	maxReplayDelay = 24 * time.Hour
@@ -111,7 +111,7 @@ func (s *starter) wouldRestore() bool {
 // catalogTimeout is how long a manager that has just started waits for the cluster's state.
 const catalogTimeout = 10 * time.Second
 
-// awaitCatalog waits for the backup catalogue, but only if an ideal backup would change how the node starts.
+// awaitCatalog waits for the backup catalog, unless even the best possible backup would not change how the node starts.
 func (s *starter) awaitCatalog(state startplan.State) {
 	v, err := s.survey()
 	if _, unsettled := s.data.Unsettled(); err != nil || unsettled || v.cluster != nil || !v.mayRestore() {

@@ -37,7 +37,7 @@ type unpacker struct {
 type unpackResult struct {
 	from   config.Bootstrap
 	ready  string // path of the unpacked data
-	needed int64  // see transfer.needed
+	needed int64  // disk space required, once an attempt has run out of it
 
 	defect   error // error in the last complete download
 	defects  int
@@ -62,7 +62,7 @@ func redacted(name string) string { return source.Label(name) }
 // unpackFunc unpacks an open source, and returns the path of the result.
 type unpackFunc func(*transfer) (string, error)
 
-// unpackOnce unpacks the source that a configuration key names, unless an earlier attempt already did.
+// unpackOnce unpacks the source set in a configuration key, unless an earlier attempt already did.
 func (u *unpacker) unpackOnce(
 	ctx context.Context, b config.Bootstrap, key, name, sha256 string, unpack unpackFunc,
 ) (string, error) {

@@ -38,7 +38,7 @@ func isUncompressed(plain snapshotfile.File) bool {
 	return !plain.Packed && inflate.Format(plain.Head) == ""
 }
 
-// writeSnapshot unpacks the chain snapshot into a file, which must be in writeInto's folder.
+// writeSnapshot unpacks the chain snapshot into a file, which must be in the folder passed to writeInto.
 func (t *transfer) writeSnapshot(ctx context.Context, plain snapshotfile.File, to *os.File) error {
 	err := plain.Unwrap(func(snapshot io.Reader) error {
 		if err := to.Truncate(0); err != nil { // a better match later in a .tar replaces an earlier one

@@ -23,17 +23,16 @@ const (
 // short, it frees the part of the download that was already read.
 type transfer struct {
 	from    source.Source
-	options source.Options // Room is set by run
+	options source.Options // run sets options.Room
 	space   diskSpace
 	needed  int64 // minimum space required, known once an attempt has run out of space
 
 	in   *source.File // nil until the source is open
-	dir  string       // see writeInto
+	dir  string       // the folder to unpack into
 	left int64        // bytes until the next free-space check
 	used int64
 }
 
-// run opens the source and calls unpack.
 func (t *transfer) run(ctx context.Context, unpack unpackFunc) (path string, err error) {
 	o := t.options
 	o.Room = func(missing int64) error { return t.space.checkAvailable(o.Dir, max(missing, t.needed)) }

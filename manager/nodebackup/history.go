@@ -22,10 +22,10 @@ import (
 	"roundtable/node"
 )
 
-// No automatic action shortens a node's history (package nodehistory). Every code path that rebuilds the state consults
-// startplan. If no snapshot is compatible, a node with a history waits, and reports what it needs.
+// No automatic action shortens a node's history: the block, state-history and trace logs that it must keep (package
+// nodehistory). Every code path that rebuilds the state consults startplan. If no snapshot is compatible, a node with a
+// history waits, and reports what it needs.
 
-// logs describes the node's block, state-history and trace logs.
 type logs struct {
 	nodehistory.History
 	blocks node.Contents
@@ -43,7 +43,7 @@ func (l logs) blockLog() startplan.Log {
 	return startplan.Log{First: c.First, Last: c.Last, Unindexed: c.Unindexed, Replayable: c.Replayable()}
 }
 
-// candidate compares a chain snapshot with the block log.
+// candidate describes a chain snapshot for startplan, noting whether it is on another fork than the block log.
 func (l logs) candidate(f node.SnapshotFile) startplan.Snapshot {
 	s := startplan.Snapshot{Path: f.Path, Block: f.Num}
 	if f.Num != 0 && f.ID != "" {
@@ -106,7 +106,7 @@ func givenSnapshots(dir string) (paths []string) {
 // rejection records that nodeos rejected a block log. It expires when the log changes.
 type rejection struct {
 	log, index time.Time // modification times
-	restored   bool      // a backup did not help either
+	restored   bool      // restoring a backup did not help
 }
 
 func rejectionOf(l node.Layout) rejection {
@@ -158,7 +158,7 @@ const (
 	startAttemptWindow = 20 * time.Second // each start attempt of a waiting node fails within this time
 )
 
-// reportHistory keeps s.history and s.obstacle up to date until ctx ends.
+// reportHistory updates the history report, and any obstacle to crash recovery, until ctx ends.
 func (s *starter) reportHistory(ctx context.Context) {
 	defer panics.Recover(ctx)
 	for lastLogged := ""; ctx.Err() == nil; {

@@ -29,7 +29,7 @@ type journal struct {
 	Volume string      `json:"volume,omitempty"` // token of a volume snapshot to release
 	Image  string      `json:"image,omitempty"`  // folder to remove, for an image made without a volume driver
 	Folder string      `json:"folder,omitempty"` // source folder of the copy, in the volume snapshot or the image
-	Files  []string    `json:"files,omitempty"`  // files to store from Folder; before stageSnapshot, existing snapshots
+	Files  []string    `json:"files,omitempty"`  // files to upload from Folder; before stageSnapshot, older snapshots
 	Asked  bool        `json:"asked,omitempty"`  // nodeos was asked for a chain snapshot
 	File   string      `json:"file,omitempty"`   // the chain snapshot that nodeos created for this backup
 	Stored *fsm.Stored `json:"stored,omitempty"`
