@@ -33,7 +33,7 @@ func locateData(n *running.Node) (dataLayout, error) {
 	hostPaths := map[string]string{"data-dir": n.DataDir}
 	p := dataLayout{writes: []string{n.DataDir}, moved: map[string]string{}}
 	for _, f := range dirsOf(n).Folders() {
-		if f.Value == "" || f.Base == "config-dir" { // the same as its base, or copied by readFeatures
+		if f.Value == "" || f.Base == "config-dir" { // unset, or copied by readFeatures
 			hostPaths[f.Option] = hostPaths[f.Base]
 			continue
 		}

@@ -62,7 +62,7 @@ type Plan struct {
 	keptAPIAddress string // the old API address, if nodeos still serves its original APIs there
 	record         *Record
 	service        map[string]string // the unit's files, by path relative to /etc; nil without systemd
-	unit           service           // the source of those files
+	unit           service           // the service that those files define
 
 	groups     []int // the old node's supplementary groups
 	api        apiEndpoints
@@ -218,7 +218,6 @@ func (p *Plan) readFiles() (layout dataLayout, err error) {
 	return locateData(n)
 }
 
-// convert turns the old configuration into the manager's.
 func (p *Plan) convert(ctx context.Context, layout dataLayout) error {
 	help, _ := p.runNodeos(ctx, "--help") // if this fails, the trial run catches misread options
 	c := converter{node: &p.Node, chainKeys: p.onChainKeys(), moved: layout.moved, usage: parseUsage(help), s: p.Settings}
@@ -346,7 +345,7 @@ func parseSwitch(value string, fallback bool) bool {
 
 func (p *Plan) round() Round { return Round{Schedule: p.Schedule, Ours: p.Node.All("producer-name")} }
 
-// recheck rejects a plan whose evidence is out of date. The prompt and the wait for a gap between our windows can take
+// recheck rejects a plan if the old node has changed. The prompt and the wait for a gap between our windows can take
 // arbitrarily long, and a manual failover may happen in the meantime.
 func (p *Plan) recheck(ctx context.Context) error {
 	stale := func(change string) error {

@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	// minWindowDistance is how far away our next window must be for a ready node to be accepted without a block.
+	// minWindowDistance is the minimum time to our next window for accepting a node that has not signed yet.
 	minWindowDistance = 30 * time.Second
-	// minReadyTime is how long a node must stay ready to be accepted without a block.
+	// minReadyTime is how long a node must stay ready to be accepted before it has signed.
 	minReadyTime = 2 * time.Second
-	// maxBlockDelaySlots is how long a block may take to appear.
+	// maxBlockDelaySlots is how long a signed block may take to appear.
 	maxBlockDelaySlots = 4
 	// firstBlockGrace is the minimum time that a ready node is given to produce its first block.
 	firstBlockGrace = 15 * time.Second
@@ -27,10 +27,10 @@ type observation struct {
 	round    Round
 	signed   chain.Slot // slot of the newest block it signed
 	missing  string     // why it is not ready; empty if no obstacle is known
-	verified bool       // all prerequisites were checked, so it may count as ready without a block
+	verified bool       // all prerequisites were checked, so it can be accepted before it has signed
 }
 
-// productionCheck decides when a side is confirmed to be producing.
+// productionCheck decides when that side is confirmed to be producing.
 type productionCheck struct {
 	side         string     // for messages
 	after        chain.Slot // blocks up to this slot may have been signed by the other side

@@ -44,7 +44,7 @@ type Record struct {
 	Member   string `json:"member"`
 	Home     string `json:"home"`
 	Founded  bool   `json:"founded"`  // this member founded the cluster
-	Produced bool   `json:"produced"` // the old node signed its account's scheduled slots
+	Produced bool   `json:"produced"` // the old node was the active producer
 	Paused   bool   `json:"paused"`   // it was paused through its API, and a restart would unpause it
 
 	PID    int    `json:"pid"` // of the old node
@@ -67,7 +67,7 @@ type Record struct {
 	ChainAPI    Endpoint        `json:"chain_api,omitzero"`    // serves get_info
 	ProducerAPI Endpoint        `json:"producer_api,omitzero"` // serves the "paused" call
 	ResumeAPI   Endpoint        `json:"resume_api,omitzero"`   // serves the "resume" call
-	OneStart    []string        `json:"one_start,omitempty"`   // its one-time options, such as snapshot
+	OneStart    []string        `json:"one_start,omitempty"`   // its options meant for a single start, such as snapshot
 
 	OneStartInFiles  []string `json:"one_start_in_files,omitempty"` // the OneStart options found in the start command
 	PausedByArgument bool     `json:"paused_by_argument,omitempty"` // its command line has --pause-on-startup

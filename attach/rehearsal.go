@@ -179,7 +179,6 @@ func (p *Plan) trialScript(dir string) string {
 	return b.String() + "\n"
 }
 
-// trialCommand starts a nodeos for a trial.
 type trialCommand struct {
 	cmd     *exec.Cmd
 	options child.Options

@@ -12,7 +12,7 @@ import (
 	"roundtable/node"
 )
 
-// trialConfig returns the isolated config.ini for the plan, and the trial's API address.
+// trialConfig returns the config.ini and the API address for a trial run of nodeos.
 func (p *Plan) trialConfig(ctx context.Context) (config []byte, address string, err error) {
 	producers := p.Producers
 	if len(producers) == 0 && !p.NoProducer { // a placeholder; the cluster being joined defines the producers

@@ -14,7 +14,6 @@ const (
 	roleStandby  = "standby"
 )
 
-// answer is a three-valued result: yes, no or unknown.
 type answer int
 
 const (
@@ -43,7 +42,7 @@ type evidence struct {
 	signed             answer          // one of its accounts produced a block in the last round
 	signedHere         answer          // its log shows that it produced (yes) or received (no) that block
 	logShowsProduction bool            // its log shows it producing in the last round, for any account
-	registered         answer          // one of its keys is registered for the account; only if not in the schedule
+	registered         answer          // one of its keys is registered on chain; set only for unscheduled accounts
 	unknownReason      string          // why the schedules or the pause flag are unknown
 }
 

@@ -123,7 +123,7 @@ func (m *move) prepare(ctx context.Context, p *Plan, createHome func() error) er
 	}); err != nil {
 		return err
 	}
-	// Not interruptible: before a rollback stops the manager, the manager must report whether the others need its vote.
+	// Not interruptible: a rollback must first ask the manager whether the other members need its vote.
 	if err := m.startManager(context.WithoutCancel(ctx)); err != nil {
 		return err
 	}

@@ -16,10 +16,10 @@ import (
 
 // A mainnet node spends minutes writing its state after it has stopped signing.
 
-// minClosedTime is how long the old node's API must have been closed, so that its last blocks have propagated.
+// minClosedTime is how long to wait after the old node's API closes, so that its last blocks can propagate.
 const minClosedTime = time.Second
 
-// watchableAPI returns the old node's producer API if it answers and an early takeover is allowed.
+// watchableAPI returns the old node's producer API if it responds and takeOverEarly is allowed.
 func (m *move) watchableAPI(ctx context.Context) Endpoint {
 	if !m.earlyTakeover || m.r.Config == "" || m.probe(ctx, m.r.ProducerAPI) != nil {
 		return Endpoint{}

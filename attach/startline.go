@@ -34,7 +34,7 @@ type optionSources map[string]string
 
 func (m optionSources) names() []string { return slices.Sorted(maps.Keys(m)) }
 
-// checkOneTimeOptions refuses to start the old node if a one-time option would take effect again.
+// checkOneTimeOptions refuses to start the old node if one of riskyOptions would take effect again.
 func (m *move) checkOneTimeOptions(ctx context.Context) error {
 	if m.startChecked {
 		return nil
@@ -106,8 +106,8 @@ var (
 	pathWord      = regexp.MustCompile(`[\w@+.-]*[/.][\w@+./-]+`)
 )
 
-// candidates returns the files that a word may name. A path that looks absolute may be the remainder after a variable,
-// as in $DIR/env.
+// candidates returns the files that a word may name. A path may look absolute only because a variable was
+// stripped from it, as in $DIR/env.
 func candidates(word string, dirs []string) (files []string) {
 	if filepath.IsAbs(word) {
 		files = append(files, word)

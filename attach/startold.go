@@ -18,7 +18,7 @@ import (
 type oldNodeStart struct {
 	*move
 	production    productionCheck
-	ownerRestored bool      // the node was already running, and Record.Owner has been re-enabled
+	ownerRestored bool      // the node was already running, and its unit or container was re-enabled
 	launched      time.Time // when the start command began
 	pid           int       // the node's PID at the last poll
 	pidSince      time.Time
@@ -174,7 +174,7 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 		c.head, c.headAt = info.HeadNum, s.now
 	}
 	fresh := info.Head().Slot+freshSlots >= c.slot()
-	if !fresh && c.since(c.headAt) < minReadyTime { // if the head stalls, the check fails after a missed window
+	if !fresh && c.since(c.headAt) < minReadyTime { // a stalled head is reported later, as a missed window
 		s.missing = fmt.Sprintf("it is catching up: its head block is from %s", slotTime(info.Head().Slot))
 	}
 	s.verified = fresh && match.complete && err == nil && !paused

@@ -74,7 +74,7 @@ type oldNodeStop struct {
 	stop     *job
 	began    time.Time
 	initial  []running.Process // the node's processes when the stop began
-	orphaned time.Time         // when they had all exited, leaving orphans
+	orphaned time.Time         // when only their orphaned children were left
 	signaled bool              // the orphans were sent SIGTERM
 	head     uint32
 
@@ -143,8 +143,8 @@ func (m *move) terminateOlder(nodes []oldNode, before time.Time) (count int) {
 	return count
 }
 
-// oldNodesWithoutOrphans is like oldNodes, but first terminates any forked processes left over from an old node that an
-// interrupted run stopped. They would be mistaken for the node itself.
+// oldNodesWithoutOrphans is like oldNodes, but first terminates orphans. An interrupted run may have stopped the old
+// node and left its child processes, which would be mistaken for the node itself.
 func (m *move) oldNodesWithoutOrphans(ctx context.Context) ([]oldNode, error) {
 	old, err := m.oldNodes()
 	if err != nil || len(old) == 0 || m.r.Ending.PID <= 0 {

@@ -46,7 +46,7 @@ type Settings struct {
 	Changes  []string // descriptions of the changes, without secrets
 
 	dropped   []string // what is not carried over, without secrets
-	keosdKeys []string // the public keys that the old node signs with through Keosd
+	keosdKeys []string // the public keys of the signing keys held by keosd
 	reads     []string // files that the node must be able to read
 	sockets   []string // sockets that the node creates
 }
@@ -114,7 +114,6 @@ func (c *converter) convert(text string) error {
 	return nil
 }
 
-// convertArgument converts a command-line option.
 func (c *converter) convertArgument(g options.Setting) error {
 	switch {
 	case slices.Contains([]string{"config-dir", "data-dir", "config", "logconf"}, g.Key):

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// minUptime is how long a process must use the data before it counts as running. A nodeos that fails to start exits
-	// sooner.
+	// minUptime is how long a process must use the data directory before it counts as running. A nodeos that fails to
+	// start exits sooner.
 	minUptime = time.Second
 	// stuckTimeout is how long a running node may stay unfit for an unchanged reason.
 	stuckTimeout = time.Minute
@@ -68,7 +68,7 @@ type takeover struct {
 	result     string           // evidence that the cluster works; empty until then
 	oldPID     int              // an old node that is running again
 	oldSince   time.Time        // when oldPID appeared
-	ownSince   time.Time        // when the manager's node became the data's only user
+	ownSince   time.Time        // since when only the manager's node has used the data
 	reason     string           // why this member is unfit
 	reasonAt   time.Time        // when reason last changed
 	production *productionCheck // nil before the cluster has taken over
@@ -175,7 +175,7 @@ func (t *takeover) takeoverBlocker(state State) (missing string, err error) {
 func (m *move) observeCluster(state State) observation {
 	s := observation{now: m.Now(), round: m.round, verified: true}
 	switch l := state.Lease; {
-	case l == nil: // no blocks are reported, so settle for a fit member
+	case l == nil: // signed blocks are not reported, so a fit member is enough
 		s.round = Round{}
 		if state.Fit == "" {
 			s.missing = "no member is fit to produce"

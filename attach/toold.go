@@ -52,7 +52,7 @@ func (m *move) switchToOld(ctx context.Context) error {
 }
 
 // ensureYield ensures that the cluster will not sign alongside the old node. The recorded step is not enough: an
-// operator may have since run roundtable takeover on any member.
+// operator may since have run roundtable takeover on any member.
 func (m *move) ensureYield(ctx context.Context) error {
 	r := m.r
 	_, stateErr := m.state(ctx)
@@ -91,7 +91,7 @@ var errNoYield = &Problem{
 	"run roundtable yield on another member, or stop all members; then run: roundtable detach --confirm-no-signer",
 }
 
-// noMemberCanSign reports whether the cluster cannot sign because this is its only member and is stopped.
+// noMemberCanSign reports whether the cluster cannot sign because its only member, this one, is stopped.
 func (m *move) noMemberCanSign() bool {
 	r := m.r
 	if isRunning, err := m.host.managerRunning(r.Home); isRunning || err != nil {

@@ -16,8 +16,8 @@ import (
 	"roundtable/node/running"
 )
 
-// tuner compares the old node's tuning with what the new node would inherit. Each difference either becomes a unit
-// directive or is reported as lost.
+// tuner compares the old node's tuning (limits, priorities, CPU affinity) with what the new node would inherit. Each
+// difference either becomes a unit directive or is reported as lost.
 type tuner struct {
 	instance   instance.Name
 	settings   *Settings
@@ -62,7 +62,6 @@ func serviceTuning(init running.Tuning) running.Tuning {
 	return t
 }
 
-// tune compares the old node's tuning with the new node's defaults.
 func (t *tuner) tune(old, base running.Tuning) {
 	drop := t.settings.drop
 	t.affinity(old, base.CPUs)

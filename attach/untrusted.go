@@ -21,7 +21,7 @@ import (
 // In earlier releases, attached.json belonged to the home's owner. That user can also replace a root-owned file in the
 // home. Root acts on such a record only with that user's privileges, or where root-owned files confirm its content.
 
-// markUntrusted marks a record as untrusted, and attributes it to the owner of its file, or else of its home.
+// markUntrusted marks a record as untrusted, and sets Manager.UID to the non-root owner of its file or home.
 func (r *Record) markUntrusted(file fs.FileInfo) error {
 	uid, _ := ownerOf(file)
 	if home, err := os.Stat(r.Home); uid == 0 && err == nil {
@@ -92,7 +92,7 @@ func (s *System) unconfirmedReason(ctx context.Context, r *Record) string {
 	return ""
 }
 
-// userControls reports whether root would act on a path as the manager's user.
+// userControls reports whether asOwner would switch to the manager's user for a path.
 func (r *Record) userControls(path string) bool {
 	uid, _, err := controllerOf(path)
 	return err == nil && int(uid) == r.Manager.UID
