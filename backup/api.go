@@ -79,7 +79,7 @@ type Options struct {
 	Now        func() time.Time // nil: time.Now
 	Parallel   int              // concurrent segments and pack transfers; 0: up to 4 segments, 8 packs
 	PackBytes  int              // target size of a pack; 0: 16 MiB, which is the maximum
-	Cache      string           // optional local folder that speeds up resuming after a kill; safe to lose
+	Cache      string           // optional local folder that speeds up resuming a killed run; safe to delete
 	Reserve    int64            // bytes that a restore leaves free on its disk
 
 	// Manifests maps backup IDs to independently known manifest checksums (Info.Manifest). Any use of a backup whose
@@ -109,8 +109,8 @@ type Source struct {
 	Except []string // paths to exclude, in the same form or as path.Match patterns for the whole path
 	Meta   Meta
 	Bases  []string // IDs of finished backups whose packs may be reused; the best two are chosen
-	Fresh  bool     // no earlier run of this backup finished, so an existing manifest cannot be ours
-	Ahead  bool     // the node is running: store only whole segments of append-only and immutable files; no manifest
+	Fresh  bool     // no earlier run of this backup finished, so an existing manifest is rejected
+	Ahead  bool     // a preliminary run on a live node: store only whole segments of append-only and immutable files
 
 	// ReadBack verifies uploaded packs while later ones are still uploading, so that Repository.Readback can skip them.
 	// It needs Options.Cache and a bucket.
@@ -138,7 +138,7 @@ type Info struct {
 // Progress is an operation's progress report.
 type Progress struct {
 	Percent int    `json:"percent"` // 0 to 100; never decreases
-	Done    int64  `json:"done"`    // bytes read, or read back; in a sweep, objects
+	Done    int64  `json:"done"`    // bytes read or read back; a sweep counts objects instead
 	Total   int64  `json:"total"`
 	Stored  int64  `json:"stored"` // bytes written into the repository so far
 	Text    string `json:"text,omitempty"`

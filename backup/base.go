@@ -48,7 +48,7 @@ func (r *Repository) newBase(m *manifest, src Source, present map[string]int64) 
 	return b
 }
 
-// has reports whether a segment of the base can be referenced without reading it. All-zero segments are in no pack.
+// has reports whether a segment of the base is in a usable pack. All-zero segments are in no pack.
 func (b *base) has(e entry) bool {
 	return !e.hole() && int(e.pack) < len(b.unusable) && !b.unusable[e.pack]
 }
@@ -177,7 +177,8 @@ func matches(bases []*base, f *sourceFile) []match {
 			of = i // it was renamed when the log was rotated
 		}
 		if name, ok := activeLogName(path.Base(f.Path)); of == nil && ok {
-			for _, folder := range []string{path.Dir(f.Path), path.Dir(path.Dir(f.Path))} { // if another member made the base
+			// A base made by another member may have this file under its name from before the rotation.
+			for _, folder := range []string{path.Dir(f.Path), path.Dir(path.Dir(f.Path))} {
 				if of == nil {
 					of = b.byPath[path.Join(folder, name)]
 				}

@@ -19,8 +19,8 @@ type segmentRef struct {
 	segment uint32 // index within the file
 }
 
-// check is one pass over a backup, pack by pack. It reads each pack once and keeps a bounded number of entries in
-// memory.
+// check is one pass over a backup, pack by pack. It normally reads each pack once, and keeps a bounded number of
+// entries in memory.
 type check struct {
 	r    *Repository
 	m    *manifest
@@ -137,7 +137,6 @@ func (c *check) span(p segmentRef) (offset, n int64) {
 	return f.Shift.span(int64(p.segment), f.Size)
 }
 
-// packBytes returns the number of bytes to read.
 func (c *check) packBytes() (n int64) {
 	for _, p := range c.m.Packs {
 		if c.want == nil || c.want(p) {

@@ -32,7 +32,7 @@ func (s *sum) UnmarshalText(text []byte) error {
 // entry locates a stored segment. The zero value is a segment of zeros, which is in no pack.
 type entry struct {
 	sum  sum    // checksum of the segment
-	pack uint32 // index into the manifest's packs; in a pack's directory, the segment's uncompressed size
+	pack uint32 // index into the manifest's packs; a pack's directory stores the uncompressed size here
 	off  uint32 // byte offset in the pack
 	len  uint32 // stored size; less than the segment's size if zstd-compressed
 }

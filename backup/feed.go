@@ -20,7 +20,7 @@ type fileWork struct {
 	*sourceFile
 	file    file // as it will appear in the manifest
 	entries []entry
-	open    *os.File // nil for a single-job file, which the reader opens itself
+	open    *os.File // nil if the file fits in one job; the reader then opens it
 	pending atomic.Int64
 	done    chan struct{}
 }
