@@ -16,7 +16,7 @@ import (
 type Node struct {
 	Dirs     nodedirs.Dirs
 	Settings []nodeargs.Setting
-	// Unsure means that Settings may be incomplete. Every existing log then counts, even if its plugin is off.
+	// Unsure means that Settings may be incomplete. Every existing log is then read, even if its plugin is off.
 	Unsure bool
 	Relay  bool
 }
@@ -106,7 +106,7 @@ func (n Node) FirstBlock() (first uint32) {
 var errNoBlocks = errors.New("the log has no blocks")
 
 // mayBeFull reports whether a block log reaches back to block 1 (counting its archive), or might. A log that started
-// from a snapshot is not history, since any other snapshot would give the node an equivalent log.
+// from a snapshot need not be preserved, since any other snapshot would give the node an equivalent log.
 func (n Node) mayBeFull(b Blocks) bool {
 	switch {
 	case b.Pruned:

@@ -18,7 +18,7 @@ import (
 // stateHistoryLogs lists the state history plugin's logs and the options that enable them.
 var stateHistoryLogs = []struct {
 	option, name string
-	recreated    bool // the log may start after the snapshot: nodeos recreates it in a replay from before Savanna
+	recreated    bool // the log may start after the snapshot: nodeos recreates it when replaying pre-Savanna blocks
 }{
 	{"trace-history", "trace_history", false},
 	{"chain-state-history", "chain_state_history", false},
@@ -49,7 +49,7 @@ func readStateHistory(dirs nodedirs.Dirs, name string) (Range, error) {
 	return resumableRange(parts[0].From, parts[len(parts)-1].To), nil
 }
 
-// The format of a log (fact 69).
+// The format of a log (fact 69 in docs/design/nodeos.md).
 const (
 	entryHeader = 8 + 32 + 8 // magic, block id, size of the payload
 	entryMagic  = 0xc35d5000 // the upper half of the magic
@@ -166,7 +166,6 @@ func (l logFile) entryAt(at int64) (entry, bool) {
 	return e, ok && read && int64(own) == at
 }
 
-// entryBefore reads the entry that ends at a position.
 func (l logFile) entryBefore(end int64) (entry, bool) {
 	at, read := wordAt(l.File, end-8)
 	e, ok := l.entryAt(int64(at))

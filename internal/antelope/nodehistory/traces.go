@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// The index format of a trace slice (fact 70): a version, then entries that each begin with their kind.
+// The index format of a trace slice (docs/design/nodeos.md, fact 70): a version, then entries prefixed by their kind.
 const (
 	traceVersion = 1
 
