@@ -8,7 +8,7 @@ import (
 	"os"
 )
 
-// The sections that identify a snapshot's block (fact 71).
+// The sections that identify a snapshot's block (fact 71 in docs/design/nodeos.md).
 const (
 	headerSection = "eosio::chain::chain_snapshot_header\x00"
 	blockSection  = "eosio::chain::block_state\x00"

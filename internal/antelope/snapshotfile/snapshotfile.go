@@ -135,7 +135,7 @@ func onlySnapshot(r File, use func(File) error) error {
 			return fmt.Errorf("it cannot be read: %w", err)
 		case path.Base(h.Name) == "shared_memory.bin":
 			return hint.New("it is a copy of a node's data folder", "use bootstrap.archive instead")
-		case !Regular(h) || strings.HasPrefix(path.Base(h.Name), "."): // macOS' attributes, unfinished snapshots
+		case !Regular(h) || strings.HasPrefix(path.Base(h.Name), "."): // macOS metadata or unfinished snapshots
 			continue
 		}
 		hasSnapshotName := strings.HasSuffix(h.Name, ".bin") ||
