@@ -1,5 +1,6 @@
 // Package statesize checks the size of nodeos' state database against the host's memory. nodeos enlarges the file
-// before trying to map it, and never shrinks it, so reverting an excessive setting leaves the file too large (fact 80).
+// before trying to map it, and never shrinks it, so reverting an excessive setting leaves the file too large (fact 80
+// in docs/design/nodeos.md).
 package statesize
 
 import (
