@@ -40,13 +40,13 @@ type Type struct {
 	// Chore is set for a warning that one step of planned maintenance raises and a later step clears. Its notification
 	// is delayed by ChoreTime.
 	Chore bool
-	// ChoreIfYielded is set if Chore applies, at any severity, while a node outside the cluster is producing.
+	// ChoreIfYielded applies the same delay, at any severity, while a node outside the cluster is producing.
 	ChoreIfYielded bool `toml:"chore_if_yielded"`
 	// FromChain is set if any member can detect the problem on the chain, so the alert stays visible while the affected
 	// member is silent.
 	FromChain bool `toml:"from_chain"`
 	// Lapses is set if the alert can clear while its member is silent, because it concerns a role that a silent member
-	// loses, or is derived from the log. Other alerts stay until the member reports again.
+	// loses, or is derived from the raft log. Other alerts stay until the member reports again.
 	Lapses bool
 	// Roams is set for a cluster-wide alert that names whichever member currently shows the problem.
 	Roams bool
