@@ -57,7 +57,7 @@ type Snapshots struct {
 	Pending bool          // a snapshot is in progress
 	Problem string        // why no snapshot can be made
 
-	AcceptDowntime bool // an operator accepts halting the node although no other node can cover for it
+	AcceptDowntime bool // an operator allows halting the node although no other node can cover for it
 }
 
 // Age returns the age of the newest snapshot or, if there is none, how long the node has been up. It is 0 if the node

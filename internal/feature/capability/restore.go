@@ -21,7 +21,7 @@ type SnapshotRestore struct {
 type SnapshotRestores interface {
 	// Start commits a restore and returns the operation's id. key is an idempotency key, "" for none.
 	Start(ctx context.Context, r SnapshotRestore, key string) (uint64, error)
-	// StartLocal is Start without a majority: only this member knows of the operation.
+	// StartLocal is like Start, but needs no quorum: only this member knows of the operation.
 	StartLocal(r SnapshotRestore, actor string) (uint64, error)
 	// Local returns the last operation started by StartLocal, or the zero value.
 	Local() fsm.Operation
@@ -36,8 +36,8 @@ type SnapshotRestorer interface {
 
 // RestoreStore persists, in a member's home, data that the raft log must not or cannot hold.
 type RestoreStore interface {
-	// KeepSource stores the source for the task whose Backup is id, until the runner forgets that id. It rejects a
-	// source that is known not to work.
+	// KeepSource stores the path or URL for the task whose Backup field is id, until the runner discards that id. It
+	// rejects a source that is known not to work.
 	KeepSource(id, name, sha256 string) error
 	SaveLocal(fsm.Operation) error
 	// LoadLocal returns the last operation that was saved, or the zero value.
