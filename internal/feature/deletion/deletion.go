@@ -21,5 +21,5 @@ type Finding struct {
 	Hint   string `json:"hint,omitempty"`
 	Rule   string `json:"rule,omitempty"` // the lifecycle rule that Hint asks for, in the provider's JSON
 
-	RulesRead bool `json:"-"` // for Keeps and Unknown: the rules are known not to affect current objects
+	RulesRead bool `json:"-"` // for Keeps and Unknown: lifecycle rules are known to spare live objects
 }
