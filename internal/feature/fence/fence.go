@@ -7,7 +7,7 @@ import "roundtable/chain"
 // Side is one of those groups: the recovered member's (Survivor) or the original one.
 type Side int
 
-// A side's value is the parity of the rounds in which it may start signing.
+// Survivor may start signing in even rounds, and OldGroup in odd ones.
 const (
 	Survivor Side = iota
 	OldGroup
@@ -20,7 +20,7 @@ const (
 	StartSlots = 6
 )
 
-// Chain is what one side's node knows.
+// Chain is the chain as one side's node sees it.
 type Chain struct {
 	Round chain.Slot // the length of a round
 	// Ours reports whether a slot is ours under the schedule then in force.
