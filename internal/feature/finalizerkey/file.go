@@ -82,8 +82,8 @@ func Generated(home string) (p Public, ok bool) {
 	return p, ok
 }
 
-// Dropped returns the line of the previous template that provides a home's generated key, if the next template would
-// leave the node without a key. Earlier releases put that key into the template.
+// Dropped returns the previous template's line with a home's generated key, if the next template would leave the node
+// without a key. Earlier releases put that key into the template.
 func Dropped(home, previous, next string) string {
 	generated, ok := Generated(home)
 	if !ok || generated.Separate || Exists(home) || len(Keys(next)) > 0 || IsRetired(next, generated.Key) {

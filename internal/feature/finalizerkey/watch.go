@@ -16,7 +16,7 @@ const recentSlots = 20
 // default, nodeos pauses after twice that time.
 const unvotedSlots = 6
 
-// Sample is what a node knows of the chain's votes at one moment.
+// Sample is a node's view of the finality votes at one moment.
 type Sample struct {
 	node.Finalizers
 	Now, Head chain.Slot
@@ -104,9 +104,9 @@ func weight(p *node.FinalizerPolicy, key string) uint64 {
 
 // Watch detects whether another node votes with a key, using samples from a node that runs without that key.
 type Watch struct {
-	began    chain.Slot // head of the first current sample; earlier votes may come from a node that has since stopped
+	began    chain.Slot // head of the first in-sync sample; earlier votes may come from a node that has since stopped
 	unvoted  chain.Slot // number of slots in which a vote by the key would have been seen
-	counting bool       // the last sample could show such a vote
+	counting bool       // such a vote would have been visible in the last sample
 	last     Sample
 }
 
@@ -147,5 +147,5 @@ func (w *Watch) Observe(key string, s Sample) Standing {
 	return Free
 }
 
-// Counting reports whether the last sample counted toward the key being Free.
+// Counting reports whether the last sample was evidence that the key is Free.
 func (w *Watch) Counting() bool { return w.counting }
