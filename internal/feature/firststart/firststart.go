@@ -31,7 +31,7 @@ const (
 const (
 	DefectKey       = "defect"                           // the field that says what is wrong with the content
 	DefectHintKey   = "defect_hint"                      // the field that says what to do; may be empty
-	FetchingMessage = "fetching the node's initial data" // a new attempt, which makes an earlier defect obsolete
+	FetchingMessage = "fetching the node's initial data" // marks a new attempt; earlier defects no longer apply
 )
 
 // Pending reports whether a home is known never to have been ready.
