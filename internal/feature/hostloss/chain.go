@@ -88,14 +88,14 @@ func (l *loss) links(id string) *health.Links {
 // pathsWithout returns a node's outside peers that still lead to the chain when another node is lost. known is false if
 // there may be more.
 //
-// An outbound peer was chosen as a path to the chain. An inbound peer may get its blocks only from us, as our own
+// Operators choose outbound peers as paths to the chain. An inbound peer may depend on us for its blocks, as our own
 // producers do, so it cannot replace the lost node's outbound peers. If the lost node has no outbound peers, inbound
 // ones count.
 func pathsWithout(own health.Links, lost *health.Links) (paths health.Links, known bool) {
 	switch {
 	case dialsOut(own) || lost == nil || !dialsOut(*lost):
 		return own, true
-	case own.Misdialed != "": // the replaced peer may have been its only outbound source of blocks
+	case own.Misdialed != "": // a failing address replaced what may have been its only outbound peer
 		return paths, true
 	}
 	notDialed := func(peer uint32) bool { return !slices.Contains(lost.Outside, peer) }

@@ -34,7 +34,7 @@ var Needs = []string{Majority, Standby, Chain, Finalizer, CA, Jobs, Backups, Not
 // Unknown is the severity of a risk that the reports can neither confirm nor rule out.
 const Unknown = "unknown"
 
-// Cluster is what one member knows.
+// Cluster is one member's view of the cluster.
 type Cluster struct {
 	State      *fsm.State
 	Peers      map[string]health.Peer
@@ -87,7 +87,6 @@ func (l *loss) add(need, severity, format string, args ...any) {
 	l.risks = append(l.risks, wire.Risk{Need: need, Severity: severity, Text: fmt.Sprintf(format, args...)})
 }
 
-// checkMajority checks that a leader could still be elected.
 func (l *loss) checkMajority(severity, impact string) {
 	if len(l.Voters) == 0 {
 		l.add(Majority, Unknown, "the voters are not known")

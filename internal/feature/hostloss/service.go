@@ -33,7 +33,7 @@ func (l *loss) checkService() {
 	case !served, connected:
 	case !known:
 		l.add(Chain, Unknown, "it is unknown whether the other nodes' p2p peers reach the chain")
-	case now == 0 && complete: // already an outage, whose fix may need a restart
+	case now == 0 && complete: // already an outage; fixing it may need a restart
 		l.add(Chain, Unknown, "no node has a p2p peer outside the cluster")
 	default:
 		l.add(Chain, wire.Warning, "no other node reaches the chain: give each a p2p peer outside the cluster%s",
