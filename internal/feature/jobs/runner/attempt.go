@@ -31,7 +31,6 @@ var (
 	errCutOff   = fmt.Errorf("stopped, because no report reached the cluster for %s", schedule.MemberPatience)
 )
 
-// attempt supervises the work of one attempt.
 type attempt struct {
 	cfg     Config
 	job     fsm.Job
@@ -91,7 +90,7 @@ func (a *attempt) run(manager, current context.Context) {
 	a.finish(current, result)
 }
 
-// extend postpones the deadline. The last report reached the leader no earlier than heard.
+// extend postpones the deadline. "heard" is the earliest time at which the leader can have received the last report.
 func (a *attempt) extend(heard time.Time) {
 	until := heard.Add(schedule.MemberPatience)
 	a.until.Store(&until)

@@ -28,14 +28,14 @@ type Logs string
 
 // Output is what one attempt printed. Text is untrusted, and need not be UTF-8.
 type Output struct {
-	Firing  uint64 // 0: a removal
+	Firing  uint64 // the job's run; 0 for the removal of an expired item
 	Attempt uint64
 	Text    []byte
 }
 
 func (o Output) fileName() string { return fmt.Sprintf("%d-%d.log", o.Firing, o.Attempt) }
 
-// Read returns the newest output of a job that matches a firing (a run) and an attempt; 0 matches any. The attempt may
+// Read returns the newest output of a job that matches a firing and an attempt; 0 matches any. The attempt may
 // still be running.
 func (l Logs) Read(job string, firing, attempt uint64) (Output, error) {
 	if !fsm.JobName(job) {

@@ -14,9 +14,9 @@ type pending struct {
 	last uint32 // the last block of the attempt's range; 0 if it has no blocks
 
 	mu           sync.Mutex
-	latest       fsm.ReportAttempt // the newest value of each field; Items holds only items not yet taken
+	latest       fsm.ReportAttempt // the newest value of each field; take removes the Items it returns
 	dirty        bool
-	stateChanged bool // latest.State has not been taken
+	stateChanged bool // take has not returned latest.State yet
 }
 
 func newPending(job fsm.Job, piece fsm.Piece) *pending {

@@ -33,7 +33,7 @@ type Config struct {
 	Logs Logs   // "": output is dropped
 	Node string // the URL of this member's chain API
 
-	Started func(delay time.Duration) // receives the delay of each firing's first attempt; may be nil
+	Started func(delay time.Duration) // receives the delay of each run's first attempt; may be nil
 	Now     func() time.Time          // nil: time.Now
 	Log     *slog.Logger              // nil: none
 }
@@ -58,7 +58,7 @@ type running struct {
 	ended  bool
 }
 
-// Run runs attempts until ctx is canceled, then ends them with "later", so that a planned stop raises no alert.
+// Run runs attempts until ctx is canceled, then ends them with fsm.EndLater, so that a planned stop raises no alert.
 func (r *Runner) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	launched, ended := map[uint64]*running{}, make(chan uint64)

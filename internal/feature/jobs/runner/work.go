@@ -17,8 +17,8 @@ const maxReportItems = 20
 // maxPlace limits an item's Path or Place, in bytes of JSON. The rest of the item's 512 bytes is for numbers.
 const maxPlace = 320
 
-// Work returns the request for the running attempt of a piece (one part of a job's run). The caller sets Silence or
-// Node.
+// Work returns the request for the running attempt of a piece (one part of a job's run). The caller sets its Silence or
+// Node field.
 func Work(job fsm.Job, piece fsm.Piece) wire.Work {
 	trigger := job.Firing.Trigger
 	w := wire.Work{
