@@ -19,8 +19,8 @@ const (
 // Claimable returns the attempt that a registered worker may start now. If there is none, retryAfter is the delay
 // before the next call; 0 means wait until the state changes.
 //
-// The leader starts runs, and workers claim them. Workers may be connected to different members, so staggered delays
-// order them: the least recently served may claim immediately, and each of the others a little later.
+// The leader starts runs, and workers claim them. Workers may be connected to different members, so their claims are
+// staggered: the one that least recently got work may claim immediately, and each of the others a little later.
 func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAttempt, retryAfter time.Duration) {
 	l := &planner{state: s, at: now, attempts: s.RunningAttempts()}
 	if l.isWorking(worker) {

@@ -94,8 +94,8 @@ func lateness(j fsm.Job, now int64) (skip bool, next int64, err error) {
 	return false, next, err
 }
 
-// countDisplaced counts an action's missed runs in [Job.Due, next). since is when the first was due. Runs missed during
-// a firing that succeeds on its first attempt do not count: that is normal without Savanna.
+// countDisplaced counts an action's missed runs in [Job.Due, next). since is when the first was due. Runs missed while
+// an earlier run was succeeding on its first attempt do not count: such overlap is normal without Savanna.
 func (l *planner) countDisplaced(j fsm.Job, since, next int64, skip bool) (count uint64) {
 	const maxCronTimes = 10_000
 	when, last := j.Spec.When, lastResult(j)
@@ -128,9 +128,9 @@ func dueText(j fsm.Job) string {
 // Pauses, in ms.
 const (
 	minPause      = 100    // between two attempts, whatever the job's back-off
-	firingPause   = 1000   // between the starts of two firings that have no due time
+	firingPause   = 1000   // between the starts of two runs that have no due time
 	maxLaterPause = 30_000 // after fsm.EndLater, and while a transaction is unresolved
-	removalPause  = 10_000 // the unit of the back-off between removals of one item
+	removalPause  = 10_000 // base back-off between attempts to remove an item
 )
 
 // backoffHalves lists the pause after each consecutive failure, in units of half the back-off.

@@ -9,12 +9,12 @@ import (
 
 // Outlook describes what a job will do next.
 type Outlook struct {
-	At    time.Time // of the next firing, with jitter; zero if not time-based; in the past while the job waits
-	Block uint32    // of the next firing, if the schedule is block-based
-	Retry time.Time // when the firing in progress gets its next attempt; zero unless it is backing off
+	At    time.Time // of the next run, with jitter; zero if not time-based; in the past if the run is overdue
+	Block uint32    // of the next run, if the schedule is block-based
+	Retry time.Time // when the current run gets its next attempt; zero unless it is backing off
 
-	Waits string    // why nothing starts now; "" if nothing is due, or if nothing blocks it
-	Stuck bool      // Waits is a problem, such as having no fit member
+	Waits string    // why a due run has not started; "" if none is due or nothing blocks it
+	Stuck bool      // Waits describes a problem, such as having no fit member
 	Since time.Time // when the stuck work was due; zero if unknown
 }
 
@@ -37,7 +37,7 @@ func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Tim
 	}
 	if o.Block = next.block; next.at > 0 && next.block == 0 {
 		o.At = time.UnixMilli(next.at)
-	} else if next.command != nil && j.Spec.When.After != 0 { // its first firing is due immediately
+	} else if next.command != nil && j.Spec.When.After != 0 { // its first run is due immediately
 		o.At = now
 	}
 	if d.stuck && d.at > 0 {
@@ -46,7 +46,7 @@ func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Tim
 	return o
 }
 
-// stuckSince backdates since to include the immediately preceding firings that were skipped without an attempt.
+// stuckSince backdates since to include the immediately preceding runs that were skipped without an attempt.
 func stuckSince(j fsm.Job, since int64) int64 {
 	if j.Firing != nil {
 		return since

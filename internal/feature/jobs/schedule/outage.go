@@ -10,7 +10,7 @@ import (
 
 const (
 	confirmInterval = 30 * time.Second
-	// If the log goes unconfirmed for this long, an outage is assumed even if no process has exited: a VM snapshot may
+	// If no ConfirmLog commits for this long, an outage is assumed even if no process has exited: a VM snapshot may
 	// include the host's memory.
 	maxUnconfirmed = confirmInterval + maxClockSkew
 	// voterReportTimeout is how long a new leader waits for the reports that would rule out an outage.
@@ -56,8 +56,8 @@ func (l *leader) confirm(ctx context.Context, s *fsm.State, now time.Time, off b
 }
 
 // votersKeptRunning reports whether at least half of the voter processes recorded in last kept running through this
-// leader's election. Every majority includes one of them, so no committed entry existed only on disks that may have
-// been restored from VM snapshots.
+// leader's election. Every majority includes one of them, so no committed entry can have been lost by restoring disks
+// from VM snapshots.
 func (l *leader) votersKeptRunning(last fsm.Continuity, now time.Time) (kept, decided bool) {
 	peers, running, unheard := l.Cluster.Peers(), 0, 0
 	for id, incarnation := range last.Voters {

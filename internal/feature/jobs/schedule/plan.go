@@ -61,8 +61,8 @@ type decision struct {
 	at    int64  // Unix ms: when the next firing or attempt is due; 0 if there is no such time
 	block uint32 // the block at which the next firing is due
 	wait  string
-	stuck bool // wait is a problem, not just work in progress
-	poll  bool // wait may end with a member's report, which is not in the state
+	stuck bool // wait describes a problem, not just work in progress
+	poll  bool // a member's report may end the wait without changing the state
 }
 
 func stuck(since int64, reason string) decision {
@@ -79,7 +79,7 @@ const (
 func (l *planner) plan(j fsm.Job) decision {
 	switch {
 	case needsLostLogBound(j) && l.headIsPastOutage(j):
-		// Do this even during a firing: with a later bound, the next firing would look like a possible repeat.
+		// Do this even during a firing (a run): recording a later block would make the next one look like a repeat.
 		return l.boundLostLog(j)
 	case j.Firing != nil:
 		return l.proceed(j)
@@ -144,14 +144,14 @@ func needsLostLogBound(j fsm.Job) bool {
 	return j.Spec.When.ByBlock() && j.Lost.Until != 0 && j.Lost.Head == 0
 }
 
-// headIsPastOutage reports whether the head is newer than any block that the lost members could have seen. Full blocks
+// headIsPastOutage reports whether the head is newer than any block that lost log entries could refer to. Full blocks
 // are produced up to a window early.
 func (l *planner) headIsPastOutage(j fsm.Job) bool {
 	return l.headTime > j.Lost.Until+chain.WindowSlots*chain.SlotMillis
 }
 
 // boundLostLog records a block newer than the outage, once there is one. Only later blocks are certain not to have
-// triggered the job [J6].
+// triggered the job in log entries that were lost [J6].
 func (l *planner) boundLostLog(j fsm.Job) decision {
 	if !l.headIsPastOutage(j) {
 		return stuck(j.Lost.Until, "no synced node has reported a block since the cluster was down")
@@ -187,7 +187,7 @@ func (l *planner) fireAfterLast(j fsm.Job) decision {
 	return l.start(j, newFire(j), at, j.Cursor+1)
 }
 
-// upcoming returns the time or block at which a job with a Due fires.
+// upcoming returns Job.Due plus its jitter, as a time or a block.
 func upcoming(j fsm.Job) decision {
 	if j.Spec.When.ByBlock() {
 		return decision{block: uint32(min(firesAt(j), math.MaxUint32))}

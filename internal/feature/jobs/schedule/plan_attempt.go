@@ -7,8 +7,7 @@ import (
 	"roundtable/fsm"
 )
 
-// proceed plans a firing in progress: it assigns the lowest ready piece (part of the firing), or gives up on the
-// firing.
+// proceed plans a firing (run) in progress: it assigns its first ready piece (unit of work), or gives up on it.
 func (l *planner) proceed(j fsm.Job) decision {
 	f := j.Firing
 	if outcome, reason := l.giveUpOutcome(j); outcome != "" {

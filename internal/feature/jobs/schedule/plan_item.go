@@ -6,7 +6,7 @@ import (
 	"roundtable/fsm"
 )
 
-// sweep returns the command that removes or forgets an expired item, and when that became due; nil if there is none. An
+// sweep returns the command that deletes or unlists a job's expired output item, or nil, and when it became due. An
 // item that cannot be removed now does not hold up the others.
 func (l *planner) sweep(j fsm.Job) (command fsm.Command, since int64) {
 	var elsewhere *fsm.Runner

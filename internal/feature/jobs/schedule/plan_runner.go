@@ -62,7 +62,7 @@ func (l *planner) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner,
 	return &fsm.Runner{Member: id, Incarnation: l.state.Members[id].Incarnation}, ""
 }
 
-// nextSearcher returns the next member to search for a job's unresolved transaction, or "" if the usual choice applies.
+// nextSearcher returns the member that should search for a job's unresolved transaction, or "" for the usual choice.
 // Searching needs only blocks, so if the usual members have failed or are unavailable, every node is tried in turn.
 func (l *planner) nextSearcher(j fsm.Job, anyAble bool) string {
 	const usualTries = 2

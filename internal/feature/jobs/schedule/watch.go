@@ -17,7 +17,6 @@ type observedAttempt struct {
 	started, reported, advanced time.Time
 }
 
-// update records what has changed, and forgets the attempts that have ended.
 func (w watch) update(s *fsm.State, now time.Time) {
 	running := make(map[uint64]bool, len(w))
 	for _, j := range s.Jobs {
