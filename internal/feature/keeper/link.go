@@ -16,13 +16,13 @@ const linkFD = 3
 
 var errGone = errors.New("the keeper has exited")
 
-// Link is a manager's connection to its keeper. Start and Pipes must not be called concurrently. For methods that allow
+// Link is a manager's connection to its keeper. Start and Pipes must not be called concurrently. Where a method allows
 // it, a nil Link represents a manager without a keeper.
 type Link struct {
 	conn     *conn
 	hello    *message
 	replies  chan message
-	process  atomic.Pointer[Process] // the newest
+	process  atomic.Pointer[Process] // the most recent node process
 	stopNode atomic.Bool
 }
 
@@ -97,7 +97,7 @@ func (l *Link) Succeeds(home string) bool {
 }
 
 // NodeSurvivedCrash reports whether this manager replaces one that crashed and left its node running. l may be nil. It
-// is not a method, because manager.Options would expose Link's methods.
+// is not a method, because manager.Options would make it public API.
 func NodeSurvivedCrash(l *Link) bool {
 	return l != nil && l.hello.Crashed && l.hello.Node != nil && !l.hello.Node.Stopping
 }

@@ -16,7 +16,6 @@ import (
 	"roundtable/internal/lib/child"
 )
 
-// managerProcess is one incarnation of the manager.
 type managerProcess struct {
 	*child.Process
 	conn     *conn

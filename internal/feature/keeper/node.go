@@ -33,7 +33,6 @@ func reopen(fd int) (int, error) {
 	return unix.Open(fmt.Sprint("/proc/self/fd/", fd), unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 }
 
-// startNode handles a kindStart message.
 func startNode(m message) (*keptNode, error) {
 	if m.Node == nil || len(m.fds) != 2 {
 		closeAll(m.fds)
@@ -70,8 +69,8 @@ func (n *keptNode) signal(sig syscall.Signal) {
 	}
 }
 
-// drain discards the node's output until stopDraining, since a full pipe blocks nodeos (fact 12). The output is not
-// logged, because only a manager can mask its secrets.
+// drain discards the node's output until stopDraining, since a full pipe blocks nodeos (fact 12 in
+// docs/design/nodeos.md). The output is not logged, because only a manager can mask its secrets.
 func (n *keptNode) drain() error {
 	n.stopDraining()
 	for _, pipe := range n.pipes {
