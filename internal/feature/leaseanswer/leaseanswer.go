@@ -1,5 +1,5 @@
 // Package leaseanswer defines the rules for the lease that a leader returns in response to an extension request [S16].
-// That lease is committed, so the holder need not wait for its own disk.
+// That lease is committed, so the holder need not wait for its own log write.
 package leaseanswer
 
 import "roundtable/fsm"
