@@ -75,7 +75,7 @@ func (o *Offer) Missing(other *Offer) string {
 	if o.Port == 0 && wanted&DirectAPI == 0 {
 		wanted &^= apiFeatures
 	}
-	if other.Port != 0 { // behind a load balancer, one chain API is as good as the other
+	if other.Port != 0 { // behind a load balancer, a public API can replace a direct one
 		wanted &^= DirectAPI
 	}
 	switch {
@@ -106,15 +106,14 @@ func (o *Offer) missingBlocks(other *Offer) string {
 // KeepsHistory reports whether the offer includes state history or traces.
 func (o *Offer) KeepsHistory() bool { return o.Features&historyFeatures != 0 }
 
-// lacksArchive reports whether own's log goes back to genesis while other's is known not to. The arguments are the
-// logs' first blocks. If own is later than that, the result is false: it only reflects when the node was set up, and
-// guarantees nothing.
+// lacksArchive takes the first blocks of two logs, and reports whether own's log goes back to genesis while other's is
+// known not to. A later first block is no guarantee to clients: it only reflects when the node was set up.
 func lacksArchive(own, other uint32) bool {
 	return own != 0 && own <= secondBlock && other > secondBlock
 }
 
-// HasBlocksOf reports whether o is known to have every block that other has. If not, its "unknown block" response may
-// be wrong for other's clients. The exact block at which traces begin is never known.
+// HasBlocksOf reports whether o is known to have every block that other has. If not, o may answer "unknown block"
+// where other would not. The exact block at which traces begin is never known.
 func (o *Offer) HasBlocksOf(other *Offer) bool {
 	return o != nil && other != nil && other.Features&Traces == 0 &&
 		o.FirstBlock != 0 && o.FirstBlock <= max(other.FirstBlock, 1)
