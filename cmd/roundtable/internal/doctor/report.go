@@ -153,7 +153,9 @@ func (e *exam) checkFor(name, subject string) line { return line{e, name, subjec
 
 func (l line) add(status Status, fix, format string, args ...any) {
 	detail := strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "; ") // flatten joined errors
-	l.exam.checks = append(l.exam.checks, Check{l.name, l.subject, status, exit.Scrub(detail), fix})
+	l.exam.checks = append(l.exam.checks, Check{
+		Name: l.name, Subject: l.subject, Status: status, Detail: exit.Scrub(detail), Fix: fix,
+	})
 }
 
 func (l line) ok(format string, args ...any)        { l.add(OK, "", format, args...) }
