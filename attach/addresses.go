@@ -39,7 +39,6 @@ func endpoints(n *running.Node, ctr *container) apiEndpoints {
 	return apiEndpoints{chain: find("chain_ro"), producer: find("producer_ro"), resume: find("producer_rw")}
 }
 
-// endpoints finds a node's API, e.g. after the old node restarts.
 func (s *System) endpoints(ctx context.Context, n *running.Node) (apiEndpoints, error) {
 	ctr, err := s.containerOf(ctx, n)
 	return endpoints(n, ctr), err
@@ -65,7 +64,7 @@ func (p *Plan) chooseAddresses(ctx context.Context, ctr *container) (err error) 
 	}
 	for _, listener := range listeners {
 		host, port, suffix := splitListener(listener)
-		if port == "" || slices.Contains(strings.Split(suffix, ":"), "trx") { // members need this port for blocks
+		if port == "" || slices.Contains(strings.Split(suffix, ":"), "trx") { // members need a port that carries blocks
 			continue
 		}
 		if ctr != nil {

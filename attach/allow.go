@@ -20,8 +20,8 @@ import (
 // Allow transfers ownership of a folder to the owner of a home, and makes it writable in the sandbox of the home's
 // unit, as Attach does for nodeos' folders. It succeeds only after a test write from that sandbox. It needs root.
 //
-// A folder that belongs to another user keeps its owner. Allow accepts it only if that user also owns the service's new
-// files, as on a share that maps all hosts to one user. Otherwise the hosts could not read each other's files.
+// A folder that belongs to another user keeps its owner. Allow accepts it only if files that the service creates there
+// get that owner too, as on a share that maps all hosts to one user. Otherwise hosts could not read each other's files.
 func (s *System) Allow(ctx context.Context, home, dir string) error {
 	name := instance.Of(home)
 	info, err := os.Stat(home)

@@ -80,7 +80,7 @@ func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, 
 	return home, nil
 }
 
-// undoPreparation undoes an attach that has left the old node running.
+// undoPreparation undoes an attach that never stopped the old node.
 func (m *move) undoPreparation(ctx context.Context) (string, error) {
 	ctx = context.WithoutCancel(ctx)
 	if state, _ := m.state(ctx); m.oldSigns && state.holder() != "" {
@@ -167,8 +167,8 @@ func (m *move) checkSwitchBack(ctx context.Context, state State) error {
 	accounts, keys := slices.Concat(r.Accounts, values(config, "producer-name")), slices.Concat(r.Keys, signingKeys(config))
 	schedules, scheduleErr := query(ctx, m.host, state.NodeAPI, nodeAPI.Schedule)
 	match := compareKeys(schedules, accounts, keys)
-	// Earlier releases recorded every unpaused node as the producer, so a standby in their records is paused or has
-	// no key.
+	// Earlier releases recorded every unpaused node as the producer. So if their record says that the old node was a
+	// standby, it is paused or has no key.
 	passive := r.Paused || r.PausedByArgument || startsPaused(config) || len(accounts) == 0 || r.Process.PID == 0
 	switch {
 	case r.Produced && len(match.missingKeys) > 0 && len(keys) > 0:
@@ -317,7 +317,7 @@ func (m *move) removeMember(ctx context.Context) (string, error) {
 	if old, err := m.oldNodes(); err != nil || len(old) == 0 {
 		return "", errors.Join(errors.New("the old node has exited in the meantime"), err)
 	}
-	if !m.externalFinalizer { // activating the old node's finalizer key would displace another unmanaged node's
+	if !m.externalFinalizer { // do not advise displacing the finalizer key of another unmanaged node
 		m.warnAboutFinalizerKey()
 	}
 	return m.cleanUp(ctx, Detached)

@@ -24,7 +24,7 @@ func (e Endpoint) dial() (*node.Client, error) {
 	return node.NewClient(node.ClientConfig{Addr: e.Address, Host: e.Host, Timeout: requestTimeout})
 }
 
-// observe collects the evidence for the node's role, except its keys.
+// observe collects the evidence on whether the old node is producing. It does not look at keys.
 func (p *Plan) observe(ctx context.Context, s *System) {
 	n, e := &p.Node, &p.evidence
 	e.accounts, e.edited = n.All("producer-name"), n.Edited
@@ -58,7 +58,7 @@ func (p *Plan) queryPaused(ctx context.Context) (paused answer, reason string) {
 	case n.Edited:
 		return unknown, "its config.ini was changed after it started, and it has no producer API"
 	}
-	return answerOf(p.evidence.startsPaused), "" // nothing can have changed the flag
+	return answerOf(p.evidence.startsPaused), "" // the flag cannot have changed since startup
 }
 
 // queryChain reads the schedules and the last block produced by the node's accounts, and returns the round duration.

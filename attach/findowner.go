@@ -72,8 +72,8 @@ func (s *System) isWrapper(pid int) bool {
 // relativePath matches a word of a command line that may be a relative path, with its leading space.
 var relativePath = regexp.MustCompile(`(^|\s)([\w.][\w.+@/-]*)`)
 
-// withAbsolutePaths resolves the relative paths in a command line against the current directory, as the operator
-// intends, because the command will run in the node's directory.
+// withAbsolutePaths makes the relative paths in a command line absolute. The operator means them relative to the
+// current directory, but the command will run in the node's directory.
 func withAbsolutePaths(line string) string {
 	previous := ""
 	return relativePath.ReplaceAllStringFunc(line, func(match string) string {

@@ -49,7 +49,6 @@ func (r *Record) writeGuard() error {
 	return durable.Write(r.Config, []byte(text))
 }
 
-// hasGuardFile reports whether config.ini is still the guard file.
 func (r *Record) hasGuardFile() (bool, error) {
 	if r.Config == "" {
 		return true, nil

@@ -99,7 +99,6 @@ func (localHost) reserve(dataDir string) (release func(), err error) {
 
 var errNoAPI = errors.New("the node has no such API")
 
-// query makes one call to a node.
 func query[T any](ctx context.Context, h host, e Endpoint, call func(nodeAPI, context.Context) (T, error)) (T, error) {
 	var none T
 	if e.Address == "" {

@@ -69,8 +69,8 @@ func (s *Steps) finishStop(j *job, grace time.Duration) {
 	}
 }
 
-// stopGracePeriod returns the time limit for finishStop. A script may use part of the gap between our windows.
-// systemctl and docker get more time, because killing them would not cancel the stop they requested.
+// stopGracePeriod returns the time limit for finishStop. A script gets a fraction of the gap between our windows.
+// systemctl and docker get longer, because killing them would not cancel the stop they requested.
 func (m *move) stopGracePeriod(script bool) time.Duration {
 	if !script {
 		return time.Minute

@@ -33,7 +33,6 @@ func (p *Plan) ownKeys() []string {
 	return slices.Concat(p.Settings.Public, p.Settings.keosdKeys)
 }
 
-// onChainKeys returns the on-chain keys of the node's accounts.
 func (p *Plan) onChainKeys() (keys []string) {
 	producers := slices.Clone(p.registered)
 	for _, e := range entries(p.evidence.schedules, p.evidence.accounts) {

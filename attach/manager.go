@@ -80,7 +80,7 @@ func (m *move) liveState(ctx context.Context) (State, error) {
 	return m.state(ctx)
 }
 
-// canStartManager reports whether the home still belongs to a member.
+// canStartManager reports whether the home still belongs to a cluster member.
 func (m *move) canStartManager() bool {
 	r := m.r
 	return r.hasHome() && !r.Others && r.Step != Kept && !r.isRetired() && (r.installed() || m.service != nil)
@@ -170,7 +170,6 @@ func (m *move) describeRunning() (string, error) {
 	return "", nil
 }
 
-// managedNodeRunning reports whether the manager's node is using the data.
 func (m *move) managedNodeRunning() (bool, error) {
 	all, err := m.host.Using(m.r.Data)
 	return slices.ContainsFunc(all, func(n running.Node) bool { return n.Managed }), err

@@ -14,7 +14,7 @@ import (
 const (
 	pollInterval = 100 * time.Millisecond
 	stateTimeout = 5 * time.Second  // for one response from the manager
-	startTimeout = 2 * time.Minute  // for the manager to answer, and for the cluster to agree
+	startTimeout = 2 * time.Minute  // for the manager to answer, or the cluster to commit a change
 	readyTimeout = 15 * time.Minute // for a node to be ready
 	exitTimeout  = 15 * time.Minute // for a node to exit after its stop command; extended while it is busy
 )
@@ -28,15 +28,15 @@ type move struct {
 	round   Round
 	service map[string]string // the unit's drop-in and tmpfiles configuration, if not yet installed
 
-	oldSigns          bool // the old node signs when it runs, so the move affects production
-	yielded           bool // the cluster has confirmed a yield, with no sign of a takeover since
+	oldSigns          bool // the old node is a producer, so the move affects production
+	yielded           bool // the cluster confirmed that it gave up the lease; no holder was seen since
 	oldWorking        bool // the old node was confirmed working and has not been stopped since
 	switchBegun       bool // the switch has begun, so aborting may leave neither side signing
 	mustYieldNow      bool // the cluster must give up its lease without waiting for a gap between windows
 	noStrays          bool // the start command has never run, so skip Record.isStray
 	startChecked      bool // the old node's start command has passed checkOneTimeOptions
 	earlyTakeover     bool // the cluster may take over while the old node writes its state
-	externalFinalizer bool // the last reported State.VotesOutside
+	externalFinalizer bool // no member has our on-chain finalizer key (State.VotesOutside)
 	starts            int  // number of times this run has started the manager
 	restarts          int  // how many of those starts replaced a manager that had exited
 	start             *job // the old node's start command, if launched by this run
@@ -50,8 +50,8 @@ func (s *Steps) since(t time.Time) time.Duration { return s.Now().Sub(t) }
 
 func (s *Steps) slot() chain.Slot { return chain.SlotAt(s.Now().UnixMilli()) }
 
-// recordStep records a step. It ignores write failures once the switch has begun, because a full disk must not prevent
-// a rollback.
+// recordStep saves a step in the Record. It ignores write failures once the switch has begun, because a full disk must
+// not prevent a rollback.
 func (m *move) recordStep(step Step) error {
 	before := m.r.Step
 	err := m.r.write(step)
@@ -66,7 +66,6 @@ func (m *move) recordStep(step Step) error {
 	return nil
 }
 
-// state queries the manager.
 func (m *move) state(ctx context.Context) (State, error) {
 	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
 	defer cancel()

@@ -71,7 +71,7 @@ func overlap(a, b []string) bool {
 	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
 }
 
-// oldNodeUntouched reports whether attach has not stopped the old node and it is still running.
+// oldNodeUntouched reports whether the old node is still running and attach has not begun to stop it.
 func (m *move) oldNodeUntouched() bool {
 	if m.r.Step != Preparing {
 		return false
@@ -162,7 +162,7 @@ type keyMatch struct {
 	scheduled   bool     // one of the accounts is in a schedule
 	matches     bool     // at least one key is in a schedule
 	complete    bool     // the keys are certain to meet every threshold
-	missingKeys []string // the keys of an authority that the node cannot sign for at all
+	missingKeys []string // a scheduled authority's keys, if the node has none of them
 }
 
 func compareKeys(s node.Schedules, accounts, keys []string) keyMatch {

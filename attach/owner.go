@@ -50,7 +50,6 @@ type container struct {
 	}
 }
 
-// inspect queries the engine for a node's container.
 func (s *System) inspect(ctx context.Context, n *running.Node) (*container, error) {
 	out, err := s.Run(ctx, n.Engine, "inspect", "--type", "container", n.Container)
 	if err != nil {

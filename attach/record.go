@@ -25,7 +25,7 @@ type Step string
 // The steps of attach, then those of detach.
 const (
 	Preparing Step = "preparing" // setting up the home, the service and the raft vote; the old node still runs
-	Stopping  Step = "stopping"  // the old node is being stopped; the cluster grants no lease
+	Stopping  Step = "stopping"  // the old node is being stopped; no lease is granted while it can sign
 	Taking    Step = "taking"    // the old node has exited, and the cluster may have taken over
 	Attached  Step = "attached"
 	Yielding  Step = "yielding"  // the cluster is yielding production

@@ -8,7 +8,7 @@ import (
 	"roundtable/fsm"
 )
 
-// The reserve is one slot [L12]. Until every member can learn of an extension directly from the leader's response
+// The reserve is normally one slot [L12]. Until every member learns of extensions directly from the leader's response
 // (lease_answer.go), the holder must also ride out stalls of its own disk. Its reserve is then the second longest delay
 // of the last 24 hours, since the longest may be a fluke.
 

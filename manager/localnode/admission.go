@@ -16,7 +16,7 @@ import (
 
 const (
 	admissionInterval = 5 * time.Second
-	// maxAdmissionFailures is how many consecutive reads must fail before the last digest is discarded.
+	// maxAdmissionFailures is how many consecutive reads must fail before the digest is reported as unreadable.
 	maxAdmissionFailures = 6
 )
 
