@@ -17,7 +17,7 @@ import (
 
 const (
 	burstPeriod         = 10 * time.Minute
-	burstSlots          = 24               // critical if exceeded within burstPeriod; a failover costs fewer slots
+	burstSlots          = 24               // more misses within burstPeriod are critical; a failover costs fewer
 	missedWarningPeriod = 15 * time.Minute // after the last missed slot, the alert is a warning for this long
 
 	refusalOutOfRange = "out_of_range" // the gate's reason for refusing a slot beyond its lease
@@ -140,8 +140,8 @@ func (s *Snapshot) refusalDuring(start int64) *wire.GateRefusal {
 	return r
 }
 
-// explainMisses describes the incident that cost the most slots in the windows whose start times are between first and
-// last, or returns "". A gate refusal in the last window takes precedence over a routine holder change. cause is short
+// explainMisses describes the incident that cost the most slots in the windows that start between first and last, or
+// returns "". A gate refusal in the last window takes precedence over a routine holder change. cause is short
 // enough for a headline.
 func (s *Snapshot) explainMisses(history []*incident, missed int, first, last int64) (cause, detail string) {
 	worst := &incident{routine: true}

@@ -115,7 +115,6 @@ func (s *Snapshot) acceptedDowntime() bool {
 	return slices.ContainsFunc(s.State.RunningOperations(), s.State.MayInterrupt) && s.plannedOutage(s.State.OnlyNode())
 }
 
-// checkRelay reports a live relay that is not serving.
 func (s *Snapshot) checkRelay(alerts *Alerts, m wire.Member, planned bool) {
 	if p := s.Peers[m.ID]; !p.Serves() || !s.onOurChain(p.Report) {
 		s.suggestRepair(m.ID, alerts.Add(wire.AlertMemberUnfit, "relay %s does not serve", m.ID).

@@ -88,7 +88,6 @@ func (s *Snapshot) entryVersion(id string) uint32 {
 	return max(m.EntryVersion, r.EntryVersion)
 }
 
-// checkUpgrade reports an upgrade of Roundtable that is not finalized.
 func (s *Snapshot) checkUpgrade(alerts *Alerts) {
 	if s.finalized() {
 		return

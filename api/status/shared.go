@@ -9,7 +9,7 @@ import (
 )
 
 // Shared marks an alert to be gossiped, so that it appears in the other members' status and notifications. Use it for
-// local problems that they cannot observe.
+// local problems that the others cannot observe.
 func (d *Draft) Shared() *Draft {
 	d.shared = true
 	return d
@@ -30,7 +30,7 @@ func forGossip(a wire.Alert, start int64) health.Alert {
 }
 
 // addSharedAlerts adds the other members' shared alerts. A hint is a command to run, and gossip is not authenticated,
-// so hints are taken from the local alert types instead.
+// so hints come from the local alert types, not from gossip.
 func (s *Snapshot) addSharedAlerts(alerts *Alerts) {
 	for _, id := range s.knownMembers() { // after a restart, State.Members may be empty if there is no leader
 		for _, a := range s.Peers[id].Alerts {

@@ -47,7 +47,7 @@ func (s *Snapshot) signingReport(id string) health.Signing {
 	return health.Signing{}
 }
 
-// reportedKeys merges the members' keys, with those the chain requires first. A key is required if any member says so.
+// reportedKeys merges the members' keys, listing first those that any member reports as required by the chain.
 func (s *Snapshot) reportedKeys() (keys []health.SigningKey) {
 	for _, id := range s.signers() {
 		for _, k := range s.signingReport(id).Keys {
@@ -58,7 +58,7 @@ func (s *Snapshot) reportedKeys() (keys []health.SigningKey) {
 			keys[i].Public, keys[i].Wanted = cmp.Or(keys[i].Public, k.Public), keys[i].Wanted|k.Wanted
 		}
 	}
-	slices.SortStableFunc(keys, func(a, b health.SigningKey) int { // by the lowest set bit; 0 wraps around to the end
+	slices.SortStableFunc(keys, func(a, b health.SigningKey) int { // by Wanted's lowest set bit; 0 sorts last
 		return cmp.Compare(a.Wanted&-a.Wanted-1, b.Wanted&-b.Wanted-1)
 	})
 	for i, k := range keys {

@@ -41,7 +41,7 @@ type Snapshot struct {
 
 	// MinSlots returns the shortest lease that outlasts an election at the given heartbeat timeout.
 	MinSlots func(heartbeat time.Duration) int
-	// OperationReason returns what blocks a running operation, or "".
+	// OperationReason returns why a running operation is blocked, or "".
 	OperationReason func(id uint64) string
 	// Owner returns the producer of a recent slot according to the local node.
 	Owner func(chain.Slot) (producer string, known bool)

@@ -35,7 +35,7 @@ func Timeline(state *fsm.State, now int64) []wire.TimelineEntry {
 
 type timeline struct {
 	state         *fsm.State
-	inMaintenance map[string]bool // by member or whole cluster, as of the last event passed to plannedChange
+	inMaintenance map[string]bool // keyed by member or wholeCluster; updated by plannedChange
 	entries       []wire.TimelineEntry
 }
 
@@ -61,7 +61,7 @@ func (t *timeline) addIncident(i *incident) {
 	t.add(i.Event, entry)
 }
 
-// plannedChange describes an event, or returns "" if the timeline omits it. It must see all events, oldest first.
+// plannedChange describes an event, or returns "" if the timeline omits it. Call it on all events, oldest first.
 func (t *timeline) plannedChange(e fsm.Event) string {
 	const wholeCluster = "the whole cluster"
 	switch e.Kind {
