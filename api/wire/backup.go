@@ -44,7 +44,7 @@ type BackupStanding struct {
 	AgeSeconds float64  `json:"age_seconds"`         // its age; -1 if there is none
 	Verified   string   `json:"verified,omitempty"`  // when a good backup was last verified
 	Good       int      `json:"good"`                // number of good backups
-	Stored     int64    `json:"stored"`              // repository bytes used by this kind
+	Stored     int64    `json:"stored"`              // bytes that these backups use in the repository
 	Running    []string `json:"running,omitempty"`   // ids
 	Damaged    []string `json:"damaged,omitempty"`   // ids
 	Failed     string   `json:"failed,omitempty"`    // id of a backup that failed after Last
@@ -67,7 +67,7 @@ type BackupSet struct {
 // BackupRequest is the body of POST /cluster/backup. It documents the fields shared by the request types below.
 type BackupRequest struct {
 	Kind       string `json:"kind"`                 // data, snapshot
-	Member     string `json:"member,omitempty"`     // default: the one that production needs least
+	Member     string `json:"member,omitempty"`     // default: the member least needed for production
 	Repository string `json:"repository,omitempty"` // default: backup.repository in config.toml
 	Keep       string `json:"keep,omitempty"`       // default: only the repository's retention applies
 	Limit      string `json:"limit,omitempty"`      // time limit per step; default: as configured
@@ -91,7 +91,7 @@ type RestoreRequest struct {
 // SnapshotRestoreRequest is the body of POST /cluster/members/:id/restore. See RestoreRequest for the shared fields.
 type SnapshotRestoreRequest struct {
 	Snapshot string `json:"snapshot"`         // a URL, or an absolute path on the member's host
-	SHA256   string `json:"sha256,omitempty"` // of the file before it is unpacked
+	SHA256   string `json:"sha256,omitempty"` // checksum of the file before unpacking
 	Limit    string `json:"limit,omitempty"`
 	Queue    string `json:"queue,omitempty"`
 

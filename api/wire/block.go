@@ -4,7 +4,7 @@ import "roundtable/chain"
 
 // BlockLookup is the response of GET /cluster/blocks.
 type BlockLookup struct {
-	Block  ChainBlock `json:"block,omitzero"` // the requested block, or the last one no later than At
+	Block  ChainBlock `json:"block,omitzero"` // the requested block, or the last block up to the time At
 	At     string     `json:"at,omitempty"`   // the requested time
 	Gap    *BlockGap  `json:"gap,omitempty"`  // set if that time's slot has no block
 	Member string     `json:"member"`         // the member whose node was queried

@@ -21,12 +21,12 @@ type Overview struct {
 
 	Handoffs []Plan `json:"planned_handoffs,omitempty"` // soonest first
 
-	HostLosses []HostLoss `json:"host_losses,omitempty"` // by member; omitted if this member cannot determine them
+	HostLosses []HostLoss `json:"host_losses,omitempty"` // one per member; omitted if unknown to this member
 
 	NoProducer bool     `json:"no_producer,omitempty"` // if true, Lease and Round are empty
 	Serving    []string `json:"serving,omitempty"`     // the relays that are synced and in service
 
-	Backups []BackupStanding `json:"backups"` // by repository and kind
+	Backups []BackupStanding `json:"backups"` // one per repository and kind
 
 	Signing *Signing `json:"signing,omitempty"` // omitted by older managers
 
@@ -70,11 +70,11 @@ type ClusterConfig struct {
 	Cluster     string   `json:"cluster"`
 	ChainID     string   `json:"chain_id"`
 	Producers   []string `json:"producers"`
-	Slots       uint64   `json:"slots"`       // the maximum reserve, or the length of a fixed lease
+	Slots       uint64   `json:"slots"`       // the maximum Reserve, or the length of a fixed lease
 	FixedLease  bool     `json:"fixed_lease"` // the lease always extends Slots slots ahead
 	Maintenance bool     `json:"maintenance"`
 	Overlay     string   `json:"overlay"`   // config.ini lines for every node, with private keys masked
-	Pending     bool     `json:"pending"`   // the overlay has not reached all nodes yet
+	Pending     bool     `json:"pending"`   // Overlay is not yet rolled out to all nodes
 	Waiting     []string `json:"waiting"`   // members whose node needs a rollout
 	TakeOver    bool     `json:"take_over"` // after a rollout, the member restarted last takes over production
 
@@ -86,7 +86,7 @@ type Rollout struct {
 	State     string `json:"state"`               // applied, due, running, blocked or failed
 	Reason    string `json:"reason,omitempty"`    // omitted if applied or running
 	Operation string `json:"operation,omitempty"` // the running or failed rollout
-	Revision  uint64 `json:"revision"`            // of the overlay; increases with each change
+	Revision  uint64 `json:"revision"`            // of ClusterConfig.Overlay; increases with each change
 
 	Discarded         string `json:"discarded,omitempty"`          // the rollout whose failure reverted the overlay
 	DiscardedRevision uint64 `json:"discarded_revision,omitempty"` // of the overlay that failed
@@ -107,7 +107,7 @@ type ConfigPatch struct {
 type ConfigSet struct {
 	Index   uint64        `json:"index"`
 	Config  ClusterConfig `json:"config"`
-	Warning string        `json:"warning,omitempty"` // names the list entries that a new overlay removes
+	Warning string        `json:"warning,omitempty"` // names the list-option values that the new overlay removes
 }
 
 // MaintenanceRequest is the body of POST /cluster/maintenance.

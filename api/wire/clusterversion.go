@@ -16,7 +16,7 @@ type ClusterVersion struct {
 type MemberProgram struct {
 	ID           string `json:"id"`
 	Version      string `json:"version"`                 // of Roundtable, as last recorded
-	EntryVersion uint32 `json:"entry_version,omitempty"` // the highest supported; omitted if unknown
+	EntryVersion uint32 `json:"entry_version,omitempty"` // highest supported entry version; omitted if unknown
 	Obstacle     string `json:"obstacle,omitempty"`      // why this member prevents finalization
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Cursor is a position in the history, and the id of a history event in the stream.
+// Cursor is a position in the cluster's history. It is also the id of a streamed history event.
 type Cursor struct {
 	Index uint64 // of the log entry
 	Line  int    // 1-based position among that entry's events

@@ -3,7 +3,7 @@ package wire
 // Error describes a failed request.
 type Error struct {
 	Status    int    `json:"-"`    // the HTTP status
-	Code      string `json:"code"` // stable: a Code constant, an fsm.Refusal's rule, or "operation." and an outcome
+	Code      string `json:"code"` // stable: a Code constant, an fsm.Refusal's Rule, or "operation.<outcome>"
 	Message   string `json:"message"`
 	Hint      string `json:"hint,omitempty"`
 	Operation string `json:"-"` // id of the operation that failed, if any; sent in ErrorBody

@@ -6,7 +6,7 @@ type HostLoss struct {
 	Risks  []Risk `json:"risks"`
 }
 
-// Risk is one capability that would be lost.
+// Risk is one capability that would be lost with the host.
 type Risk struct {
 	Need string `json:"need"` // majority, standby, chain, finalizer, ca, jobs, backups, notify or settings
 	// Severity is Warning if production or a configured failover would stop, or if the remaining members' settings

@@ -8,8 +8,8 @@ import (
 
 // JobList is the response to GET /cluster/jobs.
 type JobList struct {
-	Jobs    []Job            `json:"jobs"`    // by name
-	Refused []RefusedJobFile `json:"refused"` // by member
+	Jobs    []Job            `json:"jobs"`    // sorted by name
+	Refused []RefusedJobFile `json:"refused"` // sorted by member
 }
 
 // RefusedJobFile is a file in a member's jobs.d that cannot be used.
@@ -23,8 +23,8 @@ type RefusedJobFile struct {
 const (
 	JobRunning  = "running"  // an attempt is running
 	JobWaiting  = "waiting"  // a run is due, queued or has begun, but no attempt is running
-	JobIdle     = "idle"     // until its next run
-	JobFinished = "finished" // its block range is done, or its AtBlock has passed
+	JobIdle     = "idle"     // its next run is not due yet
+	JobFinished = "finished" // its range is done, or JobDefinition.AtBlock has passed
 	JobDisabled = "disabled"
 	JobOrphaned = "orphaned" // no member has its file any more
 )
@@ -153,7 +153,7 @@ type JobFiring struct {
 	Later       bool            `json:"later,omitempty"`       // every attempt so far has asked to be retried later
 	Transaction string          `json:"transaction,omitempty"` // id of the signed transaction, until it is irreversible
 	Expires     string          `json:"expires,omitempty"`     // when that transaction expires
-	Doubt       string          `json:"doubt,omitempty"`       // why an operator must declare the outcome (SettleRequest)
+	Doubt       string          `json:"doubt,omitempty"`       // why the outcome is unknown and needs a SettleRequest
 	Span        JobSpan         `json:"span,omitzero"`         // where to look for its action, if its outcome is unknown
 }
 
@@ -168,7 +168,7 @@ type JobSpan struct {
 // DroppedFirings are one or more runs that never started, because the queue was full or the job had to wait.
 type DroppedFirings struct {
 	Due   string `json:"due"`             // when the first was due
-	Block uint32 `json:"block,omitempty"` // the block it was due at, or the followed job's JobResult.Block
+	Block uint32 `json:"block,omitempty"` // block it was due at, or JobResult.Block of the job it follows
 	Count uint64 `json:"count"`
 }
 
@@ -234,7 +234,7 @@ type RedoRequest struct {
 type JobRun struct {
 	Job     string     `json:"job"`
 	Request uint64     `json:"request"`          // identifies the run: see JobResult.Request
-	Result  *JobResult `json:"result,omitempty"` // even if it failed; omitted if it is not known to have finished
+	Result  *JobResult `json:"result,omitempty"` // set once the run is known to have finished, even if it failed
 }
 
 // JobItem is an element of GET /cluster/jobs/:id/items.
@@ -261,6 +261,6 @@ type JobLog struct {
 
 // Values of Error.Code for jobs, besides the rules of package fsm.
 const (
-	CodeJobCheck     = "job.check"     // the key, its permission or the data is wrong
-	CodeJobUnchecked = "job.unchecked" // this member cannot verify them, or has no head block
+	CodeJobCheck     = "job.check"     // an action's key, permission or data is wrong
+	CodeJobUnchecked = "job.unchecked" // this member cannot verify the action, or has no head block
 )

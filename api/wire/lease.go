@@ -12,7 +12,7 @@ type Lease struct {
 	LastAt     string      `json:"last_at"`
 	Released   bool        `json:"released"`
 	Slot       chain.Slot  `json:"slot"`               // the current slot, by the responding member's clock
-	SlotsLeft  int64       `json:"slots_left"`         // after Slot; negative if expired, 0 if an extension is just late
+	SlotsLeft  int64       `json:"slots_left"`         // after Slot; negative if expired, 0 if an extension is only late
 	Reason     string      `json:"reason"`             // why this member holds the lease, or why none does
 	Reserve    *Reserve    `json:"reserve,omitempty"`  // omitted by older managers
 	Outdated   bool        `json:"outdated,omitempty"` // the responding member is cut off; another one may be signing
@@ -28,13 +28,14 @@ type Lease struct {
 type OtherNode struct {
 	// Seen is set if that node signed in the last round or voted in the last few seconds, or a slot was signed twice.
 	Seen     bool   `json:"seen"`
-	Blind    bool   `json:"blind,omitempty"`     // no member's node could have seen it: none is up and in sync
+	Blind    bool   `json:"blind,omitempty"`     // no member's node is up and in sync, so none can detect it
 	Block    uint32 `json:"block,omitempty"`     // our newest block of the last round that this cluster did not sign
 	SignedAt string `json:"signed_at,omitempty"` // the time of that block
 	VotedAt  string `json:"voted_at,omitempty"`  // the last vote of our active finalizer key, if no member has that key
 }
 
-// Reserve is how early the holder extends its lease, in addition to one slot. For a fixed lease, it is the length.
+// Reserve is the safety margin by which the holder extends its lease earlier than one slot ahead. For a fixed lease, it
+// is the lease's length.
 type Reserve struct {
 	Fixed   bool   `json:"fixed"`
 	Ms      *int64 `json:"ms,omitempty"` // nil if unknown
@@ -48,7 +49,7 @@ type Reserve struct {
 const (
 	ReserveConstant    = "constant"     // one slot, plus the amount by which ClusterConfig.Slots exceeds 4
 	ReserveCommit      = "commit"       // lease extensions are slow to commit
-	ReservePause       = "pause"        // pauses of the holder's manager
+	ReservePause       = "pause"        // the holder's manager has had pauses
 	ReserveAlone       = "alone"        // no other member could take over
 	ReserveSwitch      = "switch"       // fixed, because ClusterConfig.FixedLease is set
 	ReserveOlderMember = "older_member" // fixed, until every member is upgraded and the upgrade is finalized
@@ -96,7 +97,7 @@ type YieldedTo struct {
 	Index  uint64     `json:"index"`
 	From   chain.Slot `json:"from"` // the first slot that the external node may sign
 	FromAt string     `json:"from_at"`
-	NextAt string     `json:"next_at"` // our first slot from then on; empty if the schedule is unknown
+	NextAt string     `json:"next_at"` // time of our next slot, from From on; empty if the schedule is unknown
 }
 
 // Yielded records that production was handed to a node outside the cluster.

@@ -9,8 +9,8 @@ const (
 // LogPage is the response to GET /cluster/members/:id/logs.
 type LogPage struct {
 	Lines  []LogLine `json:"lines"`  // oldest first
-	Next   int64     `json:"next"`   // the parameter "after" for the next page
-	Newest int64     `json:"newest"` // there are more pages until Next reaches this value
+	Next   int64     `json:"next"`   // pass as "after" to get the next page
+	Newest int64     `json:"newest"` // more pages follow until Next reaches this value
 	Gap    bool      `json:"gap"`    // some lines that follow "after" have already been discarded
 }
 

@@ -116,7 +116,7 @@ type Invited struct {
 	ID      string `json:"id"`
 	Join    string `json:"join"` // secret until it is used
 	Expires string `json:"expires"`
-	Confirm string `json:"confirm,omitempty"` // if needed, a command to run on another member to make this one a voter
+	Confirm string `json:"confirm,omitempty"` // if needed, a command for another member's host; makes the invitee a voter
 }
 
 // JoinRequest is the body of POST /cluster/join.
@@ -125,7 +125,7 @@ type JoinRequest struct {
 	Invite string `json:"invite"` // secret
 	CSR    string `json:"csr"`    // PEM
 
-	NoProducer bool `json:"no_producer,omitempty"` // the host is public-facing, so a cluster that signs refuses it
+	NoProducer bool `json:"no_producer,omitempty"` // the host is public-facing; a producing cluster refuses it
 }
 
 // Joined is the response to POST /cluster/join: everything needed to create the new member's home.

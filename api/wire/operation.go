@@ -28,7 +28,7 @@ type Operation struct {
 	Members  []string  `json:"members,omitempty"`
 	Limit    string    `json:"limit,omitempty"` // time limit per member, or per step of a backup operation
 	TakeOver bool      `json:"take_over,omitempty"`
-	Tag      string    `json:"tag,omitempty"` // this and the following are for upgrades only
+	Tag      string    `json:"tag,omitempty"` // Tag to Snapshot: upgrades only
 	SHA256   string    `json:"sha256,omitempty"`
 	AtBlock  uint32    `json:"at_block,omitempty"`
 	Feature  string    `json:"feature,omitempty"`
@@ -54,7 +54,7 @@ type Operation struct {
 	Done      []string `json:"done,omitempty"`      // finished members, in order
 	Undone    []string `json:"undone,omitempty"`    // members that were rolled back
 	Fault     string   `json:"fault,omitempty"`     // why it will not proceed to the next member
-	Canceling bool     `json:"canceling,omitempty"` // it will stop after the current member, or once its node is up
+	Canceling bool     `json:"canceling,omitempty"` // it will end after the current member, or once the node is back up
 	WayBack   string   `json:"way_back,omitempty"`  // failed upgrade: command to roll back the upgraded nodes
 }
 

@@ -17,7 +17,7 @@ type Plan struct {
 	Cron       string `json:"cron,omitempty"` // five fields, UTC
 	Blocks     uint32 `json:"blocks,omitempty"`
 	Jitter     string `json:"jitter,omitempty"`
-	Blackout   string `json:"blackout,omitempty"` // time to avoid around our windows, if the schedule allows
+	Blackout   string `json:"blackout,omitempty"` // never start this close to our windows, if the schedule allows
 	Missed     string `json:"missed"`             // catch up, skip
 	Late       string `json:"late,omitempty"`     // how late a run may start; default: until the next is due
 	Tries      int    `json:"tries"`              // retries after a failure
@@ -33,7 +33,7 @@ type Plan struct {
 	Count     uint64      `json:"count"`         // number of runs
 	Skipped   uint64      `json:"skipped"`
 	Why       string      `json:"why,omitempty"`   // why the last run was skipped
-	Waits     string      `json:"waits,omitempty"` // why a due run has not started, or when it is retried
+	Waits     string      `json:"waits,omitempty"` // why a due run has not started, or when it will be retried
 	Actor     string      `json:"actor,omitempty"`
 
 	To   string `json:"to,omitempty"`   // handoff; default: the best standby at that time

@@ -48,8 +48,7 @@ type Reader struct {
 	StartBlock uint32 `json:"start_block,omitempty"` // as configured
 	StopBlock  uint32 `json:"stop_block,omitempty"`  // as configured
 
-	// LastBundled is the last block of the newest written bundle, and LastUploaded is the last block of the newest
-	// uploaded bundle.
+	// LastBundled and LastUploaded are the last blocks of the newest written and the newest uploaded bundle.
 	LastBundled  uint32 `json:"last_bundled"`
 	LastUploaded uint32 `json:"last_uploaded"`
 
@@ -72,11 +71,11 @@ type Reader struct {
 	Counters    ReaderCounters `json:"counters"`
 }
 
-// ReaderSpool describes the files that are waiting to be uploaded.
+// ReaderSpool describes the files waiting to be uploaded.
 type ReaderSpool struct {
 	Files      int     `json:"files"`
 	Bytes      int64   `json:"bytes"`
-	AgeSeconds float64 `json:"age_seconds"` // of the oldest
+	AgeSeconds float64 `json:"age_seconds"` // age of the oldest file
 }
 
 // BlockRange is a range of blocks that includes both ends.
@@ -88,11 +87,11 @@ type BlockRange struct {
 // ReaderCounters holds totals since the reader's process started.
 type ReaderCounters struct {
 	Lines          uint64 `json:"lines"`
-	Bytes          uint64 `json:"bytes"`  // of those lines
+	Bytes          uint64 `json:"bytes"`  // total size of Lines
 	Blocks         uint64 `json:"blocks"` // blocks decoded, including repeats and blocks on abandoned forks
 	Uploads        uint64 `json:"uploads"`
 	UploadFailures uint64 `json:"upload_failures"`
-	Streams        uint64 `json:"streams"`         // opened
+	Streams        uint64 `json:"streams"`         // streams opened
 	StreamsRefused uint64 `json:"streams_refused"` // refused because of a limit
 	SentBlocks     uint64 `json:"sent_blocks"`
 	SentBytes      uint64 `json:"sent_bytes"`
@@ -108,7 +107,7 @@ type ReaderSummary struct {
 	Head         uint32  `json:"head"`
 	Final        uint32  `json:"final"`
 	LastUploaded uint32  `json:"last_uploaded"`
-	SpoolSeconds float64 `json:"spool_seconds"`  // age of the oldest file that is waiting to be uploaded
+	SpoolSeconds float64 `json:"spool_seconds"`  // age of the oldest file waiting to be uploaded
 	Conflicts    int     `json:"conflicts"`      // files in the store that are damaged, or not ours
 	Missing      uint32  `json:"missing_blocks"` // total over all gaps
 	Streams      int     `json:"streams"`

@@ -19,7 +19,7 @@ type Round struct {
 	Missed        int             `json:"missed"`
 
 	Now     *Turn   `json:"now,omitempty"`     // the current window; nil if the schedule is unknown
-	Next    *Turn   `json:"next,omitempty"`    // our next window to begin; nil if we are not scheduled
+	Next    *Turn   `json:"next,omitempty"`    // our next window; nil if we are not scheduled
 	Current *Window `json:"current,omitempty"` // our window in progress
 	Day     Total   `json:"last_24h"`
 	Week    Total   `json:"last_7d"`
@@ -79,6 +79,6 @@ type Window struct {
 	Slots    string     `json:"slots,omitempty"` // one character per slot: s signed, m missed, . unknown or in the future
 
 	Provisional bool   `json:"provisional,omitempty"` // will be recounted once irreversible
-	CountedBy   string `json:"counted_by,omitempty"`  // the responding member, if the result is not stored yet
+	CountedBy   string `json:"counted_by,omitempty"`  // the responding member, if its count is not committed yet
 	Unconfirmed bool   `json:"unconfirmed,omitempty"` // see Round.UnconfirmedSince
 }

@@ -6,7 +6,7 @@ import "encoding/json"
 type RemoteWorker struct {
 	Name    string   `json:"name"`
 	Can     []string `json:"can"`
-	Actor   string   `json:"actor"`   // its token
+	Actor   string   `json:"actor"`   // the token it uses
 	Via     string   `json:"via"`     // the member that it contacted
 	Seen    string   `json:"seen"`    // last contact; updated about once a minute while it polls for work
 	Working []string `json:"working"` // the jobs of its running attempts
