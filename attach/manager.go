@@ -80,7 +80,7 @@ func (m *move) liveState(ctx context.Context) (State, error) {
 	return m.state(ctx)
 }
 
-// canStartManager reports whether the home still belongs to a cluster member.
+// canStartManager reports whether the home still belongs to a member.
 func (m *move) canStartManager() bool {
 	r := m.r
 	return r.hasHome() && !r.Others && r.Step != Kept && !r.isRetired() && (r.installed() || m.service != nil)
