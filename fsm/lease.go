@@ -6,8 +6,8 @@ import (
 	"roundtable/chain"
 )
 
-// MaxLease bounds, in slots, the size of a grant or an extension. The leader also clamps a lease's last slot to this
-// distance from slot(now) [L6].
+// MaxLease bounds, in slots, the size of a grant or an extension. The leader also clamps a lease's last slot to at
+// most this many slots after the current one [L6].
 const MaxLease = 16
 
 // maxSlot (17,000 years of chain time) keeps slot arithmetic from overflowing. Otherwise a transfer at the largest
@@ -26,14 +26,14 @@ type Lease struct {
 	Incarnation string     `json:"incarnation"` // of the holder, 32 hex digits
 	First       chain.Slot `json:"first"`
 	Last        chain.Slot `json:"last"`
-	Released    bool       `json:"released"` // final for this epoch; Last is then the last slot that was signed
+	Released    bool       `json:"released"` // the epoch has ended for good; Last is then the last signed slot
 }
 
 // Open reports whether the state allows the holder to sign.
 func (l Lease) Open() bool { return l.Epoch > 0 && !l.Released }
 
-// Grant creates a new lease. Accepted iff the epoch is the current one plus 1, the holder is allowed to produce, the
-// incarnation is the one in its record, First > current Last, First <= Last and Last-First < MaxLease. Only the leader
+// Grant creates a new lease. Accepted iff the epoch is the current one plus 1, the holder may produce, the
+// incarnation matches its Member record, First > current Last, First <= Last and Last-First < MaxLease. Only the leader
 // proposes it.
 type Grant struct {
 	Epoch       uint64     `json:"epoch"`
@@ -43,7 +43,7 @@ type Grant struct {
 	Last        chain.Slot `json:"last"`
 	Reason      string     `json:"reason,omitempty"` // why this member was chosen, for the history
 	Details     Details    `json:"details,omitzero"` // for a failover or takeover: Cause, Lost, Reason. Since version 6
-	// Rollback discards the irreversible block in State.Final, since an operator chose a node without it.
+	// Rollback discards the irreversible block in State.Final, because an operator chose a node that lacks that block.
 	// Since version 7.
 	Rollback bool `json:"rollback,omitempty"`
 }
@@ -80,7 +80,7 @@ type Transfer struct {
 	To            string      `json:"to"`
 	ToIncarnation string      `json:"to_incarnation"`
 	Last          chain.Slot  `json:"last"`
-	Operation     uint64      `json:"operation,omitempty"` // the handoff, which the same commit advances
+	Operation     uint64      `json:"operation,omitempty"` // the handoff's id; this entry also advances it
 	Deadline      int64       `json:"deadline,omitempty"`  // of the operation's next step, Unix ms
 }
 
@@ -233,7 +233,6 @@ func (s *State) release(epoch uint64, incarnation string, signed chain.Slot, blo
 	return nil
 }
 
-// grant replaces the lease and keeps the old one's range in Past.
 func (s *State) grant(l Lease, after chain.Block) {
 	if s.Lease.Epoch > 0 {
 		s.Past = appendBounded(s.Past, s.Lease, maxPast)

@@ -2,8 +2,8 @@ package fsm
 
 import "roundtable/chain"
 
-// EndMaintenance ends a member's or the cluster's maintenance when it expires. Until must match the state, because an
-// operator may have extended the maintenance, and several members may believe that they are the leader. Requires entry
+// EndMaintenance ends a member's or the cluster's maintenance when it expires. Until must match the stored end time,
+// because an operator may have extended it, and several members may believe that they are the leader. Requires entry
 // version 5.
 type EndMaintenance struct {
 	Member string `json:"member,omitempty"`

@@ -12,12 +12,12 @@ type Member struct {
 	P2P         string `json:"p2p,omitempty"`               // node's host:port, to tell members from other peers [L7]
 	Priority    int    `json:"priority,omitempty"`          // higher is preferred as holder
 	NoFailover  bool   `json:"nofailover,omitempty"`        // never chosen automatically; a planned handoff may name it
-	Witness     bool   `json:"witness,omitempty"`           // only votes; check it with HasNode or MaySign
+	Witness     bool   `json:"witness,omitempty"`           // only votes; prefer calling HasNode or MaySign
 	Maintenance bool   `json:"maintenance,omitempty"`       // not a candidate while set
-	Until       int64  `json:"maintenance_until,omitempty"` // Unix ms: when it ends; 0: never. Since version 5
+	Until       int64  `json:"maintenance_until,omitempty"` // maintenance end, Unix ms; 0: never. Since version 5
 	// Paused means an operator moved production away; the member is not a candidate until resumed. Since version 5.
 	Paused       bool     `json:"paused,omitempty"`
-	EntryVersion uint32   `json:"entry_version"`            // highest supported, capped at State.VersionInUse
+	EntryVersion uint32   `json:"entry_version"`            // highest it supports, capped at State.VersionInUse
 	Version      string   `json:"version,omitempty"`        // of the roundtable binary
 	Node         string   `json:"node,omitempty"`           // version of its nodeos
 	Fence        string   `json:"fence,omitempty"`          // "gate" or "pause": how its node is fenced
@@ -128,7 +128,7 @@ func (c PutMember) apply(s *State, e Entry) error {
 		return ErrConfig.with("%q cannot be a member: relays and producers never share a cluster", m.ID).
 			withHint(fmt.Sprintf("set cluster.no_producer = %t in its config.toml", s.Cluster.NoProducer))
 	}
-	if version := max(m.EntryVersion, 1); version < s.Level { // it cannot read the log, and its record would keep the others from using that version
+	if version := max(m.EntryVersion, 1); version < s.Level { // it cannot read the log, and would hold others back
 		return ErrTooOld.with("%q supports entry version %d, but the log has version %d", m.ID, version, s.Level)
 	}
 	for _, id := range s.MemberIDs() { // sorted, because the refusal names the first conflict and may be stored
@@ -225,7 +225,7 @@ func (c RemoveMember) apply(s *State, e Entry) error {
 	if known && !s.hasOtherVoter(c.ID) {
 		return ErrLastVoter.with("%q", c.ID)
 	}
-	// Only bans are checked: version 1 lacked this check, and must reach the same result for entries without a ban.
+	// Check only entries with a ban: version 1 binaries lack this check, and all replicas must agree on other entries.
 	if o, ok := s.HandoffOf(c.ID); ok && c.Ban {
 		return ErrBusy.with("%s %d from %q to %q involves this member", o.Kind, o.ID, o.Handoff.From, o.Handoff.To)
 	}

@@ -16,7 +16,7 @@ type Operation struct {
 	Handoff  *Handoff `json:"handoff,omitempty"`
 	Roll     *Roll    `json:"roll,omitempty"`   // of a rolling operation; version 3
 	Task     *Task    `json:"task,omitempty"`   // of a backup operation (task.go); version 4
-	Parent   uint64   `json:"parent,omitempty"` // the operation that needs this handoff before it stops a node; version 3
+	Parent   uint64   `json:"parent,omitempty"` // the operation that requested this handoff; version 3
 	By       string   `json:"by"`               // member that received the request
 	Actor    string   `json:"actor,omitempty"`  // who requested it
 	Started  int64    `json:"started"`          // Unix ms
@@ -129,7 +129,7 @@ type StartOperation struct {
 	Roll     *Roll    `json:"roll,omitempty"`   // version 3
 	Parent   uint64   `json:"parent,omitempty"` // the operation that needs this handoff to stop a node; version 3
 	Task     *Task    `json:"task,omitempty"`   // version 4
-	Queue    bool     `json:"queue,omitempty"`  // wait for the blocking operation until Deadline instead of being refused; version 3
+	Queue    bool     `json:"queue,omitempty"`  // if blocked, wait until Deadline instead of failing; version 3
 	Deadline int64    `json:"deadline"`         // of the first step, Unix ms
 	// Vacant marks a handoff that starts while no member can sign. In that case the lease may already be released, and
 	// the leader moves it (GrantHandoff). Since version 6.
@@ -247,7 +247,7 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 	if _, stopped := s.Working(h.To); stopped {
 		return ErrHandoff.with("the node of %q is being restarted", h.To)
 	}
-	if other, ok := s.Halted(h.To); ok && other.Task != nil { // backups only: version 3 allowed it for other operations
+	if other, ok := s.Halted(h.To); ok && other.Task != nil { // version 3 allowed this for non-backups
 		return ErrHandoff.with("the node of %q is halted while it writes a chain snapshot: %s %d", h.To, other.Kind, other.ID)
 	}
 	if t := s.Standstill; t.Member == h.To && t.Halted && t.Active(e.At) {

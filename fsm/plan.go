@@ -14,13 +14,13 @@ type Plan struct {
 	Task   Task   `json:"task"`             // without a backup id, which is set at each firing
 	Every  int64  `json:"every,omitempty"`  // interval in ms
 	Cron   string `json:"cron,omitempty"`   // five fields, UTC
-	Blocks uint32 `json:"blocks,omitempty"` // interval in blocks; exactly one of the three is set
+	Blocks uint32 `json:"blocks,omitempty"` // interval in blocks; set only one of Every, Cron and Blocks
 	Jitter int64  `json:"jitter,omitempty"` // ms: largest random delay of each firing
 	// Blackout is the time before and after each of our windows in which the plan does not fire, in ms. It applies only
 	// if the schedule leaves a long enough gap.
 	Blackout int64 `json:"blackout,omitempty"`
 	CatchUp  bool  `json:"catch_up,omitempty"` // run a missed firing once, later; otherwise skip it
-	Late     int64 `json:"late,omitempty"`     // ms after which a firing counts as missed; 0: at the next due time
+	Late     int64 `json:"late,omitempty"`     // ms until a firing counts as missed; 0: until the next is due
 	Tries    int   `json:"tries,omitempty"`    // maximum retries of a failed operation; 0: see State.PlanRetries
 	NoRetry  bool  `json:"no_retry,omitempty"` // Tries was explicitly set to 0. Since version 10
 	Disabled bool  `json:"disabled,omitempty"`
@@ -28,7 +28,7 @@ type Plan struct {
 	// The remaining fields are set by the state machine.
 
 	Due       int64  `json:"due,omitempty"`       // Unix ms
-	DueBlock  uint32 `json:"due_block,omitempty"` // head block
+	DueBlock  uint32 `json:"due_block,omitempty"` // head block at which it is due
 	Try       int    `json:"try,omitempty"`       // retries of the last firing
 	Fired     int64  `json:"fired,omitempty"`     // Unix ms of the last firing
 	FiredAt   int64  `json:"fired_for,omitempty"` // the due time or block of the last firing
@@ -56,7 +56,7 @@ type PutPlan struct {
 	Plan Plan `json:"plan"`
 }
 
-// SetPlan enables or disables a plan; the entry sets the next due time. Since version 4.
+// SetPlan enables or disables a plan. Enabling also sets the next due time. Since version 4.
 type SetPlan struct {
 	ID       string `json:"id"`
 	Disabled bool   `json:"disabled"`
@@ -81,7 +81,7 @@ type FirePlan struct {
 	Now       bool            `json:"now,omitempty"`
 	Next      int64           `json:"next,omitempty"` // next due time
 	NextBlock uint32          `json:"next_block,omitempty"`
-	Skip      string          `json:"skip,omitempty"`  // why nothing is started
+	Skip      string          `json:"skip,omitempty"`  // why the run is skipped
 	Start     *StartOperation `json:"start,omitempty"` // an operation of the plan's kind
 }
 
@@ -254,7 +254,6 @@ func (c FirePlan) apply(s *State, e Entry) error {
 	return nil
 }
 
-// hasNextDue reports whether c sets a later due time or block.
 func (p Plan) hasNextDue(c FirePlan) bool {
 	if p.Blocks != 0 {
 		return c.NextBlock > p.DueBlock && c.Next == 0

@@ -15,7 +15,7 @@ type PlannedHandoff struct {
 	To    string `json:"to,omitempty"` // "" means the best standby at that time
 	When  string `json:"when"`         // as in Handoff
 	At    int64  `json:"at"`           // Unix ms
-	By    string `json:"by,omitempty"` // from the entry
+	By    string `json:"by,omitempty"` // the member that proposed it
 	Actor string `json:"actor,omitempty"`
 }
 
@@ -29,7 +29,7 @@ type PlanHandoff struct {
 // effect. If the operation is refused, the plan remains. Since version 5.
 type FireHandoff struct {
 	ID    string          `json:"id"`
-	Skip  string          `json:"skip,omitempty"` // why nothing is started
+	Skip  string          `json:"skip,omitempty"` // why the handoff is skipped
 	Start *StartOperation `json:"start,omitempty"`
 }
 

@@ -13,20 +13,20 @@ import (
 type Recovery struct {
 	By   string   // the surviving member
 	Lost []string // the other members; their nodes are off
-	At   int64    // Unix ms, the survivor's clock
-	// Beyond is the last slot that the lost members may have signed. The survivor's log lacks whatever they committed
-	// without it.
+	At   int64    // Unix ms, by the surviving member's clock
+	// Beyond is the last slot that the lost members may have signed. The surviving member's log lacks any entries
+	// that they committed without it.
 	Beyond chain.Slot
 }
 
-// Recovered returns the state from which the survivor continues. A log entry cannot do this, since it would need a
-// quorum. The survivor becomes a voter. The lost members are removed, and can rejoin with an empty log; only those
-// that are Unconfirmed are banned.
+// Recovered returns the state from which the surviving member continues. A log entry cannot do this, since it would
+// need a quorum. That member becomes a voter. The lost members are removed, and can rejoin with an empty log; only
+// those that are Unconfirmed are banned.
 //
 // The lease is fenced by a new released epoch without a holder, covering every slot that the lost members may have
 // signed. So no older lease can be extended or transferred, and the next grant starts after those slots. Jobs whose
-// actions the lost members may have sent are marked as possibly run already [J6]. Repeating a recovery only extends
-// the ranges, if Beyond is later.
+// actions the lost members may have sent are marked as possibly run already [J6]. Repeating a recovery with a later
+// Beyond only extends the ranges.
 func (s *State) Recovered(r Recovery) *State {
 	next := *s
 	members, lost := map[string]Member{}, maps.Clone(s.Lost)

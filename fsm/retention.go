@@ -20,7 +20,7 @@ const (
 	maxMissed    = 32 // ranges with missed slots that belong to no retained failover or outage
 
 	// A failover or an outage keeps its related lines: the member's loss and return, and the missed slots.
-	maxPresenceLines = 3 // lost, lost again, back
+	maxPresenceLines = 3 // two member.lost lines and one member.back
 	maxMissedLines   = 4
 
 	maxRetained = maxCritical + maxWarnings + maxMissed + (maxFailovers+maxOutages)*(1+maxPresenceLines+maxMissedLines)
@@ -30,7 +30,7 @@ const (
 const (
 	missedBefore = 15_000  // missed slots are attributed to a failover from this long before it
 	missedAfter  = 2_000   // until this long after it
-	lostWithin   = 600_000 // the holder is recorded as lost within this time, if at all
+	lostWithin   = 600_000 // a later member.lost line is unrelated to the failover
 )
 
 // Recent returns the newest part of the history, which has no gaps. complete is false if earlier lines may have been
@@ -47,7 +47,7 @@ const (
 	classWarning
 	classFailover
 	classOutage
-	classReturn // retained only with the loss that it ends
+	classReturn // member.back; retained only with its member.lost
 	classMissed
 )
 
@@ -73,7 +73,7 @@ func classOf(e Event) retentionClass {
 	return classWarning
 }
 
-// appendRetaining appends to a copy of the history, and applies retention to the line that is no longer recent.
+// appendRetaining appends to a copy of the history, and applies retention to the line that drops out of Recent.
 func appendRetaining(history []Event, line Event) []Event {
 	n := len(history) + 1 - maxHistory // lines before the recent ones
 	switch {
@@ -85,7 +85,6 @@ func appendRetaining(history []Event, line Event) []Event {
 	return slices.Concat(retain(history[:n]), history[n:], []Event{line})
 }
 
-// retention tracks the lines to keep, by index.
 type retention struct {
 	lines   []Event
 	details []Details
@@ -134,7 +133,7 @@ func (r *retention) keepNewest(class retentionClass, limit int) []int {
 	return lines
 }
 
-// dropRecounted keeps only the newest missed-slot count of each range, so that no count outlives its correction.
+// dropRecounted keeps only the newest missed-slot count of each range, so no count is kept without its correction.
 func (r *retention) dropRecounted() {
 	newest := map[chain.Slot]int{}
 	for _, i := range r.classes[classMissed] {

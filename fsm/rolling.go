@@ -24,7 +24,7 @@ const (
 	StepSnapshot = "chain snapshot" // member: before the first node is stopped
 	StepRestart  = "restart"        // member: stop, start, health check
 	StepSwitch   = "switch"         // member: like restart, with another version
-	StepHandOver = "hand over"      // leader: handoff to a finished member
+	StepHandOver = "hand over"      // leader: handoff to a member that is done
 	StepUndo     = "roll back"      // member: back to its previous version and configuration
 	StepTakeOver = "take over"      // leader: handoff to the member restarted last
 	StepArm      = "arm"            // members: nodeos will stop at the block of a hard fork
@@ -71,7 +71,7 @@ type Roll struct {
 	Overlaid uint64 `json:"overlaid,omitempty"`
 	// Crashed lists the finished members whose nodes crashed later, and how. Since version 9.
 	Crashed map[string]string `json:"crashed,omitempty"`
-	// Discarded is the index at which a failure reverted the overlay. Since version 9.
+	// Discarded is the log index at which a failure reverted the overlay. Since version 9.
 	Discarded uint64 `json:"discarded,omitempty"`
 	// Verdict says why the change proved unstable (see Trial). Since version 10.
 	Verdict *Verdict `json:"verdict,omitempty"`
@@ -102,7 +102,7 @@ type TableRow struct {
 // Part is one member's part of a step.
 type Part struct {
 	Member      string `json:"member"`
-	Incarnation string `json:"incarnation"`       // at the start of the step; a newer process has restarted the node
+	Incarnation string `json:"incarnation"`       // at the step's start; if it changes, the node was restarted
 	Percent     int    `json:"percent,omitempty"` // 0 to 100
 	Text        string `json:"text,omitempty"`    // progress or result
 	Ended       int64  `json:"ended,omitempty"`   // Unix ms; 0: running
@@ -119,7 +119,7 @@ func (o Operation) Rolling() bool { return o.Roll != nil }
 func (o Operation) Number() int { return len(o.Steps) }
 
 // Over reports whether the step is finished: all parts have ended, one has failed, or one has succeeded where that is
-// enough. Only the leader knows when its own steps are finished.
+// enough. It is always true for a step that the leader performs: only the leader knows when that is finished.
 func (s Step) Over() bool {
 	running := 0
 	for _, p := range s.Parts {

@@ -18,7 +18,7 @@ type ReportOperation struct {
 	Fault       string `json:"fault,omitempty"` // only in the final report of a failed part
 
 	Stored  *Stored `json:"stored,omitempty"`  // in StepStore's final report: what the backup contains; version 4
-	Damaged bool    `json:"damaged,omitempty"` // the fault is that the backup is damaged; version 4
+	Damaged bool    `json:"damaged,omitempty"` // Fault reports a damaged backup; version 4
 	Summary string  `json:"summary,omitempty"` // as in Part; version 6
 	Cause   Cause   `json:"cause,omitempty"`   // as in Part; version 6
 
@@ -26,7 +26,7 @@ type ReportOperation struct {
 	Remaining int64 `json:"remaining,omitempty"` // repository size in bytes when StepSweep ends; version 11
 }
 
-// CancelOperation ends a rolling operation immediately if no node is stopped, otherwise after the current member.
+// CancelOperation ends a rolling operation immediately if no node is stopped, or else after the current member's step.
 // Without EndBy, it is refused during a rollback or after a hard fork has been armed. Since version 3.
 type CancelOperation struct {
 	ID     uint64 `json:"id"`

@@ -48,7 +48,7 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 			return ErrAsked.with("a configuration is given for a member that does not take part")
 		}
 		if !slices.ContainsFunc(r.Members, func(id string) bool { return s.Homes[id].Runs.Overlaid != s.Cluster.Overlaid }) {
-			r.Overlaid = s.Cluster.Overlaid // otherwise this rollout tests an earlier config.ini overlay
+			r.Overlaid = s.Cluster.Overlaid // left at 0 if this rollout applies an earlier config.ini overlay
 		}
 	}
 	if u := r.Upgrade; u != nil {
@@ -102,7 +102,6 @@ func (u Upgrade) check() error {
 	return nil
 }
 
-// countTriggers counts the conditions that an upgrade waits for after staging.
 func (u Upgrade) countTriggers() (n int) {
 	for _, isSet := range []bool{u.AtBlock != 0, u.Feature != "", u.Row != nil} {
 		if isSet {

@@ -7,8 +7,8 @@ import (
 )
 
 // nextSteps lists the steps that may follow each step, by operation kind. Every operation terminates: each member's
-// node is stopped at most once for its own step and once for its rollback, and one of those steps lies between any two
-// handovers.
+// node is stopped at most once for its own step and once for its rollback, and StepHandOver cannot recur without
+// such a stop in between.
 var nextSteps = func() map[string]map[string][]string {
 	restart := map[string][]string{
 		StepQueued:   {StepValidate},
@@ -61,7 +61,7 @@ type TurnOperation struct {
 	Members  []string `json:"members,omitempty"` // members that perform the step; empty means the leader
 	Deadline int64    `json:"deadline"`          // Unix ms
 	Fault    string   `json:"fault,omitempty"`   // why it rolls back; set for StepUndo and a StepHandOver before it
-	// Why says why a task's member was chosen; set on its first step. Since version 4.
+	// Why explains the choice of member in a backup operation's first step. Since version 4.
 	Why string `json:"why,omitempty"`
 }
 
@@ -114,7 +114,7 @@ func (c TurnOperation) apply(s *State, e Entry) error {
 		step.Parts = append(step.Parts, Part{Member: id, Incarnation: s.Members[id].Incarnation})
 	}
 	if o.Current().Name == StepValidate {
-		r.Before = s.desiredAndRunning(r.Members) // some members may not have reported what they run when the operation started
+		r.Before = s.desiredAndRunning(r.Members) // some may have reported only after the operation began
 	}
 	if c.Step == StepUndo {
 		r.Done = listWithout(r.Done, c.Members[0])
@@ -248,7 +248,6 @@ func (s *State) checkStepMembers(o Operation, c TurnOperation) error {
 	return nil
 }
 
-// checkUndo refuses a member that cannot be rolled back.
 func (o Operation) checkUndo(id string) error {
 	switch {
 	case !slices.Contains(o.touchedMembers(), id):

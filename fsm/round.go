@@ -13,17 +13,17 @@ import (
 // Producing is the status of one of our producers in the round.
 type Producing string
 
-// The states of one of our producers. Unknown is explicit, never guessed.
+// The values of Producing. A state that is not known is Unknown, never a guess.
 const (
 	Unknown       Producing = "unknown"
-	ProducingNow  Producing = "producing"      // slot(now) is in its window and may be signed
+	ProducingNow  Producing = "producing"      // the current slot is in its window and may be signed
 	ProducingNext Producing = "producing next" // the next window is its own
 	JustProduced  Producing = "just produced"  // the previous window was its own
 	NotProducing  Producing = "not producing"
 )
 
-// Round is the production round. The holder commits it at each transition; the leader does so while there is no holder.
-// It is derived from the on-chain schedule and slot arithmetic; log lines only confirm it.
+// Round is the production round. The holder commits each change to it, or the leader if there is no holder.
+// It is derived from the on-chain schedule and slot arithmetic; nodeos' log only confirms it.
 type Round struct {
 	Version   uint32                   `json:"version"`         // version of the on-chain schedule
 	Schedule  []string                 `json:"schedule"`        // producers in the chain's order; empty: unknown
@@ -34,8 +34,8 @@ type Round struct {
 
 	// Since version 6:
 	Final   []chain.Slot `json:"final,omitempty"`   // first slots of the Windows whose counts are final
-	Gaps    []Gap        `json:"gaps,omitempty"`    // ranges missing from Hours, oldest first, bounded
-	Skipped chain.Slot   `json:"skipped,omitempty"` // end of the newest gap, even if that has been filled
+	Gaps    []Gap        `json:"gaps,omitempty"`    // uncounted slot ranges, oldest first, bounded
+	Skipped chain.Slot   `json:"skipped,omitempty"` // last slot of the newest gap, even if it was filled later
 }
 
 // ProducerRound is one producer's status in the round.
@@ -48,7 +48,7 @@ type ProducerRound struct {
 type Window struct {
 	Producer string     `json:"producer"`
 	First    chain.Slot `json:"first"`
-	Due      int        `json:"due"`    // slots; fewer than 12 if the cluster did not see the whole window
+	Due      int        `json:"due"`    // slots counted; fewer than 12 if the cluster saw only part of the window
 	Signed   int        `json:"signed"` // blocks of the window in the chain
 	Missed   int        `json:"missed"`
 	Slots    string     `json:"slots,omitempty"` // per slot: s signed, m missed, . not ours or unknown. Since version 5

@@ -28,7 +28,7 @@ type SettleWindow struct {
 	Window Window `json:"window"`
 }
 
-// NoteGap records that some of our windows passed uncounted, so the totals are not mistaken for complete.
+// NoteGap records that some of our windows were not counted, so the totals are not mistaken for complete.
 // Since version 6.
 type NoteGap struct {
 	Gap Gap `json:"gap"`

@@ -9,7 +9,7 @@ type Standstill struct {
 	Member string `json:"member"`
 	Since  int64  `json:"since"`            // Unix ms
 	Until  int64  `json:"until"`            // when it expires, or when it ended
-	Halted bool   `json:"halted,omitempty"` // the node halts for so long that it must not get the lease
+	Halted bool   `json:"halted,omitempty"` // the pause is so long that the member must not get the lease
 	Ended  bool   `json:"ended,omitempty"`
 }
 
@@ -81,8 +81,8 @@ func (s *State) waitsForHandoff(o Operation) bool {
 		!s.MayInterrupt(o)
 }
 
-// needsNodes reports whether an operation stops or halts a node, or may do so with its next entry. The latter keeps
-// a Standstill from beginning after the proposer of that entry has checked that none is active.
+// needsNodes reports whether an operation stops or halts a node, or may do so with its next entry. Without the
+// second case, a Standstill could begin after that entry's proposer had checked that none is active.
 func (o Operation) needsNodes() bool {
 	if o.Task != nil && !o.usesNodeData() {
 		return false

@@ -44,7 +44,7 @@ type State struct {
 	Level   uint32            `json:"level,omitempty"`   // highest entry version in the log; 0 means 1
 	Tokens  map[string]Token  `json:"tokens,omitempty"`  // by id, bounded
 	Invites map[string]Invite `json:"invites,omitempty"` // by id, bounded
-	Banned  map[string]int64  `json:"banned,omitempty"`  // removed members and the time of removal (Unix ms), until an invite is used; bounded
+	Banned  map[string]int64  `json:"banned,omitempty"`  // removal times (Unix ms), kept until an invite is used; bounded
 	Lost    map[string]string `json:"lost,omitempty"`    // p2p addresses of members that a recovery removed, until they join again
 
 	// Entry version 3.
@@ -73,7 +73,7 @@ type State struct {
 	Standstill Standstill  `json:"standstill,omitzero"` // the current or last pause for a local chain snapshot
 
 	// Entry version 8.
-	Unrecorded Unrecorded `json:"unrecorded,omitzero"` // the period that the last recovery or outage left unlogged
+	Unrecorded Unrecorded `json:"unrecorded,omitzero"` // the gap in the log from the last recovery or outage
 
 	// Entry version 9.
 	LostLeaseEnd chain.Slot `json:"lost_lease_end,omitempty"` // last slot that an abandoned raft log may have leased [S15]
@@ -82,7 +82,7 @@ type State struct {
 	Decisions []Operation `json:"decisions,omitempty"`
 
 	// Entry version 10.
-	Series []BackupSeries `json:"series,omitempty"` // bounded by the catalogue
+	Series []BackupSeries `json:"series,omitempty"` // per backup kind and repository; bounded by Backups
 }
 
 // Request remembers the result of an entry with an idempotency key.

@@ -12,8 +12,8 @@ const (
 // The steps of backup operations. StepQueued and StepValidate come first; a snapshot backup also uses StepSnapshot. The
 // leader performs StepValidate, and the member performs the rest.
 const (
-	StepPrepare = "prepare" // while the node runs: store append-only files to shorten its downtime
-	StepCopy    = "copy"    // node is stopped, copied, started and checked
+	StepPrepare = "prepare" // store append-only files while the node runs, to shorten its downtime
+	StepCopy    = "copy"    // stop the node, copy its data, start and check it
 	StepStore   = "store"   // remaining files are stored, read back and committed
 	StepFetch   = "fetch"   // the backup is downloaded next to the node's data, which stays untouched
 	StepReplace = "replace" // stop the node, move its data aside, start on the backup, check
@@ -93,7 +93,7 @@ var nextTaskSteps = map[string]map[string][]string{
 	KindScan:    {StepQueued: {StepValidate}, StepValidate: {StepScan}},
 }
 
-// usesSteps reports whether an operation uses TurnOperation and ReportOperation.
+// usesSteps reports whether an operation advances by TurnOperation and ReportOperation.
 func (o Operation) usesSteps() bool { return o.Roll != nil || o.Task != nil }
 
 // NextStep returns the step after the current one of a backup operation; "" if it is the last.
@@ -109,7 +109,7 @@ func (o Operation) NextStep() string {
 }
 
 // usesNodeData reports whether an operation reads or replaces a node's data. Only one such operation runs per node;
-// otherwise the part stored in advance and the part copied later could be inconsistent.
+// otherwise the files from StepPrepare and those from StepCopy could be inconsistent.
 func (o Operation) usesNodeData() bool {
 	return o.Task != nil && (o.Kind == KindBackup || o.Kind == KindRestore)
 }

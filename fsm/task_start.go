@@ -110,7 +110,6 @@ func (s *State) checkAutoRestore(t Task, e Entry, budget int) error {
 // a restore may be bad luck, but repeated crashes suggest that restoring does not help.
 const maxPromptRestores = 3
 
-// restoresInLastDay counts a member's automatic restores in the 24 hours before a time.
 func (s *State) restoresInLastDay(member string, at int64) (count int) {
 	const day = 24 * 60 * 60 * 1000
 	for _, o := range s.Remembered() {
@@ -121,8 +120,9 @@ func (s *State) restoresInLastDay(member string, at int64) (count int) {
 	return count
 }
 
-// MayRestorePromptly reports whether a member's next automatic restore can use Task.Prompt. Before entry version 9, the
-// last of the maxPromptRestores is accepted but never starts, because the check at its first step counts it too.
+// MayRestorePromptly reports whether a member's next automatic restore can skip the hourly limit (Task.Prompt). Before
+// entry version 9, a restore that reaches maxPromptRestores is accepted but never starts, because the check at its
+// first step counts that restore too.
 func (s *State) MayRestorePromptly(member string, at int64) bool {
 	return s.VersionInUse() >= decisionsSince || s.restoresInLastDay(member, at)+1 < maxPromptRestores
 }
@@ -139,7 +139,6 @@ func (s *State) restoredRecently(member string, at int64) bool {
 	})
 }
 
-// validateTaskFields refuses fields that are invalid for the kind of operation.
 func (s *State) validateTaskFields(kind string, t Task) error {
 	m, member := s.Members[t.Member]
 	for _, text := range []string{t.Repository, t.Plan} {

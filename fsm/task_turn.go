@@ -82,7 +82,6 @@ func (s *State) begin(o Operation, t Task, e Entry) error {
 	return nil
 }
 
-// checkTaskMember refuses a member that cannot perform a backup operation's step.
 func (s *State) checkTaskMember(o Operation, step, id string) error {
 	m, ok := s.Members[id]
 	switch {
@@ -90,7 +89,7 @@ func (s *State) checkTaskMember(o Operation, step, id string) error {
 		return ErrMember.with("%q", id)
 	case o.Task.Member != "" && o.Task.Member != id:
 		return ErrStep.with("this operation must run on %q", o.Task.Member)
-	// A restore ignores a lease held by the member's previous process, since there may be no other node to take it.
+	// A restore does not wait on a lease left by an earlier manager process: no other node may exist to take it over.
 	// StepStore is allowed on a member that has become the holder; it waits for the lease to move (package operations).
 	case (o.usesNodeData() || o.Task.Trial) && step != StepStore && s.Lease.Open() && s.Lease.Holder == id && (o.Kind != KindRestore || s.Lease.Incarnation == m.Incarnation) &&
 		!s.MayInterrupt(o):

@@ -2,7 +2,7 @@ package fsm
 
 import "slices"
 
-// trialSince is the entry version of Home.Trial.
+// trialSince is the entry version that added Home.Trial.
 const trialSince = 10
 
 // Trial is an upgrade or reconfiguration that has yet to prove stable on a member's node. It begins when the member
@@ -41,7 +41,7 @@ type Verdict struct {
 	Reason string `json:"reason"`
 }
 
-// FailTrial records a verdict in the running operation that waited for the trial. It marks every member's trial as
+// FailTrial records a failed trial in the running operation that waited for it. It marks every member's trial as
 // failed, because the change may span several operations, but skips the members that this operation has yet to handle.
 // Since version 10.
 type FailTrial struct {
@@ -78,8 +78,8 @@ func (s *State) setTrial(member string, t Trial) {
 	s.Homes = withKey(s.Homes, member, h)
 }
 
-// ChangedAt returns the start (Unix ms) of the step that changed a finished member's version, configuration or binary.
-// It is 0 for any other member.
+// ChangedAt returns the start (Unix ms) of the step that changed a member's version, configuration or binary. It is 0
+// if the member is not in Roll.Done or was not changed.
 func (o Operation) ChangedAt(member string) int64 {
 	if !o.Rolling() || !slices.Contains(o.Roll.Done, member) {
 		return 0

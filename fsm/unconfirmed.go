@@ -5,7 +5,7 @@ import "strings"
 // ByToken reports whether the invite was created with an API token rather than on a member's host.
 func (n Invite) ByToken() bool { return strings.HasPrefix(n.Actor, "token:") }
 
-// ErrUnconfirmed denies a vote, or anything that could lead to one, to a member that was invited with a token. Apply
+// ErrUnconfirmed refuses any change that could give a raft vote to a member that was invited with a token. Apply
 // never returns it: the check happens before an entry is appended.
 var ErrUnconfirmed = &Refusal{"member.unconfirmed", "the member was invited with a token and has not been confirmed from a member's host",
 	"run as root on a voting member's host: roundtable members promote ID"}

@@ -3,7 +3,7 @@ package fsm
 // Needs returns the lowest entry version that can encode a command.
 func Needs(c Command) uint32 { return Entry{Command: c}.minVersion() }
 
-// EntryVersion returns the highest entry version that all members' records allow. Nothing newer may be proposed.
+// EntryVersion returns the highest entry version that all Member records support. Nothing newer may be proposed.
 func (s *State) EntryVersion() uint32 {
 	lowest := uint32(EntryVersion)
 	for _, m := range s.Members {
