@@ -1,11 +1,11 @@
 // Package model holds an explicit-state model of the slot lease and its signing gates. It contains only tests.
 //
-// The lease part is the real fsm.State.Apply; the gate is a small abstraction of node/gate: what it checks, records,
-// closes and forgets. The environment is hostile: proposals are lost, duplicated, delayed and reordered; any member
+// The lease is the real fsm.State.Apply; the gate is a small abstraction of node/gate's checks, records, closing and
+// memory loss. The environment is hostile: proposals are lost, duplicated, delayed and reordered; any member
 // proposes grants from a stale state, as a deposed leader may; members apply the log late and freeze for any length of
 // time; managers crash and lose their memory; the signer answers late, after the gate gave up, closed or died; a
-// request waits for an extension across all of this, and nodeos may abandon it; a leader's answers arrive early, late
-// or unsolicited. There is no clock.
+// signing request may be waiting for a lease extension during any of this, and nodeos may abandon it; a leader's
+// answers arrive early, late or unsolicited. There is no clock.
 //
 // The invariant: no slot is signed twice. Each of the rules S1 to S4, S6, S11, S12 and S16 of docs/design/lease.md can
 // be switched off, and the tests show that the invariant fails without any one of them. Read world_test.go first, then
