@@ -162,8 +162,8 @@ func (a Authority) SatisfiedBy(ctx context.Context, api Caller, key k1.PublicKey
 	return a.satisfiedBy(ctx, api, key, maxDepth, map[level]bool{})
 }
 
-// level is the cache key for a permission at a depth. On mainnet, owner and active may each list dozens of accounts
-// that list each other, so each level is looked up only once.
+// level is the cache key for a permission at a recursion depth. The cache is needed because on mainnet, owner and
+// active may each list dozens of accounts that list each other.
 type level struct {
 	actor, permission string
 	depth             int
