@@ -45,7 +45,6 @@ func Parse(args []string) Line {
 	return line
 }
 
-// takes reports whether the option consumes word as a value.
 func (o Option) takes(word string) bool {
 	switch k := kinds[o.Name]; {
 	case o.Name == "" || k == switchKind:
@@ -189,7 +188,7 @@ func (l Line) MapValues(replace func(name, value string) string) Line {
 
 var longOption = regexp.MustCompile(`--(\w[\w-]*)`)
 
-// Mentions returns the full names of the long options in text that cannot be split into words, such as a shell script.
+// Mentions returns the full names of the long options found in free-form text, such as a shell script.
 func Mentions(text string) []string {
 	var names []string
 	for _, match := range longOption.FindAllStringSubmatch(text, -1) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// kind says what follows an option on the command line.
+// kind says which values follow an option on the command line.
 type kind int
 
 const (
