@@ -42,7 +42,7 @@ type Folder struct {
 }
 
 // The options that split a log into strides (fixed-size block ranges). Any one of them enables splitting and the
-// default archive.
+// default archive folder.
 var (
 	blockStrides   = []string{"blocks-log-stride", "max-retained-block-files", "blocks-retained-dir", "blocks-archive-dir"}
 	historyStrides = []string{
@@ -154,7 +154,7 @@ func (d Dirs) Real() []string {
 	return slices.Compact(all)
 }
 
-// Startup holds the inputs that determine where an externally started nodeos looks for its configuration and data.
+// Startup determines where a nodeos that Roundtable did not start looks for its configuration and data.
 type Startup struct {
 	Args    nodeargs.Line
 	WorkDir string
