@@ -8,7 +8,7 @@ import (
 )
 
 // Reads reports whether a version of nodeos is known to read this kind of backup made by version madeBy. A data
-// backup's state needs the same version; a chain snapshot also works with later versions.
+// backup needs the same version; a chain snapshot also works with later versions.
 func Reads(version, kind, madeBy string) bool {
 	if version != "" && version == madeBy {
 		return true
@@ -17,7 +17,7 @@ func Reads(version, kind, madeBy string) bool {
 	return kind == "snapshot" && reader != nil && writer != nil && slices.Compare(reader, writer) >= 0
 }
 
-// series returns a version's sort key (product, major, minor), or nil if it is invalid. Spring restarted at 1.0 after
+// series returns a version's sort key (product, major, minor), or nil if it is invalid. Spring 1.0 is newer than
 // Leap 3 to 5.
 func series(version string) []int {
 	var major, minor int
