@@ -132,7 +132,6 @@ func (s *httpServer) serve(l net.Listener, f apiListener) {
 	}()
 }
 
-// close ends all sessions and waits for them.
 func (s *httpServer) close() {
 	s.mu.Lock()
 	s.closed = true

@@ -72,10 +72,10 @@ func (c *controller) identify(g *genesis, o *options) error {
 	return nil
 }
 
-// reachHead carries out the rest of the plan (N6).
+// reachHead carries out the second step of the plan: it replays the block log and sets the head (N6).
 func (n *Node) reachHead() error {
 	c, p := n.chain, n.startPlan
-	n.startPlan.reversible = nil // they can be large
+	n.startPlan.reversible = nil // release the blocks, which can be large; p has a copy
 	if p.failure != nil {
 		return p.failure
 	}
@@ -111,7 +111,6 @@ func (n *Node) reachHead() error {
 	return errors.Join(removeIfExists(n.dirs.forkDB()), removeIfExists(n.dirs.head())) // fact 16
 }
 
-// ensureLog creates the block log if the plan asks for one.
 func (n *Node) ensureLog(p startPlan) error {
 	if p.newLogAt == 0 || n.chain.disk != nil && n.chain.disk.first() == p.newLogAt {
 		return nil

@@ -44,8 +44,8 @@ const (
 	fromLastStop stateSource = "the last stop"
 )
 
-// A startPlan has the same steps for every source: start at base, apply the rest of the block log, add the reversible
-// blocks, and move to head unless the log is already past it.
+// A startPlan lists the startup steps, which are the same for every source: start at base, apply the rest of the block
+// log, add the reversible blocks, and move to head unless the log is already past it.
 type startPlan struct {
 	source  stateSource
 	genesis *genesis
@@ -102,7 +102,6 @@ func (p *startPlan) beginAt(base *node, log *logExtent) {
 	}
 }
 
-// continueFrom plans to use the existing state.
 func (p *startPlan) continueFrom(head *savedHead, forks *savedForks, log *logExtent) {
 	p.base, p.reversible, p.head, p.headNum = forks.Root.node(), forks.Blocks, head.Head, head.Num
 	irreversible := p.base.num

@@ -36,7 +36,7 @@ var levelNames = map[string]level{
 	"all": levelAll, "debug": levelDebug, "info": levelInfo, "warn": levelWarn, "error": levelError, "off": levelOff,
 }
 
-// levelText is the padded name and the syslog prefix for systemd's journal.
+// levelText holds each level's padded name and its syslog prefix for systemd's journal.
 var levelText = map[level][2]string{
 	levelDebug: {"debug", "<7>"}, levelInfo: {"info ", "<6>"}, levelWarn: {"warn ", "<4>"}, levelError: {"error", "<3>"},
 }
@@ -69,7 +69,7 @@ type logger struct {
 	clock    clock
 	journal  bool
 	oneWrite bool   // on stdout, write text and newline together (fact 75)
-	mute     string // see --sim-mute
+	mute     string // drop messages with this prefix (--sim-mute)
 
 	mu     sync.Mutex
 	sinks  map[string]sink

@@ -41,7 +41,7 @@ type Node struct {
 	quitting bool
 	quits    int // number of quitLines calls; only the first one logs
 	info     atomic.Pointer[chainInfo]
-	produced atomic.Int64  // blocks
+	produced atomic.Int64  // number of blocks produced
 	ending   chan struct{} // closed when the main loop has ended
 	failure  error         // the error that ended the main loop; nil for a normal exit
 }
@@ -104,7 +104,7 @@ func (n *Node) run(argErr error) int {
 		argErr = o.exitAtStart()
 	}
 	if argErr == nil {
-		var c clock // config.ini may set it
+		var c clock // config.ini may shift the clock
 		if c, argErr = clockOf(o); c.offset != n.clock.offset || (c.moved == nil) != (n.clock.moved == nil) {
 			n.clock, n.log.clock = c, c
 		}

@@ -279,7 +279,6 @@ func (o *options) get(name string) string {
 	return optionSpecs[name].def
 }
 
-// all returns every value of a repeatable option.
 func (o *options) all(name string) []string {
 	var out []string
 	for _, s := range o.settings {

@@ -30,7 +30,7 @@ type network struct {
 	redialInterval time.Duration
 	cuts           *cuts
 	relayed        func(*peer, signedTransaction)
-	mute           atomic.Bool // see watchdogs.go
+	mute           atomic.Bool // mute all peers (see Node.mute)
 	incoming       func()      // tells the main thread that blocks have arrived
 	listeners      []net.Listener
 	ctx            context.Context // done when the network closes
@@ -268,7 +268,6 @@ func (n *network) vote(from *peer, votes ...vote) {
 	}
 }
 
-// close ends all connections and waits for the goroutines.
 func (n *network) close() {
 	n.closeOnce.Do(func() {
 		n.mu.Lock()

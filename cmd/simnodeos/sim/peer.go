@@ -40,7 +40,7 @@ type peer struct {
 	done     chan struct{}
 	once     sync.Once
 	opened   time.Time
-	mute     atomic.Bool // see watchdogs.go
+	mute     atomic.Bool // ignore this peer's messages (see Node.mute)
 }
 
 type delivery struct {

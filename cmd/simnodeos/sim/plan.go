@@ -65,7 +65,7 @@ type plan struct {
 
 func (p plan) signs() bool { return p.action == actionProduce || p.action == actionWait }
 
-// obstacle is a reason not to sign: a row of the table in B13.
+// obstacle is one of the reasons not to sign that B13 lists.
 type obstacle struct {
 	level   level
 	reason  string

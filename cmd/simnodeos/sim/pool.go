@@ -18,7 +18,7 @@ func duplicateRefusal(id Hash) *chainRefusal {
 }
 
 // pack executes the pooled transactions on top of parent, dropping any that have expired or fail. It returns those to
-// include in the next block, and the resulting effects.
+// include in the next block, and the resulting contract state.
 func (c *controller) pack(parent *node, slot uint32) (packed []transaction, e effects) {
 	e = parent.effects
 	c.pool = slices.DeleteFunc(c.pool, func(t transaction) bool {

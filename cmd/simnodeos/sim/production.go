@@ -19,7 +19,7 @@ type production struct {
 	started   bool
 	paused    bool
 	stale     bool                // not yet synced, and stale production is off (B14)
-	producing bool                // the node "counts as producing", so received blocks wait (B19)
+	producing bool                // the node is signing its slots, so it defers received blocks (B19)
 	failed    bool                // the last step dropped a block
 	highest   map[string]position // highest block of each of our producers (B16)
 
@@ -94,7 +94,7 @@ func (p *production) step() {
 	p.log.returned(d.num(), err == nil) // logged after the start of the next block (B7)
 }
 
-// planNextSlot plans the next slot and acts on the plan. See announcesUnsigned for the meaning of prompted.
+// planNextSlot plans the next slot and acts on the plan. prompted is set if an event, not the timer, caused the call.
 func (p *production) planNextSlot(prompted bool) {
 	s := p.situation()
 	next := s.plan()

@@ -106,7 +106,7 @@ func randomBytes(count int64) []byte {
 	return b
 }
 
-// duplicateBlockError imitates nodeos' exception (B11) in the recording f3-double-production-in-3-producer-schedule.
+// duplicateBlockError imitates nodeos' exception (B11) as recorded in f3-double-production-in-3-producer-schedule.
 func duplicateBlockError(id Hash) *chainError {
 	return newError(3020000, "fork_database_exception", "Fork database exception",
 		"duplicate block added: "+id.String(), fmt.Sprintf(`{"id":"%s"}`, id),

@@ -25,7 +25,7 @@ type productionLog struct {
 	leap      bool
 	savanna   bool
 	startForm string // --sim-start-line
-	failing   int    // failing transactions logged per block (B25)
+	failing   int    // number of failed transactions to log per block (B25)
 }
 
 func newProductionLog(n *Node) productionLog {
@@ -59,7 +59,7 @@ func (l productionLog) starting(s situation) {
 	num, slot := s.head.num+1, s.slot()
 	switch l.startForm {
 	case "none":
-	case "leap5": // the gate derives the slot from this timestamp (fact 63)
+	case "leap5": // the gate derives the slot from the logged time (fact 63)
 		l.debug(siteStart, "Starting block #%d at %s producer %s", num, formatTime(s.now), s.producer)
 	default:
 		l.debug(siteStart, "Starting block #%d %s producer %s, deadline %s",

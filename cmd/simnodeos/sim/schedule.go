@@ -62,7 +62,7 @@ func parseGenesis(data []byte) (*genesis, error) {
 	return &genesis{raw: raw, timestamp: t, key: key, accounts: g.Accounts}, nil
 }
 
-// block is block 1, which is not signed.
+// block returns block 1, which is not signed.
 func (g *genesis) block() *Block {
 	h := Header{Slot: nextSlot(g.timestamp) - 1, Producer: "eosio"}
 	h.ActionRoot = Hash(sha256.Sum256(g.raw))
@@ -72,7 +72,7 @@ func (g *genesis) block() *Block {
 // authority lists a producer's signing keys. In the stand-in, any one of them suffices.
 type authority struct{ keys []k1.PublicKey }
 
-// json is [0,{"threshold":1,"keys":[...]}], as nodeos prints authorities.
+// json formats the authority as nodeos does: [0,{"threshold":1,"keys":[...]}].
 func (a authority) json() string {
 	parts := make([]string, len(a.keys))
 	for i, k := range a.keys {

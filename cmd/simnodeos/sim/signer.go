@@ -70,7 +70,7 @@ func parseProvider(spec string, timeout time.Duration) (k1.PublicKey, provider, 
 	return pub, nil, configError(fmt.Sprintf("Unsupported key provider type %q", kind), "", at(57))
 }
 
-// keosdProvider asks a wallet for each signature, as the recorded nodeos does (facts 40 to 45). Only the main thread
+// keosdProvider asks a wallet for each signature, as a real nodeos does (facts 40 to 45). Only the main thread
 // uses it, and it blocks that thread.
 type keosdProvider struct {
 	pub     k1.PublicKey
@@ -242,7 +242,7 @@ func newSigners(specs []string, timeoutMillis int64) (signers, string, *chainErr
 	return s, "", nil
 }
 
-// sign requests a signature from each provider of the authority's keys, and verifies the signing keys.
+// sign requests a signature for each authority key that has a provider, and checks which key signed.
 func (s signers) sign(auth authority, digest Hash) ([]string, error) {
 	var sigs []string
 	var keys []k1.PublicKey

@@ -55,7 +55,7 @@ func parseSignatureBody(body string) (string, error) {
 	if _, err := k1.ParseSignature(text); err == nil {
 		return text, nil
 	}
-	// The recorded logs cover only one malformed signature with a "_", so its first error entry is used for all.
+	// The recorded logs cover only one malformed signature with a "_", so all such signatures get its first error entry.
 	if strings.Contains(text, "_") {
 		return "", newError(8, "out_of_range_exception", "Out of Range", "read datastream of length 6 over by -5",
 			`{"method":"read","len":6,"over":-5}`, site{"datastream.cpp", 6, "throw_datastream_range_error"})

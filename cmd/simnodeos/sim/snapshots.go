@@ -60,7 +60,7 @@ func (s *snapshots) write(head *node) error {
 	return os.Rename(temporary, s.node.snapshotPath(head.id, ".pending-"))
 }
 
-// irreversible finishes the snapshots up to block n and starts any that are due.
+// irreversible finishes the snapshots up to the newly irreversible block n, and starts any that are due.
 func (s *snapshots) irreversible(n *node) {
 	s.resolvePending(n)
 	head := s.node.chain.head.num

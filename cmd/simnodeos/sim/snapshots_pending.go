@@ -7,7 +7,7 @@ import (
 
 type snapshotCallback func(block *node, err error)
 
-// pendingSnapshot is a file that waits for its block to become irreversible, and the requests that share it (B32).
+// pendingSnapshot is a snapshot whose block is not yet irreversible, with the requests waiting for it (B32).
 type pendingSnapshot struct {
 	block     *node
 	callbacks []snapshotCallback

@@ -28,7 +28,7 @@ func (n *Node) logInfo(at site, format string, args ...any) {
 var knownPlugins = strings.Fields("chain_plugin chain_api_plugin producer_plugin producer_api_plugin net_plugin net_api_plugin http_plugin " +
 	"db_size_api_plugin prometheus_plugin resource_monitor_plugin signature_provider_plugin state_history_plugin trace_api_plugin test_control_plugin test_control_api_plugin")
 
-// initialize checks the options and opens the data, logging the same lines as in the recordings.
+// initialize checks the options and opens the data, logging the same lines as a real nodeos.
 func (n *Node) initialize() error {
 	if len(n.opts.redundant) > 0 {
 		n.log.raw("APPBASE: Warning: The following configuration items in the config.ini file are redundantly set to\n" +

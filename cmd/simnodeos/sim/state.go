@@ -17,7 +17,7 @@ import (
 )
 
 // stateFile is state/shared_memory.bin: a sparse file whose data each block changes in place. Its dirty byte is set
-// while a process has it open, so a second process on a live directory sees "dirty" rather than a lock. (As recorded,
+// while a process has it open, so a second process on a live directory sees "dirty" rather than a lock. (A real
 // nodeos takes its POSIX lock only after checking the flag.)
 //
 // The data is stored in runs of 64 KiB with holes between them. A clean shutdown writes their checksum and the head's
@@ -26,7 +26,7 @@ import (
 type stateFile struct {
 	file  *os.File
 	head  stateHead
-	churn int // pages per block
+	churn int // pages changed per block
 }
 
 // stateHead is the header that follows the dirty byte.

@@ -148,7 +148,7 @@ func readSnapshot(path string) (*snapshotFile, error) {
 	}
 	h := crc32.New(castagnoli)
 	if n, err := io.CopyN(h, in, s.Size); err != nil || n != s.Size || h.Sum32() != s.Sum {
-		return nil, bad("Binary snapshot is truncated or damaged", 270) // this error is not from a recording
+		return nil, bad("Binary snapshot is truncated or damaged", 270) // not recorded from a real nodeos
 	}
 	return &s, nil
 }

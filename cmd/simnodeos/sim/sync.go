@@ -71,7 +71,7 @@ func (p *peer) ask(from uint32) {
 	p.send(msgRequest, request{From: from, Limit: syncSpan})
 }
 
-// serve sends the blocks of our best branch after a height.
+// serve sends the requested blocks from our best branch.
 func (p *peer) serve(r request) {
 	best, _ := p.net.chain.forks.heads()
 	last := min(best.num, r.From+max(r.Limit, 1))
@@ -91,7 +91,7 @@ func (p *peer) serve(r request) {
 	p.send(msgEnd, endOfBlocks{Last: num, Head: best.num})
 }
 
-// handleEndOfBlocks requests more blocks, or compares heads again.
+// handleEndOfBlocks requests more blocks, or resends our handshake once synced.
 func (p *peer) handleEndOfBlocks(e endOfBlocks) {
 	p.mu.Lock()
 	wasSyncing := p.asked

@@ -19,7 +19,7 @@ type tableRow struct {
 }
 
 // getTableRows answers from the --sim-table file, which it rereads for each request. Result and error fields follow
-// Spring's source, since no chain with a contract was recorded. Only the primary index exists, and a row's binary form
+// Spring's source, since no real responses were recorded. Only the primary index exists, and a row's binary form
 // is its JSON text.
 func (n *Node) getTableRows(body []byte) response {
 	q := struct {

@@ -71,7 +71,6 @@ func (n *Node) transact(body []byte, dry bool) response {
 	return response{status: status, body: fmt.Sprintf(answer, t.id, n.chain.head.num+1, except)}
 }
 
-// actfinkey runs the action, and returns nil on success.
 func (n *Node) actfinkey(data []byte, dry bool) *chainRefusal {
 	const cutOff = "the actfinkey data is truncated"
 	if len(data) < 9 {

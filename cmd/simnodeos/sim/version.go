@@ -23,7 +23,7 @@ const (
 	recordedCommit  = "04bdb089edc7e3c3f954e0aab4a7f3cb48635788"
 )
 
-// commit returns the real hash for the recorded version, and a made-up one for any other.
+// commit returns the real commit hash for recordedVersion, and a made-up one for any other.
 func commit() string {
 	if Version == recordedVersion {
 		return recordedCommit

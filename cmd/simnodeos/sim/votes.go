@@ -81,7 +81,7 @@ func (f *finalizers) nameOf(key string) string {
 	return ""
 }
 
-// recordVote records a vote. It returns false for a duplicate or an unknown key.
+// recordVote returns false for a duplicate or an unknown key.
 func (f *finalizers) recordVote(v vote) bool {
 	if f == nil {
 		return false

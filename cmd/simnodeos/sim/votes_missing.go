@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A producer stops while its own finalizers, or all the others, fail to vote on blocks (B15).
+// Production pauses while no votes arrive from our own finalizers, or from any of the others (B15).
 
 // A block that arrives within voteGrace of the last vote counts as voted on.
 const voteGrace = time.Second
@@ -54,7 +54,7 @@ func (m missingVotes) describe() (reason, times string) {
 	}
 }
 
-// groupOf returns a finalizer's group. The caller holds f.mu.
+// groupOf requires the caller to hold f.mu.
 func (f *finalizers) groupOf(name string) *voterGroup {
 	if slices.Contains(f.names, name) {
 		return &f.ours

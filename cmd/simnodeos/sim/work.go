@@ -13,7 +13,7 @@ import (
 // shutdown.
 func (n *Node) mapMode() string { return n.opts.get("database-map-mode") }
 
-// preload prints the startup lines of the modes that read the whole state.
+// preload prints chainbase's startup lines for the current map mode.
 func (n *Node) preload() {
 	switch mode := n.mapMode(); mode {
 	case "heap", "locked":
