@@ -133,7 +133,7 @@ const (
 )
 
 const (
-	maxTaskTimeout  = 7 * 24 * time.Hour // fsm.MaxTask
+	maxTaskTimeout  = 7 * 24 * time.Hour // equals fsm.MaxTask
 	repositoriesKey = "backup.repositories"
 )
 

@@ -37,7 +37,7 @@ func equalValues(a, b reflect.Value) bool {
 	return reflect.DeepEqual(a.Interface(), b.Interface())
 }
 
-// Adopt returns a copy of c that takes the values for the keys of the given classes from another configuration. Use
+// Adopt returns a copy of c in which the keys of the given classes have another configuration's values. Use
 // Check to validate the result.
 func (c *Config) Adopt(from *Config, classes ...Class) *Config {
 	next := *c

@@ -35,7 +35,7 @@ type Config struct {
 
 	LastResort LastResort `toml:"last_resort"`
 
-	file    string          // for messages
+	file    string          // path of config.toml, for messages
 	set     map[string]bool // keys that were set explicitly, not defaulted
 	origin  map[string]string
 	environ []string // overrides, kept so that Again can reapply them
@@ -292,7 +292,6 @@ func Default() *Config {
 	}
 }
 
-// fill sets defaults and resolves paths.
 func (c *Config) fill() {
 	if c.Manager.Home == "" && c.file != "" {
 		c.Manager.Home = filepath.Dir(c.file)
