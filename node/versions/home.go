@@ -30,7 +30,7 @@ const (
 	stagingPrefix  = ".staging-"    // versions/.staging-<tag>: not complete yet
 	removedPrefix  = ".removed-"    // versions/.removed-<tag>: being deleted
 	tempLinkPrefix = ".fresh-"      // versions/.fresh-<tag>: a link to another folder, not yet renamed
-	tempLinkName   = ".current.new" // the link before it is renamed
+	tempLinkName   = ".current.new" // temporary name of a new `current` link
 )
 
 // genesisText is the genesis version's run.toml.
@@ -71,7 +71,7 @@ type Home struct {
 	limits limits
 }
 
-// Open returns the Home of a folder without changing anything: see Ensure.
+// Open returns the Home of a folder. It writes nothing; Ensure creates the files.
 func Open(cfg Config) (*Home, error) {
 	dir, err := filepath.Abs(cfg.Dir)
 	if err != nil {
@@ -354,7 +354,7 @@ func (h *Home) Switch(tag string) error {
 	return h.swap(tag)
 }
 
-// swap points the link to a version. The caller holds the lock. The link is relative, because a home may be moved or
+// swap points `current` to a version. The caller holds the lock. The link is relative, because a home may be moved or
 // mounted elsewhere.
 func (h *Home) swap(tag string) error {
 	tempLink := filepath.Join(h.dir, tempLinkName)

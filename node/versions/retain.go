@@ -26,7 +26,7 @@ func (h *Home) Retain(keep int, needed ...string) (removed []string, err error) 
 			continue
 		}
 		if link, err := os.Readlink(h.folder(v.Tag)); err == nil && link != "" {
-			continue // from Link, so it belongs to an operator
+			continue // a symlink made by Link, so an operator installed it
 		}
 		old = append(old, fetched{v.Tag, info.ModTime()})
 	}

@@ -55,7 +55,7 @@ type Staged struct {
 	By      string `json:"by,omitempty"`     // source of the checksum: "request", "release", or a checksum file's name
 	Size    int64  `json:"size,omitempty"`   // size of the asset in bytes
 	Source  string `json:"source,omitempty"` // source of the asset
-	How     string `json:"how"`              // HowFolder if it was already installed
+	How     string `json:"how"`              // a How constant; HowFolder if it was already installed
 
 	// Unchecked means that a checksum was given but could not be verified, because an operator created the folder.
 	Unchecked bool `json:"-"`
@@ -75,7 +75,6 @@ func (h *Home) Resolve(ctx context.Context, req Request) (Asset, error) {
 	return withVersionFallback(req, func(req Request) (Asset, error) { return h.resolve(ctx, c, req) })
 }
 
-// check refuses a request that cannot be downloaded.
 func (h *Home) check(req Request) error {
 	if err := CheckTag(req.Tag); err != nil {
 		return err
@@ -398,7 +397,6 @@ func (h *Home) complete(ctx context.Context, staging string, req Request, s *Sta
 	return dir, nil
 }
 
-// publish moves a complete version into place.
 func (h *Home) publish(dir, tag string) error {
 	unlock, err := h.lock()
 	if err != nil {

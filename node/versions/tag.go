@@ -37,8 +37,8 @@ func normalizeVersion(version string) string {
 	return commitRE.ReplaceAllString(strings.TrimSuffix(version, "-dirty"), "")
 }
 
-// sameVersion reports whether a binary's reported version matches the tag. Forks put a name in front of their tags,
-// but not in front of their versions: ce-v1.3.1wax01 on WAX, teloszero-v1.2.2 on Telos.
+// sameVersion reports whether a binary's reported version matches the tag. Forks of nodeos prefix their tags with a
+// name that the binary does not report: ce-v1.3.1wax01 on WAX, teloszero-v1.2.2 on Telos.
 func sameVersion(reported, tag string) bool {
 	version := normalizeVersion(reported)
 	return version == normalizeVersion(tag) || version == normalizeVersion(forkNameRE.ReplaceAllString(tag, "$1"))
@@ -59,7 +59,7 @@ func expandPlaceholders(pattern, tag, system, arch string) string {
 }
 
 // withVersionFallback retries a lookup that found nothing, with the fork's name stripped from {version}: WAX's packages
-// for the tag ce-v1.3.1wax01 are named after 1.3.1wax01. A mirror may use either.
+// for the tag ce-v1.3.1wax01 are named after 1.3.1wax01. A mirror may use either form.
 func withVersionFallback[T any](req Request, lookup func(Request) (T, error)) (T, error) {
 	result, err := lookup(req)
 	notFound := errors.Is(err, ErrMissing) || errors.Is(err, ErrSource) || errors.Is(err, ErrNoChecksum)

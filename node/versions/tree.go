@@ -49,7 +49,7 @@ const (
 )
 
 // tree checks an archive entry by entry and, if root is set, unpacks it there. All writes go through root, which the OS
-// confines to its folder even if a check fails.
+// confines to its folder even if a check misses something.
 type tree struct {
 	ctx    context.Context
 	limits limits
@@ -124,7 +124,6 @@ func linkTarget(at, target string) (string, error) {
 	return to, nil
 }
 
-// visit checks one entry, and unpacks it.
 func (t *tree) visit(e entry) error {
 	if t.ctx.Err() != nil {
 		return errors.Join(errInterrupted, t.ctx.Err())
