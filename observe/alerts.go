@@ -147,7 +147,7 @@ func checkHost(alerts *status.Alerts, v *node.View, now time.Time) {
 	}
 }
 
-// recentLosses returns a producer's windows with missed slots since its last window without a miss.
+// recentLosses sums up the slots that a producer has missed since its last fully signed window.
 func (w *Watcher) recentLosses(producer string) (series slotloss.Series) {
 	for _, x := range slices.Backward(w.counted.windows) {
 		if x.Producer == producer {

@@ -33,7 +33,7 @@ type Watcher struct {
 	blocks      blocks
 	counted     slotTally
 	unsupported map[string]bool // names of the endpoints that the node does not serve
-	probed      bool            // unsupported is valid
+	probed      bool            // whether unsupported has been filled in
 
 	silentSince time.Time // when our finalizer stopped voting while others continued; zero if it is voting
 }
@@ -78,7 +78,7 @@ var endpoints = []endpoint{
 	{"schedule", "chain_api_plugin", "the producer schedule", errorOf((*node.Client).Schedule)},
 }
 
-// errorOf drops the result of a client's method.
+// errorOf wraps a client method to return only its error.
 func errorOf[T any](call func(*node.Client, context.Context) (T, error)) func(context.Context, *node.Client) error {
 	return func(ctx context.Context, c *node.Client) error {
 		_, err := call(c, ctx)

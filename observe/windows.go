@@ -27,7 +27,7 @@ func (b *blocks) add(next node.BlockInfo) {
 		b.list = nil
 	}
 	b.list = append(b.list, next)
-	if len(b.list) > 3*lookbackBlocks { // keep two rounds, which is more than even the slowest finality takes
+	if len(b.list) > 3*lookbackBlocks { // keep two rounds: even the slowest finality takes less
 		b.list = slices.Delete(b.list, 0, len(b.list)-2*lookbackBlocks)
 	}
 }
