@@ -145,7 +145,7 @@ func (s *Server) fromCache(ctx context.Context, q query, canonical string, ttl t
 	}
 	flight := key
 	if q.forwarded {
-		flight = forwardedHeader + key // must not join a call that is itself waiting for the forwarding member
+		flight = forwardedHeader + key // never share a call that may be waiting on the member that sent q
 	}
 	q.body = []byte(canonical)
 	var own response // set only for the first client

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Condition is the local node's known state. It controls the gate, which admits public requests to the node.
+// Condition is the local node's known state. It controls whether public requests reach the node (this package's
+// "gate").
 type Condition struct {
 	Down  string // why it is not serving public requests; empty if it is
 	Final uint32 // number of its last irreversible block
@@ -17,7 +18,7 @@ type Condition struct {
 
 const notSynced = "the node is not synced yet"
 
-// pollInterval is how often the settings are checked for changes.
+// pollInterval is how often the settings are reread.
 const pollInterval = time.Second
 
 // watch keeps the gate and the settings up to date until ctx is done.
@@ -36,7 +37,8 @@ func (s *Server) watch(ctx context.Context) {
 	}
 }
 
-// refreshGate applies the node's condition, and returns a channel that is closed when the condition may have changed.
+// refreshGate opens or closes the gate according to the node's Condition, and returns a channel that is closed when the
+// condition may have changed.
 func (s *Server) refreshGate() <-chan struct{} {
 	c, changed := s.cfg.Watch()
 	s.final.Store(c.Final)

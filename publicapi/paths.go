@@ -50,7 +50,7 @@ var writePaths = []string{
 	retryPath,
 }
 
-// headerStatePath reads a block too, but its responses are not cached.
+// headerStatePath reads a block, but unlike blockPaths it is not cached.
 const headerStatePath = "/v1/chain/get_block_header_state"
 
 // retryPath accepts transactions whose response nodeos may delay until their block is irreversible.

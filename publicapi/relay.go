@@ -21,9 +21,9 @@ const forwardedHeader = "Roundtable-Forwarded"
 const (
 	dialTimeout     = time.Second
 	nodeIdleTimeout = 30 * time.Second
-	avoidDuration   = 10 * time.Second // how long a member that failed is tried last
+	avoidDuration   = 10 * time.Second // after a failure, a member is tried last for this long
 	maxQueueTime    = 2 * time.Second  // on a member with a signing key, a longer wait fails the health check
-	// permitReleaseDelay is how long a request keeps its permit while waiting only for its client or for finality.
+	// permitReleaseDelay is how long a request holds relay.permits while waiting only for its client or for finality.
 	permitReleaseDelay = time.Second
 )
 
@@ -82,7 +82,8 @@ func (r *relay) send(ctx context.Context, q query) (response, error) {
 	return response{}, failure
 }
 
-// sendWhileClosed prefers other members, but falls back to the local node if Config.Fallback allows it.
+// sendWhileClosed handles a query while the local node is not ready. It prefers other members, but uses that node if
+// Config.Fallback allows it.
 func (r *relay) sendWhileClosed(ctx context.Context, q query) (response, error) {
 	responsive, failed := r.splitByFailure(r.server.cfg.Substitutes(q.path, false))
 	if resp, done, err := r.sendToMembers(ctx, q, responsive); done {

@@ -135,7 +135,6 @@ func (r response) write(w http.ResponseWriter, deadline time.Time) {
 	}
 }
 
-// respond answers a query from the cache or a node.
 func (s *Server) respond(ctx context.Context, q query, set *rules) response {
 	if canonical, ttl := cacheable(q.path, q.body, s.final.Load()); ttl > 0 && set.Cache > 0 && s.Closed() == "" {
 		if resp, ok := s.fromCache(ctx, q, canonical, ttl); ok {

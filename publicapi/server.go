@@ -248,7 +248,6 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	resp.write(w, time.Now().Add(set.Timeout))
 }
 
-// proxy serves a request for an allowed path.
 func (s *Server) proxy(w http.ResponseWriter, r *http.Request, path string, set *rules) {
 	began := time.Now()
 	if conn, ok := r.Context().Value(connKey{}).(net.Conn); ok { // absent under another http.Server
@@ -302,12 +301,11 @@ func (s *Server) health(set *rules) response {
 	return response{status: status, contentType: "text/plain; charset=utf-8", body: []byte(cmp.Or(problem, "ok") + "\n")}
 }
 
-// hasSigningKey reports whether the member has a signing key, in which case its node needs capacity for producing
-// blocks.
+// hasSigningKey reports whether the member can sign blocks, so its node needs spare capacity.
 func (s *Server) hasSigningKey() bool { return s.cfg.Producing != nil }
 
-// overload returns why a load balancer should avoid a node that may have to produce, or "". A relay never reports
-// overload: relays share the load, so they would all drop out together.
+// overload returns why a load balancer should avoid a node that may have to produce, or "". A member without a key
+// never reports overload: such members share the load, so they would all drop out together.
 func (s *Server) overload(set *rules) string {
 	if !s.hasSigningKey() {
 		return ""
@@ -321,7 +319,7 @@ func (s *Server) overload(set *rules) string {
 	return ""
 }
 
-// Metrics are counted since startup.
+// Metrics holds the server's state and its counters since startup.
 type Metrics struct {
 	Closed      string // why the local node is not serving public requests; empty if it is
 	Connections int64
