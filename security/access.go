@@ -122,7 +122,7 @@ func isMountPoint(dir string) bool {
 	return err == nil && s.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
 }
 
-// accounts finds untrusted users.
+// accounts checks groups and ACLs for untrusted users.
 type accounts struct {
 	trusted       []uint32
 	passwd, group []byte // contents of /etc/passwd and /etc/group, read on first use

@@ -20,7 +20,7 @@ type Config struct {
 	Member string   // this member's id
 	Hosts  []string // this member's names and addresses; a certificate that lacks one is renewed immediately
 	Renew  bool     // renew automatically; if false, only reload changed files
-	// Ask sends a request to another member for signing when this member lacks the CA's key. It is nil if there are no
+	// Ask has another member sign a certificate request when this member lacks the CA's key. It is nil if there are no
 	// other members.
 	Ask func(ctx context.Context, request []byte) (Issued, error)
 	Now func() time.Time
@@ -122,8 +122,8 @@ func (k *CertManager) Client(member string) *tls.Config {
 	}
 }
 
-// Sign signs a member's request with the CA's key, or returns ErrNoCA. The key is read on each call and not kept in
-// memory. The caller must have verified that the request comes from that member.
+// Sign signs a member's certificate request with the CA's key, or returns ErrNoCA. The key is read on each call and not
+// kept in memory. The caller must have verified that the request comes from that member.
 func (k *CertManager) Sign(request []byte, member string) (Issued, error) {
 	ca, bundle, err := k.cfg.ca() // reread the files, so that recent changes apply immediately
 	if err != nil {

@@ -21,8 +21,8 @@ import (
 	"roundtable/internal/lib/textlimit"
 )
 
-// Files holds the paths of a member's files. CAKey exists on the founder, and wherever the operator copied it. Other
-// members have their certificates signed by a member that has it.
+// Files holds the paths of a member's TLS files. CAKey exists on the founder, and wherever the operator copied it.
+// Other members have their certificates signed by a member that has it.
 type Files struct {
 	CA    string // certificates of the trusted CAs: two while one CA replaces another
 	CAKey string // may be missing

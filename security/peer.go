@@ -27,7 +27,6 @@ var Reasons = []string{ReasonNone, ReasonForeign, ReasonExpired, ReasonPredecess
 
 var errNoCertificate = errors.New("security: the peer presented no certificate")
 
-// admit verifies a client, and reports refusals.
 func (k *CertManager) admit(s tls.ConnectionState, certRequired bool, refused func(reason string)) error {
 	var err error
 	switch {

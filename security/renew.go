@@ -17,8 +17,8 @@ const (
 	spreadDivisor = 30
 )
 
-// A failed renewal is retried after a minute, doubling up to six hours, and more often close to expiry. The minimum
-// delay is proportional to the certificate's lifetime, so that short-lived certificates behave the same way.
+// A failed renewal is retried after a minute. The delay doubles up to six hours, but shrinks close to expiry. The
+// minimum delay is proportional to the certificate's lifetime, so that short-lived certificates behave the same way.
 const (
 	initialRetryDelay = time.Minute
 	maxRetryDelay     = 6 * time.Hour

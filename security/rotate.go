@@ -15,8 +15,8 @@ import (
 )
 
 // A cluster rotates its CA in three steps, during which any two members can always connect. NewCA makes one member
-// trust a new CA, and renewals spread that trust. UseCA starts signing with it. ForgetCAs removes the old CA, member by
-// member, once every certificate is from the new one. A running manager picks up the changed files.
+// trust a new CA, and renewals spread that trust. UseCA starts signing with the new CA. ForgetCAs removes the old CA,
+// member by member, once every certificate is from the new one. A running manager picks up the changed files.
 
 func (f Files) nextCAKey() string     { return f.CAKey + ".next" }
 func (f Files) previousCAKey() string { return f.CAKey + ".last" }
