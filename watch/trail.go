@@ -11,7 +11,7 @@ import (
 // maxLinks is the kernel's limit on symlinks in one path.
 const maxLinks = 40
 
-// trails returns the sorted union of the paths' trails (see trail).
+// trails returns the sorted union of trail(path) for all paths.
 func trails(paths []string) []string {
 	var all []string
 	for _, path := range paths {

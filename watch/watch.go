@@ -28,8 +28,8 @@ const (
 	pollInterval  = 5 * time.Second       // for network file systems and mounts without notifications
 )
 
-// Files reports changed files, using the paths as given. The first message arrives immediately and lists all of them,
-// because earlier changes are unknown. Later messages list the files that have changed, appeared or disappeared;
+// Files watches paths and sends the changed ones, spelled as given. The first message arrives at once and lists them
+// all, because earlier changes are unknown. Later messages list the files that have changed, appeared or disappeared;
 // rewriting the same content is not a change. Changes accumulate until the message is received. A receiver that finds a
 // file half written should wait for the next message, or read the file again a moment later.
 //
@@ -62,7 +62,7 @@ type watcher struct {
 	interval     time.Duration
 	paths        []string
 	fingerprints map[string]string // last fingerprint of each path
-	names        []string          // entries on which the paths currently depend (trail.go)
+	names        []string          // symlinks and files that the paths currently resolve through
 	failure      string            // last error from watching a folder; "" if none
 	out          chan []string
 }
