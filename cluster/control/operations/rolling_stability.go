@@ -15,7 +15,7 @@ import (
 // the operation's member list, so it also holds for a change that is spread over several operations.
 
 const (
-	// haltedSlots is the age of the best head at which the chain counts as halted: 20 s, as in a node's health check.
+	// haltedSlots is the age of the newest head at which the chain counts as halted: 20 s, as in a node's health check.
 	haltedSlots chain.Slot = 40
 	// maxStabilityWait bounds the wait for nodes that are restarted repeatedly, and so never prove stable.
 	maxStabilityWait = time.Hour
@@ -23,7 +23,7 @@ const (
 	revertStartTimeout = 5 * wrongVersionDelay
 )
 
-// crashOf describes how a finished member's node crashed after the change; "" if it has not.
+// crashOf describes how a member's node crashed after its change was completed; "" if it has not.
 func (p *rollPlan) crashOf(id string) string {
 	if !slices.Contains(p.roll.Done, id) {
 		return ""
@@ -54,7 +54,7 @@ func (p *rollPlan) earlierFailureReason() string {
 }
 
 // awaitedRevert returns a standby that should revert a refused configuration before a staged upgrade continues; "" if
-// there is none. Later, the upgrade would block that restart.
+// there is none. Once under way, the upgrade would block the revert.
 func (p *rollPlan) awaitedRevert() string {
 	idleSince := max(p.lastReport(), p.since.UnixMilli())
 	for _, o := range p.state.Operations {
@@ -107,7 +107,7 @@ var changeNames = map[string]string{
 	fsm.KindRestart: "program", fsm.KindRollout: "configuration", fsm.KindUpgrade: "version",
 }
 
-// crashFault describes the crash of a finished member; "" if there is none.
+// crashFault describes the crash of an already changed node, or returns "".
 func (p *rollPlan) crashFault() string {
 	change := changeNames[p.op.Kind]
 	for _, id := range p.roll.Done {
@@ -145,8 +145,8 @@ func (p *rollPlan) binaryMismatchReason(target string) string {
 
 func (p *rollPlan) halted() bool { return p.best+haltedSlots <= p.slot() }
 
-// mayFixHalt reports whether the change may be the fix for a halted chain. A halt while a changed node is on trial as
-// the holder counts only after a round plus a minute, since a shorter gap probably means that a few producers missed
+// mayFixHalt reports whether the change may be the fix for a halted chain. A halt while a changed node is being tested
+// as the holder counts only after a round plus a minute, since a shorter gap probably means that a few producers missed
 // their turn.
 func (p *rollPlan) mayFixHalt() bool {
 	duringTrial := len(p.roll.Done) > 0 && p.step.Name == fsm.StepHandOver

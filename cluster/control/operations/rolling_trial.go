@@ -82,8 +82,7 @@ func (p *planView) windowDeadline() int64 {
 	return began + int64(trialRounds*len(p.state.Round.Schedule)*chain.WindowSlots*chain.SlotMillis)
 }
 
-// spared returns the member whose node is kept unchanged as a fallback while production is handed over; "" if there is
-// none.
+// spared returns the member whose node stays unchanged as a fallback during the trial, or "".
 func (p *rollPlan) spared() string {
 	if p.step.Name != fsm.StepHandOver || p.roll.Fault != "" {
 		return ""

@@ -9,8 +9,8 @@ import (
 	"roundtable/internal/feature/opstep"
 )
 
-// undo rolls members back: first the failed ones, then, if requested, the finished ones, with the holder last. fault is
-// the reason for the rollback, or "" if it is already under way.
+// undo rolls members back: first the failed ones, then, if requested, the successful ones, with the holder last. fault
+// is the reason for the rollback, or "" if it is already under way.
 func (p *rollPlan) undo(fault string) decision {
 	if p.op.Kind == fsm.KindRestart { // only the operator can restore a replaced binary
 		if p.roll.Verdict != nil || p.crashFault() != "" {
@@ -70,7 +70,7 @@ func (p *rollPlan) previousVersionUnknown(id string) bool {
 	return p.op.Kind == fsm.KindUpgrade && before.Tag == "" && before.Runs.Tag == ""
 }
 
-// failing returns the members not yet rolled back that failed, either in their step or after it.
+// failing returns the members that failed during or after their step and are not rolled back yet.
 func (p *rollPlan) failing() []string {
 	list := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool {
 		hadVersion := p.roll.Upgrade != nil && p.roll.Before[id].Runs.Tag == p.roll.Upgrade.Tag // nothing to roll back

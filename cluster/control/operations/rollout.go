@@ -75,8 +75,8 @@ func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	return time.Second, err
 }
 
-// planRollout returns the configurations to roll out automatically, by member: the pending ones ("offers") that live
-// members report and that have not failed there. It returns none during another operation or cluster maintenance. It
+// planRollout returns the configurations to roll out automatically, by member: each live member's pending one
+// ("offer"), unless it has failed on that member. It returns none during another operation or cluster maintenance. It
 // skips a configuration whose rollout an operator canceled, and postpones one whose rollout failed without affecting a
 // node. It also returns none while a failed configuration is still on any member's disk, because the same mistake may
 // reach the other members a minute later, for example through a ConfigMap.
@@ -141,8 +141,8 @@ func failedOffer(s *fsm.State) string {
 	return ""
 }
 
-// failedTrial reports whether a rollout's configuration has failed on the holder. If the cluster is too old to record
-// that, any failure in the handover step counts, since another attempt may cost slots.
+// failedTrial reports whether a rollout's configuration has failed on the holder. If the cluster's version is too old
+// to record that, any failure in the handover step counts, since another attempt may cost slots.
 func failedTrial(s *fsm.State, o fsm.Operation) bool {
 	atHandOver := o.Outcome == fsm.Failed && len(o.Steps) > 0 && o.Steps[len(o.Steps)-1].Name == fsm.StepHandOver
 	return o.Roll.Verdict != nil && o.Outcome != fsm.Running || atHandOver && s.Understood(fsm.FailTrial{}) != nil
@@ -171,7 +171,7 @@ func harmedNode(o fsm.Operation) bool {
 			slices.ContainsFunc(o.Roll.Members, failedLater))
 }
 
-// disrupted reports whether a running operation rules out other disruptive ones.
+// disrupted reports whether a disruptive operation is running.
 func disrupted(s *fsm.State) bool {
 	return slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Disruptive)
 }
@@ -202,7 +202,7 @@ func lastRollout(s *fsm.State, member, config string) (fsm.Operation, bool) {
 	return fsm.Operation{}, false
 }
 
-// limit returns the time limit of a member's restart; asked, if positive, overrides the configured one.
+// limit returns the time limit for a member's restart: asked if positive, otherwise the configured limit.
 func (m *Coordinator) limit(asked time.Duration) time.Duration {
 	if asked > 0 {
 		return asked
@@ -236,7 +236,7 @@ type wrongVersionController struct {
 
 func (*wrongVersionController) Name() string { return "wrong version" }
 
-// Reconcile restarts one member's node.
+// Reconcile restarts at most one node.
 func (c *wrongVersionController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	if c.since == nil {
 		c.since, c.next, c.tries = map[string]time.Time{}, map[string]time.Time{}, map[string]int{}

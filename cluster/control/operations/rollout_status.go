@@ -29,8 +29,8 @@ type RolloutStatus struct {
 	Reason    string // empty if applied or running
 	Operation uint64 // the rollout that is running or has failed
 
-	// Discarded is the rollout whose failure restored the previous overlay, until an operator sets another one. It is 0
-	// otherwise.
+	// Discarded is the rollout whose failure restored the previous overlay; 0 if none, or if an operator has set another
+	// overlay since.
 	Discarded uint64
 }
 
@@ -55,7 +55,7 @@ func (p *planView) rolloutStatus() RolloutStatus {
 	if offers := withoutUnique(p.state, p.peers, planRollout(p.state, p.peers, p.at)); len(offers) > 0 {
 		members := slices.Sorted(maps.Keys(offers))
 		switch reason := p.rollBlocker(members); {
-		case reason != "" && p.holder == "" && !p.leaseLongVacant(): // it will soon become a failover or an outage
+		case reason != "" && p.holder == "" && !p.leaseLongVacant(): // a failover or an outage will follow soon
 			return RolloutStatus{State: RolloutDue, Reason: reason}
 		case reason != "":
 			return RolloutStatus{State: RolloutBlocked, Reason: reason}

@@ -73,8 +73,8 @@ func (p *planView) acceptsLoss(id string) bool {
 	return p.snapshotConsent
 }
 
-// costOfPlan describes what scheduled backups would interrupt, if only unique relays can make them; otherwise "". It
-// ignores which relays are in service now, since the plan runs later.
+// costOfPlan describes what scheduled backups would interrupt, if every relay that could make them has a unique
+// capability; otherwise "". It ignores which relays are in service now, since the plan runs later.
 func (p *planView) costOfPlan(t fsm.Task) (cost string) {
 	for _, id := range p.state.MemberIDs() {
 		if t.Member != "" && t.Member != id || !p.state.Members[id].HasNode() || p.lacksRepository(id, t.Repository) {
@@ -113,7 +113,7 @@ func withoutUnique(s *fsm.State, peers map[string]health.Peer, offers map[string
 // is not refused. A longer outage has another cause, which the operation's result then names.
 const reopenTimeout = 10 * time.Second
 
-// closedRelay returns the most recently finished fsm.Part of a relay that has not resumed serving.
+// closedRelay returns the last completed step part of any relay that has not resumed serving.
 func (p *planView) closedRelay() (last fsm.Part, found bool) {
 	for _, step := range p.op.Steps {
 		for _, part := range step.Parts {

@@ -88,7 +88,8 @@ func (p *planView) snapshotWaitReason() string {
 	return ""
 }
 
-// snapshotWaitDeadline returns the earliest time at which an operation may expire, allowing for other chain snapshots.
+// snapshotWaitDeadline returns the earliest time at which an operation may expire, given that it waits for other chain
+// snapshots.
 func (p *planView) snapshotWaitDeadline() int64 {
 	var ended int64
 	if t := p.state.Standstill; t.Until <= p.millis()+time.Second.Milliseconds() { // a clock may be slightly ahead
@@ -142,7 +143,7 @@ const (
 	briefSnapshotLimit = time.Second
 	// turnGap staggers the members' attempts to take the next turn.
 	turnGap = 2 * time.Second
-	// clockTurnLength is the length of clock-based turns, used when the log cannot record turns.
+	// clockTurnLength is the length of a turn when turns follow the clock because the raft log cannot record them.
 	clockTurnLength = 20 * time.Second
 	// maxHeadAgeSlots is the maximum head age of a node that is following a live chain.
 	maxHeadAgeSlots = 10
@@ -154,8 +155,8 @@ const (
 // snapshotPlan is a member's decision about a local chain snapshot.
 type snapshotPlan struct {
 	now      bool
-	skipTurn bool   // it needs no turn, since the node is far behind
-	onlyNode bool   // the only node halts, with the operator's consent
+	skipTurn bool   // the node is far behind, so it needs no turn
+	onlyNode bool   // the cluster's only node halts, with the operator's consent
 	handoff  string // the member that must take over first
 	blocked  string // why it is waiting, unless it is just waiting its turn
 }
@@ -171,7 +172,7 @@ func acceptsStandstill(m fsm.Member, own capability.Snapshots) bool {
 	return own.AcceptDowntime || own.Chosen && m.Relay
 }
 
-// planSnapshot decides whether a member takes its turn now.
+// planSnapshot decides whether a member takes a snapshot now.
 func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPlan {
 	brief := own.Takes < briefSnapshotLimit
 	p.snapshotConsent = acceptsStandstill(p.state.Members[id], own)
@@ -210,8 +211,8 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 }
 
 // isFarBehind reports whether a member's node is catching up from far behind, and nobody is waiting for it. After an
-// outage the cluster does wait for it, so the node qualifies only if it is so far behind that a crash would cost more
-// time than a snapshot.
+// outage the cluster does wait for it, so it then counts only if it is so far behind that a crash would cost more time
+// than a snapshot.
 func (p *planView) isFarBehind(id string) bool {
 	r := p.peers[id].Report
 	_, writesSnapshot := p.state.Halted(id) // such a node also reports Working, and falls behind

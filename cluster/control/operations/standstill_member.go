@@ -22,7 +22,7 @@ const (
 	turnRenewInterval = 4 * time.Second
 	// caughtUpPeriod is how long a node must have followed the chain again before its turn ends.
 	caughtUpPeriod = 2 * time.Second
-	// takeBackAttempts is enough to outlast a brief stall, or the gap that an absent producer leaves.
+	// takeBackAttempts allows enough handoff attempts to outlast a brief stall or another producer's missed window.
 	takeBackAttempts = 5
 )
 
@@ -68,7 +68,6 @@ func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalS
 	}
 }
 
-// takeSnapshot writes a local chain snapshot as planned.
 func (m *Coordinator) takeSnapshot(ctx context.Context, local capability.LocalSnapshotter, plan snapshotPlan) error {
 	m.snapshotWait.Store("")
 	if plan.skipTurn {
@@ -211,7 +210,7 @@ func (m *Coordinator) withNodeStallTimeout(
 	return hang.WithTimeout(ctx, limit, context.DeadlineExceeded, idle)
 }
 
-// awaitCaughtUp waits after a chain snapshot until the node has kept up with the others for the steady period, or
+// awaitCaughtUp waits after a chain snapshot until the node has kept up with the others for the given duration, or
 // clearly will not catch up.
 func (m *Coordinator) awaitCaughtUp(ctx context.Context, steady time.Duration) {
 	ctx, cancel := m.withNodeStallTimeout(ctx, m.limit(0))

@@ -15,17 +15,17 @@ type stepRun struct {
 	number    int
 	step      string
 	part      fsm.Part
-	roll      *fsm.Roll // of a rolling operation
-	task      *fsm.Task // of a backup operation
+	roll      *fsm.Roll // set for a rolling operation
+	task      *fsm.Task // set for a backup operation
 	kind      string
 	cancel    context.CancelFunc
 	done      chan struct{}
-	timeLimit time.Duration // time limit of the step
-	until     time.Time     // its initial deadline
+	timeLimit time.Duration
+	until     time.Time // the step's initial deadline
 
 	began      time.Time
-	canceled   bool      // by the controller; used only by Reconcile
-	extends    bool      // progress extends its limits
+	canceled   bool      // the controller canceled the run; used only by Reconcile
+	extends    bool      // progress extends the time limit
 	maxPercent int       // used only by observe
 	workedAt   time.Time // used only by observe
 
@@ -38,7 +38,7 @@ type stepRun struct {
 	stop    context.CancelCauseFunc // cancels the cancelable part of the work; nil until there is one
 	wake    func()
 
-	advanced time.Time // when the run last made progress that extends its limits
+	advanced time.Time // when the run last made progress that extends the time limit
 }
 
 // progress is the reported state of a stepRun.

@@ -37,7 +37,7 @@ const reportInterval = 2 * time.Second
 // numbersReportInterval is the report interval when only the numbers in a node's progress text have changed.
 const numbersReportInterval = 30 * time.Second
 
-// minReportPercent is the smallest progress that is reported while the text stays the same.
+// minReportPercent is the smallest increase that is reported if the text has not changed.
 const minReportPercent = 5
 
 func newStepRunner(m *Coordinator, mine func(*fsm.State) (fsm.Operation, fsm.Part, bool)) *stepRunner {
@@ -59,8 +59,9 @@ func (c *stepRunner) end() {
 	}
 }
 
-// obsolete reports whether the current run must be stopped, because it was canceled or is no longer for this member's
-// step. A canceled run reports nothing, even if the reason for canceling has passed by the time it ends.
+// obsolete reports whether the current run must be stopped, because it was canceled or its step is no longer this
+// member's current one. A canceled run reports nothing, even if the reason for canceling has passed by the time it
+// ends.
 func (c *stepRunner) obsolete(o fsm.Operation, mine bool) bool {
 	return c.run != nil && (!mine || !c.run.at(o) || c.run.canceled)
 }
@@ -181,8 +182,8 @@ func (c *stepRunner) pauseAt(ctx context.Context, moment string) {
 const stopPollInterval = 200 * time.Millisecond
 
 // runExclusive runs work that stops the node, as soon as that is allowed. Meanwhile this member reports itself unfit
-// and no other work may touch the node. It first waits for any earlier operation that is still starting the node.
-// After that, onPoll runs only when the stop is found to be blocked, once per check.
+// and no other work may touch the node. It first waits for any earlier operation that is still starting the node. After
+// that, it calls onPoll each time it finds that the node may not be stopped yet.
 func (c *stepRunner) runExclusive(ctx context.Context, j *stepRun, onPoll func(), work func() error) error {
 	for !c.stopMu.TryLock() {
 		j.report(0, "waits: an earlier operation is still starting the node")
@@ -242,7 +243,7 @@ func (c *stepRunner) stopBlockedReason(ctx context.Context, j *stepRun) string {
 	case !j.at(o) || part.Member != c.id:
 		return "its step is over"
 	case s.Lease.Open() && s.Lease.Holder == c.id && (o.Kind != fsm.KindRestore || s.Lease.Incarnation == c.incarnation):
-		return holdsReason // a restore ignores a previous process's unusable lease: there may be no other node
+		return holdsReason // a restore skips an earlier manager's unusable lease, as there may be no node to take over
 	case g.Permitted > g.Closed:
 		return "waits for its signing gate to close"
 	}
@@ -267,13 +268,11 @@ func (m *Coordinator) bestOtherHead() chain.Slot {
 	return control.OthersHead(s, m.cluster.Peers(), m.id)
 }
 
-// connected reports whether the node has the p2p peers that it needs.
 func (c *stepRunner) connected() bool {
 	s, _ := c.cluster.View()
 	return !control.MissesPeers(s, c.node.View())
 }
 
-// timeoutFault returns the failure message for a run that exceeded its time limit.
 func (j *stepRun) timeoutFault() string {
 	text := fmt.Sprintf("not done within %s", j.timeLimit)
 	if j.task != nil {

@@ -16,7 +16,7 @@ import (
 const (
 	// taskPlanTimeout is how long a backup operation waits for a member that can run it.
 	taskPlanTimeout = 10 * time.Minute
-	// windowMarginSlots is how long before and after our windows no standby's node is stopped: 10 s.
+	// windowMarginSlots is the margin (10 s) before and after our windows in which no standby's node is stopped.
 	windowMarginSlots = 20
 )
 
@@ -27,7 +27,7 @@ type taskPlan struct {
 }
 
 // planTask decides the next step of a backup operation. It depends only on its input, so every leader makes the same
-// decision. One member is chosen and performs all steps. The step that stops its node waits until that costs nothing
+// decision. One member is chosen and performs all steps. The step that stops its node waits until stopping is harmless
 // (backupStopBlocker). A failed operation ends; a scheduled plan may retry it.
 //
 // Reports may be outdated or wrong. Whatever they say, the FSM and the member itself (member_task.go) refuse to stop a
@@ -108,7 +108,7 @@ func (p *taskPlan) planQueued() decision {
 	return p.advanceTo(fsm.StepValidate)
 }
 
-// begin chooses the member as soon as one can run the task.
+// begin starts the task as soon as a member can run it.
 func (p *taskPlan) begin() decision {
 	if p.task.Given {
 		if d, ok := p.handOverFirst(); ok {
@@ -228,7 +228,7 @@ func (p *planView) unableReason(kind string, t fsm.Task, id string) string {
 	case id == p.holder && t.Given && p.bestStandby() == "":
 		return "is the holder, and no standby can take over"
 	case id == p.holder && t.Given:
-		return "" // see handOverFirst
+		return "" // handOverFirst moves production away first
 	case id == p.holder && kind == fsm.KindRestore:
 		return "is the holder and cannot be restored"
 	case id == p.holder && (kind == fsm.KindBackup || kind == fsm.KindVerify):
@@ -266,7 +266,6 @@ func (p *planView) occupied(id string) bool {
 	})
 }
 
-// planRunningStep monitors a step that its member is performing.
 func (p *taskPlan) planRunningStep() decision {
 	part := p.step.Parts[0]
 	id := part.Member

@@ -17,9 +17,9 @@ const (
 	// silenceLimit is how long a member may be silent. A restarted manager is back by then.
 	silenceLimit = time.Minute
 	// forkSilenceLimit replaces silenceLimit once other members are past a hard fork, because production is stopped
-	// meanwhile.
+	// during that wait.
 	forkSilenceLimit = 15 * time.Second
-	// holderLimit is how long work may wait for production to move off its member.
+	// holderLimit is how long a step may wait for its member to stop being the holder.
 	holderLimit = 30 * time.Second
 )
 

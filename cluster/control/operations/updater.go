@@ -36,8 +36,8 @@ type NodeUpdater interface {
 	Prove(ctx context.Context, best func() chain.Slot, peers func() bool, report func(percent int, text string)) error
 	// Snapshot makes nodeos write a chain snapshot.
 	Snapshot(ctx context.Context) (summary string, err error)
-	// Arm tells nodeos to pause at a block (pause_at_block). Disarm cancels that with a resume, but a node without the
-	// lease stays paused.
+	// Arm tells nodeos to pause at a block (pause_at_block). Disarm cancels that, but a node without the lease stays
+	// paused.
 	Arm(ctx context.Context, block uint32) error
 	Disarm(ctx context.Context) error
 	// Triggered reports whether the node sees the protocol feature or table row that triggers an upgrade, and describes
@@ -51,7 +51,7 @@ type UpdaterView struct {
 	Runs     string        // the version last started; "" if none could start, as when `current` dangles
 	Config   string        // hash of the configuration last started
 	Offers   string        // hash of a pending configuration on disk, even a failed one; "" for none
-	Overlaid uint64        // revision of the cluster-wide settings in Offers; see Cluster.Overlaid
+	Overlaid uint64        // revision (Cluster.Overlaid) of the cluster-wide settings that Offers includes
 	Auto     bool          // pending configurations are rolled out automatically
 	Limit    time.Duration // timeout to restart and pass the health check; a request may override it
 }
