@@ -5,7 +5,7 @@ import "roundtable/chain"
 // Isolation says that a member's node has no recent blocks from more than a third of the chain's producers. It is zero
 // while the node follows the chain.
 type Isolation struct {
-	Since  chain.Slot `json:"s"` // the start of the first empty window
+	Since  chain.Slot `json:"s"` // the start of the first window without blocks
 	Absent int        `json:"a"` // producers without a block in the last round
 }
 
@@ -14,6 +14,6 @@ type Isolation struct {
 type Outside struct {
 	Running bool `json:"r,omitempty"` // an API has a recent head
 	Halted  bool `json:"h,omitempty"` // every API that answers has an old head
-	// Confirmed is the slot of our nodes' newest block that an API also has.
+	// Confirmed is the slot of the newest block that both our nodes and an API have.
 	Confirmed chain.Slot `json:"c,omitempty"`
 }

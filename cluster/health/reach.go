@@ -23,13 +23,13 @@ type Reach struct {
 type Links struct {
 	Members []string `json:"m,omitempty"` // the members whose nodes it is connected to
 	Hosts   []string `json:"h,omitempty"` // the other members on whose hosts it has an outside peer
-	Outside []uint32 `json:"o,omitempty"` // identifies up to two of the remaining peers
+	Outside []uint32 `json:"o,omitempty"` // IDs of up to two of its other peers
 
-	Incoming bool `json:"i,omitempty"` // all of its outside peers have dialed in
+	Incoming bool `json:"i,omitempty"` // all of its outside peers are inbound
 	// Unanswered is set along with Incoming if the node dials outside peers, or used to, but none answers.
 	Unanswered bool `json:"u,omitempty"`
-	// Misdialed is a peer address that replaced a working one in the node's configuration. It is set until a new
-	// address answers.
+	// Misdialed is an unresponsive peer address that replaced a working one in the node's configuration. It is cleared
+	// once a new address answers.
 	Misdialed string `json:"d,omitempty"`
 
 	Full int `json:"f,omitempty"` // its max-clients, if it has recently had that many incoming peers

@@ -38,8 +38,8 @@ type Stages uint8
 // The stages, from the last to the first.
 const (
 	StageActive     Stages = 1 << iota // the schedule in force
-	StagePending                       // the schedule that follows it
-	StageProposed                      // the one after that; nodeos does not show it under Savanna
+	StagePending                       // the next schedule
+	StageProposed                      // the schedule after the pending one; nodeos does not show it under Savanna
 	StageRegistered                    // the system contract's table, from which schedules are made
 )
 

@@ -26,7 +26,7 @@ type Stability struct {
 	CrashedAt int64  `json:"c,omitempty"`
 	Exit      string `json:"e,omitempty"` // how the crashed node exited
 	Early     bool   `json:"y,omitempty"` // it crashed before this version and configuration were ever proven
-	ChangedAt int64  `json:"b,omitempty"` // when the setup that crashed was introduced
+	ChangedAt int64  `json:"b,omitempty"` // when the node first ran the setup that crashed
 }
 
 // Failing reports whether the node has crashed and has not yet run for upgrade.min_ready since.

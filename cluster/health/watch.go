@@ -20,8 +20,8 @@ type Watch struct {
 	History nodehistory.Report `json:"h,omitzero"`
 }
 
-// History returns the node's block and history logs as a restore would find them. No snapshot is compatible with a
-// forked node.
+// History describes the node's block and history logs, for planning a restore. No snapshot is compatible with a forked
+// node.
 func (r Report) History() nodehistory.History {
 	h := r.Watch.History.History
 	switch {
