@@ -9,7 +9,7 @@ import (
 
 // Problem is one configuration error.
 type Problem struct {
-	File    string // the key's source: a file, "environment" or "flags"
+	File    string // where the key was set: a file, "environment" or "flags"
 	Key     string // such as "lease.slots"; empty for the whole file
 	Value   string // as given; empty if absent or possibly secret
 	Message string

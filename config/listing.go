@@ -54,7 +54,7 @@ func (c *Config) listingValue(f field) string {
 // relativeName matches what some keys accept instead of a URL: github.com/OWNER/REPO, SHA256SUMS or a backup's ID.
 var relativeName = regexp.MustCompile(`^(github\.com/[\w.-]+/)?[\w.{}*-]+$`)
 
-// isKnownPath reports whether a key's value names a file or is its default. Any other value may be a misplaced secret.
+// isKnownPath reports whether a key's value names a file or is the default. Any other value may be a misplaced secret.
 func (c *Config) isKnownPath(key, path string) bool {
 	defaults := Default()
 	defaults.Manager.Home = c.Manager.Home

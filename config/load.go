@@ -131,7 +131,7 @@ func (c *Config) suggest(key string) string {
 var kubernetesVarPattern = regexp.MustCompile(`_SERVICE_(HOST|PORT.*)$|_PORT(_\d+_(TCP|UDP|SCTP).*)?$`)
 
 // applyOverrides applies the environment and then the flags. An unknown variable with a section's prefix is an error;
-// other unknown ROUNDTABLE_ variables are ignored (ROUNDTABLE_SERVER is the client's).
+// other unknown ROUNDTABLE_ variables are ignored (ROUNDTABLE_SERVER belongs to the client).
 func (c *Config) applyOverrides(environ []string, flags map[string]string, found *problems) {
 	keys := map[string]string{}
 	var names []string

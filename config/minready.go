@@ -8,7 +8,7 @@ const (
 	minReadySmall  = 20 * time.Second
 	largeStateSize = 50 << 20 // bytes
 
-	maxMinReady = 30 * time.Minute // an operation waits at most twice this long
+	maxMinReady = 30 * time.Minute // the highest value allowed; an operation waits at most twice this long
 )
 
 // MinReady returns how long an updated node must run before the last remaining node is updated too. stateSize is the

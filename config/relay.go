@@ -9,7 +9,7 @@ import (
 const (
 	relayStopDelay = 5 * time.Second // long enough for a few load balancer checks
 	relayTimeout   = time.Minute     // longer than most clients and load balancers wait
-	// relayRetryTimeout covers a transaction's expiration plus finality, which takes three minutes before Savanna.
+	// relayRetryTimeout covers a transaction's lifetime plus the time to finality (three minutes before Savanna).
 	relayRetryTimeout = 15 * time.Minute
 )
 
@@ -25,7 +25,7 @@ func (c *Config) fillRelay() {
 	}
 }
 
-// StopDelayIsSet reports whether an operator has chosen manager.stop_delay.
+// StopDelayIsSet reports whether an operator has set manager.stop_delay. It is always true in a producer's cluster.
 func (c *Config) StopDelayIsSet() bool { return !c.Cluster.NoProducer || c.set["manager.stop_delay"] }
 
 // RetryTimeout returns the public API's time limit for a transaction that nodeos may hold until it is irreversible.

@@ -7,8 +7,8 @@ const (
 	maxSnapshotInterval = 24 * time.Hour
 )
 
-// SnapshotInterval returns the interval between local chain snapshots, given how long each one pauses the node; 0 means
-// never. Unless node.snapshot_every is set, it is two hours per second of pause, up to a day.
+// SnapshotInterval returns the interval between local chain snapshots, given how long each one pauses the node. A
+// result of 0 means never. Unless node.snapshot_every is set, it is two hours per second of pause, up to a day.
 func (c *Config) SnapshotInterval(takes time.Duration) time.Duration {
 	if c.SnapshotIntervalIsSet() {
 		return c.Node.SnapshotEvery.D()

@@ -50,8 +50,8 @@ func (r Raft) WorstElection() time.Duration {
 	return time.Duration(float64(measuredElection) * float64(max(r.Election, r.Heartbeat)) / float64(measuredTimeout))
 }
 
-// MinSlots returns the lowest lease.slots that outlasts the worst election plus two slots, so that an election cannot
-// trigger a failover. The result may exceed the maximum lease.
+// MinSlots returns the lowest lease.slots for which a lease outlasts WorstElection plus two slots, so that an election
+// cannot trigger a failover. The result may exceed maxLeaseSlots.
 func (r Raft) MinSlots() int { return int((r.WorstElection()+2*slot)/slot) + 1 }
 
 func (c *Config) validate() error {
