@@ -24,8 +24,8 @@ const maxBackoff = 30 * time.Second
 type Config struct {
 	Transport *http.Transport                                  // cloned before use; nil means http.DefaultTransport
 	Token     string                                           // bearer token, sent to Origin only
-	Origin    string                                           // as returned by the Origin function
-	Retries   int                                              // retries after a lost connection; reset by progress
+	Origin    string                                           // in the Origin function's format
+	Retries   int                                              // retries after a lost connection; progress resets the count
 	Stall     time.Duration                                    // a connection that is silent this long counts as lost
 	Pause     func(ctx context.Context, d time.Duration) error // waits between two attempts; defaults to Pause
 }
@@ -66,7 +66,7 @@ func New(cfg Config) *Client {
 			req.Header.Del("Authorization") // net/http would still send it to a subdomain or another port
 		}
 		if Origin(req.URL) != Origin(last) {
-			req.Header.Del("Referer") // it contains the query, which may be a signature
+			req.Header.Del("Referer") // it includes the query, which may hold a signature
 		}
 		return nil
 	}}
@@ -185,7 +185,7 @@ func (c *Client) connectionProblem(ctx context.Context, name string, err error) 
 		return NewProblem(ErrSource, "install the certificate of its CA on this machine, and check the clock", "the certificate of %s is not trusted", name).Because(err)
 	case errors.Is(err, errDowngrade), errors.Is(err, errTooManyRedirects):
 		return NewProblem(ErrSource, "the connection may have been intercepted: use the final https URL", "%s is refused", name).Because(err)
-	case name == urlmask.Hidden: // the apparent host and port may be part of a credential
+	case name == urlmask.Hidden: // what was parsed as the host and port may be part of a credential
 		return NewProblem(ErrConnection,
 			"check the network, the host's name and the proxy, and percent-encode / ? and # in credentials",
 			"the download failed: %s", withoutAddresses(err))

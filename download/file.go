@@ -47,7 +47,7 @@ type File struct {
 	Step func(op string)
 }
 
-// metadata identifies the source of a partial download. It is written before the download's first byte.
+// metadata identifies the source of a partial download. It is saved before any data.
 type metadata struct {
 	Source   string `json:"source"` // the URL in display form, without secrets
 	SHA256   string `json:"sha256"`
@@ -82,7 +82,7 @@ func (c *Client) Fetch(ctx context.Context, file File) (path string, size int64,
 	f := &fetch{Client: c, File: file, source: Shown(file.URL.String())}
 	if f.SHA256 == "" {
 		f.discard()
-	} else if n, have := f.previousAttempt(); have > 0 && have == n.Size { // interrupted after the download
+	} else if n, have := f.previousAttempt(); have > 0 && have == n.Size { // an earlier attempt got every byte
 		if size, err := f.verify(ctx); err == nil || ctx.Err() != nil {
 			return f.partPath(), size, err
 		}
@@ -248,7 +248,7 @@ func (f *fetch) write(body io.Reader, n metadata, have int64) error {
 	}
 	flags := os.O_WRONLY | os.O_CREATE
 	if have == 0 {
-		flags |= os.O_TRUNC // before the metadata is written, so that it never describes another file's bytes
+		flags |= os.O_TRUNC // truncate first, so that the new metadata never describes another file's bytes
 	}
 	to, err := os.OpenFile(f.partPath(), flags, 0o600)
 	if err != nil {
