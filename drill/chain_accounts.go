@@ -18,7 +18,7 @@ const (
 	payeeAccount  = "alice" // starts without tokens
 )
 
-// simAccount is an account of the stand-in's chain, as its genesis lists it.
+// simAccount is an account entry in the stand-in's genesis file.
 type simAccount struct {
 	Name        string          `json:"name"`
 	Balance     int64           `json:"balance,omitempty"` // in 0.0001 SYS

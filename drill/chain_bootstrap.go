@@ -21,7 +21,7 @@ import (
 // systemAccount is the privileged account. The genesis key controls it.
 const systemAccount = "eosio"
 
-// bootstrapTimeout bounds the bootstrap of a chain. A schedule change needs a round, which takes 6 s.
+// bootstrapTimeout limits a chain's bootstrap. A schedule change takes one round (6 s).
 const bootstrapTimeout = 60 * time.Second
 
 var systemAuth = []tx.Permission{{Actor: systemAccount, Name: "active"}}
@@ -135,7 +135,7 @@ type finalizer struct {
 	key         blskey.Key
 }
 
-// packPolicy packs a finalizer policy whose members have equal weight. Two thirds of them make a block final.
+// packPolicy packs a finalizer policy whose members have equal weight. Finality needs two thirds of the votes.
 func packPolicy(finalizers []finalizer) ([]byte, error) {
 	var p tx.Packer
 	p.Uint64(uint64((2*len(finalizers) + 2) / 3))
@@ -157,8 +157,8 @@ func (s *Sandbox) finalizers() []*Member {
 	return append([]*Member{s.outside.Member}, s.Members...)
 }
 
-// finalityActions returns the actions that set the system contract and the first finalizer policy, in which the first
-// of our keys is active. The others are registered, so that actfinkey can make one of them active.
+// finalityActions returns the actions that deploy the system contract and set the first finalizer policy, in which
+// our first key is active. Our other keys are registered, so that actfinkey can activate one.
 func (s *Sandbox) finalityActions() ([]tx.Action, error) {
 	actions := []tx.Action{setCode(systemCode)}
 	for i, m := range s.finalizers() {
@@ -282,7 +282,7 @@ func setCode(code []byte) tx.Action {
 	return tx.Action{Account: systemAccount, Name: "setcode", Auth: systemAuth, Data: data}
 }
 
-// newAccount creates an account that one key controls.
+// newAccount returns the action that creates a single-key account.
 func newAccount(name tx.Name, key k1.PublicKey) (tx.Action, error) {
 	var p tx.Packer
 	p.Name(systemAccount)
@@ -293,7 +293,7 @@ func newAccount(name tx.Name, key k1.PublicKey) (tx.Action, error) {
 	return tx.Action{Account: systemAccount, Name: "newaccount", Auth: systemAuth, Data: data}, err
 }
 
-// packAuthority packs an authority that one key satisfies.
+// packAuthority packs a single-key authority.
 func packAuthority(p *tx.Packer, key k1.PublicKey) {
 	p.Uint32(1)
 	p.Len(1)

@@ -40,7 +40,7 @@ func (s *Sandbox) minBilledCPU() int {
 	return minTransactionCPU
 }
 
-// observeAhead records how far ahead of its slot time each block in the counted slots was signed.
+// observeAhead records how far ahead of its slot time each block in slots [first, last] was signed.
 func (r *Report) observeAhead(ledger []Signature, first, last uint64) {
 	for _, m := range chronological(ledger) {
 		if first <= m.slot && m.slot <= last {
@@ -49,8 +49,8 @@ func (r *Report) observeAhead(ledger []Signature, first, last uint64) {
 	}
 }
 
-// requireAhead fails a full-block drill if the nodes did not run ahead of the clock, since it then measured the wrong
-// thing.
+// requireAhead fails a full-block drill if the nodes did not run ahead of the clock, since the blocks were then not
+// full.
 func (r *Report) requireAhead() {
 	if r.AheadMs.P50 < int(minAhead.Milliseconds()) {
 		r.Failures = append(r.Failures,

@@ -19,7 +19,7 @@ const maxProducers = 21
 
 // otherProducers simulates the rest of the chain with one node that signs for all other producers, and votes with all
 // other finalizer keys. It is behind the proxies like a member, but has no manager. Its ledger (the log of the blocks
-// it signed) has a different file name, so that they are not counted as ours.
+// it signed) has a different file name, so that its blocks do not count as ours.
 type otherProducers struct {
 	*Member
 	names      []string
@@ -36,7 +36,7 @@ var otherNames = [maxProducers - 1]string{
 // minOtherFinalizers is enough finalizers for the chain to reach finality without ours.
 const minOtherFinalizers = 2
 
-// setUpOthers prepares the rest of the chain if there are other producers or instant finality.
+// setUpOthers prepares the other producers' node if the chain has other producers or instant finality.
 func (s *Sandbox) setUpOthers() error {
 	n := max(1, s.opts.Producers)
 	if n == 1 && !s.opts.Savanna {
@@ -115,7 +115,8 @@ func (r *otherProducers) keyArgs() []string {
 // StartRest starts the other producers' node without starting a member.
 func (s *Sandbox) StartRest() error { return s.openOthers() }
 
-// openOthers starts the rest of the chain unless it is running. On the first start, it bootstraps a real chain.
+// openOthers starts the other producers' node unless it is running. With a real nodeos, the first start also
+// bootstraps the chain.
 func (s *Sandbox) openOthers() error {
 	r := s.others
 	if r == nil || r.Running() {
@@ -124,7 +125,7 @@ func (s *Sandbox) openOthers() error {
 	if err := os.WriteFile(filepath.Join(r.Home, "config", "config.ini"), []byte(r.config(s)), 0o600); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
-	args := slices.Concat(r.nodeArgs(s), s.fullBlockArgs(), // it must leave transactions for our window
+	args := slices.Concat(r.nodeArgs(s), s.fullBlockArgs(), // so that it leaves transactions for our window
 		[]string{"--config-dir", filepath.Join(r.Home, "config"), "--data-dir", filepath.Join(r.Home, "data")})
 	first := r.process == nil
 	if err := r.start(s.opts.Nodeos, args, "node.log", nil); err != nil || s.simulated() || !first {
@@ -164,7 +165,6 @@ func (r *otherProducers) config(s *Sandbox) string {
 	return b.String()
 }
 
-// closeOthers stops the rest of the chain.
 func (s *Sandbox) closeOthers(ctx context.Context) error {
 	if s.others == nil || s.others.process == nil {
 		return nil

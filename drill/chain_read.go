@@ -95,7 +95,7 @@ func (s *Sandbox) readBestChain(ctx context.Context, from uint32) ([]ChainBlock,
 	return append(list, more...), end.Irreversible, err
 }
 
-// Remember caches the irreversible part of the chain. The checker counts every block, but a node restored from a
+// Remember caches the irreversible part of the chain. The checker needs every block, but a node restored from a
 // snapshot lacks the older ones.
 func (s *Sandbox) Remember(ctx context.Context) error {
 	list, end, err := s.readBestChain(ctx, s.firstBlock())
@@ -109,7 +109,7 @@ func (s *Sandbox) Remember(ctx context.Context) error {
 	return nil
 }
 
-// chains returns a list of chains: first whole, then the newest blocks of each member's chain. With requireAll, an
+// chains returns the given whole chain, followed by the newest blocks of each member's chain. With requireAll, an
 // unresponsive node is an error.
 func (s *Sandbox) chains(ctx context.Context, whole []ChainBlock, requireAll bool) ([][]ChainBlock, error) {
 	const tailLength = 100 // blocks; enough, since a lasting fork also shows at the head

@@ -13,7 +13,7 @@ import (
 // On a chain with several producers, a round is one pass through the schedule, and the gap is the part of the round
 // outside our window.
 
-// windowMargin is the minimum time between a fault and our window: 4 s, in which another member must get ready to sign.
+// windowMargin is the minimum time from a fault to our window. Another member has these 4 s to get ready to sign.
 const windowMargin = 8 // slots
 
 func (s *Sandbox) isOurSlot(slot uint64) bool {
@@ -51,7 +51,7 @@ const (
 	nodeosStartupTime  = 45 * time.Second // including its chain's bootstrap
 )
 
-// chooseSchedulePosition puts our producer at the position whose window comes first after the sandbox has settled.
+// chooseSchedulePosition positions our producer so that it gets the first window after the sandbox has settled.
 func (s *Sandbox) chooseSchedulePosition() {
 	if !s.opts.earlyWindow {
 		return
@@ -72,7 +72,7 @@ func (d *drill) waitForOurWindow(ctx context.Context) error {
 	return clock.Sleep(ctx, time.Until(slotTime(s)))
 }
 
-// waitForWindowEnd waits for the end of our window that is in progress at time from, or else of the next one.
+// waitForWindowEnd waits until our window ends: the one in progress at the given time, or else the next one.
 func (d *drill) waitForWindowEnd(ctx context.Context, from time.Time) error {
 	s := slotAt(from) + 1
 	for !d.isOurSlot(s) {

@@ -24,7 +24,7 @@ const (
 	// to vote.
 	tokenSymbol = 4 | 'S'<<8 | 'Y'<<16 | 'S'<<24
 	tokenSupply = 1_000_000_000
-	voterStake  = 100_000_000 // for CPU, and again for NET
+	voterStake  = 100_000_000 // staked for each of CPU and NET
 
 	// systemBootTimeout bounds the bootstrap. The contract holds an election once a minute.
 	systemBootTimeout = 5 * time.Minute
@@ -42,7 +42,7 @@ type batch struct {
 	err     error
 }
 
-// call adds an action, authorized by the active permission of an account.
+// call adds an action, authorized by the active permission of the account "by".
 func (s *batch) call(contract, action, by tx.Name, arguments func(*tx.Packer)) *batch {
 	var p tx.Packer
 	arguments(&p)
@@ -121,7 +121,7 @@ func (s *Sandbox) bootSystemContract(ctx context.Context) error {
 func issueTokens() *batch {
 	return new(batch).call(tokenAccount, "create", tokenAccount, func(p *tx.Packer) {
 		p.Name(systemAccount)
-		packTokens(p, 10*tokenSupply) // the rest is for the producers' pay
+		packTokens(p, 10*tokenSupply) // maximum supply; the unissued part pays the producers
 	}).call(tokenAccount, "issue", systemAccount, func(p *tx.Packer) {
 		p.Name(systemAccount)
 		packTokens(p, tokenSupply)

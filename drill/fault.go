@@ -12,7 +12,7 @@ type fault struct {
 	name                 string
 	minLength, maxLength time.Duration // bounds on its duration
 	standInOnly          bool          // only simnodeos can simulate it
-	sandboxOnly          bool          // injected by the manager, only in a sandbox without TLS
+	sandboxOnly          bool          // the manager injects it, which works only in a sandbox without TLS
 	selfHeals            bool          // the manager recovers without help from the drill
 	needs                func(*Options)
 	randomize            func(r *rand.Rand) injectedFault

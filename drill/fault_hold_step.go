@@ -6,7 +6,7 @@ import (
 	"os"
 )
 
-// Hold makes a member's manager pause when it reaches a step of an operation (manager.EnvHold), until Release.
+// Hold makes a member's manager pause at the given step of an operation (manager.EnvHold) until Release is called.
 func (s *Sandbox) Hold(m *Member, step string) error {
 	if s.opts.Secure {
 		return errSandboxOnly

@@ -107,7 +107,7 @@ func (m *Member) freeze(ctx context.Context, pids ...int) error {
 // checkStopped returns nil if the process has been stopped by a signal, or has exited.
 func checkStopped(pid int) error {
 	switch stat, err := proc.Default.Stat(pid); {
-	case errors.Is(err, proc.ErrGone): // the fault came too late, which is allowed
+	case errors.Is(err, proc.ErrGone): // it exited before the signal took effect
 		return nil
 	case err != nil:
 		return fmt.Errorf("drill: %w", err)
@@ -181,7 +181,7 @@ func (s *Sandbox) UnstallDisk(m *Member) error {
 	return nil
 }
 
-// HangNode blocks the main thread of a member's simulated node, as a disk or a long transaction would.
+// HangNode blocks the main thread of a member's simulated node, as a slow disk or a long transaction would.
 func (s *Sandbox) HangNode(ctx context.Context, m *Member, length time.Duration) error {
 	return s.control(ctx, m, "hang", length.String())
 }

@@ -15,7 +15,7 @@ const (
 
 func needProxies(o *Options) { o.Wire = true }
 
-// needChain adds a node outside the cluster to the proxied network.
+// needChain enables the proxies and adds a node outside the cluster.
 func needChain(o *Options) { o.Wire, o.needsOthers = true, true }
 
 var (

@@ -73,8 +73,8 @@ func (s *Sandbox) closeNetwork() {
 	}
 }
 
-// client returns the drill's client for the members' APIs and nodes. With namespaces it dials from inside them, so no
-// fault affects it.
+// client returns the drill's client for the members' APIs and nodes. With namespaces, it dials from inside the
+// member's namespace, so no network fault affects it.
 func (s *Sandbox) client() *http.Client {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
@@ -137,7 +137,7 @@ func (s *Sandbox) SetLoss(p float64) error {
 	return s.network.setLoss(p)
 }
 
-// sender returns the member that sent a datagram. Gossip sends from the socket that it listens on.
+// sender returns the member that sent a datagram. Gossip sends from its listening socket.
 func (s *Sandbox) sender(a *net.UDPAddr) *Member { return s.memberAt(a.IP) }
 
 // memberAt returns the member that listens at an address.
@@ -164,7 +164,7 @@ func (s *Sandbox) caller(c net.Conn) *Member {
 	}
 	inode, err := socketInode(remote, here)
 	if err != nil {
-		return nil // it has closed already
+		return nil // the socket is already closed
 	}
 	name := "socket:[" + inode + "]"
 	for _, m := range s.endpoints() {
@@ -193,7 +193,7 @@ func (s *Sandbox) caller(c net.Conn) *Member {
 	return nil
 }
 
-// hasOpen reports whether a process is known to have a file with this name open.
+// hasOpen reports whether a process is known to have the named file open.
 func hasOpen(pid int, name string) bool {
 	files, _ := proc.Default.Files(pid)
 	return slices.ContainsFunc(files, func(f proc.File) bool { return f.Target == name })

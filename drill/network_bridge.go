@@ -12,9 +12,9 @@ import (
 	"time"
 )
 
-// bridgeHost followed by 10+i is the address of member i. All sandboxes share this prefix, since it is not visible
-// outside their namespaces. It is a loopback address because managers and nodes run without TLS only on loopback;
-// route_localnet makes the kernel accept it on another link.
+// bridgeHost is the members' address prefix; member i has the suffix 10+i. All sandboxes share it, since it is not
+// visible outside their namespaces. It is in the loopback range because managers and nodes run without TLS only there;
+// route_localnet makes the kernel accept it on eth0.
 const bridgeHost = "127.77.0."
 
 var (

@@ -18,9 +18,9 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// namespace is an unnamed network namespace. It exists only while a process, a socket or our file refers to it, so the
-// kernel removes it and its links no matter how the drill exits. Names cannot collide. nil means the drill's original
-// namespace.
+// namespace is a network namespace. It has no name, so name collisions are impossible. It exists only while a process,
+// socket or open file refers to it, so the kernel removes it and its links however the drill exits. nil means the
+// drill's original namespace.
 type namespace struct {
 	file *os.File
 	name string // net:[INODE], as in the links of /proc

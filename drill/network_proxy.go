@@ -36,7 +36,7 @@ type proxyNetwork struct {
 	nodeDelay map[*Member]time.Duration // extra delay for what the member's node sends
 	latency   time.Duration             // one way
 	loss      float64
-	changed   chan struct{} // closed at the next change of the cuts
+	changed   chan struct{} // closed when cuts next changes
 }
 
 // link is one direction between two members. If p2p is set, it covers only the nodes' connections.
@@ -122,8 +122,8 @@ func (w *proxyNetwork) arrivalTime(l link, now time.Time) (at time.Time, lost bo
 	return now.Add(w.latency), w.loss > 0 && rand.Float64() < w.loss
 }
 
-// waitForArrival waits until at has passed and the link is not cut. It returns false if the network or the "gone"
-// channel is closed first.
+// waitForArrival waits until the given time and until the link is not cut. It returns false if the network or the
+// "gone" channel is closed first.
 func (w *proxyNetwork) waitForArrival(l link, at time.Time, gone <-chan struct{}) bool {
 	timer := time.NewTimer(time.Until(at))
 	defer timer.Stop()
@@ -165,7 +165,6 @@ func (w *proxyNetwork) tcp(to *Member, p2p bool, front, back string) error {
 	return nil
 }
 
-// connect proxies one connection.
 func (w *proxyNetwork) connect(client *net.TCPConn, to *Member, p2p bool, back string) {
 	defer closeQuietly(client)
 	forward := link{w.caller(client), to, p2p}
@@ -182,7 +181,7 @@ func (w *proxyNetwork) connect(client *net.TCPConn, to *Member, p2p bool, back s
 	answered, _ := w.arrivalTime(forward.reverse(), time.Now())
 	if err != nil {
 		if w.waitForArrival(forward.reverse(), answered, up.senderClosed) {
-			_ = client.SetLinger(0) // refused
+			_ = client.SetLinger(0) // reset, to imitate a refused connection
 		}
 		return
 	}
@@ -264,7 +263,7 @@ func (f *flow) push(c chunk) bool {
 	}
 }
 
-// write delivers the queued data to the receiver.
+// write delivers the queued data.
 func (f *flow) write(to *net.TCPConn) {
 	gone := false
 	for {

@@ -54,18 +54,18 @@ type Report struct {
 	Outside        []Signature    `json:"outside,omitempty"` // signed by a node without the lease for that slot
 	Events         []Event        `json:"events,omitempty"`
 	Epochs         []replay.Epoch `json:"epochs,omitempty"` // from the raft logs
-	MissedSlots    []uint64       `json:"-"`                // all missed slots (per sandbox)
+	MissedSlots    []uint64       `json:"-"`                // all missed slots of one sandbox
 	Dir            string         `json:"-"`                // the sandbox's folder
 
 	// how the cluster differed from the default, as display text
 	Setup           string      `json:"setup,omitempty"`
-	Limit           *int        `json:"limit,omitempty"`            // slots that one event may miss; nil for no limit
+	Limit           *int        `json:"limit,omitempty"`            // missed slots allowed per event; nil for no limit
 	CostlyFailovers int         `json:"costly_failovers,omitempty"` // needless failovers that cost a slot
 	AheadMs         Spread      `json:"ahead_ms,omitzero"`          // how far ahead of their slot times blocks were signed
 	Soak            *SoakCounts `json:"soak,omitempty"`
 
 	stalls              stallRecord
-	eventLimits         []int          // slots that each event may miss; nil except in the demo and the Compose drill
+	eventLimits         []int          // missed slots allowed for each event; nil except in the demo and the Compose drill
 	due                 []uint64       // the slots that were due (per sandbox)
 	falseFailoverEpochs []replay.Epoch // per sandbox
 	ahead               []int          // the samples for AheadMs
@@ -107,8 +107,8 @@ type Event struct {
 	MissedSlots  []uint64      `json:"missed_slots,omitempty"`
 	Doubled      int           `json:"doubled"`
 	Lost         int           `json:"lost"`
-	FirstBlockMs int           `json:"first_block_ms"`     // 0: no other node signed in this event
-	Members      []string      `json:"-"`                  // timeline rows; holders and signers are added
+	FirstBlockMs int           `json:"first_block_ms"`     // 0 if no other node signed during the event
+	Members      []string      `json:"-"`                  // timeline rows, besides holders and signers
 	Timeline     *Timeline     `json:"-"`                  // for the HTML page
 	Exposure     *exposure     `json:"exposure,omitempty"` // nil if it was not measured
 
@@ -116,8 +116,7 @@ type Event struct {
 	noMajority bool // two simultaneous faults cost the cluster its quorum
 }
 
-// distributionOf computes a sample's distribution, without the total. It uses nearest-rank percentiles, so each is an
-// observed value.
+// distributionOf summarizes a sample, leaving Total unset. Percentiles are nearest-rank, so each is an observed value.
 func distributionOf(sample []int) Distribution {
 	if len(sample) == 0 {
 		return Distribution{}
