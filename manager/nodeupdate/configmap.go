@@ -168,7 +168,7 @@ func (u *Updater) reportConfigMap(m kube.ConfigMap, err error) {
 	}
 }
 
-// adoptFirstConfig adopts the first configuration of a node that is waiting for its ConfigMap. The caller holds u.mu.
+// adoptFirstConfig selects the first configuration for a node that is waiting for its ConfigMap. The caller holds u.mu.
 func (u *Updater) adoptFirstConfig() error {
 	if u.configs.Adopted != "" {
 		return nil

@@ -143,7 +143,7 @@ func (c configuration) build(settings node.Settings, v version) (built, error) {
 	}
 	if d := settings.DeepMind; d != nil {
 		buildLogging = d.Logging
-		c.Overlay, v.Overlay = node.WithoutDeepMind(c.Overlay), node.WithoutDeepMind(v.Overlay) // meant for producers
+		c.Overlay, v.Overlay = node.WithoutDeepMind(c.Overlay), node.WithoutDeepMind(v.Overlay) // not meant for readers
 	}
 	text, err := node.Lay(node.Layer{Name: cmp.Or(c.from, "node.config_template"), Text: c.Template}, node.Layer{Name: "the cluster's overlay", Text: c.Overlay},
 		node.Layer{Name: "config of run.toml, version " + v.Tag, Text: v.Overlay})
@@ -207,15 +207,15 @@ type configs struct {
 type kept struct {
 	Adopted string `json:"adopted,omitempty"` // hash of the configuration for the next start
 	Before  string `json:"before,omitempty"`  // hash of the previous one
-	Refused string `json:"refused,omitempty"` // hash of the one that failed here, according to the cluster's state
-	Worked  string `json:"worked,omitempty"`  // hash of the last one that the node ran on
+	Refused string `json:"refused,omitempty"` // hash of one that the cluster records as failed on this member
+	Worked  string `json:"worked,omitempty"`  // hash of the last one that the node ran with
 	Version string `json:"version,omitempty"` // tag of the previous version
 	Started string `json:"started,omitempty"` // tag of the version at the last start
 
 	// From the last known state of the cluster:
 
 	Overlay  string `json:"overlay,omitempty"`  // the cluster's overlay
-	Overlaid uint64 `json:"overlaid,omitempty"` // index of its log entry
+	Overlaid uint64 `json:"overlaid,omitempty"` // raft index of the entry that set Overlay
 	Unproven bool   `json:"unproven,omitempty"` // Overlay has not reached all members yet
 	// Others maps the other members' public finalizer keys to their owners. It is replaced as a whole.
 	Others map[string]string `json:"others,omitempty"`
@@ -266,7 +266,6 @@ func (c *configs) update(change func(*kept)) error {
 
 func (c *configs) path(hash string) string { return filepath.Join(c.dir, hash+".json") }
 
-// put stores a configuration and returns its hash.
 func (c *configs) put(conf configuration) (string, error) {
 	hash := conf.hash()
 	if _, err := c.get(hash); err == nil {

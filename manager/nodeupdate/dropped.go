@@ -17,7 +17,7 @@ func (u *Updater) Dropped(overlay string) []string {
 	return droppedLines(l.template, overlay, l.version)
 }
 
-// ownLayers are the running node's config.ini layers that come before and after the cluster's overlay.
+// ownLayers are the running node's config.ini layers below and above the cluster's overlay.
 type ownLayers struct{ template, version string }
 
 // droppedLines returns the list entries that are lost when layers are merged. Invalid layers are reported elsewhere.

@@ -66,8 +66,8 @@ func (u *Updater) fallbackConfig(st node.Status) string {
 	return ""
 }
 
-// missedRollbackConfig returns the last working configuration if a rollout gave up on this member and left its node
-// unable to start; otherwise "".
+// missedRollbackConfig returns the last working configuration if a rollout gave up on this member without rolling it
+// back, and its node cannot start; otherwise "".
 func (u *Updater) missedRollbackConfig(s *fsm.State, st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()

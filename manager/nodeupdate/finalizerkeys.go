@@ -60,8 +60,8 @@ func (u *Updater) Clash(s *fsm.State) bool {
 	return true
 }
 
-// stopForKey stops a node that must not vote with its key, because another member also has the key or the vote record
-// is lost. Until that is resolved, Prepare refuses to start the node and reports why.
+// stopForKey stops a node that must not vote with its key, because another member also has the key or safety.dat is
+// lost. Until that is resolved, Prepare refuses to start the node and reports why.
 func (u *Updater) stopForKey(ctx context.Context) {
 	u.mu.Lock()
 	keys := u.Finalizers()

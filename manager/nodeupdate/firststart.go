@@ -29,7 +29,7 @@ func (u *Updater) awaitOverlay(ctx context.Context) {
 }
 
 // applyFirstOverlay applies the cluster's overlay to a node that has never run, unless a rollout has already included
-// the node. The caller holds u.mu, and ensures that no process is using the adopted configuration.
+// the node. The caller holds u.mu, and ensures that no process is using the adopted (currently selected) configuration.
 func (u *Updater) applyFirstOverlay() error {
 	s, known := u.State()
 	if !known || u.configs.Worked != "" || u.configs.Adopted == "" || u.adopted.Overlay == u.configs.Overlay ||

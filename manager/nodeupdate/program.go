@@ -28,7 +28,7 @@ func (p program) mergedWith(other program) program {
 	return program{File: cmp.Or(p.File, other.File), Exe: cmp.Or(p.Exe, other.Exe)}
 }
 
-// tag identifies the program in a report.
+// tag returns a short ID of the program for reports.
 func (p program) tag() uint32 { return crc32.ChecksumIEEE([]byte(p.String())) }
 
 // Identify returns a fingerprint of the program that a start would run, including a binary behind a wrapper script.

@@ -36,8 +36,8 @@ func (u *Updater) checkStart(ctx context.Context, p node.Program, v version, con
 	return warning + note, cmp.Or(err, rejected)
 }
 
-// checkProgram rejects a program that the gate could not sign for. A program that fails to start during the check may
-// just need the node's real configuration, so it passes with a warning, leaving the decision to the first standby's
+// checkProgram rejects a nodeos binary that does not work with the gate. A program that fails to start during the check
+// may just need the node's real configuration, so it passes with a warning, leaving the decision to the first standby's
 // health check.
 func (u *Updater) checkProgram(ctx context.Context, p node.Program) (warning string, err error) {
 	if !u.Config().MaySign() {
@@ -59,7 +59,8 @@ func (u *Updater) checkProgram(ctx context.Context, p node.Program) (warning str
 	return "", nil
 }
 
-// programVerdict caches the result of CheckNextProgram for one operation only, since files may be fixed in between.
+// programVerdict caches the result of CheckNextProgram for one operation only, since the files may be fixed before the
+// next.
 type programVerdict struct {
 	operation uint64
 	files     program

@@ -14,16 +14,16 @@ import (
 )
 
 // A configuration that omits one of the node's finalizer keys is rejected, unless the chain shows that the key is not
-// registered, or the operator has retired it and the chain shows that it is not active.
+// registered, or the operator has marked it as retired and the chain shows that it is not active.
 
-// keyFileVersion is the lowest raft entry version at which all members are sure to read finalizerkey.File.
+// keyFileVersion is the lowest raft entry version that guarantees that all members read finalizerkey.File.
 const keyFileVersion = 9
 
 // removedKeys holds the on-chain status of removed keys. Updater.mu guards it.
 type removedKeys struct {
 	missing    []string        // keys missing from the configuration on disk
 	registered map[string]bool // by key, according to the chain; absent if unknown
-	active     map[string]bool // likewise: whether they are in the active or the pending policy
+	active     map[string]bool // by key: in the active or pending finalizer policy; absent if unknown
 }
 
 // guardedKeys returns the keys that the node has run with and could still vote with. The caller holds u.mu.

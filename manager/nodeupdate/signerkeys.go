@@ -77,7 +77,7 @@ func (u *Updater) restartForKeys(ctx context.Context, s *fsm.State) {
 	}
 }
 
-// awaitKeys determines the keys for the next start, and passes them to the local node. The caller holds u.mu.
+// awaitKeys determines the signing keys for the next start, and records them in u.Node. The caller holds u.mu.
 func (u *Updater) awaitKeys() error {
 	if err := u.adoptFirstKeys(); err != nil {
 		return err
@@ -86,7 +86,7 @@ func (u *Updater) awaitKeys() error {
 	return nil
 }
 
-// adoptFirstKeys blocks the node's start until an external signer first lists its keys, then adds them to the adopted
+// adoptFirstKeys blocks the node's start until an external signer first lists its keys, then adds them to the selected
 // configuration. The caller holds u.mu.
 func (u *Updater) adoptFirstKeys() error {
 	if _, remote := u.Node.RemoteKeys(); !remote || len(u.adopted.Keys) > 0 {

@@ -30,8 +30,8 @@ const stabilityFile = "stability"
 const (
 	// crashReportWindow is how long a crash is reported. Two host-caused exits within this time count as a crash.
 	crashReportWindow = time.Hour
-	// readyReportWindow is how long ProvenAt, the time at which a node proved stable, is reported. A waiting operation
-	// bases its schedule on that time.
+	// readyReportWindow is how long ProvenAt is reported after a node proves stable. A waiting operation derives its
+	// deadline from that time.
 	readyReportWindow = 5 * time.Minute
 )
 
@@ -43,7 +43,7 @@ type runRecord struct {
 
 	Program       program `json:"program,omitzero"`        // the program that Setup ran
 	ProvenProgram program `json:"proven_program,omitzero"` // the program that Proven ran
-	ExePath       string  `json:"exe_path,omitempty"`      // executable of the last node that was up
+	ExePath       string  `json:"exe_path,omitempty"`      // executable of the last running nodeos
 
 	// Tried is the last setup that signed a window of blocks, or was exempt from doing so. Untried is set while the
 	// node runs a different setup.
@@ -57,7 +57,7 @@ type runRecord struct {
 	Ended        time.Time `json:"ended,omitzero"`          // the last unrequested exit
 	Crashed      time.Time `json:"crashed,omitzero"`
 	Exit         string    `json:"exit,omitempty"`   // exit status of that crash
-	Passed       bool      `json:"passed,omitempty"` // it has been proven at least once
+	Passed       bool      `json:"passed,omitempty"` // Setup has been proven at least once
 }
 
 func (r *runRecord) proven() bool {
@@ -189,7 +189,7 @@ func (s *stability) countCrashes(st node.Status) {
 	}
 }
 
-// observeRun brings the record up to date, and returns it.
+// observeRun updates and returns the record.
 func (u *Updater) observeRun() runRecord {
 	before := u.nodeStatus()
 	running, next := u.programs(before) // reads files, so it must not hold the lock
@@ -223,8 +223,8 @@ func (u *Updater) observeRun() runRecord {
 	return *r
 }
 
-// recordProduction records whether the node has signed a window since it started. A failover resets that record, unless
-// the node is already proven.
+// recordProduction records whether the node has signed a window since it started. A failover resets this, unless the
+// node is already proven.
 func (u *Updater) recordProduction(r *runRecord, started time.Time, waived bool) {
 	s, known := u.State()
 	if !r.Untried && r.proven() || !known && !waived {

@@ -33,7 +33,7 @@ func (u *Updater) Resolve(ctx context.Context, up fsm.Upgrade) (string, error) {
 	switch {
 	case resolveErr == nil:
 		return asset.SHA256, nil
-	case err == nil: // already staged, even if the source is unavailable
+	case err == nil: // already staged, so the source is not needed
 		return staged.SHA256, nil
 	}
 	return "", withHint(resolveErr)

@@ -20,7 +20,8 @@ import (
 	"roundtable/textfile"
 )
 
-// Program returns what the supervisor starts: the version that `current` points to, with the adopted configuration.
+// Program returns what the supervisor starts: the version that `current` points to, with the adopted (currently
+// selected) configuration.
 func (u *Updater) Program(ctx context.Context) (node.Program, error) {
 	u.awaitConfigMap(ctx)
 	u.awaitOverlay(ctx)
@@ -85,7 +86,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 		return err
 	}
 	if err := u.configs.checkKeys(slices.Concat(b.BLSKeys, u.withheldKeys())); err != nil {
-		u.finalizers.Store(new([]string)) // this member's node does not vote with them
+		u.finalizers.Store(new([]string)) // this node does not vote with these keys
 		u.keyTaken = true
 		u.reportNotStarted(err)
 		return err

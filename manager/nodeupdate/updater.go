@@ -31,14 +31,14 @@ import (
 // controllers' request. The supervisor calls it before each start (Program, Prepare), even after a crash, so the node
 // always runs the `current` version with the last adopted configuration, whatever an operation's outcome.
 type Updater struct {
-	conf     atomic.Pointer[config.Config] // see Config
+	conf     atomic.Pointer[config.Config] // read through Config
 	wake     chan struct{}                 // wakes Run
 	clashed  chan struct{}                 // makes Run stop a node that must not vote with its key
 	versions *versions.Home
 	opened   time.Time
 
 	votes      *votes
-	unrecorded chan struct{} // makes Run check whether nodeos should have a vote record
+	unrecorded chan struct{} // tells Run that nodeos found no record of its votes
 	Options
 	step func(op string) // called after each disk change; tests kill the process there
 
@@ -49,8 +49,8 @@ type Updater struct {
 
 	cluster atomic.Pointer[stateView] // nil until the cluster's state is current
 
-	lastFormatTest   atomic.Pointer[formatTrial]    // the latest result, or nil
-	lastProgramCheck atomic.Pointer[programVerdict] // likewise
+	lastFormatTest   atomic.Pointer[formatTrial]    // latest state compatibility test, or nil
+	lastProgramCheck atomic.Pointer[programVerdict] // latest check of a new binary, or nil
 	finalityTimeout  time.Duration
 
 	invalid    atomic.Bool // whether u.problem is set
@@ -67,7 +67,7 @@ type Updater struct {
 	adopted        configuration
 	onDisk         string   // hash of the configuration on disk; "" if it is invalid
 	pending        string   // hash of the configuration written while the node could not start
-	outdated       bool     // a node taken over while running differs from what would be started now
+	outdated       bool     // the node, inherited from an earlier manager, runs with outdated settings
 	keyTaken       bool     // the last start was refused because of another member's key
 	starting       version  // chosen by Program for Prepare
 	overlaid       uint64   // kept.Overlaid at the last check
@@ -222,7 +222,7 @@ func (u *Updater) open() error {
 	return nil
 }
 
-// Prefixes for reporting an invalid new configuration, and a problem with the adopted one.
+// Message prefixes for an invalid new configuration, and for a problem with the adopted one.
 const (
 	rejectedPrefix   = "new configuration rejected, the node keeps the previous one: "
 	notStartedPrefix = "the node is not started: "

@@ -30,7 +30,7 @@ type votes struct {
 	mu   sync.Mutex
 	keys map[string]voteRecord // copy-on-write
 
-	atStart map[string]voteRecord // the keys field as of the node's last start
+	atStart map[string]voteRecord // keys as of the node's last start
 }
 
 // voteRecord is what is known about a key's votes.
@@ -38,7 +38,7 @@ type voteRecord struct {
 	Slot     chain.Slot `json:"slot"`             // slot of its last known vote
 	Folder   string     `json:"folder"`           // finalizers-dir at the time
 	NotFound bool       `json:"unread,omitempty"` // nodeos did not find the record, although it existed
-	Allow    bool       `json:"allow,omitempty"`  // an operator has accepted the missing record
+	Allow    bool       `json:"allow,omitempty"`  // an operator allowed a start without the record
 }
 
 const votesFile = "votes.json"
@@ -162,8 +162,8 @@ func (v *votes) markStart() {
 	v.atStart = v.keys
 }
 
-// markNotFound records that nodeos did not find these keys' record, although it existed when the node started. Keys
-// that first voted since then are ignored, because nodeos' message may be handled late.
+// markNotFound records that nodeos did not find the vote record for these keys, although it existed when the node
+// started. Keys that first voted since then are ignored, because nodeos' message may be handled late.
 func (v *votes) markNotFound(keys []string) (known bool, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -274,8 +274,8 @@ func (u *Updater) stopUnrecorded(ctx context.Context) {
 	}
 }
 
-// ResetFinalizer lets the node start although its vote record is lost, on the operator's word that its keys cannot cast
-// conflicting votes. It returns those keys, or none if nothing was lost.
+// ResetFinalizer lets the node start although its vote record is lost, because the operator asserts that its keys
+// cannot cast conflicting votes. It returns those keys, or none if nothing was lost.
 func (u *Updater) ResetFinalizer() ([]string, error) {
 	u.mu.Lock()
 	b, err := u.adopted.build(u.Settings, u.starting)

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	debounceDelay = time.Second // between a file's last change and reading it
+	debounceDelay = time.Second // delay between a file's last change and reading it
 	stateInterval = time.Second // interval for checking the cluster's state
 
 	recheckInterval = 10 * time.Second // interval for rechecking a rejected configuration
@@ -49,7 +49,7 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 	defer debounce.Stop()
 	recheck := time.NewTicker(recheckInterval)
 	defer recheck.Stop()
-	caughtUp := false // whether View is up to date, not still replaying the log after a restart
+	caughtUp := false // whether View is current; false while the log is replayed after a restart
 	for {
 		select {
 		case <-ctx.Done():
