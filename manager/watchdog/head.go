@@ -15,7 +15,7 @@ const (
 	maxReconnectDelay  = 10 * time.Minute // maximum delay between reconnects
 	restartDelay       = time.Minute      // time without a new block, despite reconnects, before a restart
 	minReconnects      = 3                // reconnects before a restart
-	stuckRestartDelay  = 10 * time.Minute // restartDelay if the main thread is busy, e.g. with a large snapshot
+	stuckRestartDelay  = 10 * time.Minute // replaces restartDelay if the main thread is busy, e.g. with a large snapshot
 	minRestartInterval = 6 * time.Hour    // minimum time between restarts
 	minSlotGap         = 10 * time.Second // leave the holder's node alone if our next slot is closer than this
 )
@@ -63,7 +63,7 @@ func (l headSample) isStranded() bool {
 	return age > old && l.pruned || age > peerlogs.Kept/2
 }
 
-// prunedByAll reports whether the block logs of the other members' nodes all begin after a block.
+// prunedByAll reports whether the other members' block logs all begin after the given block.
 func prunedByAll(peers map[string]health.Peer, self string, block uint32) (pruned bool) {
 	for id, p := range peers {
 		if id == self || !p.Alive || p.Report.Head.Num < block {

@@ -26,7 +26,7 @@ const (
 // spaceWatcher tracks the free space on a node's disks and in its state database.
 type spaceWatcher struct {
 	trends              map[string]*trend
-	loading, wasLoading bool // at this check and the previous one; writes while loading are not growth
+	loading, wasLoading bool // a large one-off write is under way now, or was at the last check; not growth
 }
 
 // check returns the spaces that are running out, worst first.

@@ -23,7 +23,7 @@ import (
 // Config configures a Watchdog.
 type Config struct {
 	ID       string
-	Acts     func() bool // node.watchdog; if false, only report
+	Acts     func() bool // the node.watchdog setting; if false, only report
 	Node     Node
 	Cluster  Cluster
 	Handoff  func(ctx context.Context, to, when, key string) (uint64, error)
@@ -270,8 +270,8 @@ func (w *Watchdog) watchSpace(ctx context.Context) {
 	}
 }
 
-// isLoading reports whether this member is making a large one-off write: a state, missed blocks, a snapshot, a download
-// or a test restore.
+// isLoading reports whether this member is making a large one-off write: loading its state, catching up, or writing a
+// snapshot, a download or a test restore.
 func (w *Watchdog) isLoading(s *fsm.State) bool {
 	if w.Node.Since().IsZero() || w.Node.Shooting() || w.Cluster.Peers()[w.ID].Report.Working {
 		return true
@@ -319,7 +319,7 @@ func (w *Watchdog) reclaim(rooms []health.Room) bool {
 	return false
 }
 
-// handOver hands production to a member with enough space.
+// handOver moves production to a member with enough space.
 func (w *Watchdog) handOver(ctx context.Context) {
 	peers := w.Cluster.Peers()
 	for _, c := range w.Cluster.Candidates() {
