@@ -17,7 +17,7 @@ var Latencies = []time.Duration{
 	50 * time.Millisecond, 100 * time.Millisecond, 200 * time.Millisecond, 500 * time.Millisecond, time.Second,
 }
 
-// Commits are the bucket bounds for raft commits; they include half a slot and a slot.
+// Commits are the bucket bounds for raft commits; they include 250 and 500 ms (half a slot and a slot).
 var Commits = []time.Duration{
 	500 * time.Microsecond, time.Millisecond, 2 * time.Millisecond, 5 * time.Millisecond, 10 * time.Millisecond, 20 * time.Millisecond,
 	50 * time.Millisecond, 100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond, time.Second, 2500 * time.Millisecond,
