@@ -42,7 +42,7 @@ type Settings struct {
 
 	SendsTransactions bool // the manager sends transactions through this node, for [finalizer]
 
-	Leap5 bool // the node is Leap 5 and signs through the gate, which needs BuildLeapLogging
+	Leap5 bool // the node is Leap 5 and signs through the gate, so it needs BuildLeapLogging
 
 	DeepMind *DeepMind // for a reader, which ignores Producers and Keys; nil on other nodes
 
@@ -208,7 +208,6 @@ func Build(s Settings) (Built, error) {
 	return b, nil
 }
 
-// managedSettings lists the settings that replace the template's.
 func (s Settings) managedSettings() []Setting {
 	all := []Setting{
 		{Key: "http-server-address", Value: s.HTTP},

@@ -23,7 +23,7 @@ type DeepMind struct {
 
 const tierUpOption = "eos-vm-oc-enable"
 
-// deepMindOption is an option that a reader's node must have, with the reason.
+// deepMindOption is an option that a reader's node requires.
 type deepMindOption struct {
 	Setting
 	why string

@@ -9,7 +9,7 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 )
 
-// byCategory is the http-server-address of a node whose API is split over several addresses.
+// byCategory is the value of http-server-address for a node whose API is split over several addresses.
 const byCategory = "http-category-address"
 
 // categoryAddresses returns the values of http-category-address: the template's, plus every category at the manager's

@@ -19,8 +19,8 @@ func isLeap5Version(version []byte) bool {
 }
 
 // BuildLeapLogging is [BuildLogging] for Leap 5, which reports its head block through the default logger. The gate
-// needs those lines in sequence with the block announcements [S13], so both loggers write to stdout. Both also write to
-// stderr, which therefore carries the complete log, so the manager's own log must ignore stdout.
+// needs those lines in sequence with the "Starting block" lines [S13], so both loggers write to stdout. Both also write
+// to stderr, which therefore carries the complete log, so the manager's own log must ignore stdout.
 func BuildLeapLogging(addition []byte) ([]byte, error) {
 	c, err := newLogging(addition, "debug")
 	if err != nil {
