@@ -18,7 +18,7 @@ import (
 	"roundtable/textfile"
 )
 
-// addFilesOf adds a setting's files to the plan, and points the setting to the path chosen for its own file.
+// addFilesOf adds a setting's file, and the files it references, to the plan. It sets the value to the chosen path.
 func (p *Plan) addFilesOf(s setting, current fields.Field) error {
 	for _, named := range s.Named {
 		if err := p.addFixedFile(named); err != nil {
