@@ -142,7 +142,7 @@ func backupSummary(b wire.BackupStanding) string {
 	return text
 }
 
-// taskPurpose implements Purpose for backup operations.
+// taskPurpose describes what a backup operation does.
 func taskPurpose(o wire.Operation) string {
 	var text string
 	switch o.Kind {
@@ -174,7 +174,7 @@ func taskPurpose(o wire.Operation) string {
 	return text
 }
 
-// taskResult implements resultText for backup operations.
+// taskResult describes the result of a backup operation.
 func taskResult(o wire.Operation) string {
 	text := ""
 	switch o.Kind {

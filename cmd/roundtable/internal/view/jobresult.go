@@ -111,7 +111,7 @@ func JobFailure(id string, r wire.JobResult) error {
 	return exit.New(exit.Failed, term.Printable(JobEnding(id, r)), hint)
 }
 
-// JobLogs prints a job's newest output to w, and reports its source and any unresponsive members through notes.
+// JobLogs prints a job's newest output to w, and its source and any unresponsive members to notes.
 func JobLogs(w, notes *term.Printer, logs []wire.JobLog) {
 	for _, l := range logs {
 		if l.Problem != "" {

@@ -61,7 +61,7 @@ func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert, withH
 
 func neverSigns(m wire.Member) bool { return m.Role == wire.RoleWitness || m.Role == wire.RoleReader }
 
-// numericCells returns "?" for unknown values, and "-" for those that need a node if the member has none.
+// numericCells returns "?" for unknown values, and "-" for the head, lag and peers of a witness.
 func numericCells(m wire.Member) (head, lag, peers, clock any) {
 	head, lag, peers, clock = "?", "?", "?", "?"
 	if m.Alive {
@@ -206,7 +206,7 @@ func fitness(m wire.Member) any {
 	return term.Red.Paint("no: " + m.Reason)
 }
 
-// nodeVersion describes the version that a node runs, and any pending version or configuration.
+// nodeVersion describes a node's running version, and any pending version or configuration.
 func nodeVersion(h *wire.Home) any {
 	if h == nil {
 		return "-"

@@ -135,7 +135,7 @@ func printSteps(w *term.Printer, o wire.Operation) {
 	w.Table(header, rows)
 }
 
-// partCell shows one member's result or progress in a step. Even in a past step, it may not have finished.
+// partCell shows one member's result or progress in a step. A step can end before the member has finished.
 func partCell(p wire.Part, current bool) any {
 	switch {
 	case p.Fault != "":
@@ -194,7 +194,7 @@ func Failure(o wire.Operation, consequence string) error {
 // failedStep returns the step at which an operation failed, ignoring the rollback after it; "" if it has no steps.
 func failedStep(o wire.Operation) string {
 	for i, s := range o.Steps {
-		if s.Name == fsm.StepUndo && i > 0 { // no part reported a fault, so the step timed out
+		if s.Name == fsm.StepUndo && i > 0 { // no member reported a fault, so the step timed out
 			return o.Steps[i-1].Name
 		}
 		// A fault while awaiting an upgrade's trigger is not fatal: only one member has to see the trigger.

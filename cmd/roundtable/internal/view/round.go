@@ -105,7 +105,7 @@ func withinDay(then, now string) bool {
 	return err != nil || err2 != nil || b.Sub(a) < 24*time.Hour
 }
 
-// countedText returns the total for the last day, falling back to the latest windows, or "" if nothing was counted.
+// countedText describes missed slots in the last day, or else in the latest windows; "" if nothing was counted.
 func countedText(r wire.Round) string {
 	total, when := r.Day, "in the last 24 h"
 	if total.Due == 0 {
@@ -201,7 +201,7 @@ func missedHours(hours []wire.Total) string {
 	return " (from " + strings.Join(list, ", ") + ")"
 }
 
-// signedText returns a window's result and how reliable it is.
+// signedText shows how many of a window's slots were signed, and how reliable that count is.
 func signedText(x wire.Window) string {
 	text := fmt.Sprintf("%d of %d", x.Signed, x.Due)
 	switch {

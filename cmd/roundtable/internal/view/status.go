@@ -76,7 +76,7 @@ func printHolder(w *term.Printer, o wire.Overview) {
 	w.Para("", "holder    ", holderLine(o))
 }
 
-// holderLine wraps holder(), but reports "unknown" if there is no leader and the last known lease has expired.
+// holderLine describes the holder, but reports "unknown" if there is no leader and the last known lease has expired.
 func holderLine(o wire.Overview) string {
 	if l := o.Lease; o.Leader == "" && l.Epoch > 0 && l.SlotsLeft < 0 && l.Yielded == nil {
 		if revokedByRecovery(l) {

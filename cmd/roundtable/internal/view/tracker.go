@@ -16,15 +16,15 @@ import (
 // ReportEvery is how often progress is printed if the output is not a terminal.
 const ReportEvery = 5 * time.Second
 
-// waitReportInterval is how often the reason for a wait is reprinted, if only its numbers change and the output is not
-// a terminal.
+// waitReportInterval is how often non-terminal output repeats why an operation is waiting, if only the numbers in the
+// text change.
 const waitReportInterval = 30 * time.Second
 
 // Tracker prints one operation's progress from its successive states. The zero value is ready to use.
 type Tracker struct {
 	steps    int // number of steps printed
 	reported map[partKey]report
-	wait     report // the last reason for a wait
+	wait     report // the last reason printed for waiting
 }
 
 type partKey struct {
@@ -84,7 +84,7 @@ func (t *Tracker) part(p *term.Progress, key partKey, step wire.Step, part wire.
 		return
 	case !ended && now.Sub(t.reported[key].at) < ReportEvery:
 		return
-	case ended && part.Text == "" && part.Fault == "" && len(step.Parts) == 1: // the next step implies success
+	case ended && part.Text == "" && part.Fault == "" && len(step.Parts) == 1: // printing the next step implies success
 		return
 	}
 	t.reported[key] = report{text, now}
