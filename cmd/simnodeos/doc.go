@@ -24,7 +24,7 @@
 //	--sim-savanna              digest = block id (so its first four bytes are the height), irreversible = head - 2
 //	--sim-trx-rate N           made-up transactions per second (default 20); 0 makes idle, deterministic blocks
 //	--sim-full-blocks          every block is full after 20 ms, so production runs up to 12 slots ahead of the clock
-//	--sim-p2p-latency D        delay every p2p message that this node sends (set it on both nodes for a symmetric link)
+//	--sim-p2p-latency D        delay every p2p message that this node sends (set it on both ends for a symmetric link)
 //	--sim-p2p-loss P           probability that a block broadcast is lost
 //	--sim-p2p-reconnect D      interval for redialing lost peers (default 30s, as in nodeos)
 //	--sim-partition-file FILE  links to cut, read every 50 ms: lines "AGENT [in|out]", "*" for all peers. A cut link
@@ -34,7 +34,7 @@
 //	                           (ignore the connected peers; with body "all", every peer), /sim/exit (die of SIGKILL)
 //	                           and /sim/tear (die partway through the next block's deep-mind output)
 //	--sim-clock-offset D       shift this node's clock
-//	--sim-clock-file FILE      shift it at run time, through a file that a drill writes (see package clock)
+//	--sim-clock-file FILE      shift the clock at run time, through a file written by a drill (see package clock)
 //	--sim-slow-start D         extra time before HTTP comes up, spent busy and without logging
 //	--sim-slow-stop D          time to write the state on shutdown; logged each second unless database-map-mode = mapped
 //	--sim-profile NAME         mainnet or bad-day: state and snapshot sizes, first block number, log lines about failing
@@ -58,9 +58,9 @@
 //	                           chain. A restart continues at the node's head with a fresh ABI dump; a replay plays its
 //	                           blocks again
 //	--sim-exit-at-start CODE   exit at once; 254 imitates a wrong option, 1 a full state database and 2 a dirty one
-//	--sim-exit-after D         exit D after HTTP came up, as after an exception: with code 254, and saving the state
+//	--sim-exit-after D         simulate an exception D after HTTP comes up: save the state and exit with code 254
 //	--sim-never-sync           respond, but accept no blocks from peers
-//	--sim-version V            the version in --version, get_info and the log, so a wrapper script can pose as another
+//	--sim-version V            the version in --version, get_info and the log, so a wrapper script can fake a release
 //	--sim-build NAME           identifies the compiler and Boost: a state written by another build is rejected
 //	--sim-calibration D        length of the calibration that delays every nodeos start (default 550ms)
 //
@@ -74,7 +74,7 @@
 //
 // block-log-retain-blocks prunes the log as in nodeos, but after every 4 KiB of blocks instead of every 4 MiB.
 //
-// For jobs it has a few built-in actions with their ABIs: eosio::claimrewards (once in 24 hours), voteproducer, powerup
+// For testing jobs, it has these actions and their ABIs: eosio::claimrewards (once in 24 hours), voteproducer, powerup
 // and unregprod (which changes no schedule), eosio.token::transfer, delphioracle::write (once in 55 s) and
 // eosmechanics::cpu (only for that account). Their authority, signatures, links, expiry and duplicates are checked.
 // genesis.json may list accounts:
