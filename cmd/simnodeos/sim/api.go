@@ -137,7 +137,7 @@ func validJSON(s string) bool {
 	return json.Valid([]byte(s)) || !strings.ContainsAny(s, "{}[]\"")
 }
 
-// blockRef returns the requested block, or an error response as in recordings 10, 12 and 84 in testdata/http. line and
+// blockRef returns the requested block, or nodeos' error response (testdata/http, recordings 10, 12, 84). line and
 // method are the source location reported for an unknown block.
 func (n *Node) blockRef(body []byte, line int, method string) (*Block, *response) {
 	var request struct {
@@ -203,7 +203,7 @@ func (s signedTransaction) fields() string {
 		signatures, quoteJSON(s.Packed))
 }
 
-// blockWith returns the requested block, rendering each transaction with format (nil for a synthetic one).
+// blockWith returns the requested block, calling format for each transaction (with nil for a synthetic one).
 func (n *Node) blockWith(body []byte, format func(Hash, *signedTransaction) string) response {
 	b, bad := n.blockRef(body, 1966, "get_raw_block")
 	if bad != nil {

@@ -19,7 +19,7 @@ import (
 // each, and ends with the position of its last block; the index has 8 bytes per block. The rest of the format is the
 // stand-in's own. The main thread writes the log; network threads only read it.
 //
-// Only the unsplit log was recorded from a real nodeos; strides follow Spring's source. When a block's number is a
+// The unsplit log imitates a real nodeos' output; strides follow Spring's source. When a block's number is a
 // multiple of the stride, the log is renamed to <retained>/blocks-<first>-<last>.log and an empty one replaces it.
 type blockLog struct {
 	dirs    folders
@@ -50,7 +50,7 @@ func (o *options) strides() strideRule {
 
 // logFile is one block file with its index.
 type logFile struct {
-	path        string // path of the block file
+	path        string // the block file
 	file, index *os.File
 	first, last uint32 // last = first - 1 when empty
 	origin      uint32 // first block in the index; less than first in a pruned log
@@ -185,7 +185,7 @@ func openLogFile(path string) (*logFile, json.RawMessage, error) {
 		if at == 0 && want == 0 { // nodeos mistakes the header for a block
 			return l, h.Genesis, errors.New("error unpacking signed_block")
 		}
-		last, err := l.readAt(int64(want)) // checked by the read
+		last, err := l.readAt(int64(want)) // readAt fails on a bad position
 		if at != want || err != nil || last.Num() != l.last {
 			return l, h.Genesis, logError(fmt.Sprintf("%s has its last block at %d, which differs from the position %d in %s, "+
 				"please use spring-util to fix the inconsistency.", path, at, want, indexPath(path)), "", 756)

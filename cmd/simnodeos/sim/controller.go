@@ -45,7 +45,7 @@ type controller struct {
 	// Called on the main thread:
 	info     func()       // head or irreversible block changed
 	lib      func(*node)  // a block became irreversible
-	accepted func(*node)  // a block was applied; not called for one this node just produced
+	accepted func(*node)  // a block was applied, unless this node just produced it
 	voted    func([]vote) // votes were cast for the new head
 }
 

@@ -197,7 +197,7 @@ func packSignedBlock(b *Block) ([]byte, error) {
 		p.Uint8(1)
 		p.Len(len(s.Signatures))
 		for _, text := range s.Signatures {
-			_ = packSignature(&p, text) // the pool ignores a malformed signature, so it stays empty
+			_ = packSignature(&p, text) // the pool accepts malformed signatures; pack them as empty
 		}
 		p.Raw([]byte{0, 0}) // no compression or context-free data
 		p.Blob(sent.packed)
@@ -240,7 +240,7 @@ func packFinalityData(n *node, parent *Block) []byte {
 	p.Uint32(parent.Slot)
 	p.Raw(zero[:])
 	p.Uint8(0)  // no pending policy
-	p.Uint32(1) // generation of the last pending one
+	p.Uint32(1) // generation of the last pending policy
 	return bytesOf(&p)
 }
 
@@ -265,7 +265,7 @@ func (t chainTracer) packProposerPolicy(slot uint32) []byte {
 }
 
 // packFinalizerPolicy packs a policy with no finalizers. The --sim-finalizers file can change independently of the
-// chain, so listing them would make replays differ.
+// chain, so listing its keys would make replays differ.
 func packFinalizerPolicy() []byte {
 	var p tx.Packer
 	p.Uint32(1) // generation

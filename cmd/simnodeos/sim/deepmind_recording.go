@@ -26,7 +26,7 @@ type recording struct {
 
 	version string         // the last version line
 	head    uint32         // block number of the last accepted block or ABI dump
-	history []recordedStep // since the last dump, excluding abandoned forks
+	history []recordedStep // since the last ABI dump, excluding abandoned forks
 }
 
 // recordedStep holds the changes made by an ABI dump or a transaction.
@@ -197,7 +197,7 @@ func (r *unpacker) actionTrace() (run execution) {
 	return run
 }
 
-// skipBlockRef skips the fields of blockTrace.packBlockRef, and returns the block number.
+// skipBlockRef skips what blockTrace.packBlockRef wrote, and returns the block number.
 func (r *unpacker) skipBlockRef() uint32 {
 	r.take(32)
 	num := uint32(r.uint64()) // the upper half is the block's time

@@ -71,8 +71,8 @@ func (n *Node) features() error {
 }
 
 // activatedFeatures lists the features in --sim-feature-file, or none if there is no such file. It ignores the
-// request's bounds and order. The JSON keys and their order follow Spring's source, since no chain recorded from a real
-// nodeos had an active feature.
+// request's bounds and order. The JSON keys and their order follow Spring's source, since no recording of a real
+// nodeos has an active feature.
 func (n *Node) activatedFeatures([]byte) response {
 	var parts []string
 	for line := range strings.Lines(readSimFile(n.opts.get("sim-feature-file"))) {

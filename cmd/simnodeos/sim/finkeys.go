@@ -17,10 +17,10 @@ import (
 //	+permission NAME PERM PUBKEY  an extra permission of an account
 //	+unlinked NAME                no permission of the account is linked to actfinkey
 //	+threshold N                  votes needed for a certificate, instead of two thirds
-//	+delay N                      delay key activation by N certified blocks, as a real policy awaits finality
+//	+delay N                      delay key activation by N certified blocks, to imitate the wait for finality
 //	+proposed NAME KEY BLOCK      written by actfinkey: the key becomes active when this block is certified
 
-// contractState is that file, split into lines and words.
+// contractState is the --sim-finalizers file, split into lines and words.
 type contractState [][]string
 
 func readContractState(file string) (c contractState) {
@@ -32,7 +32,7 @@ func readContractState(file string) (c contractState) {
 	return c
 }
 
-// lines returns the arguments of each line that begins with word and has the given number of arguments.
+// lines returns the arguments of each line that begins with word and has that many arguments.
 func (c contractState) lines(word string, arguments int) (found [][]string) {
 	for _, words := range c {
 		if words[0] == word && len(words) == 1+arguments {

@@ -17,7 +17,7 @@ type node struct {
 	lib    uint32 // last irreversible block if this block is the head
 	own    bool   // produced by this process
 
-	certified uint32 // newest block that a certificate on this branch covers
+	certified uint32 // newest block certified on this branch
 
 	effects effects // cumulative effects of the transactions up to this block
 

@@ -33,7 +33,6 @@ type history struct {
 	stop         func(error)
 }
 
-// A historyLog is one log with its index.
 type historyLog struct {
 	file, index *os.File
 	size        int64
@@ -43,7 +42,7 @@ type historyLog struct {
 // A branch holds the ids of consecutive blocks.
 type branch []Hash
 
-// indexOf returns a block's position in b, going by its number. It may be out of range.
+// indexOf computes a block's index in b from its number. The index may be out of range.
 func (b branch) indexOf(id Hash) int {
 	if len(b) == 0 {
 		return 0
