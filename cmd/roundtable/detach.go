@@ -130,7 +130,7 @@ func keyFilesIn(home string) (found []string) {
 	return found
 }
 
-// othersYielded reports whether this member's former cluster has yielded production to an outside node. It uses the
+// othersYielded reports whether this member's former cluster has given up production to an outside node. It uses the
 // health endpoint, since a former member has no credentials.
 func othersYielded(ctx context.Context, r *attach.Record) bool {
 	if !r.Others || len(r.APIs) == 0 {
@@ -140,7 +140,7 @@ func othersYielded(ctx context.Context, r *attach.Record) bool {
 	return err == nil && allYielded(ctx, cfg, r.APIs)
 }
 
-// allYielded reports whether at least one member confirms the yield and none contradicts it.
+// allYielded reports whether at least one member says that production was given up, and none denies it.
 func allYielded(ctx context.Context, cfg *tls.Config, urls []string) (confirmed bool) {
 	for _, url := range urls {
 		cl, err := client.New(client.Config{Servers: []string{url}, TLS: cfg, Direct: true})

@@ -12,8 +12,8 @@ import (
 	"roundtable/internal/feature/downtime"
 )
 
-// bindWithDowntime binds req to send, for an operation that may stop a node with no substitute. If the cluster refuses
-// for that reason, the returned function asks the operator to confirm, sets accept (a field of req) and retries.
+// bindWithDowntime returns a function that calls send with req. If the cluster refuses because no other node can cover
+// for a node it would stop, the function asks the operator to confirm, sets accept (a field of req) and retries.
 func bindWithDowntime[R any](
 	con *console, send func(context.Context, R, ...client.Option) (wire.Started, error), req *R, accept *bool,
 ) request[wire.Started] {

@@ -201,7 +201,7 @@ func checkDrill(names []string, p drill.Plan) error {
 	return nil
 }
 
-// writeReport writes a report to file, unless file is empty.
+// writeReport writes a report to file, unless file is "".
 func writeReport(file string, write func(io.Writer) error) error {
 	if file == "" {
 		return nil

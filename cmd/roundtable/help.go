@@ -59,8 +59,8 @@ type helpPage struct {
 	terminal bool
 }
 
-// reflow rewraps text. It first joins lines that were wrapped only for length. Indented lines get a hanging indent at
-// their second column.
+// reflow rewraps text. It first joins lines that were wrapped only for length. An indented two-column line wraps
+// within its second column.
 func (p helpPage) reflow(text string) string {
 	const minWrappedLength = 80 // a shorter line was broken on purpose
 	var lines []string
@@ -101,7 +101,7 @@ func (p helpPage) wrapHanging(l string, indent int) string {
 	return l[:indent] + strings.Join(wrap(l[indent:], room, room), "\n"+strings.Repeat(" ", indent))
 }
 
-// usage returns the help below the description.
+// usage returns the help text that follows the description.
 func (p helpPage) usage(cmd *cobra.Command) string {
 	var b strings.Builder
 	b.WriteString("Usage:\n")
@@ -166,7 +166,7 @@ func (p helpPage) example(l string) string {
 	return b.String() + "\n"
 }
 
-// flagUsage describes a command's own flags, or those that most commands have.
+// flagUsage describes the flags that most commands share if common is set, or else the command's own.
 func (p helpPage) flagUsage(cmd *cobra.Command, common bool) string {
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {

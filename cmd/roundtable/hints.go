@@ -20,11 +20,11 @@ import (
 
 // clusterSelector describes how the command line or the environment selects a cluster.
 type clusterSelector struct {
-	flag    string // such as "instance"; "" if no cluster was selected
+	flag    string // the selecting flag, such as "instance"; "" if none
 	words   string // the flags and their values, with a leading space
 	service string // the systemd service of a named local instance, or ""
 
-	root *cobra.Command // reused for lookups: cobra never frees a command tree, so status --watch would leak
+	root *cobra.Command // reused: cobra never frees a command tree, so rebuilding it would leak in status --watch
 }
 
 func clusterSelectorOf(cmd *cobra.Command) (n clusterSelector) {
@@ -67,8 +67,8 @@ var (
 	serviceName        = regexp.MustCompile(`\b(systemctl [a-z -]+|journalctl -u) roundtable($|[ ,;)])`)
 )
 
-// rewriteAlertText replaces the manager's cluster flag with the user's in every command that accepts it. Commands to be
-// run on a member's host keep the manager's flag, since only the manager knows that member's home.
+// rewriteAlertText makes the commands in an alert select the cluster with the user's flag, if they accept it. Commands
+// to be run on a member's host keep the flag that the manager wrote, since only it knows that member's home.
 func (n clusterSelector) rewriteAlertText(member, text string) string {
 	return hint.EditCommands(text, func(args string) string {
 		cmd, _, err := n.root.Find(strings.Fields(args))
@@ -118,7 +118,7 @@ func (n clusterSelector) rewriteAlerts(alerts []wire.Alert) []wire.Alert {
 	return alerts
 }
 
-// rewriteFixes rewrites doctor's advice. This member's home means nothing on another member's host.
+// rewriteFixes adds the cluster flag to doctor's advice, but not the local --home to commands for another host.
 func (n clusterSelector) rewriteFixes(checks []doctor.Check) {
 	for i, c := range checks {
 		if c.OtherMember != "" {

@@ -202,7 +202,7 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 }
 
 // assessReload reports whether a member's shared settings need a reload, and any reason not to reload automatically.
-// imported lists the changed keys that normally apply at once, but that a manager may also defer until a reload.
+// imported lists the changed config keys that normally apply at once; a manager may defer even these until a reload.
 func assessReload(alerts []wire.Alert, member string, imported []string) (waiting bool, blocker string) {
 	risks := []string{wire.AlertNoQuorumMargin, wire.AlertNoStandby, wire.AlertOneMember, wire.AlertTwoMembers}
 	for _, a := range alerts {

@@ -149,7 +149,6 @@ func listenOnIPv6(cmd *cobra.Command, o *setup.Options) {
 	}
 }
 
-// allInterfaces turns a default loopback address into one that listens on all interfaces.
 func allInterfaces(addr string) string { return strings.Replace(addr, "127.0.0.1", "0.0.0.0", 1) }
 
 func (m machine) setupHost() setup.Host {

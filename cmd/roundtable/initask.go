@@ -160,8 +160,8 @@ func checkJoinString(text string) error {
 	})(text)
 }
 
-// askJoin returns the reader that supplies the join string for "--join -". On a terminal it prompts first, because
-// the operator has just copied the string and will paste it at the first prompt.
+// askJoin returns the reader that supplies the join string for "--join -". On a terminal, this is the first question,
+// because the operator has just copied the string and will paste it at the first prompt.
 func (v interview) askJoin(o setup.Options) io.Reader {
 	if o.Join != "-" || term.Columns(v.stdin) == 0 || setup.IsComplete(v.home) {
 		return v.stdin

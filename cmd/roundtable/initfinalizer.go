@@ -15,7 +15,7 @@ import (
 
 // How long init --start waits for a node's finalizer keys.
 const (
-	keyCheckTimeout   = 3 * time.Minute // to check that no other node uses the keys (takes one round)
+	keyCheckTimeout   = 3 * time.Minute // for the check that no other node uses them (one round)
 	keyRestartTimeout = time.Minute     // for the node to restart after that
 )
 

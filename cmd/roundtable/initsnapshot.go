@@ -28,7 +28,7 @@ type startLog struct {
 	next       int64
 	defect     string       // why the manager cannot use the snapshot
 	defectHint string       // may be empty
-	otherChain map[int]bool // keyed by nodeos connection number; 0 if a line has none
+	otherChain map[int]bool // nodeos' connection numbers of peers on another chain; 0 = number unknown
 }
 
 var (
@@ -81,8 +81,8 @@ func (l *startLog) parseLine(line wire.LogLine) {
 	l.otherChain[number] = true
 }
 
-// peerTimeout returns how long to wait for an unconnected node after a peer turned out to be on another chain, or 0 if
-// none did. nodeos numbers the configured peers first, so a higher connection number is an incoming connection.
+// peerTimeout returns how long to wait for the node to connect after a peer turned out to be on another chain, or 0 if
+// none did. nodeos numbers the configured peers first, so a number above peers is an incoming connection.
 func (l *startLog) peerTimeout(peers int, onlyMember bool) time.Duration {
 	wrongChainPeers := 0
 	for number := range l.otherChain {

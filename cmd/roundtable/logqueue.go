@@ -44,7 +44,7 @@ func (q *logQueue) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// copyTo writes the queued lines to w. log is the logger that writes to the queue.
+// copyTo writes the queued lines to w. It reports dropped lines to log, which itself writes to the queue.
 func (q *logQueue) copyTo(w io.Writer, log *slog.Logger) {
 	for line := range q.lines {
 		var err error

@@ -154,7 +154,7 @@ func (l *memberLog) readSaved(saved manager.Saved, show func(wire.LogPage) error
 	})
 }
 
-// pages fetches and shows pages up to the newest line at the time of the first fetch.
+// pages fetches and shows pages until it reaches the line that was newest at the first fetch.
 func (l *memberLog) pages(show func(wire.LogPage) error, fetch func() (wire.LogPage, error)) error {
 	for end := int64(-1); end < 0 || l.filter.After < end; {
 		page, err := fetch()

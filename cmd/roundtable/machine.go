@@ -15,7 +15,7 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// localSocket is the manager's socket in the default home of the packages and images.
+// localSocket is the manager's socket in the default home, which the packages and images use.
 const localSocket = instance.DefaultHome + "/api.sock"
 
 // machine is the process environment of a command. Tests replace it.
@@ -25,7 +25,7 @@ type machine struct {
 	environ        func(string) string // os.Getenv
 	now            func() time.Time
 	synced         func() (bool, error) // whether the kernel reports the clock as synchronized
-	socket         string               // the default server, if it exists
+	socket         string               // default API socket, used if it exists
 	root           string               // file system root for finding instances
 	result         *document            // buffered JSON or YAML output; set by run
 }
