@@ -13,9 +13,9 @@ import (
 	"roundtable/node/reader/internal/block"
 )
 
-// position describes the blocks that a client has received and not undone, from block number start to tip.
+// position describes a client's chain: the blocks from start to tip that it has received and not undone.
 type position struct {
-	start uint32   // 0 if unknown, or if that block is final and so no longer matters
+	start uint32   // the first block's number; 0 if unknown, or once that block is final
 	tip   block.ID // zero while the client has no block
 	// final is the newest irreversible block at or below tip; zero if unknown. It identifies the chain. No reader may
 	// undo it, not even one on an abandoned fork.
@@ -54,7 +54,7 @@ func (p *position) retreat(parent block.ID) {
 type cursor struct {
 	position
 	block block.ID
-	// undone means that the client has undone tip, whose parent is not in the cursor.
+	// undone means that the client has undone tip, but the cursor lacks the parent's id.
 	undone    bool
 	finalTime time.Time // zero if the cursor omits it
 }
@@ -87,7 +87,7 @@ var (
 	}
 )
 
-// cursorAfter returns the cursor for the response that led to this position.
+// cursorAfter returns the cursor to send with b. p must already reflect the step.
 func (p position) cursorAfter(step Step, b block.Header) string {
 	code, head, suffix := stepNew, b.ID, ""
 	switch {

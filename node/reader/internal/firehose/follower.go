@@ -25,12 +25,12 @@ const (
 
 const (
 	noStop = math.MaxUint32
-	// recentBlocks is how far below the final block a client still counts as live. Before Savanna, finality moves
-	// twelve blocks at a time.
+	// recentBlocks is how far a client may lag behind the final block and still count as live. Before Savanna,
+	// finality moves twelve blocks at a time.
 	recentBlocks = 24
 )
 
-// isOld reports whether reading a block probably requires opening a bundle.
+// isOld reports whether reading a block probably requires opening a bundle (a file of merged blocks).
 func isOld(number uint32, span block.Span) bool {
 	return uint64(number)+recentBlocks < uint64(span.Final.Number())
 }
@@ -58,7 +58,7 @@ type follower struct {
 	unknownTip block.ID  // a tip above our head that Source.ByID did not return
 }
 
-// run sends blocks until the stop block, an error or the end of a drain.
+// run sends blocks until the stop block, an error, or a draining server's last block.
 func (f *follower) run(ctx context.Context) error {
 	var giveUp <-chan time.Time
 	for ctx.Err() == nil {
@@ -141,7 +141,7 @@ func (f *follower) step(ctx context.Context, span block.Span) error {
 	return errIdle
 }
 
-// forward sends the next block, or a run of them if isOld holds.
+// forward sends the next block, or several if they are old.
 func (f *follower) forward(ctx context.Context, span block.Span) error {
 	next := f.at.next()
 	if !isOld(next, span) {

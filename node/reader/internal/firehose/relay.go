@@ -26,7 +26,7 @@ type relayers struct {
 	disconnects map[uint32]time.Time // time of the last disconnect, keyed by the final block at that time
 }
 
-// recordDisconnect records that a disconnected relayer was sent every block up to final.
+// recordDisconnect records that a relayer was sent every block up to final.
 func (r *relayers) recordDisconnect(final uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

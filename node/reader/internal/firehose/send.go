@@ -44,9 +44,9 @@ func startResponse[Res any](ctx context.Context, out *connect.ServerStream[Res])
 	return s, nil
 }
 
-// send writes the message rest, adding b as an Any in the given field. It may stay buffered until the next flush.
+// send writes a message made of rest plus b, as an Any in field. It may stay buffered until the next flush.
 func (s *sender) send(rest proto.Message, field protowire.Number, b *block.Block) (err error) {
-	defer runtime.KeepAlive(b) // so that other clients can share this copy
+	defer runtime.KeepAlive(b) // other clients can share b while it is in memory
 	if s.head, err = appendHead(s.head[:0], rest, field, len(b.Payload)); err != nil {
 		return err
 	}

@@ -15,8 +15,8 @@ import (
 // blockInterval is the minimum time between two blocks of an Antelope chain.
 const blockInterval = 500 * time.Millisecond
 
-// verifyChain refuses a cursor from another chain, and pauses the stream while this reader is behind the cursor's final
-// block or on a fork without it.
+// verifyChain refuses a cursor from another chain, and pauses the stream while this reader's branch lacks the cursor's
+// final block.
 func (f *follower) verifyChain(ctx context.Context, span block.Span) error {
 	if !f.unverified {
 		return nil
@@ -31,7 +31,7 @@ func (f *follower) verifyChain(ctx context.Context, span block.Span) error {
 		return errOtherChain(theirs)
 	}
 	switch onBranch, err := f.onBranch(ctx, span, f.at.final); {
-	case errors.Is(err, block.ErrGap): // the client may need nothing from the gap
+	case errors.Is(err, block.ErrGap): // the client may not need the missing blocks
 	case err != nil:
 		return err
 	case onBranch:
