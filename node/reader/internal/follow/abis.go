@@ -20,7 +20,7 @@ type abiFile struct {
 	catalog *deepmind.Catalog
 }
 
-// abiExtent identifies a prefix of one of the two files.
+// abiExtent identifies a prefix of one of the two ABI files.
 type abiExtent struct {
 	Second bool
 	Size   int64

@@ -22,7 +22,7 @@ type Folder string
 // In returns the Folder of a reader whose files are in dir.
 func In(dir string) Folder { return Folder(filepath.Join(dir, "deep-mind")) }
 
-// Link returns the path that nodeos opens.
+// Link returns the symlink through which nodeos writes.
 func (f Folder) Link() string { return f.path("current") }
 
 func (f Folder) path(name string) string { return filepath.Join(string(f), name) }
@@ -56,7 +56,7 @@ func (f Folder) pieces() ([]uint64, error) {
 	return numbers, nil
 }
 
-// size returns a piece's size, 0 if it has been deleted.
+// size returns 0 for a deleted piece.
 func (f Folder) size(number uint64) (int64, error) {
 	info, err := os.Stat(f.piece(number))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -68,7 +68,7 @@ func (f Folder) size(number uint64) (int64, error) {
 	return info.Size(), nil
 }
 
-// linked returns the number of the piece that the link points to, 0 if there is no link.
+// linked returns the piece number that the link points to, or 0 if there is no link.
 func (f Folder) linked() uint64 {
 	target, _ := os.Readlink(f.Link())
 	return pieceNumber(target)

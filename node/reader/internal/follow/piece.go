@@ -12,7 +12,7 @@ import (
 
 var errShort = errors.New("the piece ends before the position")
 
-// locate returns the first piece (log file) with a number >= from, or 0. It is complete if nodeos has written to
+// locate returns the first piece (log file) with a number >= from, or 0. A piece is complete once nodeos has written to
 // a later one.
 func (f Folder) locate(from uint64) (number uint64, complete bool, err error) {
 	numbers, err := f.pieces()
@@ -76,9 +76,8 @@ const (
 	withoutStartupLines
 )
 
-// pieceStart determines whether a piece begins with nodeos' startup lines. Some operations may precede the version
-// line, but no block does. The genesis operations belong to block 2, so the first of them also counts as a startup
-// line.
+// pieceStart determines whether a piece begins with nodeos' startup lines. Operation lines may precede the version
+// line, but no block does. The first genesis operation also counts as a startup line, because block 2 includes it.
 func (f Folder) pieceStart(number uint64) (pieceStart, error) {
 	piece, err := f.open(position{Piece: number})
 	if err != nil {

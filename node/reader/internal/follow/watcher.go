@@ -15,8 +15,7 @@ const (
 	fastPollInterval = 10 * time.Millisecond // without inotify
 )
 
-// watcher waits for writes in a folder. Package watch is too slow for this, because it waits until a file stops
-// changing.
+// watcher waits for writes in a folder. Package watch is too slow: it waits until a file stops changing.
 type watcher struct {
 	inotify *fsnotify.Watcher // nil if inotify is unavailable
 	log     *slog.Logger
