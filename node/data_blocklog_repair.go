@@ -83,7 +83,7 @@ func alignEnds(log, index *os.File, head logHead, maxLookback int64) (change str
 	if err := errors.Join(err1, err2); err != nil || indexData == 0 {
 		return "", err
 	}
-	lost := entries - (indexData+7)/8 // no block is at position 0
+	lost := entries - (indexData+7)/8 // trailing zeroed entries; no real block is at position 0
 	entries -= lost
 	last, err := position(index, 8*entries)
 	if err != nil {
@@ -174,7 +174,7 @@ func truncateLog(log, index *os.File, head logHead, entries, end int64) error {
 	return errors.Join(log.Truncate(end+head.countSize()), log.Sync(), index.Truncate(8*entries), index.Sync())
 }
 
-// unprunedBlocks counts the blocks from an index entry back to the hole in a pruned log. A block is intact if its
+// unprunedBlocks counts the blocks of a pruned log, from the given index entry back to the hole. A block counts if its
 // predecessor's trailing position is still there.
 func unprunedBlocks(log, index *os.File, entries int64) (uint32, error) {
 	for n := entries; n > 1; n-- {

@@ -19,7 +19,7 @@ import (
 type Contents struct {
 	Log         bool           // blocks.log exists
 	Index       bool           // blocks.index exists; nodeos does not start without it (fact 18)
-	First, Last uint32         // blocks in blocks.log and its retained strides; 0, 0 if none or unknown
+	First, Last uint32         // block range of blocks.log and its retained strides; 0, 0 if none or unknown
 	Unindexed   bool           // blocks.log may contain blocks that First and Last do not include
 	Pruned      bool           // block-log-retain-blocks: the start of the log is gone
 	Memory      bool           // the state file, state/shared_memory.bin, exists
@@ -166,7 +166,7 @@ func (l Layout) strides() ([]stride, error) {
 	return all, err
 }
 
-// logHead is derived from the header of blocks.log and the length of its index. The format comes from Spring's source
+// logHead is the block range of blocks.log, derived from its header and index size. The format is from Spring's source
 // (libraries/chain/block_log.cpp, fact 72). The header starts with a four-byte version, whose highest bit means pruned.
 // From version 2 on, the first block's number follows. The index has eight bytes per block, starting with that block. A
 // pruned log ends with the number of blocks it still has.

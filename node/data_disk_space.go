@@ -102,7 +102,7 @@ func SameDisk(a, b string) bool { return nodedirs.SameDevice(a, b) }
 
 const stateGuard = "chain-state-db-guard-size-mb"
 
-// StateGuard returns how many bytes must stay free in the state database, or nodeos stops.
+// StateGuard returns the free bytes in the state database below which nodeos stops.
 func (s *Supervisor) StateGuard() uint64 {
 	mb := uint64(128)
 	for _, set := range s.settings(stateGuard) {
@@ -139,7 +139,7 @@ func (s *Supervisor) fullDiskReason() string {
 	return ""
 }
 
-// causedByFullDisk reports whether a full disk caused the exit, whether nodeos or the manager failed to write.
+// causedByFullDisk reports whether the exit was due to a full disk, hit by either nodeos or the manager.
 func (e Exit) causedByFullDisk() bool {
 	noSpace := func(line string) bool { return strings.Contains(strings.ToLower(line), unix.ENOSPC.Error()) }
 	return e.Cause == CauseDiskFull || e.Cause == CauseSIGBUS || noSpace(e.Detail) || slices.ContainsFunc(e.Lines, noSpace)
@@ -185,7 +185,7 @@ func (s *Supervisor) hold(ctx context.Context, exit Exit, w holdCondition) {
 	}
 }
 
-// idleUntil waits until order seq is superseded or gone returns. If gone is nil, it waits at most holdPollInterval.
+// idleUntil waits for a request newer than seq, or until gone() returns. A nil gone waits at most holdPollInterval.
 func (s *Supervisor) idleUntil(ctx context.Context, seq uint64, gone func(context.Context)) {
 	if gone == nil {
 		s.idle(ctx, seq, holdPollInterval)

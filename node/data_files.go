@@ -41,7 +41,7 @@ func (l Layout) Files() ([]DataFile, error) {
 	var all []DataFile
 	growing := FileAppended
 	if head, err := readLogHead(l.log()); err == nil && head.pruned {
-		growing = FileChanged // holes are punched at its start, and its end holds a counter
+		growing = FileChanged // pruning punches holes at its start and rewrites the count at its end
 	}
 	add := func(name, path string, kind FileKind) error {
 		info, err := os.Stat(path)

@@ -10,7 +10,7 @@ import (
 const unwrittenStateSize = 64 << 10
 
 // dropUnwrittenState deletes a state file that a killed nodeos created but never initialized (fact 81). nodeos would
-// mistake it for another build's state, and repairs never delete such a state. Call it only while no nodeos is using
+// mistake it for another build's state, which automatic recovery never deletes. Call it only while no nodeos is using
 // the file.
 func (l Layout) dropUnwrittenState() (dropped bool, err error) {
 	if !l.stateIsUnwritten() {

@@ -114,7 +114,7 @@ func isClosed(err error) bool {
 
 func trimEnd(b []byte) []byte { return bytes.TrimRight(b, "\r\n") }
 
-// helperEnv is the environment of a helper: base filtered as for nodeos, plus added.
+// helperEnv returns base without the variables that nodeos must not inherit, followed by added.
 func helperEnv(base, added []string) []string { return slices.Concat(environment(base), added) }
 
 func describeExit(c *child.Process) string {

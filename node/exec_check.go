@@ -130,8 +130,8 @@ func (c *programCheck) await(ctx context.Context, met func(gate.Status) bool) er
 	return context.Cause(ctx)
 }
 
-// unsupportedError describes the gate's problem. It first waits for a signing request, which reveals whether a log
-// filter is the cause.
+// unsupportedError says why the gate cannot parse the log. It first waits for a signing request, which reveals whether
+// a log filter is the cause.
 func (c *programCheck) unsupportedError(ctx context.Context) error {
 	problem := c.producer.gate.LogProblem()
 	_ = clock.Sleep(ctx, 2*chain.SlotMillis*time.Millisecond)
@@ -184,7 +184,7 @@ func (c *programCheck) require(seen bool, line, purpose string) {
 	}
 }
 
-// checkLines checks for required log lines that signing alone does not depend on.
+// checkLines checks for log lines that the manager needs for purposes other than signing.
 func (c *programCheck) checkLines() {
 	if c.producer.stderr() == "" {
 		c.warn("it writes nothing to stderr, where the manager expects its log; remove any redirection")

@@ -43,7 +43,7 @@ type checkChain struct {
 	genesis time.Time
 }
 
-// checkNode is a nodeos on that chain, with a gate and a folder of its own.
+// checkNode is a nodeos on a checkChain, with a gate and a folder of its own.
 type checkNode struct {
 	dir       string // holds the configuration and the gate's socket
 	trialDir  string // holds the data

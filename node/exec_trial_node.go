@@ -43,9 +43,9 @@ const (
 // takes as long as nodeos needs, hours for a replay; when ctx ends, nodeos is killed. No process is left when Trial
 // returns. Like any run of nodeos, it modifies the data in Dir/data.
 //
-// An empty p2p-listen-endpoint disables p2p: nodeos then does not listen (Spring's source, net_plugin.cpp; not
-// observed). max-clients = 0 would mean no limit. There are no outgoing connections either. The process has a low
-// priority, so that it does not take CPU time from a signing node.
+// Trial disables incoming p2p with an empty p2p-listen-endpoint (per Spring's net_plugin.cpp; not observed), because
+// max-clients = 0 would mean no limit. There are no outgoing connections either. The process has a low priority, so
+// that it does not take CPU time from a signing node.
 func Trial(ctx context.Context, cfg TrialConfig) (Info, error) {
 	info, _, err := cfg.run(ctx)
 	return info, err
@@ -66,7 +66,7 @@ func ReadsState(ctx context.Context, cfg TrialConfig, program Program) (bool, er
 	return err == nil, err
 }
 
-// run performs Trial; exit describes a nodeos that failed to start.
+// run implements Trial. The Exit is non-nil only if nodeos failed to start.
 func (cfg TrialConfig) run(ctx context.Context) (Info, *Exit, error) {
 	cfg.Program.Sidecars, cfg.Program.Args = nil, withoutMapMode(trialArgs(cfg.Program.Args))
 	setDefault(&cfg.StopTimeout, trialStopTimeout)
@@ -142,8 +142,8 @@ func trialArgs(args []string) []string {
 	}).Args()
 }
 
-// withoutMapMode removes the real node's database-map-mode. With heap or locked, even a trial on an empty chain would
-// take as much memory as that node. TrialConfig.Settings may choose a mode.
+// withoutMapMode removes the real node's database-map-mode. In heap or locked mode, even a trial on an empty chain
+// would take as much memory as that node. TrialConfig.Settings may choose a mode.
 func withoutMapMode(args []string) []string {
 	return nodeargs.Parse(args).Without(func(o nodeargs.Option) bool { return o.Is("database-map-mode") }).Args()
 }

@@ -17,7 +17,7 @@ import (
 type Version struct {
 	Major, Minor, Patch int
 	Pre                 string // "rc1", "" for a release
-	Commit              string // 40 hex digits, "" from --version
+	Commit              string // 40 hex digits; "" if parsed from --version
 	Build               string // suffix directly after the numbers: "wax02" in WAX's v5.0.3wax02
 }
 

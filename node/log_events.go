@@ -38,7 +38,7 @@ const (
 	EventLoadProgress     EventKind = "load_progress"     // Reason = percentage of a chain snapshot loaded (fact 73)
 	EventMalformedSigner  EventKind = "malformed_signer"  // a signature-provider was refused (masked)
 	EventDuplicateProduce EventKind = "duplicate_produce" // another node produced the byte-identical block
-	EventStopBlock        EventKind = "stop_block"        // Message; reached terminate-at-block, exits with code 0
+	EventStopBlock        EventKind = "stop_block"        // Message; nodeos hit terminate-at-block and exits with code 0
 )
 
 // Event is an event from nodeos' log. Log text is not authenticated: a p2p peer can forge a stderr line by putting a
@@ -121,7 +121,7 @@ func (t *timeParser) event(l *LogLine) (Event, bool) {
 		default:
 			return e, false
 		}
-	case strings.HasPrefix(m, "start listening for http requests"): // Leap 4 and older: no address, as in the next case
+	case strings.HasPrefix(m, "start listening for http requests"): // up to Leap 4, this line and the next lack an address
 		e.Kind = EventHTTPUp
 	case strings.HasPrefix(m, "starting listener, max clients is"):
 		e.Kind = EventP2PUp

@@ -7,7 +7,7 @@ import (
 
 // message tracks the message that nodeos is writing, to decide which following lines belong to it (fact 3).
 type message struct {
-	level             slog.Level // in the manager's log
+	level             slog.Level // its level in the manager's log
 	begun             bool
 	allowsUnformatted bool // unformatted lines may follow: exceptions, and appbase's own output
 	wanted            bool // this level is enabled in the manager's log
@@ -46,8 +46,8 @@ func (m *message) continuedBy(text string) bool {
 	return m.allowsUnformatted && !startsWithAny(text, messageStartPrefixes[:5])
 }
 
-// noisyLines are demoted to debug level; docs/reference/log.md lists them. Block lines are just as frequent, but
-// operators need them to explain lost slots.
+// noisyLines are demoted to debug level; docs/reference/log.md lists them. Lines about produced and received blocks
+// are just as frequent, but operators need them to explain lost slots.
 var noisyLines = []string{
 	"Support for builtin protocol feature ", "Saved default specification for builtin",
 	"Not producing block because production is explicitly paused", "Starting block #", "Produce block timer for ",

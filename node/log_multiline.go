@@ -16,7 +16,7 @@ const (
 	dropReportInterval = 10 * time.Second // how often dropped lines are reported
 )
 
-// record is a masked line on its way to slog.
+// record is a line queued for slog, with secrets masked.
 type record struct {
 	at     time.Time // when it was read
 	stream string

@@ -10,7 +10,7 @@ import (
 type LogLine struct {
 	Level   slog.Level
 	Time    time.Time // UTC, milliseconds
-	Thread  string    // the main thread has the name of the program's file, usually "nodeos"; others are net-0, chain-1, http-0, resmon-0 ...
+	Thread  string    // net-0, chain-1, http-0, resmon-0 ... or, for the main thread, the executable's name ("nodeos")
 	File    string
 	Line    int
 	Func    string
@@ -120,7 +120,7 @@ func (t *timeParser) parseWords(s string) (l LogLine, ok bool) {
 		return LogLine{}, false
 	}
 	l.Time = time.UnixMilli(milli).UTC()
-	l.Thread = strings.TrimSpace(rest[:threadWidth]) // a file's name may contain spaces
+	l.Thread = strings.TrimSpace(rest[:threadWidth]) // may be the executable's name, which can contain spaces
 	where, rest := word(rest[threadWidth:])
 	colon := strings.LastIndexByte(where, ':')
 	if colon <= 0 || l.Thread == "" {

@@ -26,7 +26,7 @@ const (
 type PipelineConfig struct {
 	Log     *slog.Logger // receives the messages; nil = discard
 	Lines   int          // last lines to keep; 0 = 200
-	OnEvent func(Event)  // called by the reader goroutine; must not call Line or Read, or block, which halts nodeos (fact 12)
+	OnEvent func(Event)  // runs on the reader goroutine; must not call Line or Read. Blocking halts nodeos (fact 12)
 	Brief   bool         // omit Message from EventProduced and EventReceived; it dominates allocations
 	Sidecar *slog.Logger // receives sidecar lines, tagged with logkey.Part; nil = Log
 }

@@ -28,7 +28,7 @@ type stream struct {
 	counts       tally
 	scratch      []byte                     // reused by consume
 	eventStrings strings.Builder            // storage for the strings in events
-	levels       [len(logLevels)]levelState // by level, for the manager's log
+	levels       [len(logLevels)]levelState // which levels the manager's log has enabled
 }
 
 // tally counts the lines of one read, so that the shared counters are updated only once.
@@ -114,7 +114,7 @@ func (s *stream) consume(b []byte) {
 	}
 	text := strings.TrimSuffix(unsafeString(b), "\n")
 	suspect := redact.MayHoldKey(text)
-	scratch, differs := s.scratch[:0], false // the masked or truncated text, if different
+	scratch, differs := s.scratch[:0], false // scratch holds the text once masking or truncation changes it
 	lines := 0
 	for from := 0; from <= len(text); lines++ {
 		end := strings.IndexByte(text[from:], '\n')

@@ -43,7 +43,7 @@ type MonitorConfig struct {
 	Waits func() uint64
 
 	// CaughtUp reports whether the node is known to have caught up since it started. If so, late blocks do not mark it
-	// as syncing. nil = only the clock decides.
+	// as syncing. If nil, only the head block's age decides.
 	CaughtUp func() bool
 
 	Log *slog.Logger     // nil = discard
@@ -184,7 +184,7 @@ func equalSchedules(a, b Schedule) bool {
 	})
 }
 
-// Run watches until ctx ends.
+// Run polls the node until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { m.runSlow(ctx) })

@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	maxRememberedBlocks = 1024 // block numbers whose ids are remembered
+	maxRememberedBlocks = 1024 // number of recent block ids to remember
 	maxBlocksPerCall    = 32   // blocks requested per call, which limits the load on a syncing node
 )
 

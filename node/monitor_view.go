@@ -88,8 +88,8 @@ func (v *View) scheduleOutdated(now time.Time) bool {
 	return names[v.Head.Slot.Owner(len(names))] != v.HeadProducer || lag > 2*chain.SlotMillis*time.Millisecond
 }
 
-// stalled reports whether we missed at least limit of our slots, with one slot of grace. It counts from the head or
-// from when production was allowed, whichever is later.
+// stalled reports whether our producers missed at least limit slots, with one slot of grace. It counts from the head or
+// from since (the time production was allowed), whichever is later.
 func stalled(schedule []string, ours []string, head chain.Slot, since, now time.Time, limit int) bool {
 	if len(schedule) == 0 || since.IsZero() {
 		return false
@@ -111,7 +111,7 @@ func stalled(schedule []string, ours []string, head chain.Slot, since, now time.
 const (
 	// A block that arrives this late does not come from a live chain.
 	maxLiveBlockAge = chain.WindowSlots * chain.SlotMillis * time.Millisecond
-	// A node that is syncing or looking for peers receives something new within this time.
+	// A node that is syncing or looking for peers gets a new head within this time.
 	maxSyncSilence = 20 * time.Second
 )
 

@@ -15,8 +15,8 @@ import (
 type Votes struct {
 	Key       string     // our finalizer's active public BLS key, found by producer name; "" if not in the policy
 	Next      string     // its key in a pending policy, if different; otherwise ""
-	Own       chain.Slot // newest block our finalizer voted for; 0 if none since the node started
-	Others    chain.Slot // newest block that another finalizer voted for
+	Own       chain.Slot // slot of the newest block our finalizer voted for; 0 if none since the node started
+	Others    chain.Slot // slot of the newest block that another finalizer voted for
 	HasOthers bool       // the policy has other finalizers
 }
 

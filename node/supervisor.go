@@ -76,12 +76,12 @@ type Config struct {
 	AdoptStdout func(fd int)
 
 	StartDown     bool          // wait for Start instead of starting immediately
-	StartTimeout  time.Duration // initial value; see Tuning and Tune
-	StartLimit    time.Duration // likewise
+	StartTimeout  time.Duration // initial Tuning.StartTimeout; Tune changes it
+	StartLimit    time.Duration // initial Tuning.StartLimit
 	ReplayTimeout time.Duration // minimum StartTimeout when starting with --snapshot, --replay-blockchain or --hard-replay-blockchain; 0 = 30 min
-	StopTimeout   time.Duration // initial value; see Tuning and Tune
-	StopLimit     time.Duration // likewise
-	Budget        Budget        // likewise
+	StopTimeout   time.Duration // initial Tuning.StopTimeout
+	StopLimit     time.Duration // initial Tuning.StopLimit
+	Budget        Budget        // initial Tuning.Budget
 	TermEvery     time.Duration // interval for repeating SIGTERM; 0 = 5 s
 	Patience      time.Duration // time between SIGTERM and SIGKILL for a sidecar; 0 = 5 s
 
@@ -118,7 +118,7 @@ type Supervisor struct {
 	status   Status
 	child    nodeProcess
 	exits    []time.Time // unexpected exits within the budget's window
-	rebuilds int         // consecutive rebuilds after which the node exited within that window
+	rebuilds int         // consecutive state rebuilds after which the node exited within that window
 	tuning   Tuning
 
 	lastArgs []string // arguments of the last program
@@ -133,8 +133,8 @@ type Supervisor struct {
 // order is the latest request to start, stop or restart the node.
 type order struct {
 	seq     uint64   // sequence number
-	restart uint64   // counts Restarts
-	up      bool     //
+	restart uint64   // number of Restart calls
+	up      bool     // the node should be running
 	args    []string // for the next start only
 }
 
@@ -408,7 +408,7 @@ func (s *Supervisor) reapOrphan(ctx context.Context) error {
 	return err
 }
 
-// idle waits until order seq is superseded, ctx ends, or a nonzero d elapses.
+// idle waits until an order newer than seq arrives, ctx ends, or a nonzero d elapses.
 func (s *Supervisor) idle(ctx context.Context, seq uint64, d time.Duration) {
 	var timeout <-chan time.Time
 	if d > 0 {

@@ -16,7 +16,7 @@ import (
 
 // Kept describes the node that an earlier manager left running.
 type Kept struct {
-	Program Program // what a restart would run; if that is unknown, what is running
+	Program Program // the program that a restart would run or, if unknown, the running one
 	Moved   bool    // its folders differ from those that a restart would use
 	// StartedWith reports whether the node was started with Program and the given config.ini and logging.json.
 	StartedWith func(config, logging []byte) bool

@@ -21,8 +21,8 @@ type nodeProcess interface {
 	Kill()
 }
 
-// startChild starts a helper in its own process group. The helper dies with this process, and takes the rest of its
-// group with it.
+// startChild starts a helper in its own process group. The helper is killed when this process exits, and the rest of
+// its group is killed when the helper exits.
 func startChild(cmd *exec.Cmd) (*child.Process, error) {
 	return startExplained(cmd, func() (*child.Process, error) {
 		return child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL})

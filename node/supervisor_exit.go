@@ -28,9 +28,9 @@ const (
 	CausePortInUse      Cause = "port_in_use"     // code 254
 	CauseNoAddress      Cause = "no_address"      // code 254: a listen address does not exist on this host
 	CauseBadSigner      Cause = "bad_signer"      // code 254: a signature-provider does not parse or match
-	CauseCorruptState   Cause = "corrupt_state"   // code 254: state/shared_memory.bin or state/chain_head.dat
+	CauseCorruptState   Cause = "corrupt_state"   // code 254: state/shared_memory.bin or state/chain_head.dat is damaged
 	CauseOtherBuild     Cause = "other_build"     // code 254: the state was written by a build with another format
-	CauseCorruptBlocks  Cause = "corrupt_blocks"  // code 254: blocks.log or its index
+	CauseCorruptBlocks  Cause = "corrupt_blocks"  // code 254: blocks.log or its index is damaged
 	CauseTornHistory    Cause = "torn_history"    // code 0 or 254: the state history ends before the state's block (fact 69)
 	CauseReplayRequired Cause = "replay_required" // code 254: fork_db.dat or chain_head.dat is missing
 	CauseReplayRefused  Cause = "replay_refused"  // code 254: no full blocks.log (fact 19)
@@ -70,7 +70,7 @@ type Exit struct {
 
 	up      bool          // the node had come up
 	upFor   time.Duration // uptime
-	rebuilt time.Duration // time spent on a snapshot or a replay; 0 after a normal start
+	rebuilt time.Duration // time spent loading a snapshot or replaying; 0 after a normal start
 	held    *HeldError    // why no process was created
 }
 
@@ -251,7 +251,7 @@ var optionErrorRE = regexp.MustCompile(
 // forkDBErrorRE matches the exception context that Leap logs when reading fork_db.dat fails.
 var forkDBErrorRE = regexp.MustCompile(`^ +\{"fork_db_dat":`)
 
-// If both match, the state would fit in memory if it were rebuilt with the configured size.
+// If a run's output matches both, the state would fit in memory if it were rebuilt with the configured size.
 var (
 	notShrunkRE = regexp.MustCompile(`^CHAINBASE: .* will not be shrunk`)
 	mapErrorRE  = regexp.MustCompile(`interprocess_exception.*Cannot allocate memory|Failed to (map|mlock) database`)

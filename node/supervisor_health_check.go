@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	proofBlocks           = 5                      // consecutive blocks
+	proofBlocks           = 5                      // consecutive on-time blocks required
 	proofMaxSlotsBehind   = 2                      // how far the head may lag the best known head
-	proofArrivalTolerance = 750 * time.Millisecond // tolerance for a block's arrival
+	proofArrivalTolerance = 750 * time.Millisecond // how late a block may arrive
 	// Heads up to this many blocks apart count as consecutive, since blocks may arrive faster than they are polled.
 	proofMaxHeightJump  = 6
 	proofSilenceTimeout = 13 * chain.SlotMillis * time.Millisecond
-	proofHaltedAfter    = 20 * time.Second // more than three missed windows
+	proofHaltedAfter    = 20 * time.Second // head age (over three windows) at which the chain counts as halted
 )
 
 // Proof is the health check for a node that was just started. It passes if the node is running and responding, is
@@ -29,8 +29,8 @@ const (
 // their timestamps (fact 29), so two may arrive 0.9 s apart. A missed slot has no effect, since it shifts time and slot
 // equally. The full blocks of a busy chain, which arrive up to twelve slots early, also count.
 //
-// Catch-up blocks from a peer arrive as fast as they can be applied. They are late, and each gains another half second
-// on the pace of a live chain, so the third block resets the count. A fork switch or a stopped node also resets it.
+// Catch-up blocks from a peer arrive as fast as they can be applied. They are late, and each arrives another half
+// second ahead of the live pace, so the third one resets the count. A fork switch or a stopped node also resets it.
 type Proof struct {
 	Blocks int // required blocks; 0 = 5
 	Peers  int // required p2p peers; 0 = none
@@ -41,7 +41,7 @@ type Proof struct {
 	why                string // why the count restarted, "" if it did not
 }
 
-// proofStuckAfter is how long a lagging node's head may stall before its peers are suspected.
+// proofStuckAfter is how long a lagging node's head may stall before See reports that no peer sends blocks.
 const proofStuckAfter = 20 * time.Second
 
 // See evaluates the node's current view and the best head of the other members (slot 0 if unknown). It returns whether
@@ -131,7 +131,7 @@ func Prove(ctx context.Context, cfg ProveConfig) error {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	ticker := time.NewTicker(time.Second) // time and the best head change without a new view
+	ticker := time.NewTicker(time.Second) // Now and Best can change without a new view
 	defer ticker.Stop()
 	for last := ""; ; {
 		v, changed := cfg.Monitor.View()

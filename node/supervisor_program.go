@@ -15,7 +15,7 @@ import (
 type Program struct {
 	Tag      string    // the caller's name for this version; opaque here, reported by Status
 	Path     string    // nodeos; looked up in PATH if it contains no slash
-	Args     []string  // after --config-dir, --data-dir, -e, --pause-on-startup; must pass CheckArgs
+	Args     []string  // appended to --config-dir, --data-dir, -e, --pause-on-startup; must pass CheckArgs
 	Env      []string  // nil = this process's; JOURNAL_STREAM (fact 4), NOTIFY_SOCKET and ROUNDTABLE_* are removed
 	Sidecars []Sidecar // started and stopped with nodeos
 	Home     string    // the manager's home; temporary nodes run in or next to it if the temporary folder is noexec
@@ -27,7 +27,7 @@ type Program struct {
 
 // Sidecar is a process that belongs to a version of nodeos.
 type Sidecar struct {
-	Name string // in Status and in the log
+	Name string // shown in Status and the log
 	Path string
 	Args []string
 	Env  []string // added to the node's own environment

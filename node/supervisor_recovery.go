@@ -61,7 +61,7 @@ func (s *Supervisor) takeArgs(o order, p *plan) {
 }
 
 // planRecovery plans the restart after an unexpected exit: either a delayed normal start or an immediate replay.
-// failure says why damaged data is not replayed.
+// failure is set if the data is damaged but will not be replayed, and says why.
 func (s *Supervisor) planRecovery(p plan, exit Exit) (next plan, failure string) {
 	damage := "its data cannot be loaded"
 	if exit.Dirty() {

@@ -151,12 +151,11 @@ func (s *Supervisor) publishExit(exit Exit) Exit {
 	return exit
 }
 
-// args returns all arguments after the program's name.
 func (s *Supervisor) args(p plan) []string {
 	return slices.Concat(nodeargs.Managed(s.cfg.ConfigDir, s.cfg.DataDir), s.program.Args, p.args)
 }
 
-// prepare chooses the program and writes its files. It returns their setupDigest.
+// prepare chooses the program, writes its configuration and returns the setupDigest.
 func (s *Supervisor) prepare(ctx context.Context) (setup string, err error) {
 	if err := s.selectProgram(ctx); err != nil {
 		return "", err
@@ -281,8 +280,8 @@ func environment(env []string) []string {
 	})
 }
 
-// supervise watches a child until it exits, and runs its sidecars while it is up. forced is set if the supervisor
-// killed the child; up means that the child's API came up.
+// supervise watches a child until it exits, and runs its sidecars while it is up. forced is the cause if the
+// supervisor killed the child; asked means that a stop was requested, and up that the child's API came up.
 func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint64) (forced Cause, asked, up bool) {
 	t := s.currentTuning()
 	idleTimeout := t.StartTimeout
