@@ -28,7 +28,7 @@ func Message(t testing.TB, payload []byte) *antelope.Block {
 	return b
 }
 
-// Reference parses blocks in protobuf's JSON: one array, or one block per line.
+// Reference parses expected blocks in protobuf JSON: one array, or one block per line.
 func Reference(t testing.TB, text []byte) []*antelope.Block {
 	t.Helper()
 	var items []json.RawMessage
@@ -56,8 +56,8 @@ func Reference(t testing.TB, text []byte) []*antelope.Block {
 //
 //   - JSON is compared by value;
 //   - elapsed times, and the host, thread and time of an exception, are ignored;
-//   - so are validated, action_mroot_savanna and decoded_header_extensions, which the references lack;
-//   - the reference may have the feature activations that nodeos repeats at a restart.
+//   - so are validated, action_mroot_savanna and decoded_header_extensions, which the reference lacks;
+//   - the reference may have extra feature activations, which nodeos repeats at a restart.
 func Diff(reference, ours *antelope.Block) string {
 	reference, ours = proto.CloneOf(reference), proto.CloneOf(ours)
 	dropRepeatedFeatures(reference)
