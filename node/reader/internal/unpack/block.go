@@ -12,7 +12,7 @@ const (
 	// The Block message's version.
 	blockVersion = 1
 
-	// The header extensions that have a decoded form.
+	// The header extensions that we decode.
 	extensionFeatures = 0
 	extensionSchedule = 1
 

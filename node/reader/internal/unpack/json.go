@@ -8,7 +8,7 @@ import (
 	"math"
 )
 
-// maxJSONDepth limits the nesting of skipped values. The schema limits all others.
+// maxJSONDepth limits the nesting of skipped values. The schema bounds the depth of parsed ones.
 const maxJSONDepth = 32
 
 // scanner reads JSON without allocating. After an error, it discards its input and returns zero values.

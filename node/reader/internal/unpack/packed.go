@@ -53,7 +53,7 @@ func packedTransaction(w *protobuf.Writer, r *Reader) {
 	w.Hex(field.TransactionReceipt_Id, id[:])
 }
 
-// repack appends the canonical form of the transaction at the start of data.
+// repack reads a transaction from the start of data, and appends its canonical form.
 func repack(dst, data []byte) ([]byte, error) {
 	r := NewReader(data)
 	fixed := func(size int) { dst = append(dst, r.Take(size)...) }

@@ -52,7 +52,7 @@ func (r *Reader) Len() int { return len(r.data) }
 // Rest returns the unread bytes without consuming them.
 func (r *Reader) Rest() []byte { return r.data }
 
-// since returns the bytes consumed since Rest returned rest.
+// since returns the bytes consumed after rest was obtained from Rest.
 func (r *Reader) since(rest []byte) []byte {
 	if r.err != nil {
 		return nil

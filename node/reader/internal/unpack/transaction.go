@@ -32,7 +32,7 @@ func Transaction(w *protobuf.Writer, f protobuf.Field, data []byte, json ActionJ
 	return describe("transaction", r.Err())
 }
 
-// describe adds the name of a structure to an error, which may be nil.
+// describe prefixes a non-nil error with the name of a structure.
 func describe(structure string, err error) error {
 	if err == nil {
 		return nil
