@@ -21,8 +21,8 @@ const defaultHTTP = "127.0.0.1:8888"
 func (n *Node) HTTP() string { return n.address("chain_ro") }
 
 // Endpoint returns the address of an API category, such as chain_ro or producer_rw, or "" if this machine cannot reach
-// it. The address also serves as the Host header: nodeos accepts the IP address that a request arrived at, but not a
-// wildcard or the host name that it listens on.
+// it. The address also serves as the Host header: nodeos accepts a request's destination IP address, but not a
+// wildcard or its configured host name.
 func (n *Node) Endpoint(category string) string {
 	address := n.address(category)
 	name, port, err := net.SplitHostPort(address)

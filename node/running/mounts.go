@@ -39,8 +39,8 @@ func (p Proc) ownMounts() nodedirs.Mounts {
 	return all
 }
 
-// Mount returns the mount point of the file system that holds a host path, and whether that file system is kept
-// in memory. The point is "" if the mounts cannot be read.
+// Mount returns the mount point of a host path, and whether its file system is kept in memory.
+// The point is "" if the mounts cannot be read.
 func (p Proc) Mount(path string) (point string, volatile bool) {
 	m, _ := p.ownMounts().Of(path)
 	return m.Point, m.InMemory()

@@ -22,8 +22,8 @@ var (
 	engines     = map[string]string{"docker": "docker", "libpod": "podman", "cri-containerd": "kubernetes", "crio": "kubernetes"}
 )
 
-// placement returns a process's innermost unit or container. If we run in the same one, it is ignored, because it did
-// not start nodeos.
+// placement returns a process's innermost unit or container. It ignores the one that we run in, which did not start
+// nodeos.
 func (p Proc) placement(pid int) Placed {
 	group := p.group(p.path(pid, "cgroup"))
 	at := parsePlacement(group)

@@ -46,8 +46,8 @@ type Node struct {
 
 	pathMap mapping
 	root    string // path to the process's root; "" if the same as ours
-	config  string // its config directory, as it sees it
-	data    string // its data directory, as it sees it
+	config  string // config directory, as the process sees it
+	data    string // data directory, as the process sees it
 	start   uint64 // clock ticks since boot
 	boot    string
 }
@@ -79,8 +79,8 @@ func At(pid int) (Node, error) { return Proc(proc.Default).At(pid) }
 // nodeosNameRE matches the names of nodeos and its simulator, with an optional version.
 var nodeosNameRE = regexp.MustCompile(`^(sim)?nodeos([-_.]?v?\d[\w.-]*)?$`)
 
-// hasNodeosName reports whether a process's name identifies it as a node. A copy such as nodeos-wax must also have a
-// directory argument, to distinguish it from tools such as nodeos_exporter.
+// hasNodeosName reports whether a process's name identifies it as a node. A name such as nodeos-wax counts only with
+// --data-dir or --config-dir, to rule out tools such as nodeos_exporter.
 func (p Proc) hasNodeosName(pid int) bool {
 	args := p.args(pid)
 	if len(args) == 0 { // a kernel thread, or it has exited
