@@ -28,8 +28,8 @@ type entry struct {
 
 const archiveHint = "a version is a .zip, .tar, .tar.gz, .tar.zst, .tar.xz, .deb or a bare binary"
 
-// walk visits all entries of an asset in order. The first bytes determine its type, because a file name may be
-// misleading and a URL may not include one. A bare binary is visited as a single file, whose name is given by `bare`.
+// walk visits all entries of a release asset in order. The first bytes determine its type, because a file name may
+// mislead and a URL may lack one. A bare binary is visited as a single file, whose name is given by `bare`.
 func walk(f *os.File, size int64, bare string, visit func(entry) error) error {
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return damagedArchive(err)
@@ -152,8 +152,8 @@ func (m *limitedReaderAt) ReadAt(p []byte, at int64) (int, error) {
 	return m.ReaderAt.ReadAt(p, at)
 }
 
-// checkZip64 refuses a .zip whose zip64 record claims too many entries: archive/zip allocates room for as many entries
-// as could fit in a file of that size.
+// checkZip64 refuses a .zip whose zip64 record claims too many entries: archive/zip preallocates up to as many entries
+// as could fit in the file.
 func checkZip64(f io.ReaderAt, size int64) error {
 	// archive/zip looks for the end record in the last 65 KiB; the zip64 locator precedes it.
 	tail := make([]byte, min(size, 66<<10))
