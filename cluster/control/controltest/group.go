@@ -49,9 +49,9 @@ type Group struct {
 	// Before is called before each proposal is applied. If it fails, the proposer gets the error and nothing is
 	// applied.
 	Before     func(fsm.Command) error
-	Admit      func(fsm.Command) (fsm.Command, error) // the leader's check; nil: none
+	Admit      func(fsm.Command) (fsm.Command, error) // the leader's admission check; may be nil
 	Log        []fsm.Command                          // applied commands
-	Answers    map[string][]chain.Block               // the members' answers to Signed; others are unreachable
+	Answers    map[string][]chain.Block               // results of Signed; unlisted members are unreachable
 	BeforeLast health.Report                          // the newest report before the last proposal
 	Newest     health.Report                          // the newest report
 	// CatchUp is called by Barrier to bring a member that has just started up to date. It may be nil.
