@@ -69,7 +69,7 @@ func (k *clocks) observe(peers map[string]peerClock, now time.Time) {
 
 // peerClock is the clock information in one report.
 type peerClock struct {
-	incarnation string // of its sender
+	incarnation string // identifies the sender's process
 	at          int64
 	offset      time.Duration // how far the sender's clock is ahead of ours
 }

@@ -8,7 +8,7 @@ import (
 	"roundtable/fsm"
 )
 
-// maintenanceLeader ends maintenance when it expires; it runs only while this member leads. The state refuses an
+// maintenanceLeader ends maintenance when it expires; it runs only while this member leads. The state machine refuses
 // EndMaintenance if the maintenance has already ended or was extended.
 type maintenanceLeader struct {
 	*Manager

@@ -18,7 +18,8 @@ func missingAccount(s *fsm.State, id, account string) bool {
 }
 
 // checkProducers refuses to add an account that a member would not sign for, or to remove one that a member still signs
-// for. Member records list accounts only once an upgrade is finalized; until then, only this member (self) is checked.
+// for. Member records list accounts only once a Roundtable upgrade is finalized; until then, only this member (self) is
+// checked.
 func checkProducers(s *fsm.State, self fsm.Member, want []string) error {
 	var problems []string
 	for _, id := range s.MemberIDs() {

@@ -29,13 +29,13 @@ type watchController struct {
 	fromLog []seenBlock              // from the node's log, on any fork
 	logged  map[chain.Slot]seenBlock // our first logged block in each slot; used only by Reconcile
 	recent  []seenBlock              // our newest blocks that passed the checks; used only by Reconcile
-	alarmed time.Time                // last alarm for gossip or log lines; used only by Reconcile
+	alarmed time.Time                // last alarm based on gossip or the log; used only by Reconcile
 }
 
 type seenBlock struct {
 	block    chain.Block
 	producer string
-	problem  string // known mismatch
+	problem  string // the mismatch, if one was found
 	epoch    uint64 // newest applied epoch when the block arrived
 }
 

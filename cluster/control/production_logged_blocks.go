@@ -22,9 +22,9 @@ func (m *Manager) Heard(b chain.Block, producer string) {
 	}
 }
 
-// checkLoggedBlocks looks for our slots with two blocks. If ours wins the fork, the other block never appears in the
-// node's API, only in its log. Since a peer can forge a log line, this only raises an alarm in the history; it is not
-// counted and closes no gate.
+// checkLoggedBlocks looks for two different blocks in one of our slots. If this cluster's block wins the fork, the
+// other block never appears in the node's API, only in its log. Since a peer can forge a log line, this only raises an
+// alarm in the history; it neither counts as a double signing nor closes the gate.
 func (c *watchController) checkLoggedBlocks(ctx context.Context, s *fsm.State, heard []seenBlock) {
 	if c.logged == nil {
 		c.logged = map[chain.Slot]seenBlock{}
