@@ -69,9 +69,9 @@ type BackupTask struct {
 	// backups are included.
 	Bases []string
 	Known bool // the repository is known to hold backups, so it must not be empty
-	// Drops are the failed and expired backups, for a sweep. A repository does not list incomplete ones.
+	// Drops are the failed and expired backups for a sweep to delete. Listing a repository misses incomplete ones.
 	Drops []string
-	// Dropped are the backups removed from the catalogue, for a sweep. Their data may have become unreferenced since.
+	// Dropped, for a sweep, are the backups already removed from the catalogue. Their data may now be unreferenced.
 	Dropped []string
 	Cluster string // name of the cluster
 	ChainID string // the cluster's chain; "" if not known yet

@@ -55,8 +55,8 @@ func (m *Coordinator) Cancel(ctx context.Context, id uint64, _ string) (uint64, 
 		case step != fsm.StepValidate && step != fsm.StepAwait:
 			return 0, &fsm.Refusal{Rule: ErrLate.Rule, Message: fmt.Sprintf("%s: %s %d is at %q", ErrLate.Message, o.Kind, id, step), Hint: ErrLate.Hint}
 		}
-		// Naming the step makes this atomic: if the holder moves on meanwhile, the state refuses the entry, and we
-		// check again.
+		// Naming the step makes this atomic: if the handoff advances meanwhile, the state machine refuses the entry,
+		// and we check again.
 		index, err := m.cluster.Propose(ctx, fsm.FinishOperation{ID: id, Step: step, Outcome: fsm.Canceled, Reason: "by an operator"}, "")
 		if !errors.Is(err, fsm.ErrStep) || ctx.Err() != nil {
 			return index, err
@@ -64,8 +64,8 @@ func (m *Coordinator) Cancel(ctx context.Context, id uint64, _ string) (uint64, 
 	}
 }
 
-// cancellation returns the command that cancels a rolling or backup operation. Without EndBy, the state refuses it at the
-// steps that must not be interrupted.
+// cancellation returns the command that cancels a rolling or backup operation. If EndBy is 0, the state machine refuses
+// it during steps that must not be interrupted.
 func (m *Coordinator) cancellation(s *fsm.State, o fsm.Operation) fsm.CancelOperation {
 	c := fsm.CancelOperation{ID: o.ID, Reason: canceledText(s, o), EndBy: m.now().Add(cancelGrace).UnixMilli()}
 	step, head := o.Current().Name, m.headNum(s)

@@ -8,7 +8,7 @@ import (
 	"roundtable/logkey"
 )
 
-// cleanupRun is a running cleanup of this member's leftovers from finished operations.
+// cleanupRun is a running deletion of the files that finished operations left on this member.
 type cleanupRun struct {
 	cancel context.CancelFunc
 	done   chan struct{}
@@ -44,7 +44,7 @@ func (c *taskMember) cleanUpIfDue(ctx context.Context) time.Duration {
 		defer close(k.done)
 		defer cancel()
 		if !c.upToDate(ctx) {
-			return // an old state may be missing a running operation
+			return // a stale state may be missing a running operation
 		}
 		if err := c.backups.Forget(ctx, c.needed); err != nil && ctx.Err() == nil {
 			c.log.Warn("removing leftovers of ended backup operations failed", logkey.Err, err)
@@ -69,8 +69,8 @@ func (c *taskMember) inUse() (backups []string) {
 	return backups
 }
 
-// stopCleanup cancels the cleanup to make room for a step, and reports whether it has finished. If not, the controller
-// is woken when it does.
+// stopCleanup cancels the cleanup so that a step can run, and reports whether the cleanup has finished. If not, the
+// controller is woken when it does.
 func (c *taskMember) stopCleanup() bool {
 	if c.cleanup == nil {
 		return true

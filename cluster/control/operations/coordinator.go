@@ -16,7 +16,7 @@ import (
 
 // Lease is the operations' interface to the lease controllers; *control.Manager implements it.
 type Lease interface {
-	// Loop runs a controller until ctx is canceled, with the usual delays and heartbeats.
+	// Loop runs a controller until ctx is canceled, with the same delays and heartbeats as the lease controllers.
 	Loop(ctx context.Context, c control.Controller, wakes ...func() <-chan struct{})
 	// Holds reports whether this process has the lease.
 	Holds(l fsm.Lease) bool
@@ -72,7 +72,7 @@ type Coordinator struct {
 
 	backupIDs atomic.Uint64       // number of backup ids created
 	stopMu    sync.Mutex          // held while an operation has the node stopped
-	turnMu    sync.Mutex          // held during this member's turn for a chain snapshot
+	turnMu    sync.Mutex          // held while it is this member's turn to take a snapshot
 	waiting   waitReasons[uint64] // why operations are waiting
 	plans     waitReasons[string] // why due plans have not fired
 

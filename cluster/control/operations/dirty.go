@@ -19,12 +19,12 @@ import (
 )
 
 // dirtyController restores this member's node automatically if nodeos reports a dirty database and the configuration
-// allows it. The restore is a normal operation, which the state limits to one per hour.
+// allows it. The restore is a normal operation, and the state machine allows one per hour.
 type dirtyController struct {
 	*Coordinator
 	next  time.Time // earliest time of the next attempt
 	tries int       // attempts since the node was last running
-	alarm string    // the last alarm
+	alarm string    // text of the last alarm raised
 }
 
 const (
@@ -95,7 +95,7 @@ type backupChooser interface {
 	BackupPreference() func(older, newest fsm.Backup) bool
 }
 
-// nodeLogs describes the history that a restore should keep.
+// nodeLogs describes the node's logs, which a restore should preserve.
 type nodeLogs struct {
 	nodehistory.History
 	prefers func(older, newest fsm.Backup) bool // see backupChooser; may be nil

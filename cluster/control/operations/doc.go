@@ -5,6 +5,6 @@
 // members' reports. The members assigned to a step perform it (step_runner.go) and report their progress. Each step is
 // an entry in the log, so any member can take over as leader.
 //
-// Start with rolling.go. One rule holds whatever the reports say: no node is stopped while it holds the lease. Both the
-// state (fsm) and the member itself (stopBlockedReason in step_runner.go) enforce it.
+// Start with rolling.go. Whatever the reports say, no node is stopped while it holds the lease. Both the state machine
+// (fsm) and the member itself (stopBlockedReason in step_runner.go) enforce this.
 package operations

@@ -18,7 +18,7 @@ import (
 type operationLeader struct {
 	*Coordinator
 	since   time.Time
-	refused map[uint64]uint64 // refused handoffs per operation, so that the next one gets a new idempotency key
+	refused map[uint64]uint64 // count of refused handoffs per operation; part of the idempotency key
 	logged  map[uint64]string // by operation: last logged reason for waiting, without numbers
 }
 
@@ -116,8 +116,8 @@ func (c *operationLeader) proposeDecision(ctx context.Context, s *fsm.State, o f
 	return err
 }
 
-// proposeFor proposes a command for an operation and reports whether the state refused it. A refusal means that the
-// decision was outdated, so the next run decides again. A refusal after the deadline expires the operation.
+// proposeFor proposes a command for an operation and reports whether the state machine refused it. A refusal means that
+// the decision was outdated, so the next run decides again. A refusal after the deadline expires the operation.
 func (c *operationLeader) proposeFor(ctx context.Context, o fsm.Operation, command fsm.Command, key string) (refusal bool, err error) {
 	err = control.Propose(ctx, c.cluster, command, key)
 	if !control.Refused(err) {

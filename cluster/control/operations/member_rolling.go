@@ -51,7 +51,7 @@ func (c *rollingMember) Reconcile(ctx context.Context, s *fsm.State) (time.Durat
 	return 0, nil
 }
 
-// urgency orders the steps of several operations: those that stop the node come before those that wait.
+// urgency prioritizes the steps of concurrent operations: steps that stop the node outrank steps that wait.
 func urgency(step string) int {
 	switch step {
 	case fsm.StepTrigger:

@@ -18,16 +18,16 @@ import (
 // UpgradeSnapshot requests the chain snapshot that is kept when a node changes its version.
 type UpgradeSnapshot struct {
 	From, To string // tags of the versions
-	Existing bool   // nodeos cannot take one now, so keep the newest one that matches the block log
+	Existing bool   // nodeos cannot take a snapshot now, so keep the newest that matches the block log
 	Rebuild  bool   // the new version will build its state from the snapshot, next to the old state
 }
 
 // needsSnapshot prefixes a member's staging result if it will take a chain snapshot before upgrading, so that the
-// planner allows time for it. It stands in for fsm.CauseNeedsSnapshot while any member's entry version is below 6, so
+// planner allows time for it. It replaces fsm.CauseNeedsSnapshot while any member's raft entry version is below 6, so
 // its wording must not change.
 const needsSnapshot = "needs a chain snapshot"
 
-// errLimit is the cancellation cause when a member takes longer than the operation's limit.
+// errLimit is the cancellation cause when a member exceeds the operation's time limit.
 var errLimit = errors.New("the member's time limit has passed")
 
 // stage installs the version. A hard fork takes its snapshots now, because a snapshot is finished only when its block

@@ -40,7 +40,7 @@ func newTaskMember(m *Coordinator) *taskMember {
 
 func (*taskMember) Name() string { return "task member" }
 
-// taskUrgency orders the steps of several operations: those that stop the node come first, since others wait for them.
+// taskUrgency prioritizes steps that stop the node, since other operations wait for them.
 func taskUrgency(step string) int {
 	if opstep.Of(step).Stops {
 		return 1
@@ -136,8 +136,8 @@ func (j *stepRun) setBackupContent(stored fsm.Stored) {
 	j.current.stored = &stored
 }
 
-// backupTask returns the operation and the state once everything committed so far is applied here. It fails if the step
-// has ended.
+// backupTask waits until all committed entries are applied here, then returns the step's task and the state. It fails
+// if the step has ended.
 func (c *taskMember) backupTask(ctx context.Context, j *stepRun) (BackupTask, *fsm.State, error) {
 	for !c.upToDate(ctx) {
 		j.report(j.part.Percent, "waits for a leader")
@@ -369,12 +369,12 @@ func (c *taskMember) sweep(ctx context.Context, j *stepRun, t BackupTask, s *fsm
 	return what, err
 }
 
-// CatalogueReserve is the room that a scan leaves in the catalogue for new backups, since the backups that a scan adds
-// are pinned. With less room, the catalogue counts as nearly full.
+// CatalogueReserve is how many catalogue entries a scan leaves free for new backups, since scanned backups are pinned
+// and do not expire. With fewer free entries, the catalogue counts as nearly full.
 const CatalogueReserve = 64
 
-// scan adds the repository's unknown backups to the catalogue, newest first, while there is room and the state accepts
-// them. They are added as pinned.
+// scan adds the repository's unknown backups to the catalogue, newest first, while there is room and the state machine
+// accepts them. They are added as pinned.
 func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
 	s, _ := c.cluster.View()
 	cataloged, pinned, refusals := 0, 0, []string{}
@@ -466,7 +466,7 @@ func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.
 	var toInspect []fsm.Backup
 	var at []int // index in list
 	for i, b := range list {
-		// The state refuses backups of other chains.
+		// The state machine refuses backups of other chains.
 		if refused[i] = checkPlausible(b); refused[i] == nil && b.Of.ChainID == s.Cluster.ChainID {
 			toInspect, at = append(toInspect, b), append(at, i)
 		}

@@ -48,9 +48,9 @@ func (p *planView) nothingToProtect() bool {
 }
 
 // firstToRestart returns the member whose node is restarted first in an outage; "" if there is no outage. It never
-// picks the holder of an open lease. Unless an operator asked for the restart, the node must be down, because nothing
-// automatic may interrupt a startup or a rebuild. Once the node responds, it gets the lease as the only usable member,
-// and its own blocks prove it healthy. The others follow as usual.
+// picks the holder of an open lease. Unless an operator asked for the restart, the node must be down, because automatic
+// restarts must not interrupt a startup or a rebuild. Once the node responds, it gets the lease as the only usable
+// member, and its own blocks prove it healthy. The other nodes then restart as usual.
 func (p *planView) firstToRestart(ids []string) string {
 	asked := p.nothingToProtect() && p.noneIsFit()
 	if !asked && !p.outage() {

@@ -11,8 +11,8 @@ import (
 )
 
 // NextDue returns a time-based plan's next due time after the given time, without jitter (see FiresAt). An interval
-// plan keeps its phase, and a new plan is first due one interval later. Cron expressions are in UTC. NextDue has no
-// side effects.
+// plan advances by whole intervals from its last due time; a new one is first due after one interval. Cron expressions
+// are in UTC. NextDue has no side effects.
 func NextDue(p fsm.Plan, after time.Time) (time.Time, error) {
 	switch {
 	case p.Every > 0 && p.Due == 0:
@@ -29,8 +29,8 @@ func NextDue(p fsm.Plan, after time.Time) (time.Time, error) {
 	return next, nil
 }
 
-// Closest returns the shortest gap between two due times of a cron expression, capped at a day. It checks at most
-// 24h/least due times, and at most a year ahead; least is the shortest gap allowed.
+// Closest returns the shortest gap between two due times of a cron expression, capped at a day. least is the shortest
+// gap allowed. It checks at most (24 h / least) due times, up to a year ahead.
 func Closest(cron string, after time.Time, least time.Duration) (time.Duration, error) {
 	closest := 24 * time.Hour
 	due, err := NextDue(fsm.Plan{Cron: cron}, after)
@@ -45,7 +45,7 @@ func Closest(cron string, after time.Time, least time.Duration) (time.Duration, 
 	return closest, err
 }
 
-// PlanError reports why a plan can never be due. It wraps a refusal that has the same rule as fsm.ErrPlan.
+// PlanError reports why a plan can never be due. It wraps an fsm.Refusal with the Rule of fsm.ErrPlan.
 type PlanError struct{ Problem string }
 
 func (e *PlanError) Error() string { return e.Unwrap().Error() }

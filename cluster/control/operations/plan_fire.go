@@ -23,10 +23,10 @@ type fireInput struct {
 }
 
 // planFire decides whether a plan fires and what it starts, or returns why a due plan is waiting. Firing is one log
-// entry, which the state accepts only once, however many members propose it.
+// entry, which the state machine accepts only once, however many members propose it.
 //
 //   - While the plan's last operation runs, the plan waits. At the next due time, the waiting run is skipped.
-//   - A plan that is too late is skipped, or run once to catch up.
+//   - A run that is too late is skipped or, with CatchUp, made up once.
 //   - Near one of our windows, or while no member is fit, the plan waits, unless it is too late.
 //   - A failed operation is retried with backoff, if possible by another member.
 func planFire(in fireInput) (*fsm.FirePlan, string) {
@@ -97,12 +97,12 @@ func (in fireInput) start() (*fsm.StartOperation, string) {
 		}
 	}
 	start := &fsm.StartOperation{Name: p.Name, Task: &t, Deadline: in.at.Add(taskPlanTimeout).UnixMilli()}
-	// Do not propose what the state would refuse, since refusals increase the backoff.
+	// Do not propose what the state machine would refuse, since refusals increase the backoff.
 	if other, waits := in.state.WaitsFor(fsm.Operation{Kind: p.Name, Task: &t}); waits {
 		return nil, fmt.Sprintf("%s %d must finish first", other.Kind, other.ID)
 	}
-	// If no other standby is available, fall back to a member that failed earlier. Only a retry prefers the holder to
-	// such a member.
+	// If no other standby is available, fall back to a member that failed earlier. A retry uses the holder instead, if
+	// it can.
 	member, _, reason := in.choose(p.Name, t)
 	if len(t.Avoid) > 0 && (reason != "" || member == in.holder && in.retry == nil) {
 		t.Avoid = nil

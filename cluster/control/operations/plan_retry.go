@@ -63,8 +63,8 @@ func (in fireInput) defaultRetryBlocker(last fsm.Operation, next fsm.Task) strin
 	return ""
 }
 
-// membersToAvoid returns the members whose latest work for the plan failed, either in its last run or within
-// avoidPeriod.
+// membersToAvoid returns the members whose latest operation for the plan failed, if that was in the plan's last run or
+// within avoidPeriod.
 func (in fireInput) membersToAvoid() []string {
 	if in.plan.Task.Member != "" {
 		return nil

@@ -14,7 +14,7 @@ import (
 
 type planInput struct {
 	state *fsm.State
-	op    fsm.Operation // running
+	op    fsm.Operation // the operation being planned
 	peers map[string]health.Peer
 	at    time.Time
 	since time.Time // when this leader took over
@@ -41,7 +41,7 @@ type planView struct {
 	planInput
 	step   fsm.Step
 	best   chain.Slot
-	holder string // the holder of the open lease; "" if there is none, or the operation may stop it
+	holder string // holder of the open lease; "" if there is none, or if downtimeAccepted
 
 	downtimeAccepted bool // the operation may stop the only node
 	snapshotConsent  bool // the operator accepts downtime for the local chain snapshot that is being planned

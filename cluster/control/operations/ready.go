@@ -11,9 +11,9 @@ import (
 	"roundtable/fsm"
 )
 
-// notReady waits until the problem that prevents stopping the next node has cleared. If culprit has already had its
-// turn and has since become unfit, it is rolled back after the deadline. If its node needs a restore, the operation
-// fails immediately, since the restore would have to wait for the operation to end.
+// notReady returns a decision to wait while the next node cannot be stopped. culprit is the member with the problem. If
+// it was already changed and has since become unfit, it is rolled back after the deadline. If its node needs a restore,
+// the operation fails immediately, since the restore would have to wait for the operation to end.
 func (p *rollPlan) notReady(reason, culprit string) decision {
 	d := p.waitUntil(p.planDeadline(), reason)
 	if slices.Contains(p.roll.Done, culprit) && p.alive(culprit) && p.peers[culprit].Report.Problems&health.NodeDamaged != 0 {
@@ -103,7 +103,7 @@ func (p *planView) unhealthyReason(id string) string {
 }
 
 // isReaderWithStoppedNode reports whether a member is a reader that keeps its node stopped. Such a node cannot pass a
-// health check, and after the reader's stop block it never will.
+// health check, and once the reader has reached its stop block it never will.
 func isReaderWithStoppedNode(p health.Peer) bool {
 	return p.Alive && p.Report.Reader != nil && p.Report.Reader.Held != ""
 }
@@ -143,8 +143,8 @@ func (p *rollPlan) heardRecently(id string) bool {
 	return p.alive(id) && p.peers[id].Seen.UnixMilli() > max(p.step.Since, last.Ended)
 }
 
-// weakestFirst sorts members by rank, with the best candidate for production last. A member that is the others' only
-// link to the chain goes at the very end, since the change may give them their own.
+// weakestFirst sorts members from the worst candidate for holder to the best. A member that is the others' only
+// link to the chain goes at the very end, since the change may give them their own links.
 func (p *planView) weakestFirst(ids []string) []string {
 	var list []string
 	for _, c := range slices.Backward(control.Rank(p.state, p.peers, p.at, false)) {

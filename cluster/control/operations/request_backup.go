@@ -164,7 +164,7 @@ func noDefaultRepository(known []string) error {
 	return &fsm.Refusal{Rule: fsm.ErrAsked.Rule, Message: message, Hint: repositoryHint(known)}
 }
 
-// repositoryHint is the hint if no repository, or an unknown one, was named.
+// repositoryHint returns the hint for a missing or unknown repository name.
 func repositoryHint(known []string) string {
 	if len(known) == 0 {
 		return "add a [backup.repositories.NAME] section to config.toml on each member; see backups.md in the manual"
@@ -186,7 +186,7 @@ func (m *Coordinator) taskHint(s *fsm.State, kind string, t fsm.Task) string {
 // newTask returns the entry that starts a backup operation.
 func (m *Coordinator) newTask(kind string, t fsm.Task, queue time.Duration) fsm.StartOperation {
 	wait := taskPlanTimeout
-	if queue > 0 { // if it need not wait, the state sets the normal deadline
+	if queue > 0 { // if it does not queue, the state machine sets the usual deadline
 		wait = min(queue, maxWait)
 	}
 	return fsm.StartOperation{Name: kind, Task: &t, Queue: queue > 0, Deadline: m.now().Add(wait).UnixMilli()}
@@ -243,9 +243,9 @@ func (m *Coordinator) backupID() string {
 	return now.Format("20060102-150405-") + hex.EncodeToString(sum[:4])
 }
 
-// taskBlocker returns why no member can start a backup operation now, or "". Without a leader it returns "", because
-// the reports are unreliable, and the proposal's error names the members that were tried. Unknown members are left for
-// the state to refuse.
+// taskBlocker returns why no member can start a backup operation now, or "". Without a leader it returns "": the
+// reports are unreliable, and the proposal will fail with an error that lists the members tried. The state machine
+// refuses unknown members.
 func (m *Coordinator) taskBlocker(s *fsm.State, kind string, t fsm.Task) string {
 	if leader, _ := m.cluster.Leader(); leader == "" {
 		return ""

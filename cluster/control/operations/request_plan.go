@@ -94,7 +94,7 @@ func (m *Coordinator) RunPlan(ctx context.Context, id, key string) (uint64, erro
 	if !ok {
 		return 0, &fsm.Refusal{Rule: fsm.ErrNoPlan.Rule, Message: fmt.Sprintf("%s: %q", fsm.ErrNoPlan.Message, id), Hint: fsm.ErrNoPlan.Hint}
 	}
-	p.Blackout = 0 // an explicit request ignores the blackout
+	p.Blackout = 0 // a manual run may start near our windows
 	var start *fsm.StartOperation
 	err := m.admit(ctx, func(s *fsm.State) error {
 		var reason string

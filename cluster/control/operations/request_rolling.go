@@ -153,7 +153,7 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 // editDetectionDelay is how long a member may take to notice and report an edited file.
 const editDetectionDelay = 3 * time.Second
 
-// awaitOverlayReports returns the state once the members have reported on a new configuration overlay, or after
+// awaitOverlayReports returns the state once the members have processed a new configuration overlay, or after
 // resolveTimeout. Starting a rollout any sooner would skip the members that are still reading the overlay. If no change
 // is pending, it also waits in case a file has just been saved.
 func (m *Coordinator) awaitOverlayReports(ctx context.Context) *fsm.State {
@@ -179,7 +179,7 @@ func (m *Coordinator) startRolling(
 	}
 	c.Queue = queue > 0
 	wait := planTimeout
-	if c.Queue { // if it need not wait, the state sets the normal deadline
+	if c.Queue { // if it does not queue, the state machine sets the usual deadline
 		wait = min(queue, maxWait)
 	}
 	c.Deadline = m.now().Add(wait).UnixMilli()
@@ -187,8 +187,8 @@ func (m *Coordinator) startRolling(
 }
 
 // rollRequestBlocker is like rollBlocker, but skips the cases that this member cannot evaluate. Without a leader the
-// reports are unreliable, and the proposal's error names the members that were tried. Unknown members are left for the
-// state to refuse.
+// reports are unreliable, and the proposal will fail with an error that lists the members tried. The state machine
+// refuses unknown members.
 func (m *Coordinator) rollRequestBlocker(s *fsm.State, roll *fsm.Roll) string {
 	members := roll.Members
 	if leader, _ := m.cluster.Leader(); leader == "" {

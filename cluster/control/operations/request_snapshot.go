@@ -53,7 +53,7 @@ func (c *snapshotRestores) saveSource(t fsm.Task, r capability.SnapshotRestore) 
 	return nil
 }
 
-// uses reports whether a local or not yet committed restore needs the files with this id.
+// uses reports whether a local or uncommitted restore needs the files with this backup id.
 func (c *snapshotRestores) uses(id string) bool {
 	_, proposing := c.proposing.Load(id)
 	o := c.Local()

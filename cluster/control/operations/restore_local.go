@@ -30,7 +30,7 @@ type snapshotRestores struct {
 	wake      chan struct{}           // capacity 1
 
 	mu     sync.Mutex
-	local  fsm.Operation           // the last local restore; see editPart
+	local  fsm.Operation           // the last local restore; its slices are shared (see editPart)
 	cancel context.CancelCauseFunc // cancels the local restore; nil before the first one
 }
 
@@ -104,7 +104,7 @@ func (c *snapshotRestores) publish(o fsm.Operation) {
 	c.local = o
 }
 
-// editPart returns this member's part of the last step for editing. It first copies the slices, which are shared.
+// editPart returns this member's fsm.Part of the last step for editing, after cloning the shared slices.
 func editPart(o *fsm.Operation) *fsm.Part {
 	o.Steps = slices.Clone(o.Steps)
 	step := &o.Steps[len(o.Steps)-1]

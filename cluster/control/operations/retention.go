@@ -16,8 +16,8 @@ import (
 
 // retentionController expires backups that are past their expiry time or that a repository's retention policy does not
 // keep. It runs on every member with repositories, since the leader may be a witness or lack the repository. One member
-// acts for each repository (retentionMember). Even if two act concurrently, the state keeps the newest completed backup
-// of each kind.
+// acts for each repository (retentionMember). Even if two act concurrently, the state machine keeps the newest
+// completed backup of each kind.
 type retentionController struct {
 	*Coordinator
 }
@@ -62,8 +62,8 @@ func retentionMember(s *fsm.State, peers map[string]health.Peer, leader, reposit
 	return ""
 }
 
-// planRetention returns the backups of a repository to expire; expired is its retention policy. It skips those that the
-// state would refuse to expire: the newest of each kind, and any that are pinned or in use.
+// planRetention returns which of a repository's backups to expire; expired applies the retention policy. It skips those
+// that the state machine would refuse to expire: the newest of each kind, and any that are pinned or in use.
 func planRetention(s *fsm.State, repository string, expired func(string, []fsm.Backup, time.Time) []string, now time.Time) []fsm.ExpireBackup {
 	var done []fsm.Backup
 	for _, id := range slices.Sorted(maps.Keys(s.Backups)) {

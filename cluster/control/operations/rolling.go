@@ -45,12 +45,12 @@ type rollPlan struct {
 //   - A step lasts until all its assigned members have finished or its deadline has passed.
 //   - The next member starts as soon as its node may stop (ready.go). Standbys come first, starting with the weakest
 //     candidate. Before the holder's turn, production is handed over.
-//   - The last good node waits until a node with the change has proved stable (rolling_stability.go), if
+//   - The last good node is changed only after a changed node has proved stable (rolling_stability.go), if
 //     possible as the holder (rolling_trial.go).
 //   - A failure or a later crash is rolled back if there is anything to roll back, and ends the operation.
 //
-// Reports may be outdated or wrong. Whatever they say, the state and the member itself (step_runner.go) refuse to stop
-// a node that holds the lease.
+// Reports may be outdated or wrong. Whatever they say, the state machine and the member itself (step_runner.go) refuse
+// to stop a node that holds the lease.
 func planRolling(in planInput) decision {
 	p := rollPlan{planView: newPlanView(in), roll: *in.op.Roll}
 	return p.returnProductionFirst(p.planStep())
@@ -137,7 +137,7 @@ func (p *rollPlan) advanceTo(step string, deadline time.Duration, fault string, 
 // limit returns how long a member may take from stopping its node to passing the health check.
 func (p *rollPlan) limit() time.Duration { return time.Duration(p.roll.Limit) * time.Millisecond }
 
-// planQueued starts the first step once the operation has nothing to wait for.
+// planQueued starts the first step once no other operation blocks it.
 func (p *rollPlan) planQueued() decision {
 	switch {
 	case p.state.Waits(p.op) && p.late():

@@ -20,8 +20,8 @@ func (p *planView) child() (fsm.Operation, bool) {
 	return fsm.Operation{}, false
 }
 
-// isOwnHandoff reports whether the planner started a handoff (leader.go). Handoffs by an operator or a stopping manager
-// have an actor, or have When set to "now".
+// isOwnHandoff reports whether this operation's planner started handoff o. Handoffs by an operator or a stopping
+// manager have an actor, or have When set to "now".
 func (p *rollPlan) isOwnHandoff(o fsm.Operation) bool {
 	return o.Parent == p.op.ID && o.Handoff != nil && o.Handoff.When == plannerHandoffTiming && o.Actor == ""
 }
@@ -66,8 +66,8 @@ func (p *rollPlan) successor(tried, preferred []string) string {
 	return best
 }
 
-// moveProduction hands production to another member, if possible a preferred one. It is called when only the holder is
-// left.
+// moveProduction hands production to another member, if possible a preferred one. It is called when only the holder
+// remains to be handled.
 func (p *rollPlan) moveProduction(preferred []string) decision {
 	if p.step.Name != fsm.StepHandOver {
 		if reason, culprit := p.stopBlocker(p.holder, p.mustBeFit()); reason != "" {
@@ -94,7 +94,8 @@ func (p *rollPlan) moveProduction(preferred []string) decision {
 	return decision{handoff: to}
 }
 
-// finishOnLastMember ends a finished operation. If requested, the member restarted last takes over production first.
+// finishOnLastMember completes the operation once all members are done. If requested, the member restarted last takes
+// over production first.
 func (p *rollPlan) finishOnLastMember() decision {
 	done := p.finish(fsm.Done, "")
 	signers := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool { return p.state.Members[id].Reader })
@@ -130,11 +131,11 @@ func (p *rollPlan) finishOnLastMember() decision {
 	return decision{handoff: last}
 }
 
-// handBackTimeout is how long a finished operation waits for the preferred member. It is shorter than planTimeout.
+// handBackTimeout is how long handBack waits for the original holder. It is shorter than planTimeout.
 const handBackTimeout = 20 * time.Second
 
-// handBack ends a finished operation, after returning production to any higher-priority member that it displaced. One
-// attempt is enough, since production is fine where it is.
+// handBack completes the operation, after returning production to the original holder if that has a higher priority.
+// One attempt is enough, since production is fine where it is.
 func (p *rollPlan) handBack() decision {
 	to := p.displacedHolder()
 	if to == "" || p.state.Members[to].Priority <= p.state.Members[p.holder].Priority || !mayFailOver(p.state.Members[to]) {
