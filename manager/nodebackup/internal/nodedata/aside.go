@@ -17,7 +17,7 @@ import (
 )
 
 // Chain data is deleted file by file, and only if it is known to be expendable. Everything else stays in a set-aside
-// folder and is reported by Kept until an operator removes it.
+// folder, and Kept reports it until an operator removes it.
 
 var (
 	blockFile   = regexp.MustCompile(`^(blocks(-\d+-\d+)?)\.(log|index)$`)
@@ -315,6 +315,6 @@ func (m *Mover) Run(ctx context.Context) {
 const (
 	SuffixDirty  = "dirty"  // a state that no nodeos can load; removed once the node has started without it
 	SuffixState  = "state"  // a state that another version may load
-	SuffixBlocks = "blocks" // an unusable block log; see hasUnusableLog
+	SuffixBlocks = "blocks" // a block log that nodeos could not use
 	suffixFound  = "found"  // files that were preventing a start
 )

@@ -29,8 +29,8 @@ func (p Paths) Data(elements ...string) string {
 	return filepath.Join(append([]string{p.Config().Node.DataDir}, elements...)...)
 }
 
-// BootSnapshot returns the path of the bootstrap's unpacked chain snapshot. Like the operator's own file, it is kept
-// for rescues until the node has made its own snapshot.
+// BootSnapshot returns the path of the bootstrap's unpacked chain snapshot. Like the operator's file, it is kept for
+// rebuilding the state until the node has made its own snapshot.
 func (p Paths) BootSnapshot() string { return filepath.Join(p.LocalFolder(), "bootstrap.bin") }
 
 // Layout returns where the node's files are, as configured at its last start.

@@ -58,8 +58,8 @@ func (m *Mover) ExpireUpgradeSnapshots() {
 	}
 }
 
-// hasReplacement reports whether there is a newer local snapshot that dir's nodeos version can read (same or older
-// format).
+// hasReplacement reports whether there is a local snapshot that is newer than pre-upgrade folder dir, in the same or an
+// older format.
 func (m *Mover) hasReplacement(dir string) bool {
 	local := m.paths.LocalSnapshots()
 	if len(local) == 0 || !modTime(local[0].Path).After(modTime(dir)) {
@@ -72,7 +72,7 @@ func (m *Mover) hasReplacement(dir string) bool {
 }
 
 // removeUpgradeSnapshots removes the folders older than age, and returns their size. After a rollback, the running
-// version has a folder too. That folder is kept until it has a replacement, since the node may be unable to read any
+// version has a folder too. That folder is kept until hasReplacement is true, since the node may be unable to read any
 // other snapshot.
 func (m *Mover) removeUpgradeSnapshots(folders []string, age time.Duration) (size int64, err error) {
 	for _, dir := range folders {

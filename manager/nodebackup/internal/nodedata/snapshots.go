@@ -15,7 +15,7 @@ import (
 	"roundtable/node"
 )
 
-// KeepSnapshotsFor makes retention keep the newest local chain snapshot before each listed block, or the oldest
+// KeepSnapshotsFor protects from deletion the newest local chain snapshot before each listed block, or the oldest
 // snapshot while the list is unknown. Call it before Run.
 func (m *Mover) KeepSnapshotsFor(blocks func() (list []uint32, known bool)) { m.readerNeeds = blocks }
 
@@ -141,8 +141,8 @@ func (m *Mover) KeepSnapshot(path, chainID string) error {
 }
 
 // LinkForUpgrade links a snapshot into the old version's folder and returns its new path. Once the link is on disk, it
-// removes the snapshots of versions beyond upgrade.keep and, if fresh is true, the old version's earlier snapshots. The
-// new version's snapshots are always kept.
+// removes other versions' folders in excess of upgrade.keep and, if fresh is true, the old version's earlier snapshots.
+// The new version's snapshots are always kept.
 func (m *Mover) LinkForUpgrade(path, from, to string, fresh bool) (string, error) {
 	dir := filepath.Join(m.paths.UpgradeFolder(), from)
 	link := filepath.Join(dir, filepath.Base(path))

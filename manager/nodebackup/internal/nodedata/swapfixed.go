@@ -29,7 +29,7 @@ import (
 // innerAsideFolder is the subfolder for previous data in a fixed folder. nodeos and backups ignore it.
 const innerAsideFolder = ".aside"
 
-// locate records which of a swap's folders cannot be replaced by renaming, and what must not move with them.
+// locate records which of a swap's folders cannot be renamed, and which paths must never move.
 func (m *Mover) locate(s *Swap) {
 	l := m.paths.Layout()
 	s.Shared = l.State != m.paths.Data("state")

@@ -32,7 +32,8 @@ func (tx Tx) Reload() error { return tx.m.readSwap() }
 
 // Rescue sets aside data that nodeos cannot use, so that the next start rebuilds it from a chain snapshot or, if
 // snapshot is "", from the blocks. The `only` argument lists the data folder's entries to move; nil means all. source
-// is a readable description of the new data, and suffix ends the set-aside folder's name. The node must be stopped.
+// is a readable description of the new data, and suffix is appended to the set-aside folder's name. The node must be
+// stopped.
 func (tx Tx) Rescue(source, snapshot string, only []string, suffix string) error {
 	return tx.m.startSwap(Swap{Rescue: true, Backup: source, Snapshot: snapshot, Only: only}, suffix)
 }
