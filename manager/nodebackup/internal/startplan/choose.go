@@ -78,8 +78,8 @@ func (f Facts) fromThisHost() Plan {
 	}
 	keepsLog := func(s Snapshot) bool { return !s.Tried && Fits(f.Log, f.History, s) }
 	best := usable[0]
-	// A log that ends before the node's own snapshot must have been truncated or replaced, perhaps to get off that
-	// snapshot's fork.
+	// A log that ends before the node's own snapshot must have been truncated or replaced, perhaps to leave the fork
+	// that the snapshot is on.
 	pastLogEnd := best.Own && f.Log.Last != 0 && best.Block > f.Log.Last
 	switch i := slices.IndexFunc(usable, keepsLog); {
 	case (best.Tried || pastLogEnd) && i >= 0: // blame the log only after all snapshots have failed
@@ -102,7 +102,7 @@ func (f Facts) prefersBackupTo(local Plan) bool {
 		return false
 	case local.Source == Nothing:
 		return true
-	case b.Late || f.State == OtherBuild: // an upgrade has made a snapshot, and awaits the rebuild
+	case b.Late || f.State == OtherBuild: // an upgrade expects a rebuild from the snapshot it made
 		return false
 	case local.Source == Replay && b.Preferred:
 		return true
@@ -122,8 +122,8 @@ func (l Log) Survives(b Backup) bool {
 	return l.Last == 0 || b.First != 0 && b.First <= l.First
 }
 
-// worthDiscarding reports whether a backup that discards the block log is better than a local source at localBlock that
-// preserves it. Keeping data matters more than speed, so the backup must save hours, unless peers may no longer have
+// worthDiscarding reports whether restoring b, which discards the block log, is better than rebuilding from localBlock,
+// which keeps it. Keeping data matters more than speed, so the backup must save hours, unless peers may no longer have
 // the blocks after the log's end.
 func (l Log) worthDiscarding(b Backup, localBlock uint32) bool {
 	return b.Block >= l.Last+peerlogs.Blocks/2 || timeSaved(b, localBlock) > logMargin
@@ -154,7 +154,7 @@ func (f Facts) prefersInitialTo(other Plan, made time.Time) bool {
 // Fits reports whether nodeos can rebuild its state from a snapshot while all logs stay in place. The block log must
 // contain the snapshot's block or the next one.
 func Fits(log Log, history nodehistory.History, s Snapshot) bool {
-	if s.Block == 0 { // unknown: nodeos rejects a snapshot past the log's end, but not one that leaves a history gap
+	if s.Block == 0 { // block unknown; nodeos detects a snapshot past the log's end, but not a gap in the history
 		return history.Allows(log.Last)
 	}
 	continues := log.Last == 0 || log.First <= s.Block+1 && s.Block <= log.Last

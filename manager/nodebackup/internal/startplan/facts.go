@@ -15,7 +15,7 @@ type Facts struct {
 	WritesHistory bool
 
 	Snapshots []Snapshot // the node's chain snapshots on this host
-	Backup    Backup     // the one that an automatic restore would use; zero if there is none
+	Backup    Backup     // what an automatic restore would use; zero if none
 	Initial   Initial
 }
 
