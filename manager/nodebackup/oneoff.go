@@ -37,7 +37,7 @@ var (
 	}
 )
 
-// oneOff is a one-off option with its full name.
+// oneOff is a one-off option; name is unabbreviated.
 type oneOff struct{ name, value string }
 
 type oneOffs []oneOff
@@ -91,7 +91,7 @@ func (all oneOffs) replay() oneOffs {
 type oneOffFacts struct {
 	data            node.Contents
 	replayed        bool // the requested replay was already started once
-	snapshotMissing bool // the file is gone
+	snapshotMissing bool // the --snapshot file is gone
 	genesisMissing  bool
 }
 
@@ -116,7 +116,7 @@ func (all oneOffs) omitReason(name string, s oneOffFacts) string {
 		if s.data.Memory && (!replays || !loads) {
 			return "the node already has a state; to replace it, use roundtable backup restore --snapshot"
 		}
-	case optGenesis, optTimestamp: // an unchanged genesis is passed, so that nodeos rejects another chain's data
+	case optGenesis, optTimestamp: // passed if unchanged, so that nodeos rejects another chain's data
 		switch {
 		case all.has(optSnapshot) && all.omitReason(optSnapshot, s) == "":
 			return "the chain snapshot contains the genesis"

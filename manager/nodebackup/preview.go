@@ -49,7 +49,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 		return o, hint.With(err, "check the data folder and its permissions")
 	}
 	b := c.Bootstrap
-	v, _ := newSurvey(pathsOf(c), time.Now()) // its folders are the last start's; use those of s instead
+	v, _ := newSurvey(pathsOf(c), time.Now()) // uses the last start's folders, replaced below by those of s
 	v.logs.blocks, v.logs.layout, v.oneOffArgs = data, s.Layout(), oneOffArgs
 	if _, err := readBootstrapRecord(v.paths.Journal(bootstrapRecordFile)); err != nil &&
 		(sourceLabel(b) != "" || data.Empty()) {
@@ -95,7 +95,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	return o, err
 }
 
-// setFile sets the origin to name, a path or URL from the setting named by key. check may be nil.
+// setFile sets the origin to name, the path or URL in config setting key. check may be nil.
 func (o *Origin) setFile(key, kind, name string, check func(*os.File) error) error {
 	if o.Unseen = source.IsURL(name) && key != "bootstrap.genesis"; o.Unseen { // the genesis cannot be a URL
 		o.Text = kind + " " + urlmask.Mask(name)

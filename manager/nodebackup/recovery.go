@@ -20,7 +20,7 @@ import (
 
 const (
 	slowReplayThreshold = 5 * time.Minute // doctor warns of a longer replay
-	maxUsefulReplay     = 24 * time.Hour  // status treats a longer replay as unrecoverable
+	maxUsefulReplay     = 24 * time.Hour  // status reports a node that needs a longer one as unrecoverable
 )
 
 // crashFacts describes the node as a crash would leave it. Only snapshots that are known to be complete count.
@@ -70,7 +70,7 @@ func (r *Runner) RecoveryObstacle() string { return r.starter.obstacle.Load() }
 
 // WouldRestore reports whether a node without a local source could be restored from a backup without losing history.
 func WouldRestore(c *config.Config, b fsm.Backup) bool {
-	l, _ := readLogs(pathsOf(c)) // on error, no snapshot is accepted
+	l, _ := readLogs(pathsOf(c)) // on error, l rejects every snapshot
 	return l.accepts(b) && slices.Contains(c.Backup.Writable(), b.Repository)
 }
 

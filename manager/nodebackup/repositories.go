@@ -293,7 +293,7 @@ func wrapDamaged(err error) error {
 	return err
 }
 
-// fetch restores a backup into a folder next to the node's data; an empty chain argument accepts any chain.
+// fetch downloads a backup into staging, next to the node's data. If chain is "", any chain is accepted.
 func (r *repositories) fetch(
 	ctx context.Context, repository, id, chain, staging string, report progressFunc,
 ) (backup.Info, error) {

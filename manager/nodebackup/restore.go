@@ -29,7 +29,7 @@ func (b *backups) fetch(ctx context.Context, t operations.BackupTask, report pro
 		j.Stage == stageFetched && nodedata.Exists(staging):
 		return nil // already fetched, or already in place
 	}
-	if l, _ := readLogs(b.paths); t.Auto && !l.accepts(t.Record) { // on error, no snapshot is accepted
+	if l, _ := readLogs(b.paths); t.Auto && !l.accepts(t.Record) { // on error, l rejects every snapshot
 		return &mismatchError{restoreSource(t), l.History}
 	}
 	if err := b.save(j, "fetch"); err != nil { // Forget removes the leftovers
@@ -40,7 +40,7 @@ func (b *backups) fetch(ctx context.Context, t operations.BackupTask, report pro
 	if t.Given { // a manager that started without a quorum may not know the cluster's chain
 		j.Meta, err = b.fetchGiven(ctx, t, cmp.Or(chain, b.paths.SnapshotChain()), report)
 		if err != nil && ctx.Err() == nil {
-			_ = os.RemoveAll(staging) // Forget tries again
+			_ = os.RemoveAll(staging) // on error, Forget retries
 		}
 	} else {
 		var info backup.Info
@@ -144,7 +144,7 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 
 // planReplace reports whether a restore replaces only the stopped node's state, leaving its logs in place. snapshot is
 // "" for a data backup. It refuses to shorten the node's history (see package nodehistory) unless the operator was
-// warned. For a snapshot within the logs' range, the warning is that they may be on another fork.
+// warned. For a snapshot within the logs' block range, the operator is warned that the logs may be on another fork.
 func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backup.Meta) (stateOnly bool, err error) {
 	l, err := readLogs(b.paths)
 	head := node.SnapshotFile{Num: of.Head, ID: cmp.Or(t.Record.Of.HeadID, of.HeadID)}

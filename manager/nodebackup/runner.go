@@ -119,7 +119,7 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 	return &Runner{backups: b, starter: s, data: data}, nil
 }
 
-// Run monitors the node's process until ctx ends: it records the data the node started with, tracks a dirty database,
+// Run monitors the node's process until ctx ends: it records which data the node started with, tracks a dirty database,
 // performs the bootstrap, keeps local chain snapshots and prunes expired set-aside folders.
 func (r *Runner) Run(ctx context.Context) {
 	var all sync.WaitGroup
@@ -244,8 +244,8 @@ func (r *Runner) Program(ctx context.Context) (node.Program, error) { return r.s
 // Recover is the supervisor's policy for a dirty database.
 func (r *Runner) Recover() node.Recover { return r.starter.recoverPolicy() }
 
-// Dirty returns a reason if the node cannot start because nodeos found its database dirty, provided that the node
-// stays down, no other process has its data open, and neither its program nor its configuration is at fault.
+// Dirty returns a reason if the node cannot start because nodeos found its database dirty. The reason is "" unless the
+// node stays down, no other process has its data open, and neither its program nor its configuration is at fault.
 func (r *Runner) Dirty() (reason string, restore bool) { return r.starter.dirtyReason() }
 
 // Rescue is called by the supervisor and replaces data that nodeos cannot load.
@@ -260,7 +260,7 @@ func (r *Runner) Rewind(ctx context.Context, first, limit uint32) (from uint32, 
 	return r.starter.rewind(ctx, first, limit)
 }
 
-// KeepSnapshotsFor makes retention keep the newest local chain snapshot before each listed block, or the oldest
+// KeepSnapshotsFor protects from deletion the newest local chain snapshot before each listed block, or the oldest
 // snapshot while the list is unknown. Call it before Run.
 func (r *Runner) KeepSnapshotsFor(blocks func() (list []uint32, known bool)) {
 	r.data.KeepSnapshotsFor(blocks)

@@ -26,7 +26,7 @@ import (
 
 // Local chain snapshots: the node creates one per config.SnapshotInterval. The newest (up to node.snapshot_keep) stay
 // in Paths.LocalFolder. A node that did not start at block 1 recovers from them after a power loss (rescue.go). nodeos
-// processes no blocks while writing one, so package operations schedules them.
+// processes no blocks while writing one, so the operations package schedules them.
 
 const (
 	snapshotCheckInterval = 2 * time.Second
@@ -68,7 +68,7 @@ func (b *backups) updateRequest(change func(*snapshotRequest)) error {
 
 func (b *backups) collectSnapshots(ctx context.Context) {
 	for ctx.Err() == nil {
-		_ = b.collectSnapshot(ctx) // the published state reports the error
+		_ = b.collectSnapshot(ctx) // LocalSnapshots reports the error
 		if err := b.space.rememberSize(); err != nil {
 			b.log.Debug("cannot record the size of the node's state", logkey.Err, err)
 		}
@@ -179,7 +179,7 @@ func (b *backups) dropSuperseded() error {
 	return nil
 }
 
-// recordRequest records that the next snapshot is ours.
+// recordRequest records that Roundtable requested the next snapshot.
 func (b *backups) recordRequest(ctx context.Context) error {
 	if err := errors.Join(b.collectSnapshot(ctx), b.makeRoomForSnapshot()); err != nil {
 		return err

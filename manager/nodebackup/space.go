@@ -35,7 +35,7 @@ type diskSpace struct {
 	paths  nodedata.Paths
 	free   func(dir string) (uint64, error) // bytes available to this user
 	memory func() (proc.Memory, error)      // nil means this host's memory
-	log    *slog.Logger                     // for checkStateFrom
+	log    *slog.Logger                     // used only by checkStateFrom
 }
 
 // need is the space required in a folder. The folder may not exist yet.
@@ -47,17 +47,17 @@ type need struct {
 // work is a task's peak resource use. Needs on the same disk add up, and those on a tmpfs also count as memory.
 type work struct {
 	needs         []need
-	memory        int64  // not counting files
+	memory        int64  // bytes of RAM, excluding tmpfs files
 	optional      bool   // optional work must also leave a safety margin
-	mayUseSwap    bool   // may also evict the node's state from the page cache
+	mayUseSwap    bool   // may use swap, and evict the node's state from the page cache
 	ignoresMemory bool   // there is no running node to protect
 	advice        string // overrides the default hint for a shortage
 }
 
 const (
-	// marginDivisor sets the fraction of a disk that optional work leaves free above nodeos' threshold. With less free
-	// space than that, the watchdog hands off production. The margin also protects the raft log on a disk that nodeos
-	// does not use.
+	// marginDivisor sets the fraction of a disk that optional work leaves free above nodeos' threshold. If free space
+	// falls into that margin, the watchdog hands off production. The margin also protects the raft log on a disk that
+	// nodeos does not use.
 	marginDivisor = 100
 	maxBytes      = 1 << 60 // so that sums of sizes do not overflow
 	guardInterval = 250 * time.Millisecond

@@ -15,9 +15,9 @@ import (
 
 // The requirements of each kind of work, for the checks in space.go.
 
-// checkStateFrom returns an error if the state built from a snapshot of this size would not fit, even if it replaced
-// the current state. otherWrites lists other pending writes. If the node is down, trying costs nothing, so a shortage
-// that is only an estimate is logged instead of returned. stateShortageFor determines whether the current state can be
+// checkStateFrom returns an error if the state built from a snapshot of the given size would not fit, even if it
+// replaced the current state. otherWrites lists other pending writes. If the node is down, trying costs nothing, so a
+// merely estimated shortage is logged instead of returned. stateShortageFor determines whether the current state can be
 // kept as well.
 func (d diskSpace) checkStateFrom(snapshot int64, otherWrites ...need) error {
 	s := d.state()
@@ -105,8 +105,7 @@ func (d diskSpace) stateShortageFor(snapshot int64) string {
 		"free some space, or delete the unusable state")
 }
 
-// checkStop returns an error if the node lacks the space to write its state, in which case stopping would leave the
-// state dirty.
+// checkStop returns an error if there is no space to write the node's state, so that stopping would leave it dirty.
 func (d diskSpace) checkStop() error {
 	if d.state().unwritten() == 0 {
 		return nil

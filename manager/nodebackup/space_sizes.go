@@ -57,8 +57,8 @@ func (s stateSize) cached() int64 {
 }
 
 // builtFrom estimates the size of the state that nodeos would build from a snapshot of the given size. measured is
-// true if the estimate is the node's known state size and is plausible for that snapshot. own is the size of the node's
-// newest snapshot, or 0.
+// true if the result is the node's actual state size, and that is plausible for the snapshot. own is the size of the
+// node's newest snapshot, or 0.
 func (s stateSize) builtFrom(snapshot, own int64) (bytes int64, measured bool) {
 	behind := own > 0 && snapshot > withGrowth(own) // if so, the node's state may be much older than the snapshot
 	if s.reported == 0 || behind || s.bytes() < times(snapshot, minStateRatio) {

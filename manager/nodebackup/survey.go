@@ -37,7 +37,7 @@ type survey struct {
 // node's history.
 func newSurvey(paths nodedata.Paths, now time.Time) (survey, error) {
 	l, err := readLogs(paths)
-	// On error, the bootstrap reports it and applies nothing.
+	// The bootstrap reports this error itself, and then installs nothing.
 	applied, _ := readBootstrapRecord(paths.Journal(bootstrapRecordFile))
 	_, oneOffArgs := splitOneOffs(paths.Config().Node.Args)
 	return survey{

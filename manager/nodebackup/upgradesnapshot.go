@@ -26,7 +26,7 @@ func (b *backups) keepForUpgrade(
 	if err != nil {
 		return f, err
 	}
-	if order.Rebuild && snapshotfile.Verify(f.Path) != nil { // only a verified snapshot allows deleting the state
+	if order.Rebuild && snapshotfile.Verify(f.Path) != nil { // unverified, so the old state must be kept
 		if err := b.space.checkSecondState(0); errors.Is(err, errNoRoom) {
 			return f, fmt.Errorf("the new version needs a second state: %w", err)
 		}
