@@ -25,10 +25,10 @@ func (u *Updater) inheritedTag() string {
 	return ""
 }
 
-// Adopt is Prepare for a node that is already running, but writes none of nodeos' files. Even if u.adopted is
-// unchanged, a restart may configure the node differently, because config.toml, run.toml or Roundtable itself may have
-// changed. The member then reports a pending rollout. untrustedReason is why the node must not sign until that rollout,
-// or "".
+// Adopt is like Prepare for a node that is already running, and writes none of nodeos' files. Even with the same node
+// configuration (u.adopted), a restart may change the node's settings, because config.toml, run.toml or Roundtable
+// itself may have changed. The member then reports a pending rollout. untrustedReason is why the node must not sign
+// until that rollout, or "".
 func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason string) {
 	defer u.checkDisk()
 	settings, err := u.settingsFor(ctx, k.Program)
@@ -78,8 +78,8 @@ func allEnabled(logging []byte) []byte {
 	return bytes.ReplaceAll(logging, []byte(`"enabled": false`), []byte(`"enabled": true`))
 }
 
-// gateOptions are the options that the gate and production control rely on. Keys are checked against the schedule
-// instead.
+// gateOptions are the options that the gate and production control rely on. Signing keys are omitted: they are checked
+// against the producer schedule.
 var gateOptions = []string{"producer-name", "keosd-provider-timeout", "http-server-address", "http-category-address"}
 
 // valuesOf returns the values of an option in a config.ini, or nil if the file is invalid.

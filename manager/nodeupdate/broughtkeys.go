@@ -23,7 +23,7 @@ const (
 	chainTimeout    = 2 * time.Second  // for a request to the local node
 	keyCheckTimeout = 30 * time.Second // how long a key's check may stall before that is reported
 
-	attachRecord = "attached.json" // attach.RecordName
+	attachRecord = "attached.json" // same as attach.RecordName
 )
 
 // suppliedKeys tracks the check of operator-supplied keys. Updater.mu guards it.
@@ -68,7 +68,7 @@ func (u *Updater) setStanding(key string, s finalizerkey.Standing) {
 	}
 }
 
-// withheldKeys returns the keys in u.adopted that the node must not use. The caller holds u.mu.
+// withheldKeys returns the configured keys that the node must not use. The caller holds u.mu.
 func (u *Updater) withheldKeys() []string {
 	usable := func(key string) bool { return u.standing(key).Usable() }
 	return slices.DeleteFunc(finalizerkey.Keys(u.adopted.Template), usable)
@@ -127,10 +127,10 @@ func (u *Updater) followSuppliedKeys(ctx context.Context, s *fsm.State) {
 	if idle {
 		return
 	}
-	sample, err := u.sampleVotes(ctx) // on error the sample is not current, so all keys stay unknown
+	sample, err := u.sampleVotes(ctx) // after an error, every key's status stays unknown
 
 	u.mu.Lock()
-	if v, _ := u.Node.Monitor.View(); !v.Running || v.Syncing { // other alerts cover these
+	if v, _ := u.Node.Monitor.View(); !v.Running || v.Syncing { // these cases have their own alerts
 		u.supplied.advancedAt = u.Now()
 	}
 	slices.Sort(wanted)

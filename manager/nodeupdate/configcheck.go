@@ -16,8 +16,8 @@ import (
 	"roundtable/node"
 )
 
-// checkConfig returns an error if a version rejects the configuration that it would start with. If the dry run fails
-// for any other reason, it returns only a note.
+// checkConfig starts nodeos version v in a dry run, and returns an error if v rejects conf. If the dry run fails for
+// another reason, it returns only a note.
 func (u *Updater) checkConfig(ctx context.Context, v version, conf configuration) (note string, err error) {
 	if u.isDiscarded(conf) {
 		return "configuration not checked (the node may roll back to its previous one)", nil
