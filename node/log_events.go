@@ -121,7 +121,7 @@ func (t *timeParser) event(l *LogLine) (Event, bool) {
 		default:
 			return e, false
 		}
-	case strings.HasPrefix(m, "start listening for http requests"): // up to Leap 4, this line and the next lack an address
+	case strings.HasPrefix(m, "start listening for http requests"): // up to Leap 4: this and the next case lack addresses
 		e.Kind = EventHTTPUp
 	case strings.HasPrefix(m, "starting listener, max clients is"):
 		e.Kind = EventP2PUp
