@@ -72,7 +72,7 @@ func (e *exam) otherAPIs() (urls []string) {
 	return urls
 }
 
-// memberTransport presents this member's certificate and accepts any member's. It returns nil without a certificate.
+// memberTransport presents this member's certificate and accepts any member's. It returns nil if ours is unusable.
 func (e *exam) memberTransport() http.RoundTripper {
 	if e.cfg.Plain() {
 		return &http.Transport{DisableKeepAlives: true}
@@ -185,8 +185,8 @@ func (e *exam) checkClock() {
 // maxStalls is the daily stall count at which a cluster starts losing more slots than a plain nodeos would.
 const maxStalls = 100
 
-// checkStalls rates the hosts by the delays that members have recorded, which a short measurement would miss. A stall
-// often causes a failover, so the current holder's count alone would hide the faulty host.
+// checkStalls uses the stall counts that members have recorded, since a short test would miss stalls. It reads every
+// member's count: a stall often causes a failover, so the faulty host may no longer be the holder.
 func (e *exam) checkStalls() {
 	if e.cluster == nil || e.cluster.NoProducer || e.cluster.Lease.Reserve == nil {
 		return

@@ -1,5 +1,5 @@
 // Package doctor checks whether a host and a manager's home are ready for use, either before the first startup or while
-// a manager is running. It reuses the checks of the manager, init and attach wherever they exist.
+// a manager is running. Where possible, it reuses the checks that the manager, init and attach run.
 //
 // It modifies no existing file in the home and nothing in the cluster. While the node is running, it neither binds a
 // port nor starts a nodeos. Read this file first: Examine lists the checks in order.
@@ -52,14 +52,14 @@ type exam struct {
 	running bool           // a manager is running in the home
 	cluster *wire.Overview // as this or another member sees it; nil if none answered
 	manager *client.Client // connected to the member that answered
-	skew    skew           // relative to that member's clock
+	skew    skew           // our clock's offset from that member's
 	jobs    []wire.Job
 	jobsErr error // why the cluster's jobs are not known
 
 	start        *nodeupdate.Preview // nil if the node's configuration cannot be built
 	origin       nodebackup.Origin
 	originErr    error    // why the node has no data to start from
-	dryRunPassed bool     // nodeos has started with that configuration
+	dryRunPassed bool     // nodeos started in a dry run
 	keys         []string // the signer's public keys
 	chain        chainView
 

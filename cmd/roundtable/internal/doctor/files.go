@@ -53,7 +53,7 @@ func (e *exam) filesToRead() []string {
 		files = append(files, c.Signer.KeyFile)
 	}
 	if e.start != nil {
-		program, _ := exec.LookPath(e.start.Program.Path) // a missing one is reported elsewhere
+		program, _ := exec.LookPath(e.start.Program.Path) // a missing binary is reported elsewhere
 		others = append(others, program)
 	}
 	for _, name := range c.Backup.RepositoryNames() {
@@ -133,8 +133,8 @@ func (e *exam) checkAccess(writes, reads []string) {
 	}
 }
 
-// accessFix returns a command that makes a user the owner of the denied paths, without touching the parents of our
-// folders.
+// accessFix returns a command that makes a user the owner of the denied paths, but not of any folder above the
+// manager's own.
 func (e *exam) accessFix(who string, denied []string) string {
 	if e.cfg == nil {
 		return "run this as the manager's user, who must own " + e.Home + " and the files in it"

@@ -30,7 +30,7 @@ type Host struct {
 	// Connect returns how long a TCP connection took to be accepted or refused.
 	Connect    func(ctx context.Context, address string) (time.Duration, error)
 	Advertised func(bind, advertise string) (ip, note string, err error)
-	// Unit returns the named unit, or nil without systemd.
+	// Unit returns a systemd unit's properties, or nil without systemd.
 	Unit  func(ctx context.Context, name string) (attach.Unit, error)
 	Nodes func() (all []running.Node, hidden int, err error)
 	Mount func(path string) (point string, volatile bool)

@@ -30,7 +30,7 @@ type peer struct {
 // probe is one TCP port of a peer.
 type probe struct {
 	use, address string
-	assumed      bool // the peer may use another port
+	assumed      bool // the port is a guess, based on our own
 	rtt          time.Duration
 	err          error
 }
@@ -112,7 +112,7 @@ func (e *exam) checkMembers(ctx context.Context) {
 	}
 }
 
-// checkReached reports any port that did not answer. Otherwise it returns the round-trip time.
+// checkReached returns the round-trip time, or reports the first port that did not answer.
 func (p peer) checkReached(l line) (rtt time.Duration, reached bool) {
 	rtt = p.ports[0].rtt
 	for _, port := range p.ports {

@@ -107,7 +107,7 @@ func warnAboutBinary(l line, name string, warnings []string) {
 	}
 }
 
-// checkRunningNodeos skips the dry run, which may need as much memory as the running node.
+// checkRunningNodeos checks a live node from its status, since a dry run may need as much memory again.
 func (e *exam) checkRunningNodeos(program, settings line) {
 	self, _ := e.self()
 	switch {
@@ -132,7 +132,7 @@ func (e *exam) checkRunningNodeos(program, settings line) {
 	}
 }
 
-// checkProgram reports whether nodeos runs on this host.
+// checkProgram reports whether nodeos can run on this host.
 func (e *exam) checkProgram(ctx context.Context, l line) bool {
 	p := e.start.Program
 	name := p.Path

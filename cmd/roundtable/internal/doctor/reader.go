@@ -19,7 +19,7 @@ const storeTimeout = 30 * time.Second
 
 const oneBlocksPrefix = "one-blocks/"
 
-// checkReaderStore writes no test file, because a reader may lack the permission to delete it.
+// checkReaderStore lists the store. It writes no test file, because a reader may not be allowed to delete it.
 func (e *exam) checkReaderStore(ctx context.Context) {
 	l, r := e.checkFor("reader store", ""), e.cfg.Reader
 	if e.skipIfInvalid(l, "reader.store", "reader.env_file") {

@@ -12,7 +12,7 @@ import (
 	"roundtable/manager/nodebackup"
 )
 
-// maxBackupAge is the maximum age at which a backup is as good as a local chain snapshot.
+// maxBackupAge is how old a backup may be and still substitute for a local chain snapshot.
 const maxBackupAge = 48 * time.Hour
 
 // checkRecovery reports how the node would recover from a crash.

@@ -143,7 +143,7 @@ func (c Check) print(w *term.Printer) {
 	w.Para(labels[c.Status].Style, fmt.Sprintf("%-8s %-14s ", labels[c.Status].Text, c.Name), text)
 }
 
-// line records the results of one check in the report.
+// line adds one check's results to the report.
 type line struct {
 	exam          *exam
 	name, subject string

@@ -19,8 +19,8 @@ import (
 	"roundtable/manager"
 )
 
-// checkService checks that the unit can start and that its sandbox allows our paths, since doctor runs outside that
-// sandbox.
+// checkService checks that the systemd unit can start and that its sandbox allows our paths. The other checks run
+// outside that sandbox.
 func (e *exam) checkService(ctx context.Context) {
 	l, name := e.checkFor("service", ""), instance.Of(e.Home)
 	unit, err := e.Host.Unit(ctx, name.Unit())
