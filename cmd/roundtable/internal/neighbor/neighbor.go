@@ -41,8 +41,8 @@ func Find(root, home string) ([]Neighbor, error) {
 	return all, nil
 }
 
-// ExposedTo reports whether a service running as uid could read the neighbor's keys. The units hide the homes from each
-// other, but a process can inspect same-user processes through /proc, and root can ask systemd for anything.
+// ExposedTo reports whether a service running as uid could read the neighbor's keys. Each systemd unit hides the other
+// homes, but a process can inspect same-user processes through /proc, and root can ask systemd for anything.
 func (n Neighbor) ExposedTo(uid int) bool { return uid == 0 || uid == n.UID }
 
 // Conflicts returns an error for each port and folder that both c and the neighbor use.
