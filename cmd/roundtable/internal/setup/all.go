@@ -203,8 +203,8 @@ func readOrCreate(file string, generate func() ([]byte, error)) ([]byte, error) 
 	return b, durable.Create(file, b)
 }
 
-// writeScraperFiles writes the CA and a read token for Prometheus, if --scraper-dir is set, and returns the token to
-// store.
+// writeScraperFiles writes the CA certificate and a read token for Prometheus, if --scraper-dir is set. It returns the
+// hashed token.
 func (opts Options) writeScraperFiles(ca *security.CA) ([]fsm.Token, error) {
 	if opts.ScraperDir == "" {
 		return nil, nil

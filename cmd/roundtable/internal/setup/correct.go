@@ -27,11 +27,11 @@ import (
 // for the first time.
 type attempt struct {
 	Options  string `json:"options"`  // fingerprint of the options
-	Snapshot string `json:"snapshot"` // a checksum, or a URL
+	Snapshot string `json:"snapshot"` // the snapshot's checksum or URL
 	Files    string `json:"files"`    // a checksum of the keys, nodeos.ini and config.toml
 
 	Founds string      `json:"founds,omitempty"` // see Options.foundingIdentity
-	Join   string      `json:"join,omitempty"`   // saved so that it need not be pasted again
+	Join   string      `json:"join,omitempty"`   // the join string, for reuse by a rerun
 	Tokens []fsm.Token `json:"tokens,omitempty"` // hashes of the tokens that init printed
 }
 
@@ -108,7 +108,7 @@ func installPending(ctx context.Context, host Host, opts Options, in Inputs, opt
 	})
 }
 
-// joinString returns the join string that was given, or the previous one if the argument is "-" and stdin is empty.
+// joinString returns the given join string, or last if given is "-" and stdin is empty.
 func joinString(host Host, given, last string) (string, error) {
 	text, err := ReadJoinString(host, given)
 	if text = strings.TrimSpace(text); given != "" && text == "" && last != "" {
@@ -161,7 +161,7 @@ func hasOtherMembers(home string) bool {
 	return len(cluster.SavedAPIs(filepath.Join(home, "raft"))) > 1
 }
 
-// bootstrapJournals are the manager's records of the snapshot that it has applied.
+// bootstrapJournals record which snapshot the manager has applied.
 var bootstrapJournals = []string{"backup/bootstrap.json", "backup/swap.json"}
 
 func hasBootstrapped(home string) bool {
@@ -224,9 +224,9 @@ func setDataAside(host Host, home string, c *config.Config) error {
 	return setAside(home, slices.Concat([]string{"reader", "synced.json"}, bootstrapJournals)...)
 }
 
-// resetMembership resets a home so that it can join or found a cluster again. A founder that is still alone recreates
-// its cluster, because the cluster's producer accounts and chain became permanent when the founder first started. The
-// CA and the tokens are kept.
+// resetMembership resets a home so that it can join or found a cluster again. A founder that is still the only member
+// recreates its cluster, because the producer accounts and chain cannot change after its first start. It keeps the CA
+// and the tokens.
 func resetMembership(home string, last attempt, sameCluster, regenerate bool) error {
 	clusterFiles := []string{"raft", "configured.json", "timeline.json", "notified.json"}
 	switch {

@@ -37,7 +37,7 @@ type Inputs struct{ Keys, Template, Snapshot Input }
 
 // Install copies the input files into a home and finishes creating it. It runs as the home's owner. A rerun accepts
 // corrected files. Until the member first becomes ready, a rerun also accepts corrected options and a different
-// snapshot, and calls stop to stop the manager first. After that, see lateCorrection.
+// snapshot, and calls stop to stop the manager first. Later, lateCorrection handles changed options.
 func Install(ctx context.Context, host Host, opts Options, in Inputs, stop func() error) error {
 	opts.Guided, opts.KeyFile, opts.Start.Template = true, "", ""
 	if in.Snapshot != nil {
@@ -132,8 +132,8 @@ func putTemplate(ctx context.Context, opts Options, open Input) error {
 	return Put(opts.Home, TemplateFile, Text(next))
 }
 
-// keepFinalizerKeys copies the node's own keys from the old template to a new one that has none. They must stay in the
-// template, because earlier releases look for them only there. Put backs up the old template.
+// keepFinalizerKeys copies the node's finalizer keys from the old nodeos.ini template to a new one that has none. They
+// must stay in the template, because earlier releases look for them only there. Put backs up the old template.
 func keepFinalizerKeys(home, old, next string) (string, error) {
 	if len(finalizerkey.Keys(next)) > 0 {
 		return next, nil

@@ -139,7 +139,7 @@ func (l lateCorrection) changeAddresses(ctx context.Context, old *config.Config)
 	return durable.Write(filepath.Join(home, optionsFile), l.newFingerprint)
 }
 
-// join moves the member from the cluster it founded to another. It marks the home as new, so that init can redo it.
+// join moves the member from the cluster it founded to another. It marks the home as new, so init can recreate it.
 func (l lateCorrection) join(ctx context.Context, old *config.Config) error {
 	home := l.opts.Home
 	if err := l.checkDifferentCluster(old); err != nil {

@@ -44,7 +44,7 @@ type Options struct {
 	Start       StartOptions
 	Attached    *attach.Plan // set if the node is already running
 
-	Guided       bool                // set by init --start, which does the next steps itself
+	Guided       bool                // set by init --start, which also starts the member
 	PublicAPI    string              // listen address; empty disables it
 	ReaderListen string              // empty for the default
 	Neighbors    []neighbor.Neighbor // the other instances, whose ports are taken

@@ -52,7 +52,7 @@ func (s *Service) Stop() error { return s.send("stop") }
 
 // ClearFailure stops a unit that keeps failing, and resets its failed state. It leaves a running unit alone.
 func (s *Service) ClearFailure() {
-	_ = s.send("clear") // fails for a unit that never ran; doctor reports one that is still failed
+	_ = s.send("clear") // fails if the unit never ran; doctor reports a unit that stays failed
 }
 
 func (s *Service) send(verb string) error {

@@ -27,7 +27,7 @@ type Host struct {
 	Now            func() time.Time
 	// Client returns the HTTP client for a join request.
 	Client func(*tls.Config) *http.Client
-	// Overview queries a home's manager. If it is nil, init cannot change a member's options once it has been ready.
+	// Overview queries a home's manager. If nil, init cannot change the options of a member that has ever been ready.
 	Overview func(ctx context.Context, home string) (wire.Overview, error)
 }
 

@@ -65,7 +65,7 @@ func resolveFile(flag string, path *string) (err error) {
 	return f.Close()
 }
 
-// useHomeFiles uses the home's nodeos.ini and snapshot.bin, unless flags name others.
+// useHomeFiles defaults the template and snapshot options to the home's own files, if they exist.
 func (opts *Options) useHomeFiles() {
 	if opts.Home == "" || opts.Witness {
 		return
