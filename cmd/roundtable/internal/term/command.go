@@ -7,7 +7,7 @@ import (
 )
 
 // A command that is wrapped or truncated cannot be pasted. This file finds the shell commands in a string, so that no
-// caller has to mark them. When in doubt, it treats a word as part of the command, which only moves a line break.
+// caller has to mark them. When in doubt, it treats a word as part of the command: at worst, a line break moves.
 
 var (
 	// commandNames lists the words that start a command. Any word followed by an option also starts one.

@@ -55,7 +55,7 @@ type Styled struct {
 // Paint returns s in this style.
 func (style Style) Paint(s string) Styled { return Styled{style, s} }
 
-// styled converts v to Styled, using its default format and the plain style if needed.
+// styled returns v if it is a Styled, or else formats it as plain text.
 func styled(v any) Styled {
 	if s, ok := v.(Styled); ok {
 		return s
