@@ -134,7 +134,7 @@ func (p *Plan) Apply(now time.Time) error {
 	})
 }
 
-// saveCopy copies a file of the home into dir, if it exists. The file may be the only copy of a key.
+// saveCopy backs up a file from the home into dir, if it exists. It may be the only copy of a key.
 func (p *Plan) saveCopy(name, dir string) error {
 	home := p.config.Manager.Home
 	content, err := os.ReadFile(filepath.Join(home, name))

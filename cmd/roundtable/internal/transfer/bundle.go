@@ -25,7 +25,7 @@ const (
 	blockType     = "ROUNDTABLE SETTINGS"
 	formatVersion = "1"
 	maxContent    = 32 << 20       // total for all files
-	maxExport     = 2 * maxContent // the files are encoded twice
+	maxExport     = 2 * maxContent // files are base64-encoded twice
 )
 
 // bundle is the content of an export.

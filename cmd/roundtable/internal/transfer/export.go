@@ -68,8 +68,8 @@ type exporter struct {
 	size     int64 // total bytes so far
 }
 
-// addFiles adds the files that a setting refers to. A secret stored outside the home gets a path inside it.
-// A program outside the home must be installed on each host.
+// addFiles adds the files that a setting refers to. A secret stored outside the home is exported under a path inside
+// it. A program outside the home is skipped: each host must install it.
 func (e *exporter) addFiles(s *setting, f fields.Field) error {
 	if f.File() == "" {
 		return nil

@@ -30,7 +30,7 @@ func within(dir, path string) (string, bool) {
 	return name, err == nil && filepath.IsLocal(name)
 }
 
-// usedBy names the user of a path in the home: "the manager", a config key that selected accepts, or "" if unused.
+// usedBy returns what uses a path in the home: "the manager", the key of a selected setting, or "" if nothing does.
 func usedBy(c *config.Config, path string, selected func(fields.Field) bool) string {
 	if name, _ := within(c.Manager.Home, path); reservedNames.MatchString(name) {
 		return "the manager"
@@ -99,7 +99,7 @@ var (
 // hostKeys recognizes keys that must never leave a host. It matches by content, so file names do not matter.
 type hostKeys struct {
 	signing      []k1.PublicKey
-	descriptions map[string]string // by the key's text
+	descriptions map[string]string // indexed by the key's text
 }
 
 func readHostKeys(c *config.Config) hostKeys {

@@ -26,13 +26,13 @@ type Plan struct {
 	Changes  []Change `json:"changes"`
 	Notes    []string `json:"notes,omitempty"`
 	Warnings []string `json:"warnings,omitempty"` // to be shown before Apply
-	Kept     string   `json:"kept,omitempty"`     // the folder with the files that Apply replaced
+	Kept     string   `json:"kept,omitempty"`     // backup folder for the files Apply replaced
 
 	config   *config.Config
 	original []byte            // config.toml
 	text     []byte            // config.toml after the import
 	values   map[string][]byte // the expected value of each imported key
-	fileOf   map[string]string // the file that is written for a key
+	fileOf   map[string]string // the file to write for each config key
 	claimed  map[string][]byte // the content of each imported file, changed or not
 	files    []file            // the files to write, relative to the home
 	newer    []file            // job files skipped because this host's are newer
@@ -227,7 +227,7 @@ func (p *Plan) edit(current fields.Field, defaultValue []byte) {
 	p.text, p.Changes = setKey(p.text, current.Key, value), append(p.Changes, change)
 }
 
-// shortenDuration shortens the literal of a duration, which an export writes as "720h0m0s".
+// shortenDuration reformats a duration such as "720h0m0s" in its short form.
 func shortenDuration(f fields.Field, value json.RawMessage) json.RawMessage {
 	d, err := time.ParseDuration(strings.Trim(string(value), `"`))
 	if _, isDuration := f.Value.Interface().(config.Duration); !isDuration || err != nil {
