@@ -87,7 +87,7 @@ func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, erro
 	return &process{Process: p, output: output, log: logPath, http: http}, nil
 }
 
-// writeConfig configures the node like a reader's node.
+// writeConfig writes a reader's nodeos configuration to dir.
 func (j Job) writeConfig(ctx context.Context, dir string) error {
 	tiersUp, err := node.TiersUp(ctx, node.Program{Path: j.Nodeos})
 	if err != nil {
@@ -192,9 +192,9 @@ func (p *process) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// awaitChainID asks the node for its chain ID; "" if the node exits first or exceeds firstResponseTimeout. A node
-// responds only while its output is being drained, so the output is spooled to a file in dir. That file is returned
-// rewound.
+// awaitChainID asks the node for its chain ID. It returns "" if the node exits first or exceeds firstResponseTimeout. A
+// node responds only while its output is being drained, so the output is spooled to a file in dir. The returned file is
+// positioned at its start.
 func (p *process) awaitChainID(ctx context.Context, dir string) (chainID string, spool *os.File, err error) {
 	api, err := node.NewClient(node.ClientConfig{Addr: p.http})
 	if err != nil {
@@ -235,7 +235,7 @@ func (p *process) kill() {
 	p.output.Close()
 }
 
-// failure returns the error for a node that exited unexpectedly.
+// failure describes an unexpected exit.
 func (p *process) failure() error {
 	code, signal := p.Exit()
 	how := fmt.Sprintf("with exit code %d", code)

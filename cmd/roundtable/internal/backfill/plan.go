@@ -28,9 +28,9 @@ type Range struct {
 	Genesis  string `json:"genesis,omitempty"`
 }
 
-// Plan returns contiguous ranges. Each starts with the first bundle after its snapshot. The last ends with the bundle
-// containing the stop block or, if stop is 0, where the newest snapshot's range would begin. genesis may be empty.
-// Comments and non-snapshot files are skipped.
+// Plan returns contiguous ranges. Each starts with the first bundle after its snapshot. The last range ends with the
+// bundle containing the stop block or, if stop is 0, where the newest snapshot's range would begin. genesis may be
+// empty. Comments and non-snapshot files are skipped.
 func Plan(genesis string, snapshots []string, stop uint32) ([]Range, error) {
 	type start struct {
 		Range

@@ -22,7 +22,7 @@ const stallTimeout = 15 * time.Minute
 // Job backfills one range.
 type Job struct {
 	Range
-	Store   string   // a URL for package store
+	Store   string   // the block store's URL
 	Env     []string // the store's credentials
 	WorkDir string   // parent of this range's folder
 
@@ -32,7 +32,7 @@ type Job struct {
 	Console  bool
 
 	Say      func(format string, args ...any)                  // reports a step
-	Progress func(s reader.ConvertSummary, first, last uint32) // first to last are the missing blocks
+	Progress func(s reader.ConvertSummary, first, last uint32) // first..last: the blocks to backfill
 }
 
 // Run backfills the range. It returns nil only once each bundle (file of 100 blocks) is written or verified in the

@@ -19,7 +19,7 @@ import (
 var errNoChainID = hint.New("nodeos does not report its chain ID, so it cannot be compared with the store's",
 	"check that --nodeos-config leaves the chain API on, and run this range again")
 
-// missing returns the first and last blocks of the range that the store lacks, or zeros. It fails if a bundle is
+// missing returns the range's first and last blocks that are not in the store, or zeros. It fails if a bundle is
 // damaged or does not link to its neighbors.
 func (j Job) missing(ctx context.Context, listOnly bool) (first, last uint32, err error) {
 	report, err := reader.Check(ctx, reader.CheckOptions{
@@ -43,7 +43,7 @@ func (j Job) missing(ctx context.Context, listOnly bool) (first, last uint32, er
 	return first, last, nil
 }
 
-// receiptKey names the object whose existence shows that the range's snapshot or genesis matches the store's chain.
+// receiptKey names the marker object that records that the range's snapshot or genesis matches the store's chain.
 func (j Job) receiptKey() string {
 	const sampleSize = 1 << 20 // a snapshot identifies its block near the start of the file
 	source, _, _ := strings.Cut(cmp.Or(j.Genesis, j.Snapshot), "?")
