@@ -13,8 +13,8 @@ import (
 )
 
 // CheckBootstrap fails if a new manager would stop a node that has data, only to install a local file that is
-// unreadable, truncated or not a snapshot. It also fails if it cannot tell. A file that was already applied need not
-// exist.
+// unreadable, truncated or not a snapshot. It also fails if the check is inconclusive. A file that was already applied
+// need not exist.
 func CheckBootstrap(c *config.Config) error {
 	setup, origin, problem := previewBootstrap(c)
 	if problem == nil {
@@ -30,8 +30,8 @@ func CheckBootstrap(c *config.Config) error {
 		"install a complete copy with roundtable home put FILE, or correct or remove bootstrap.snapshot")
 }
 
-// UncheckedBootstrap describes the part of the [bootstrap] source that can be verified only when the node next starts,
-// or returns "".
+// UncheckedBootstrap describes what in the [bootstrap] source cannot be verified until the node next starts, or returns
+// "".
 func UncheckedBootstrap(c *config.Config) string {
 	_, origin, err := previewBootstrap(c)
 	switch b := c.Bootstrap; {

@@ -29,7 +29,6 @@ func (v chainView) close() {
 	}
 }
 
-// unusableReason returns why the chain's current state cannot be read, or "".
 func (v chainView) unusableReason() string {
 	if v.api == nil {
 		return "the node is not running; specify a chain API with --chain-api URL"

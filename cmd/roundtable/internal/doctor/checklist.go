@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/feature/hostloss"
 )
 
-// checklist is the section of the manual on setting up items reported as Missing.
+// checklist is the manual section that explains how to set up Missing items.
 const checklist = "install.md#production-checklist"
 
 // Names of the checks that also appear in the host-loss table.
@@ -64,8 +64,8 @@ func (e *exam) checkReceivers() {
 	}
 }
 
-// checkCAKeyCopies can see only the copies of the CA key that are on members. Keeping the key offline is a valid
-// choice, so this check never affects the exit code.
+// checkCAKeyCopies warns if too few members have the CA key. It cannot see other copies. Keeping the key offline is a
+// valid choice, so this check never affects the exit code.
 func (e *exam) checkCAKeyCopies() {
 	const fix = "see security.md#ca in the manual"
 	switch l, last := e.checkFor("ca key", ""), hostloss.LastWithCAKey(*e.cluster); {
