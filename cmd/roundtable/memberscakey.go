@@ -9,8 +9,8 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// warnIfNoCAKey warns if no member can currently admit the invitee. This is not an error, because an operator who keeps
-// the CA key offline installs it only for the join.
+// warnIfNoCAKey warns if no member can currently admit the invited host. This is not an error, because an operator who
+// keeps the CA key offline installs it only for the join.
 func warnIfNoCAKey(w *term.Printer, o wire.Overview, invited, home string) {
 	last := hostloss.LastWithCAKey(o)
 	var reason string

@@ -48,7 +48,6 @@ func withError(result, failure []byte) []byte {
 	return slices.Concat(bytes.TrimSuffix(result, []byte("}")), []byte(`,"error":`), failure, []byte("}"))
 }
 
-// writeDocument writes JSON as indented JSON or as YAML.
 func writeDocument(w io.Writer, format string, raw []byte) error {
 	if format == "yaml" {
 		text, err := toYAML(raw)

@@ -44,7 +44,7 @@ func inHome(home, path string) bool {
 	dir, err := os.Stat(home)
 	found := false
 	if err == nil && path != "" {
-		_ = durable.Walk(path, func(_ string, info fs.FileInfo) error { // errors surface when it is opened
+		_ = durable.Walk(path, func(_ string, info fs.FileInfo) error { // opening the path reports errors
 			found = found || os.SameFile(dir, info)
 			return nil
 		})
@@ -92,7 +92,7 @@ func becomeOwner(home string) error {
 			}
 		}
 	}
-	err = errors.Join(os.Setenv("HOME", dir), // as in the service
+	err = errors.Join(os.Setenv("HOME", dir), // as the systemd service does
 		syscall.Setgroups(groups), syscall.Setgid(gid), syscall.Setuid(int(owner.Uid)))
 	if _, cwdErr := os.Stat("."); cwdErr != nil { // for example, the working directory is /root
 		err = errors.Join(err, os.Chdir("/"))

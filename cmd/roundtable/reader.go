@@ -190,7 +190,7 @@ func openDeepMind(name string, con *console) (in io.ReadCloser, size int64, err 
 	return in, size, nil
 }
 
-// prepareStore sets the options for --out, and creates its folder.
+// prepareStore sets the store options from --out, and creates the output folder.
 func (f *readerFlags) prepareStore(o *reader.ConvertOptions, con *console) (err error) {
 	if o.Store, o.Env, err = outputStore(f.out, f.envFile); err != nil {
 		return err

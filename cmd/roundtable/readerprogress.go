@@ -23,9 +23,9 @@ type readerProgress struct {
 
 	con         *console
 	display     *term.Progress
-	quiet       bool // blocks are printed to the same terminal
+	quiet       bool // hide progress, because blocks go to the same terminal
 	began, last time.Time
-	warnings    int // number already printed
+	warnings    int // how many were printed
 	storeError  string
 }
 

@@ -87,7 +87,7 @@ manager again. It joins as a new member. For the founder, first set manager.join
 	return c
 }
 
-// recoverCluster shows the survivor's state, verifies that the lost members are off, and runs the recovery.
+// recoverCluster shows the surviving member's state, verifies that the lost members are off, and runs the recovery.
 func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *manager.Recovery, o recoverOptions) error {
 	self, lost := conf.Manager.ID, o.lost
 	printSurvivor(con, self, r)
@@ -281,8 +281,8 @@ func clockProblem(m machine) string {
 	return ""
 }
 
-// confirmClock makes the user confirm that an unsynchronized clock is right. If it is behind, slots that the lost
-// members signed could be granted again.
+// confirmClock makes the user confirm that an unsynchronized clock is right. If the clock is behind, slots that the
+// lost members signed could be granted again.
 func confirmClock(con *console, checked bool) error {
 	why := clockProblem(con.machine)
 	if why == "" || checked {
@@ -302,8 +302,8 @@ func confirmClock(con *console, checked bool) error {
 	return nil
 }
 
-// confirmOff requires confirmation, by flag or prompt, that each lost member's node is off. A relay's node may keep
-// running.
+// confirmOff requires confirmation, by flag or prompt, that each lost member's node is off. For relays, only the
+// manager must be off or have no raft log.
 func confirmOff(con *console, lost, off []string, relays bool) error {
 	what, state, risk := "nodes", "off", "If a lost member's node is still running, slots may be signed twice."
 	if relays {

@@ -23,13 +23,13 @@ import (
 	"roundtable/manager/nodeupdate"
 )
 
-// reloadTimeout is below the unit's TimeoutStartSec, which also applies to ExecReload.
+// reloadTimeout is below the systemd unit's TimeoutStartSec, which also applies to ExecReload.
 const reloadTimeout = 110 * time.Second
 
 // reloadResult is the machine-readable output of reload.
 type reloadResult struct {
 	Check string `json:"check"` // the strictest health check that passed before and after the reload
-	// Change describes the state of a pending change to the node's configuration, if any.
+	// Change describes a pending change to the node's configuration, if any.
 	Change string `json:"change,omitempty"`
 }
 
@@ -159,7 +159,8 @@ func warnAboutReload(ctx context.Context, con *console, cl *client.Client) {
 	}
 }
 
-// awaitCheck waits until the new manager has joined the cluster and passes a health check. It explains long waits.
+// awaitCheck waits until the new manager has joined the cluster and passes a health check. During a long wait, it
+// prints the member's alerts.
 func awaitCheck(ctx context.Context, con *console, cl *client.Client, check string) error {
 	const pause, pollsPerNotice = 500 * time.Millisecond, 20
 	shown := map[string]bool{}

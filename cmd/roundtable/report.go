@@ -32,7 +32,7 @@ func report(err error, stderr io.Writer, name clusterSelector) int {
 	return list[0].Code
 }
 
-// failures splits an error into the failures to report. Only configuration errors yield several.
+// failures splits err into the errors to print. Only a configuration error yields more than one.
 func failures(err error) (list []*exit.Error) {
 	invalid := func(message, hint string) *exit.Error {
 		return exit.New(exit.Failed, message, hint).Because(fsm.ErrConfig.Rule)
@@ -62,7 +62,7 @@ func failures(err error) (list []*exit.Error) {
 	return append(list, exit.From(exit.Failed, err))
 }
 
-// machineReadableError returns an error in the API's format, or nil if it is nil or has no message. Multiple
+// machineReadableError returns an error in the API's format, or nil if err is nil or has no message. Multiple
 // configuration problems are joined into one message.
 func machineReadableError(err error) *wire.Error {
 	if err == nil {
@@ -75,7 +75,7 @@ func machineReadableError(err error) *wire.Error {
 	code := cmp.Or(list[0].Reason, exit.DefaultReason(list[0].Code))
 	var messages, hints []string
 	for _, f := range list {
-		messages = append(messages, strings.ReplaceAll(f.Message, " ["+code+"]", "")) // see client.Error
+		messages = append(messages, strings.ReplaceAll(f.Message, " ["+code+"]", "")) // remove client.Error's suffix
 		if f.Hint != "" && !slices.Contains(hints, f.Hint) {
 			hints = append(hints, f.Hint)
 		}
@@ -92,6 +92,6 @@ func printError(w io.Writer, message, hint string) {
 		p.Line("%s", l)
 	}
 	if hint != "" {
-		p.Raw("", exit.Scrub("hint: "+hint)) // a wrapped command could not be pasted
+		p.Raw("", exit.Scrub("hint: "+hint)) // no line wrapping, so that commands can be pasted
 	}
 }

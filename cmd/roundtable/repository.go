@@ -41,7 +41,7 @@ func (f *directRepository) addFlags(cmd *cobra.Command) {
 		"with --url: `FILE` with credentials as NAME=value lines (default: the environment and the cloud provider's files)")
 }
 
-// validate rejects flags that would have no effect: repository flags without --url, and managerFlags with it.
+// validate rejects flags that would have no effect: repository flags without --url, and managerFlags with --url.
 func (f *directRepository) validate(cmd *cobra.Command, managerFlags ...string) error {
 	unused, problem, hint := []string{"key-file", "env-file"}, "requires --url",
 		"this flag applies to direct access; a member's settings are in its config.toml"
@@ -57,7 +57,6 @@ func (f *directRepository) validate(cmd *cobra.Command, managerFlags ...string) 
 	return nil
 }
 
-// repository reads the key and credential files given in the flags.
 func (f directRepository) repository() (worker.Repository, error) {
 	r := worker.Repository{URL: f.url}
 	if f.keyFile != "" {

@@ -20,7 +20,7 @@ import (
 // because members are briefly unfit after a restart or a handoff.
 const rolloutBlockedTimeout = 5 * time.Second
 
-// rolloutWait follows a configuration change through the rollouts that it needs.
+// rolloutWait tracks the rollouts that apply a configuration change.
 type rolloutWait struct {
 	waiter
 	revision uint64 // the awaited revision of the overlay (cluster-wide config.ini lines)
@@ -36,10 +36,10 @@ func awaitRollout(ctx context.Context, w waiter, revision uint64) (*rolloutWait,
 	return r, w.poll(ctx, &subject{name: "the rollout", check: "check with: roundtable operations --follow"}, r.check)
 }
 
-// check is a pollFunc.
+// check polls the rollout's state once.
 func (w *rolloutWait) check(ctx context.Context, p *term.Progress) (pending string, done bool, err error) {
 	if w.config, err = w.cl.Settings(ctx); err != nil {
-		return explain(err).Error(), false, nil // shown, and retried
+		return explain(err).Error(), false, nil // not fatal: keep polling
 	}
 	r := w.config.Rollout
 	if r == nil {
@@ -83,7 +83,6 @@ var errNoRolloutStatus = exit.New(exit.Failed,
 
 const overlayRestored = "; the previous overlay was restored"
 
-// rolloutFailure returns the error for a failed or canceled rollout.
 func rolloutFailure(ctx context.Context, cl *client.Client, id, consequence string) error {
 	o, err := cl.Operation(ctx, id)
 	if err != nil {

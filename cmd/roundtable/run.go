@@ -126,12 +126,12 @@ func prepareProcess(home string) (*config.Config, error) {
 	if conf.PublicAPI.Listen == "" || conf.MaySign() { // a public API may use all cores, except on a producer
 		limitToOneProcessor()
 	}
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGPIPE) // not Ignore, which children inherit
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGPIPE) // children would inherit signal.Ignore
 	return conf, nil
 }
 
-// flushAndExit exits with code, or with err's code after logging err through the queue. Returning the error would print
-// it directly, which could block on a full pipe and keep a failed raft leader alive.
+// flushAndExit logs err, if any, through the queue and exits with its exit code, or else with code. Returning the error
+// would print it directly, which could block on a full pipe and keep a failed raft leader alive.
 func flushAndExit(queue *logQueue, code int, err error) {
 	code = cmp.Or(report(err, queue, clusterSelector{}), code)
 	queue.flush()

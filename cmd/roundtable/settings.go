@@ -46,7 +46,6 @@ func settingsOf(c wire.ClusterConfig) []setting {
 	}
 }
 
-// print prints a setting, with a multi-line value below its key.
 func (s setting) print(w *term.Printer) {
 	if s.key != "overlay" || s.value == "" {
 		w.Line("%-12s%s", s.key, view.OrDash(s.value))
@@ -157,7 +156,8 @@ the new overlay, and 1 if the rollout fails or cannot start.`,
 	return cmd
 }
 
-// setConfig changes the settings, and with --wait follows a new overlay's rollout. keys lists the settings to print.
+// setConfig changes the settings. With --wait, it waits until a new overlay (shared config.ini lines) is rolled out.
+// keys lists the settings to print.
 func setConfig(cmd *cobra.Command, con *console, cl *client.Client, patch wire.ConfigPatch, keys []string) error {
 	changed := func(w *term.Printer, v wire.ConfigSet) {
 		for _, s := range settingsOf(v.Config) {

@@ -100,7 +100,7 @@ var nagios = map[string]struct {
 	word string
 }{"": {0, "OK"}, wire.Info: {0, "OK"}, wire.Warning: {1, "WARNING"}, wire.Critical: {2, "CRITICAL"}, "unknown": {3, "UNKNOWN"}}
 
-// checkStatus implements status --check. It prints no notices: the output is one line, and an unreachable member
+// checkStatus implements status --check. It prints no notices: the output must be one line, and an unreachable member
 // already raises an alert.
 func checkStatus(cmd *cobra.Command, con *console) error {
 	cl, err := connect(cmd, client.Config{})
@@ -123,7 +123,7 @@ func checkStatus(cmd *cobra.Command, con *console) error {
 	return reportCheck(con, severity, text, list)
 }
 
-// worstAlert summarizes alerts in one line. Without alerts, both results are empty.
+// worstAlert summarizes list in one line. Without alerts, both results are empty.
 func worstAlert(list []wire.Alert) (severity, text string) {
 	if len(list) == 0 {
 		return "", ""

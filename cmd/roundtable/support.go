@@ -66,7 +66,7 @@ the archive. It works without a quorum, and on the host of a stopped manager. Ne
 	return cmd
 }
 
-// collect gathers the files. It fails only if it can get nothing.
+// collect gathers the files. It fails only if it can collect none.
 func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 	cfg, cfgErr := localConfig(cl)
 	var status, history []byte
@@ -78,7 +78,7 @@ func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 	if cfgErr != nil {
 		r.files["config-problems.txt"] = config.Words(cfgErr, 100) + "\n"
 	}
-	_ = cl.Discover(ctx) // a member that the given servers cannot reach is reported below
+	_ = cl.Discover(ctx) // unreachable members are reported below
 	ids := []string{overview.Member}
 	for _, m := range overview.Members {
 		ids = append(ids, m.ID)

@@ -11,7 +11,7 @@ import (
 	"roundtable/clock"
 )
 
-// service is systemd's view of a running manager (manager.Live).
+// service is the part of manager.Live that provides the health check and status line.
 type service interface {
 	Check(ctx context.Context) error
 	Line() string
@@ -35,8 +35,8 @@ func (n notifier) stopping(bound time.Duration) {
 // extendStopInterval is how often the stop timeout is extended. It is well below the shortest extension.
 const extendStopInterval = 10 * time.Second
 
-// extendStop keeps extending the stop timeout until ctx is done, because a node may keep writing a large state as long
-// as it makes progress (node.stop_limit).
+// extendStop keeps extending the stop timeout until ctx is done, because a node that is still writing its state may
+// take up to node.stop_limit to exit.
 func (n notifier) extendStop(ctx context.Context, every time.Duration, bound func() time.Duration) {
 	for clock.Sleep(ctx, every) == nil {
 		n.send("%s\nEXTEND_TIMEOUT_USEC=%d", daemon.SdNotifyWatchdog, bound().Microseconds())

@@ -53,8 +53,9 @@ make sure that nobody ran "roundtable recover" on the missing member.`,
 	}))
 }
 
-// takeoverQuestion returns the prompt, and a word to type instead of "y" unless the outside node is known to be
-// inactive. Its recent blocks and votes never prevent a takeover, since the user may have just stopped it.
+// takeoverQuestion returns the prompt. Unless the outside node is known to be inactive, it also returns a word that the
+// user must type instead of "y". That node's recent blocks and votes never prevent a takeover, since the user may have
+// just stopped it.
 func takeoverQuestion(other *wire.OtherNode) (text, word string) {
 	const risk = "Slots will be signed twice if another node still produces or a missing member was recovered.\n"
 	switch {
@@ -99,7 +100,7 @@ sign. Your slots are missed until that node starts producing.`,
 	return cmd
 }
 
-// printVoteAdvice explains how to move the finality vote to the outside node, often that of a stopped member.
+// printVoteAdvice explains how to move the finality vote to the outside node, which is often a stopped member's node.
 func printVoteAdvice(w *term.Printer, o wire.Overview) {
 	if f := o.Finality; f != nil && (f.State == "off" || f.State == "none") {
 		return

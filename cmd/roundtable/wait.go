@@ -74,10 +74,9 @@ type subject struct {
 	cancel string // the command that cancels it, if any
 }
 
-// pollFunc checks once and shows progress. pending describes what has not happened yet. An error ends the wait.
+// pollFunc polls once and shows progress. pending describes what has not happened yet. An error ends the wait.
 type pollFunc func(context.Context, *term.Progress) (pending string, done bool, err error)
 
-// poll calls f until f reports completion or ctx is done.
 func (w waiter) poll(ctx context.Context, s *subject, f pollFunc) error {
 	_ = w.cl.Discover(ctx) // on failure, use the configured servers
 	p := w.con.err.Progress()
@@ -117,7 +116,8 @@ func track(id string) *trackedOperation {
 	return &trackedOperation{Operation: wire.Operation{ID: id, Kind: "operation", Outcome: fsm.Running}}
 }
 
-// refresh fetches the operation and shows what is new. It returns the current activity, or why the request failed.
+// refresh fetches the operation and prints any new progress. It returns the current activity, or why the request
+// failed.
 func (w waiter) refresh(ctx context.Context, p *term.Progress, t *trackedOperation) string {
 	var raw []byte
 	o, err := w.cl.Operation(ctx, t.ID, client.RawBody(&raw))

@@ -83,7 +83,7 @@ type watchOptions struct {
 const (
 	allAnswersTimeout  = 10 * time.Second // for a node to answer every query
 	firstAnswerTimeout = 3 * time.Second  // for the node's first response
-	lineInterval       = time.Minute      // between lines if nothing changes
+	lineInterval       = time.Minute      // between status lines if nothing changes
 )
 
 func watchNode(ctx context.Context, con *console, o watchOptions) error {
@@ -224,7 +224,7 @@ func worstSeverity(s observe.Status) string {
 	return s.Alerts[0].Severity
 }
 
-// followNode shows the node until ctx is done.
+// followNode prints the node's status until ctx is done.
 func followNode(ctx context.Context, con *console, w *observe.Watcher) error {
 	tick := time.NewTicker(refreshInterval)
 	defer tick.Stop()

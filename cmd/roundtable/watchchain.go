@@ -14,7 +14,7 @@ import (
 )
 
 // verdictSeverity gives the severity of each unhealthy onchain.Verdict. NotScheduled is only a warning, because a
-// standby producer is never in the schedule.
+// producer outside the elected set is never in the schedule.
 var verdictSeverity = map[onchain.Verdict]string{
 	onchain.MissingSlots: wire.Warning, onchain.NotScheduled: wire.Warning, onchain.NotProducing: wire.Critical,
 }
