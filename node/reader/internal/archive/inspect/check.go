@@ -54,7 +54,7 @@ type Problem struct {
 type Report struct {
 	First    uint32    `json:"first"`   // the first block of the first bundle found; 0 if there is none
 	Last     uint32    `json:"last"`    // the last block of the last bundle
-	Bundles  int       `json:"bundles"` // found in the range
+	Bundles  int       `json:"bundles"` // bundles found in the range
 	Read     int       `json:"read"`    // bundles whose content was checked
 	Problems []Problem `json:"problems"`
 }
