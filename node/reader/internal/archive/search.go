@@ -21,18 +21,18 @@ const searchInterval = 15 * time.Second
 type survey struct {
 	missingBlock atomic.Uint32 // a block whose bundle was not found in the store, or 0
 
-	checked          bool      // check has looked for the bundles that should be in the store
-	empty            bool      // the store had no bundles at that check
-	compared         bool      // nothing suggests that the store holds another chain
-	explored         bool      // the bundles before our first block have been imported since that check
+	checked          bool      // Archive.check has run, and need not run again yet
+	empty            bool      // the last check found no bundles in the store
+	compared         bool      // Archive.compare found no sign of another chain
+	explored         bool      // bundles before our first block were imported since the last check
 	uploadsSucceeded bool      // the last bundle uploads succeeded
-	probed           uint32    // our first block number when probe last found a bundle
+	probed           uint32    // our lowest block when probe last found an older bundle
 	searched         ranges    // the gaps covered by the last search
-	next             time.Time // when to search them again
+	next             time.Time // when the next search is due
 	pruned           uint32    // the highest uploaded block at the last pruning
 }
 
-// contents holds a bundle's headers. first and last are zero if it could not be read.
+// contents holds a bundle's block headers. first and last are zero if the bundle is unreadable.
 type contents struct {
 	all         []block.Header
 	first, last block.Header
@@ -211,7 +211,7 @@ func (a *Archive) searchGap(ctx context.Context, gap Range) error {
 	return nil
 }
 
-// loadEdges reads the ids at both ends of a gap from the adjacent bundles. They are unknown after a bundle is lost.
+// loadEdges reads the block ids at both ends of a gap from the adjacent bundles. A lost bundle leaves them unknown.
 func (a *Archive) loadEdges(ctx context.Context, gap Range) error {
 	c := &a.chain
 	for _, side := range []struct{ neighbor, edge uint32 }{{gap.First - 1, gap.First - 1}, {gap.Last + 1, gap.Last}} {

@@ -44,13 +44,13 @@ type shelf struct {
 	loading sync.WaitGroup
 
 	mu              sync.Mutex
-	bundles         map[uint32]*cachedBundle // by base, including those still downloading
+	bundles         map[uint32]*cachedBundle // by base block number; includes downloads in progress
 	idle            list.List                // *cachedBundle values not in use, oldest first
 	idleSize        int
-	reserved        int   // memory of all bundles
-	activeDownloads int   // downloads in progress
+	reserved        int // memory of all bundles
+	activeDownloads int
 	lastSize        int   // size of the most recently unpacked bundle
-	expected        int64 // estimated download size: that of the largest recent download
+	expected        int64 // estimated download size, from the largest recent one
 
 	streams   map[*readAhead]bool // clients with prefetched bundles
 	lingering map[*cachedBundle]bool
@@ -82,7 +82,7 @@ func newShelf(dir string, fetch loader) *shelf {
 	return s
 }
 
-// borrow returns a bundle and whether it had to wait. The caller must call releaseBundle.
+// borrow returns a bundle and whether the call had to wait. The caller must call releaseBundle.
 func (s *shelf) borrow(ctx context.Context, base uint32) (_ *cachedBundle, waited bool, err error) {
 	b, err := s.claim(ctx, base)
 	if err != nil {

@@ -171,7 +171,7 @@ func (a *Archive) downloadAhead(number uint32, ahead *readAhead) {
 	}
 }
 
-// loadBundle is the shelf's loader. It reads a bundle from the spool, or else downloads it and checks it for conflicts.
+// loadBundle loads a bundle for the cache: from the local spool, or else from the store, checking it for conflicts.
 func (a *Archive) loadBundle(ctx context.Context, into *unpacked, d *dbin.Decoder, base uint32) (int, error) {
 	a.mu.Lock()
 	err := a.spool.sizeError(base)

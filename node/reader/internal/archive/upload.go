@@ -49,9 +49,9 @@ func (a *Archive) syncWithStore(ctx context.Context) error {
 	}
 }
 
-// uploadBundles empties the spool. Uploads start in ascending order, so consumers of the store see a hole only while
-// the missing bundle is in flight. Uploads release the semaphore in the same order, which limits how many can overtake
-// a slow one.
+// uploadBundles uploads the spooled bundles. Uploads start in ascending order, so consumers of the store see a hole
+// only while the missing bundle is in flight. Uploads release the semaphore in the same order, which limits how many
+// can overtake a slow one.
 func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 	a.mu.Lock()
 	waiting := slices.DeleteFunc(slices.Clone(a.spool.bundles), func(b spooled) bool {
@@ -82,7 +82,7 @@ func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 		awaitTurn := sync.OnceValue(func() error { return closeAfter(failed, previous, cleared) })
 		group.Go(func() error {
 			if err := a.uploadBundle(ctx, b.base, awaitTurn); err != nil {
-				return err // keeps the semaphore, so no later bundle starts
+				return err // keep the semaphore, so no later upload starts
 			}
 			if err := awaitTurn(); err != nil { // in case uploadBundle wrote nothing
 				return err
@@ -250,8 +250,8 @@ func (a *Archive) uploadBlock(ctx context.Context, s backup.Store, u upload, dat
 	return nil
 }
 
-// putBlockFile ensures that a store folder has an intact file for a block. If a damaged file has taken the name, the
-// new file gets another suffix, which works because blocks are looked up by prefix.
+// putBlockFile ensures that a store folder has an intact file for a block. If a damaged file has its name, the new file
+// gets another suffix; blocks are looked up by prefix.
 func (a *Archive) putBlockFile(ctx context.Context, s backup.Store, folder string, h block.Header, data []byte) error {
 	for suffix := dbin.Suffix(a.config.Suffix); ; suffix += "_again" {
 		name := folder + dbin.OneBlockName(h, suffix)
