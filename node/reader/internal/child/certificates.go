@@ -27,8 +27,8 @@ type certificates struct {
 
 	mu      sync.Mutex
 	member  *security.CertManager // nil in a cluster without TLS
-	public  *tls.Certificate      // nil unless the job has a certificate for clients
-	loaded  time.Time             // zero until all files have been usable
+	public  *tls.Certificate      // nil unless Job.Cert is in use
+	loaded  time.Time             // zero until the first successful load
 	problem string                // the last logged error
 }
 

@@ -19,7 +19,7 @@ type Job struct {
 	StartBlock     uint32
 	StopBlock      uint32 // 0 = no limit
 	OneBlocks      bool   // upload one-block files too
-	PruneOneBlocks bool   // and delete them once they are bundled
+	PruneOneBlocks bool   // delete one-block files once bundled
 
 	Listen     string // host:port; empty disables gRPC
 	ChainName  string
@@ -36,7 +36,7 @@ type Job struct {
 	ChainID     string               // empty until the cluster knows it
 	Tokens      map[string]fsm.Token // by id
 	TokensKnown bool                 // Tokens is complete; if false, clients with unknown tokens are told to retry
-	Admitted    map[string]int64     // fsm.State.Admitted, by member
+	Admitted    map[string]int64     // when each member was admitted, in Unix ms
 	Removed     []string             // members whose certificates are no longer accepted
 	Peers       map[string]string    // the gRPC addresses of the other readers, by member
 }

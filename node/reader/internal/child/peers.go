@@ -73,7 +73,7 @@ func (c *child) fill(ctx context.Context, peer, address string, gap archive.Rang
 		if err := c.archive.Fill(b); err != nil {
 			return err
 		}
-		// Stopping the node normally limits the upload backlog, but does not stop blocks from peers.
+		// The upload backlog is normally limited by stopping the node, but that does not stop blocks from peers.
 		if err := c.archive.Throttle(ctx); err != nil {
 			return err
 		}

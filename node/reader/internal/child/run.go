@@ -28,12 +28,12 @@ const (
 	retryInterval  = 2 * time.Second // for errors that only an operator or another process can fix
 	reportInterval = 250 * time.Millisecond
 
-	// How long clients get to receive their last blocks. After a normal shutdown they can resume later.
+	// How long clients have to receive their last blocks. After a normal shutdown they can resume later.
 	shutdownDrainTimeout  = 2 * time.Second
 	stopBlockDrainTimeout = time.Minute
 )
 
-// child is the reader process. Its components are assigned before opened is set, and never change afterwards.
+// child is the reader process. Its components are assigned before opened is set, and never change.
 type child struct {
 	job             atomic.Pointer[Job]
 	log             *slog.Logger
@@ -48,7 +48,7 @@ type child struct {
 	tokens       tokenuse.Log
 
 	mu        sync.Mutex                // serializes updates of ownStatus
-	ownStatus notify.Value[wire.Reader] // the status fields for state, errors and address
+	ownStatus notify.Value[wire.Reader] // the child's state, errors and address
 }
 
 // Run reads one Job per line from stdin, writes one wire.Reader per line to stdout, and logs to stderr. It shuts down
