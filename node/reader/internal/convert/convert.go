@@ -44,7 +44,7 @@ type Options struct {
 // Summary describes a conversion so far. A block number of 0 means none.
 type Summary struct {
 	Lines, Bytes int64  // size of the decompressed input
-	Blocks       int64  // count from Start to Stop, including duplicates and forked blocks
+	Blocks       int64  // blocks read from Start to Stop, including duplicates and forks
 	First, Last  uint32 // the lowest and the highest of those blocks
 	Final        uint32 // the last of those blocks that is irreversible
 
@@ -196,8 +196,7 @@ func (c *conversion) writeFiles(ctx context.Context, b *block.Block, first bool)
 // stopped reports whether the stop block is irreversible.
 func (c *conversion) stopped() bool { return c.Stop != 0 && c.summary.Final >= c.Stop }
 
-// gaps returns the missing blocks. When writing files, an earlier run or another reader may have left its own gaps or
-// filled ours.
+// gaps returns the missing blocks. In a store, an earlier run or another reader may have left more gaps or filled ours.
 func (c *conversion) gaps() []span {
 	gaps := c.seen.gaps
 	if c.files != nil {

@@ -21,7 +21,7 @@ const (
 	finalUploadTimeout = 30 * time.Second // upload time allowed after an interrupt
 	probeTimeout       = 5 * time.Second
 
-	// stateFolder holds the archive, inside a work folder that may contain other files.
+	// stateFolder is the archive's subfolder of WorkDir, which may contain other files.
 	stateFolder = "reader-state"
 )
 

@@ -100,8 +100,8 @@ func (in *input) decode(r io.Reader) item {
 
 // tornLine is the incomplete last line of a killed nodeos, joined to the next process's first line.
 type tornLine struct {
-	number    int64 // 0 if none since the last block
-	restarted bool  // a version line came after it; without one, the input is simply damaged
+	number    int64 // line number; 0 if none since the last block
+	restarted bool  // a version line followed; otherwise the input is damaged
 }
 
 // strip removes a torn line from the start of line. No deep-mind field can contain linePrefix.
