@@ -207,7 +207,7 @@ func readHeader(r io.Reader) error {
 	return nil
 }
 
-// readBytes fills reusable, and then allocates as the data arrives, so that a damaged length costs little memory.
+// readBytes reads into reusable, growing it only as data arrives, so that a corrupt length costs little memory.
 func readBytes(r io.Reader, reusable []byte, length uint32) ([]byte, error) {
 	if length > maxMessage {
 		return nil, fmt.Errorf("an entry claims to have %d bytes, but the limit is %d", length, maxMessage)
