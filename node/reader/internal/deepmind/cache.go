@@ -33,7 +33,7 @@ type contract struct {
 
 	parsed *abi.ABI      // nil unless it is in the cache
 	entry  *list.Element // nil unless it is in the cache
-	round  uint64        // the last round in which it was charged; see cache
+	round  uint64        // the last cache.round in which it was charged to the budget
 }
 
 // newContract returns nil for an empty or oversized ABI.
@@ -54,9 +54,9 @@ func (k *contract) nodeosDialect() *contract {
 // cache is an LRU cache of parsed ABIs.
 //
 // Without a limit on parsing, a few bytes of actions could cause large ABIs to be parsed over and over. But the limit
-// must not depend on the cache's contents, which differ between readers. So each block is charged for every ABI that it
-// uses, cached or not, and a charged ABI stays cached until the end of the round. A round ends with the block, or when
-// its ABIs would overflow the cache.
+// must not depend on the cache's contents, which differ between readers. So each block's budget is charged for every
+// ABI it uses, cached or not. A charged ABI stays cached for one round: until the block ends, or the charged ABIs would
+// overflow the cache.
 type cache struct {
 	recent      list.List // of *contract, newest first
 	weight      int

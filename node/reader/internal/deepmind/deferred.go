@@ -22,7 +22,7 @@ type transactionOps struct {
 
 type transactionOp struct {
 	kind                *transactionKind
-	action              uint32 // the ABIs are those in effect at this action
+	action              uint32 // decode with the ABIs in effect at this action
 	fields, transaction span
 }
 

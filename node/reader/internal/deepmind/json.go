@@ -8,9 +8,9 @@ import (
 	"roundtable/node/reader/internal/unpack"
 )
 
-// Limits on a block's JSON, in bytes. Failed conversions count too. Each value raises the budget by enough for ordinary
-// data, so that a hostile transaction cannot deprive later ones of their JSON. The increase is based on data size, not
-// line length, which differs between nodes.
+// Limits on a block's JSON, in bytes. Failed conversions count too. Each value to convert adds enough budget for
+// ordinary data, so that a hostile transaction cannot deprive later ones of their JSON. The increase is based on data
+// size, not line length, which differs between nodes.
 const (
 	blockJSON    = 4 << 20
 	valueJSON    = 512
@@ -51,7 +51,7 @@ type abis struct {
 	history
 	credit, spent int64
 	name          [maxNameLength]byte // scratch for the current action's name
-	actionJSON    unpack.ActionJSON   // appendAction, bound once because binding allocates
+	actionJSON    unpack.ActionJSON   // a.appendAction, cached because method values allocate
 }
 
 func (a *abis) startBlock() {

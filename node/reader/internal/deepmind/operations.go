@@ -35,8 +35,8 @@ type operations struct {
 // marks are positions in the buffers and lists of operations.
 type marks struct{ encoded, rows, creations int }
 
-// markFailure records that nodeos has undone the operations read so far. Of those, only the resource limits and the
-// first removal of a deferred transaction will be written.
+// markFailure records that nodeos has undone the operations read so far. Of those, only resource limit changes and the
+// first removal of a deferred transaction are still written.
 func (o *operations) markFailure() {
 	o.ram.markFailure()
 	o.skipChanges()

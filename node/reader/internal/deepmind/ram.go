@@ -68,7 +68,7 @@ func (o *ramOps) reset() {
 	o.removals, o.undone = o.removals[:0], 0
 }
 
-// markFailure drops the operations so far, except the first removal.
+// markFailure drops the operations read so far, except the first of o.removals.
 func (o *ramOps) markFailure() {
 	o.removals, o.undone = o.removals[:min(1, len(o.removals))], len(o.Buf)
 }

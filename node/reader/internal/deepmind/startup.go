@@ -15,8 +15,7 @@ const (
 	maxGenesisSize = 1 << 20
 )
 
-// versions are the supported version strings, without the minor number. Early builds of Leap 3 had another name, or
-// none.
+// versions are the supported version strings, without the minor number. Early Leap 3 builds print "mandel" or no name.
 var versions = []string{"spring 1 ", "leap 13 ", "mandel 13 ", "13 "}
 
 // genesis holds the operations that create the system accounts. They belong to the first trace of block 2. They are
