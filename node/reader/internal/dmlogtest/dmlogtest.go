@@ -12,7 +12,7 @@ import (
 	"roundtable/node/tx"
 )
 
-// Lag is the distance from a block to the last irreversible one.
+// Lag is how far the last irreversible block trails the head.
 const Lag = 2
 
 const (
