@@ -9,7 +9,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Every client's blocks are compressed separately, so both methods use their fastest level. The constructors fail only
+// Every client's blocks are compressed separately, so gzip and zstd use their fastest level. The constructors fail only
 // for invalid options.
 
 func newGzipWriter() connect.Compressor {

@@ -26,8 +26,8 @@ type Config struct {
 	ChainName string
 	// TLS is nil for plaintext HTTP/2. If it asks for client certificates, it must verify them.
 	TLS *tls.Config
-	// Authorize admits a client by returning nil; the client sees the error message. It is called for every request
-	// except health checks, and again during a stream, so it must be fast. Nil admits everybody.
+	// Authorize returns nil to admit a client, or an error that the client sees. It is called for every request
+	// except health checks, and again during a stream, so it must be fast. If unset, all are admitted.
 	Authorize func(Credentials) error
 	// AskPeers asks other readers for a block on an abandoned fork that Source lacks. It returns block.ErrNotFound only
 	// if every reader does. It may be nil.
@@ -85,7 +85,7 @@ const (
 	ReasonStreams     = "streams"
 	ReasonCalls       = "calls"
 	ReasonConnections = "connections"
-	ReasonSlow        = "slow" // read nothing for Limits.SendTimeout
+	ReasonSlow        = "slow" // the client exceeded Limits.SendTimeout
 )
 
 var reasons = []string{ReasonCredentials, ReasonRevoked, ReasonStreams, ReasonCalls, ReasonConnections, ReasonSlow}
@@ -98,7 +98,7 @@ type Status struct {
 	Relayers    int
 	Draining    bool
 
-	Opened  uint64            // streams
+	Opened  uint64            // streams opened
 	Blocks  uint64            // sent by streams and by Fetch, including undos
 	Undos   uint64            // responses with STEP_UNDO
 	Bytes   uint64            // sent, after compression
