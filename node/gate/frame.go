@@ -11,14 +11,14 @@ type trust int
 
 const (
 	untrusted trust = iota // no effect
-	doubtful               // may be a continuation: can mark the block ready to sign or void, but not set a slot
+	doubtful               // may continue an earlier message: can void the block or mark it ready, but not set a slot
 	trusted                // any effect: the text is known to start a nodeos message
 )
 
 // framer splits the packets of nodeos' stdout into log messages and decides which are trusted [S5].
 //
 // An O_DIRECT pipe preserves write boundaries, and splits a long write into packets that are all full except the last.
-// nodeos ends a message in one of two ways (fact 75):
+// nodeos ends a message in one of two ways (nodeos.md, fact 75):
 //
 //   - Two writes: the newline is a separate packet. Nothing within a message can imitate that.
 //   - One write: the newline ends the message's last packet. If that packet is full, the message may also continue.
@@ -35,8 +35,8 @@ type framer struct {
 	oneWrite bool  // the last message ended without a lone newline
 	text     []byte
 
-	// exceptions is set if the default logger shares the stream, as in Leap 5. An exception message ends with a
-	// newline, and outsiders can trigger such a message. It is still untrusted, but does not void the announcement.
+	// exceptions is set if the default logger shares the stream, as in Leap 5. Its exception messages end with a newline,
+	// and outsiders can trigger them. Such a message is still untrusted, but does not void the announcement.
 	exceptions bool
 }
 
@@ -84,7 +84,6 @@ func mayBeginLine(p []byte) bool {
 	return hasHead(s) || len(s) > headMethod && s[headMethod] == ']'
 }
 
-// loneNewline handles a packet that contains only a newline.
 func (f *framer) loneNewline() (done, violation bool) {
 	done, violation = f.open, !f.open && !f.full
 	if f.open && f.trust != untrusted {

@@ -25,8 +25,8 @@ type Permit struct {
 	Last  chain.Slot `json:"last"`  // inclusive
 }
 
-// Signed is a slot that counts as signed. Given reports whether a signature may have been issued: it is false while the
-// signer is working and after it failed.
+// Signed records a slot that counts as signed. Given reports whether a signature may have been issued: it is false
+// while the signer is working and after it failed.
 type Signed struct {
 	Epoch  uint64     `json:"epoch"`
 	Slot   chain.Slot `json:"slot"`
@@ -85,7 +85,7 @@ type Gate struct {
 
 	awaitData func(fd int) // replaced by tests that use virtual time
 
-	mu            sync.Mutex // makes announcing, checking, recording and closing mutually exclusive [S4]
+	mu            sync.Mutex // serializes log parsing, request checks, recording and Close [S4]
 	permit        Permit
 	newestEpoch   uint64 // highest epoch ever permitted
 	closed        uint64 // this epoch and all earlier ones never sign again [S1]
@@ -95,7 +95,7 @@ type Gate struct {
 	confirmed     chain.Block             // newest block accepted by Confirm
 	highest       chain.Slot
 	highestIssued chain.Slot // highest slot with a signature
-	waitingSlot   chain.Slot // newest slot whose request waits or waited for an extension
+	waitingSlot   chain.Slot // newest slot whose request had to wait for a lease extension
 	signerFailed  chain.Slot // newest slot for which the signer failed or was overdue
 	lastStarted   chain.Slot
 	buf           []byte // one packet, for draining
@@ -106,7 +106,7 @@ type Gate struct {
 	count         counters
 	refusals      refusals
 	jumps         *clock.Jumps
-	firstJump     time.Duration // the first jump detected; never reset
+	firstJump     time.Duration // the first clock jump detected; never reset
 }
 
 // New checks the configuration and creates a gate that permits nothing. It starts nothing.
@@ -206,7 +206,7 @@ func (g *Gate) Seal(reason string) {
 	g.seal(reason)
 }
 
-// seal requires g.mu.
+// The caller holds g.mu.
 func (g *Gate) seal(reason string) {
 	if g.sealed == "" {
 		g.sealed = reason
@@ -215,7 +215,7 @@ func (g *Gate) seal(reason string) {
 	}
 }
 
-// Produced checks our node's `Produced block` line against the record and attaches the block id to the record. It
+// Produced checks our node's `Produced block` line against the slot's Signed record and stores the block id there. It
 // returns ErrMismatch if the gate did not sign that block, or if the slot already has a different id, which is kept. It
 // does not seal the gate, because a peer can forge that line on stderr [S5]: after a mismatch the caller checks the
 // chain and calls Seal.
@@ -272,8 +272,8 @@ func (g *Gate) Confirm(b chain.Block, signature string) error {
 	return nil
 }
 
-// Record returns what was signed for a slot; false if nothing was, or if the slot is older than roughly the last 500
-// signed slots.
+// Record returns what was signed for a slot. It reports false if nothing was, or if the slot is older than roughly the
+// last 500 signed slots.
 func (g *Gate) Record(slot chain.Slot) (Signed, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -347,7 +347,7 @@ type Status struct {
 	Dropped     uint64             `json:"dropped"`    // lines dropped because OnLine was too slow
 	SignSeconds meter.Distribution `json:"sign_seconds"`
 
-	Wanted       chain.Slot `json:"wanted,omitempty"`        // newest slot whose request waits or waited for an extension
+	Wanted       chain.Slot `json:"wanted,omitempty"`        // newest slot that had to wait for a lease extension
 	SignerFailed chain.Slot `json:"signer_failed,omitempty"` // newest slot for which the signer failed or took over 400 ms
 }
 

@@ -7,7 +7,7 @@ import (
 
 // CheckClocks detects a jump of the wall clock relative to the time since boot, and seals the gate if there was one. It
 // returns the first jump ever detected. Each request checks the clocks itself. The manager also calls CheckClocks about
-// once a slot and before each raft proposal that depends on the clock. After a jump, it restarts to get a new
+// once a slot and before each raft proposal that depends on the clock. After a jump, the manager restarts to get a new
 // incarnation (process identity).
 func (g *Gate) CheckClocks() time.Duration {
 	g.mu.Lock()
@@ -16,7 +16,7 @@ func (g *Gate) CheckClocks() time.Duration {
 	return g.firstJump
 }
 
-// checkClocks requires g.mu.
+// The caller holds g.mu.
 func (g *Gate) checkClocks() time.Duration {
 	jump := g.jumps.Look()
 	if jump != 0 {

@@ -12,8 +12,8 @@ import (
 )
 
 // leapLog derives a block's slot from Leap 5's log, whose announcements (`Starting block` lines) omit it [S13]. Leap
-// picks the first slot after both the current time and its head block's time. The announcement bounds the current time,
-// and the default logger reports the head. See docs/design/nodeos.md. The gate's lock protects a leapLog.
+// picks the first slot after both the current time and its head block's time. The announcement's timestamps bound the
+// current time, and other log lines report the head. See docs/design/nodeos.md. The gate's lock protects a leapLog.
 type leapLog struct {
 	active     bool        // the default logger has written a Leap 5 version line to stdout
 	head       chain.Block // a block on nodeos' current branch; zero if unknown
@@ -27,7 +27,7 @@ type leapLog struct {
 type clockStep int
 
 const (
-	stepPast    clockStep = iota // none
+	stepPast    clockStep = iota // no announcement
 	stepUnread                   // all that are still in the pipe, plus the next one
 	stepWriting                  // the next one: nodeos may have read its clock for it already
 )
@@ -80,7 +80,7 @@ func (l *leapLog) read(s string, main []string) (logLine, bool) {
 	return logLine{}, false
 }
 
-// start handles `Starting block #N at <time> producer P`. The clock reading from which nodeos chose the slot lies
+// start handles `Starting block #N at <time> producer P`. nodeos chose the slot from a clock reading taken
 // between the time in the message and the time in the header.
 func (l *leapLog) start(message, written string) (logLine, bool) {
 	m := leapStart.FindStringSubmatch(message)

@@ -11,8 +11,8 @@ import (
 
 const (
 	// maxSilentSlots is how many slots nodeos may spend applying new blocks without starting one. Paused or not, it
-	// starts a block after applying others (fact 57). The limit counts slots, not blocks, because a whole window of
-	// full blocks can arrive in one burst.
+	// starts a block after applying others (nodeos.md, fact 57). The limit counts slots, not blocks, because a whole
+	// window of full blocks can arrive in one burst.
 	maxSilentSlots = 8
 	// newBlockAge is the maximum age, in slots, at which a block counts as new. A node that is catching up starts no
 	// blocks.
@@ -21,13 +21,13 @@ const (
 	// garbled line occasionally causes one.
 	maxUnannouncedRequests = 3
 	// failureSlots is how many slots a failed signing attempt counts against the node. The failure must expire, because
-	// an unfit member never gets the lease to try again.
+	// an unfit member never gets the lease, and so could never retry.
 	failureSlots = 120
-	// maxQuoted limits a quoted log line, which is sent in the member's report.
+	// maxQuoted limits the length of a log line quoted in the member's report.
 	maxQuoted = 80
 )
 
-// logHealth collects evidence that the gate cannot follow the log of one nodeos run. Each item lasts until the log
+// logHealth collects evidence that the gate cannot parse the log of one nodeos run. Each item lasts until the log
 // disproves it or nodeos restarts. The timer and unannounced fields also expire, unless their cause is a stdoutProblem,
 // which lasts as long as the process.
 type logHealth struct {
@@ -82,7 +82,8 @@ func (l *logHealth) problem(now chain.Slot) string {
 	return ""
 }
 
-// Applied tells the gate that nodeos has applied a slot's block, so that the gate can detect a silent log.
+// Applied tells the gate that nodeos has applied a slot's block, so that the gate can notice missing `Starting block`
+// lines.
 func (g *Gate) Applied(slot chain.Slot) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

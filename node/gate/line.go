@@ -10,7 +10,7 @@ import (
 	"roundtable/node/internal/logline"
 )
 
-// A nodeos log line has a fixed-width header (console_appender.cpp; fact 2), each part truncated or padded:
+// A nodeos log line has a fixed-width header (console_appender.cpp; nodeos.md, fact 2), each part truncated or padded:
 //
 //	debug 2026-11-21T00:33:02.275 nodeos    producer_plugin.cpp:2086      start_block          ] Starting block ...
 //	0     6                       30        40                            70                  91
@@ -43,8 +43,8 @@ type logLine struct {
 	num             uint32
 	slot            chain.Slot
 	producer        string
-	thread          string // set if the line is lineVoid only because the wrong thread logged it
-	unknown         string // the message of an announcement in an unknown form
+	thread          string // the logging thread, if the line is lineVoid only because that is not main
+	unknown         string // the text of an announcement that could not be parsed
 	derived         bool   // a Leap 5 announcement, which does not state the slot
 	oneWrite        bool   // the line and its newline arrived in one packet
 	uncertainReason string // why a derived slot is not certain; "" if it is
@@ -159,7 +159,6 @@ func parseNum(s string) (uint32, bool) {
 	return uint32(n), err == nil && (s == "0" || s[0] >= '1' && s[0] <= '9')
 }
 
-// isName validates an account name.
 func isName(s string) bool {
 	if s == "" || len(s) > 13 {
 		return false
@@ -176,8 +175,8 @@ type blockPhase int
 
 const (
 	phaseNone    blockPhase = iota // no announcement in this run
-	phaseStarted                   // announced; the timer has not fired, so no request can belong to it yet
-	phaseArmed                     // announced, and the timer has fired, so a request belongs to this block
+	phaseStarted                   // announced; no signing request can be for it until the production timer fires
+	phaseArmed                     // the timer has fired, so a signing request is for this block
 	phaseVoid                      // aborted, finished or uncertain
 )
 

@@ -47,8 +47,8 @@ type Metrics struct {
 	Mismatches  uint64             // blocks that did not match the record in Produced or Confirm
 	Oddities    uint64             // packets on stdout that violate the line format
 	Dropped     uint64             // lines dropped because OnLine was too slow
-	SignSeconds meter.Distribution // request latency, excluding waits for an extension
-	WaitSeconds meter.Distribution // time spent waiting for an extension, whatever the outcome
+	SignSeconds meter.Distribution // request latency, excluding waits for a lease extension
+	WaitSeconds meter.Distribution // time spent waiting for a lease extension, whatever the outcome
 }
 
 // Metrics returns the counters without taking a lock, so that an exporter cannot delay a signature.

@@ -26,7 +26,7 @@ const (
 // the channels and fd, which do not change.
 type run struct {
 	id          uint64
-	fd          int    // the read end; valid until ended
+	fd          int    // the pipe's read end; closed when the run ends
 	pipe        string // the pipe's name in /proc
 	ended       bool
 	frame       framer
@@ -35,7 +35,7 @@ type run struct {
 	block       *announced
 	log         logHealth
 	leap        leapLog
-	watch       clockWatch // valid until ended
+	watch       clockWatch // closed when the run ends
 	lines       chan []byte
 
 	delivered chan struct{} // closed when OnLine has received the last line
@@ -99,8 +99,9 @@ func (g *Gate) Flush(ctx context.Context) error {
 	}
 }
 
-// read keeps the pipe empty so that nodeos never blocks on it (fact 12). It wakes at the first packet and then
-// pauses, so that the thirty packets of a block are read together. Signature requests drain the pipe themselves.
+// read keeps the pipe empty so that nodeos never blocks on it (nodeos.md, fact 12). It wakes at the first packet and
+// then pauses, so that the thirty packets logged per block are read together. Signature requests drain the pipe
+// themselves.
 func (g *Gate) read(r *run) {
 	defer close(r.lines)
 	var burst time.Time
@@ -219,7 +220,6 @@ func (r *run) doubtfulLine(text string) {
 	r.block = r.block.next(l)
 }
 
-// line handles one trusted line.
 func (g *Gate) line(r *run, text string) {
 	if r.main == nil && hasHead(trimJournalPrefix(text)) {
 		r.main = mainThreads(r.fd, r.adopted)

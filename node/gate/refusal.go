@@ -11,13 +11,13 @@ import (
 
 // Reasons for a refusal. The names are part of the interface: metrics labels, log values, and text in nodeos' own log.
 const (
-	ReasonNoLease        = "no_lease"        // no permit: pause the node immediately [L1]
+	ReasonNoLease        = "no_lease"        // no permit; the node must be paused at once [L1]
 	ReasonClosed         = "closed"          // the permit's epoch was closed here: a release or transfer was proposed [S1]
 	ReasonSealed         = "sealed"          // an alarm sealed the gate [S10]
 	ReasonOutOfRange     = "out_of_range"    // the slot is outside First..Last
 	ReasonBelowHighest   = "below_highest"   // the slot is not above the highest recorded one
 	ReasonNoLine         = "no_line"         // nodeos has not (completely) announced a block in this run
-	ReasonStaleLine      = "stale_line"      // the announced block was aborted, finished, or its announcement is in doubt [S7]
+	ReasonStaleLine      = "stale_line"      // the announced block was aborted or finished, or its line is unreliable [S7]
 	ReasonNotOurs        = "not_ours"        // the announced block belongs to another producer
 	ReasonUncertainSlot  = "uncertain_slot"  // Leap 5: the log does not prove the slot of the announced block [S13]
 	ReasonTooFarAhead    = "too_far_ahead"   // the announced slot is more than MaxAhead ahead of the clock
@@ -54,7 +54,8 @@ const (
 	// second. Once a slot has floodThreshold refusals, each response is delayed by floodDelay.
 	floodThreshold = 4
 	floodDelay     = 200 * time.Millisecond
-	// causeWindow is how long LastRefusal keeps a non-lease refusal, as the likely cause of later lease refusals.
+	// causeWindow is how long LastRefusal prefers an earlier refusal to later ones for lack of a lease, which it probably
+	// caused.
 	causeWindow = time.Minute
 )
 
@@ -101,8 +102,9 @@ func (g *Gate) throttleFlood(ctx context.Context) {
 	}
 }
 
-// body returns the EOSIO error JSON. With status 500, nodeos logs its code, name, what and details[].message (fact 42).
-// It must never contain a signature: nodeos would use it regardless of the status (fact 41).
+// body returns the EOSIO error JSON. With status 500, nodeos logs its code, name, what and details[].message
+// (nodeos.md, fact 42). The body must never contain a signature: nodeos would use it regardless of the status (fact
+// 41).
 func (r Refusal) body() []byte {
 	type detail struct {
 		Message string `json:"message"`

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	maxSocketPath   = 107             // sun_path
-	requestTimeout  = 2 * time.Second // for a request that nodeos sends in one piece
+	maxSocketPath   = 107             // size limit of sun_path
+	requestTimeout  = 2 * time.Second // nodeos sends a request in one piece
 	responseTimeout = time.Second
 	maxConnections  = 16 // nodeos uses one
 )
@@ -107,7 +107,6 @@ func (g *Gate) Serve(ctx context.Context) error {
 	}
 }
 
-// serve handles a connection's single request.
 func (g *Gate) serve(ctx context.Context, c *net.UnixConn, runs uint64) {
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	defer func() { _ = c.Close() }()

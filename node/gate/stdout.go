@@ -13,7 +13,7 @@ import (
 // stdout describes where a requesting process writes its log. The zero value means unknown.
 type stdout struct {
 	target  string // link target in /proc
-	packets bool   // O_DIRECT preserves write boundaries; lost if a wrapper reopens the pipe
+	packets bool   // O_DIRECT (packet mode) is set; a wrapper that reopens the pipe loses it
 }
 
 // stdoutOf inspects a requester's stdout. That works only if it runs as the same user, without file capabilities.
@@ -36,8 +36,8 @@ func pipeName(fd int) string {
 	return fmt.Sprintf("pipe:[%d]", st.Ino)
 }
 
-// stdoutProblem returns why a request may have reached the gate ahead of its log lines, or "" [S8]. If the requester
-// cannot be inspected, it is accepted if its `Starting block` line and the newline came as separate writes: an output
+// stdoutProblem returns why a request may have reached the gate ahead of its log lines, or "" [S8]. A requester that
+// cannot be inspected is accepted if its `Starting block` line and the newline came as separate writes: an output
 // filter would usually, but not always, merge them.
 func (r *run) stdoutProblem(from stdout) string {
 	switch {

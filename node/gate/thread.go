@@ -45,7 +45,7 @@ func programsWithStdout(stdout string, adopted bool) (names []string) {
 		}
 		// The kernel appends " (deleted)" to a removed file's name. nodeos may have seen either form.
 		candidates := []string{filepath.Base(exe), strings.TrimSuffix(filepath.Base(exe), " (deleted)")}
-		if comm, err := proc.Default.Read(pid, "comm"); adopted && err == nil { // its file may have been renamed since
+		if comm, err := proc.Default.Read(pid, "comm"); adopted && err == nil { // the binary may have been renamed
 			candidates = append(candidates, strings.TrimSuffix(string(comm), "\n"))
 		}
 		for _, name := range candidates {

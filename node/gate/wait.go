@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// recheckInterval is how often a waiting request polls its connection and nodeos' log, which raise no events.
+// recheckInterval is how often a waiting request polls its connection and nodeos' log, since Events covers neither.
 const recheckInterval = 50 * time.Millisecond
 
 // await delays a request for up to Patience if it only needs an extension of the current lease. A refusal would make
