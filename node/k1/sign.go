@@ -48,7 +48,7 @@ type recoveryID byte
 
 const (
 	oddY     recoveryID = 1 << iota
-	reducedX            // x is R plus the order of the group
+	reducedX            // the point's x is R plus the group order
 )
 
 // commitTo returns R, the x coordinate of nonce * G modulo the group order, and that point's recovery id.
