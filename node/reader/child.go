@@ -29,11 +29,11 @@ func RunChild(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) er
 // Link returns the path that nodeos' dmlog appender must open. dir is Job.Dir.
 func Link(dir string) string { return follow.In(dir).Link() }
 
-// Rotate points Link to a new, empty piece (one file of the rotated deep-mind output), and creates the folder if
-// necessary. Call it each time before starting nodeos. A running nodeos moves to the new piece at its next SIGHUP.
+// Rotate points Link to a new, empty file for deep-mind output, and creates the folder if
+// necessary. Call it each time before starting nodeos. A running nodeos moves to the new file at its next SIGHUP.
 // Calls must not overlap.
 func Rotate(dir string) error { return follow.In(dir).Rotate() }
 
-// Measure returns the size of the piece that Link points to, and the bytes of deep-mind output after the last
+// Measure returns the size of the file that Link points to, and the bytes of deep-mind output after the last
 // checkpoint. An idle child writes a checkpoint within seconds. Measure does not need a running child.
 func Measure(dir string) (piece, backlog int64, err error) { return follow.In(dir).Measure() }
