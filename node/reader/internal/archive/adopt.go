@@ -11,7 +11,7 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// adopt imports missing blocks from the store's bundles.
+// adopt imports missing blocks from the store's bundles (files of 100 blocks).
 func (a *Archive) adopt(ctx context.Context, found ranges) error {
 	if len(found) == 0 {
 		return nil
@@ -47,9 +47,9 @@ func (a *Archive) adopt(ctx context.Context, found ranges) error {
 // maxSkippedBundles is how many bad bundles in a gap are skipped before the remaining ones are accepted unchecked.
 const maxSkippedBundles = 4
 
-// adoptRange imports a range, reading only the bundles at its ends. An unreadable bundle in a gap is still treated as
-// missing, since another source may supply it. Outside a gap it is accepted just like the unread bundles between the
-// ends, so that clients get an error for its blocks instead of a stream that starts after them.
+// adoptRange imports a range, reading only the bundles at its ends. An unreadable bundle in a gap in our chain stays
+// missing, since another source may supply it. Elsewhere it is imported like the unread bundles between the ends, so
+// that clients get an error for its blocks instead of a stream that starts after them.
 func (a *Archive) adoptRange(ctx context.Context, r Range) error {
 	skipsLeft := 0
 	a.mu.Lock()
@@ -100,7 +100,8 @@ func (a *Archive) adoptRange(ctx context.Context, r Range) error {
 	return nil
 }
 
-// adoptBundles imports complete bundles. parent and last are zero if they could not be read.
+// adoptBundles imports complete bundles. parent and last are the ids of blocks r.First-1 and r.Last, or zero if
+// unreadable.
 func (a *Archive) adoptBundles(r Range, parent, last block.ID) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -2,9 +2,10 @@
 //
 // A block passes through three stages. It is first appended to the journal (journal.go), without compression or fsync;
 // chain.go and finality.go decide whether it is final, on an abandoned fork or after a gap. Every 100 final blocks
-// become a bundle in the spool (spool.go), which is uploaded when the store is reachable (upload.go). One-block files
-// and forked blocks go from the journal straight to the store. search.go fills gaps from the store. source.go serves
-// clients from the journal, the spool and the store, through a bundle cache called the shelf (shelf.go).
+// become a bundle in the spool, a local upload queue (spool.go), and are uploaded when the store is reachable
+// (upload.go). One-block files and forked blocks go from the journal straight to the store. search.go fills gaps from
+// the store. source.go serves clients from the journal, the spool and the store, through a bundle cache called the
+// shelf (shelf.go).
 //
 // The store is not trusted: identity.go checks its chain, audit.go its completeness, and conflict.go its files.
 package archive
@@ -37,11 +38,11 @@ type Archive struct {
 	span   notify.Value[block.Span]
 
 	packer, uploader task
-	progress         notify.Value[struct{}] // signals that either task made progress or failed
+	progress         notify.Value[struct{}] // signals each success or failure of packer or uploader
 	survey           survey                 // owned by the uploader
 
 	syncing sync.Mutex // taken before mu
-	synced  uint64     // the segments before this one are durable
+	synced  uint64     // journal segments before this one are durable
 
 	mu             sync.Mutex
 	chain          chain
@@ -54,7 +55,7 @@ type Archive struct {
 	audited        bool                // the whole store has been listed
 	uploads        uint64
 	finishing      bool
-	appended       int   // blocks since Throttle's last check
+	appended       int   // blocks appended since Throttle's last check
 	warned         bool  // already warned about blocks before the first stored one
 	failed         error // ErrClosed, or why the journal cannot be trusted
 }

@@ -10,11 +10,12 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// auditPause is the delay after each page of an audit, so a mainnet's 4,500 pages take about half an hour.
+// auditPause is the delay after each listing page, so auditing a mainnet's 4,500 pages takes about half an hour.
 const auditPause = 200 * time.Millisecond
 
 // Audit checks the store for missing and empty bundles until ctx ends. It slowly lists the whole store once, and then
-// only the bundles that a partial listing assumed to exist. Missing bundles become gaps, and empty ones conflicts.
+// only bundles that are assumed to exist but have not been seen. It records missing bundles as gaps, and empty ones as
+// conflicts (rejected files).
 func (a *Archive) Audit(ctx context.Context) {
 	for ctx.Err() == nil {
 		_, progressed := a.progress.Watch()

@@ -34,7 +34,7 @@ type entry struct {
 
 func (e *entry) is(m marks) bool { return e.marks&m != 0 }
 
-// chain decides which blocks are new, final, forked out or missing. It does no I/O.
+// chain decides which blocks are new, final, on an abandoned fork or missing. It does no I/O.
 //
 // A block becomes final if a descendant's LIB covers it, if it is the parent of a final block, or if it is confirmed
 // and its parent is final. The same rules apply at the head and in a gap.
@@ -46,12 +46,12 @@ type chain struct {
 	tip     block.Header        // the highest final block
 	have    ranges              // the final blocks: in the journal, or bundled
 	bundled ranges              // the final blocks in the spool or in the store
-	edges   map[uint32]block.ID // ids of final blocks at and next to the ends of bundled ranges
+	edges   map[uint32]block.ID // ids of the final blocks at the boundaries of the bundled ranges
 
 	firstKnown bool // the store has been searched for blocks before ours
 
 	lastForkedOut block.ID // the last ignored block known to be on an abandoned fork
-	forkHeight    uint32   // upper bound on where that fork diverged
+	forkHeight    uint32   // that fork diverged at or below this height
 	workPending   bool     // something may be ready to bundle or upload
 }
 
@@ -226,7 +226,7 @@ func (c *chain) pathTo(h block.Header) (path []*entry, bottom block.ID) {
 	return path, bottom
 }
 
-// add links in a block that has been admitted and written.
+// add inserts a block that is already in the journal.
 func (c *chain) add(e *entry) error {
 	number := e.Number()
 	c.entries[number] = append(c.entries[number], e)

@@ -33,7 +33,7 @@ type checkpoint struct {
 
 	// Explored is set to Archive.origin once the store has been searched for the first block.
 	Explored string `json:"explored,omitempty"`
-	// Conflicts holds the conflicts found in the store named by Explored, by object name.
+	// Conflicts holds the rejected files of the store named by Explored, by object name.
 	Conflicts map[string]savedConflict `json:"conflicts,omitempty"`
 }
 
@@ -129,7 +129,7 @@ func (a *Archive) recover() error {
 	a.synced = saved.End.Segment
 	at := saved.End
 	if info, err := os.Stat(a.journal.path(at.Segment)); at.Offset > 0 && (err != nil || info.Size() < at.Offset) {
-		at = position{Segment: at.Segment + 1} // skip this segment: the checkpoint refers to its offsets
+		at = position{Segment: at.Segment + 1} // do not reuse offsets that the checkpoint refers to
 	}
 	segments, err := a.journal.segments()
 	if err != nil {
@@ -138,9 +138,9 @@ func (a *Archive) recover() error {
 	for {
 		e, _, err := a.journal.read(at, true)
 		if errors.Is(err, errBadRecord) {
-			// With a checkpoint, whatever follows a bad record was never synced, and its source will resend it. Keeping
-			// blocks beyond the hole would make forks inside the hole look old. Without a checkpoint, the hole may be a
-			// pruned segment.
+			// With a checkpoint, whatever follows a bad record was never synced, and its source will resend it. If later
+			// blocks were kept, forks among the lost blocks would look outdated. Without a checkpoint, the record may just be
+			// in a pruned segment.
 			next, _ := slices.BinarySearch(segments, at.Segment+1)
 			if saved.Version != 0 || next == len(segments) {
 				return a.journal.truncateAt(at)

@@ -23,7 +23,7 @@ var (
 
 // Config configures an Archive.
 type Config struct {
-	Dir       string   // the archive's folder, created if necessary; may be a hidden folder in a folder store
+	Dir       string   // the archive's folder, created if necessary; may be a hidden folder in a file:// store
 	Store     string   // a store URL (see package backup/store)
 	Env       []string // the store's credentials, as from store.ReadEnv
 	EnvFile   string   // the source of Env; reread when it changes

@@ -8,7 +8,7 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// updateFinality applies the rules of finality after a block was added.
+// updateFinality finalizes blocks as needed after e was added.
 func (c *chain) updateFinality(e *entry) error {
 	if !e.is(onBranch) {
 		if err := c.finalize(c.finalizedBy(e)); err != nil {
@@ -38,8 +38,8 @@ func (c *chain) updateFinality(e *entry) error {
 	return nil
 }
 
-// trimBranch removes the blocks that have become final. It drops the whole branch if it began after a gap and turned
-// out to be an abandoned fork, or if it has made the stop block final.
+// trimBranch removes final blocks from the head's branch. It drops the whole branch if that began after a gap and
+// turned out to be an abandoned fork, or if it lies beyond a stop block that is now final.
 func (c *chain) trimBranch() {
 	for len(c.branch) > 0 && c.branch[0].is(final) {
 		c.branch[0], c.branch = nil, c.branch[1:]
@@ -68,7 +68,7 @@ func (c *chain) finalizedBy(e *entry) *entry {
 		return nil
 	}
 	if parent := c.find(e.Parent); parent != nil && !parent.is(filled) && c.finalHeight(parent.Header) == upTo {
-		return nil // the ancestors were already walked for the parent; the walk is long while finality stalls
+		return nil // already checked for the parent; repeating the walk is slow while finality stalls
 	}
 	for e != nil && e.Number() > upTo {
 		e = c.find(e.Parent)

@@ -57,7 +57,7 @@ func (c *chain) neededUploads(e *entry, oneBlocks, finishing bool) (files marks)
 	return files &^ e.marks
 }
 
-// release drops the entries that are no longer needed. The journal keeps them until the next checkpoint.
+// release drops the entries that are no longer needed. The journal keeps their records until the next checkpoint.
 func (c *chain) release(oneBlocks bool) {
 	for number, siblings := range c.entries {
 		if c.afterStop(number) && c.have.contains(c.stop) ||
@@ -83,8 +83,8 @@ func (c *chain) remove(e *entry) {
 	}
 }
 
-// addBundles records that final blocks are in the spool or in the store. edges are the ids of the block before r and of
-// its last block, or zero if unknown.
+// addBundles records that the final blocks in r are bundled, locally or in the store. edges are the ids of the block
+// before r and of its last block, or zero if unknown.
 func (c *chain) addBundles(r Range, edges ...block.ID) {
 	c.have.add(r)
 	c.bundled.add(r)

@@ -36,7 +36,7 @@ type recordHeader struct {
 	LIB        uint32
 	Time       int64 // Unix nanoseconds
 	Added      int64 // Unix nanoseconds
-	Marks      marks // at the time of arrival
+	Marks      marks // the block's flags when it arrived
 	Size       uint32
 	Checksum   uint32 // payload checksum
 }

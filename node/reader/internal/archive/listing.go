@@ -31,7 +31,7 @@ type Listing struct {
 	Found []Range  // the block ranges they cover
 	Empty []uint32 // the base block numbers of empty bundles
 
-	large map[uint32]int64 // sizes above minTransfer, by base; a store can have millions of smaller bundles
+	large map[uint32]int64 // sizes by base block; only those above minTransfer, as there can be millions
 }
 
 // File returns the bundle containing a block, for a Prefetcher. Small sizes are rounded up to minTransfer.
@@ -72,11 +72,11 @@ type lister struct {
 	wanted Range
 	pause  time.Duration // after each page
 	found  ranges
-	empty  []uint32         // the bases of empty bundles
+	empty  []uint32         // base block numbers of empty bundles
 	large  map[uint32]int64 // same as in Listing; nil if the sizes are not needed
 }
 
-// listAll lists the whole range. It never splits a prefix, because a folder store rereads the entire folder per
+// listAll lists the whole range. It never splits a prefix, because a file:// store rereads the entire folder per
 // request.
 func (l *lister) listAll(ctx context.Context) error {
 	for _, prefix := range prefixes(l.wanted) {

@@ -14,7 +14,7 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// oneBlock returns a block from the first of its listed files that is intact, or block.ErrNotFound.
+// oneBlock returns block id from the first intact one-block file in listed, or block.ErrNotFound.
 func (a *Archive) oneBlock(
 	listed []backup.Object, id block.ID, get func(backup.Object) ([]byte, error),
 ) (*block.Block, error) {
@@ -35,8 +35,8 @@ func (a *Archive) oneBlock(
 	return nil, failure
 }
 
-// ancestor is like oneBlock, but prefetches for a caller that follows parent links down to first. listed must be
-// sorted.
+// ancestor is like oneBlock, but prefetches for a caller that follows parent links down to block number first. listed
+// must be sorted.
 func (a *Archive) ancestor(
 	ctx context.Context, files *Prefetcher, listed []backup.Object, id block.ID, first uint32,
 ) (*block.Block, error) {

@@ -62,7 +62,7 @@ func (a *Archive) pruneOneBlocks(ctx context.Context) error {
 	return nil
 }
 
-// filesByNumber holds the one-block files for one bundle. A fork leaves several per number.
+// filesByNumber holds the one-block files for one bundle. After a fork, a block number has several.
 type filesByNumber map[uint32][]string
 
 // prunable returns all our one-block files for at most pruneBatch bundles, by bundle base.
@@ -130,8 +130,8 @@ func (a *Archive) redundantFiles(
 }
 
 // saveForkedBlock ensures that a one-block file missing from its bundle is saved as a forked block. replaced means that
-// the bundle contains another of our blocks at that height. If it does not, and we never stored this block as forked,
-// the bundle is wrong.
+// the bundle has another of our blocks at that height. If it has none, and this block was never stored as forked, the
+// bundle is recorded as damaged.
 func (a *Archive) saveForkedBlock(ctx context.Context, s backup.Store, name string, replaced bool) error {
 	_, err := a.readBlockFile(ctx, dbin.ForkedBlocks+path.Base(name))
 	switch missing := errors.Is(err, backup.ErrNotFound); {

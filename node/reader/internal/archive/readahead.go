@@ -4,7 +4,7 @@ import "slices"
 
 const (
 	maxAheadBundles = 32
-	maxAheadBytes   = 96 << 20 // in the bundle cache (shelf)
+	maxAheadBytes   = 96 << 20 // memory in the bundle cache (type shelf)
 )
 
 // readAhead tracks the bundles prefetched for one client.
@@ -12,7 +12,7 @@ type readAhead struct {
 	last uint32 // the last block that the client may need
 
 	// The shelf's lock guards these, because other clients can reclaim the memory.
-	window     int             // in bundles
+	window     int             // how many bundles to prefetch
 	prefetched []*cachedBundle // in ascending order
 }
 
@@ -32,7 +32,7 @@ func (s *shelf) resize(r *readAhead, b *cachedBundle, waited bool) {
 	r.window = min(r.window, maxAheadBundles, max(maxAheadBytes/(b.size+1), 1))
 }
 
-// prefetchFor prefetches and holds a bundle for a client. It reports false if the client has used up its share of
+// prefetchFor prefetches and pins a bundle for a client. It reports false if the client has used up its share of
 // memory.
 func (s *shelf) prefetchFor(r *readAhead, base uint32) bool {
 	s.mu.Lock()
@@ -55,8 +55,8 @@ func (s *shelf) prefetchFor(r *readAhead, base uint32) bool {
 	return true
 }
 
-// revoke drops one client's last prefetched bundle. It picks the client left with the most memory, which must be at
-// least floor bytes. The client's window shrinks too; otherwise a slow client would keep refetching the
+// revoke drops one client's last prefetched bundle. It picks the client that would still hold the most bytes afterward,
+// provided that is at least floor. The client's window shrinks too; otherwise a slow client would keep refetching the
 // bundle. The caller holds s.mu.
 func (s *shelf) revoke(floor int) bool {
 	var largest *readAhead

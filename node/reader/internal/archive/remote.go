@@ -41,7 +41,7 @@ type remote struct {
 	opened backup.Store
 }
 
-// semaphore is a lock that a context can interrupt.
+// semaphore is a lock whose acquire can be canceled.
 type semaphore chan struct{}
 
 func (s semaphore) acquire(ctx context.Context) error {
@@ -109,7 +109,7 @@ func (r *remote) rereadCredentials() {
 	}
 }
 
-// reopenOnAccessError schedules a reopen after an access error, since envFile may point to another file whose
+// reopenOnAccessError schedules a reopen after an access error, since envFile may name another file whose
 // credentials have changed.
 func (r *remote) reopenOnAccessError(err error) {
 	if r.envFile != "" && (errors.Is(err, store.Credentials) || errors.Is(err, store.Permission)) {

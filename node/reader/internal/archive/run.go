@@ -49,8 +49,8 @@ func (t task) wake() {
 
 func (t task) lastError() error { return t.failure.Load().err }
 
-// Run bundles, uploads and searches the store for missing blocks until ctx ends, and then returns nil. It retries
-// forever: see Status for errors.
+// Run builds and uploads bundles, and searches the store for missing blocks, until ctx ends, and then returns nil. It
+// retries forever: see Status for errors.
 func (a *Archive) Run(ctx context.Context) error {
 	var group sync.WaitGroup
 	group.Go(func() { a.repeat(ctx, a.packer, a.pack) })
