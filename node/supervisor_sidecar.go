@@ -24,20 +24,20 @@ const SidecarStop = sidecarStopTimeout + sidecarKillTimeout
 // SidecarStatus is the state of one sidecar.
 type SidecarStatus struct {
 	Name     string `json:"name"`
-	State    State  `json:"state"` // starting, running, backoff, failed (tried again at the longest delay), stopped
+	State    State  `json:"state"` // starting, running, backoff, failed (retried after the longest delay), stopped
 	PID      int    `json:"pid,omitempty"`
 	Restarts int    `json:"restarts"`
 	Reason   string `json:"reason,omitempty"` // how it last exited
 }
 
-// sidecars are the processes that accompany one run of the node. They start once the node is up and stop before it gets
+// sidecars are the helper processes for one run of the node. They start once the node is up and stop before it gets
 // SIGTERM. A sidecar that exits is restarted with the Budget's backoff. A failing sidecar never stops the node.
 type sidecars struct {
 	stop  context.CancelFunc
 	ended chan struct{} // closed when all have exited, or survived SIGKILL for too long
 }
 
-// noSidecars returns a set that has already exited.
+// noSidecars returns an empty, already stopped set.
 func noSidecars() *sidecars {
 	c := &sidecars{stop: func() {}, ended: make(chan struct{})}
 	close(c.ended)
@@ -129,7 +129,6 @@ func (s *Supervisor) runSidecar(ctx context.Context, i int, sc Sidecar, env []st
 	return "", nil
 }
 
-// closedWithin reports whether done is closed within d.
 func closedWithin(done <-chan struct{}, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

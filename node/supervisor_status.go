@@ -34,15 +34,15 @@ type Status struct {
 	Hint      string    `json:"hint,omitempty"`
 	Next      time.Time `json:"next"` // time of the next start attempt
 
-	Wrapper string `json:"-"` // how a wrapper at Path hides the running nodeos; "" if none does
+	Wrapper string `json:"-"` // problem caused by a wrapper script at Path; "" if none
 
-	Crashes   int   `json:"-"` // see isCrash
+	Crashes   int   `json:"-"` // number of crashes, as defined by isCrash
 	LastCrash *Exit `json:"-"`
 
-	Sidecars []SidecarStatus `json:"sidecars,omitempty"` // of the current or last run
+	Sidecars []SidecarStatus `json:"sidecars,omitempty"` // for the current or last run
 
-	servedSeq   uint64 // the latest start or stop order that this status reflects
-	restart     uint64 // order.restart when the current process was started
+	servedSeq   uint64 // sequence number of the last start or stop request handled
+	restart     uint64 // number of restart requests when this process started
 	runReturned bool
 }
 

@@ -6,8 +6,8 @@ import (
 	"roundtable/internal/antelope/nodeproc"
 )
 
-// unwrapped is a child whose signals reach nodeos even through a wrapper. The keeper also bypasses wrappers, but a
-// keeper from an older release may not.
+// unwrapped is a child process that signals nodeos directly, bypassing any wrapper script. The keeper also bypasses
+// wrappers, but a keeper from an older release may not.
 type unwrapped struct {
 	nodeProcess
 	bypass nodeproc.Bypass
@@ -28,8 +28,8 @@ func (u *unwrapped) Kill() {
 	u.nodeProcess.Kill()
 }
 
-// wrapperProblem describes how a wrapper hides a running nodeos, or returns "" if the child is nodeos itself. found is
-// the result of nodeproc.Find.
+// wrapperProblem describes the problem that a wrapper script causes, or returns "" if the child is nodeos itself. found
+// is nodeos' pid, or 0 if not found.
 func wrapperProblem(child, found int) string {
 	switch found {
 	case child:
