@@ -17,7 +17,7 @@ const (
 	ReasonOutOfRange     = "out_of_range"    // the slot is outside First..Last
 	ReasonBelowHighest   = "below_highest"   // the slot is not above the highest recorded one
 	ReasonNoLine         = "no_line"         // nodeos has not (completely) announced a block in this run
-	ReasonStaleLine      = "stale_line"      // the announced block was aborted or finished, or its line is unreliable [S7]
+	ReasonStaleLine      = "stale_line"      // the announced block is aborted or finished, or its line is unreliable [S7]
 	ReasonNotOurs        = "not_ours"        // the announced block belongs to another producer
 	ReasonUncertainSlot  = "uncertain_slot"  // Leap 5: the log does not prove the slot of the announced block [S13]
 	ReasonTooFarAhead    = "too_far_ahead"   // the announced slot is more than MaxAhead ahead of the clock
