@@ -79,8 +79,8 @@ func (s *Server) agentLine(check string) string {
 	return "down" + reason
 }
 
-// isChecker reports whether the client uses the health checker's protocol; see ServeAgent.
-func isChecker(conn net.Conn) bool {
+// usesCheckerProtocol reports whether the client uses the health checker's protocol; see ServeAgent.
+func usesCheckerProtocol(conn net.Conn) bool {
 	_ = conn.SetReadDeadline(time.Now().Add(agentQueryTimeout))
 	defer func() { _ = conn.SetReadDeadline(time.Now().Add(agentTimeout)) }()
 	query := make([]byte, 256)
@@ -92,7 +92,7 @@ func (s *Server) serveAgentConn(conn net.Conn, check string) {
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(agentTimeout))
 	line := s.agentLine(check)
-	if line != "up" && isChecker(conn) {
+	if line != "up" && usesCheckerProtocol(conn) {
 		line = map[bool]string{true: "up", false: "down"}[line == fullWeight]
 	}
 	if _, err := io.WriteString(conn, line+"\n"); err != nil {

@@ -98,7 +98,7 @@ func (b *backups) putPlan(r *Request, body any, q wire.PlanRequest, noRetry bool
 		return Response{}, err
 	}
 	p.NoRetry = noRetry
-	state, err := r.set(body, func(ctx context.Context) (err error) {
+	state, err := r.changeIdempotent(body, func(ctx context.Context) (err error) {
 		p, err = b.cfg.Operations.PutPlan(ctx, p)
 		return err
 	})
@@ -126,7 +126,7 @@ func (b *backups) patchPlan(r *Request) (Response, error) {
 		q := patchedPlan(old, body)
 		return b.putPlan(r, body, q, q.Tries == 0 && (old.NoRetry || body.Tries != nil))
 	}
-	state, err := r.set(body, func(ctx context.Context) error {
+	state, err := r.changeIdempotent(body, func(ctx context.Context) error {
 		return b.cfg.Operations.SetPlan(ctx, old.ID, *body.Disabled)
 	})
 	return Response{Body: wire.PlanSet{Index: state.Index, Plan: status.Plan(state, state.Plans[old.ID])}}, err
@@ -164,7 +164,7 @@ func (b *backups) deletePlan(r *Request) (Response, error) {
 			return Response{}, err
 		}
 	}
-	state, err := r.set(nil, b.propose(fsm.RemovePlan{ID: id}))
+	state, err := r.changeIdempotent(nil, b.propose(fsm.RemovePlan{ID: id}))
 	return Response{Body: wire.Removed{Index: state.Index, ID: id}}, err
 }
 

@@ -50,18 +50,18 @@ func (s *Server) identify(r *http.Request) (Identity, error) {
 			"try another member; on this machine use --home DIR, which needs no token"))
 	}
 	if header := r.Header["Authorization"]; len(header) > 0 {
-		return s.byToken(header)
+		return s.identifyByToken(header)
 	}
 	if token := sessionToken(r); token != "" {
-		return s.byToken([]string{"Bearer " + token})
+		return s.identifyByToken([]string{"Bearer " + token})
 	}
 	if id := security.Peer(r.TLS); id != "" {
-		return s.byCertificate(id, r.TLS.PeerCertificates[0])
+		return s.identifyByCertificate(id, r.TLS.PeerCertificates[0])
 	}
 	return Identity{Role: wire.None}, nil
 }
 
-func (s *Server) byToken(header []string) (Identity, error) {
+func (s *Server) identifyByToken(header []string) (Identity, error) {
 	secret, id, ok := parseBearer(header)
 	if !ok {
 		return Identity{}, unauthenticated(reasonBadToken,
@@ -109,8 +109,8 @@ func parseBearer(header []string) (secret, id string, ok bool) {
 	return secret, id, err == nil && strings.EqualFold(scheme, "bearer")
 }
 
-// byCertificate rechecks what may have changed since the TLS handshake verified the certificate.
-func (s *Server) byCertificate(id string, c *x509.Certificate) (Identity, error) {
+// identifyByCertificate rechecks what may have changed since the TLS handshake verified the certificate.
+func (s *Server) identifyByCertificate(id string, c *x509.Certificate) (Identity, error) {
 	switch state := s.state(); {
 	case s.cfg.Now().After(c.NotAfter):
 		return Identity{}, unauthenticated(reasonExpiredCertificate,

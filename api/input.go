@@ -85,7 +85,7 @@ func checkFieldNames(body []byte, v any) error {
 			return badInput("give each field once", "the field %.64q is given twice", name)
 		}
 		given[name] = true
-		if !slices.Contains(fields(v), name) {
+		if !slices.Contains(jsonFieldNames(v), name) {
 			return badInput(fieldsHint(v), "unknown field %.64q", name)
 		}
 		var skipped json.RawMessage
@@ -104,7 +104,7 @@ func checkFieldNames(body []byte, v any) error {
 // newNested returns a pointer to a zero value of the named field's struct type, or nil if the field is not a JSON
 // object.
 func newNested(v any, name string) any {
-	t := reflect.TypeOf(v).Elem().Field(slices.Index(fields(v), name)).Type
+	t := reflect.TypeOf(v).Elem().Field(slices.Index(jsonFieldNames(v), name)).Type
 	if t.Kind() != reflect.Pointer || t.Elem().Kind() != reflect.Struct {
 		return nil
 	}
@@ -140,7 +140,7 @@ func withArticle(found string) string {
 	return "a " + found
 }
 
-func fields(v any) (names []string) {
+func jsonFieldNames(v any) (names []string) {
 	t := reflect.TypeOf(v).Elem()
 	for i := range t.NumField() {
 		name, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
@@ -149,6 +149,6 @@ func fields(v any) (names []string) {
 	return names
 }
 
-func fieldsHint(v any) string { return "the fields are: " + strings.Join(fields(v), ", ") }
+func fieldsHint(v any) string { return "the fields are: " + strings.Join(jsonFieldNames(v), ", ") }
 
 func emptyPatch(v any) error { return badInput(fieldsHint(v), "the request names nothing to change") }

@@ -57,7 +57,7 @@ func (s *Server) postJoin(r *Request) (Response, error) {
 	if err != nil {
 		return Response{}, csrError(err)
 	}
-	state, err := r.set(nil, func(ctx context.Context) error {
+	state, err := r.changeIdempotent(nil, func(ctx context.Context) error {
 		ctx = cluster.WithActor(ctx, "invite:"+use.ID)
 		for _, c := range s.joinCommands(use) {
 			// No idempotency key: a second request with this invite must fail, as it may come from another machine.

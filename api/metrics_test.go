@@ -140,7 +140,7 @@ func TestLeaseChangesAreCountedOnceSinceStart(t *testing.T) {
 	want := func(p *totals, alarms, grant, transfer, release, failover uint64) {
 		t.Helper()
 		s, _ := w.View()
-		p.history(s)
+		p.countHistory(s)
 		is := map[string]uint64{"alarms": p.alarms, "grant": p.changes["grant"], "transfer": p.changes["transfer"],
 			"release": p.changes["release"], "failover": p.changes["failover"]}
 		if diff := gocmp.Diff(map[string]uint64{"alarms": alarms, "grant": grant, "transfer": transfer, "release": release,

@@ -18,14 +18,14 @@ import (
 type totals struct {
 	since int64 // Unix ms
 
-	mu       sync.Mutex // serializes scrapes
-	slots    slotCounters
-	counted  uint64 // log index up to which the history is counted
-	changes  map[string]uint64
-	alarms   uint64
-	ended    map[uint64]bool // operations already counted and still in the state
-	outcomes map[[2]string]uint64
-	seconds  map[string]float64 // total duration by kind
+	mu           sync.Mutex // serializes scrapes
+	slots        slotCounters
+	countedIndex uint64 // log index up to which the history is counted
+	changes      map[string]uint64
+	alarms       uint64
+	ended        map[uint64]bool // operations already counted and still in the state
+	outcomes     map[[2]string]uint64
+	seconds      map[string]float64 // total duration by kind
 }
 
 // The series for these label values are initialized to 0, because rate() misses the event that creates a series.
@@ -58,7 +58,7 @@ func (t *totals) collect(v *status.Snapshot, out metrics.Writer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.slots.collect(v, out)
-	t.history(v.State)
+	t.countHistory(v.State)
 	out.Counts(metricChanges, t.changes)
 	out.Count(metricAlarms, t.alarms)
 	t.operations(v, out)
@@ -119,11 +119,11 @@ var leaseChanges = map[string]string{
 	"lease.granted": "grant", "lease.transferred": "transfer", "lease.released": "release",
 }
 
-// history counts the events since the last call.
-func (t *totals) history(s *fsm.State) {
+// countHistory counts the events since the last call.
+func (t *totals) countHistory(s *fsm.State) {
 	for _, e := range s.History {
 		switch kind := leaseChanges[e.Kind]; {
-		case e.Index <= t.counted || e.At < t.since:
+		case e.Index <= t.countedIndex || e.At < t.since:
 		case kind != "":
 			t.changes[kind]++
 			if e.Details().Cause == fsm.CauseFailover {
@@ -133,5 +133,5 @@ func (t *totals) history(s *fsm.State) {
 			t.alarms++
 		}
 	}
-	t.counted = s.Index
+	t.countedIndex = s.Index
 }

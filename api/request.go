@@ -112,8 +112,9 @@ func (r *Request) propose(body any, c fsm.Command) (uint64, error) {
 	})
 }
 
-// set is like Change, for an inherently idempotent action, which needs no key. It returns the resulting state.
-func (r *Request) set(body any, do func(context.Context) error) (state *fsm.State, err error) {
+// changeIdempotent is like Change, for an inherently idempotent action, which needs no key. It returns the resulting
+// state.
+func (r *Request) changeIdempotent(body any, do func(context.Context) error) (state *fsm.State, err error) {
 	_, err = r.Change(body, func(ctx context.Context, _ string) (uint64, error) {
 		err := do(ctx)
 		return r.server.state().Index, err

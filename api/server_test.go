@@ -412,7 +412,7 @@ func FuzzDecode(f *testing.F) {
 				t.Fatalf("%q was taken: %v", body, err)
 			}
 			for name := range given {
-				if !slices.Contains(fields(into), name) {
+				if !slices.Contains(jsonFieldNames(into), name) {
 					t.Fatalf("%q was taken, with %q", body, name)
 				}
 			}

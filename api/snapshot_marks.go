@@ -17,19 +17,19 @@ const remoteMarksTTL = 500 * time.Millisecond
 type remoteMarks struct {
 	cfg *Config
 
-	mu       sync.Mutex
-	first    chain.Slot // first slot of the window
-	marks    string
-	at       time.Time // last fetch, in real time
-	fetching bool
+	mu        sync.Mutex
+	first     chain.Slot // first slot of the window
+	marks     string
+	fetchedAt time.Time // last fetch, in real time
+	fetching  bool
 }
 
 // get returns a window's cached marks. It refreshes them in the background, so it never waits for the holder.
 func (m *remoteMarks) get(api string, first chain.Slot) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.fetching && api != "" && time.Since(m.at) >= remoteMarksTTL {
-		m.fetching, m.at = true, time.Now()
+	if !m.fetching && api != "" && time.Since(m.fetchedAt) >= remoteMarksTTL {
+		m.fetching, m.fetchedAt = true, time.Now()
 		go m.fetch(api)
 	}
 	if m.first != first {

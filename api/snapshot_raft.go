@@ -17,16 +17,16 @@ var raftPeersTimeout = 50 * time.Millisecond
 type raftPeerCache struct {
 	read func() wire.RaftStatus
 
-	mu        sync.Mutex
-	peers     []wire.RaftPeer
-	at        time.Time     // by the real clock, because Config.Now may be frozen
-	refreshed chan struct{} // closed when the refresh in progress finishes; nil if there is none
+	mu          sync.Mutex
+	peers       []wire.RaftPeer
+	refreshedAt time.Time     // by the real clock, because Config.Now may be frozen
+	refreshed   chan struct{} // closed when the refresh in progress finishes; nil if there is none
 }
 
 // get returns the servers, or nil if they are unknown. Callers must not modify them.
 func (c *raftPeerCache) get() []wire.RaftPeer {
 	c.mu.Lock()
-	if time.Since(c.at) >= raftPeersTTL {
+	if time.Since(c.refreshedAt) >= raftPeersTTL {
 		if c.refreshed == nil {
 			c.refreshed = make(chan struct{})
 			go c.refresh()
@@ -48,5 +48,5 @@ func (c *raftPeerCache) refresh() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	close(c.refreshed)
-	c.peers, c.at, c.refreshed = peers, time.Now(), nil
+	c.peers, c.refreshedAt, c.refreshed = peers, time.Now(), nil
 }
