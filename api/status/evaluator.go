@@ -37,7 +37,7 @@ type Evaluator struct {
 	tracker *Tracker
 	latest  atomic.Pointer[[]wire.Alert]
 
-	lastHeard     lastHeard
+	lastKnown     lastKnownAlerts
 	flag, nodeAPI string            // see NameCluster
 	proofs        map[string]string // see SetProofs
 
@@ -114,10 +114,10 @@ func (e *Evaluator) evaluate(s *Snapshot) []wire.Alert {
 		for _, r := range e.rules {
 			r.Check(s, alerts)
 		}
-		e.lastHeard.reraise(s, alerts)
+		e.lastKnown.reraise(s, alerts)
 		s.makeHintsSafe(alerts)
 	})
-	e.lastHeard.record(s, list)
+	e.lastKnown.record(s, list)
 	for i := range list {
 		e.nameCluster(&list[i], s.Self)
 	}

@@ -8,15 +8,15 @@ import (
 	"roundtable/internal/feature/alert"
 )
 
-// lastHeard remembers each member's alerts as of its last report, because a member's problems do not go away when it
-// stops reporting.
-type lastHeard struct {
+// lastKnownAlerts remembers each member's alerts as of its last report, because a member's problems do not go away when
+// it stops reporting.
+type lastKnownAlerts struct {
 	mu     sync.Mutex
 	alerts []wire.Alert
 }
 
 // record updates the alerts of the members that are alive.
-func (l *lastHeard) record(s *Snapshot, current []wire.Alert) {
+func (l *lastKnownAlerts) record(s *Snapshot, current []wire.Alert) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.alerts = slices.DeleteFunc(l.alerts, func(a wire.Alert) bool { return !s.isSilent(a.Member) })
@@ -29,7 +29,7 @@ func (l *lastHeard) record(s *Snapshot, current []wire.Alert) {
 
 // reraise raises the remembered alerts of members that have stopped reporting. These alerts are never critical, since
 // production does not depend on those members.
-func (l *lastHeard) reraise(s *Snapshot, alerts *Alerts) {
+func (l *lastKnownAlerts) reraise(s *Snapshot, alerts *Alerts) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, a := range l.alerts {

@@ -88,7 +88,7 @@ func (s *Snapshot) leaseReason() string {
 	elsewhere := control.Elsewhere(s.State, s.Peers, s.slot())
 	switch {
 	case s.holderSilent():
-		return s.silenceText() + "; " + s.silenceOutlook()
+		return s.silenceText() + "; " + s.failoverText()
 	case elsewhere != "" && !s.Held() && s.State.Yielded == nil && !s.stateIsStale():
 		return elsewhere // an outside producer comes first: it outlasts a new leader's initial delay
 	case s.Leading && s.LeaseCause == control.LeaseNoCandidate:
@@ -154,8 +154,8 @@ func (s *Snapshot) silenceText() string {
 	return fmt.Sprintf("holder %s not heard for %s", holder, secondsText(s.Now.Sub(seen).Round(time.Second).Seconds()))
 }
 
-// silenceOutlook describes what will happen if the holder stays silent.
-func (s *Snapshot) silenceOutlook() string {
+// failoverText describes what will happen if the holder stays silent.
+func (s *Snapshot) failoverText() string {
 	end := "its range ends with this slot"
 	switch last := s.State.Lease.Last; {
 	case last > s.slot():

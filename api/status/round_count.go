@@ -17,15 +17,15 @@ const (
 	countGraceSlots = chain.WindowSlots // slots allowed for counting a window after it ends
 )
 
-// ownWindows returns the windows that only the local member has counted, oldest first.
-func (s *Snapshot) ownWindows() []fsm.Window {
+// localWindows returns the windows that only the local member has counted, oldest first.
+func (s *Snapshot) localWindows() []fsm.Window {
 	stored := func(w fsm.Window) bool { return !s.State.Round.Lacks(w.First) }
 	return slices.DeleteFunc(slices.Clone(s.OwnCount.Windows), stored)
 }
 
 // windows returns the stored and the locally counted windows, oldest first.
 func (s *Snapshot) windows() []fsm.Window {
-	list := s.ownWindows()
+	list := s.localWindows()
 	if len(list) == 0 {
 		return s.State.Round.Windows
 	}
@@ -63,7 +63,7 @@ func (s *Snapshot) hours() []fsm.Hour {
 			byStart[h.At] = h
 		}
 	}
-	add(s.ownWindows())
+	add(s.localWindows())
 	return slices.SortedFunc(maps.Values(byStart), func(a, b fsm.Hour) int { return cmp.Compare(a.At, b.At) })
 }
 

@@ -33,7 +33,7 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, headTimes *lastHeadTimes) {
 		{true, s.checkMembers},
 		{true, s.checkNonvoters},
 		{producing, s.checkSize},
-		{true, s.checkReplacements},
+		{true, s.checkMembersMatch},
 		{true, s.checkSharedSettings},
 		{true, s.checkWatchdogs},
 		{true, s.checkDataSetAside},

@@ -9,9 +9,9 @@ import (
 // isolationVersion is the first raft entry version at which members send health.Report.Isolation.
 const isolationVersion = 7
 
-// lostChain reports whether all running nodes lack recent blocks from over a third of the producers, and returns the
-// most recent Isolation. A member without a quorum cannot determine this.
-func (s *Snapshot) lostChain() (latest health.Isolation, lost bool) {
+// chainIsolation reports whether all running nodes lack recent blocks from over a third of the producers, and returns
+// the most recent Isolation. A member without a quorum cannot determine this.
+func (s *Snapshot) chainIsolation() (latest health.Isolation, lost bool) {
 	if s.quorumLost() {
 		return latest, false
 	}
@@ -41,7 +41,7 @@ func (s *Snapshot) outsideAPIResults() (merged health.Outside) {
 }
 
 func (s *Snapshot) checkChain(alerts *Alerts) {
-	isolation, lost := s.lostChain()
+	isolation, lost := s.chainIsolation()
 	if !lost {
 		return
 	}
@@ -79,7 +79,7 @@ func (s *Snapshot) isolationCause(isolation health.Isolation) string {
 // unconfirmedFrom returns the first slot whose block may exist only on our nodes; 0 while they follow the chain. The
 // window before the first one without blocks counts too, since no producer has built on it.
 func (s *Snapshot) unconfirmedFrom() chain.Slot {
-	isolation, lost := s.lostChain()
+	isolation, lost := s.chainIsolation()
 	if !lost {
 		return 0
 	}

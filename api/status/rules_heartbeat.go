@@ -39,7 +39,7 @@ func (s *Snapshot) Vitals() (ok bool, problem string) {
 	case len(s.State.Round.Schedule) == 0:
 		return false, "the producer schedule is not known"
 	}
-	if _, lost := s.lostChain(); lost {
+	if _, lost := s.chainIsolation(); lost {
 		return false, "the cluster has lost the chain"
 	}
 	if _, overdue := s.UncountedSince(); overdue {

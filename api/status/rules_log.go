@@ -36,7 +36,7 @@ func (s *Snapshot) anotherMemberProducing() bool {
 }
 
 func (s *Snapshot) checkLogs(alerts *Alerts) {
-	s.checkHistories(alerts)
+	s.checkHistoryConflict(alerts)
 	for _, id := range s.State.MemberIDs() {
 		if problem := s.logProblem(id); problem != "" && s.Peers[id].Report.DisagreesWith == "" {
 			alerts.Add(wire.AlertLogStuck, "the raft log of member %s does not advance", id).Detail(": %s", problem).Member(id)
@@ -65,9 +65,9 @@ func (s *Snapshot) historyConflict() (id, other string) {
 	return "", ""
 }
 
-// checkHistories reports an unresolved conflict between two raft histories. A member that is down may break the tie
-// when it returns.
-func (s *Snapshot) checkHistories(alerts *Alerts) {
+// checkHistoryConflict reports an unresolved conflict between two raft histories. A member that is down may break the
+// tie when it returns.
+func (s *Snapshot) checkHistoryConflict(alerts *Alerts) {
 	id, other := s.historyConflict()
 	if id == "" {
 		return

@@ -74,12 +74,12 @@ func (s *Snapshot) checkMembers(alerts *Alerts) {
 		s.addNoStandby(alerts, plannedStandbyOutage && !brokenStandby)
 	}
 	if !s.NoProducer() {
-		s.checkMargin(alerts, members, down, !unplannedDown)
+		s.checkQuorumMargin(alerts, members, down, !unplannedDown)
 	}
 }
 
-// checkMargin reports a cluster with no voter to spare. A voter counts only while its log advances.
-func (s *Snapshot) checkMargin(alerts *Alerts, members []wire.Member, down []string, planned bool) {
+// checkQuorumMargin reports a cluster with no voter to spare. A voter counts only while its log advances.
+func (s *Snapshot) checkQuorumMargin(alerts *Alerts, members []wire.Member, down []string, planned bool) {
 	voters, working, state := 0, 0, "are alive"
 	for _, m := range members {
 		if m.Suffrage == "nonvoter" || m.Suffrage == "none" {

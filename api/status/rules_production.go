@@ -139,7 +139,7 @@ func (s *Snapshot) checkHolder(alerts *Alerts) {
 	holder := s.State.Lease.Holder
 	p := s.Peers[holder]
 	if s.holderSilent() {
-		d := alerts.Add(wire.AlertHolderSilent, "%s", s.silenceText()).Detail("; %s", s.silenceOutlook()).Member(holder)
+		d := alerts.Add(wire.AlertHolderSilent, "%s", s.silenceText()).Detail("; %s", s.failoverText()).Member(holder)
 		if !p.Seen.IsZero() {
 			d.Since(p.Seen.UnixMilli())
 		}
