@@ -56,7 +56,7 @@ func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, 
 	old, err := m.oldNodesWithoutOrphans(ctx)
 	switch {
 	case err != nil:
-	case r.Step == Detached && r.isRetired():
+	case r.Step == Detached && r.homeRenamed():
 		return "", &Problem{r.Home + " is already detached", ""}
 	case r.Step == Detached, r.Step == Kept && keep:
 		m.oldWorking = true

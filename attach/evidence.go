@@ -17,7 +17,7 @@ import (
 const (
 	requestTimeout = 3 * time.Second  // for each request to the old node
 	maxHeadDelay   = 10 * time.Second // a node is in sync if its head lags by less than one round plus this
-	logTail        = 16 << 20         // how many bytes at the end of its log are searched
+	logTailBytes   = 16 << 20         // how many bytes at the end of its log are searched
 )
 
 func (e Endpoint) dial() (*node.Client, error) {
@@ -139,7 +139,7 @@ func (p *Plan) log(ctx context.Context, s *System) []byte {
 }
 
 func readLog(ctx context.Context, s *System, n *running.Node) []byte {
-	if tail := s.Proc.LogTail(n.PID, logTail); tail != nil || n.Unit == "" {
+	if tail := s.Proc.LogTail(n.PID, logTailBytes); tail != nil || n.Unit == "" {
 		return tail
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

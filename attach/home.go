@@ -18,8 +18,8 @@ import (
 // detachedMarker appears in the name of a detached home.
 const detachedMarker = ".detached-"
 
-// isRetired reports whether detach has renamed the home.
-func (r *Record) isRetired() bool { return strings.Contains(filepath.Base(r.Home), detachedMarker) }
+// homeRenamed reports whether detach has renamed the home.
+func (r *Record) homeRenamed() bool { return strings.Contains(filepath.Base(r.Home), detachedMarker) }
 
 // makeHome creates the home's folder for the manager's user, and records what it already contains.
 func (r *Record) makeHome() error {
@@ -60,12 +60,12 @@ func (m *move) cleanUp(ctx context.Context, last Step) (home string, err error) 
 	if err := r.write(last); err != nil {
 		return "", err
 	}
-	if !r.isRetired() { // after the rename, the unit and data may belong to a new manager
+	if !r.homeRenamed() { // after the rename, the unit and data may belong to a new manager
 		if err := errors.Join(m.System.uninstall(ctx, r), r.dropDataLock()); err != nil {
 			return "", err
 		}
 		standard := r.Home == instance.DefaultHome && r.Manager.Start == ""
-		if err := r.retire(); err != nil {
+		if err := r.renameHome(); err != nil {
 			return "", err
 		}
 		if standard {
@@ -80,9 +80,9 @@ func (m *move) cleanUp(ctx context.Context, last Step) (home string, err error) 
 	return r.Home, err
 }
 
-// retire renames the home. If the home is a mount point or a symlink, or contains unrelated files, it stays in place
-// and the manager's files move into a subfolder.
-func (r *Record) retire() error {
+// renameHome renames the home. If the home is a mount point or a symlink, or contains unrelated files, it stays in
+// place and the manager's files move into a subfolder.
+func (r *Record) renameHome() error {
 	entries, err := os.ReadDir(r.Home)
 	if err != nil {
 		return err

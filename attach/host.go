@@ -20,7 +20,7 @@ type System struct {
 	Proc running.Proc
 	Etc  string // /etc
 
-	model host // replaces the machine in tests
+	fakeHost host // replaces the machine in tests
 }
 
 // ThisSystem returns a System for the local machine that uses run to run programs.
@@ -52,8 +52,8 @@ type nodeAPI interface {
 }
 
 func (s *System) machine() host {
-	if s.model != nil {
-		return s.model
+	if s.fakeHost != nil {
+		return s.fakeHost
 	}
 	return localHost{s.Proc}
 }

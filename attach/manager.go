@@ -83,7 +83,7 @@ func (m *move) liveState(ctx context.Context) (State, error) {
 // canStartManager reports whether the home still belongs to a member.
 func (m *move) canStartManager() bool {
 	r := m.r
-	return r.hasHome() && !r.Others && r.Step != Kept && !r.isRetired() && (r.installed() || m.service != nil)
+	return r.hasHome() && !r.Others && r.Step != Kept && !r.homeRenamed() && (r.installed() || m.service != nil)
 }
 
 // installed reports whether the files that attach adds for the manager's unit are in place.
@@ -120,11 +120,11 @@ func (m *move) stopManager(ctx context.Context) error {
 	switch remaining, err := m.describeRunning(); {
 	case err != nil:
 		return err
-	case m.r.isRetired() && remaining != "":
+	case m.r.homeRenamed() && remaining != "":
 		return &Problem{"another manager uses " + m.r.Data + " now", "detach that manager instead"}
 	case foreign && remaining != "":
 		return &Problem{m.r.unit() + " does not run the manager in " + m.r.Home, "stop that manager yourself, then try again"}
-	case m.r.isRetired(), foreign: // the unit may run a new member by now
+	case m.r.homeRenamed(), foreign: // the unit may run a new member by now
 		return nil
 	case remaining == "" && m.starts == 0 && script: // the script might act on the stale pid of an earlier manager
 		return nil

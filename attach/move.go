@@ -33,7 +33,7 @@ type move struct {
 	oldWorking        bool // the old node was confirmed working and has not been stopped since
 	switchBegun       bool // the switch has begun, so aborting may leave neither side signing
 	mustYieldNow      bool // the cluster must give up its lease without waiting for a gap between windows
-	noStrays          bool // the start command has never run, so skip Record.isStray
+	skipStrayCheck    bool // the start command has never run, so skip Record.isStray
 	startChecked      bool // the old node's start command has passed checkOneTimeOptions
 	earlyTakeover     bool // the cluster may take over while the old node writes its state
 	externalFinalizer bool // no member has our on-chain finalizer key (State.VotesOutside)

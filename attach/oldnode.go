@@ -44,7 +44,7 @@ func (m *move) oldNodes() (all []oldNode, err error) {
 			all = append(all, oldNode{Node: running.Node{PID: r.Process.PID, DataDir: r.Data}})
 		}
 	}
-	if r.Launched.IsZero() || m.noStrays {
+	if r.Launched.IsZero() || m.skipStrayCheck {
 		return all, nil
 	}
 	others, _, err := m.host.Find()

@@ -371,8 +371,8 @@ func (p *Plan) recheck(ctx context.Context) error {
 	}
 	current := p.evidence
 	current.schedules = &schedules
-	with, without := p.evidence.scheduled()
-	if nowWith, nowWithout := current.scheduled(); (nowWith > 0) != (with > 0) || (nowWithout > 0) != (without > 0) {
+	with, without := p.evidence.countEntries()
+	if nowWith, nowWithout := current.countEntries(); (nowWith > 0) != (with > 0) || (nowWithout > 0) != (without > 0) {
 		return stale("the schedule's entry for " + strings.Join(current.accounts, ", ") + " has changed")
 	}
 	return nil

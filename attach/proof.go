@@ -23,11 +23,11 @@ const (
 
 // observation is the result of one poll of the side (the old node or the cluster) that should produce.
 type observation struct {
-	now      time.Time
-	round    Round
-	signed   chain.Slot // slot of the newest block it signed
-	missing  string     // why it is not ready; empty if no obstacle is known
-	verified bool       // all prerequisites were checked, so it can be accepted before it has signed
+	now            time.Time
+	round          Round
+	signed         chain.Slot // slot of the newest block it signed
+	notReadyReason string     // why it is not ready; empty if no obstacle is known
+	verified       bool       // all prerequisites were checked, so it can be accepted before it has signed
 }
 
 // productionCheck decides when that side is confirmed to be producing.
@@ -35,7 +35,7 @@ type productionCheck struct {
 	side         string     // for messages
 	after        chain.Slot // blocks up to this slot may have been signed by the other side
 	missedWindow bool       // the previous poll already found a missed window
-	ready        time.Time  // when it became ready
+	readyAt      time.Time  // when it became ready
 }
 
 // evaluate returns one of three things: a success message, the reason to keep waiting, or a Problem if the side
@@ -44,15 +44,15 @@ func (p *productionCheck) evaluate(s observation) (result, missing string, err e
 	if s.signed > p.after {
 		return fmt.Sprintf("%s produces: it signed the block at %s", p.side, slotTime(s.signed)), "", nil
 	}
-	if s.missing != "" {
-		p.ready = time.Time{}
-		return "", s.missing, nil
+	if s.notReadyReason != "" {
+		p.readyAt = time.Time{}
+		return "", s.notReadyReason, nil
 	}
-	if p.ready.IsZero() {
-		p.ready = s.now
+	if p.readyAt.IsZero() {
+		p.readyAt = s.now
 	}
-	now, waited := chain.SlotAt(s.now.UnixMilli()), s.now.Sub(p.ready)
-	unsigned := s.round.count(max(chain.SlotAt(p.ready.UnixMilli()), p.after)+2, now-maxBlockDelaySlots)
+	now, waited := chain.SlotAt(s.now.UnixMilli()), s.now.Sub(p.readyAt)
+	unsigned := s.round.count(max(chain.SlotAt(p.readyAt.UnixMilli()), p.after)+2, now-maxBlockDelaySlots)
 	// Require two polls in a row: on a busy host, one observation may be older than its timestamp.
 	wasLate := p.missedWindow
 	if p.missedWindow = unsigned >= chain.WindowSlots && waited >= firstBlockGrace; p.missedWindow && wasLate {

@@ -70,7 +70,7 @@ func (e evidence) evaluate() verdict {
 	case e.schedules == nil:
 		return verdict{why: e.unknownReason}
 	}
-	with, without := e.scheduled()
+	with, without := e.countEntries()
 	switch {
 	case with+without == 0:
 		return e.outsideSchedule()
@@ -105,12 +105,12 @@ func (e evidence) outsideSchedule() verdict {
 
 // mayHavePausedItself reports whether a paused node may be the producer, waiting for finality votes to resume.
 func (e evidence) mayHavePausedItself() bool {
-	with, _ := e.scheduled()
+	with, _ := e.countEntries()
 	return e.savanna && with > 0 && (e.signed == no || e.signedHere == yes)
 }
 
-// scheduled counts the schedule entries for the node's accounts, separating those with and without one of its keys.
-func (e evidence) scheduled() (with, without int) {
+// countEntries counts the schedule entries for the node's accounts, separating those with and without one of its keys.
+func (e evidence) countEntries() (with, without int) {
 	for _, entry := range entries(e.schedules, e.accounts) {
 		if hasKey(entry.Producer, e.keys) {
 			with++

@@ -57,10 +57,10 @@ func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 	})
 	err = e.probe(ctx, e.api)
 	if !guarded || hasNewProcess || !errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, fs.ErrNotExist) {
-		e.closed = time.Time{}
+		e.apiClosedAt = time.Time{}
 		return nil
 	}
-	if e.closed = cmp.Or(e.closed, e.Now()); e.since(e.closed) < minClosedTime {
+	if e.apiClosedAt = cmp.Or(e.apiClosedAt, e.Now()); e.since(e.apiClosedAt) < minClosedTime {
 		return nil
 	}
 	state, err := e.state(ctx)
@@ -92,7 +92,7 @@ func (m *move) pollWhile(ctx context.Context, limit time.Duration, awaited strin
 func (m *move) awaitExit(ctx context.Context, awaited string, check func(context.Context) (string, error)) error {
 	return m.pollWhile(ctx, exitTimeout, awaited, check, func() bool {
 		nodes, _ := m.host.Using(m.r.Data)
-		return m.System.model == nil && slices.ContainsFunc(nodes, func(n running.Node) bool { return isBusy(ctx, n.PID) })
+		return m.System.fakeHost == nil && slices.ContainsFunc(nodes, func(n running.Node) bool { return isBusy(ctx, n.PID) })
 	})
 }
 

@@ -55,7 +55,7 @@ func (c *oldNodeStart) step(ctx context.Context) (missing string, err error) {
 	}
 	n := &old[max(0, slices.IndexFunc(old, func(n oldNode) bool { return len(n.Settings) > 0 }))].Node
 	if c.seen = c.Now(); n.PID != c.pid {
-		c.pid, c.pidSince, c.resumed, c.production.ready = n.PID, c.Now(), false, time.Time{}
+		c.pid, c.pidSince, c.resumed, c.production.readyAt = n.PID, c.Now(), false, time.Time{}
 		c.api = c.findAPI(ctx, n)
 	}
 	if !c.oldSigns {
@@ -82,7 +82,7 @@ func (c *oldNodeStart) startOrGiveUp(ctx context.Context) (missing string, err e
 			return "", err
 		}
 		c.Say("starting the old node")
-		c.noStrays = false
+		c.skipStrayCheck = false
 		c.launched, c.seen = c.Now(), time.Time{}
 		c.start = c.launch(ctx, func(ctx context.Context) error { return c.System.start(ctx, c.r, false) })
 	}
@@ -141,7 +141,7 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 	const freshSlots = 2 * chain.WindowSlots
 	info, schedules, err := c.readChain(ctx)
 	if err != nil {
-		c.production.ready = time.Time{}
+		c.production.readyAt = time.Time{}
 		return observation{}, err
 	}
 	accounts, keys := c.identity(n)
@@ -167,7 +167,7 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 	case err != nil && !noAPI(err):
 		return s, err
 	case paused && !c.resumed && (c.r.Resumed || startsPaused(n.Settings)):
-		s.signed, s.missing = 0, "it has just been resumed"
+		s.signed, s.notReadyReason = 0, "it has just been resumed"
 		return s, c.resume(ctx)
 	}
 	if info.HeadNum != c.head {
@@ -175,7 +175,7 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 	}
 	fresh := info.Head().Slot+freshSlots >= c.slot()
 	if !fresh && c.since(c.headAt) < minReadyTime { // a stalled head is reported later, as a missed window
-		s.missing = fmt.Sprintf("it is catching up: its head block is from %s", slotTime(info.Head().Slot))
+		s.notReadyReason = fmt.Sprintf("it is catching up: its head block is from %s", slotTime(info.Head().Slot))
 	}
 	s.verified = fresh && match.complete && err == nil && !paused
 	return s, nil

@@ -45,7 +45,7 @@ func (w *world) command(name string, m fault, r *Record, run func(context.Contex
 	ctx, hangUp := context.WithCancel(context.Background())
 	defer hangUp()
 	s := &session{world: w, fault: m, hangUp: hangUp, record: r, step: r.Step}
-	steps := &Steps{System: &System{Run: s.run, Etc: w.dir, model: modelHost{s}}, Cluster: s, Say: s.say, Now: s.now}
+	steps := &Steps{System: &System{Run: s.run, Etc: w.dir, fakeHost: modelHost{s}}, Cluster: s, Say: s.say, Now: s.now}
 	var o outcome
 	var before []string
 	began := chain.SlotAt(time.Now().UnixMilli())

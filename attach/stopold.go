@@ -71,16 +71,16 @@ func (m *move) stopOld(ctx context.Context) error {
 // oldNodeStop monitors the old node while it is being stopped.
 type oldNodeStop struct {
 	*move
-	stop     *job
-	began    time.Time
-	initial  []running.Process // the node's processes when the stop began
-	orphaned time.Time         // when only their orphaned children were left
-	signaled bool              // the orphans were sent SIGTERM
-	head     uint32
+	stop       *job
+	began      time.Time
+	initial    []running.Process // the node's processes when the stop began
+	orphanedAt time.Time         // when only their orphaned children were left
+	signaled   bool              // the orphans were sent SIGTERM
+	head       uint32
 
-	api      Endpoint  // closes when the node's main loop exits; zero if not watched
-	closed   time.Time // when api began to refuse connections
-	tookOver bool
+	api         Endpoint  // closes when the node's main loop exits; zero if not watched
+	apiClosedAt time.Time // when api began to refuse connections
+	tookOver    bool
 }
 
 func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
@@ -122,7 +122,7 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 
 // terminateOrphans sends SIGTERM to child processes that outlived the old node, because stop scripts miss them.
 func (e *oldNodeStop) terminateOrphans(orphans []oldNode) {
-	if e.orphaned = cmp.Or(e.orphaned, e.Now()); e.signaled || e.since(e.orphaned) < orphanGracePeriod {
+	if e.orphanedAt = cmp.Or(e.orphanedAt, e.Now()); e.signaled || e.since(e.orphanedAt) < orphanGracePeriod {
 		return
 	}
 	e.signaled = true

@@ -104,7 +104,7 @@ func (t *takeover) step(ctx context.Context) (missing string, err error) {
 		t.reason, t.reasonAt = missing, t.Now()
 	}
 	if missing != "" && t.since(t.reasonAt) > stuckTimeout &&
-		(t.production == nil || t.production.ready.IsZero() || t.result != "") {
+		(t.production == nil || t.production.readyAt.IsZero() || t.result != "") {
 		return "", &Problem{missing, ""}
 	}
 	return missing, nil
@@ -178,13 +178,13 @@ func (m *move) observeCluster(state State) observation {
 	case l == nil: // signed blocks are not reported, so a fit member is enough
 		s.round = Round{}
 		if state.Fit == "" {
-			s.missing = "no member is fit to produce"
+			s.notReadyReason = "no member is fit to produce"
 		}
 		return s
 	case state.holder() == "":
-		s.missing = "no member holds the lease"
+		s.notReadyReason = "no member holds the lease"
 	case len(m.round.Schedule) == 0:
-		s.missing = "the schedule is not known yet"
+		s.notReadyReason = "the schedule is not known yet"
 	default:
 		s.verified = l.Fit
 	}

@@ -28,7 +28,7 @@ func (m *move) switchToOld(ctx context.Context) error {
 	if err := m.stopManager(ctx); err != nil {
 		return err
 	}
-	r.Launched, m.noStrays = cmp.Or(r.Launched, m.Now()), r.Launched.IsZero()
+	r.Launched, m.skipStrayCheck = cmp.Or(r.Launched, m.Now()), r.Launched.IsZero()
 	if err := m.recordStep(Returning); err != nil {
 		return err
 	}

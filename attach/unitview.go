@@ -37,7 +37,7 @@ func (u Unit) User() string { return cmp.Or(u["User"], "root") }
 func (u Unit) Denies(path string, write bool) error {
 	edit := "systemctl edit " + strings.TrimSuffix(cmp.Or(u["Id"], "roundtable"), ".service") + ", and add to [Service]: "
 	target := nodedirs.Resolve(path)
-	mounted := u.lists(target, "BindPaths") || !write && u.lists(target, "BindReadOnlyPaths")
+	mounted := u.listsPath(target, "BindPaths") || !write && u.listsPath(target, "BindReadOnlyPaths")
 	inAny := func(dirs []string) bool {
 		return slices.ContainsFunc(dirs, func(dir string) bool {
 			return nodedirs.Within(path, dir) || nodedirs.Within(target, dir)
@@ -50,12 +50,12 @@ func (u Unit) Denies(path string, write bool) error {
 	case inAny(userHomes) && (protectHome == "yes" || protectHome == "tmpfs" && !mounted):
 		return &Problem{"ProtectHome hides " + path + " from the service", "move it, or run " + edit + "ProtectHome=read-only"}
 	case mounted:
-	case u.lists(target, "InaccessiblePaths"),
-		nodedirs.Within(target, instance.HomesDir) && !u.lists(target, "StateDirectory"):
+	case u.listsPath(target, "InaccessiblePaths"),
+		nodedirs.Within(target, instance.HomesDir) && !u.listsPath(target, "StateDirectory"):
 		return &Problem{"the unit hides " + path + " from the service", "move it into this instance's home"}
 	case inAny(sharedTemp) && u["PrivateTmp"] == "yes":
 		return &Problem{"PrivateTmp hides " + path + " from the service", "move it out of the temporary folder"}
-	case write && readOnly && !u.lists(target, "ReadWritePaths") && !u.lists(target, "StateDirectory"):
+	case write && readOnly && !u.listsPath(target, "ReadWritePaths") && !u.listsPath(target, "StateDirectory"):
 		return &Problem{"the service may not write to " + path, "run " + edit + "ReadWritePaths=" + quoted("-"+target)}
 	}
 	return nil
@@ -71,8 +71,8 @@ func (u Unit) RequiredPaths() (paths []string) {
 	return paths
 }
 
-// lists reports whether a path is inside one of the folders listed in a property.
-func (u Unit) lists(path, property string) bool {
+// listsPath reports whether a path is inside one of the folders listed in a property.
+func (u Unit) listsPath(path, property string) bool {
 	for _, entry := range listEntries(u[property]) {
 		parts := strings.Split(strings.TrimLeft(entry, "-+"), ":") // a bind mount is source:destination:options
 		dir := parts[min(1, len(parts)-1)]
