@@ -117,7 +117,7 @@ func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*wri
 func (w *writer) run(ctx context.Context, report func(Progress)) (*manifest, error) {
 	var total int64
 	for _, f := range w.sources {
-		total += min(f.Size, f.blocks)
+		total += min(f.Size, f.diskBytes)
 	}
 	w.progress = newProgress(report, "storing", total)
 	w.m = &manifest{
@@ -216,7 +216,7 @@ func (w *writer) finish(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.object, m.bytes = sumOf(object), int64(len(object))
+	m.objectSum, m.bytes = sumOf(object), int64(len(object))
 	if m.Ahead {
 		if err := w.r.store.Delete(ctx, aheadPrefix+w.id); err != nil {
 			return fmt.Errorf("delete an older manifest: %w", err)

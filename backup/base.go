@@ -13,7 +13,7 @@ import (
 	"roundtable/internal/feature/basechoice"
 )
 
-// base is an earlier backup that a new one may refer to. Only base.has is safe for concurrent use.
+// base is an earlier backup that a new one may refer to. Only base.canReuse is safe for concurrent use.
 type base struct {
 	entryReader
 	local    bool // it was made on this machine, so its inode numbers are comparable
@@ -48,8 +48,8 @@ func (r *Repository) newBase(m *manifest, src Source, present map[string]int64) 
 	return b
 }
 
-// has reports whether a segment of the base is in a usable pack. All-zero segments are in no pack.
-func (b *base) has(e entry) bool {
+// canReuse reports whether a segment of the base is in a usable pack. All-zero segments are in no pack.
+func (b *base) canReuse(e entry) bool {
 	return !e.hole() && int(e.pack) < len(b.unusable) && !b.unusable[e.pack]
 }
 
@@ -64,7 +64,7 @@ func (b *base) dropSparsePacks(ctx context.Context) error {
 			return err
 		}
 		for _, e := range entries {
-			if b.has(e) {
+			if b.canReuse(e) {
 				needed[e.pack] += int64(e.len)
 			}
 		}

@@ -45,8 +45,8 @@ type checker struct {
 	target  target // the file that a restore is writing
 }
 
-// damaged records damage. It returns an error if the check must stop.
-func (c *check) damaged(object string, err error, files ...uint32) error {
+// recordDamage records damage. It returns an error if the check must stop.
+func (c *check) recordDamage(object string, err error, files ...uint32) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.damage == nil {
@@ -104,7 +104,7 @@ func (c *check) count(ctx context.Context) ([]int64, error) {
 		return nil
 	})
 	if err == nil && data != c.m.Data && c.result() == nil {
-		_ = c.damaged(c.m.name, fmt.Errorf("the manifest declares %d bytes of data, but its tables have %d",
+		_ = c.recordDamage(c.m.name, fmt.Errorf("the manifest declares %d bytes of data, but its tables have %d",
 			c.m.Data, data))
 		err = c.result() // reading the packs would be pointless
 	}
@@ -114,7 +114,7 @@ func (c *check) count(ctx context.Context) ([]int64, error) {
 // read reads all packs, in batches with a bounded number of segments. A pack with more segments than that is read more
 // than once.
 func (c *check) read(ctx context.Context, counts []int64) error {
-	pass := int64(c.r.pass)
+	pass := int64(c.r.entriesPerPass)
 	for from := 0; from < len(counts); {
 		to, n := from, int64(0)
 		for to < len(counts) && (to == from || n+counts[to] <= pass) {
@@ -148,7 +148,7 @@ func (c *check) packBytes() (n int64) {
 
 // entries visits all segments of the backup in table order.
 func (c *check) entries(ctx context.Context, visit func(segmentRef) error) error {
-	cache := c.m.Entries <= int64(c.r.pass)
+	cache := c.m.Entries <= int64(c.r.entriesPerPass)
 	var table []entry
 	number := -1
 	for i := range c.m.Files {
@@ -169,7 +169,7 @@ func (c *check) entries(ctx context.Context, visit func(segmentRef) error) error
 			_, n := f.Shift.span(s, f.Size)
 			if err := e.check(n, c.m.Packs); err != nil {
 				name := numberedName(tablesPrefix, c.m.Tables[tableIndex].Of, c.m.Tables[tableIndex].Number)
-				if err := c.damaged(name, err, uint32(i)); err != nil {
+				if err := c.recordDamage(name, err, uint32(i)); err != nil {
 					return err
 				}
 				continue
@@ -197,7 +197,7 @@ func (c *check) table(ctx context.Context, i int, cache bool) ([]entry, error) {
 				files = append(files, uint32(f))
 			}
 		}
-		err = c.damaged(damage.Objects[0], damage.Err, files...)
+		err = c.recordDamage(damage.Objects[0], damage.Err, files...)
 	}
 	if err != nil {
 		return nil, err
@@ -289,7 +289,7 @@ func (c *check) pack(ctx context.Context, h *checker, ref packRef, segmentRefs [
 	body, err := c.r.object(ctx, c.m, packsPrefix, ref)
 	var damage *Damage
 	if errors.As(err, &damage) {
-		return c.damaged(name, damage.Err, filesOf(segmentRefs)...)
+		return c.recordDamage(name, damage.Err, filesOf(segmentRefs)...)
 	}
 	if err != nil {
 		return err
@@ -301,7 +301,7 @@ func (c *check) pack(ctx context.Context, h *checker, ref packRef, segmentRefs [
 			segment, err = h.segment(body, p.entry, n)
 		}
 		if err != nil {
-			if err := c.damaged(name, err, p.file); err != nil {
+			if err := c.recordDamage(name, err, p.file); err != nil {
 				return err
 			}
 			continue

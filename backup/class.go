@@ -34,7 +34,7 @@ func classOf(p string) class {
 	return plain
 }
 
-func (c class) segmentSize() segmentSize {
+func (c class) segmentSize() segmentShift {
 	if c == state {
 		return shiftState
 	}

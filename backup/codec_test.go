@@ -19,7 +19,7 @@ import (
 // TestLaw: segments are contiguous for any file size, and index is the inverse of at.
 func TestLaw(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		l := segmentSize(rapid.IntRange(minShift, maxShift).Draw(t, "shift"))
+		l := segmentShift(rapid.IntRange(minShift, maxShift).Draw(t, "shift"))
 		size := rapid.OneOf(rapid.Int64Range(1, 1<<22), rapid.Int64Range(1, maxSize)).Draw(t, "size")
 		n := l.count(size)
 		i := rapid.Int64Range(0, n-1).Draw(t, "segment")
@@ -36,7 +36,7 @@ func TestLaw(t *testing.T) {
 			t.Fatalf("%d whole ones end at %d", whole, end)
 		}
 	})
-	if l := segmentSize(shiftState); l.count(64<<30) > 700000 { // the number of table entries for a large state
+	if l := segmentShift(shiftState); l.count(64<<30) > 700000 { // the number of table entries for a large state
 		t.Errorf("%d", l.count(64<<30))
 	}
 }
@@ -45,7 +45,7 @@ func TestLaw(t *testing.T) {
 func TestLayout(t *testing.T) {
 	dir := t.TempDir()
 	rapid.Check(t, func(rt *rapid.T) {
-		const l, unit = segmentSize(14), 4096
+		const l, unit = segmentShift(14), 4096
 		size := rapid.Int64Range(1, 40<<14).Draw(rt, "size")
 		f, err := os.CreateTemp(dir, "")
 		if err != nil {

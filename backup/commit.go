@@ -103,9 +103,9 @@ func (m *manifest) checkListed(sizes map[string]int64) error {
 			size, ok := sizes[name]
 			switch {
 			case !ok:
-				_ = c.damaged(name, ErrNotFound)
+				_ = c.recordDamage(name, ErrNotFound)
 			case size != ref.Size:
-				_ = c.damaged(name, fmt.Errorf("an object has %d bytes instead of %d", size, ref.Size))
+				_ = c.recordDamage(name, fmt.Errorf("an object has %d bytes instead of %d", size, ref.Size))
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 var ErrVanished = errVanished
 
 // SetPass bounds how many entries a check holds in memory.
-func (r *Repository) SetPass(n int) { r.pass = n }
+func (r *Repository) SetPass(n int) { r.entriesPerPass = n }
 
 // SumOf returns an object's checksum in hex.
 func SumOf(b []byte) string { return sumOf(b).String() }
@@ -69,7 +69,7 @@ func (m *Many) Manifest(id string, created int64, own int) []byte {
 func (m *Many) Summary(id string, created int64, own int, object []byte) []byte {
 	of := m.manifest(id, created, own)
 	of.Packs = append(of.Packs, m.shared...)
-	of.object, of.bytes = sumOf(object), int64(len(object))
+	of.objectSum, of.bytes = sumOf(object), int64(len(object))
 	s, err := of.summary().encode()
 	if err != nil {
 		panic(err)

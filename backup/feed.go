@@ -20,7 +20,7 @@ type fileWork struct {
 	*sourceFile
 	file    file // as it will appear in the manifest
 	entries []entry
-	open    *os.File // nil if the file fits in one job; the reader then opens it
+	handle  *os.File // nil if the file fits in one job; the reader then opens it
 	pending atomic.Int64
 	done    chan struct{}
 }
@@ -93,7 +93,7 @@ func (w *writer) plan(ctx context.Context, k *fileWork) error {
 	if err != nil {
 		return err
 	}
-	k.open = f
+	k.handle = f
 	if err := k.checkUnchanged(w.src.Ahead); err != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ func (w *writer) plan(ctx context.Context, k *fileWork) error {
 // sendRest queues all segments from index "from" onward, except holes.
 func (w *writer) sendRest(ctx context.Context, k *fileWork, all []match, from int64) error {
 	var first, n int64 // adjacent segments are sent together
-	err := walkExtents(k.open, k.Shift, from, int64(len(k.entries)), k.Size, func(p extentKind, start, count int64) error {
+	err := walkExtents(k.handle, k.Shift, from, int64(len(k.entries)), k.Size, func(p extentKind, start, count int64) error {
 		if p == holes {
 			return nil
 		}
@@ -145,7 +145,7 @@ func (w *writer) sendRest(ctx context.Context, k *fileWork, all []match, from in
 // reusePrefix reuses a file's first segments from a base. It still reads segments that the base cannot supply, that
 // border a hole (which may have moved), or that were all zeros in the base but now contain data.
 func (w *writer) reusePrefix(ctx context.Context, k *fileWork, all []match, m match, kept int64) error {
-	return walkExtents(k.open, k.Shift, 0, kept, k.Size, func(p extentKind, at, count int64) error {
+	return walkExtents(k.handle, k.Shift, 0, kept, k.Size, func(p extentKind, at, count int64) error {
 		switch p {
 		case holes:
 			return nil
@@ -160,8 +160,8 @@ func (w *writer) reusePrefix(ctx context.Context, k *fileWork, all []match, m ma
 			if len(entries) == 0 { // the base turned out to be damaged
 				return w.send(ctx, k, all, at, end-at)
 			}
-			n := runLength(entries, m.base.has)
-			if m.base.has(entries[0]) {
+			n := runLength(entries, m.base.canReuse)
+			if m.base.canReuse(entries[0]) {
 				w.copyEntries(k, m, at, entries[:n])
 			} else if err := w.send(ctx, k, all, at, int64(n)); err != nil {
 				return err
@@ -184,7 +184,7 @@ func runLength(entries []entry, has func(entry) bool) int {
 // reuse takes a whole file from a base, if the base can supply all of it.
 func (w *writer) reuse(ctx context.Context, k *fileWork, m match) (bool, error) {
 	entries, err := m.entries(ctx, 0, int64(len(k.entries)))
-	if err != nil || len(entries) != len(k.entries) || slices.ContainsFunc(entries, func(e entry) bool { return !e.hole() && !m.base.has(e) }) {
+	if err != nil || len(entries) != len(k.entries) || slices.ContainsFunc(entries, func(e entry) bool { return !e.hole() && !m.base.canReuse(e) }) {
 		return false, err
 	}
 	w.copyEntries(k, m, 0, entries)
@@ -240,7 +240,7 @@ func (w *writer) sameSegment(ctx context.Context, k *fileWork, m match, i int64)
 	}
 	off, size := k.Shift.at(i)
 	b := make([]byte, size)
-	if err := readFull(k.open, b, off); err != nil {
+	if err := readFull(k.handle, b, off); err != nil {
 		return false, err
 	}
 	if allZero(b) {
@@ -287,11 +287,11 @@ func (w *writer) release(k *fileWork) {
 	if k.pending.Add(-1) > 0 {
 		return
 	}
-	if k.open != nil {
+	if k.handle != nil {
 		if err := k.checkUnchanged(w.src.Ahead); err != nil {
 			w.fail(err)
 		}
-		k.open.Close()
+		k.handle.Close()
 	}
 	close(k.done)
 }
@@ -300,7 +300,7 @@ func (w *writer) release(k *fileWork) {
 // to be long enough.
 func (k *fileWork) checkUnchanged(ahead bool) error {
 	ahead = ahead || k.capped
-	info, err := k.open.Stat()
+	info, err := k.handle.Stat()
 	if err != nil {
 		return err
 	}

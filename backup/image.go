@@ -36,7 +36,7 @@ func Image(ctx context.Context, src Source, folder string, report func(Progress)
 	var total int64
 	for _, f := range all {
 		if !f.Dir && !f.capped {
-			total += min(f.Size, f.blocks)
+			total += min(f.Size, f.diskBytes)
 		}
 	}
 	p := newProgress(report, "making a local copy", total)

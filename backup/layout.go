@@ -21,7 +21,7 @@ const (
 // walkExtents visits the segments in [from, to) of a file of the given size, in runs of one kind. Everything between
 // two holes counts as data, even zeros.
 func walkExtents(
-	f *os.File, l segmentSize, from, to, size int64, visit func(p extentKind, first, n int64) error,
+	f *os.File, l segmentShift, from, to, size int64, visit func(p extentKind, first, n int64) error,
 ) error {
 	for next := from; next < to; {
 		start, _ := l.at(next)

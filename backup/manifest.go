@@ -27,22 +27,22 @@ type manifest struct {
 	Packs      []packRef `json:"packs"`
 	Tables     []packRef `json:"tables"`
 
-	name   string // name of the object that it was read from
-	object sum    // that object's checksum
-	bytes  int64  // that object's size
+	name      string // name of the object that it was read from
+	objectSum sum    // that object's checksum
+	bytes     int64  // that object's size
 }
 
 // file is a file or a folder in a manifest.
 type file struct {
-	Path  string      `json:"path"` // slash-separated
-	Dir   bool        `json:"dir,omitempty"`
-	Mode  uint32      `json:"mode"`            // permissions
-	MTime int64       `json:"mtime"`           // Unix ns
-	CTime int64       `json:"ctime,omitempty"` // Unix ns; 0 if too recent to reveal a later write
-	Inode uint64      `json:"inode,omitempty"`
-	Size  int64       `json:"size,omitempty"`
-	Shift segmentSize `json:"shift,omitempty"` // determines the segment size
-	First int64       `json:"first,omitempty"` // table index of its first segment; the others follow
+	Path  string       `json:"path"` // slash-separated
+	Dir   bool         `json:"dir,omitempty"`
+	Mode  uint32       `json:"mode"`            // permissions
+	MTime int64        `json:"mtime"`           // Unix ns
+	CTime int64        `json:"ctime,omitempty"` // Unix ns; 0 if too recent to reveal a later write
+	Inode uint64       `json:"inode,omitempty"`
+	Size  int64        `json:"size,omitempty"`
+	Shift segmentShift `json:"shift,omitempty"` // determines the segment size
+	First int64        `json:"first,omitempty"` // table index of its first segment; the others follow
 }
 
 func (f *file) count() int64 { return f.Shift.count(f.Size) }
@@ -155,7 +155,7 @@ func isVoteRecord(name string) bool { return name == "finalizers" || name == "sa
 func (m *manifest) info() Info {
 	i := Info{ID: m.ID, Meta: m.Meta, Size: m.Size, Data: m.Data}
 	if !m.Ahead {
-		i.Manifest = m.object.String()
+		i.Manifest = m.objectSum.String()
 	}
 	i.Stored = m.bytes
 	for _, f := range m.Files {
@@ -246,6 +246,6 @@ func (r *Repository) parse(prefix, id string, object []byte) (*manifest, error) 
 	if known := r.manifests[id]; known != "" && !m.Ahead && known != s.String() {
 		return damaged(fmt.Errorf("%w: its checksum is %s instead of %.64s", ErrExchanged, s, known))
 	}
-	m.name, m.object, m.bytes = prefix+id, s, size
+	m.name, m.objectSum, m.bytes = prefix+id, s, size
 	return m, nil
 }

@@ -33,7 +33,7 @@ func (w *writer) read(ctx context.Context) {
 }
 
 func (w *writer) runJob(ctx context.Context, h *buffers, j job) error {
-	if j.open == nil {
+	if j.handle == nil {
 		f, err := os.Open(j.diskPath)
 		if errors.Is(err, os.ErrNotExist) {
 			return fmt.Errorf("%w: %w", ErrChanged, err)
@@ -41,7 +41,7 @@ func (w *writer) runJob(ctx context.Context, h *buffers, j job) error {
 		if err != nil {
 			return err
 		}
-		j.open = f // this is the file's only job; release closes the file
+		j.handle = f // this is the file's only job; release closes the file
 		if err := j.checkUnchanged(w.src.Ahead); err != nil {
 			return err
 		}
@@ -53,7 +53,7 @@ func (w *writer) runJob(ctx context.Context, h *buffers, j job) error {
 		h.buffer = make([]byte, max(size, readBatch))
 	}
 	all := h.buffer[:size]
-	if err := readFull(j.open, all, start); err != nil {
+	if err := readFull(j.handle, all, start); err != nil {
 		return err
 	}
 	for i := range j.n {
@@ -78,7 +78,7 @@ func (w *writer) segment(ctx context.Context, h *buffers, segment []byte, candid
 		if i >= int64(len(candidate.entries)) {
 			continue
 		}
-		if e := candidate.entries[i]; e.sum == s && candidate.base.has(e) {
+		if e := candidate.entries[i]; e.sum == s && candidate.base.canReuse(e) {
 			e.pack = w.packer.refer(candidate.base.m.Packs[e.pack])
 			return e, nil
 		}

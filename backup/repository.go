@@ -18,20 +18,20 @@ import (
 // Repository is a store that holds backups. It is safe for concurrent use. A backup normally has one writer at a time,
 // but two writers of the same backup do not harm each other.
 type Repository struct {
-	store     Store
-	streamer  streamer // nil if the store cannot stream
-	format    format
-	keys      keys
-	log       *slog.Logger
-	now       func() time.Time
-	parallel  int // segments compressed at a time
-	transfers int // packs uploaded or downloaded at a time
-	packBytes int // target pack size, in bytes
-	cache     string
-	pass      int                 // how many segment entries a verification or restore holds in memory
-	reading   *semaphore.Weighted // limits the bytes of manifests being parsed
-	fetching  *semaphore.Weighted // limits the bytes of manifests being downloaded
-	reserve   int64
+	store          Store
+	streamer       streamer // nil if the store cannot stream
+	format         format
+	keys           keys
+	log            *slog.Logger
+	now            func() time.Time
+	parallel       int // segments compressed at a time
+	transfers      int // packs uploaded or downloaded at a time
+	packBytes      int // target pack size, in bytes
+	cache          string
+	entriesPerPass int                 // how many segment entries a verification or restore holds in memory
+	reading        *semaphore.Weighted // limits the bytes of manifests being parsed
+	fetching       *semaphore.Weighted // limits the bytes of manifests being downloaded
+	reserve        int64
 
 	manifests map[string]string // Options.Manifests: expected checksums by backup ID
 }
@@ -40,7 +40,7 @@ type Repository struct {
 // network-bound, so this is independent of the CPU count.
 const defaultTransfers = 8
 
-// passEntries is the value of Repository.pass. Each entry takes about 52 bytes.
+// passEntries is the value of Repository.entriesPerPass. Each entry takes about 52 bytes.
 const passEntries = 1 << 19
 
 // Init creates a repository in an empty store. It returns ErrExists if there already is one, or ErrNotEmpty.
@@ -109,7 +109,7 @@ func Open(ctx context.Context, s Store, o Options) (*Repository, error) {
 func newRepository(s Store, o Options) *Repository {
 	r := &Repository{
 		store: presentStore{s}, keys: keys{o.Identities, o.Recipients}.withRecipients(), log: o.Log, now: o.Now,
-		parallel: o.Parallel, transfers: o.Parallel, packBytes: o.PackBytes, cache: o.Cache, pass: passEntries,
+		parallel: o.Parallel, transfers: o.Parallel, packBytes: o.PackBytes, cache: o.Cache, entriesPerPass: passEntries,
 		reading: semaphore.NewWeighted(manifestBytes), fetching: semaphore.NewWeighted(manifestBytes),
 		reserve: o.Reserve, manifests: o.Manifests,
 	}

@@ -89,7 +89,7 @@ type restorer struct {
 }
 
 func (r *Repository) restore(ctx context.Context, m *manifest, dir string, report func(Progress)) error {
-	marked := mark{Repository: r.format.id, Backup: m.ID, Manifest: m.object.String()}
+	marked := mark{Repository: r.format.id, Backup: m.ID, Manifest: m.objectSum.String()}
 	resuming, err := prepareFolder(dir, marked)
 	if err != nil {
 		return err

@@ -14,11 +14,11 @@ const (
 	maxSize    = 1 << 56 // maximum size of a file in a manifest
 )
 
-// segmentSize is the base-2 logarithm of the size of a file's first segments.
-type segmentSize uint8
+// segmentShift is the base-2 logarithm of the size of a file's first segments.
+type segmentShift uint8
 
 // at returns the offset and full length of segment i.
-func (l segmentSize) at(i int64) (offset, size int64) {
+func (l segmentShift) at(i int64) (offset, size int64) {
 	size = 1 << l
 	for i >= runSegments && size < maxSegment {
 		offset += runSegments * size
@@ -29,7 +29,7 @@ func (l segmentSize) at(i int64) (offset, size int64) {
 }
 
 // index returns the segment that contains a byte offset.
-func (l segmentSize) index(offset int64) (i int64) {
+func (l segmentShift) index(offset int64) (i int64) {
 	size := int64(1) << l
 	for size < maxSegment && offset >= runSegments*size {
 		offset -= runSegments * size
@@ -40,7 +40,7 @@ func (l segmentSize) index(offset int64) (i int64) {
 }
 
 // count returns the number of segments in a file of this size. The last may be short.
-func (l segmentSize) count(size int64) int64 {
+func (l segmentShift) count(size int64) int64 {
 	if size <= 0 {
 		return 0
 	}
@@ -48,10 +48,10 @@ func (l segmentSize) count(size int64) int64 {
 }
 
 // whole returns the number of complete segments in a file of this size.
-func (l segmentSize) whole(size int64) int64 { return l.index(max(size, 0)) }
+func (l segmentShift) whole(size int64) int64 { return l.index(max(size, 0)) }
 
 // span returns the offset and actual length of segment i in a file of this size.
-func (l segmentSize) span(i, size int64) (offset, n int64) {
+func (l segmentShift) span(i, size int64) (offset, n int64) {
 	offset, n = l.at(i)
 	return offset, min(n, size-offset)
 }

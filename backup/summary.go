@@ -16,19 +16,19 @@ import (
 // summary holds what listing and sweeping need from a manifest, since a multi-terabyte backup's manifest takes
 // megabytes. It is stored under summariesPrefix and is optional: without a matching summary, the manifest is read.
 type summary struct {
-	Version    int    `json:"version"`
-	Repository string `json:"repository"`
-	Size       int64  `json:"manifest_size"` // size of the stored manifest
-	Info       Info   `json:"info"`          // Bases is not stored, but derived from Packs and Tables
-	Packs      []run  `json:"packs"`
-	Tables     []run  `json:"tables"`
+	Version    int         `json:"version"`
+	Repository string      `json:"repository"`
+	Size       int64       `json:"manifest_size"` // size of the stored manifest
+	Info       Info        `json:"info"`          // Bases is not stored, but derived from Packs and Tables
+	Packs      []packRange `json:"packs"`
+	Tables     []packRange `json:"tables"`
 
 	computed bool // computed from the manifest, because no matching summary is stored
 }
 
-// run is a range of consecutively numbered packs or tables of one backup. Incremental backups share most of their
+// packRange is a range of consecutively numbered packs or tables of one backup. Incremental backups share most of their
 // packs, so a few runs cover tens of thousands of packs.
-type run struct {
+type packRange struct {
 	Of    string `json:"of"`
 	First uint32 `json:"first"`
 	Last  uint32 `json:"last"`
@@ -61,13 +61,13 @@ func forEach[T any](ctx context.Context, concurrency int, list []T, do func(cont
 }
 
 // runsOf sorts references and merges consecutive ones.
-func runsOf(refs []packRef) []run {
-	sorted := make([]run, len(refs))
+func runsOf(refs []packRef) []packRange {
+	sorted := make([]packRange, len(refs))
 	for i, p := range refs {
-		sorted[i] = run{p.Of, p.Number, p.Number}
+		sorted[i] = packRange{p.Of, p.Number, p.Number}
 	}
-	slices.SortFunc(sorted, func(a, b run) int { return cmp.Or(cmp.Compare(a.Of, b.Of), cmp.Compare(a.First, b.First)) })
-	runs := []run{}
+	slices.SortFunc(sorted, func(a, b packRange) int { return cmp.Or(cmp.Compare(a.Of, b.Of), cmp.Compare(a.First, b.First)) })
+	runs := []packRange{}
 	for _, next := range sorted {
 		if n := len(runs) - 1; n >= 0 && runs[n].Of == next.Of && uint64(next.First) <= uint64(runs[n].Last)+1 {
 			runs[n].Last = next.Last

@@ -305,7 +305,7 @@ func (s *sweep) markRoot(ctx context.Context, m root) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for prefix, runs := range map[string][]run{packsPrefix: refs.Packs, tablesPrefix: refs.Tables} {
+	for prefix, runs := range map[string][]packRange{packsPrefix: refs.Packs, tablesPrefix: refs.Tables} {
 		for _, p := range runs {
 			from, _ := slices.BinarySearchFunc(s.items, item{prefix: prefix, id: p.Of, number: p.First}, item.compare)
 			to, found := slices.BinarySearchFunc(s.items, item{prefix: prefix, id: p.Of, number: p.Last}, item.compare)

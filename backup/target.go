@@ -54,8 +54,8 @@ type spaceGuard struct {
 // spaceCheckBytes is the number of bytes written between two checks.
 const spaceCheckBytes = 16 << 20
 
-// take returns ENOSPC if writing n more bytes would leave too little free space.
-func (r *spaceGuard) take(n int64) error {
+// checkRoom returns ENOSPC if writing n more bytes would leave too little free space.
+func (r *spaceGuard) checkRoom(n int64) error {
 	if r.reserve <= 0 {
 		return nil
 	}
@@ -75,7 +75,7 @@ func (r *spaceGuard) take(n int64) error {
 
 // write writes a verified segment to its file.
 func (s *restorer) write(h *checker, p segmentRef, segment []byte) error {
-	if err := s.space.take(int64(len(segment))); err != nil {
+	if err := s.space.checkRoom(int64(len(segment))); err != nil {
 		return err
 	}
 	f, err := h.target.fileAt(s, p.file)

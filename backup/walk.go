@@ -16,11 +16,11 @@ import (
 
 // sourceFile is a file or folder of a Source, as the walk saw it.
 type sourceFile struct {
-	file            // Size is the full size; CTime is set even if it is very recent
-	diskPath string // the path to read it from
-	class    class
-	blocks   int64 // bytes on disk
-	capped   bool  // its size is from Source.Sizes: the file may be longer, and may grow
+	file             // Size is the full size; CTime is set even if it is very recent
+	diskPath  string // the path to read it from
+	class     class
+	diskBytes int64 // bytes on disk
+	capped    bool  // its size is from Source.Sizes: the file may be longer, and may grow
 }
 
 // walker finds the files to store.
@@ -179,7 +179,7 @@ func fromFileInfo(info fs.FileInfo) (*sourceFile, error) {
 		return nil, fmt.Errorf("cannot get the device and inode number for %s", info.Name())
 	}
 	f := &sourceFile{file: file{Dir: info.IsDir(), Mode: uint32(info.Mode().Perm()), MTime: s.Mtim.Nano(),
-		CTime: s.Ctim.Nano(), Inode: s.Ino}, blocks: s.Blocks * 512}
+		CTime: s.Ctim.Nano(), Inode: s.Ino}, diskBytes: s.Blocks * 512}
 	if !f.Dir {
 		f.Size = s.Size
 	}
