@@ -23,7 +23,7 @@ import (
 // locations.
 func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint bool, client *http.Client) (cfg aws.Config, err error) {
 	enabled := func(parameter, variable string) bool {
-		v, _ := strconv.ParseBool(cmp.Or(q.Get(parameter), env.own(variable)))
+		v, _ := strconv.ParseBool(cmp.Or(q.Get(parameter), env.fromList(variable)))
 		return v
 	}
 	// Bucket does its own retries, so rate_limiter_capacity, like hostname_immutable and awssdk, is accepted but has no
@@ -89,7 +89,7 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 	cfg.HTTPClient = client
 	cfg.Retryer = func() aws.Retryer { return aws.NopRetryer{} } // the Bucket retries
 	newSTSClient := func() (*sts.Client, error) {
-		stsURL := env.own("AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL")
+		stsURL := env.fromList("AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL")
 		if err := checkEndpoint(stsURL); err != nil {
 			return nil, problem(BadEnv, fmt.Errorf("AWS_ENDPOINT_URL_STS: %w", err), "")
 		}
@@ -135,21 +135,23 @@ func awsIdentity(env *environment, anonymous bool) (creds awsCredentials, err er
 	if anonymous {
 		return awsCredentials{static: aws.AnonymousCredentials{}}, nil
 	}
-	if id := env.own("AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY"); id != "" {
-		secret, token := env.own("AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY"), env.own("AWS_SESSION_TOKEN")
+	if id := env.fromList("AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY"); id != "" {
+		secret, token := env.fromList("AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY"), env.fromList("AWS_SESSION_TOKEN")
 		return awsCredentials{static: credentials.NewStaticCredentialsProvider(id, secret, token), keys: true}, nil
 	}
-	if file := env.own("AWS_WEB_IDENTITY_TOKEN_FILE"); file != "" {
-		creds = awsCredentials{tokenFile: file, role: env.own("AWS_ROLE_ARN"), session: env.own("AWS_ROLE_SESSION_NAME")}
+	if file := env.fromList("AWS_WEB_IDENTITY_TOKEN_FILE"); file != "" {
+		creds = awsCredentials{
+			tokenFile: file, role: env.fromList("AWS_ROLE_ARN"), session: env.fromList("AWS_ROLE_SESSION_NAME"),
+		}
 		if creds.role == "" {
 			err = problem(Credentials, errors.New("AWS_WEB_IDENTITY_TOKEN_FILE is set without AWS_ROLE_ARN"), "")
 		}
 		return creds, err
 	}
-	if file := env.own("AWS_SHARED_CREDENTIALS_FILE"); file != "" {
+	if file := env.fromList("AWS_SHARED_CREDENTIALS_FILE"); file != "" {
 		creds.credentialsFiles = []string{file}
 	}
-	if file := env.own("AWS_CONFIG_FILE"); file != "" {
+	if file := env.fromList("AWS_CONFIG_FILE"); file != "" {
 		creds.configFiles = []string{file}
 	}
 	creds.profile = env.get("AWS_PROFILE", "AWS_DEFAULT_PROFILE")

@@ -53,7 +53,7 @@ func azureContainer(u *url.URL, env *environment, o policy.ClientOptions) (*cont
 	account.emulator, _ = strconv.ParseBool(env.get("AZURE_STORAGE_IS_LOCAL_EMULATOR"))
 	secret := env.get
 	if env.has(azureSecrets...) {
-		secret = env.own
+		secret = env.fromList
 	}
 	connection := secret("AZURE_STORAGE_CONNECTION_STRING", "AZURE_STORAGEBLOB_CONNECTIONSTRING")
 	envAccount := account
@@ -105,36 +105,36 @@ func azureContainer(u *url.URL, env *environment, o policy.ClientOptions) (*cont
 
 // azurePrincipal signs in as the principal specified in Options.Env, or else uses Azure's default credential sources.
 func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCredential, error) {
-	client := env.own("AZURE_CLIENT_ID")
+	client := env.fromList("AZURE_CLIENT_ID")
 	if client == "" {
 		return azidentity.NewDefaultAzureCredential(nil)
 	}
 	private := false // true if the authority is not one of Microsoft's known clouds
-	if authority := env.own("AZURE_AUTHORITY_HOST"); authority != "" {
+	if authority := env.fromList("AZURE_AUTHORITY_HOST"); authority != "" {
 		o.Cloud = azclouds.Configuration{ActiveDirectoryAuthorityHost: authority}
 		private = !slices.ContainsFunc([]azclouds.Configuration{azclouds.AzurePublic, azclouds.AzureChina, azclouds.AzureGovernment}, func(c azclouds.Configuration) bool {
 			return strings.TrimSuffix(c.ActiveDirectoryAuthorityHost, "/") == strings.TrimSuffix(authority, "/")
 		})
 	}
-	tenant := env.own("AZURE_TENANT_ID")
-	if secret := env.own("AZURE_CLIENT_SECRET"); secret != "" {
+	tenant := env.fromList("AZURE_TENANT_ID")
+	if secret := env.fromList("AZURE_CLIENT_SECRET"); secret != "" {
 		return azidentity.NewClientSecretCredential(tenant, client, secret, &azidentity.ClientSecretCredentialOptions{ClientOptions: o, DisableInstanceDiscovery: private})
 	}
-	if path := env.own("AZURE_CLIENT_CERTIFICATE_PATH"); path != "" {
+	if path := env.fromList("AZURE_CLIENT_CERTIFICATE_PATH"); path != "" {
 		data, err := readNamedFile("AZURE_CLIENT_CERTIFICATE_PATH", path)
 		if err != nil {
 			return nil, err
 		}
-		chain, key, err := azidentity.ParseCertificates(data, []byte(env.own("AZURE_CLIENT_CERTIFICATE_PASSWORD")))
+		chain, key, err := azidentity.ParseCertificates(data, []byte(env.fromList("AZURE_CLIENT_CERTIFICATE_PASSWORD")))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
-		sendChain, _ := strconv.ParseBool(env.own("AZURE_CLIENT_SEND_CERTIFICATE_CHAIN"))
+		sendChain, _ := strconv.ParseBool(env.fromList("AZURE_CLIENT_SEND_CERTIFICATE_CHAIN"))
 		return azidentity.NewClientCertificateCredential(tenant, client, chain, key, &azidentity.ClientCertificateCredentialOptions{
 			ClientOptions: o, DisableInstanceDiscovery: private, SendCertificateChain: sendChain,
 		})
 	}
-	if path := env.own("AZURE_FEDERATED_TOKEN_FILE"); path != "" {
+	if path := env.fromList("AZURE_FEDERATED_TOKEN_FILE"); path != "" {
 		if tenant == "" {
 			return nil, errors.New("AZURE_FEDERATED_TOKEN_FILE is set without AZURE_TENANT_ID")
 		}

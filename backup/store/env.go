@@ -79,7 +79,7 @@ func newEnvironment(list []string) *environment { return &environment{list, map[
 
 // get returns a variable's value, trying each of its alternative names.
 func (e *environment) get(names ...string) string {
-	if v := e.own(names...); v != "" {
+	if v := e.fromList(names...); v != "" {
 		return v
 	}
 	for _, name := range names {
@@ -90,8 +90,8 @@ func (e *environment) get(names ...string) string {
 	return ""
 }
 
-// own is like get, but ignores the process's environment. The last assignment wins.
-func (e *environment) own(names ...string) (value string) {
+// fromList is like get, but ignores the process's environment. The last assignment wins.
+func (e *environment) fromList(names ...string) (value string) {
 	for _, name := range names {
 		e.used[name] = true
 	}
@@ -110,7 +110,7 @@ func (e *environment) own(names ...string) (value string) {
 
 // has reports whether the list has a value for one of the names, without marking any as used.
 func (e *environment) has(names ...string) bool {
-	return (&environment{e.list, map[string]bool{}}).own(names...) != ""
+	return (&environment{e.list, map[string]bool{}}).fromList(names...) != ""
 }
 
 // unused returns the names in the list that were never looked up.

@@ -33,7 +33,7 @@ func googleAuthTransport(ctx context.Context, rt *transport, env *environment) (
 
 // googleCredentials loads the credentials file named in Options.Env, or else Google's default credentials.
 func googleCredentials(ctx context.Context, env *environment) (*google.Credentials, error) {
-	path := env.own(googleKeyFile)
+	path := env.fromList(googleKeyFile)
 	if path == "" {
 		path = os.Getenv(googleKeyFile) // read it here; the library's error would quote the value
 	}

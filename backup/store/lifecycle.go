@@ -23,12 +23,12 @@ type lifecycle interface {
 	// versioned reports whether deleted objects are kept as versions. deleted names a just-deleted object, or is "".
 	// Inspecting that object gives the answer even without permission to read the bucket's settings.
 	versioned(ctx context.Context, prefix, deleted string) (bool, error)
-	expiries(ctx context.Context) ([]expiry, error)
+	expiries(ctx context.Context) ([]lifecycleRule, error)
 	suggestRule(prefix string) string
 }
 
-// expiry is an enabled lifecycle rule that purges every deleted object under a prefix.
-type expiry struct {
+// lifecycleRule is an enabled lifecycle rule that purges every deleted object under a prefix.
+type lifecycleRule struct {
 	prefix string
 	days   int
 	// danger, if set, warns that the rule may instead delete or archive current objects under the prefix.
@@ -39,7 +39,7 @@ type expiry struct {
 var backupObjects = []string{"format", "packs/", "tables/", "ahead/", "pending/", "manifests/", "summaries/"}
 
 // dangerousRules returns the warnings of the rules that may affect objects under root+name, for any of the names.
-func dangerousRules(rules []expiry, root string, names []string) (found []string) {
+func dangerousRules(rules []lifecycleRule, root string, names []string) (found []string) {
 	for _, r := range rules {
 		overlaps := func(name string) bool { return r.covers(root+name) || strings.HasPrefix(r.prefix, root+name) }
 		if r.danger != "" && slices.ContainsFunc(names, overlaps) {
@@ -49,7 +49,7 @@ func dangerousRules(rules []expiry, root string, names []string) (found []string
 	return slices.Compact(found)
 }
 
-func (e expiry) covers(prefix string) bool { return strings.HasPrefix(prefix, e.prefix) }
+func (e lifecycleRule) covers(prefix string) bool { return strings.HasPrefix(prefix, e.prefix) }
 
 // Deletion determines whether deleting the objects under a prefix frees their space, and whether a lifecycle rule
 // endangers any of the store's objects. An empty prefix means a backup repository. Deletion is read-only, and needs
@@ -77,7 +77,7 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 		versioned, err = c.versioned(ctx, prefix, deleted)
 		return err
 	})
-	var rules []expiry
+	var rules []lifecycleRule
 	rulesErr := b.optionalRequest(ctx, "read the lifecycle rules", func() (err error) {
 		rules, err = c.expiries(ctx)
 		return err
@@ -125,7 +125,7 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 }
 
 // expiresAfter returns the shortest delay among the rules that cover a prefix.
-func expiresAfter(rules []expiry, prefix string) (days int, ok bool) {
+func expiresAfter(rules []lifecycleRule, prefix string) (days int, ok bool) {
 	var delays []int
 	for _, r := range rules {
 		if r.danger == "" && r.covers(prefix) {

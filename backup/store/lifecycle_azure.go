@@ -26,7 +26,7 @@ func (b azureBucket) versioned(ctx context.Context, prefix, deleted string) (boo
 	return slices.ContainsFunc(blobs, func(o *container.BlobItem) bool { return value(o.VersionID) != "" }), nil
 }
 
-func (azureBucket) expiries(context.Context) ([]expiry, error) {
+func (azureBucket) expiries(context.Context) ([]lifecycleRule, error) {
 	return nil, errRulesHidden
 }
 

@@ -58,19 +58,19 @@ func (b *gcsBucket) versioned(ctx context.Context, _, deleted string) (bool, err
 	return len(page.Items) > 0, withPermission("storage.objects.list", err)
 }
 
-func (b *gcsBucket) expiries(ctx context.Context) ([]expiry, error) {
+func (b *gcsBucket) expiries(ctx context.Context) ([]lifecycleRule, error) {
 	s, err := b.settings(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var rules []expiry
+	var rules []lifecycleRule
 	for i, r := range s.Lifecycle.Rule {
 		rules = append(rules, r.expiries(fmt.Sprintf("lifecycle rule %d", i+1))...)
 	}
 	return rules, nil
 }
 
-func (r gcsRule) expiries(name string) (rules []expiry) {
+func (r gcsRule) expiries(name string) (rules []lifecycleRule) {
 	c := r.Condition
 	noncurrent := !value(c.IsLive) && (c.IsLive != nil || c.DaysSinceNoncurrentTime != nil)
 	selective := c.NumNewerVersions > 0 || c.DaysSinceCustomTime != nil ||
@@ -90,10 +90,10 @@ func (r gcsRule) expiries(name string) (rules []expiry) {
 	}
 	days := max(c.Age, value(c.DaysSinceNoncurrentTime))
 	if len(c.MatchesPrefix) == 0 {
-		return []expiry{{"", days, danger}}
+		return []lifecycleRule{{"", days, danger}}
 	}
 	for _, prefix := range c.MatchesPrefix {
-		rules = append(rules, expiry{prefix, days, danger})
+		rules = append(rules, lifecycleRule{prefix, days, danger})
 	}
 	return rules
 }

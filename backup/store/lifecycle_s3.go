@@ -26,7 +26,7 @@ func (b *s3Bucket) versioned(ctx context.Context, _, deleted string) (bool, erro
 	return false, withPermission("s3:GetBucketVersioning", err)
 }
 
-func (b *s3Bucket) expiries(ctx context.Context) ([]expiry, error) {
+func (b *s3Bucket) expiries(ctx context.Context) ([]lifecycleRule, error) {
 	out, err := b.client.GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: b.name})
 	api, refused := errors.AsType[smithy.APIError](err)
 	switch {
@@ -37,7 +37,7 @@ func (b *s3Bucket) expiries(ctx context.Context) ([]expiry, error) {
 	case err != nil:
 		return nil, withPermission("s3:GetLifecycleConfiguration", err)
 	}
-	var rules []expiry
+	var rules []lifecycleRule
 	for i, r := range out.Rules {
 		name := fmt.Sprintf("lifecycle rule %d", i+1)
 		if value(r.ID) != "" {
@@ -54,7 +54,7 @@ var onlineClasses = []types.TransitionStorageClass{
 	types.TransitionStorageClassIntelligentTiering, types.TransitionStorageClassGlacierIr,
 }
 
-func s3Expiries(name string, r types.LifecycleRule) (rules []expiry) {
+func s3Expiries(name string, r types.LifecycleRule) (rules []lifecycleRule) {
 	action, filter := value(r.NoncurrentVersionExpiration), value(r.Filter)
 	and := value(filter.And)
 	tagged := filter.Tag != nil || len(and.Tags) > 0 // our objects have no tags
@@ -68,15 +68,15 @@ func s3Expiries(name string, r types.LifecycleRule) (rules []expiry) {
 	legacy := value(r.Prefix) //nolint:staticcheck // stores return a rule in the form in which it was set
 	prefix := cmp.Or(value(filter.Prefix), value(and.Prefix), legacy)
 	if action.NoncurrentDays != nil && !keepsNewest && !selective {
-		rules = append(rules, expiry{prefix: prefix, days: int(*action.NoncurrentDays)})
+		rules = append(rules, lifecycleRule{prefix: prefix, days: int(*action.NoncurrentDays)})
 	}
 	if e := value(r.Expiration); value(e.Days) > 0 || e.Date != nil {
-		rules = append(rules, expiry{prefix: prefix, danger: name + " expires current objects"})
+		rules = append(rules, lifecycleRule{prefix: prefix, danger: name + " expires current objects"})
 	}
 	for _, t := range r.Transitions {
 		if !slices.Contains(onlineClasses, t.StorageClass) {
 			danger := fmt.Sprintf("%s archives current objects in %.40q", name, t.StorageClass)
-			rules = append(rules, expiry{prefix: prefix, danger: danger})
+			rules = append(rules, lifecycleRule{prefix: prefix, danger: danger})
 		}
 	}
 	return rules

@@ -51,7 +51,7 @@ func (f *floor) minSize(w *window, delivered uint64) int {
 	f.bytes += delivered
 	if elapsed := now.Sub(f.began); elapsed >= max(floorPeriod, 4*w.last.rtt) {
 		smallest := float64(len(f.active)*minWindow*w.last.segment) / w.last.rtt.Seconds()
-		f.step(needed, float64(f.bytes)/elapsed.Seconds(), smallest)
+		f.endPeriod(needed, float64(f.bytes)/elapsed.Seconds(), smallest)
 		f.began, f.bytes, f.rtt = now, 0, w.last.rtt
 	}
 	rtt := f.rtt
@@ -61,9 +61,9 @@ func (f *floor) minSize(w *window, delivered uint64) int {
 	return int(f.gain*f.rate*rtt.Seconds()) / len(f.active)
 }
 
-// step ends a period that achieved the given rate. smallest is the lowest possible rate, with every window at its
+// endPeriod ends a period that achieved the given rate. smallest is the lowest possible rate, with every window at its
 // minimum size.
-func (f *floor) step(needed bool, rate, smallest float64) {
+func (f *floor) endPeriod(needed bool, rate, smallest float64) {
 	switch {
 	case !needed: // remember the rate for the few periods that it takes to notice a delay
 		f.gain, f.rate = 0, max(rate, f.rate*drainGain)
