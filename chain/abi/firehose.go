@@ -102,8 +102,8 @@ func (c firehoseCompiler) lookup(name string) resolvedName {
 	return m
 }
 
-// step looks up a name, or its target if it is an alias.
-func (c firehoseCompiler) step(name string) resolvedName {
+// lookupTarget looks up a name, or its target if it is an alias.
+func (c firehoseCompiler) lookupTarget(name string) resolvedName {
 	if m, ok := c.steps[name]; ok {
 		return m
 	}
@@ -113,7 +113,7 @@ func (c firehoseCompiler) step(name string) resolvedName {
 func (c firehoseCompiler) structure(d structDef) node {
 	n := node{kind: kindStruct, fields: make([]field, len(d.Fields))}
 	if d.Base != "" {
-		n.elem = firstSupported(c.step(d.Base).object)
+		n.elem = firstSupported(c.lookupTarget(d.Base).object)
 	}
 	for i, f := range d.Fields {
 		n.fields[i] = newField(f.Name, c.resolve(f.Type))
@@ -125,7 +125,7 @@ func (c firehoseCompiler) variant(d variantDef) (all, structs node) {
 	all = node{kind: kindVariant, fields: make([]field, len(d.Types))}
 	structs = node{kind: kindObjectVariant, fields: make([]field, len(d.Types))}
 	for i, name := range d.Types {
-		m := c.step(name)
+		m := c.lookupTarget(name)
 		structs.fields[i].typ = firstSupported(m.structure)
 		switch {
 		case m.structure != nil:
