@@ -55,7 +55,7 @@ func BenchmarkRaftFolder(b *testing.B) {
 		for f := range futures {
 			if err := f.Error(); err != nil {
 				b.Error(err)
-			} else if f.Response().(applied).Err == nil {
+			} else if f.Response().(applyResult).Err == nil {
 				accepted++
 			}
 		}

@@ -14,10 +14,10 @@ const logRepeatInterval = time.Minute
 // logLimiter lets each kind of message be logged once per logRepeatInterval, and counts repeats.
 type logLimiter struct {
 	mu    sync.Mutex
-	kinds map[string]*repeated
+	kinds map[string]*repeatCount
 }
 
-type repeated struct {
+type repeatCount struct {
 	logged time.Time
 	count  int // messages since it was last logged
 }
@@ -34,9 +34,9 @@ func (r *logLimiter) due(text string) int {
 	k := r.kinds[kind]
 	if k == nil {
 		if r.kinds == nil || len(r.kinds) >= 256 {
-			r.kinds = map[string]*repeated{}
+			r.kinds = map[string]*repeatCount{}
 		}
-		k = &repeated{}
+		k = &repeatCount{}
 		r.kinds[kind] = k
 	}
 	k.count++

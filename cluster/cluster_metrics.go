@@ -138,7 +138,7 @@ func (c *Cluster) Stalled() bool {
 func (c *Cluster) Publish(r health.Report) {
 	r.LogProblem, r.DisagreesWith = c.logProblem(), c.unresolvedRival()
 	r.Committed = c.check.commitIndex()
-	if c.deaf.Load() {
+	if c.noGossip.Load() {
 		r.DeafAt = c.gossip.address()
 	}
 	c.gossip.setReport(redact.Fields(r))

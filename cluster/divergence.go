@@ -106,15 +106,15 @@ func (r *rivals) refuses(id string, leading *sender) bool {
 	return known || r.conceding.Load()
 }
 
-// screen filters out requests from other histories. Only the goroutine that feeds raft's main loop uses it.
-type screen struct {
+// historyFilter filters out requests from other histories. Only the goroutine that feeds raft's main loop uses it.
+type historyFilter struct {
 	*transport
 	last      sender   // sender of the last request that was compared
 	committed position // our commit position at that sender's first request; its later commits cannot conflict
 }
 
 // refuse rejects a request from another history, and reports whether it did.
-func (s *screen) refuse(rpc *raft.RPC) bool {
+func (s *historyFilter) refuse(rpc *raft.RPC) bool {
 	var err error
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
@@ -139,7 +139,7 @@ func (s *screen) refuse(rpc *raft.RPC) bool {
 }
 
 // compare returns errDifferentHistory if the leader is a known rival, or if conflict finds a contradiction.
-func (s *screen) compare(from sender, address []byte, conflict func() string) error {
+func (s *historyFilter) compare(from sender, address []byte, conflict func() string) error {
 	if s.rivals.refuses(from.id, &from) {
 		return errDifferentHistory
 	}
@@ -158,7 +158,7 @@ func (s *screen) compare(from sender, address []byte, conflict func() string) er
 }
 
 // drain waits until raft has finished the previous request. It does so by sending a term 0 request, which raft rejects.
-func (s *screen) drain() {
+func (s *historyFilter) drain() {
 	if s.last.term == 0 { // no previous request, and raft may still be in term 0
 		return
 	}

@@ -139,5 +139,5 @@ func (c *Cluster) setAsideLostHistory() error {
 func emptyLog(s Stores, snapshots string) error {
 	last, err := s.Log.LastIndex()
 	return errors.Join(err, os.RemoveAll(snapshots), os.Mkdir(snapshots, 0o700), durable.Sync(filepath.Dir(snapshots)),
-		s.Log.DeleteRange(0, last), s.Stable.SetUint64(currentTerm, 0))
+		s.Log.DeleteRange(0, last), s.Stable.SetUint64(currentTermKey, 0))
 }

@@ -44,7 +44,7 @@ func (c *Cluster) watchLeader() {
 				wait = clock.NextTick(c.transport.pace)
 			}
 			timer.Reset(wait)
-			due, hung = timer.C, c.hung
+			due, hung = timer.C, c.hungMotions
 		}
 		select {
 		case <-c.ctx.Done():
@@ -186,10 +186,10 @@ func (c *Cluster) voterState() voterState {
 	self, member := c.server(c.cfg.ID)
 	e := voterState{
 		term: c.raft.CurrentTerm(), state: c.raft.State(), log: position{Index: c.raft.LastIndex()},
-		votes: member && self.Suffrage == raft.Voter && !c.filling.Load(),
-		hangs: c.disk.pendingFor() >= c.disk.limit, proven: c.disk.proven(),
+		votes:    member && self.Suffrage == raft.Voter && !c.filling.Load(),
+		diskHung: c.disk.pendingFor() >= c.disk.limit, diskWorks: c.disk.proven(),
 	}
-	e.unheard = e.state != raft.Leader && time.Since(c.raft.LastContact()) >= c.cfg.LeaderLease
+	e.leaderSilent = e.state != raft.Leader && time.Since(c.raft.LastContact()) >= c.cfg.LeaderLease
 	stats := c.raft.Stats() // the only way to get the last entry's term
 	for _, key := range []string{"last_log_term", "last_snapshot_term"} {
 		term, _ := strconv.ParseUint(stats[key], 10, 64)

@@ -27,7 +27,7 @@ func (c *Cluster) backOffElections() {
 			lastTermWithLeader = term
 		}
 		conf, want := c.raft.ReloadableConfig(), planElectionTimeout(c.cfg.Election, term, lastTermWithLeader)
-		if conf.HeartbeatTimeout == never || conf.ElectionTimeout == want {
+		if conf.HeartbeatTimeout == infiniteTimeout || conf.ElectionTimeout == want {
 			continue
 		}
 		conf.ElectionTimeout = want

@@ -37,7 +37,7 @@ type leadership struct {
 	steppedDown atomic.Bool   // set by a fatal error; this member then never leads, whatever raft reports
 	terms       terms
 	newest      atomic.Pointer[leaderTerm] // the last leader that was known; nil: none yet
-	lost        atomic.Pointer[time.Time]  // when we last lost the leader; nil: never
+	lostAt      atomic.Pointer[time.Time]  // when we last lost the leader; nil: never
 }
 
 type leaderTerm struct {
@@ -104,7 +104,7 @@ func (l *leadership) set(s leaderState) {
 		l.elections.Add(1)
 	}
 	if s.leader == "" && old.leader != "" {
-		l.lost.Store(new(time.Now()))
+		l.lostAt.Store(new(time.Now()))
 	}
 	l.logLeader(s.leader)
 	l.now.Store(s)
@@ -118,7 +118,7 @@ func (l *leadership) hadLeaderRecently() bool {
 	if l.now.Load().leader != "" {
 		return true
 	}
-	lost := l.lost.Load()
+	lost := l.lostAt.Load()
 	return lost != nil && time.Since(*lost) < recentLeaderWindow
 }
 

@@ -35,25 +35,25 @@ type motionReply struct {
 
 // voterState is a member's own state, used to evaluate a motion.
 type voterState struct {
-	term    uint64
-	state   raft.RaftState
-	log     position
-	votes   bool // it is a voter, and is not catching up after losing its log
-	hangs   bool // its own disk hangs
-	proven  bool // its own disk has just completed a write
-	unheard bool // it has not heard from a leader within the leader lease
+	term         uint64
+	state        raft.RaftState
+	log          position
+	votes        bool // it is a voter, and is not catching up after losing its log
+	diskHung     bool // its own disk hangs
+	diskWorks    bool // its own disk has just completed a write
+	leaderSilent bool // it has not heard from a leader within the leader lease
 }
 
 // supports reports whether this member's own observations confirm the motion. An entry beyond HungAt shows that the
 // leader's disk works again.
 func (e voterState) supports(m motion) bool {
-	return e.term == m.Term && (e.unheard || m.HungAt > 0 && e.log.Index <= m.HungAt)
+	return e.term == m.Term && (e.leaderSilent || m.HungAt > 0 && e.log.Index <= m.HungAt)
 }
 
 // replyTo returns this member's reply. A vote must be written to disk, so a member with a hung disk cannot vote. If the
 // leader's disk hangs, all disks may be hanging, so each member must prove that its own works.
 func (e voterState) replyTo(m motion) motionReply {
-	if !e.supports(m) || !e.votes || e.hangs || m.HungAt > 0 && !e.proven || e.state == raft.Leader {
+	if !e.supports(m) || !e.votes || e.diskHung || m.HungAt > 0 && !e.diskWorks || e.state == raft.Leader {
 		return motionReply{}
 	}
 	return motionReply{Agrees: true, Log: e.log}
@@ -69,7 +69,7 @@ func (s motionReply) isNominatedBy(m motion) bool {
 // and the holder then both reject the nominee, but the nominee would vote for the holder. With more voters, the nominee
 // may still win.
 func (e voterState) isAheadOfNominee(candidate motionReply, term uint64, voters int) bool {
-	return voters == 3 && e.votes && !e.hangs && e.state == raft.Follower && e.term == term+1 &&
+	return voters == 3 && e.votes && !e.diskHung && e.state == raft.Follower && e.term == term+1 &&
 		candidate.Stood && e.log.Term == term && e.log.compare(candidate.Log) > 0
 }
 

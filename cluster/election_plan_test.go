@@ -17,20 +17,20 @@ func TestJudge(t *testing.T) {
 		want   motionReply
 	}{
 		"the leader is silent":        {func(*voterState) {}, silent, agrees},
-		"the leader is heard":         {func(e *voterState) { e.unheard = false }, silent, motionReply{}},
-		"heard, with an empty log":    {func(e *voterState) { e.unheard, e.log = false, position{} }, silent, motionReply{}},
-		"heard, but its disk hangs":   {func(e *voterState) { e.unheard = false }, hung, agrees},
-		"its disk has written since":  {func(e *voterState) { e.unheard, e.log.Index = false, 11 }, hung, motionReply{}},
+		"the leader is heard":         {func(e *voterState) { e.leaderSilent = false }, silent, motionReply{}},
+		"heard, with an empty log":    {func(e *voterState) { e.leaderSilent, e.log = false, position{} }, silent, motionReply{}},
+		"heard, but its disk hangs":   {func(e *voterState) { e.leaderSilent = false }, hung, agrees},
+		"its disk has written since":  {func(e *voterState) { e.leaderSilent, e.log.Index = false, 11 }, hung, motionReply{}},
 		"a later term":                {func(e *voterState) { e.term = 4 }, silent, motionReply{}},
 		"an earlier term":             {func(e *voterState) { e.term = 2 }, silent, motionReply{}},
 		"no vote, or filling":         {func(e *voterState) { e.votes = false }, silent, motionReply{}},
-		"its own disk hangs":          {func(e *voterState) { e.hangs = true }, silent, motionReply{}},
-		"all disks may hang":          {func(e *voterState) { e.proven = false }, hung, motionReply{}},
-		"a silence needs no proof":    {func(e *voterState) { e.proven = false }, silent, agrees},
+		"its own disk hangs":          {func(e *voterState) { e.diskHung = true }, silent, motionReply{}},
+		"all disks may hang":          {func(e *voterState) { e.diskWorks = false }, hung, motionReply{}},
+		"a silence needs no proof":    {func(e *voterState) { e.diskWorks = false }, silent, agrees},
 		"it leads":                    {func(e *voterState) { e.state = raft.Leader }, hung, motionReply{}},
 		"it asks for pre-votes alone": {func(e *voterState) { e.state = raft.Candidate }, silent, agrees},
 	} {
-		e := voterState{term: 3, state: raft.Follower, log: log, votes: true, proven: true, unheard: true}
+		e := voterState{term: 3, state: raft.Follower, log: log, votes: true, diskWorks: true, leaderSilent: true}
 		c.change(&e)
 		if got := e.replyTo(c.motion); got != c.want {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
@@ -72,7 +72,7 @@ func TestOutruns(t *testing.T) {
 		"its request has not come":     {func(e *voterState, _ *motionReply) { e.term = 3 }, 3, false},
 		"a later election":             {func(e *voterState, _ *motionReply) { e.term = 5 }, 3, false},
 		"the holder has no vote":       {func(e *voterState, _ *motionReply) { e.votes = false }, 3, false},
-		"the holder's disk hangs":      {func(e *voterState, _ *motionReply) { e.hangs = true }, 3, false},
+		"the holder's disk hangs":      {func(e *voterState, _ *motionReply) { e.diskHung = true }, 3, false},
 		"the holder is the candidate":  {func(e *voterState, _ *motionReply) { e.state = raft.Candidate }, 3, false},
 	} {
 		e := voterState{term: 4, state: raft.Follower, log: position{3, 11}, votes: true}

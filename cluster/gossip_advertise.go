@@ -10,15 +10,15 @@ import (
 	"roundtable/logkey"
 )
 
-// hosts looks up names and this machine's addresses; tests replace it.
-type hosts struct {
+// hostResolver looks up names and this machine's addresses; tests replace it.
+type hostResolver struct {
 	lookup func(host string) (net.IP, error)
 	last   func(host string) string // the host's address before the last restart, "" if unknown
 	own    func() ([]net.IP, error) // addresses of this machine's interfaces
 }
 
-func systemHosts(ctx context.Context, n *dnsCache) hosts {
-	return hosts{
+func systemHosts(ctx context.Context, n *dnsCache) hostResolver {
+	return hostResolver{
 		lookup: func(host string) (net.IP, error) {
 			ctx, cancel := context.WithTimeout(ctx, selfLookupTimeout)
 			defer cancel()
@@ -45,7 +45,7 @@ func systemHosts(ctx context.Context, n *dnsCache) hosts {
 // advertise names, so a name is resolved here. That has two pitfalls: Debian and Ubuntu map the machine's own name to
 // 127.0.1.1 in /etc/hosts, and the resolver may be down. In either case it falls back to the last known address, the
 // bind address, or this machine's only reachable address, in that order; note says why.
-func (h hosts) advertised(bind, advertise string) (ip string, port int, note string, err error) {
+func (h hostResolver) advertised(bind, advertise string) (ip string, port int, note string, err error) {
 	host, p, err := net.SplitHostPort(advertise)
 	if err != nil {
 		return "", 0, "", fmt.Errorf("address %q: %w", advertise, err)
@@ -87,7 +87,7 @@ func (h hosts) advertised(bind, advertise string) (ip string, port int, note str
 }
 
 // reachable returns this machine's addresses that others could reach: the IPv4 ones if there are any.
-func (h hosts) reachable() ([]net.IP, error) {
+func (h hostResolver) reachable() ([]net.IP, error) {
 	own, err := h.own()
 	if err != nil {
 		return nil, err

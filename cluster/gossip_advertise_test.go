@@ -40,7 +40,7 @@ func TestAdvertisedAddress(t *testing.T) {
 		"no port":                          {"0.0.0.0:9060", "bp1", wan, one, "missing port", false, true, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := hosts{
+			h := hostResolver{
 				lookup: func(host string) (net.IP, error) {
 					if c.resolved == "" {
 						return nil, errors.New("no such host")

@@ -21,7 +21,7 @@ func (c *Cluster) watchHearing() {
 	for clock.Sleep(c.ctx, hearingCheckInterval) == nil {
 		if c.gossip.hearsAnyone() || len(c.gossip.addresses()) == 0 && len(c.otherVoters()) == 0 {
 			unheard, withLeader, leaderless = 0, 0, 0
-			c.deaf.Store(false)
+			c.noGossip.Store(false)
 			continue
 		}
 		// Having a leader proves that raft reaches the others. A brief election does not reset the count.
@@ -30,7 +30,7 @@ func (c *Cluster) watchHearing() {
 		} else if leaderless++; leaderless >= maxSilentChecks {
 			withLeader = 0
 		}
-		c.deaf.Store(withLeader >= maxSilentChecks)
+		c.noGossip.Store(withLeader >= maxSilentChecks)
 		if unheard++; unheard%maxSilentChecks == 0 {
 			c.gossip.readvertiseIfMoved(c.ctx)
 		}

@@ -105,7 +105,7 @@ func (c *Cluster) openGroup() (founds bool, err error) {
 			err = c.stores.Stable.Set(groupKey, []byte(h.group))
 		}
 		if err == nil && h.existing { // raft saved a term but no entry, so it would refuse to bootstrap
-			err = c.stores.Stable.SetUint64(currentTerm, 0)
+			err = c.stores.Stable.SetUint64(currentTermKey, 0)
 		}
 		if err == nil && h.filling {
 			err = c.stores.Stable.Set(fillingKey, nil)
@@ -136,8 +136,8 @@ func (c *Cluster) openGroup() (founds bool, err error) {
 	return founds, nil
 }
 
-// currentTerm is raft's stable store key for the term.
-var currentTerm = []byte("CurrentTerm")
+// currentTermKey is raft's stable store key for the term.
+var currentTermKey = []byte("CurrentTerm")
 
 func (c *Cluster) soloConfiguration() raft.Configuration {
 	return raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(c.cfg.ID), Address: raft.ServerAddress(c.streams.advertise)}}}
@@ -211,20 +211,20 @@ func (c *Cluster) foundWhileRunning() error {
 	return c.enableVoting()
 }
 
-// founding is the decision of a member that has join addresses and also permission to found a group.
-type founding int
+// foundingAction is the decision of a member that has join addresses and also permission to found a group.
+type foundingAction int
 
 const (
-	keepWaiting founding = iota
+	keepWaiting foundingAction = iota
 	foundNow
 	giveUp
 )
 
-func (f founding) String() string { return [...]string{"wait", "found", "join the others"}[f] }
+func (f foundingAction) String() string { return [...]string{"wait", "found", "join the others"}[f] }
 
 // planFound decides from gossip whether to found the group. unheard lists the join addresses without a known manager;
 // nodes holds all other managers.
-func planFound(self string, unheard []string, nodes map[string]Node, now time.Time) (action founding, why string) {
+func planFound(self string, unheard []string, nodes map[string]Node, now time.Time) (action foundingAction, why string) {
 	ids := keys(nodes)
 	slices.Sort(ids)
 	for _, id := range ids {

@@ -22,7 +22,7 @@ func TestPlanFound(t *testing.T) {
 		name    string
 		unheard []string
 		m1, m3  Node
-		want    founding
+		want    foundingAction
 		why     string
 	}{
 		{"all are heard", nil, fresh, fresh, foundNow, "m1, m3"},
@@ -102,7 +102,7 @@ func TestFoundingInterrupted(t *testing.T) {
 			return errors.Join(s.Stable.Set(fillingKey, []byte("x")), s.Stable.Set(groupKey, []byte(group)))
 		},
 		"raft's term": func(s Stores) error {
-			return errors.Join(s.Stable.Set(groupKey, []byte(group)), s.Stable.SetUint64(currentTerm, 1))
+			return errors.Join(s.Stable.Set(groupKey, []byte(group)), s.Stable.SetUint64(currentTermKey, 1))
 		},
 	} {
 		for _, join := range [][]string{nil, {"127.0.0.1:1"}} {

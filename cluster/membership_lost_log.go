@@ -28,8 +28,8 @@ import (
 // fillingKey is set in the stable store while the member is filling. It survives restarts.
 var fillingKey = []byte("roundtable/filling")
 
-// never is an effectively infinite heartbeat timeout, for a member that must not become a candidate.
-const never = 100_000 * time.Hour
+// infiniteTimeout is an effectively infinite heartbeat timeout, for a member that must not become a candidate.
+const infiniteTimeout = 100_000 * time.Hour
 
 var errFilling = errors.New("this member has lost its log and has not recovered it yet")
 
@@ -117,7 +117,7 @@ func (c *Cluster) requireProvenLeader(leader string) error {
 func (t *transport) Consumer() <-chan raft.RPC {
 	in := t.NetworkTransport.Consumer()
 	t.inflight.Go(func() {
-		histories := screen{transport: t}
+		histories := historyFilter{transport: t}
 		for {
 			select {
 			case rpc := <-in:

@@ -192,7 +192,7 @@ func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) 
 		return 0, unknownOutcome(err)
 	}
 	c.count.apply.Observe(time.Since(start))
-	a := f.Response().(applied)
+	a := f.Response().(applyResult)
 	if errors.Is(a.Err, errBroken) {
 		return 0, unknownOutcome(a.Err)
 	}

@@ -29,8 +29,8 @@ func (c *Cluster) recordAnswer(from string, l *fsm.Lease) {
 	if l == nil || c.rivals.has(from) {
 		return
 	}
-	c.answering.Lock()
-	defer c.answering.Unlock()
+	c.answeredMu.Lock()
+	defer c.answeredMu.Unlock()
 	if leaseanswer.IsNewer(*l, c.answered.Load()) {
 		c.answered.Store(*l)
 	}

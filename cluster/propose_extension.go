@@ -53,7 +53,7 @@ func (c *Cluster) watchDisk(ctx context.Context, leader string, due time.Time) {
 	wait := time.Until(due) - hangThreshold(c.cfg.LeaderLease)
 	for ; clock.Sleep(ctx, wait) == nil; wait = voterPollInterval {
 		if !c.disk.proven() {
-			poke(c.disk.wanted) // test our own disk before calling for an election
+			poke(c.disk.writeNow) // test our own disk before calling for an election
 		}
 		m := motion{Term: c.raft.CurrentTerm()}
 		if m.HungAt = c.queryHungIndex(leader); m.HungAt == 0 {
@@ -63,7 +63,7 @@ func (c *Cluster) watchDisk(ctx context.Context, leader string, due time.Time) {
 			return
 		}
 		select {
-		case c.hung <- m:
+		case c.hungMotions <- m:
 		case <-ctx.Done():
 		}
 	}

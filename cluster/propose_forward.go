@@ -353,11 +353,11 @@ func (f *forwarding) to(ctx context.Context, id, addr string) (*forwardPeer, err
 type forwardPeer struct {
 	conn net.Conn
 
-	mu      sync.Mutex
-	next    uint64
-	waiting map[uint64]chan response
-	dead    error
-	heard   uint64 // frames received
+	mu         sync.Mutex
+	next       uint64
+	waiting    map[uint64]chan response
+	dead       error
+	framesRead uint64 // frames received
 }
 
 func (p *forwardPeer) usable() bool {
@@ -381,7 +381,7 @@ func (p *forwardPeer) read() {
 			_ = p.conn.Close()
 			return
 		}
-		p.heard++
+		p.framesRead++
 		if ch := p.waiting[resp.Number]; ch != nil {
 			delete(p.waiting, resp.Number)
 			ch <- resp
@@ -400,7 +400,7 @@ func (p *forwardPeer) do(ctx context.Context, req request) (response, error) {
 	p.next++
 	req.Number = p.next
 	p.waiting[req.Number] = answer
-	heard := p.heard
+	heard := p.framesRead
 	_ = p.conn.SetWriteDeadline(time.Now().Add(forwardWriteTimeout))
 	err := writeFrame(p.conn, req)
 	p.mu.Unlock()
@@ -417,7 +417,7 @@ func (p *forwardPeer) do(ctx context.Context, req request) (response, error) {
 	case <-ctx.Done():
 		p.mu.Lock()
 		delete(p.waiting, req.Number)
-		silent := p.heard == heard
+		silent := p.framesRead == heard
 		p.mu.Unlock()
 		if silent && !errors.Is(context.Cause(ctx), errNoLongerNeeded) {
 			p.end(errSilent) // the stream may be dead, so the next request opens a new one

@@ -31,9 +31,9 @@ type diskMonitor struct {
 	resumed atomic.Int64  // Unix ns when this process last resumed after a freeze
 	failed  atomic.Uint64 // canary writes that failed
 
-	limit   time.Duration // a write that takes this long counts as hung
-	wanted  chan struct{} // capacity 1: write the canary now
-	written notify.Value[canaryWrites]
+	limit    time.Duration // a write that takes this long counts as hung
+	writeNow chan struct{} // capacity 1: write the canary now
+	written  notify.Value[canaryWrites]
 }
 
 // canaryWrites holds the end times of the last fast canary write, and of the last one that hung or failed.
@@ -56,7 +56,7 @@ func (d *diskMonitor) probe() {
 	if d.proven() {
 		return
 	}
-	poke(d.wanted)
+	poke(d.writeNow)
 	timer := time.NewTimer(d.limit - d.pendingFor())
 	defer timer.Stop()
 	select {
@@ -104,7 +104,7 @@ func (d *diskMonitor) writeCanary(ctx context.Context) {
 			select {
 			case <-ctx.Done():
 				return
-			case <-d.wanted:
+			case <-d.writeNow:
 				due = true
 			case <-time.After(clock.NextTick(canaryInterval)):
 				due, written = d.watch.done.Load() == written, d.watch.done.Load()

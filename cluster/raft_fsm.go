@@ -24,8 +24,8 @@ type machine struct {
 	wanted        chan struct{} // capacity 1: a snapshot is due
 }
 
-// applied is Apply's result, which the leader reads from its raft.ApplyFuture.
-type applied struct {
+// applyResult is Apply's result, which the leader reads from its raft.ApplyFuture.
+type applyResult struct {
 	fsm.Result
 	term uint64
 }
@@ -41,14 +41,14 @@ func newMachine(threshold uint64, fatal func(error)) *machine {
 // Apply implements raft.FSM.
 func (m *machine) Apply(l *raft.Log) any {
 	if m.broken.Load() {
-		return applied{fsm.Result{Index: l.Index, Err: errBroken}, l.Term}
+		return applyResult{fsm.Result{Index: l.Index, Err: errBroken}, l.Term}
 	}
 	e, err := fsm.Decode(l.Data)
 	if err != nil {
 		// Skipping the entry would make the members diverge: stop here, and make the process exit.
 		m.broken.Store(true)
 		m.fatal(fmt.Errorf("entry %d: %w", l.Index, err))
-		return applied{fsm.Result{Index: l.Index, Err: errBroken}, l.Term}
+		return applyResult{fsm.Result{Index: l.Index, Err: errBroken}, l.Term}
 	}
 	e.Index = l.Index
 	next, result := m.view.Load().Apply(e)
@@ -57,7 +57,7 @@ func (m *machine) Apply(l *raft.Log) any {
 		m.sinceSnapshot = 0
 		poke(m.wanted)
 	}
-	return applied{result, l.Term}
+	return applyResult{result, l.Term}
 }
 
 // Snapshot implements raft.FSM. The state is immutable, so a pointer is enough.
