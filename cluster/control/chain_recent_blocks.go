@@ -18,11 +18,11 @@ const (
 // used to find the producer of a past slot, even after a schedule change, and to detect foreign blocks: blocks by our
 // producers that this cluster cannot have signed. Safe for concurrent use.
 type recentBlocks struct {
-	mu        sync.Mutex
-	blocks    map[chain.Slot]seenBlock
-	newest    chain.Slot
-	schedules []seenSchedule // ascending
-	since     chain.Slot     // first slot of the current run of foreign blocks; 0: none
+	mu           sync.Mutex
+	blocks       map[chain.Slot]seenBlock
+	newest       chain.Slot
+	schedules    []seenSchedule // ascending
+	foreignSince chain.Slot     // first slot of the current run of foreign blocks; 0: none
 }
 
 // seenSchedule is a schedule and the head slot at which the node first reported it; it may have been active earlier.
@@ -109,7 +109,7 @@ func (k *recentBlocks) foreign(s *fsm.State) (b seenBlock, since chain.Slot, ok 
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.newest <= s.Lease.Last { // fast path, since this runs for every report
-		k.since = 0
+		k.foreignSince = 0
 		return b, 0, false
 	}
 	first := chain.Slot(0)
@@ -126,9 +126,9 @@ func (k *recentBlocks) foreign(s *fsm.State) (b seenBlock, since chain.Slot, ok 
 	}
 	switch {
 	case first == 0:
-		k.since = 0
-	case k.since == 0 || k.since <= s.Lease.Last || first < k.since:
-		k.since = first
+		k.foreignSince = 0
+	case k.foreignSince == 0 || k.foreignSince <= s.Lease.Last || first < k.foreignSince:
+		k.foreignSince = first
 	}
-	return b, k.since, first != 0
+	return b, k.foreignSince, first != 0
 }

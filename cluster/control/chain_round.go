@@ -29,8 +29,8 @@ const countDelaySlots = 4
 // catches up quickly, but a chain that lost the newer schedule in a fork keeps the older one.
 const olderScheduleDelay = 30 * time.Second
 
-// current returns the node's view, substituting the replicated schedule if that is newer.
-func (c *roundController) current(s *fsm.State, node NodeView) NodeView {
+// withNewestSchedule returns the node's view, substituting the replicated schedule if that is newer.
+func (c *roundController) withNewestSchedule(s *fsm.State, node NodeView) NodeView {
 	switch now := c.now(); {
 	case !node.Healthy && node.Head.Slot+keptSlots < chain.SlotAt(now.UnixMilli()):
 		node.Schedule, c.olderSince = nil, time.Time{} // a syncing or long-stopped node has an outdated schedule
@@ -60,7 +60,7 @@ func (c *roundController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		return requeueAfter, Propose(ctx, c.cluster, gap, "") // first, since later entries would hide the gap
 	}
 	var errs error
-	if p, ok := planRound(s, c.current(s, node), now); ok {
+	if p, ok := planRound(s, c.withNewestSchedule(s, node), now); ok {
 		errs = Propose(ctx, c.cluster, p, "")
 	}
 	if counted {

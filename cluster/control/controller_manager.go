@@ -82,7 +82,7 @@ type Manager struct {
 	configOK        func() bool
 	problems        func() health.Problems
 	stability       func() health.Stability
-	told            func() (tells bool, told []byte)
+	notifications   func() (tells bool, told []byte)
 	reach           func() *health.Reach
 	heartbeat       func() health.Heartbeat
 	watched         func() health.Watch
@@ -95,7 +95,7 @@ type Manager struct {
 	log             *slog.Logger
 	hold            func(step string) bool
 	jumped          func() bool
-	watch           *watchController
+	watch           *doubleSignWatcher
 	onFatal         func(error)
 	minSlots        uint64
 	last            *Settings
@@ -108,7 +108,7 @@ type Manager struct {
 	resumes          atomic.Uint64 // counts Resume calls; each cancels a scheduled pause
 	transferEpoch    atomic.Uint64 // epoch that a handoff is closing and transferring
 	stopping         atomic.Bool   // the manager is stopping and must not get the lease
-	doubled          atomic.Uint64 // blocks by our producers that this cluster did not sign, or signed differently
+	doubleSigned     atomic.Uint64 // blocks by our producers that this cluster did not sign, or signed differently
 	extensions       *meter.Histogram
 	failedExtensions atomic.Uint64
 	loggedRelease    atomic.Uint64 // epoch of the newest release that was logged
@@ -126,7 +126,7 @@ type Manager struct {
 	reported         reportedBlocks
 	seenBlocks       recentBlocks
 	tally            tally
-	proof            atomic.Pointer[seenBlock] // our newest block on the chain that differs from the one signed here
+	mismatchedBlock  atomic.Pointer[seenBlock] // our newest block on the chain that differs from the one signed here
 	started          chain.Slot
 	incidents        incidents
 }
@@ -157,13 +157,13 @@ func NewManager(c Config) *Manager {
 	}
 	m := &Manager{
 		id: c.Record.ID, incarnation: c.Record.Incarnation, record: c.Record, first: c.First,
-		cluster: c.Cluster, node: c.Node, gate: c.Gate, repositories: c.Repositories, configOK: c.ConfigOK, told: c.Told, watched: c.Watch, finalizer: c.Finalizer, now: c.Now, log: c.Log, onFatal: c.OnFatal, hold: c.Hold, jumped: c.Jumped, minSlots: c.MinSlots,
+		cluster: c.Cluster, node: c.Node, gate: c.Gate, repositories: c.Repositories, configOK: c.ConfigOK, notifications: c.Told, watched: c.Watch, finalizer: c.Finalizer, now: c.Now, log: c.Log, onFatal: c.OnFatal, hold: c.Hold, jumped: c.Jumped, minSlots: c.MinSlots,
 		last: c.Last, keepSettings: c.Keep, problems: c.Problems, heartbeat: c.Heartbeat, reader: c.Reader, outside: c.Outside,
 		reach: c.Reach, stability: c.Stability, service: c.Service, offer: c.Offer, awaitTakeover: c.AwaitTakeover,
 		extensions: meter.NewHistogram(meter.Commits),
 	}
 	m.started = m.slotNow()
-	m.watch = &watchController{Manager: m}
+	m.watch = &doubleSignWatcher{Manager: m}
 	return m
 }
 
@@ -204,7 +204,7 @@ func (m *Manager) Resumes() uint64 { return m.resumes.Load() }
 
 // Doubled counts suspected double signatures: blocks by our producers that this cluster did not sign, or signed
 // differently, as seen by this member.
-func (m *Manager) Doubled() uint64 { return m.doubled.Load() }
+func (m *Manager) Doubled() uint64 { return m.doubleSigned.Load() }
 
 // Extensions holds statistics on the lease extensions that this member proposed.
 type Extensions struct {

@@ -242,7 +242,7 @@ func TestUnfit(t *testing.T) {
 
 func TestPlanProduction(t *testing.T) {
 	healthy := NodeView{State: "running", Healthy: true}
-	base := productionInput{lease: fsm.Lease{Epoch: 1, First: 100, Last: 104}, mine: true, node: healthy, now: 101, open: true, hasAfter: true}
+	base := productionInput{lease: fsm.Lease{Epoch: 1, First: 100, Last: 104}, mine: true, node: healthy, now: 101, open: true, hasPrevBlock: true}
 	for _, c := range []struct {
 		name   string
 		change func(*productionInput)
@@ -257,9 +257,9 @@ func TestPlanProduction(t *testing.T) {
 		{"the first slot is next", func(in *productionInput) { in.now = 99 }, true},
 		{"sick node", func(in *productionInput) { in.node.Healthy = false }, false},
 		{"the gate is not open yet", func(in *productionInput) { in.open = false }, false},
-		{"the last block is missing", func(in *productionInput) { in.hasAfter, in.waitLeft = false, time.Millisecond },
+		{"the last block is missing", func(in *productionInput) { in.hasPrevBlock, in.waitLeft = false, time.Millisecond },
 			false},
-		{"and is not waited for any longer", func(in *productionInput) { in.hasAfter = false }, true},
+		{"and is not waited for any longer", func(in *productionInput) { in.hasPrevBlock = false }, true},
 	} {
 		in := base
 		c.change(&in)

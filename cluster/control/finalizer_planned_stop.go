@@ -54,8 +54,8 @@ func (m *Manager) PassKey(ctx context.Context, from string) {
 		return
 	}
 	if from == m.id {
-		m.voteState.passing.Add(1)
-		defer m.voteState.passing.Add(-1)
+		m.voteState.keyTransfers.Add(1)
+		defer m.voteState.keyTransfers.Add(-1)
 		m.cluster.Publish(m.report(s))
 	}
 	ctx, cancel := context.WithTimeout(ctx, PassKeyTime)

@@ -20,8 +20,8 @@ type voteTracker struct {
 	key             string    // the active key at that time
 	activationError string    // why the last attempt to activate another key failed
 
-	setup   finalizerSetup
-	passing atomic.Int32 // calls of PassKey in progress for this member
+	setup        finalizerSetup
+	keyTransfers atomic.Int32 // calls of PassKey in progress for this member
 
 	wentBack atomic.Bool // this host was restored from a VM snapshot
 	timeline notify.Value[health.Timeline]
@@ -42,7 +42,7 @@ func (m *Manager) finality(n NodeView) health.Finality {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	f := b.setup.read()
-	f.Key, f.Stopping = health.KeyStart(n.Votes.Key), b.passing.Load() > 0 || m.busy.Load()
+	f.Key, f.Stopping = health.KeyStart(n.Votes.Key), b.keyTransfers.Load() > 0 || m.busy.Load()
 	f.WentBack, f.AwaitsFinal = b.wentBack.Load(), len(n.Finalizers) > 0 && !m.finalSinceStart(n)
 	if f.Check != health.CheckFailed { // otherwise Problem gives the reason; both would not fit in a report
 		f.Trouble = b.activationError

@@ -30,12 +30,12 @@ const (
 
 // incidents buffers the outages seen by this process until they are recorded in the history. Safe for concurrent use.
 type incidents struct {
-	mu      sync.Mutex
-	leader  string
-	last    time.Time // when a leader was last known here
-	before  time.Time // when the previous leader was last known here; zero if there was none
-	began   time.Time // when the current leader was first known here
-	pending []fsm.NoteIncident
+	mu               sync.Mutex
+	leader           string
+	last             time.Time // when a leader was last known here
+	previousLeaderAt time.Time // when the previous leader was last known here; zero if there was none
+	began            time.Time // when the current leader was first known here
+	pending          []fsm.NoteIncident
 }
 
 // observeLeader records the currently known leader; "" for none.
@@ -46,7 +46,7 @@ func (k *incidents) observeLeader(leader string, now time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if leader != k.leader || now.Sub(k.last) > minLeaderlessTime {
-		k.before, k.began = k.last, now
+		k.previousLeaderAt, k.began = k.last, now
 	}
 	k.leader, k.last = leader, now
 }
@@ -68,11 +68,11 @@ func (k *incidents) recordLeaderless(l fsm.Lease, since, next chain.Slot) {
 		return // there was a leader throughout, but the log stalled
 	}
 	from := first.UnixMilli()
-	if !k.before.IsZero() {
-		if time.UnixMilli(since.UnixMilli()).Sub(k.before) < minLeaderlessTime {
+	if !k.previousLeaderAt.IsZero() {
+		if time.UnixMilli(since.UnixMilli()).Sub(k.previousLeaderAt) < minLeaderlessTime {
 			return // there was a leader, but no fit member
 		}
-		from = max(from, k.before.UnixMilli())
+		from = max(from, k.previousLeaderAt.UnixMilli())
 	}
 	k.pending = append(k.pending, fsm.NoteIncident{Name: fsm.QuorumLost, Since: from, Until: next.UnixMilli()})
 }

@@ -39,7 +39,7 @@ func roundSlots(schedule []string) chain.Slot {
 func (m *Manager) foreignReport(s *fsm.State, n NodeView) *health.Foreign {
 	b, since, ok := m.seenBlocks.foreign(s)
 	proved := false
-	if p := m.proof.Load(); p != nil && p.block.Slot >= s.Lease.First && p.block.Slot > b.block.Slot {
+	if p := m.mismatchedBlock.Load(); p != nil && p.block.Slot >= s.Lease.First && p.block.Slot > b.block.Slot {
 		b, since, ok, proved = *p, p.block.Slot, true, true
 	}
 	if !ok {

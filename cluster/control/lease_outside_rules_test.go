@@ -27,7 +27,7 @@ func TestWhichForeignBlockCounts(t *testing.T) {
 
 func TestAProofIsReportedForARound(t *testing.T) {
 	proof := func(slot chain.Slot) func(*scene) {
-		return func(c *scene) { c.proof.Store(&seenBlock{block: blockOf(slot), producer: "bp"}) }
+		return func(c *scene) { c.mismatchedBlock.Store(&seenBlock{block: blockOf(slot), producer: "bp"}) }
 	}
 	rows[bool]{
 		"no proof":                        {unchanged, false},
@@ -39,7 +39,7 @@ func TestAProofIsReportedForARound(t *testing.T) {
 
 func TestANewerForeignBlockReplacesAProof(t *testing.T) {
 	c := newScene(t)
-	c.proof.Store(&seenBlock{block: blockOf(101), producer: "bp"})
+	c.mismatchedBlock.Store(&seenBlock{block: blockOf(101), producer: "bp"})
 	c.Saw(blockOf(106), "bp")
 	if got := c.foreignReport(c.s, c.node.view); got.Slot != 106 {
 		t.Errorf("got %+v, want the block of slot 106", got)

@@ -27,7 +27,7 @@ func RecoveredFrom(s *fsm.State) chain.Slot {
 // Fence explains why the lease cannot be granted, and what to do, if the cause is the recovery fence or an absent node
 // that may have newer blocks. Otherwise it returns "".
 func Fence(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
-	if wait := survivorWaitReason(s, now); wait != "" {
+	if wait := recoveryWaitReason(s, now); wait != "" {
 		return wait
 	}
 	if superseded := supersededReason(s, peers, now); superseded != "" {
@@ -36,9 +36,9 @@ func Fence(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	return unrecordedBlocksReason(s, peers, BestHead(s, peers))
 }
 
-// survivorWaitReason returns why the recovered cluster must wait at the fence, or "". No takeover shortens the wait,
+// recoveryWaitReason returns why the recovered cluster must wait at the fence, or "". No takeover shortens the wait,
 // because an operator can see that the lost members are off, but not that they will stay off.
-func survivorWaitReason(s *fsm.State, now chain.Slot) string {
+func recoveryWaitReason(s *fsm.State, now chain.Slot) string {
 	if !s.Lease.Fenced() || now >= RecoveredFrom(s) {
 		return ""
 	}
@@ -49,7 +49,7 @@ func survivorWaitReason(s *fsm.State, now chain.Slot) string {
 
 // supersededReason returns why the old group may not resume without an operator, or "".
 func supersededReason(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
-	_, missing := possibleSurvivors(s, peers, now)
+	_, missing := possiblyRecovered(s, peers, now)
 	if len(missing) == 0 {
 		return ""
 	}
@@ -57,12 +57,12 @@ func supersededReason(s *fsm.State, peers map[string]health.Peer, now chain.Slot
 		"start %[1]s, or make sure that nobody ran it there, then run: roundtable takeover", strings.Join(missing, ", "))
 }
 
-// possibleSurvivors returns the members that may have been recovered into a new cluster and could be signing by now. A
+// possiblyRecovered returns the members that may have been recovered into a new cluster and could be signing by now. A
 // recovery requires all other members to be off, so any manager that ran throughout rules it out.
 //
 // A recovery is unlikely if the managers were back within resumeSlots, or if the member never signs. Taking turns is
 // then enough, provided that the member's version supports it.
-func possibleSurvivors(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (unlikely, likely []string) {
+func possiblyRecovered(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (unlikely, likely []string) {
 	var silent []fsm.Member
 	runningSince := now
 	for _, id := range s.MemberIDs() {
@@ -93,7 +93,7 @@ const turnTakingVersion = 7
 func (m *Manager) turnWaitReason(s *fsm.State, n NodeView, now chain.Slot) string {
 	side, why := fence.Survivor, "the lost members may have resumed"
 	if !s.Lease.Fenced() {
-		unlikely, likely := possibleSurvivors(s, m.cluster.Peers(), now)
+		unlikely, likely := possiblyRecovered(s, m.cluster.Peers(), now)
 		if len(unlikely)+len(likely) == 0 {
 			return ""
 		}

@@ -42,7 +42,7 @@ type releaseInput struct {
 	at               time.Time
 	logLag           time.Duration // how long an extension has been known but not applied here
 	long             bool          // the lease is long enough to outlast a stall of this host
-	outcome          string        // why lost blocks require a release [L18]; "" if none are lost
+	lossReason       string        // why lost blocks require a release [L18]; "" if none are lost
 	hasSuccessor     bool          // a successor is available that has not just released the lease
 	excused          chain.Slot    // newest slot that passed without a lease, or during a process stall
 }
@@ -79,7 +79,7 @@ func planRelease(in releaseInput) string {
 	case in.hasSuccessor && nodeHangs(in):
 		return "a slot of ours went by unsigned"
 	case in.hasSuccessor:
-		return in.outcome
+		return in.lossReason
 	}
 	return ""
 }
@@ -219,7 +219,7 @@ func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	peers := c.cluster.Peers()
 	next := successors(s, peers, at)
 	c.delivery.observe(s, peers, node.Head, at)
-	in.outcome = cmp.Or(c.delivery.planUndelivered(s, peers, node, next),
+	in.lossReason = cmp.Or(c.delivery.planUndelivered(s, peers, node, next),
 		planStepDown(s, next, now, c.delivery.punctual))
 	in.hasSuccessor = hasFreshSuccessor(s, next, at)
 	reason := planRelease(in)

@@ -24,7 +24,7 @@ func TestReasonsToRelease(t *testing.T) {
 	rows[string]{
 		"none":                     {unchanged, ""},
 		"production is given away": {yieldedFrom(103), "outside of this cluster"},
-		"its blocks are lost":      {func(*scene) { in.hasSuccessor, in.outcome = true, "lost" }, "lost"},
+		"its blocks are lost":      {func(*scene) { in.hasSuccessor, in.lossReason = true, "lost" }, "lost"},
 		"its node has stopped between windows": {
 			all(amongOthers, atSlot(90), func(c *scene) { c.node.view.State = "failed" }), "node not healthy"},
 
@@ -126,7 +126,7 @@ func TestAHolderWaitsOnlyForTheSlotJustBeforeItsOwn(t *testing.T) {
 	}{
 		"it waits":             {func(*productionInput) {}, true},
 		"it is not the holder": {func(in *productionInput) { in.mine = false }, false},
-		"it has the block":     {func(in *productionInput) { in.hasAfter = true }, false},
+		"it has the block":     {func(in *productionInput) { in.hasPrevBlock = true }, false},
 		"its patience is over": {func(in *productionInput) { in.waitLeft = 0 }, false},
 		"its node is unwell":   {func(in *productionInput) { in.node.Healthy = false }, false},
 	} {

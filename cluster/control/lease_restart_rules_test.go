@@ -81,7 +81,7 @@ func TestWhoMayHaveBeenRecovered(t *testing.T) {
 		"not while another has run on":       {startedAt(50, "b"), 0},
 		"not before it could have continued": {func(c *scene) { c.slot = 150 }, 0},
 	}.check(t, all(allRestarted, unheard("c"), startedAt(50, "c"), atSlot(300)), func(c *scene) int {
-		unlikely, likely := possibleSurvivors(c.s, c.peers, c.slot)
+		unlikely, likely := possiblyRecovered(c.s, c.peers, c.slot)
 		return len(unlikely) + len(likely)
 	})
 	c := newScene(t)

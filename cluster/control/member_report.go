@@ -52,11 +52,11 @@ func differsMaterially(a, b health.Report) bool {
 }
 
 func (m *Manager) report(s *fsm.State) health.Report {
-	r := health.Report{Member: m.id, Incarnation: m.incarnation, At: m.now().UnixMilli(), Node: "none", Stalled: m.cluster.Stalled(), Doubled: m.doubled.Load()}
+	r := health.Report{Member: m.id, Incarnation: m.incarnation, At: m.now().UnixMilli(), Node: "none", Stalled: m.cluster.Stalled(), Doubled: m.doubleSigned.Load()}
 	ahead, _, _ := m.clocks.status(m.now())
 	r.OffsetMs = ahead.Milliseconds()
 	r.EntryVersion = m.record.EntryVersion
-	r.Tells, r.Told = m.told()
+	r.Tells, r.Told = m.notifications()
 	r.Timeline = m.voteState.timeline.Load()
 	if m.heartbeat != nil {
 		r.Heartbeat = m.heartbeat()

@@ -16,11 +16,11 @@ import (
 // member may see the block before it applies the grant.
 const suspectSlots = 8
 
-// watchController reads our producers' blocks from the local node's API. It compares each with the leases, with what
+// doubleSignWatcher reads our producers' blocks from the local node's API. It compares each with the leases, with what
 // this gate signed, and with what the other members report as signed [S10]. A mismatch closes the gate permanently.
 // Gossip reports are unauthenticated, so they cannot close a gate on their own: the reporting member is asked directly,
 // and unless it confirms its report, only an alarm is raised.
-type watchController struct {
+type doubleSignWatcher struct {
 	*Manager
 
 	mu      sync.Mutex
@@ -42,14 +42,14 @@ type seenBlock struct {
 // comparedBlocks is how many recent blocks are rechecked, since the others' reports of what they signed arrive later.
 const comparedBlocks = 16
 
-func (*watchController) Name() string { return "watch" }
+func (*doubleSignWatcher) Name() string { return "watch" }
 
-func (c *watchController) observeBlock(b chain.Block, producer string) {
+func (c *doubleSignWatcher) observeBlock(b chain.Block, producer string) {
 	c.add(seenBlock{block: b, producer: producer})
 }
 
 // add queues a block for checking. It never blocks and keeps only the newest 1024.
-func (c *watchController) add(b seenBlock) {
+func (c *doubleSignWatcher) add(b seenBlock) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b.epoch = c.epoch
@@ -60,7 +60,7 @@ func (c *watchController) add(b seenBlock) {
 }
 
 // Reconcile checks the new blocks.
-func (c *watchController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
+func (c *doubleSignWatcher) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	c.mu.Lock()
 	pending, heard := c.pending, c.fromLog
 	c.pending, c.fromLog, c.epoch = nil, nil, s.Lease.Epoch
@@ -119,13 +119,13 @@ func (c *watchController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 // current lease. It does if the block falls between two leases, and the later one was granted without knowing of the
 // block. A block after the last lease, or from before this process started, proves nothing, because no lease is granted
 // while such blocks appear (lease_outside_producer.go).
-func (c *watchController) provesSecondSigner(s *fsm.State, b seenBlock) bool {
+func (c *doubleSignWatcher) provesSecondSigner(s *fsm.State, b seenBlock) bool {
 	return b.block.Slot >= c.started && b.block.Slot <= s.Lease.Last && b.epoch == s.Lease.Epoch &&
 		!grantedAfter(s, b.block.Slot)
 }
 
 // recheckRecent checks c.recent against the others' latest reports.
-func (c *watchController) recheckRecent(ctx context.Context, signed []signedBlock) {
+func (c *doubleSignWatcher) recheckRecent(ctx context.Context, signed []signedBlock) {
 	if n := len(c.recent); n > comparedBlocks {
 		c.recent = slices.Delete(c.recent, 0, n-comparedBlocks)
 	}
@@ -156,7 +156,7 @@ type signedBlock struct {
 
 // othersSigned returns the blocks that the other members report as signed in slots of their own leases. Anyone with the
 // gossip key can forge a member's report, so these are only hints.
-func (c *watchController) othersSigned(s *fsm.State) []signedBlock {
+func (c *doubleSignWatcher) othersSigned(s *fsm.State) []signedBlock {
 	var list []signedBlock
 	peers := c.cluster.Peers()
 	for _, id := range s.MemberIDs() {
@@ -179,7 +179,7 @@ func heldBy(s *fsm.State, id, incarnation string, slot chain.Slot) bool {
 
 // gateMismatchReason describes how a block differs from the one that this gate signed for its slot; "" if it does not.
 // The height comes from the log line that the gate trusts.
-func (c *watchController) gateMismatchReason(b chain.Block) string {
+func (c *doubleSignWatcher) gateMismatchReason(b chain.Block) string {
 	if own := c.gate.View().Signed.Block; differs(own, b) {
 		return fmt.Sprintf("block %d %s in slot %d: this gate signed block %d %s for it", b.Num, b.ID, b.Slot, own.Num, own.ID)
 	}
@@ -191,7 +191,7 @@ const unverifiedAlarmInterval = time.Minute
 
 // contradictedByGossip reports whether another member claims to have signed a different block for the slot. A conflict
 // is counted and raises an alarm. The gate closes only if the member confirms its claim over an authenticated stream.
-func (c *watchController) contradictedByGossip(ctx context.Context, b seenBlock, signed []signedBlock) bool {
+func (c *doubleSignWatcher) contradictedByGossip(ctx context.Context, b seenBlock, signed []signedBlock) bool {
 	i := slices.IndexFunc(signed, func(g signedBlock) bool { return differs(g.Block, b.block) })
 	if i < 0 {
 		return false
@@ -207,7 +207,7 @@ func (c *watchController) contradictedByGossip(ctx context.Context, b seenBlock,
 			return true
 		}
 	}
-	c.doubled.Add(1)
+	c.doubleSigned.Add(1)
 	if now := c.now(); now.Sub(c.alarmed) >= unverifiedAlarmInterval {
 		c.alarmed = now
 		problem := fmt.Sprintf("block %d %s in slot %d: gossip says that member %s signed block %d %s for it; signing continues",
@@ -225,16 +225,16 @@ func differs(signed, b chain.Block) bool {
 }
 
 // alarm closes the gate permanently, counts the block, and adds an alarm to the history.
-func (c *watchController) alarm(ctx context.Context, b seenBlock, problem string) {
-	c.doubled.Add(1)
-	c.proof.Store(&b)
+func (c *doubleSignWatcher) alarm(ctx context.Context, b seenBlock, problem string) {
+	c.doubleSigned.Add(1)
+	c.mismatchedBlock.Store(&b)
 	c.gate.Seal(problem)
 	c.log.Error("a block of ours that this cluster did not sign, or signed differently", "problem", problem, "producer", b.producer)
 	c.raise(ctx, b, "doubled", problem)
 }
 
 // raise adds an alarm about a block to the history, deduplicated across members.
-func (c *watchController) raise(ctx context.Context, b seenBlock, key, problem string) {
+func (c *doubleSignWatcher) raise(ctx context.Context, b seenBlock, key, problem string) {
 	alarm := fsm.RaiseAlarm{Name: "doubled", Subject: b.producer, Text: problem, Details: fsm.Details{Critical: true}}
 	if err := Propose(ctx, c.cluster, alarm, fmt.Sprintf("%s-%d-%s", key, b.block.Slot, b.block.ID)); err != nil {
 		c.log.Error("the alarm did not reach the history", "err", err)

@@ -25,7 +25,7 @@ func (m *Manager) Heard(b chain.Block, producer string) {
 // checkLoggedBlocks looks for two different blocks in one of our slots. If this cluster's block wins the fork, the
 // other block never appears in the node's API, only in its log. Since a peer can forge a log line, this only raises an
 // alarm in the history; it neither counts as a double signing nor closes the gate.
-func (c *watchController) checkLoggedBlocks(ctx context.Context, s *fsm.State, heard []seenBlock) {
+func (c *doubleSignWatcher) checkLoggedBlocks(ctx context.Context, s *fsm.State, heard []seenBlock) {
 	if c.logged == nil {
 		c.logged = map[chain.Slot]seenBlock{}
 	}

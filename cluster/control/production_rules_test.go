@@ -129,9 +129,9 @@ func TestWhatAWithholdingNodeIsComparedWith(t *testing.T) {
 }
 
 // watching returns a controller that has seen the present epoch, and has been running since slot 50.
-func (c *scene) watching() *watchController {
+func (c *scene) watching() *doubleSignWatcher {
 	c.started = 50
-	return &watchController{Manager: c.Manager, epoch: c.s.Lease.Epoch}
+	return &doubleSignWatcher{Manager: c.Manager, epoch: c.s.Lease.Epoch}
 }
 
 // unreachable has no leader to confirm that its state is current.

@@ -29,12 +29,12 @@ const (
 
 // voteTimeoutInput is the state of a node that was resumed for its lease.
 type voteTimeoutInput struct {
-	node       NodeView
-	now        chain.Slot
-	resumed    time.Time // when we last sent a resume, by our clock
-	at         time.Time
-	slotIsNear bool // one of our slots is near, or the schedule is unknown
-	limited    bool // nodeos is scheduled to pause at a block; a resume would cancel that
+	node           NodeView
+	now            chain.Slot
+	resumed        time.Time // when we last sent a resume, by our clock
+	at             time.Time
+	slotIsNear     bool // one of our slots is near, or the schedule is unknown
+	pauseScheduled bool // nodeos is scheduled to pause at a block; a resume would cancel that
 }
 
 // planVoteTimeout decides whether to resume a node that may produce. pauseReason is why it stays paused, or "".
@@ -43,7 +43,7 @@ func planVoteTimeout(in voteTimeoutInput) (resume bool, pauseReason string) {
 	refused := n.Refused.At.After(in.resumed) // nodeos refused to produce since the last resume
 	switch {
 	case !n.PausedKnown || !n.Paused:
-		return !in.limited && in.slotIsNear && n.ownVoteIsLate(in.now) && n.othersAreVoting(in.now) &&
+		return !in.pauseScheduled && in.slotIsNear && n.ownVoteIsLate(in.now) && n.othersAreVoting(in.now) &&
 			in.at.Sub(in.resumed) >= resumeInterval, ""
 	case !n.Savanna || !n.Votes.HasOthers || n.othersAreVoting(in.now):
 		return true, "" // paused by an operator, or only our own votes are missing

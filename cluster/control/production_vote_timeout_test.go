@@ -62,7 +62,7 @@ func TestPlanVoteTimeout(t *testing.T) {
 		{"no instant finality", paused(legacy, "", 0, false), time.Minute, false, false, true, ""},
 		{"not known whether it is paused", NodeView{Savanna: true}, time.Minute, false, false, false, ""},
 	} {
-		resume, withheld := planVoteTimeout(voteTimeoutInput{node: c.node, now: now, at: at, resumed: at.Add(-c.since), slotIsNear: !c.far, limited: c.limited})
+		resume, withheld := planVoteTimeout(voteTimeoutInput{node: c.node, now: now, at: at, resumed: at.Add(-c.since), slotIsNear: !c.far, pauseScheduled: c.limited})
 		if resume != c.resume || withheld != c.withheld {
 			t.Errorf("%s: resume %v, withheld %q; want %v, %q", c.name, resume, withheld, c.resume, c.withheld)
 		}
