@@ -63,8 +63,8 @@ func (m *Coordinator) mayAskForDowntime(s *fsm.State) bool {
 	return s.OnlyNode() != "" || m.planView(s, fsm.Operation{}).firstUnique(s.MemberIDs()) != ""
 }
 
-// admit retries a check of the members' reports until it passes or every live member has had time to report again.
-func (m *Coordinator) admit(ctx context.Context, check func(*fsm.State) error) error {
+// retryCheck retries a check of the members' reports until it passes or every live member has had time to report again.
+func (m *Coordinator) retryCheck(ctx context.Context, check func(*fsm.State) error) error {
 	return recheck.For(ctx, control.Fresh, func() error {
 		s, _ := m.cluster.View()
 		return check(s)
@@ -74,7 +74,7 @@ func (m *Coordinator) admit(ctx context.Context, check func(*fsm.State) error) e
 // admitRoll refuses a rolling operation that cannot run, and sets roll.Downtime if it may interrupt an irreplaceable
 // node.
 func (m *Coordinator) admitRoll(ctx context.Context, roll *fsm.Roll, refusal *fsm.Refusal) error {
-	return m.admit(ctx, func(s *fsm.State) error {
+	return m.retryCheck(ctx, func(s *fsm.State) error {
 		roll.Downtime = false
 		reason := m.rollRequestBlocker(s, roll)
 		if reason == "" {

@@ -85,8 +85,8 @@ func (c *operationLeader) proposeDecision(ctx context.Context, s *fsm.State, o f
 	var command fsm.Command
 	key := ""
 	switch {
-	case d.turn != nil:
-		command = *d.turn
+	case d.advance != nil:
+		command = *d.advance
 	case d.finish != nil:
 		command = *d.finish
 		c.log.Info("operation ends", "operation", o.ID, "kind", o.Kind, "outcome", d.finish.Outcome, logkey.Reason, d.finish.Reason)
@@ -94,8 +94,8 @@ func (c *operationLeader) proposeDecision(ctx context.Context, s *fsm.State, o f
 		command = *d.giveUp
 	case d.crash != nil:
 		command = *d.crash
-	case d.verdict != nil:
-		command = *d.verdict
+	case d.failTrial != nil:
+		command = *d.failTrial
 	case d.cancel != nil:
 		command = *d.cancel
 		c.log.Warn("operation is canceled", "operation", o.ID, "kind", o.Kind, logkey.Reason, d.cancel.Reason)

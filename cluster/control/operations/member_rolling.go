@@ -17,12 +17,14 @@ import (
 // rollingMember performs this member's steps of rolling operations.
 type rollingMember struct {
 	*stepRunner
-	armed uint64 // the operation that scheduled a pause at a block; 0: none
+	armedBy uint64 // the operation that scheduled a pause at a block; 0: none
 }
 
 func newRollingMember(m *Coordinator) *rollingMember {
 	c := &rollingMember{}
-	c.stepRunner = newStepRunner(m, func(s *fsm.State) (fsm.Operation, fsm.Part, bool) { return m.part(s, fsm.Operation.Rolling, urgency) })
+	c.stepRunner = newStepRunner(m, func(s *fsm.State) (fsm.Operation, fsm.Part, bool) {
+		return m.nextPart(s, fsm.Operation.Rolling, urgency)
+	})
 	return c
 }
 
@@ -45,7 +47,7 @@ func (c *rollingMember) Reconcile(ctx context.Context, s *fsm.State) (time.Durat
 		return control.HoldWait, nil
 	}
 	if step := o.Current().Name; step == fsm.StepArm || step == fsm.StepFork {
-		c.armed = o.ID
+		c.armedBy = o.ID
 	}
 	c.start(ctx, o, part, c.work)
 	return 0, nil
@@ -343,15 +345,15 @@ func (c *rollingMember) allNodesHave(num uint32) bool {
 
 // disarm cancels the scheduled pause once the hard fork has been called off.
 func (c *rollingMember) disarm(ctx context.Context, s *fsm.State) error {
-	if c.armed == 0 || c.updater == nil {
+	if c.armedBy == 0 || c.updater == nil {
 		return nil
 	}
-	o, _ := s.Operation(c.armed)
+	o, _ := s.Operation(c.armedBy)
 	if step := o.Current().Name; step == fsm.StepArm || step == fsm.StepFork {
 		return nil
 	}
 	if switched := o.Rolling() && slices.Contains(o.Roll.Done, c.id); switched {
-		c.armed = 0
+		c.armedBy = 0
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -359,6 +361,6 @@ func (c *rollingMember) disarm(ctx context.Context, s *fsm.State) error {
 	if err := c.updater.Disarm(ctx); err != nil {
 		return fmt.Errorf("cannot cancel the node's scheduled pause: %w", err)
 	}
-	c.armed = 0
+	c.armedBy = 0
 	return nil
 }

@@ -33,7 +33,7 @@ type taskMember struct {
 func newTaskMember(m *Coordinator) *taskMember {
 	c := &taskMember{}
 	c.stepRunner = newStepRunner(m, func(s *fsm.State) (fsm.Operation, fsm.Part, bool) {
-		return m.part(s, func(o fsm.Operation) bool { return o.Task != nil }, taskUrgency)
+		return m.nextPart(s, func(o fsm.Operation) bool { return o.Task != nil }, taskUrgency)
 	})
 	return c
 }
@@ -146,7 +146,7 @@ func (c *taskMember) backupTask(ctx context.Context, j *stepRun) (BackupTask, *f
 		}
 	}
 	s, _ := c.cluster.View()
-	if o, _ := s.Operation(j.op); o.Outcome != fsm.Running || !j.at(o) {
+	if o, _ := s.Operation(j.op); o.Outcome != fsm.Running || !j.isCurrentStepOf(o) {
 		return BackupTask{}, nil, context.Canceled // the controller ends the run too, so this error is never reported
 	}
 	t := BackupTask{Task: *j.task, Operation: j.op, Kind: j.kind, Record: s.Backups[j.task.Backup], Cluster: s.Cluster.Name, ChainID: s.Cluster.ChainID}
@@ -190,7 +190,7 @@ func (m *Coordinator) upToDate(ctx context.Context) bool {
 // snapshot makes nodeos write a chain snapshot. If the node restarts for another reason, the snapshot is lost and is
 // requested again.
 func (c *taskMember) snapshot(ctx context.Context, j *stepRun, t BackupTask) error {
-	if err := c.transferKey(ctx, j.scheduled()); err != nil {
+	if err := c.transferKey(ctx, j.isOptional()); err != nil {
 		return err
 	}
 	defer c.awaitCaughtUp(ctx, 0)

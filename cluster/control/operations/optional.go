@@ -78,5 +78,5 @@ func (m *Coordinator) transferKey(ctx context.Context, optional bool) error {
 	return nil
 }
 
-// scheduled reports whether the step's operation was started by a plan that does not accept downtime.
-func (j *stepRun) scheduled() bool { return j.task != nil && j.task.Plan != "" && !j.task.Downtime }
+// isOptional reports whether the step's operation was started by a plan that does not accept downtime.
+func (j *stepRun) isOptional() bool { return j.task != nil && j.task.Plan != "" && !j.task.Downtime }

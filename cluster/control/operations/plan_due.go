@@ -77,7 +77,7 @@ func statusOfPlan(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 		h := uint64(head)
 		next := uint64(p.DueBlock) + uint64(p.Blocks)
 		d := planStatus{due: h >= fires && head != 0, overtaken: h >= next, dueText: fmt.Sprintf("block %d", p.DueBlock)}
-		d.missed = late(d, p, int64(h)-int64(fires), chain.SlotMillis)
+		d.missed = isTooLate(d, p, int64(h)-int64(fires), chain.SlotMillis)
 		if h >= next {
 			next += (h - next + uint64(p.Blocks)) / uint64(p.Blocks) * uint64(p.Blocks)
 		}
@@ -94,7 +94,7 @@ func statusOfPlan(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 	}
 	fires := FiresAt(p)
 	d := planStatus{due: !now.Before(fires), overtaken: !now.Before(following), dueText: due.UTC().Format(time.RFC3339)}
-	d.missed = late(d, p, now.Sub(fires).Milliseconds(), 1)
+	d.missed = isTooLate(d, p, now.Sub(fires).Milliseconds(), 1)
 	if d.overtaken {
 		if following, err = NextDue(p, now); err != nil {
 			return planStatus{}, err
@@ -104,8 +104,8 @@ func statusOfPlan(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 	return d, nil
 }
 
-// late reports whether it is too late to fire a plan. The delay is given in multiples of unit ms.
-func late(d planStatus, p fsm.Plan, delay, unit int64) bool {
+// isTooLate reports whether it is too late to fire a plan. The delay is given in multiples of unit ms.
+func isTooLate(d planStatus, p fsm.Plan, delay, unit int64) bool {
 	if p.Late > 0 {
 		return delay > p.Late/unit
 	}

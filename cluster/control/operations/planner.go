@@ -24,11 +24,11 @@ type planInput struct {
 
 // decision is the next action. Exactly one of turn, handoff, giveUp, crash, verdict, cancel, finish and wait is set.
 type decision struct {
-	turn            *fsm.TurnOperation
+	advance         *fsm.TurnOperation
 	handoff         string               // the member to hand production to
 	giveUp          *fsm.ReportOperation // a failure that the leader reports on a member's behalf
 	crash           *fsm.NoteCrash
-	verdict         *fsm.FailTrial
+	failTrial       *fsm.FailTrial
 	cancel          *fsm.CancelOperation
 	finish          *fsm.FinishOperation
 	wait            string
@@ -130,7 +130,7 @@ func (p *planView) waitUntil(deadline int64, reason string) decision {
 }
 
 func (p *planView) finish(outcome fsm.Outcome, reason string) decision {
-	if part, closed := p.closedRelay(); closed && outcome == fsm.Done {
+	if part, closed := p.relayNotServing(); closed && outcome == fsm.Done {
 		if p.millis()-part.Ended < reopenTimeout.Milliseconds() && !p.late() {
 			return p.wait("%s is not serving again yet", part.Member)
 		}

@@ -124,7 +124,7 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 		}
 	}
 	t.Limit = m.taskLimit(kind, limit).Milliseconds()
-	if err := m.admit(ctx, func(s *fsm.State) error { return m.checkTask(ctx, s, kind, &t, queue > 0) }); err != nil {
+	if err := m.retryCheck(ctx, func(s *fsm.State) error { return m.checkTask(ctx, s, kind, &t, queue > 0) }); err != nil {
 		return 0, err
 	}
 	return m.cluster.Propose(ctx, m.withStrictLimit(limit, m.newTask(kind, t, queue)), key)

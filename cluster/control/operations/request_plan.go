@@ -96,7 +96,7 @@ func (m *Coordinator) RunPlan(ctx context.Context, id, key string) (uint64, erro
 	}
 	p.Blackout = 0 // a manual run may start near our windows
 	var start *fsm.StartOperation
-	err := m.admit(ctx, func(s *fsm.State) error {
+	err := m.retryCheck(ctx, func(s *fsm.State) error {
 		var reason string
 		start, reason = m.fireInputFor(s, p, time.Time{}).start()
 		if leader, _ := m.cluster.Leader(); start == nil || reason != "" && leader != "" {

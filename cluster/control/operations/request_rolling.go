@@ -82,7 +82,7 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 		return 0, err
 	}
 	if r.SHA256 == "" {
-		r.SHA256 = m.resolve(ctx, r.Upgrade)
+		r.SHA256 = m.resolveChecksum(ctx, r.Upgrade)
 	}
 	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindUpgrade, Roll: roll}, r.Limit, r.Queue, key)
 }
@@ -105,9 +105,9 @@ func restartableMembers(s *fsm.State, peers map[string]health.Peer) []string {
 // resolveTimeout limits a checksum lookup at the download source; it must be shorter than the API request timeout.
 const resolveTimeout = 5 * time.Second
 
-// resolve returns the checksum that all members must use, or "" if the source has none. In that case each member relies
-// on its own source.
-func (m *Coordinator) resolve(ctx context.Context, u fsm.Upgrade) string {
+// resolveChecksum returns the checksum that all members must use, or "" if the source has none. In that case each
+// member relies on its own source.
+func (m *Coordinator) resolveChecksum(ctx context.Context, u fsm.Upgrade) string {
 	if m.updater == nil {
 		return ""
 	}

@@ -21,7 +21,7 @@ func (c *snapshotRestores) Start(ctx context.Context, r capability.SnapshotResto
 	if err := c.saveSource(t, r); err != nil {
 		return 0, err
 	}
-	if err := c.admit(ctx, func(s *fsm.State) error { return c.checkTask(ctx, s, fsm.KindRestore, &t, r.Queue > 0) }); err != nil {
+	if err := c.retryCheck(ctx, func(s *fsm.State) error { return c.checkTask(ctx, s, fsm.KindRestore, &t, r.Queue > 0) }); err != nil {
 		return 0, err
 	}
 	return c.cluster.Propose(ctx, c.withStrictLimit(r.Limit, c.newTask(fsm.KindRestore, t, r.Queue)), key)

@@ -82,7 +82,7 @@ func (p *rollPlan) planStep() decision {
 		}
 		return p.finishOnLastMember()
 	case fsm.StepResume:
-		return p.resume()
+		return p.planResume()
 	}
 	if !p.step.Over() && !p.late() {
 		return p.planRunningStep()
@@ -93,7 +93,7 @@ func (p *rollPlan) planStep() decision {
 		if fault != "" {
 			return p.finish(fsm.Failed, fault)
 		}
-		return p.begin()
+		return p.planAfterStaging()
 	case fsm.StepArm:
 		return p.planFork(fault)
 	case fsm.StepFork:
@@ -128,7 +128,7 @@ func (p *rollPlan) advanceTo(step string, deadline time.Duration, fault string, 
 	if step == fsm.StepStage || step == fsm.StepTrigger {
 		maxDeadline = maxWait
 	}
-	return decision{turn: &fsm.TurnOperation{
+	return decision{advance: &fsm.TurnOperation{
 		ID: p.op.ID, Number: p.op.Number(), Step: step, Members: members, Fault: fault,
 		Deadline: p.at.Add(min(deadline, maxDeadline)).UnixMilli(),
 	}}
@@ -173,9 +173,9 @@ func (p *rollPlan) planValidation() decision {
 	return p.advanceTo(fsm.StepStage, stageTimeout, "", left...)
 }
 
-// begin chooses the step after staging: await a trigger, take a snapshot, schedule a hard fork's pause, or start the
-// first member.
-func (p *rollPlan) begin() decision {
+// planAfterStaging chooses the step after staging: await a trigger, take a snapshot, schedule a hard fork's pause, or
+// start the first member.
+func (p *rollPlan) planAfterStaging() decision {
 	u := p.roll.Upgrade
 	waited := p.step.Name != fsm.StepStage
 	head := p.bestHeadNum()

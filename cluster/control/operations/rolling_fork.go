@@ -48,8 +48,8 @@ func (p *rollPlan) planAfterFork(fault string) decision {
 	return p.finish(fsm.Failed, fault+"; done: "+strings.Join(p.roll.Done, ", "))
 }
 
-// resume ends the operation once every node has a block after the hard fork.
-func (p *rollPlan) resume() decision {
+// planResume ends the operation once every node has a block after the hard fork.
+func (p *rollPlan) planResume() decision {
 	at, head := p.roll.Upgrade.AtBlock, p.bestHeadNum()
 	stuck := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool { return p.peers[id].Report.Head.Num > at })
 	switch {

@@ -18,7 +18,7 @@ const peerReportTimeout = 10 * time.Second
 func (p *rollPlan) peersBlocker(id string) (reason string, blamed bool) {
 	switch r := p.peers[id].Report.Reach; {
 	case r == nil || p.roll.Fault != "":
-	case r.Links == nil && p.millis() < p.lastReport()+peerReportTimeout.Milliseconds():
+	case r.Links == nil && p.millis() < p.lastPartEnded()+peerReportTimeout.Milliseconds():
 		return id + " has not reported its p2p peers yet", false
 	case r.Links != nil && r.Links.Misdialed != "" && p.op.Kind != fsm.KindRestart:
 		return fmt.Sprintf("%s gets no answer from its new p2p peer %s, which replaces one that worked",

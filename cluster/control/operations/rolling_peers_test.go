@@ -49,9 +49,9 @@ func TestAWrongPeerStopsAtTheFirstNode(t *testing.T) {
 func TestProductionStaysOnTheOnlyWayToTheChain(t *testing.T) {
 	for fault, waits := range map[string]bool{"": true, "it has crashed": false} {
 		w := rollingAt(fsm.KindRollout, fsm.StepRestart, "b").done("c", "b").ended("b", "").onlyWay("a")
-		move := decision{turn: &fsm.TurnOperation{Step: fsm.StepHandOver, Fault: fault}}
+		move := decision{advance: &fsm.TurnOperation{Step: fsm.StepHandOver, Fault: fault}}
 		if d := serializeHalts(planInput{state: w.s, op: w.op, peers: w.peers,
-			at: w.at}, move); (d.turn == nil) != waits {
+			at: w.at}, move); (d.advance == nil) != waits {
 			t.Errorf("fault %q: got %+v, want a wait: %t", fault, d, waits)
 		}
 	}

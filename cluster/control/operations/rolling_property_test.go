@@ -127,8 +127,8 @@ func (w *model) plan() {
 	d := planRolling(planInput{state: w.s, op: o, peers: w.peers(), at: w.at, since: w.since})
 	var c fsm.Command
 	switch {
-	case d.turn != nil:
-		c = *d.turn
+	case d.advance != nil:
+		c = *d.advance
 	case d.giveUp != nil:
 		c = *d.giveUp
 	case d.finish != nil:

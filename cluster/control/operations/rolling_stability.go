@@ -47,7 +47,7 @@ func (p *rollPlan) earlierFailureReason() string {
 	if by := discardedBy(p.state); by != 0 && p.op.ID < p.state.Cluster.Overlaid {
 		return fmt.Sprintf("its overlay was discarded, because rollout %d failed with it", by)
 	}
-	if id := failedOffer(p.state); id != "" && p.op.Actor == "" && !slices.Contains(p.roll.Members, id) {
+	if id := failedConfigMember(p.state); id != "" && p.op.Actor == "" && !slices.Contains(p.roll.Members, id) {
 		return "the new configuration of " + id + " has failed since this rollout began"
 	}
 	return ""
@@ -56,7 +56,7 @@ func (p *rollPlan) earlierFailureReason() string {
 // awaitedRevert returns a standby that should revert a refused configuration before a staged upgrade continues; "" if
 // there is none. Once under way, the upgrade would block the revert.
 func (p *rollPlan) awaitedRevert() string {
-	idleSince := max(p.lastReport(), p.since.UnixMilli())
+	idleSince := max(p.lastPartEnded(), p.since.UnixMilli())
 	for _, o := range p.state.Operations {
 		if o.Rolling() || o.Kind == fsm.KindHandoff {
 			idleSince = max(idleSince, o.Ended)
@@ -90,7 +90,7 @@ func revertFailed(s *fsm.State, id string) bool {
 func (p *rollPlan) recordCrash() (d decision, ok bool) {
 	for _, id := range p.roll.Done {
 		if p.op.Kind == fsm.KindRestart { // nothing to roll back in a restart, so only record the failure
-			if d, ok := p.recordVerdict(id, p.crashFault()); ok && p.crashOf(id) != "" {
+			if d, ok := p.recordTrialFailure(id, p.crashFault()); ok && p.crashOf(id) != "" {
 				return d, true
 			}
 			continue
@@ -237,5 +237,5 @@ func (p *planView) stabilityDeadline() (deadline int64) {
 	for id := range p.state.Members {
 		deadline = max(deadline, p.peers[id].Report.Stability.ReadyAt)
 	}
-	return min(deadline, max(p.step.Since, p.lastReport())+maxStabilityWait.Milliseconds()) + fsm.PlanTime
+	return min(deadline, max(p.step.Since, p.lastPartEnded())+maxStabilityWait.Milliseconds()) + fsm.PlanTime
 }

@@ -171,22 +171,22 @@ func (w *operationFixture) decide() string {
 	}
 	d := plan(in)
 	switch {
-	case d.turn != nil:
-		text := "turn " + d.turn.Step
-		if len(d.turn.Members) > 0 {
-			text += " of " + strings.Join(d.turn.Members, " ")
+	case d.advance != nil:
+		text := "turn " + d.advance.Step
+		if len(d.advance.Members) > 0 {
+			text += " of " + strings.Join(d.advance.Members, " ")
 		}
-		text += " for " + time.UnixMilli(d.turn.Deadline).Sub(w.at).String()
-		if d.turn.Fault != "" {
-			text += ", fault: " + d.turn.Fault
+		text += " for " + time.UnixMilli(d.advance.Deadline).Sub(w.at).String()
+		if d.advance.Fault != "" {
+			text += ", fault: " + d.advance.Fault
 		}
 		return text
 	case d.giveUp != nil:
 		return "give up " + d.giveUp.Member + ": " + d.giveUp.Fault
 	case d.crash != nil:
 		return "note the crash of " + d.crash.Member
-	case d.verdict != nil:
-		return "verdict: " + d.verdict.Verdict.Reason
+	case d.failTrial != nil:
+		return "verdict: " + d.failTrial.Verdict.Reason
 	case d.cancel != nil:
 		return "cancel: " + d.cancel.Reason
 	case d.finish != nil:

@@ -82,8 +82,8 @@ func (p *planView) windowDeadline() int64 {
 	return began + int64(trialRounds*len(p.state.Round.Schedule)*chain.WindowSlots*chain.SlotMillis)
 }
 
-// spared returns the member whose node stays unchanged as a fallback during the trial, or "".
-func (p *rollPlan) spared() string {
+// sparedMember returns the member whose node stays unchanged as a fallback during the trial, or "".
+func (p *rollPlan) sparedMember() string {
 	if p.step.Name != fsm.StepHandOver || p.roll.Fault != "" {
 		return ""
 	}
@@ -106,7 +106,7 @@ func (p *rollPlan) checkTrial() (d decision, ok bool) {
 	if v := p.roll.Verdict; v != nil {
 		return p.undo(v.Reason), true
 	}
-	spared := p.spared()
+	spared := p.sparedMember()
 	if spared == "" || !trial.InSchedule(p.state) || p.unchangedFailsToo(spared) {
 		return d, false
 	}
@@ -162,18 +162,18 @@ func (p *rollPlan) windowFault() (id, fault string) {
 
 // blame fails the trial and rolls back the member at fault.
 func (p *rollPlan) blame(id, fault string) decision {
-	d, ok := p.recordVerdict(id, id+": "+fault)
+	d, ok := p.recordTrialFailure(id, id+": "+fault)
 	if ok {
 		return d
 	}
-	p.roll.Verdict = &d.verdict.Verdict // not stored before entry version 10, so derived on each run
+	p.roll.Verdict = &d.failTrial.Verdict // not stored before entry version 10, so derived on each run
 	return p.undo(p.roll.Verdict.Reason)
 }
 
-// recordVerdict returns an entry that records a failed trial; ok is false if the log has one or cannot store it.
-func (p *rollPlan) recordVerdict(id, reason string) (d decision, ok bool) {
+// recordTrialFailure returns an entry that records a failed trial; ok is false if the log has one or cannot store it.
+func (p *rollPlan) recordTrialFailure(id, reason string) (d decision, ok bool) {
 	entry := fsm.FailTrial{ID: p.op.ID, Verdict: fsm.Verdict{Member: id, Reason: reason}}
-	return decision{verdict: &entry}, p.roll.Verdict == nil && p.state.Understood(entry) == nil
+	return decision{failTrial: &entry}, p.roll.Verdict == nil && p.state.Understood(entry) == nil
 }
 
 // trialHandoffs counts this step's handoffs: those that took production from the spared member, and the attempts to
@@ -193,8 +193,8 @@ func (p *rollPlan) trialHandoffs(spared string) (away, back int) {
 
 // returnProductionFirst delays a failure or a rollback until the spared member is the holder again, if possible.
 func (p *rollPlan) returnProductionFirst(d decision) decision {
-	fails := d.finish != nil && d.finish.Outcome == fsm.Failed || d.turn != nil && d.turn.Fault != ""
-	spared := p.spared()
+	fails := d.finish != nil && d.finish.Outcome == fsm.Failed || d.advance != nil && d.advance.Fault != ""
+	spared := p.sparedMember()
 	if !fails || spared == "" {
 		return d
 	}

@@ -41,8 +41,8 @@ func (p *rollPlan) undo(fault string) decision {
 	if len(standbys) == 0 {
 		d := p.moveProduction(slices.DeleteFunc(p.state.MemberIDs(), func(id string) bool { return slices.Contains(p.roll.Done, id) }))
 		switch {
-		case d.turn != nil:
-			d.turn.Fault = fault
+		case d.advance != nil:
+			d.advance.Fault = fault
 		case d.finish != nil:
 			d.finish.Outcome, d.finish.Reason = fsm.Failed, cmp.Or(fault, p.summary())+"; "+d.finish.Reason
 		}

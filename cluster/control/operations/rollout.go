@@ -15,9 +15,9 @@ import (
 
 const (
 	defaultLimit = 10 * time.Minute
-	// offerDebounce is how long the members' new configurations must stay unchanged, so that a change on all members
+	// rolloutDebounce is how long the members' new configurations must stay unchanged, so that a change on all members
 	// becomes one operation.
-	offerDebounce = 3 * time.Second
+	rolloutDebounce = 3 * time.Second
 	// wrongVersionDelay is how long a member must run the wrong version or configuration before its node is restarted.
 	// wrongVersionRetryDelay is the initial backoff after a failed restart.
 	wrongVersionDelay         = 3 * time.Second
@@ -57,7 +57,7 @@ func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	if len(offers) == 0 {
 		return 0, nil
 	}
-	if wait := offerDebounce - now.Sub(c.since); wait > 0 {
+	if wait := rolloutDebounce - now.Sub(c.since); wait > 0 {
 		return wait, nil
 	}
 	members := slices.Sorted(maps.Keys(offers))
@@ -82,7 +82,7 @@ func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 // reach the other members a minute later, for example through a ConfigMap.
 func planRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) map[string]string {
 	offers := map[string]string{}
-	if s.Cluster.Maintenance || disrupted(s) || failedOffer(s) != "" {
+	if s.Cluster.Maintenance || disrupted(s) || failedConfigMember(s) != "" {
 		return offers
 	}
 	for id, h := range s.Homes {
@@ -126,9 +126,9 @@ func rolloutsOfOverlay(s *fsm.State) (list []fsm.Operation) {
 	return list
 }
 
-// failedOffer returns a member whose failed configuration is still on disk, or still running with no replacement; ""
-// for none.
-func failedOffer(s *fsm.State) string {
+// failedConfigMember returns a member whose failed configuration is still on disk, or still running with no
+// replacement; "" for none.
+func failedConfigMember(s *fsm.State) string {
 	for _, id := range s.MemberIDs() {
 		if h := s.Homes[id]; h.Refused != "" && (h.Runs.Offers == h.Refused || h.Runs.Config == h.Refused && h.Runs.Offers == "") {
 			return id

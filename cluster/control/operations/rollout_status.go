@@ -112,10 +112,10 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 	case !current:
 		return blocked("%s has not accepted the overlay%s", id, lastConfigAlarm(s, id))
 	case tried && last.Outcome != fsm.Done && outcomeApplies(s, last, id) &&
-		(failedOffer(s) != "" || postponed(s, id, runs.Offers, p.at)):
+		(failedConfigMember(s) != "" || postponed(s, id, runs.Offers, p.at)):
 		return RolloutStatus{State: RolloutFailed, Operation: last.ID, Reason: fmt.Sprintf("rollout %d %s", last.ID, last.Outcome)}
-	case failedOffer(s) != "":
-		return blocked("the new configuration of %s has failed before", failedOffer(s))
+	case failedConfigMember(s) != "":
+		return blocked("the new configuration of %s has failed before", failedConfigMember(s))
 	case !runs.Auto:
 		return blocked(`upgrade.rollout is "manual" on %s`, id)
 	case s.Cluster.Maintenance:

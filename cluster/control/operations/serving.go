@@ -113,8 +113,8 @@ func withoutUnique(s *fsm.State, peers map[string]health.Peer, offers map[string
 // is not refused. A longer outage has another cause, which the operation's result then names.
 const reopenTimeout = 10 * time.Second
 
-// closedRelay returns the last completed step part of any relay that has not resumed serving.
-func (p *planView) closedRelay() (last fsm.Part, found bool) {
+// relayNotServing returns the last completed step part of any relay that has not resumed serving.
+func (p *planView) relayNotServing() (last fsm.Part, found bool) {
 	for _, step := range p.op.Steps {
 		for _, part := range step.Parts {
 			if p.peers[part.Member].Report.Unserved != "" && part.Ended >= last.Ended {

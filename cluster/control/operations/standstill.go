@@ -20,12 +20,12 @@ import (
 // serializeHalts delays a decision that would halt a second node, or move production while one is halted.
 func serializeHalts(in planInput, d decision) decision {
 	p := newPlanView(in)
-	if d.turn == nil || !opstep.Of(d.turn.Step).Halts && d.turn.Step != fsm.StepHandOver || p.outage() {
+	if d.advance == nil || !opstep.Of(d.advance.Step).Halts && d.advance.Step != fsm.StepHandOver || p.outage() {
 		return d
 	}
 	id := p.holder
-	if len(d.turn.Members) > 0 {
-		id = d.turn.Members[0]
+	if len(d.advance.Members) > 0 {
+		id = d.advance.Members[0]
 	}
 	if p.peers[id].Report.Node != "running" { // halting a node that is down costs nothing
 		return d
@@ -38,9 +38,9 @@ func serializeHalts(in planInput, d decision) decision {
 			return p.waitBecause("%s %d must finish first", o.Kind, o.ID)
 		}
 	}
-	advances := p.op.Roll != nil && p.op.Roll.Fault == "" && d.turn.Fault == "" // if so, a stop will follow the handoff
-	if reason := p.indispensableReason(id); reason != "" && (d.turn.Step != fsm.StepHandOver || advances) {
-		return p.waitUntil(min(p.op.Deadline, max(p.step.Since, p.lastReport())+silenceLimit.Milliseconds()), reason)
+	advances := p.op.Roll != nil && p.op.Roll.Fault == "" && d.advance.Fault == "" // if so, a stop will follow the handoff
+	if reason := p.indispensableReason(id); reason != "" && (d.advance.Step != fsm.StepHandOver || advances) {
+		return p.waitUntil(min(p.op.Deadline, max(p.step.Since, p.lastPartEnded())+silenceLimit.Milliseconds()), reason)
 	}
 	if other := p.awaitedRelay(id); other != "" {
 		return p.waitBecause("waiting for peers and load balancers to return to %s", other)
@@ -65,8 +65,8 @@ func (p *planView) chainCutoffReason(id string) string {
 	return ""
 }
 
-// lastReport returns when the last member finished its part of the current step, in Unix ms; 0 if none has.
-func (p *planView) lastReport() (at int64) {
+// lastPartEnded returns when the last member finished its part of the current step, in Unix ms; 0 if none has.
+func (p *planView) lastPartEnded() (at int64) {
 	for _, part := range p.step.Parts {
 		at = max(at, part.Ended)
 	}

@@ -102,9 +102,9 @@ func TestAStopWaitsItsTurn(t *testing.T) {
 		"not for a turn that is over": {restart().turnOf("c", -time.Second), false},
 		"not if its node is down":     {restart().turnOf("c", time.Second).down("b"), false},
 	} {
-		stop := decision{turn: &fsm.TurnOperation{Step: fsm.StepRestart, Members: []string{"b"}}}
+		stop := decision{advance: &fsm.TurnOperation{Step: fsm.StepRestart, Members: []string{"b"}}}
 		if d := serializeHalts(planInput{state: c.s, op: c.op, peers: c.peers, at: c.at},
-			stop); (d.turn == nil) != c.waits {
+			stop); (d.advance == nil) != c.waits {
 			t.Errorf("%s: %+v", name, d)
 		}
 	}

@@ -63,7 +63,7 @@ func (c *stepRunner) end() {
 // member's current one. A canceled run reports nothing, even if the reason for canceling has passed by the time it
 // ends.
 func (c *stepRunner) obsolete(o fsm.Operation, mine bool) bool {
-	return c.run != nil && (!mine || !c.run.at(o) || c.run.canceled)
+	return c.run != nil && (!mine || !c.run.isCurrentStepOf(o) || c.run.canceled)
 }
 
 // cancelRun cancels the run and reports whether it has finished. If not, the controller is woken when it does.
@@ -79,11 +79,13 @@ func (c *stepRunner) cancelRun() bool {
 	}
 }
 
-// at reports whether the run belongs to an operation's current step.
-func (j *stepRun) at(o fsm.Operation) bool { return j.op == o.ID && j.number == o.Number() }
+// isCurrentStepOf reports whether the run belongs to an operation's current step.
+func (j *stepRun) isCurrentStepOf(o fsm.Operation) bool {
+	return j.op == o.ID && j.number == o.Number()
+}
 
-// part returns this member's next fsm.Part in the matching operations: the most urgent one, then the oldest.
-func (m *Coordinator) part(s *fsm.State, matches func(fsm.Operation) bool, urgency func(step string) int) (fsm.Operation, fsm.Part, bool) {
+// nextPart returns this member's next fsm.Part in the matching operations: the most urgent one, then the oldest.
+func (m *Coordinator) nextPart(s *fsm.State, matches func(fsm.Operation) bool, urgency func(step string) int) (fsm.Operation, fsm.Part, bool) {
 	var found fsm.Operation
 	var part fsm.Part
 	if s.Members[m.id].Incarnation != m.incarnation {
@@ -200,7 +202,7 @@ func (c *stepRunner) runExclusive(ctx context.Context, j *stepRun, onPoll func()
 		return ctx.Err()
 	}
 	c.lease.SetNodeBusy(true)
-	if err := c.transferKey(ctx, j.scheduled()); err != nil || ctx.Err() != nil {
+	if err := c.transferKey(ctx, j.isOptional()); err != nil || ctx.Err() != nil {
 		return cmp.Or(ctx.Err(), err)
 	}
 	return work()
@@ -240,7 +242,7 @@ func (c *stepRunner) stopBlockedReason(ctx context.Context, j *stepRun) string {
 		g = c.gate.View()
 	}
 	switch {
-	case !j.at(o) || part.Member != c.id:
+	case !j.isCurrentStepOf(o) || part.Member != c.id:
 		return "its step is over"
 	case s.Lease.Open() && s.Lease.Holder == c.id && (o.Kind != fsm.KindRestore || s.Lease.Incarnation == c.incarnation):
 		return holdsReason // a restore skips an earlier manager's unusable lease, as there may be no node to take over

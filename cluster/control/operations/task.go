@@ -94,7 +94,7 @@ func (p *taskPlan) advanceTo(step string, members ...string) decision {
 	case opstep.Of(step).Stops:
 		limit = min(limit, fsm.MaxStopped*time.Millisecond)
 	}
-	return decision{turn: &fsm.TurnOperation{ID: p.op.ID, Number: p.op.Number(), Step: step, Members: members, Deadline: p.at.Add(limit).UnixMilli()}}
+	return decision{advance: &fsm.TurnOperation{ID: p.op.ID, Number: p.op.Number(), Step: step, Members: members, Deadline: p.at.Add(limit).UnixMilli()}}
 }
 
 // planQueued starts the first step once the operation has nothing to wait for.
@@ -129,7 +129,7 @@ func (p *taskPlan) begin() decision {
 		return p.awaitMembers(max(p.op.Deadline, p.step.Since+taskPlanTimeout.Milliseconds()), p.step.Since, reason)
 	}
 	d := p.advanceTo(p.op.NextStep(), id)
-	d.turn.Why = rationale
+	d.advance.Why = rationale
 	return d
 }
 
