@@ -61,7 +61,7 @@ func listClusters(m machine) ([]*clusterRow, error) {
 	if err != nil {
 		return nil, err
 	}
-	contexts, err := target.LoadContexts(m.environ)
+	contexts, err := target.LoadContexts(m.getenv)
 	if err != nil {
 		return nil, err
 	}

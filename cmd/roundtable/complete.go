@@ -114,7 +114,7 @@ func allBackups(cl *client.Client, ctx context.Context, opts ...client.Option) (
 }
 
 func completeContexts(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-	all, err := target.LoadContexts(machineOf(cmd).environ)
+	all, err := target.LoadContexts(machineOf(cmd).getenv)
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}

@@ -45,7 +45,7 @@ func newConsole(cmd *cobra.Command) (*console, error) {
 	}
 	newPrinter := func(w io.Writer) *term.Printer {
 		p := &term.Printer{Writer: w, Width: term.Columns(w), Now: con.now}
-		supported := p.Width > 0 && con.environ("NO_COLOR") == "" && con.environ("TERM") != "dumb"
+		supported := p.Width > 0 && con.getenv("NO_COLOR") == "" && con.getenv("TERM") != "dumb"
 		p.Color = color == "always" || color == "auto" && supported
 		return p
 	}
@@ -123,7 +123,7 @@ func atHomeAsRoot(cmd *cobra.Command, f localFunc) *cobra.Command {
 
 func homeOf(cmd *cobra.Command) string {
 	m := machineOf(cmd)
-	return cmp.Or(stringFlag(cmd, "home"), m.environ("ROUNDTABLE_HOME"), filepath.Dir(m.socket))
+	return cmp.Or(stringFlag(cmd, "home"), m.getenv("ROUNDTABLE_HOME"), filepath.Dir(m.socket))
 }
 
 func loadConfig(home string) (*config.Config, error) {

@@ -57,7 +57,7 @@ func contextListCommand() *cobra.Command {
 	return local(&cobra.Command{
 		Use: "list", Short: "List contexts", Args: cobra.NoArgs, Example: "roundtable context list",
 	}, func(_ *cobra.Command, _ []string, con *console) error {
-		all, err := target.LoadContexts(con.environ)
+		all, err := target.LoadContexts(con.getenv)
 		if err != nil {
 			return err
 		}
@@ -87,7 +87,7 @@ func contextShowCommand() *cobra.Command {
 		Example:           "roundtable context show prod",
 		ValidArgsFunction: firstArg(completeContexts),
 	}, func(_ *cobra.Command, args []string, con *console) error {
-		all, err := target.LoadContexts(con.environ)
+		all, err := target.LoadContexts(con.getenv)
 		if err != nil {
 			return err
 		}
@@ -149,7 +149,7 @@ func contextRemoveCommand() *cobra.Command {
 }
 
 func changeContexts(con *console, name, outcome string, edit func(*target.Contexts) error) error {
-	all, err := target.LoadContexts(con.environ)
+	all, err := target.LoadContexts(con.getenv)
 	if err != nil {
 		return err
 	}

@@ -125,8 +125,8 @@ type dashboard struct {
 	cl  *client.Client
 	key string // required in forwarded requests, because other local users can reach the port
 
-	mu         sync.Mutex
-	discovered time.Time // when the member list was last refreshed
+	mu           sync.Mutex
+	discoveredAt time.Time // when the member list was last refreshed
 }
 
 func newDashboard(cl *client.Client) *dashboard { return &dashboard{cl: cl, key: rand.Text()} }
@@ -270,15 +270,15 @@ func (d *dashboard) betterOverview(ctx context.Context, except client.Server) *c
 func (d *dashboard) discover(ctx context.Context) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if time.Since(d.discovered) < time.Minute {
+	if time.Since(d.discoveredAt) < time.Minute {
 		return
 	}
-	d.discovered = time.Now()
+	d.discoveredAt = time.Now()
 	go func() {
 		if d.cl.Discover(context.WithoutCancel(ctx)) != nil {
 			d.mu.Lock()
 			defer d.mu.Unlock()
-			d.discovered = time.Time{}
+			d.discoveredAt = time.Time{}
 		}
 	}()
 }

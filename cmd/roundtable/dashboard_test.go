@@ -21,7 +21,7 @@ func startDashboard(t *testing.T, servers ...string) (base, key string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	t.Cleanup(cancel)
 	address, err := serveDashboard(ctx,
-		machine{stdout: io.Discard, stderr: io.Discard, environ: os.Getenv, now: time.Now}, servers...)
+		machine{stdout: io.Discard, stderr: io.Discard, getenv: os.Getenv, now: time.Now}, servers...)
 	must(t, err)
 	base, key, ok := strings.Cut(address, "/#key=")
 	if !ok || len(key) < 20 {

@@ -131,7 +131,7 @@ var testNow = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 // commandWithInput runs a command line with an input, isolated from this machine except for the environment.
 func commandWithInput(stdin string, args ...string) (code int, stdout, stderr string) {
 	var out, errs bytes.Buffer
-	code = run(args, machine{stdin: strings.NewReader(stdin), stdout: &out, stderr: &errs, environ: os.Getenv,
+	code = run(args, machine{stdin: strings.NewReader(stdin), stdout: &out, stderr: &errs, getenv: os.Getenv,
 		now: func() time.Time { return testNow }, socket: "/nowhere"})
 	return code, out.String(), errs.String()
 }

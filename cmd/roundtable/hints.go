@@ -20,9 +20,9 @@ import (
 
 // clusterSelector describes how the command line or the environment selects a cluster.
 type clusterSelector struct {
-	flag    string // the selecting flag, such as "instance"; "" if none
-	words   string // the flags and their values, with a leading space
-	service string // the systemd service of a named local instance, or ""
+	flag     string // the selecting flag, such as "instance"; "" if none
+	flagArgs string // the flags and their values, with a leading space
+	service  string // the systemd service of a named local instance, or ""
 
 	root *cobra.Command // reused: cobra never frees a command tree, so rebuilding it would leak in status --watch
 }
@@ -47,13 +47,13 @@ func clusterSelectorOf(cmd *cobra.Command) (n clusterSelector) {
 	// selectInstance has turned ROUNDTABLE_INSTANCE into --home. The other variables apply to a pasted command too.
 	for _, flag := range []string{"instance", "home", "context", "server"} {
 		if value := given(flag); value != "" && (flag != "server" || cmd.Flag("ca") != nil && !strings.Contains(value, "@")) {
-			n.flag, n.words = flag, " --"+flag+" "+hint.Quote(value)
+			n.flag, n.flagArgs = flag, " --"+flag+" "+hint.Quote(value)
 			break
 		}
 	}
 	for _, flag := range []string{"ca", "token-file"} {
 		if value := given(flag); value != "" && n.flag == "server" {
-			n.words += " --" + flag + " " + hint.Quote(value)
+			n.flagArgs += " --" + flag + " " + hint.Quote(value)
 		}
 	}
 	return n
@@ -62,9 +62,9 @@ func clusterSelectorOf(cmd *cobra.Command) (n clusterSelector) {
 var (
 	// managerFlagPattern matches the flag that a manager puts in hints to select its own cluster. The flag is valid
 	// only on the manager's host.
-	managerFlagPattern = regexp.MustCompile(` --(instance|home) ('.*'|\S+)$`)
-	clusterFlag        = regexp.MustCompile(` --(instance|home|context|server|dir)\b`)
-	serviceName        = regexp.MustCompile(`\b(systemctl [a-z -]+|journalctl -u) roundtable($|[ ,;)])`)
+	managerFlagPattern    = regexp.MustCompile(` --(instance|home) ('.*'|\S+)$`)
+	clusterFlagPattern    = regexp.MustCompile(` --(instance|home|context|server|dir)\b`)
+	serviceCommandPattern = regexp.MustCompile(`\b(systemctl [a-z -]+|journalctl -u) roundtable($|[ ,;)])`)
 )
 
 // rewriteAlertText makes the commands in an alert select the cluster with the user's flag, if they accept it. Commands
@@ -78,7 +78,7 @@ func (n clusterSelector) rewriteAlertText(member, text string) string {
 		if member != "" && n.flag == "home" && hint.NeedsHost(args) {
 			return args
 		}
-		return managerFlagPattern.ReplaceAllString(args, "") + n.words
+		return managerFlagPattern.ReplaceAllString(args, "") + n.flagArgs
 	})
 }
 
@@ -91,7 +91,7 @@ var joinedCommandPattern = regexp.MustCompile(` (?:and|or|then|with|run)( roundt
 // rewriteHint adds the cluster flag to the commands in an error's or check's hint, even mid-sentence.
 func (n clusterSelector) rewriteHint(text string) string {
 	if n.service != "" {
-		text = serviceName.ReplaceAllString(text, "$1 "+n.service+"$2")
+		text = serviceCommandPattern.ReplaceAllString(text, "$1 "+n.service+"$2")
 	}
 	if n.flag == "" {
 		return text
@@ -105,10 +105,10 @@ func (n clusterSelector) rewriteClause(clause string) string {
 		return n.rewriteClause(clause[:next[2]]) + n.rewriteClause(clause[next[2]:])
 	}
 	cmd, rest, err := n.root.Find(strings.Fields(clause)[1:])
-	if err != nil || cmd.Flag(n.flag) == nil || clusterFlag.MatchString(clause) || slices.Contains(rest, "--help") {
+	if err != nil || cmd.Flag(n.flag) == nil || clusterFlagPattern.MatchString(clause) || slices.Contains(rest, "--help") {
 		return clause
 	}
-	return strings.Replace(clause, cmd.CommandPath(), cmd.CommandPath()+n.words, 1)
+	return strings.Replace(clause, cmd.CommandPath(), cmd.CommandPath()+n.flagArgs, 1)
 }
 
 func (n clusterSelector) rewriteAlerts(alerts []wire.Alert) []wire.Alert {

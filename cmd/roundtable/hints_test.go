@@ -79,7 +79,7 @@ func TestEveryHintCanBePasted(t *testing.T) {
 		if err = errors.Join(err, status.ParseFlags([]string{"--" + flag, value})); err != nil {
 			t.Fatal(err)
 		}
-		status.SetContext(context.WithValue(t.Context(), machineKey{}, machine{environ: os.Getenv}))
+		status.SetContext(context.WithValue(t.Context(), machineKey{}, machine{getenv: os.Getenv}))
 		for _, hint := range hints {
 			line := clusterSelectorOf(status).rewriteAlertText("", hint)
 			for _, args := range callsInShell(t, line) {
@@ -103,7 +103,7 @@ func TestEveryHintCanBePasted(t *testing.T) {
 func TestEditingAHintKeepsNoMemory(t *testing.T) {
 	status, _, err := rootCommand().Find([]string{"status"})
 	must(t, err)
-	status.SetContext(context.WithValue(t.Context(), machineKey{}, machine{environ: os.Getenv}))
+	status.SetContext(context.WithValue(t.Context(), machineKey{}, machine{getenv: os.Getenv}))
 	liveHeap := func() int64 {
 		var stats runtime.MemStats
 		runtime.GC()
@@ -121,7 +121,7 @@ func TestEditingAHintKeepsNoMemory(t *testing.T) {
 }
 
 func TestEveryCommandOfAHintSelectsTheCluster(t *testing.T) {
-	n := clusterSelector{flag: "instance", words: " --instance test", root: rootCommand()}
+	n := clusterSelector{flag: "instance", flagArgs: " --instance test", root: rootCommand()}
 	for _, word := range []string{" and ", " or ", " then ", ", then ", "; ", " and then run "} {
 		hint := "see: roundtable status" + word + "roundtable operations 7"
 		want := "see: roundtable status --instance test" + word + "roundtable operations --instance test 7"
@@ -132,7 +132,7 @@ func TestEveryCommandOfAHintSelectsTheCluster(t *testing.T) {
 }
 
 func TestAHintForAnotherHostGetsNoHome(t *testing.T) {
-	n := clusterSelector{flag: "home", words: " --home /srv/a", root: rootCommand()}
+	n := clusterSelector{flag: "home", flagArgs: " --home /srv/a", root: rootCommand()}
 	for hint, want := range map[string]string{
 		"roundtable reload": "roundtable reload", "roundtable restart b": "roundtable restart b --home /srv/a",
 	} {
@@ -143,7 +143,7 @@ func TestAHintForAnotherHostGetsNoHome(t *testing.T) {
 }
 
 func TestDoctorsFixForAnotherHostGetsNoHome(t *testing.T) {
-	n := clusterSelector{flag: "home", words: " --home /srv/a", root: rootCommand()}
+	n := clusterSelector{flag: "home", flagArgs: " --home /srv/a", root: rootCommand()}
 	for member, want := range map[string]string{"": "roundtable reload --home /srv/a", "b": "roundtable reload"} {
 		checks := []doctor.Check{{Fix: "roundtable reload", OtherMember: member}}
 		if n.rewriteFixes(checks); checks[0].Fix != want {

@@ -160,8 +160,8 @@ func (r *importResult) print(w *term.Printer) {
 	}
 }
 
-// reloadedSections are the shared sections of config.toml that a manager reads only when it starts.
-var reloadedSections = []string{"finalizer", "last_resort"}
+// sectionsNeedingReload are the shared sections of config.toml that a manager reads only when it starts.
+var sectionsNeedingReload = []string{"finalizer", "last_resort"}
 
 // reloadIfNeeded applies the imported settings, including any left pending by an earlier import.
 func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before *config.Config) error {
@@ -208,7 +208,7 @@ func assessReload(alerts []wire.Alert, member string, imported []string) (waitin
 	for _, a := range alerts {
 		inSection := func(key string) bool { return strings.HasPrefix(key, a.Subject+".") }
 		switch waits := a.Code == alert.SettingWaits && a.Member == member; {
-		case waits && (slices.Contains(reloadedSections, a.Subject) || slices.ContainsFunc(imported, inSection)):
+		case waits && (slices.Contains(sectionsNeedingReload, a.Subject) || slices.ContainsFunc(imported, inSection)):
 			waiting = true
 		case waits:
 			blocker = "it would also apply your change to [" + a.Subject + "]"

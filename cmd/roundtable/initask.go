@@ -107,10 +107,10 @@ func (v interview) expandHome(path string) string {
 	if !found {
 		return path
 	}
-	if caller, err := user.Lookup(v.environ("SUDO_USER")); err == nil {
+	if caller, err := user.Lookup(v.getenv("SUDO_USER")); err == nil {
 		return filepath.Join(caller.HomeDir, rest)
 	}
-	return filepath.Join(v.environ("HOME"), rest)
+	return filepath.Join(v.getenv("HOME"), rest)
 }
 
 func (v interview) homeHas(name string) bool {

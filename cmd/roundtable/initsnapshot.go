@@ -24,11 +24,11 @@ import (
 // startLog collects the snapshot problems that a member has logged since its manager started. It reads the log from the
 // beginning, because nodeos logs a peer on another chain only once and never reconnects to it.
 type startLog struct {
-	started    string
-	next       int64
-	defect     string       // why the manager cannot use the snapshot
-	defectHint string       // may be empty
-	otherChain map[int]bool // nodeos' connection numbers of peers on another chain; 0 = number unknown
+	started         string
+	next            int64
+	defect          string       // why the manager cannot use the snapshot
+	defectHint      string       // may be empty
+	wrongChainConns map[int]bool // nodeos' connection numbers of peers on another chain; 0 = number unknown
 }
 
 var (
@@ -75,17 +75,17 @@ func (l *startLog) parseLine(line wire.LogLine) {
 	if m := connectionNumber.FindStringSubmatch(line.Message); m != nil {
 		number, _ = strconv.Atoi(m[1] + m[2])
 	}
-	if l.otherChain == nil {
-		l.otherChain = map[int]bool{}
+	if l.wrongChainConns == nil {
+		l.wrongChainConns = map[int]bool{}
 	}
-	l.otherChain[number] = true
+	l.wrongChainConns[number] = true
 }
 
 // peerTimeout returns how long to wait for the node to connect after a peer turned out to be on another chain, or 0 if
 // none did. nodeos numbers the configured peers first, so a number above peers is an incoming connection.
 func (l *startLog) peerTimeout(peers int, onlyMember bool) time.Duration {
 	wrongChainPeers := 0
-	for number := range l.otherChain {
+	for number := range l.wrongChainConns {
 		if number >= 1 && number <= peers {
 			wrongChainPeers++
 		}
@@ -93,7 +93,7 @@ func (l *startLog) peerTimeout(peers int, onlyMember bool) time.Duration {
 	switch {
 	case wrongChainPeers > 0 && wrongChainPeers == peers && onlyMember:
 		return definiteMisconfigTimeout
-	case wrongChainPeers > 1, l.otherChain[0], len(l.otherChain) > 0 && wrongChainPeers == peers:
+	case wrongChainPeers > 1, l.wrongChainConns[0], len(l.wrongChainConns) > 0 && wrongChainPeers == peers:
 		return probableMisconfigTimeout
 	case wrongChainPeers == 1: // wait longer: that peer may be misconfigured, and the other peers may be slow
 		return syncTimeout

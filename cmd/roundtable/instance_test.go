@@ -53,7 +53,7 @@ func (h sharedHost) start(name instance.Name, cluster string, alerts ...wire.Ale
 func (h sharedHost) run(line string) (code int, stdout, stderr string) {
 	var out, errs bytes.Buffer
 	code = run(strings.Fields(line), machine{
-		stdin: strings.NewReader(""), stdout: &out, stderr: &errs, environ: os.Getenv, now: time.Now,
+		stdin: strings.NewReader(""), stdout: &out, stderr: &errs, getenv: os.Getenv, now: time.Now,
 		root: h.root, socket: h.root + localSocket,
 	})
 	return code, out.String(), errs.String()

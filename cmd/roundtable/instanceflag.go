@@ -41,12 +41,12 @@ func selectInstance(cmd *cobra.Command) error {
 	case flag.Changed && conflict != "":
 		return exit.Usagef("use only one", "--instance and --%s are both given", conflict)
 	case flag.Changed:
-	case conflict != "" || m.environ("ROUNDTABLE_INSTANCE") == "":
+	case conflict != "" || m.getenv("ROUNDTABLE_INSTANCE") == "":
 		return nil
 	default:
-		text = m.environ("ROUNDTABLE_INSTANCE")
+		text = m.getenv("ROUNDTABLE_INSTANCE")
 		for _, variable := range []string{"ROUNDTABLE_HOME", "ROUNDTABLE_SERVER", "ROUNDTABLE_CONTEXT"} {
-			if m.environ(variable) != "" {
+			if m.getenv(variable) != "" {
 				return exit.Usagef("unset one, or choose with a flag", "ROUNDTABLE_INSTANCE and %s are both set", variable)
 			}
 		}
@@ -104,6 +104,6 @@ func instanceNote(cmd *cobra.Command, m machine, f *exit.Error) string {
 
 // hasDefaultCluster reports whether the environment or a saved context selects a cluster.
 func hasDefaultCluster(m machine) bool {
-	contexts, err := target.LoadContexts(m.environ)
-	return err != nil || len(contexts.Contexts) > 0 || m.environ("ROUNDTABLE_SERVER")+m.environ("ROUNDTABLE_HOME") != ""
+	contexts, err := target.LoadContexts(m.getenv)
+	return err != nil || len(contexts.Contexts) > 0 || m.getenv("ROUNDTABLE_SERVER")+m.getenv("ROUNDTABLE_HOME") != ""
 }

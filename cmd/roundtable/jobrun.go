@@ -99,7 +99,7 @@ func requestRun(cmd *cobra.Command, con *console, cl *client.Client, id string, 
 
 // awaitJobRun shows a job's progress until the requested run has finished.
 func (w waiter) awaitJobRun(ctx context.Context, id string, request uint64) (result *wire.JobResult, err error) {
-	s := &subject{name: "the run of " + id, check: "check with: roundtable job show " + id}
+	s := &waitTarget{name: "the run of " + id, check: "check with: roundtable job show " + id}
 	missedPolls := 0
 	err = w.poll(ctx, s, func(ctx context.Context, p *term.Progress) (string, bool, error) {
 		job, err := w.cl.Job(ctx, id)

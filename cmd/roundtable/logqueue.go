@@ -25,7 +25,7 @@ type logQueue struct {
 // queuedLine is a log line or a flush marker.
 type queuedLine struct {
 	text    []byte
-	reached chan struct{}
+	flushed chan struct{}
 }
 
 func newLogQueue() *logQueue { return &logQueue{lines: make(chan queuedLine, maxQueuedLogLines)} }
@@ -48,8 +48,8 @@ func (q *logQueue) Write(p []byte) (int, error) {
 func (q *logQueue) copyTo(w io.Writer, log *slog.Logger) {
 	for line := range q.lines {
 		var err error
-		if line.reached != nil {
-			close(line.reached)
+		if line.flushed != nil {
+			close(line.flushed)
 		} else {
 			_, err = w.Write(line.text)
 			q.size.Add(-int64(len(line.text)))
@@ -64,14 +64,14 @@ func (q *logQueue) copyTo(w io.Writer, log *slog.Logger) {
 
 // flush waits up to logFlushTimeout for the queued lines to be written.
 func (q *logQueue) flush() {
-	marker, timeout := queuedLine{reached: make(chan struct{})}, time.After(logFlushTimeout)
+	marker, timeout := queuedLine{flushed: make(chan struct{})}, time.After(logFlushTimeout)
 	select {
 	case q.lines <- marker:
 	case <-timeout:
 		return
 	}
 	select {
-	case <-marker.reached:
+	case <-marker.flushed:
 	case <-timeout:
 	}
 }

@@ -33,7 +33,7 @@ func TestLossesAreReportedWhenAFlushIsLastInTheQueue(t *testing.T) {
 	var out strings.Builder
 	q := newLogQueue()
 	q.dropped.Store(7)
-	q.lines <- queuedLine{reached: make(chan struct{})}
+	q.lines <- queuedLine{flushed: make(chan struct{})}
 	close(q.lines)
 	q.copyTo(io.Discard, slog.New(slog.NewTextHandler(&out, nil)))
 	if !strings.Contains(out.String(), "lines=7") {

@@ -141,7 +141,7 @@ type memberLog struct {
 }
 
 func (l *memberLog) read(ctx context.Context, show func(wire.LogPage) error) error {
-	return l.pages(show, func() (wire.LogPage, error) {
+	return l.showPages(show, func() (wire.LogPage, error) {
 		return tryEachServer(l.cl, l.member, func(c *client.Client) (wire.LogPage, error) {
 			return c.Logs(ctx, l.member, l.filter)
 		})
@@ -149,13 +149,13 @@ func (l *memberLog) read(ctx context.Context, show func(wire.LogPage) error) err
 }
 
 func (l *memberLog) readSaved(saved manager.Saved, show func(wire.LogPage) error) error {
-	return l.pages(show, func() (wire.LogPage, error) {
+	return l.showPages(show, func() (wire.LogPage, error) {
 		return saved.Logs(l.filter.After, l.filter.Last, l.filter.Since, l.filter.Level, l.filter.Source), nil
 	})
 }
 
-// pages fetches and shows pages until it reaches the line that was newest at the first fetch.
-func (l *memberLog) pages(show func(wire.LogPage) error, fetch func() (wire.LogPage, error)) error {
+// showPages fetches and shows pages until it reaches the line that was newest at the first fetch.
+func (l *memberLog) showPages(show func(wire.LogPage) error, fetch func() (wire.LogPage, error)) error {
 	for end := int64(-1); end < 0 || l.filter.After < end; {
 		page, err := fetch()
 		if err != nil {

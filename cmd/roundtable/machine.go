@@ -22,7 +22,7 @@ const localSocket = instance.DefaultHome + "/api.sock"
 type machine struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
-	environ        func(string) string // os.Getenv
+	getenv         func(string) string // os.Getenv
 	now            func() time.Time
 	synced         func() (bool, error) // whether the kernel reports the clock as synchronized
 	socket         string               // default API socket, used if it exists
@@ -31,7 +31,7 @@ type machine struct {
 }
 
 func thisMachine() machine {
-	return machine{stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr, environ: os.Getenv, now: time.Now,
+	return machine{stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr, getenv: os.Getenv, now: time.Now,
 		synced: clock.Synchronised, socket: localSocket, root: "/"}
 }
 

@@ -225,7 +225,7 @@ func awaitMember(cmd *cobra.Command, con *console, cl *client.Client, name, resu
 	}
 	w, ctx, stop := newWaiter(cmd, con, cl)
 	defer stop()
-	s := &subject{name: name, check: "see: roundtable members, and: roundtable raft"}
+	s := &waitTarget{name: name, check: "see: roundtable members, and: roundtable raft"}
 	err := w.poll(ctx, s, func(ctx context.Context, p *term.Progress) (string, bool, error) {
 		text := pending(ctx)
 		if text != "" && ctx.Err() == nil {

@@ -195,7 +195,7 @@ func (f *readerFlags) prepareStore(o *reader.ConvertOptions, con *console) (err 
 	if o.Store, o.Env, err = outputStore(f.out, f.envFile); err != nil {
 		return err
 	}
-	switch cache, home := con.environ("XDG_CACHE_HOME"), con.environ("HOME"); {
+	switch cache, home := con.getenv("XDG_CACHE_HOME"), con.getenv("HOME"); {
 	case f.workDir != "":
 		o.WorkDir = f.workDir
 	case !isURL(f.out):

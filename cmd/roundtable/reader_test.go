@@ -92,7 +92,7 @@ func TestReaderInterrupted(t *testing.T) {
 	out, errs, ended := newLines(), newLines(), make(chan int)
 	go func() {
 		ended <- run([]string{"reader", "-", "--fire", "--out", dir},
-			machine{stdin: stdin, stdout: out, stderr: errs, environ: os.Getenv, now: time.Now})
+			machine{stdin: stdin, stdout: out, stderr: errs, getenv: os.Getenv, now: time.Now})
 	}()
 	_, err := io.WriteString(nodeos, deepMind(t))
 	must(t, err)

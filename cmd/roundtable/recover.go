@@ -25,8 +25,8 @@ import (
 )
 
 type recoverOptions struct {
-	lost, off          []string
-	look, clockChecked bool
+	lost, confirmedOff   []string
+	dryRun, clockChecked bool
 }
 
 func recoverCommand() *cobra.Command {
@@ -65,7 +65,7 @@ manager again. It joins as a new member. For the founder, first set manager.join
 		Args: cobra.NoArgs,
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
 		if !cmd.Flags().Changed("home") && !setup.IsComplete(home) {
-			home = cmp.Or(con.environ("ROUNDTABLE_HOME"), filepath.Dir(con.socket))
+			home = cmp.Or(con.getenv("ROUNDTABLE_HOME"), filepath.Dir(con.socket))
 		}
 		conf, err := loadConfigAsOwner(home)
 		if err != nil {
@@ -79,11 +79,11 @@ manager again. It joins as a new member. For the founder, first set manager.join
 	})
 	c.Flags().StringVar(&home, "home", ".", "survivor's home `DIR`; its manager must be stopped")
 	c.Flags().StringSliceVar(&o.lost, "lost", nil, "all members except the survivor, as `ID,ID`")
-	c.Flags().StringSliceVar(&o.off, "confirm-off", nil,
+	c.Flags().StringSliceVar(&o.confirmedOff, "confirm-off", nil,
 		"confirm that the nodes of `ID,ID` are off, instead of being asked on the terminal")
 	c.Flags().BoolVar(&o.clockChecked, "clock-checked", false,
 		"confirm that an unsynchronized local clock is correct, instead of being asked on the terminal")
-	c.Flags().BoolVar(&o.look, "look", false, "show what the home contains, and change nothing")
+	c.Flags().BoolVar(&o.dryRun, "look", false, "show what the home contains, and change nothing")
 	return c
 }
 
@@ -91,7 +91,7 @@ manager again. It joins as a new member. For the founder, first set manager.join
 func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *manager.Recovery, o recoverOptions) error {
 	self, lost := conf.Manager.ID, o.lost
 	printSurvivor(con, self, r)
-	if o.look && len(lost) == 0 {
+	if o.dryRun && len(lost) == 0 {
 		return nil
 	}
 	if len(lost) > 0 && r.Done(lost) {
@@ -111,7 +111,7 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 			return exit.New(exit.Failed, "not lost: there is an answer from "+strings.Join(responders, ", "),
 				"if the member still works, bring the majority back instead; otherwise stop its manager and its node first")
 		}
-		if o.look {
+		if o.dryRun {
 			con.out.Line("")
 			con.out.Line("No lost member answers (%s). Nothing was changed (--look).", strings.Join(lost, ", "))
 			return nil
@@ -119,10 +119,10 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 		if err := confirmClock(con, o.clockChecked); err != nil {
 			return err
 		}
-		if err := confirmOff(con, lost, o.off, r.Found().State.Cluster.NoProducer); err != nil {
+		if err := confirmOff(con, lost, o.confirmedOff, r.Found().State.Cluster.NoProducer); err != nil {
 			return err
 		}
-		o.off, o.clockChecked = lost, true
+		o.confirmedOff, o.clockChecked = lost, true
 	}
 	before := r.Found().State
 	saved, err := r.Go(lost)

@@ -186,6 +186,6 @@ func TestRecoverRejectsASlowClock(t *testing.T) {
 // runRecover runs roundtable recover without a terminal, and returns stdout and stderr together.
 func runRecover(stdin string, now func() time.Time, synced func() (bool, error), args ...string) (int, string) {
 	var out strings.Builder
-	m := machine{stdin: strings.NewReader(stdin), stdout: &out, stderr: &out, environ: os.Getenv, now: now, synced: synced}
+	m := machine{stdin: strings.NewReader(stdin), stdout: &out, stderr: &out, getenv: os.Getenv, now: now, synced: synced}
 	return run(append([]string{"recover"}, args...), m), out.String()
 }

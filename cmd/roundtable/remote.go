@@ -65,7 +65,7 @@ func profileOf(cmd *cobra.Command) target.Profile {
 // connect returns a client for the cluster that the flags, the environment or a context select.
 func connect(cmd *cobra.Command, cfg client.Config) (*client.Client, error) {
 	m := machineOf(cmd)
-	p, err := target.Resolve(profileOf(cmd), stringFlag(cmd, "context"), m.environ, m.socket)
+	p, err := target.Resolve(profileOf(cmd), stringFlag(cmd, "context"), m.getenv, m.socket)
 	if err != nil {
 		return nil, err
 	}

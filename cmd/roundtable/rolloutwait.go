@@ -25,15 +25,15 @@ type rolloutWait struct {
 	waiter
 	revision uint64 // the awaited revision of the overlay (cluster-wide config.ini lines)
 
-	config  wire.ClusterConfig // the last response
-	rollout *trackedOperation  // the last rollout seen running, or nil
-	blocked time.Time          // when the rollout became blocked, or zero
+	config       wire.ClusterConfig // the last response
+	rollout      *trackedOperation  // the last rollout seen running, or nil
+	blockedSince time.Time          // when the rollout became blocked, or zero
 }
 
 // awaitRollout succeeds once every member reports that its node runs the given overlay revision.
 func awaitRollout(ctx context.Context, w waiter, revision uint64) (*rolloutWait, error) {
 	r := &rolloutWait{waiter: w, revision: revision}
-	return r, w.poll(ctx, &subject{name: "the rollout", check: "check with: roundtable operations --follow"}, r.check)
+	return r, w.poll(ctx, &waitTarget{name: "the rollout", check: "check with: roundtable operations --follow"}, r.check)
 }
 
 // check polls the rollout's state once.
@@ -53,9 +53,9 @@ func (w *rolloutWait) check(ctx context.Context, p *term.Progress) (pending stri
 		return w.refresh(ctx, p, w.rollout), false, nil
 	}
 	if r.State != operations.RolloutBlocked {
-		w.blocked = time.Time{}
-	} else if w.blocked.IsZero() {
-		w.blocked = time.Now()
+		w.blockedSince = time.Time{}
+	} else if w.blockedSince.IsZero() {
+		w.blockedSince = time.Now()
 	}
 	switch {
 	case r.Revision < w.revision:
@@ -69,7 +69,7 @@ func (w *rolloutWait) check(ctx context.Context, p *term.Progress) (pending stri
 		return "", true, nil
 	case r.State == operations.RolloutFailed:
 		return "", true, rolloutFailure(ctx, w.cl, r.Operation, "")
-	case r.State == operations.RolloutBlocked && time.Since(w.blocked) >= rolloutBlockedTimeout:
+	case r.State == operations.RolloutBlocked && time.Since(w.blockedSince) >= rolloutBlockedTimeout:
 		return "", true, exit.New(exit.Failed, "the configuration is stored, but not every node runs it: "+r.Reason,
 			"fix the cause, or start the rollout yourself: roundtable rollout --wait")
 	}

@@ -56,7 +56,7 @@ func (s *terminal) run(environment map[string]string, args ...string) (code int,
 		return os.Getenv(name)
 	}
 	code = run(args, machine{
-		stdin: s.File, stdout: s.File, stderr: s.File, environ: environ, now: s.now, synced: s.synced, socket: "/nowhere",
+		stdin: s.File, stdout: s.File, stderr: s.File, getenv: environ, now: s.now, synced: s.synced, socket: "/nowhere",
 	})
 	s.Close()
 	<-s.ended

@@ -67,8 +67,8 @@ func newWaiter(cmd *cobra.Command, con *console, cl *client.Client) (waiter, con
 	return waiter{con, cl, timeout}, ctx, func() { cancel(); stop() }
 }
 
-// subject describes what a command is waiting for, in timeout and interrupt messages.
-type subject struct {
+// waitTarget describes what a command is waiting for, in timeout and interrupt messages.
+type waitTarget struct {
 	name   string // such as "restart 563"
 	check  string // how to check on it later
 	cancel string // the command that cancels it, if any
@@ -77,7 +77,7 @@ type subject struct {
 // pollFunc polls once and shows progress. pending describes what has not happened yet. An error ends the wait.
 type pollFunc func(context.Context, *term.Progress) (pending string, done bool, err error)
 
-func (w waiter) poll(ctx context.Context, s *subject, f pollFunc) error {
+func (w waiter) poll(ctx context.Context, s *waitTarget, f pollFunc) error {
 	_ = w.cl.Discover(ctx) // on failure, use the configured servers
 	p := w.con.err.Progress()
 	defer p.Clear()
@@ -132,7 +132,7 @@ func (w waiter) refresh(ctx context.Context, p *term.Progress, t *trackedOperati
 // operation shows an operation's steps until it finishes, and fails unless it succeeded.
 func (w waiter) operation(ctx context.Context, id string) error {
 	t := track(id)
-	s := &subject{"operation " + id, "check with: roundtable operations " + id, "roundtable operations cancel " + id}
+	s := &waitTarget{"operation " + id, "check with: roundtable operations " + id, "roundtable operations cancel " + id}
 	err := w.poll(ctx, s, func(ctx context.Context, p *term.Progress) (string, bool, error) {
 		activity := w.refresh(ctx, p, t)
 		s.name = t.Kind + " " + id
