@@ -39,11 +39,11 @@ const (
 // process is a throwaway nodeos. Reading from it yields its deep-mind output.
 type process struct {
 	*child.Process
-	output *os.File
-	read   atomic.Int64 // bytes of output
-	sawEOF atomic.Bool  // output reached EOF
-	log    string
-	http   string // API address
+	output    *os.File
+	bytesRead atomic.Int64 // bytes of output
+	sawEOF    atomic.Bool  // output reached EOF
+	log       string
+	http      string // API address
 }
 
 func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, error) {
@@ -185,7 +185,7 @@ func (j Job) unpack(ctx context.Context, path, to string) (string, error) {
 
 func (p *process) Read(b []byte) (int, error) {
 	n, err := p.output.Read(b)
-	p.read.Add(int64(n))
+	p.bytesRead.Add(int64(n))
 	if errors.Is(err, io.EOF) {
 		p.sawEOF.Store(true)
 	}
@@ -210,7 +210,7 @@ func (p *process) awaitChainID(ctx context.Context, dir string) (chainID string,
 		copied <- err
 	}()
 	for waitStart := time.Now(); chainID == "" && len(copied) == 0 && time.Since(waitStart) < firstResponseTimeout; {
-		if p.read.Load() == 0 { // loading a snapshot has no time limit
+		if p.bytesRead.Load() == 0 { // loading a snapshot has no time limit
 			waitStart = time.Now()
 		}
 		if info, err := api.Info(ctx); err == nil {

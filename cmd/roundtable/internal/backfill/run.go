@@ -110,7 +110,7 @@ func (j Job) convert(ctx context.Context, bucket backup.Store, dir, log string, 
 				cancel(hint.With(fmt.Errorf("the snapshot is from block %d, too late for block %d", s.First-1, first),
 					"recreate the plan, giving the snapshot's actual block as NUMBER=FILE"))
 			}
-			if now := n.read.Load(); now != read || s.Waiting > 0 {
+			if now := n.bytesRead.Load(); now != read || s.Waiting > 0 {
 				read, lastProgress = now, time.Now()
 			} else if time.Since(lastProgress) > stallTimeout {
 				cancel(hint.With(errors.New("nodeos is receiving no blocks"+n.logTail()),
